@@ -84,15 +84,15 @@ static void diagnose_other_resolved_ips(struct why *w)
 	for (size_t i = 0; asked.end == WHY_FAULT && i < asked.n_others; i++) {
 		diagnose_alternate_address(w, &asked.others[i], &next);
 		if (next.end == WHY_CONNECTS) {
-			why_blame(w,
-				  w->server.is_container ? CAUSE_NAME_FIRST_FAILS
-							 : CAUSE_NAME_FIRST_ADDRESS,
-				  asked.fix, cause_arg_ip(&next.ip), asked.cause);
+			why_blame_as(w, w->server.is_container ? asked.fix_kind : FIX_ADVICE,
+				     w->server.is_container ? CAUSE_NAME_FIRST_FAILS
+							    : CAUSE_NAME_FIRST_ADDRESS,
+				     asked.fix, cause_arg_ip(&next.ip), asked.cause);
 			return;
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
 		if (next.end == WHY_FAULT && next.ip.family == AF_INET && ip_is_loopback(&next.ip))
-			(void)why_blame(w, CAUSE_OF_AGENT, next.fix, next.cause);
+			(void)why_blame_as(w, next.fix_kind, CAUSE_OF_AGENT, next.fix, next.cause);
 	}
 }
 
@@ -110,7 +110,8 @@ static void diagnose_round_robin_addresses(struct why *w)
 			continue;
 		diagnose_alternate_address(w, &w->others[i], &next);
 		if (next.end == WHY_FAULT) {
-			(void)why_blame(w, CAUSE_NAMESAKE_FAILS, next.fix, other->name, next.cause);
+			(void)why_blame_as(w, next.fix_kind, CAUSE_NAMESAKE_FAILS, next.fix,
+					   other->name, next.cause);
 			return;
 		}
 		if (strcmp(first->project, other->project) != 0) {
@@ -153,10 +154,12 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 	if (six.end == WHY_CONNECTS && four.end == WHY_CONNECTS)
 		why_print_verbose(w, "it connects over IPv6, too");
 	else if (six.end == WHY_CONNECTS && four.end == WHY_FAULT)
-		(void)why_blame(w, CAUSE_ONLY_IPV6_CONNECTS, four.fix, four.cause, six.host);
+		(void)why_blame_as(w, four.fix_kind, CAUSE_ONLY_IPV6_CONNECTS, four.fix, four.cause,
+				   six.host);
 	else if (four.end == WHY_CONNECTS) /* which may have a note and a fix already */
-		(void)why_blame(w, CAUSE_ONLY_IPV4_CONNECTS, *four.fix ? four.fix : six.fix,
-				six.cause, six.host, four.cause, *four.cause ? ". " : "");
+		(void)why_blame_as(w, *four.fix ? four.fix_kind : six.fix_kind,
+				   CAUSE_ONLY_IPV4_CONNECTS, *four.fix ? four.fix : six.fix,
+				   six.cause, six.host, four.cause, *four.cause ? ". " : "");
 	w->end = four.end;
 }
 

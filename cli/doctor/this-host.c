@@ -579,8 +579,7 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	uint32_t mark;
 	int r = ruleset_get_mark(d->nft, 0, &mark, e);
 
-	/* A rule for certain addresses. */
-	if (r < 0 || (!drop->policy && strstr(w->cause, " daddr ")))
+	if (r < 0 || w->is_rule_for_some_targets)
 		return r;
 	if (!legacy && !chain) {
 		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,

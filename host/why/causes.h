@@ -5,13 +5,15 @@
 
 #include <stdbool.h>
 
+#include "host/why/fix-kind.h"
+
 struct ip_addr;
 struct why;
 struct why_end_point;
 
 /*
- * Each row of causes.inc has the name of doctor's check, a message and a suggested fix.  Both texts
- * can contain placeholders:
+ * Each row of causes.inc has the name of doctor's check, the kind of the fix (fix-kind.h), a message and a
+ * suggested fix.  Both texts can contain placeholders:
  *
  *	{1} … {9}			the arguments given with the cause
  *	{client} {server} {host} {ip}	from the query of `heddle why`
@@ -20,15 +22,15 @@ struct why_end_point;
  *
  *	{in-client} {in-server}		the command that enters its namespace
  *
- * A fix that begins with a lower-case letter is a command.  Values are made safe for a shell in every fix
- * (fix-text.h).  Only {=1} … {=9}, and a fix that is just {1}, insert an argument as it is: that must be
+ * Values are made safe for a shell in every fix (fix-text.h).
+ * Only {=1} … {=9}, and a fix that is just {1}, insert an argument as it is: that must be
  * a constant, another fix, or the result of fix_format().  Messages keep their values, and are escaped
  * when they are printed.
  */
 enum cause {
-#define CAUSE(name, check, message, fix) CAUSE_##name,
-#define WARN(name, check, message, fix)	 CAUSE_##name,
-#define NOTE(name, check, message, fix)	 CAUSE_##name,
+#define CAUSE(name, check, kind, message, fix) CAUSE_##name,
+#define WARN(name, check, kind, message, fix)  CAUSE_##name,
+#define NOTE(name, check, kind, message, fix)  CAUSE_##name,
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
@@ -37,6 +39,7 @@ enum cause {
 
 extern const struct cause_row {
 	const char *check; /* name of doctor's check; NULL: the running one */
+	enum fix_kind kind;
 	const char *message, *fix;
 	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
 } causes[];
@@ -47,6 +50,9 @@ extern const struct cause_row {
  */
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[]);
+/* Likewise for the fix.  @kind: that of the fix; becomes FIX_ADVICE if a sentence replaces it, as for Compose. */
+char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],
+		       enum fix_kind *kind);
 /*
  * Likewise for any @text.  @is_fix: make the values safe; the result may then have the marks of
  * fix-text.h.  Return: owned by the caller.

@@ -1,609 +1,612 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* causes - CAUSE(name, doctor's check, message, suggested fix), WARN() for warnings, NOTE() for advice; see causes.h */
+/* causes - CAUSE(name, doctor's check, kind of the fix, message, suggested fix), WARN() for warnings, NOTE() for advice; see causes.h */
 
 /* ---- dns.c: name resolution ---------------------------------------------------------------------------- */
 
-CAUSE(NO_ADDRESS, NULL, "this host has no IPv4 address", "Specify the target as ADDRESS:PORT.")
-CAUSE(NAME_OUTSIDE, NULL, "cannot resolve names for an external client: its name servers are unknown", "Use an address of this host.")
-CAUSE(NAME_FILES, NULL, "/etc/resolv.conf and /etc/hosts of {client} cannot be read: {1}", "Use the address of {host}.")
-CAUSE(NAME_OLD, NULL, "/etc/hosts of {client} has an old address of {host}, {1}: the current one is {2}",
+CAUSE(NO_ADDRESS, NULL, ADVICE, "this host has no IPv4 address", "Specify the target as ADDRESS:PORT.")
+CAUSE(NAME_OUTSIDE, NULL, ADVICE, "cannot resolve names for an external client: its name servers are unknown", "Use an address of this host.")
+CAUSE(NAME_FILES, NULL, ADVICE, "/etc/resolv.conf and /etc/hosts of {client} cannot be read: {1}", "Use the address of {host}.")
+CAUSE(NAME_OLD, NULL, ADVICE, "/etc/hosts of {client} has an old address of {host}, {1}: the current one is {2}",
       "Remove the line with {1} from that file.")
-CAUSE(NAME_OF_CONTAINER, NULL, "only containers can resolve the name {host}, so {client} cannot", "Use the container's address, {1}.")
-CAUSE(NAME_NETWORK_WITHOUT, NULL, "the network {1} has no DNS: it was created with --disable-dns", "Use the container's address, {2}.")
-CAUSE(NAME_PODMAN_NETWORK_WITHOUT, NULL,
+CAUSE(NAME_OF_CONTAINER, NULL, ADVICE, "only containers can resolve the name {host}, so {client} cannot", "Use the container's address, {1}.")
+CAUSE(NAME_NETWORK_WITHOUT, NULL, ADVICE, "the network {1} has no DNS: it was created with --disable-dns", "Use the container's address, {2}.")
+CAUSE(NAME_PODMAN_NETWORK_WITHOUT, NULL, ADVICE,
       "the network {1} has no DNS: it was created with --disable-dns, or through Podman's Docker-compatible API, which asks for none",
       "Create the network again with the label heddle.opt.dns=true, or use the container's address, {2}.")
-CAUSE(NAME_NO_SERVER, NULL, "resolv.conf of {client} lists no name server", "Add this line to the file: nameserver {1}")
-CAUSE(NAME_SERVER_INSIDE, NULL, "resolv.conf of {client} lists {1}, which is {client} itself, and no name server runs there",
+CAUSE(NAME_NO_SERVER, NULL, ADVICE, "resolv.conf of {client} lists no name server", "Add this line to the file: nameserver {1}")
+CAUSE(NAME_SERVER_INSIDE, NULL, ADVICE, "resolv.conf of {client} lists {1}, which is {client} itself, and no name server runs there",
       "List a server that the container can reach: heddle's is 169.254.53.53.")
-CAUSE(NAME_SERVER_OTHER, NULL, "resolv.conf of {client} lists the server {1}, which cannot resolve container names",
+CAUSE(NAME_SERVER_OTHER, NULL, COMMAND, "resolv.conf of {client} lists the server {1}, which cannot resolve container names",
       "heddle attach --resolv-conf sets heddle's server, 169.254.53.53. For a Kubernetes pod, put it into dnsConfig.")
-CAUSE(NAME_SERVER_OWN, NULL, "resolv.conf of {client} lists the server {1} first, which cannot resolve {host}",
+CAUSE(NAME_SERVER_OWN, NULL, ADVICE, "resolv.conf of {client} lists the server {1} first, which cannot resolve {host}",
       "Start the container without a custom resolv.conf or --dns, so that {2} writes the network's server there.")
-CAUSE(NAME_UPSTREAM, NULL, "{client} was started with --dns {1}, and when queried for {host}, that server {2}",
+CAUSE(NAME_UPSTREAM, NULL, ADVICE, "{client} was started with --dns {1}, and when queried for {host}, that server {2}",
       "Start the container without --dns, or with another server.")
-CAUSE(NAME_UPSTREAM_IGNORED, NULL, "{1} knows {host}, but {client} does not query it: Podman does not pass --dns to heddle's networks",
+CAUSE(NAME_UPSTREAM_IGNORED, NULL, ADVICE, "{1} knows {host}, but {client} does not query it: Podman does not pass --dns to heddle's networks",
       "List that server in a file, and start the container with --volume FILE:/etc/resolv.conf:ro.")
-CAUSE(NAME_CONTAINERS_CONF, NULL,
+CAUSE(NAME_CONTAINERS_CONF, NULL, COMMAND,
       "{2} knows {host}, but {client} does not query it: Podman does not pass dns_servers of {4} to heddle's networks",
       "heddle network update --dns-servers {3} {1}")
-NOTE(CONTAINERS_CONF_DNS, NULL, "dns_servers of {3} has no effect on the network {1}: Podman does not pass it to heddle",
+NOTE(CONTAINERS_CONF_DNS, NULL, COMMAND, "dns_servers of {3} has no effect on the network {1}: Podman does not pass it to heddle",
      "heddle network update --dns-servers {2} {1}")
-NOTE(CONTAINERS_CONF_POOLS, NULL, "default_subnet_pools of {1} has no effect on networks with the driver heddle",
+NOTE(CONTAINERS_CONF_POOLS, NULL, ADVICE, "default_subnet_pools of {1} has no effect on networks with the driver heddle",
      "For networks that you create later, list the pools in /etc/heddle/pools, in lines such as `192.168.208.0/22 size 24`.")
-CAUSE(NAME_STALE_SERVER, NULL,
+CAUSE(NAME_STALE_SERVER, NULL, COMMAND,
       "Docker forwards the queries of {client} to {2}, which was this host's name server when the container started, and is no longer",
       "{1}")
-NOTE(STALE_SERVER, "resolv-conf",
+NOTE(STALE_SERVER, "resolv-conf", COMMAND,
      "Docker forwards the queries of container {2} to {3}, which was this host's name server when the container started, and is no longer",
      "{1}")
-CAUSE(NAME_OF_HOST_UNREACHABLE, NULL, "Podman has written {host} into /etc/hosts of {client} as {1}, which {2}",
+CAUSE(NAME_OF_HOST_UNREACHABLE, NULL, ADVICE, "Podman has written {host} into /etc/hosts of {client} as {1}, which {2}",
       "Create the container with --add-host {host}:{3}, the gateway of its network.")
-NOTE(HOST_NAME_UNREACHABLE, "host-name", "host.containers.internal leads nowhere on the network {1}: Podman has set it to {2}, which {3}",
+NOTE(HOST_NAME_UNREACHABLE, "host-name", ADVICE, "host.containers.internal leads nowhere on the network {1}: Podman has set it to {2}, which {3}",
      "If a container needs this host, create it with --add-host host.containers.internal:{4}, the network's gateway.")
-CAUSE(NAME_NETWORK_SERVER, NULL, "the network {1} has its own name servers, and when queried for {host}, the first one, {2}, {3}",
+CAUSE(NAME_NETWORK_SERVER, NULL, ADVICE, "the network {1} has its own name servers, and when queried for {host}, the first one, {2}, {3}",
       "Fix that server, or choose others with heddle network update --dns-servers.")
-NOTE(DOCKER_DNS_IGNORED, NULL, "--dns of the Docker container {1} has no effect: the settings of network {2} decide where its queries go",
+NOTE(DOCKER_DNS_IGNORED, NULL, ADVICE, "--dns of the Docker container {1} has no effect: the settings of network {2} decide where its queries go",
      "Remove --dns, and give the network its servers with heddle network update --dns-servers.")
-NOTE(DOCKER_LINK_IGNORED, NULL,
+NOTE(DOCKER_LINK_IGNORED, NULL, ADVICE,
      "--link of the Docker container {1} has no effect: network {2} blocks Docker's resolver, which would let queries leave",
      "Use the linked container's name, or give that container a --network-alias.")
-CAUSE(NAME_IS_OWN, NULL, "{host} resolves to {client} itself instead of {1}, because of an entry in /etc/hosts of {client}",
+CAUSE(NAME_IS_OWN, NULL, ADVICE, "{host} resolves to {client} itself instead of {1}, because of an entry in /etc/hosts of {client}",
       "Give {client} another hostname, or use {1}.")
-CAUSE(HTTP_PROXY, NULL, "{client} has http_proxy set, and no_proxy does not list {host}: its HTTP requests go to the proxy instead",
+CAUSE(HTTP_PROXY, NULL, ADVICE, "{client} has http_proxy set, and no_proxy does not list {host}: its HTTP requests go to the proxy instead",
       "Add {host} to no_proxy in the container's environment.")
-CAUSE(NAME_HOST_NO_SERVER, NULL, "/etc/resolv.conf of this host lists no name server", "Add this line to the file: nameserver ADDRESS")
-CAUSE(NAME_HOST_SERVER_FAILS, NULL, "the host's name server {1} answers the query for {host} with an error (RCODE {2})",
+CAUSE(NAME_HOST_NO_SERVER, NULL, ADVICE, "/etc/resolv.conf of this host lists no name server", "Add this line to the file: nameserver ADDRESS")
+CAUSE(NAME_HOST_SERVER_FAILS, NULL, ADVICE, "the host's name server {1} answers the query for {host} with an error (RCODE {2})",
       "Fix that server, or list another one in /etc/resolv.conf of this host.")
-CAUSE(NAME_SERVER_SILENT, NULL, "the name server of {client}, {1}, does not answer its queries", "List another server in its resolv.conf.")
-CAUSE(NAME_LED_AWAY, NULL, "a rule of this host redirects DNS queries to {2}, which cannot resolve {host}: table {4}, chain {5}", "{1}")
-CAUSE(NAME_HOST_SERVER_SILENT, NULL, "the host's name server {1} does not answer", "List another server in /etc/resolv.conf of this host.")
-CAUSE(NAME_BLOCKED, NULL, "{host} is blocked: {1} gives {client} the address {ip} for it, as Pi-hole and other ad blockers do",
+CAUSE(NAME_SERVER_SILENT, NULL, ADVICE, "the name server of {client}, {1}, does not answer its queries", "List another server in its resolv.conf.")
+CAUSE(NAME_LED_AWAY, NULL, COMMAND, "a rule of this host redirects DNS queries to {2}, which cannot resolve {host}: table {4}, chain {5}", "{1}")
+CAUSE(NAME_HOST_SERVER_SILENT, NULL, ADVICE, "the host's name server {1} does not answer", "List another server in /etc/resolv.conf of this host.")
+CAUSE(NAME_BLOCKED, NULL, ADVICE, "{host} is blocked: {1} gives {client} the address {ip} for it, as Pi-hole and other ad blockers do",
       "Remove the name from that blocklist.")
-CAUSE(NAME_OF_HOST, NULL,
+CAUSE(NAME_OF_HOST, NULL, ADVICE,
       "{client} cannot resolve {host}: only heddle's DNS server provides that name, but not on internal or macvlan networks, in pods or "
       "in rootless containers",
       "Start the container with --add-host {host}:host-gateway, or use the gateway's address.")
-CAUSE(NAME_OF_HOSTS_FILE, NULL, "{host} is defined only in /etc/hosts of this host, as {1}",
+CAUSE(NAME_OF_HOSTS_FILE, NULL, ADVICE, "{host} is defined only in /etc/hosts of this host, as {1}",
       "Use {1}, or start the container with --add-host {host}:{1}.")
-CAUSE(NAME_FIRST_ADDRESS, NULL,
+CAUSE(NAME_FIRST_ADDRESS, NULL, ADVICE,
       "{host} resolves first to {ip}, which fails, and then to {2}, which connects: programs that try only one address fail, and others"
       " are delayed",
       "Remove {ip} from the name's records, or make that address reachable.")
-CAUSE(NAME_FIRST_FAILS, NULL, "{3}; {host} resolves to {ip} first, and only programs that try {2} next connect", "{1}")
-CAUSE(NAMESAKE_FAILS, NULL, "{3}; {host} resolves to {server} and {2} in turn, so only some connections fail", "{1}")
-CAUSE(NAMESAKES, NULL, "{host} resolves to {server} and {1} in turn, which belong to different Compose projects",
+CAUSE(NAME_FIRST_FAILS, NULL, COMMAND, "{3}; {host} resolves to {ip} first, and only programs that try {2} next connect", "{1}")
+CAUSE(NAMESAKE_FAILS, NULL, COMMAND, "{3}; {host} resolves to {server} and {2} in turn, so only some connections fail", "{1}")
+CAUSE(NAMESAKES, NULL, ADVICE, "{host} resolves to {server} and {1} in turn, which belong to different Compose projects",
       "Use the container name of one of them.")
-CAUSE(NAME_OF_OWN_LINK, NULL, "no name server knows {host}, because that container's engine created its interface without heddle",
+CAUSE(NAME_OF_OWN_LINK, NULL, ADVICE, "no name server knows {host}, because that container's engine created its interface without heddle",
       "Use its address, {1}.")
-CAUSE(NAME_SLIP, NULL, "no container and no machine has the name {host}", "Did you mean {1}?")
-CAUSE(NAME_UNKNOWN, NULL, "no container and no machine has the name {host}",
+CAUSE(NAME_SLIP, NULL, ADVICE, "no container and no machine has the name {host}", "Did you mean {1}?")
+CAUSE(NAME_UNKNOWN, NULL, ADVICE, "no container and no machine has the name {host}",
       "Use an address instead; `heddle ps` lists the addresses of containers.")
 
 /* ---- qualified-name.c: NAME.NETWORK.heddle.internal ---------------------------------------------------- */
 
-CAUSE(NAME_WITHOUT_NETWORK, NULL, "{host} names no network of this host, which resolves only NAME.NETWORK.heddle.internal",
+CAUSE(NAME_WITHOUT_NETWORK, NULL, ADVICE, "{host} names no network of this host, which resolves only NAME.NETWORK.heddle.internal",
       "Add the container's network to the name; `heddle ps` lists it.")
-CAUSE(NAME_HOST_NAMES_OFF, NULL, "this host cannot resolve {host}: the server for its containers' names is not running",
+CAUSE(NAME_HOST_NAMES_OFF, NULL, COMMAND, "this host cannot resolve {host}: the server for its containers' names is not running",
       "heddle install --host-names --write")
-CAUSE(NAME_HOST_NAMES_NOT_ASKED, NULL, "heddle's server for this host knows {host}, but the host's resolver does not query it",
+CAUSE(NAME_HOST_NAMES_NOT_ASKED, NULL, ADVICE, "heddle's server for this host knows {host}, but the host's resolver does not query it",
       "Run `heddle install --host-names --write` for systemd-resolved. Without --write it prints the lines for dnsmasq and unbound.")
-CAUSE(NAME_NETWORK_HAS_NONE, NULL, "{host} does not resolve: the network {1} has no DNS",
+CAUSE(NAME_NETWORK_HAS_NONE, NULL, ADVICE, "{host} does not resolve: the network {1} has no DNS",
       "Use an address instead; `heddle ps` lists the addresses of containers.")
-CAUSE(NAME_NOT_FOR_HOST, NULL, "this host reaches no container or service named {1} on the network {2}",
+CAUSE(NAME_NOT_FOR_HOST, NULL, ADVICE, "this host reaches no container or service named {1} on the network {2}",
       "Check the name with `heddle names {2}`. If it is listed, run `heddle why` with its address.")
-CAUSE(NAME_OF_OTHER_NETWORK, NULL, "{client} cannot resolve {host}: it is not on the network {1}",
+CAUSE(NAME_OF_OTHER_NETWORK, NULL, ADVICE, "{client} cannot resolve {host}: it is not on the network {1}",
       "Connect {client} to that network.")
 
 /* ---- container-state.c: state and networks of a container; {1} is the fix where one of the CONNECT rows gives it ------- */
 
-CAUSE(STOPPED, NULL, "{1} is not running ({3})", "{2} start {1}")
-CAUSE(CRASHED, NULL, "{1} is not running: its program has exited with status {3}{4}", "{2} logs {1}")
-CAUSE(KEEPS_RESTARTING, NULL, "{1} keeps restarting: its program has exited {3} times, last within a minute", "{2} logs {1}")
-CAUSE(OUT_OF_MEMORY, NULL, "{1} is not running: the kernel killed it when it ran out of memory", "Start it with a higher --memory limit.")
-CAUSE(START_FAILED, NULL, "{1} could not start: {3}", "Fix that error, and run `{2} start {1}`.")
-CAUSE(FIXED_ADDRESS_TAKEN, NULL, "{1} could not start: the container {3} has its fixed address, {2}",
+CAUSE(STOPPED, NULL, COMMAND, "{1} is not running ({3})", "{2} start {1}")
+CAUSE(CRASHED, NULL, COMMAND, "{1} is not running: its program has exited with status {3}{4}", "{2} logs {1}")
+CAUSE(KEEPS_RESTARTING, NULL, COMMAND, "{1} keeps restarting: its program has exited {3} times, last within a minute", "{2} logs {1}")
+CAUSE(OUT_OF_MEMORY, NULL, ADVICE, "{1} is not running: the kernel killed it when it ran out of memory", "Start it with a higher --memory limit.")
+CAUSE(START_FAILED, NULL, ADVICE, "{1} could not start: {3}", "Fix that error, and run `{2} start {1}`.")
+CAUSE(FIXED_ADDRESS_TAKEN, NULL, ADVICE, "{1} could not start: the container {3} has its fixed address, {2}",
       "Stop {3}, start {1}, and then start {3} again. To prevent this, keep fixed addresses outside the network's --ip-range (ip_range in "
       "compose.yaml).")
-CAUSE(OWNER_RESTARTED, NULL, "{1} uses a network namespace that {3} left when it was restarted", "{2} restart {1}")
-CAUSE(DISCONNECTED, NULL, "{client} is on no network", "{1} network connect {2} {client}")
-CAUSE(MODE_NONE, NULL, "{1} is on no network: it was started with --network none",
+CAUSE(OWNER_RESTARTED, NULL, COMMAND, "{1} uses a network namespace that {3} left when it was restarted", "{2} restart {1}")
+CAUSE(DISCONNECTED, NULL, COMMAND, "{client} is on no network", "{1} network connect {2} {client}")
+CAUSE(MODE_NONE, NULL, COMMAND, "{1} is on no network: it was started with --network none",
       "docker network disconnect none {1} && docker network connect {2} {1}")
-CAUSE(MODE_NONE_FIXED, NULL, "{1} is on no network: it was started with --network none", "Start it with --network {2} instead.")
-CAUSE(TARGET_DISCONNECTED, NULL, "{2} is on no network", "{1}")
-CAUSE(TARGET_ON_HOST, NULL, "{1} uses the host's network, so its name does not resolve", "Use {2} instead of {host}.")
-CAUSE(TARGET_JOINED, NULL, "{1} uses the network namespace of {2}, so its own name does not resolve", "Use {3} instead of {host}.")
-CAUSE(NAME_HOST_MODE, NULL, "{client} uses the host's network, where names of containers such as {host} do not resolve",
+CAUSE(MODE_NONE_FIXED, NULL, ADVICE, "{1} is on no network: it was started with --network none", "Start it with --network {2} instead.")
+CAUSE(TARGET_DISCONNECTED, NULL, COMMAND, "{2} is on no network", "{1}")
+CAUSE(TARGET_ON_HOST, NULL, ADVICE, "{1} uses the host's network, so its name does not resolve", "Use {2} instead of {host}.")
+CAUSE(TARGET_JOINED, NULL, ADVICE, "{1} uses the network namespace of {2}, so its own name does not resolve", "Use {3} instead of {host}.")
+CAUSE(NAME_HOST_MODE, NULL, ADVICE, "{client} uses the host's network, where names of containers such as {host} do not resolve",
       "Use a published port at localhost, or the address {1}.")
-CAUSE(NAME_NOT_ALIAS, NULL, "{1} is not called {host} on {2}, the network that it shares with {client}", "Use {1} instead of {host}.")
-CAUSE(NAME_SERVICE_LOST, NULL, "{1} lacks its service's name {host} on {2}: it was connected again, as by `compose up` after a network's change",
+CAUSE(NAME_NOT_ALIAS, NULL, ADVICE, "{1} is not called {host} on {2}, the network that it shares with {client}", "Use {1} instead of {host}.")
+CAUSE(NAME_SERVICE_LOST, NULL, ADVICE, "{1} lacks its service's name {host} on {2}: it was connected again, as by `compose up` after a network's change",
       "Run `{3} compose down` and `{3} compose up -d` in the directory of compose.yaml.")
-NOTE(COMPOSE_NAME_LOST, NULL, "{1} lacks its service's name {3} on {2}: it was connected again, as by `compose up` after a network's change",
+NOTE(COMPOSE_NAME_LOST, NULL, ADVICE, "{1} lacks its service's name {3} on {2}: it was connected again, as by `compose up` after a network's change",
      "Run `docker compose down` and `docker compose up -d` in the directory of compose.yaml.")
-CAUSE(NAME_ENGINE_NETWORK, NULL, "{client} and {2} share only {4}'s network {3}, on which names of containers do not resolve", "{1}")
-CAUSE(NAME_APART, NULL, "{host} is on the network{2} {3} only, and {client} is not", "{1}")
-CAUSE(ENGINE_KEEPS_APART, NULL, "a rule of {4} drops the packet (chain {5}): {client} and {server} are on different networks, {2} and {3}",
+CAUSE(NAME_ENGINE_NETWORK, NULL, COMMAND, "{client} and {2} share only {4}'s network {3}, on which names of containers do not resolve", "{1}")
+CAUSE(NAME_APART, NULL, COMMAND, "{host} is on the network{2} {3} only, and {client} is not", "{1}")
+CAUSE(ENGINE_KEEPS_APART, NULL, COMMAND, "a rule of {4} drops the packet (chain {5}): {client} and {server} are on different networks, {2} and {3}",
       "{1}")
-CAUSE(CONNECT, NULL, "", "{1} network connect {2} {3}")
-CAUSE(CONNECT_AS, NULL, "", "{1} network connect --alias {4} {2} {3}")
-CAUSE(CONNECT_BOTH, NULL, "", "heddle network create NETWORK && {1} network connect NETWORK {2} && {3} network connect --alias {5} NETWORK {4}")
+CAUSE(CONNECT, NULL, COMMAND, "", "{1} network connect {2} {3}")
+CAUSE(CONNECT_AS, NULL, COMMAND, "", "{1} network connect --alias {4} {2} {3}")
+CAUSE(CONNECT_BOTH, NULL, COMMAND, "", "heddle network create NETWORK && {1} network connect NETWORK {2} && {3} network connect --alias {5} NETWORK {4}")
 
 /* ---- host-port.c: a port of this host that is not forwarded --------------------------------------------------------------- */
 
-CAUSE(PORT_IN_USE, NULL, "{1} could not start: {5} already uses port {3}/{4} of this host",
+CAUSE(PORT_IN_USE, NULL, ADVICE, "{1} could not start: {5} already uses port {3}/{4} of this host",
       "Free the port and run `{2} start {1}`, or publish another port or address.")
-CAUSE(PORT_HOST_MODE, NULL, "{1} uses the host's network, so its -p {port}:{2} has no effect", "Use port {2}.")
-CAUSE(PORT_INTERNAL, NULL, "port {port} of {1} is not published: its network {3} is internal", "{2} network connect NETWORK {1}")
-CAUSE(PORT_ON_MACVLAN, NULL, "-p has no effect for {1}: its network {2} is a macvlan or ipvlan",
+CAUSE(PORT_HOST_MODE, NULL, ADVICE, "{1} uses the host's network, so its -p {port}:{2} has no effect", "Use port {2}.")
+CAUSE(PORT_INTERNAL, NULL, COMMAND, "port {port} of {1} is not published: its network {3} is internal", "{2} network connect NETWORK {1}")
+CAUSE(PORT_ON_MACVLAN, NULL, ADVICE, "-p has no effect for {1}: its network {2} is a macvlan or ipvlan",
       "Use the container's own address, or connect it to a bridge network, too.")
-CAUSE(PORT_IGNORED, NULL, "{1} requests port {port}, but {2} does not list it as published", "Connect the container to a bridge network.")
-CAUSE(PODMAN_PORT_LOST, NULL, "port {port} is published for {1}, but no DNAT rule translates it", "podman network reload {1}")
-CAUSE(HOST_NO_PROGRAM, NULL, "port {port} is closed: no program of this host listens there", "Start the program on this host.")
-CAUSE(HOST_NO_PROGRAM_BUT, NULL, "port {port} is closed: no program of this host listens there",
+CAUSE(PORT_IGNORED, NULL, ADVICE, "{1} requests port {port}, but {2} does not list it as published", "Connect the container to a bridge network.")
+CAUSE(PODMAN_PORT_LOST, NULL, COMMAND, "port {port} is published for {1}, but no DNAT rule translates it", "podman network reload {1}")
+CAUSE(HOST_NO_PROGRAM, NULL, ADVICE, "port {port} is closed: no program of this host listens there", "Start the program on this host.")
+CAUSE(HOST_NO_PROGRAM_BUT, NULL, ADVICE, "port {port} is closed: no program of this host listens there",
       "Start the program on this host. Or use {1}:{port}: that container listens on the port.")
-CAUSE(PORT_ELSEWHERE, NULL, "port {port} is not published: port {port} of {1} is published as port {2} of this host",
+CAUSE(PORT_ELSEWHERE, NULL, ADVICE, "port {port} is not published: port {port} of {1} is published as port {2} of this host",
       "Use port {2}, or start {1} with -p {port}:{port}.")
-CAUSE(PORT_SWAPPED, NULL, "port {port} is not published: {1} has -p {2}:{port}, in which {2} is the host's port",
+CAUSE(PORT_SWAPPED, NULL, ADVICE, "port {port} is not published: {1} has -p {2}:{port}, in which {2} is the host's port",
       "Use port {2}, or start {1} with -p {port}:{2}.")
-CAUSE(PORT_NOT_PUBLISHED_BY, NULL, "port {port} is not published: {1} listens on that port, but only inside its container",
+CAUSE(PORT_NOT_PUBLISHED_BY, NULL, ADVICE, "port {port} is not published: {1} listens on that port, but only inside its container",
       "Start {1} with -p {port}:{port}{2}.")
 
 /* ---- client-interfaces.c, route.c: interfaces, networks and published ports on the way --------------------------------------------------- */
 
-CAUSE(LINK_DOWN, NULL, "{1} of {client} is down{2}", "heddle repair {client}")
-CAUSE(OWN_LINK_DOWN, NULL, "{1} of {client} is down", "Restart the container, which restores its routes, too.")
-CAUSE(LO_DOWN, NULL, "lo of {client} is down", "{in-client} ip link set lo up")
-CAUSE(NO_NETWORK, NULL, "{client} is on no network", "heddle attach --network NETWORK {client}")
-CAUSE(NO_PORT, NULL, "{target} needs a port", "Add the port, as in db:5432.")
-CAUSE(NO_FAMILY, NULL, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
-CAUSE(PORT_UNPUBLISHED, NULL, "port {port} is not published, and no program of this host listens there",
+CAUSE(LINK_DOWN, NULL, REPAIR, "{1} of {client} is down{2}", "heddle repair {client}")
+CAUSE(OWN_LINK_DOWN, NULL, ADVICE, "{1} of {client} is down", "Restart the container, which restores its routes, too.")
+CAUSE(LO_DOWN, NULL, INSIDE, "lo of {client} is down", "{in-client} ip link set lo up")
+CAUSE(NO_NETWORK, NULL, COMMAND, "{client} is on no network", "heddle attach --network NETWORK {client}")
+CAUSE(NO_PORT, NULL, ADVICE, "{target} needs a port", "Add the port, as in db:5432.")
+CAUSE(NO_FAMILY, NULL, ADVICE, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
+CAUSE(PORT_UNPUBLISHED, NULL, ADVICE, "port {port} is not published, and no program of this host listens there",
       "Start the container with -p {port}:PORT.")
-CAUSE(PORT_NOT_VISIBLE, NULL,
+CAUSE(PORT_NOT_VISIBLE, NULL, ADVICE,
       "none of your containers publishes port {port}, and only root can see whether a service or another user's container has it",
       "Run heddle why as root. If the port is free, start your container with -p {port}:PORT.")
-CAUSE(PORT_ENDED, NULL, "port {port} was published for {1}, a container of {2} that stopped at {3}", "{2} start {1}")
-CAUSE(PORT_OTHER_PROTO, NULL, "port {port} is published for {1}, not for {proto}", "Start the container with -p {port}:{2}/{proto}, too.")
-CAUSE(PORT_OTHER_ADDRESS, NULL, "port {port} is published on {1} only, for {3}", "Start {3} with -p {port}:{2}.")
-CAUSE(PORT_WITHOUT_IPV6, NULL, "port {port} is published for {1}, which has no IPv6 address, and heddle-ports does not relay this client",
+CAUSE(PORT_ENDED, NULL, COMMAND, "port {port} was published for {1}, a container of {2} that stopped at {3}", "{2} start {1}")
+CAUSE(PORT_OTHER_PROTO, NULL, ADVICE, "port {port} is published for {1}, not for {proto}", "Start the container with -p {port}:{2}/{proto}, too.")
+CAUSE(PORT_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {1} only, for {3}", "Start {3} with -p {port}:{2}.")
+CAUSE(PORT_WITHOUT_IPV6, NULL, ADVICE, "port {port} is published for {1}, which has no IPv6 address, and heddle-ports does not relay this client",
       "Connect over IPv4, or give the container a network with IPv6. heddle-portmap(8) lists the clients that are relayed.")
-CAUSE(ONLY_IPV4_CONNECTS, NULL, "{4}{5}IPv6 clients do not connect to {3}: {2}", "{1}")
-CAUSE(ONLY_IPV6_CONNECTS, NULL, "{2}. IPv6 clients do connect, to {3}", "{1}")
-CAUSE(RELAY_FILTERED, NULL,
+CAUSE(ONLY_IPV4_CONNECTS, NULL, COMMAND, "{4}{5}IPv6 clients do not connect to {3}: {2}", "{1}")
+CAUSE(ONLY_IPV6_CONNECTS, NULL, COMMAND, "{2}. IPv6 clients do connect, to {3}", "{1}")
+CAUSE(RELAY_FILTERED, NULL, ADVICE,
       "port {port} is published for a container without IPv6, and IPv6 clients are not relayed to it: they would bypass {1}, which can "
       "drop forwarded packets",
       "Create the container's network with --ipv6, so that the rule applies; or with -o relay=force, to relay anyway.")
-WARN(RELAY_CLOSED, NULL,
+WARN(RELAY_CLOSED, NULL, ADVICE,
      "port {2} of {3} is closed to IPv6 clients, like those of other containers without IPv6: relayed clients would bypass {1}, which "
      "can drop forwarded packets",
      "Create the container's network with --ipv6, so that the rule applies; with -o relay=force, to relay anyway; or with -o relay=off.")
-WARN(FASTPATH_FILTERED, NULL, "fastpath is off for network {1}: {2} may need to see every packet",
+WARN(FASTPATH_FILTERED, NULL, ADVICE, "fastpath is off for network {1}: {2} may need to see every packet",
      "If it only needs to see one packet per second of each connection, set fastpath to force.")
-WARN(FASTPATH_PROGRAMS_FILTERED, NULL, "fastpath has no BPF programs for network {1}: {2} may need to see every packet",
+WARN(FASTPATH_PROGRAMS_FILTERED, NULL, ADVICE, "fastpath has no BPF programs for network {1}: {2} may need to see every packet",
      "If it only needs to see one packet per second of each connection, set fastpath to force.")
-NOTE(FASTPATH_STATE, NULL, "fastpath of network {1}: the BPF programs are {2}; the flowtable is {3}", "")
-WARN(FASTPATH_STALE, NULL, "fastpath has not followed a change on this host: {1}", "heddle repair")
-WARN(FASTPATH_ACL, NULL,
+NOTE(FASTPATH_STATE, NULL, ADVICE, "fastpath of network {1}: the BPF programs are {2}; the flowtable is {3}", "")
+WARN(FASTPATH_STALE, NULL, REPAIR, "fastpath has not followed a change on this host: {1}", "heddle repair")
+WARN(FASTPATH_ACL, NULL, ADVICE,
      "fastpath has no BPF programs for network {1}: its ACLs would drop the RST that ends a connection after 2 GiB on the fast path",
      "Set net.netfilter.nf_conntrack_tcp_ignore_invalid_rst to 1, or set fastpath to force, which does that. It turns off conntrack's "
      "check of RST segments for the whole host.")
-WARN(FASTPATH_CONNTRACK, NULL,
+WARN(FASTPATH_CONNTRACK, NULL, ADVICE,
      "fastpath has no BPF programs for network {1}: br_netfilter is active, so conntrack would mark connections that use the fast path"
      " as invalid",
      "Set net.netfilter.nf_conntrack_tcp_be_liberal to 1, or set fastpath to force, which does that. It relaxes conntrack's TCP window "
      "check for the whole host.")
-WARN(FASTPATH_PLUGIN, NULL,
+WARN(FASTPATH_PLUGIN, NULL, ADVICE,
      "fastpath has no BPF programs for network {1}: the plugin {2} would conflict with the clsact qdisc that fastpath needs",
      "Put heddle's plugins first in the plugin path. Or, if network {1} does not use the plugin {2}, set fastpath to force.")
-WARN(FASTPATH_NOT_LOADED, NULL, "fastpath has no BPF programs for network {1}: {2}",
+WARN(FASTPATH_NOT_LOADED, NULL, ADVICE, "fastpath has no BPF programs for network {1}: {2}",
      "Containers work without fastpath. /run/cni/heddle.fastpath has the details; delete it to let the next container try again.")
-CAUSE(RELAY_STOPPED, NULL,
+CAUSE(RELAY_STOPPED, NULL, REPAIR,
       "port {port} is published for a container without IPv6, and heddle-ports, which relays IPv6 clients, does not run",
       "heddle repair")
-CAUSE(PORT_NOT_LED, NULL, "port {port} of this host is published for {server}, but packets are not forwarded to it (no DNAT)",
+CAUSE(PORT_NOT_LED, NULL, REPAIR, "port {port} of this host is published for {server}, but packets are not forwarded to it (no DNAT)",
       "heddle repair")
-CAUSE(PORT_NOT_AT_LOOPBACK, NULL, "this host does not forward {ip} to containers: net.ipv4.conf.{1}.route_localnet is 0",
+CAUSE(PORT_NOT_AT_LOOPBACK, NULL, COMMAND, "this host does not forward {ip} to containers: net.ipv4.conf.{1}.route_localnet is 0",
       "sysctl -w net/ipv4/conf/{1}/route_localnet=1")
-CAUSE(ADDRESS_FREE, NULL,
+CAUSE(ADDRESS_FREE, NULL, ADVICE,
       "no container has {ip}; it is in the subnet {2} of the network {1}, so {client} looks for it only on that network",
       "Use the container's name, because its address can change. If {ip} is another machine, give the network another subnet.")
-CAUSE(NOTHING_THERE, NULL, "nothing on the network {1} answers at {ip}", "Use the container's name, because its address can change.")
-CAUSE(SUBNET_OF_LAN, NULL, "the network {1} has the subnet {2}, so this host looks for {ip} among its containers, and none has it",
+CAUSE(NOTHING_THERE, NULL, ADVICE, "nothing on the network {1} answers at {ip}", "Use the container's name, because its address can change.")
+CAUSE(SUBNET_OF_LAN, NULL, COMMAND, "the network {1} has the subnet {2}, so this host looks for {ip} among its containers, and none has it",
       "ip route add {ip} via ROUTER")
-CAUSE(SUBNET_HIDES_LAN, NULL,
+CAUSE(SUBNET_HIDES_LAN, NULL, ADVICE,
       "the network {1} ({2}) overlaps the LAN of {3} ({4}), so neither this host nor its containers reach {5} on the LAN",
       "Remove the network {1}, and create it with another --subnet.")
-CAUSE(SUBNET_TWICE, NULL, "this host routes packets for {server} via {1}, which has the same subnet as the network {2}",
+CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {server} via {1}, which has the same subnet as the network {2}",
       "ip route replace {3} dev {4} src {5}")
-CAUSE(ROUTE_PAST, NULL, "this host routes packets for {server} via {1} instead of {2}, the bridge of its network",
+CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {server} via {1} instead of {2}, the bridge of its network",
       "ip route replace {3} dev {2}")
-CAUSE(SUBNET_TAKEN, NULL, "this host routes packets for {server} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
+CAUSE(SUBNET_TAKEN, NULL, COMMAND, "this host routes packets for {server} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
       "ip rule add to {3} lookup main priority 1")
-CAUSE(SOURCE_DIVERTED, NULL,
+CAUSE(SOURCE_DIVERTED, NULL, REPAIR,
       "rule {4} of `ip rule` routes the address of {1} via {2}, so the egress list of network {3} drops its packets as spoofed",
       "heddle repair")
-CAUSE(SOURCE_ROUTED_PAST, NULL,
+CAUSE(SOURCE_ROUTED_PAST, NULL, COMMAND,
       "this host routes the address of {1} via {2} instead of {5}, so the egress list of network {3} drops its packets as spoofed",
       "ip route replace {4} dev {5}")
-CAUSE(MACVLAN_OF_HOST, NULL, "{client} is on a macvlan of {1}, and macvlan containers cannot reach their own host",
+CAUSE(MACVLAN_OF_HOST, NULL, COMMAND, "{client} is on a macvlan of {1}, and macvlan containers cannot reach their own host",
       "ip link add heddle-shim link {1} type macvlan mode bridge && ip address add {ip}/32 dev heddle-shim && ip link set heddle-shim "
       "up && ip route add {2} dev heddle-shim")
-CAUSE(MACVLAN_TARGET, NULL,
+CAUSE(MACVLAN_TARGET, NULL, COMMAND,
       "{server} is on a macvlan of {1}, and this host cannot reach macvlan containers via their parent interface {1}",
       "ip link add heddle-shim link {1} type macvlan mode bridge && ip address add {2} dev heddle-shim && ip link set heddle-shim up &&"
       " ip route add {ip} dev heddle-shim")
-CAUSE(MACVLAN_NO_ROUTE, NULL, "{server} is on a macvlan of {1}, and this host has no route to it via heddle-shim",
+CAUSE(MACVLAN_NO_ROUTE, NULL, COMMAND, "{server} is on a macvlan of {1}, and this host has no route to it via heddle-shim",
       "ip route add {ip} dev heddle-shim")
 
 /* ---- macvlan-host-access.c: this host and heddle's macvlan networks --------------------------------------------------------- */
 
-CAUSE(HOST_ACCESS_OFF_CLIENT, NULL,
+CAUSE(HOST_ACCESS_OFF_CLIENT, NULL, COMMAND,
       "{client} is on a macvlan of {1}, and cannot reach its own host; with the option host-access, it reaches the host at an unused "
       "address of the LAN, such as {4}",
       "heddle network update -o host-access={3} {2}")
-CAUSE(HOST_ACCESS_OFF_SERVER, NULL,
+CAUSE(HOST_ACCESS_OFF_SERVER, NULL, COMMAND,
       "{server} is on a macvlan of {1}, and this host reaches it only with the option host-access, which takes an unused address of the "
       "LAN and also lets the network's containers reach this host",
       "heddle network update -o host-access={3} {2}")
-CAUSE(HOST_ACCESS_OTHER_ADDRESS, NULL, "{client} is on the macvlan network {1}, whose containers reach this host only at {2}",
+CAUSE(HOST_ACCESS_OTHER_ADDRESS, NULL, ADVICE, "{client} is on the macvlan network {1}, whose containers reach this host only at {2}",
       "Connect to {2} instead.")
-CAUSE(HOST_ACCESS_NO_ROUTE, NULL, "the network {1} has the option host-access, but this host's route to {server} is missing",
+CAUSE(HOST_ACCESS_NO_ROUTE, NULL, REPAIR, "the network {1} has the option host-access, but this host's route to {server} is missing",
       "heddle repair")
-WARN(HOST_ACCESS_WITHDRAWN, NULL, "host-access of network {1} is withdrawn, so this host and its containers do not reach each other: {2}",
+WARN(HOST_ACCESS_WITHDRAWN, NULL, REPAIR_ADVICE, "host-access of network {1} is withdrawn, so this host and its containers do not reach each other: {2}",
      "Free that address and run heddle repair, or choose another: heddle network update -o host-access=ADDRESS {1}")
-NOTE(HOST_ACCESS_IN_POOL, NULL, "Docker's own IPAM may give {2}, the host-access address of network {1}, to a container, which withdraws host access",
+NOTE(HOST_ACCESS_IN_POOL, NULL, ADVICE,
+     "Docker's own IPAM may give {2}, the host-access address of network {1}, to a container, which withdraws host access",
      "Choose an address outside Docker's --ip-range: heddle network update -o host-access=ADDRESS {1}")
-CAUSE(HOST_ACCESS_NO_PORTS, NULL,
+CAUSE(HOST_ACCESS_NO_PORTS, NULL, COMMAND,
       "{client} is on the macvlan network {1}, whose option host-access forwards nothing, so it does not lead to the published port of "
       "{server}; host-access-forward opens published ports to that network, and its containers to this host's bridge containers",
       "heddle network update -o host-access-forward=true {1}")
-CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL,
+CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL, COMMAND,
       "{2} is on the macvlan network {1}, whose option host-access is only for this host itself, not for {client}; host-access-forward "
       "opens that network to this host's bridge containers, and published ports to its containers",
       "heddle network update -o host-access-forward=true {1}")
-CAUSE(HOST_ACCESS_DROPS, NULL,
+CAUSE(HOST_ACCESS_DROPS, NULL, REPAIR_ADVICE,
       "host-access of the macvlan network {1} does not forward for {client}: host-access-forward serves only containers on the bridges of "
       "heddle, Docker and Podman",
       "Connect both to one network. If {client} is on a new network of Docker, run heddle repair.")
 
 /* ---- target-listeners.c: the program that should answer --------------------------------------------------------------------- */
 
-CAUSE(PAUSED, NULL, "{server} is paused: its programs do not run", "Resume it with its engine, or send its processes SIGCONT.")
-CAUSE(PAUSED_BY_ENGINE, NULL, "{server} is paused: its programs do not run", "{1} unpause {server}")
-CAUSE(QUEUE_FULL, NULL, "the program on port {1} of {server} accepts no connections: its listen queue is full",
+CAUSE(PAUSED, NULL, ADVICE, "{server} is paused: its programs do not run", "Resume it with its engine, or send its processes SIGCONT.")
+CAUSE(PAUSED_BY_ENGINE, NULL, COMMAND, "{server} is paused: its programs do not run", "{1} unpause {server}")
+CAUSE(QUEUE_FULL, NULL, ADVICE, "the program on port {1} of {server} accepts no connections: its listen queue is full",
       "Restart the program, or raise its listen backlog.")
-CAUSE(LOCALHOST, NULL, "{host} is {server} itself, where no program listens on port {1}",
+CAUSE(LOCALHOST, NULL, ADVICE, "{host} is {server} itself, where no program listens on port {1}",
       "Use the name of the container that runs the program.")
-CAUSE(LOCALHOST_MEANS, NULL, "{host} is {server} itself, where no program listens on port {1}; a program of {2} does listen on that port",
+CAUSE(LOCALHOST_MEANS, NULL, ADVICE, "{host} is {server} itself, where no program listens on port {1}; a program of {2} does listen on that port",
       "Use {3}:{1}.")
-CAUSE(ACCEPTS_AND_CLOSES, NULL, "the program on port {1} of {server} accepts the connection and closes it at once{2}{3}",
+CAUSE(ACCEPTS_AND_CLOSES, NULL, ADVICE, "the program on port {1} of {server} accepts the connection and closes it at once{2}{3}",
       "See that program's log and access rules; if it is a proxy, check its backend.")
-CAUSE(HANDSHAKE_FAILS, NULL, "{server} answers a SYN, but a complete connection fails: {1}", "")
-CAUSE(ON_LOOPBACK, NULL, "{1}{server} refuses: its program on port {2} listens on {3} only", "Make it listen on all addresses, 0.0.0.0.")
-CAUSE(ON_OTHER_ADDRESS, NULL, "{1}{server} refuses: its program on port {2} listens on another address",
+CAUSE(HANDSHAKE_FAILS, NULL, ADVICE, "{server} answers a SYN, but a complete connection fails: {1}", "")
+CAUSE(ON_LOOPBACK, NULL, ADVICE, "{1}{server} refuses: its program on port {2} listens on {3} only", "Make it listen on all addresses, 0.0.0.0.")
+CAUSE(ON_OTHER_ADDRESS, NULL, ADVICE, "{1}{server} refuses: its program on port {2} listens on another address",
       "Make it listen on all addresses, [::].")
-CAUSE(PORT_OF_HOST, NULL, "{port} is the host port that is published for {server}; the container port is {1}", "Use {host}:{1}.")
-CAUSE(WRONG_PORT, NULL,
+CAUSE(PORT_OF_HOST, NULL, ADVICE, "{port} is the host port that is published for {server}; the container port is {1}", "Use {host}:{1}.")
+CAUSE(WRONG_PORT, NULL, ADVICE,
       "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {3}",
       "Start the container with -p {port}:{2}.")
-CAUSE(NEXT_DOOR, NULL, "no program of {server} listens on port {port}",
+CAUSE(NEXT_DOOR, NULL, ADVICE, "no program of {server} listens on port {port}",
       "Start the program in {server}. Or use the name {1}: that container listens on the port, and {ip} may be its old address.")
-CAUSE(PROGRAM_OTHER_PROTO, NULL, "{1}no program of {server} listens on port {2}/{proto}, but one does on {2}/{3}",
+CAUSE(PROGRAM_OTHER_PROTO, NULL, ADVICE, "{1}no program of {server} listens on port {2}/{proto}, but one does on {2}/{3}",
       "Use {3}, also in -p, or make the program listen on {proto}, too.")
-CAUSE(PROGRAM_OTHER_PORT, NULL, "no program of {server} listens on port {port}, but on {1}", "Use {2}, or start the program on port {port}.")
-CAUSE(NO_PROGRAM, NULL, "{1}no program of {server} listens on port {2}{3}{4}", "Start the program there.")
+CAUSE(PROGRAM_OTHER_PORT, NULL, ADVICE, "no program of {server} listens on port {port}, but on {1}", "Use {2}, or start the program on port {port}.")
+CAUSE(NO_PROGRAM, NULL, ADVICE, "{1}no program of {server} listens on port {2}{3}{4}", "Start the program there.")
 
 /* ---- probe-result.c: what a reply or a timeout means -------------------------------------------------- */
 
-CAUSE(INTERNAL, NULL, "the network {1} is internal: nothing leaves it", "{2} network connect NETWORK {client}")
-CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, "{client} has no default route", "{1} restart {client}")
-CAUSE(NO_ROUTE6, NULL, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
-CAUSE(NO_DEFAULT_ROUTE, NULL, "{client} has no default route{1}", "heddle repair {client}")
-CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, "{client} has no {1} default route: the config of its network {2} has none",
+CAUSE(INTERNAL, NULL, COMMAND, "the network {1} is internal: nothing leaves it", "{2} network connect NETWORK {client}")
+CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, COMMAND, "{client} has no default route", "{1} restart {client}")
+CAUSE(NO_ROUTE6, NULL, ADVICE, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
+CAUSE(NO_DEFAULT_ROUTE, NULL, REPAIR, "{client} has no default route{1}", "heddle repair {client}")
+CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, ADVICE, "{client} has no {1} default route: the config of its network {2} has none",
       "Add a route to {3} under ipam.routes in that config, and restart the container.")
-CAUSE(NO_SOURCE_PORT, NULL, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
+CAUSE(NO_SOURCE_PORT, NULL, INSIDE, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
-CAUSE(ROUTE_SAYS_NO, NULL, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
-CAUSE(PART_MISSING, NULL, "the network {3} of {1} is incomplete: {2}", "heddle repair")
-CAUSE(INSIDE_CHANGED, NULL, "the network {3} of {1} is incomplete: {2}{4}", "heddle repair {1}")
-NOTE(CONTAINER_CLOSED, "attachments", "{1} may be closed on purpose on network {3}: only a repair that names it would reopen {2}",
+CAUSE(ROUTE_SAYS_NO, NULL, ADVICE, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
+CAUSE(PART_MISSING, NULL, REPAIR, "the network {3} of {1} is incomplete: {2}", "heddle repair")
+CAUSE(INSIDE_CHANGED, NULL, REPAIR, "the network {3} of {1} is incomplete: {2}{4}", "heddle repair {1}")
+NOTE(CONTAINER_CLOSED, "attachments", REPAIR, "{1} may be closed on purpose on network {3}: only a repair that names it would reopen {2}",
      "heddle repair {1}")
-NOTE(NETWORK_HELD, "held-networks", "the containers of network {1} keep the settings that they had before the upgrade, "
+NOTE(NETWORK_HELD, "held-networks", REPAIR, "the containers of network {1} keep the settings that they had before the upgrade, "
      "which differ from {2}: {3}: {4}",
      "heddle repair")
-CAUSE(OWN_WAY, WHY_OWN_ROUTE, "{client} routes the packet via {1}, an interface that it created itself, such as a VPN's",
+CAUSE(OWN_WAY, WHY_OWN_ROUTE, ADVICE, "{client} routes the packet via {1}, an interface that it created itself, such as a VPN's",
       "Exclude the target from the VPN: {in-client} ip route get {ip}")
-CAUSE(FORWARDS_NOTHING, "forwarding", "IP forwarding is disabled on this host: {1} is 0", "sysctl -w {1}=1")
-CAUSE(NO_MACHINE, NULL, "no machine on the LAN has {ip}", "Check that the machine is running.")
-CAUSE(NOTHING_ON_BRIDGE, NULL, "nothing on the bridge {1} answers ARP or neighbour discovery for {2}",
+CAUSE(FORWARDS_NOTHING, "forwarding", COMMAND, "IP forwarding is disabled on this host: {1} is 0", "sysctl -w {1}=1")
+CAUSE(NO_MACHINE, NULL, ADVICE, "no machine on the LAN has {ip}", "Check that the machine is running.")
+CAUSE(NOTHING_ON_BRIDGE, NULL, ADVICE, "nothing on the bridge {1} answers ARP or neighbour discovery for {2}",
       "For a container, use its name, because its address can change. For a machine, check that it is running.")
-CAUSE(NO_ROUTER, NULL, "the next router on the way to {ip} does not answer ARP or neighbour discovery", "Check that the router is running.")
-CAUSE(ROUTER_FINDS_NONE, NULL, "the router {1} reports that {ip} is unreachable", "Check that the machine is running.")
-CAUSE(PODMAN_NOT_MASQUERADED, NULL, "packets of {client} leave this host with the address {1}: no rule of Podman masquerades them",
+CAUSE(NO_ROUTER, NULL, ADVICE, "the next router on the way to {ip} does not answer ARP or neighbour discovery", "Check that the router is running.")
+CAUSE(ROUTER_FINDS_NONE, NULL, ADVICE, "the router {1} reports that {ip} is unreachable", "Check that the machine is running.")
+CAUSE(PODMAN_NOT_MASQUERADED, NULL, COMMAND, "packets of {client} leave this host with the address {1}: no rule of Podman masquerades them",
       "podman network reload {client}")
-CAUSE(DOCKER_NOT_MASQUERADED, NULL, "packets of {client} leave this host with the address {1}: no rule of Docker masquerades them",
+CAUSE(DOCKER_NOT_MASQUERADED, NULL, ADVICE, "packets of {client} leave this host with the address {1}: no rule of Docker masquerades them",
       "Restart dockerd, which writes its rules again unless \"iptables\" or the network's masquerading is turned off.")
-CAUSE(NOT_MASQUERADED, NULL,
+CAUSE(NOT_MASQUERADED, NULL, ADVICE,
       "packets of {client} leave this host with the address {1}, without masquerading, and get no reply from {ip}{2}",
       "Enable masquerading for the network, or add a return route on that machine.")
-CAUSE(POLICY_ROUTED, NULL,
+CAUSE(POLICY_ROUTED, NULL, COMMAND,
       "a routing rule (ip rule) sends packets of {client} out by {1}, where they get no reply; this host itself reaches {ip} by {2}",
       "ip {3} rule add priority 1 from {4} to {ip} lookup main")
-CAUSE(MACHINE_SILENT, NULL, "the packet leaves this host normally{1}{2}, and {ip} does not answer",
+CAUSE(MACHINE_SILENT, NULL, ADVICE, "the packet leaves this host normally{1}{2}, and {ip} does not answer",
       "Check that the machine is running, and that no firewall on the machine or on the path drops the packet.")
-CAUSE(ANSWER_ASTRAY, NULL, "{ip} answers, but a routing rule (ip rule) of this host sends the reply via {1}, not to {client}",
+CAUSE(ANSWER_ASTRAY, NULL, COMMAND, "{ip} answers, but a routing rule (ip rule) of this host sends the reply via {1}, not to {client}",
       "ip {3} rule add to {2} lookup main priority 1")
-CAUSE(MACHINE_REFUSES, NULL, "{server} itself refuses: no program listens on its port {port}", "Start the program there.")
-CAUSE(TASKS_REFUSE, NULL, "the tasks of {server} refuse: no program in them listens on port {1}", "Start the program there.")
-CAUSE(TTL, NULL, "the TTL of the packet to {ip} expires at {1}: there is a routing loop, or a rule sets a small TTL", "traceroute {ip}")
-CAUSE(ROUTER_KNOWS_NO_WAY, NULL, "{1} has no route to {ip}", "Add a route on that router.")
-CAUSE(ROUTER_REFUSES, NULL, "{1} refuses to forward the packet to {ip}", "Allow the connection in that router's firewall.")
-CAUSE(LARGE_PACKETS, NULL,
+CAUSE(MACHINE_REFUSES, NULL, ADVICE, "{server} itself refuses: no program listens on its port {port}", "Start the program there.")
+CAUSE(TASKS_REFUSE, NULL, ADVICE, "the tasks of {server} refuse: no program in them listens on port {1}", "Start the program there.")
+CAUSE(TTL, NULL, COMMAND, "the TTL of the packet to {ip} expires at {1}: there is a routing loop, or a rule sets a small TTL", "traceroute {ip}")
+CAUSE(ROUTER_KNOWS_NO_WAY, NULL, ADVICE, "{1} has no route to {ip}", "Add a route on that router.")
+CAUSE(ROUTER_REFUSES, NULL, ADVICE, "{1} refuses to forward the packet to {ip}", "Allow the connection in that router's firewall.")
+CAUSE(LARGE_PACKETS, NULL, COMMAND,
       "it connects, but packets of more than {1} bytes are lost on the way to {ip}, and no ICMP error reports the loss, so path MTU "
       "discovery fails",
       "heddle network create --opt com.docker.network.driver.mtu={1} NETWORK")
 
 /* ---- drop-counters.c: what no trace shows -------------------------------------------------------------------------------- */
 
-CAUSE(LEGACY_RULE, "legacy-iptables", "iptables-legacy, whose rules nft does not show, drops the packet: {1}{5}",
+CAUSE(LEGACY_RULE, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {1}{5}",
       "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT")
-CAUSE(LEGACY_POLICY, "legacy-iptables", "iptables-legacy, whose rules nft does not show, drops the packet: {1} (default policy)",
+CAUSE(LEGACY_POLICY, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {1} (default policy)",
       "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT && iptables-legacy -I {1} -m conntrack --ctstate "
       "ESTABLISHED --ctorigsrc {2} -j ACCEPT")
-CAUSE(QUEUE, NULL, "a tc qdisc on the interface {1} drops the packet: its queue is full", "tc qdisc del dev {1} root")
-CAUSE(RP_FILTER, "reverse-path", "this host drops packets that arrive on {1}, because the return route uses another interface (rp_filter)",
+CAUSE(QUEUE, NULL, COMMAND, "a tc qdisc on the interface {1} drops the packet: its queue is full", "tc qdisc del dev {1} root")
+CAUSE(RP_FILTER, "reverse-path", COMMAND, "this host drops packets that arrive on {1}, because the return route uses another interface (rp_filter)",
       "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
 
-CAUSE(FAR_ASTRAY, NULL, "clients behind the router of {1} may fail: this host sends replies to them via {2}, as it does with a VPN",
+CAUSE(FAR_ASTRAY, NULL, ADVICE, "clients behind the router of {1} may fail: this host sends replies to them via {2}, as it does with a VPN",
       "Mark the connections that arrive on {1}, and add a routing rule (ip rule) that sends their replies out through {1}.")
-CAUSE(FAR_FILTERED, NULL,
+CAUSE(FAR_FILTERED, NULL, COMMAND,
       "clients behind the router of {1} fail: this host drops their packets, because the return route uses another interface "
       "(rp_filter)",
       "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
-CAUSE(ANSWERS_ELSEWHERE, NULL,
+CAUSE(ANSWERS_ELSEWHERE, NULL, ADVICE,
       "a program that listens on all addresses of {server} may reply from {1}, which is not the address that {client} sent to",
       "Make the program listen on {ip}, or use {1}.")
 
 /* ---- neighbour-table.c: MAC addresses ----------------------------------------------------------------------------------------- */
 
-CAUSE(ADDRESS_TWICE, NULL, "{1} has the same address as {server}, {ip}, and {client} talks to {1}",
+CAUSE(ADDRESS_TWICE, NULL, ADVICE, "{1} has the same address as {server}, {ip}, and {client} talks to {1}",
       "Remove that address from {1}, and restart {1}.")
-CAUSE(WRONG_MAC, NULL, "{client} has a wrong MAC address for {server}, {1}", "{in-client} ip neigh del {ip} dev {2}")
-CAUSE(NO_ARP, NULL, "{1} of {server} answers no ARP request", "{in-server} ip link set {1} arp on")
-CAUSE(ICC_OFF, NULL, "the network {1} isolates its containers from each other: it was created with enable_icc=false",
+CAUSE(WRONG_MAC, NULL, INSIDE, "{client} has a wrong MAC address for {server}, {1}", "{in-client} ip neigh del {ip} dev {2}")
+CAUSE(NO_ARP, NULL, INSIDE, "{1} of {server} answers no ARP request", "{in-server} ip link set {1} arp on")
+CAUSE(ICC_OFF, NULL, ADVICE, "the network {1} isolates its containers from each other: it was created with enable_icc=false",
       "Connect both containers to a network without that option.")
-CAUSE(ARP_DROPPED, NULL, "ARP between {client} and {server} is dropped by a bridge filter rule",
+CAUSE(ARP_DROPPED, NULL, ADVICE, "ARP between {client} and {server} is dropped by a bridge filter rule",
       "Allow ARP; `nft list ruleset` and `ebtables -L` show the rules.")
-CAUSE(DISCOVERY_DROPPED, NULL, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
+CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
       "{in-server} ip6tables -I INPUT -s {1},fe80::/10 -p icmpv6 -j ACCEPT")
 
 /* ---- allow-list-steps.c, and doctor's allow-lists.c ------------------------------------------------------------------- */
 
-CAUSE(NOT_ON_ALLOW_LIST, NULL, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
-CAUSE(ALLOW_LIST_EXCEPTS, NULL, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
-CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, "the list allow-egress of network {1} does not let {client} resolve {host}",
+CAUSE(NOT_ON_ALLOW_LIST, NULL, COMMAND, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
+CAUSE(ALLOW_LIST_EXCEPTS, NULL, COMMAND, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
+CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, COMMAND, "the list allow-egress of network {1} does not let {client} resolve {host}",
       "heddle network update --allow-egress-add {2} {1}")
-CAUSE(ALLOW_NAME_ON_LAN, NULL,
+CAUSE(ALLOW_NAME_ON_LAN, NULL, COMMAND,
       "{host} resolves to {3} on the LAN, which the egress list of network {1} does not allow: a name without lan= opens only the internet",
       "heddle network update --allow-egress-add {2} {1}")
-CAUSE(DNS_SERVER_NOT_ON_LIST, NULL, "the egress list of network {1} refuses the queries of {client} to its name server {2}",
+CAUSE(DNS_SERVER_NOT_ON_LIST, NULL, COMMAND, "the egress list of network {1} refuses the queries of {client} to its name server {2}",
       "heddle network update --allow-egress-add {3} {1}")
-NOTE(DOCKER_DNS_REFUSED, NULL, "the egress list of network {2} refuses the queries of the Docker container {1} to its name server {3}",
+NOTE(DOCKER_DNS_REFUSED, NULL, COMMAND, "the egress list of network {2} refuses the queries of the Docker container {1} to its name server {3}",
      "heddle network update --allow-egress-add {4} {2}")
-NOTE(ALLOW_LIST_MARK_BIT, NULL, "network {1} sets {2} to 31, the bit of the packet mark that the allow-list of network {3} sets and clears",
+NOTE(ALLOW_LIST_MARK_BIT, NULL, ADVICE, "network {1} sets {2} to 31, the bit of the packet mark that the allow-list of network {3} sets and clears",
      "Choose another bit in {4}.")
-CAUSE(ALLOW_NAME_FULL, NULL, "the entry {2} in the egress list of network {1} holds {3} addresses, its limit, so lookups with new ones fail",
+CAUSE(ALLOW_NAME_FULL, NULL, ADVICE, "the entry {2} in the egress list of network {1} holds {3} addresses, its limit, so lookups with new ones fail",
       "Replace it by several narrower entries, or by a CIDR.")
-CAUSE(ALLOW_NAME_EXPIRED, NULL,
+CAUSE(ALLOW_NAME_EXPIRED, NULL, ADVICE,
       "the address {3} of {2} has expired from the egress list of network {1}: it lasts an hour after its last connection",
       "Make the program look the name up again, for example by restarting it.")
-CAUSE(NOT_ON_ACL, NULL, "the {1} list of network {2} has no rule for {3} and port {4}", "Add such a rule to the firewall's key {1} in {5}.")
-CAUSE(ALLOW_LIST_SOURCE, NULL, "a network with an egress list drops packets from {1}, which this host does not route to that network",
+CAUSE(NOT_ON_ACL, NULL, ADVICE, "the {1} list of network {2} has no rule for {3} and port {4}", "Add such a rule to the firewall's key {1} in {5}.")
+CAUSE(ALLOW_LIST_SOURCE, NULL, ADVICE, "a network with an egress list drops packets from {1}, which this host does not route to that network",
       "Send from the container's own address.")
-CAUSE(ALLOW_LIST_FILTER, NULL,
+CAUSE(ALLOW_LIST_FILTER, NULL, REPAIR,
       "the allow-list of network {1} is missing from nftables, so the tc filter on its bridge {2} drops all that its containers send to or "
       "through this host",
       "heddle repair")
-NOTE(ALLOW_LIST_AUDIT, NULL, "the allow-lists of network {1} block nothing: they are in audit mode", "heddle network update --opt-rm allow-mode {1}")
-NOTE(ALLOW_LIST_BYPASS, NULL, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
+NOTE(ALLOW_LIST_AUDIT, NULL, COMMAND,
+     "the allow-lists of network {1} block nothing: they are in audit mode", "heddle network update --opt-rm allow-mode {1}")
+NOTE(ALLOW_LIST_BYPASS, NULL, ADVICE, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
      "Give that network an egress list too, or make it internal.")
-CAUSE(TUNNEL_DOWN, NULL, "the tunnel is down: the egress list of network {1} allows what leaves by {2}, and that interface {3}",
+CAUSE(TUNNEL_DOWN, NULL, ADVICE, "the tunnel is down: the egress list of network {1} allows what leaves by {2}, and that interface {3}",
       "Start the tunnel.")
-CAUSE(TUNNEL_NOT_ROUTED, NULL, "the egress list of network {1} allows what leaves by {2}, but this host routes {3} by {4}",
+CAUSE(TUNNEL_NOT_ROUTED, NULL, ADVICE, "the egress list of network {1} allows what leaves by {2}, but this host routes {3} by {4}",
       "Route that address through the tunnel. An entry for it would let its traffic bypass the tunnel.")
-CAUSE(TUNNEL_NOT_HOST, NULL, "the egress list of network {1} allows only what leaves by {2}, and {3} is this host",
+CAUSE(TUNNEL_NOT_HOST, NULL, ADVICE, "the egress list of network {1} allows only what leaves by {2}, and {3} is this host",
       "Run that server in a container on the network. With an entry for this host, DNS queries could leave beside the tunnel.")
-CAUSE(TUNNEL_DNS_NOT_ROUTED, NULL, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
+CAUSE(TUNNEL_DNS_NOT_ROUTED, NULL, ADVICE, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
       "Choose a server behind the tunnel with heddle network update --dns-servers.")
-NOTE(TUNNEL_IS_DOWN, NULL, "the egress list of network {1} allows what leaves by {2}, but that interface {3}", "Start the tunnel.")
-WARN(TUNNEL_DNS_OF_HOST, NULL, "the DNS queries of network {1} can leave beside {2}: they go to this host's DNS servers",
+NOTE(TUNNEL_IS_DOWN, NULL, ADVICE, "the egress list of network {1} allows what leaves by {2}, but that interface {3}", "Start the tunnel.")
+WARN(TUNNEL_DNS_OF_HOST, NULL, ADVICE, "the DNS queries of network {1} can leave beside {2}: they go to this host's DNS servers",
      "Give the network a server behind the tunnel with heddle network update --dns-servers.")
-WARN(TUNNEL_DNS_UNBOUND, NULL, "the DNS queries of network {1} can leave beside {2}: an earlier release has set its egress list",
+WARN(TUNNEL_DNS_UNBOUND, NULL, COMMAND, "the DNS queries of network {1} can leave beside {2}: an earlier release has set its egress list",
      "heddle network update --allow-egress-rm dns {1} && heddle network update --allow-egress-add dns {1}")
-WARN(TUNNEL_DNS_UNBOUND_OUTSIDE, NULL, "the DNS queries of network {1} can leave beside {2}: this host routes its DNS server {3} by {4}",
+WARN(TUNNEL_DNS_UNBOUND_OUTSIDE, NULL, ADVICE, "the DNS queries of network {1} can leave beside {2}: this host routes its DNS server {3} by {4}",
      "With the tunnel up, choose a server behind it with heddle network update --dns-servers. Then run heddle doctor again.")
 /* A note, because the queries may still arrive: a tunnel takes them without a route in the main table. */
-NOTE(TUNNEL_DNS_OUTSIDE, NULL, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
+NOTE(TUNNEL_DNS_OUTSIDE, NULL, ADVICE, "the DNS queries of network {1} leave only by {2}, but this host routes its DNS server {3} by {4}",
      "If names do not resolve, choose a server behind the tunnel with heddle network update --dns-servers.")
-NOTE(TUNNEL_DNS_MIXED, NULL, "the DNS queries of network {1} can leave beside {2}: its egress list has other entries than dev= and dns",
+NOTE(TUNNEL_DNS_MIXED, NULL, ADVICE, "the DNS queries of network {1} can leave beside {2}: its egress list has other entries than dev= and dns",
      "Remove those entries, or add an unreachable route with a high metric for the network's DNS servers.")
-CAUSE(ALLOW_LIST_OTHER_DRIVER, NULL, "the network {1} enforces no list: its driver {2} ignores the option {3}",
+CAUSE(ALLOW_LIST_OTHER_DRIVER, NULL, ADVICE, "the network {1} enforces no list: its driver {2} ignores the option {3}",
       "Remove the network, and create it again with the driver heddle. In Compose, put `driver: heddle` next to driver_opts.")
-WARN(ALLOW_LIST_NO_GATEWAY, NULL,
+WARN(ALLOW_LIST_NO_GATEWAY, NULL, ADVICE,
      "the egress list of network {1} takes the {3} internet for lan, because the default route on {2} has no {3} gateway",
      "Give that route a gateway, or use CIDRs in place of internet, lan and names.")
 
 /* ---- blame-rule.c: rules of nftables and iptables; {1} is the fix where it is a rule, too ------------------------------ */
 
-CAUSE(RULE, "forward-chains", "{2} {3} {4}: table {5} {6}, chain {7}{8}{9}", "{1}")
-CAUSE(WHOLE_MARK, "forward-chains",
+CAUSE(RULE, "forward-chains", COMMAND, "{2} {3} {4}: table {5} {6}, chain {7}{8}{9}", "{1}")
+CAUSE(WHOLE_MARK, "forward-chains", ADVICE,
       "chain {1} of table {2} compares the whole packet mark with {3}, and heddle has added its own bit to that mark: {5}",
       "Make that rule compare with a mask: `meta mark & {4} == {3}` in nftables, `--mark {3}/{4}` in iptables.")
-CAUSE(RULE_INSIDE, NULL, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
-CAUSE(RULE_OF_PROGRAM, "forward-chains", "a rule of {2} {3} {4} in chain {5}", "{1}")
-CAUSE(RULE_OF_HEDDLE, NULL, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
-CAUSE(ROUTED_SUBNET_CLOSED, NULL, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
+CAUSE(RULE_INSIDE, NULL, INSIDE, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
+CAUSE(RULE_OF_PROGRAM, "forward-chains", COMMAND, "a rule of {2} {3} {4} in chain {5}", "{1}")
+/* Not a REPAIR: that restores heddle's rules also where other plugins attached the container. */
+CAUSE(RULE_OF_HEDDLE, NULL, COMMAND, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
+CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
       "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
-CAUSE(NETWORKS_APART, NULL, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
-CAUSE(NOT_FROM_OUTSIDE, NULL, "heddle lets other machines reach {server} at published ports only, not at its own address {ip}",
+CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
+CAUSE(NOT_FROM_OUTSIDE, NULL, ADVICE, "heddle lets other machines reach {server} at published ports only, not at its own address {ip}",
       "Publish the port with -p, and connect to an address of this host.")
-CAUSE(NO_ENDPOINTS, NULL, "the Kubernetes Service {1}/{2} has no endpoints: no ready pod matches its selector",
+CAUSE(NO_ENDPOINTS, NULL, COMMAND, "the Kubernetes Service {1}/{2} has no endpoints: no ready pod matches its selector",
       "kubectl -n {1} describe service {2}")
-CAUSE(PORT_DIVERTED, NULL,
+CAUSE(PORT_DIVERTED, NULL, COMMAND,
       "port {port} is published for {2}, but another DNAT rule comes first and sends its traffic to port {3} of {4}: table {5}, chain {6}",
       "{1}")
-CAUSE(DEPENDS_ON_CLIENT, NULL, "The answer depends on the client: {4} was tried, and chain {1} of table {2} drops by source address: {3}",
+CAUSE(DEPENDS_ON_CLIENT, NULL, ADVICE, "The answer depends on the client: {4} was tried, and chain {1} of table {2} drops by source address: {3}",
       "Try the client's address: heddle why ADDRESS {target}")
-CAUSE(DOCKER_POLICY_OTHER, "forward-chains", "Docker's policy \"drop\" of iptables' chain FORWARD drops {2}", "{1}")
-CAUSE(OF_AGENT, NULL, "{2}", "{1}")
-CAUSE(POLICY, NULL, "a NetworkPolicy of the cluster {1} {2}: {3}",
+CAUSE(DOCKER_POLICY_OTHER, "forward-chains", COMMAND, "Docker's policy \"drop\" of iptables' chain FORWARD drops {2}", "{1}")
+CAUSE(OF_AGENT, NULL, ADVICE, "{2}", "{1}")
+CAUSE(POLICY, NULL, ADVICE, "a NetworkPolicy of the cluster {1} {2}: {3}",
       "Allow the connection in a NetworkPolicy: heddle why NAMESPACE/POD NAMESPACE/POD:PORT says more.")
-CAUSE(FIREWALLD, "firewalld", "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
-CAUSE(UFW, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
-CAUSE(UFW_FORWARD, "forward-chains", "ufw {1} packets to port {3} of {5} (chain {4})",
+CAUSE(FIREWALLD, "firewalld", REPAIR, "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
+CAUSE(UFW, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
+CAUSE(UFW_FORWARD, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})",
       "ufw route allow proto {proto} from {6} to {2} port {3}")
-CAUSE(DOCKER_POLICY, "forward-chains", "Docker's policy \"drop\" of iptables' chain FORWARD drops {1}", "heddle repair")
-WARN(DOCKER_POLICY_LEFT, "docker-rules",
+CAUSE(DOCKER_POLICY, "forward-chains", REPAIR, "Docker's policy \"drop\" of iptables' chain FORWARD drops {1}", "heddle repair")
+WARN(DOCKER_POLICY_LEFT, "docker-rules", ADVICE,
      "the policy \"drop\" of {1}' chain FORWARD cuts off Docker's own bridges: dockerd has the nftables backend, which adds no rules "
      "there. The iptables backend leaves that policy behind",
      "Run `{1} -P FORWARD ACCEPT`. This host then routes between all its interfaces, so first add rules against what it should not forward.")
-NOTE(DOCKER_USER_UNUSED, "docker-rules",
+NOTE(DOCKER_USER_UNUSED, "docker-rules", ADVICE,
      "the rules in {1}' chain DOCKER-USER have no effect: dockerd has the nftables backend, and no rule jumps to that chain",
      "Move them to a forward chain of your own nftables table, or run `{1} -I FORWARD -j DOCKER-USER` at each boot.")
-CAUSE(RULE_OF_DOCKER_TABLE, NULL, "a rule of Docker {1} {2} in chain {3} of its table docker-bridges",
+CAUSE(RULE_OF_DOCKER_TABLE, NULL, ADVICE, "a rule of Docker {1} {2} in chain {3} of its table docker-bridges",
       "Publish the port with -p and connect to an address of this host, or put the client on the server's network.")
-CAUSE(DOCKER_BRIDGE_BROKEN, NULL, "Docker's bridge {2} of {1} {3}, as after `nmcli networking off`",
+CAUSE(DOCKER_BRIDGE_BROKEN, NULL, ADVICE, "Docker's bridge {2} of {1} {3}, as after `nmcli networking off`",
       "Restart dockerd, which sets up its bridges again, and then the container.")
-CAUSE(DOCKER_PORT_UNPLUGGED, NULL, "{2}, this host's end of the interface of {1}, {3}, as after `nmcli networking off`",
+CAUSE(DOCKER_PORT_UNPLUGGED, NULL, ADVICE, "{2}, this host's end of the interface of {1}, {3}, as after `nmcli networking off`",
       "Restart the container.")
-CAUSE(ICMP_DROPPED, NULL,
+CAUSE(ICMP_DROPPED, NULL, COMMAND,
       "it connects, but packets of more than {2} bytes are lost on the way to {ip}: chain {3} of table {4} drops the ICMP error that "
       "reports the path MTU to {client}",
       "{1}")
-CAUSE(TRANSLATED, NULL,
+CAUSE(TRANSLATED, NULL, COMMAND,
       "an SNAT rule changes the source address to {2}, and replies to that address do not reach this host: table {3}, chain {4}",
       "{1}")
-CAUSE(LED_AWAY, NULL, "a DNAT rule of this host redirects the packet to port {3} of {2}, which does not answer: table {4}, chain {5}",
+CAUSE(LED_AWAY, NULL, COMMAND, "a DNAT rule of this host redirects the packet to port {3} of {2}, which does not answer: table {4}, chain {5}",
       "{1}")
-CAUSE(NOT_TRACKED, NULL, "a rule takes port {port} out of connection tracking (notrack), which published ports need: table {2}, chain {3}",
+CAUSE(NOT_TRACKED, NULL, COMMAND, "a rule takes port {port} out of connection tracking (notrack), which published ports need: table {2}, chain {3}",
       "{1}")
 
 /* ---- route.c: this host's routes ------------------------------------------------------------------------------------ */
 
-CAUSE(HOST_WITHOUT_ROUTE, NULL, "this host has no route to {ip}", "ip route add default via ROUTER")
-CAUSE(ROUTERS_IGNORED, NULL, "this host has no route to {ip}: it forwards IPv6, and therefore ignores router advertisements on {1}",
+CAUSE(HOST_WITHOUT_ROUTE, NULL, COMMAND, "this host has no route to {ip}", "ip route add default via ROUTER")
+CAUSE(ROUTERS_IGNORED, NULL, COMMAND, "this host has no route to {ip}: it forwards IPv6, and therefore ignores router advertisements on {1}",
       "sysctl -w net/ipv6/conf/{1}/accept_ra=2")
-CAUSE(UPLINK_DOWN, NULL, "this host has no route to {ip}: its interface {1} is down", "ip link set {1} up")
-CAUSE(ASTRAY, NULL, "{ip} is in the network of {1}, but another route, such as that of a VPN, sends it via {2}",
+CAUSE(UPLINK_DOWN, NULL, COMMAND, "this host has no route to {ip}: its interface {1} is down", "ip link set {1} up")
+CAUSE(ASTRAY, NULL, ADVICE, "{ip} is in the network of {1}, but another route, such as that of a VPN, sends it via {2}",
       "Remove that route, or exclude the target from the VPN: ip route get {ip}")
-CAUSE(RULE_OF_ROUTES, NULL, "a routing rule (ip rule) blocks packets from {client} to {ip}, although this host itself has a route",
+CAUSE(RULE_OF_ROUTES, NULL, COMMAND, "a routing rule (ip rule) blocks packets from {client} to {ip}, although this host itself has a route",
       "ip {2} rule add priority 1 from {1} to {ip} lookup main")
-CAUSE(HOST_ROUTE_SAYS_NO, NULL, "this host has a route of type {1} to {ip}", "Remove it: ip {2} route show table all type {1}")
-CAUSE(IPSEC, NULL, "an IPsec policy on this host blocks packets to {ip}",
+CAUSE(HOST_ROUTE_SAYS_NO, NULL, ADVICE, "this host has a route of type {1} to {ip}", "Remove it: ip {2} route show table all type {1}")
+CAUSE(IPSEC, NULL, ADVICE, "an IPsec policy on this host blocks packets to {ip}",
       "Add an exception for the container; `ip xfrm policy` lists the policies.")
-CAUSE(LINK_FORWARDS_NOTHING, "forwarding", "this host does not forward packets from {1}: forwarding is off for that interface",
+CAUSE(LINK_FORWARDS_NOTHING, "forwarding", COMMAND, "this host does not forward packets from {1}: forwarding is off for that interface",
       "sysctl -w net/{2}/conf/{1}/forwarding=1")
 
 /* ---- remote-node.c: a target on another host of the cluster ------------------------------------------------------------ */
 
-CAUSE(TUNNEL_DROPPED, NULL, "this host drops the tunnel's packets{2}{3}, udp port {vxlan}: chain {5} of table {6}{4}", "{1}")
-CAUSE(DROPPED_THERE, NULL, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {=1}")
-CAUSE(TUNNEL_LOST, NULL, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there",
+CAUSE(TUNNEL_DROPPED, NULL, COMMAND, "this host drops the tunnel's packets{2}{3}, udp port {vxlan}: chain {5} of table {6}{4}", "{1}")
+CAUSE(DROPPED_THERE, NULL, ADVICE, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {=1}")
+CAUSE(TUNNEL_LOST, NULL, ADVICE, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there",
       "Open UDP port {vxlan} between the two hosts.")
-CAUSE(TUNNEL_OFFLOAD, NULL,
+CAUSE(TUNNEL_OFFLOAD, NULL, COMMAND,
       "{host} is on node {1} ({2}) and answers ping through the tunnel, so UDP port {vxlan} is open, but this packet is lost: the checksum "
       "offload of some NICs, such as vmxnet3, corrupts TCP and UDP inside VXLAN. Turn it off on both hosts",
       "ethtool -K {3} tx-checksum-ip-generic off")
-CAUSE(NODE_PATH_FAULT, NULL, "{host} is on node {1}, which this host cannot reach: {2}", "ip route get {3}")
+CAUSE(NODE_PATH_FAULT, NULL, COMMAND, "{host} is on node {1}, which this host cannot reach: {2}", "ip route get {3}")
 /* A rule in that filter would let others pose as a member, so none is suggested. */
-CAUSE(VXLAN_FILTER, NULL,
+CAUSE(VXLAN_FILTER, NULL, COMMAND,
       "heddle's own VXLAN filter drops the tunnel's packets {1} node {2} ({3}), because it does not expect them on that interface{4}",
       "ip route get {3}")
-CAUSE(VXLAN_FILTER_THERE, NULL,
+CAUSE(VXLAN_FILTER_THERE, NULL, ADVICE,
       "heddle's own VXLAN filter on the other host, {1}, drops the packet, because it does not expect this host's packets on that interface",
       "On {1}: heddle doctor")
-CAUSE(VXLAN_FILTER_OTHER, NULL, "heddle's own VXLAN filter drops the packet, in chain {1}: only the cluster's hosts may send VXLAN of its networks",
+CAUSE(VXLAN_FILTER_OTHER, NULL, ADVICE, "heddle's own VXLAN filter drops the packet, in chain {1}: only the cluster's hosts may send VXLAN of its networks",
       "See `heddle cluster status` for these hosts, and for faults of the paths to them.")
-CAUSE(WIREGUARD_DROPPED, NULL,
+CAUSE(WIREGUARD_DROPPED, NULL, COMMAND,
       "the network {2} is encrypted, and this host drops WireGuard's packets {3} {4}, UDP port {5}: chain {6} of table {7}{8}", "{1}")
-CAUSE(WIREGUARD_LOST, NULL,
+CAUSE(WIREGUARD_LOST, NULL, ADVICE,
       "{host} is on node {1} ({2}), and the WireGuard packets of the encrypted network {3} do not reach that node: UDP ports {6} and {7}",
       "On {1}: heddle why {4} {5}:{6}/udp")
-CAUSE(NETD_SILENT_THERE, NULL,
+CAUSE(NETD_SILENT_THERE, NULL, ADVICE,
       "{host} is on node {1} ({2}), which answers ping, but its netd does not answer: netd is stopped, or a firewall closes its port",
       "On {1}: heddle doctor")
-CAUSE(ENTRY_WITHOUT_NETD, NULL,
+CAUSE(ENTRY_WITHOUT_NETD, NULL, NETD_START_ADVICE,
       "this host has no FDB entry that sends {ip} into the tunnel of the network {1}, and netd, which writes these entries, does not "
       "answer",
       "Start heddle-netd.service.")
-CAUSE(TUNNEL_ENTRY, NULL,
+CAUSE(TUNNEL_ENTRY, NULL, NETD_START,
       "{host} is on node {1} ({2}), and this host does not send its packets into the tunnel: the FDB entry for {host} is lost",
       "systemctl restart heddle-netd")
-CAUSE(TUNNEL_LOST_THERE, NULL,
+CAUSE(TUNNEL_LOST_THERE, NULL, ADVICE,
       "the tunnel's packets reach the host {1} ({2}), and are lost there, although no rule that nft shows drops them",
       "On {1}: heddle doctor")
-CAUSE(SILENT_THERE, NULL,
+CAUSE(SILENT_THERE, NULL, ADVICE,
       "the packet reaches the host of {host}, {1}, but {host} does not answer: its interface is down, or a firewall inside it drops the"
       " packet",
       "On {1}: heddle why host {2}:{3}{4}")
-CAUSE(TUNNEL_CLOSED, NULL,
+CAUSE(TUNNEL_CLOSED, NULL, ADVICE,
       "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are dropped on that node or on the way",
       "On {1}: {3} -I INPUT -s {4} -p udp --dport {vxlan} -j ACCEPT")
-CAUSE(HOST_SILENT, NULL, "the host of {host}, {1} ({2}), does not answer: it is down or disconnected",
+CAUSE(HOST_SILENT, NULL, ADVICE, "the host of {host}, {1} ({2}), does not answer: it is down or disconnected",
       "Check that {1} is running: ping -c 3 {2}")
-CAUSE(HOST_UNREACHABLE, NULL, "{host} is on node {1} ({2}), which is running, but this host cannot reach it",
+CAUSE(HOST_UNREACHABLE, NULL, ADVICE, "{host} is on node {1} ({2}), which is running, but this host cannot reach it",
       "Check the routes and firewalls between this host and {1}: traceroute {2}")
-CAUSE(NOT_ON_NETWORK, NULL, "no container of the network {1} has {2}", "Use the container's name, because its address can change.")
-CAUSE(NODE_DEAD, NULL,
+CAUSE(NOT_ON_NETWORK, NULL, ADVICE, "no container of the network {1} has {2}", "Use the container's name, because its address can change.")
+CAUSE(NODE_DEAD, NULL, ADVICE,
       "no container of the network {3} is known to have {1}, but the host {2} does not answer, and may run a container with that address",
       "`heddle node ls` lists the hosts.")
-CAUSE(NODE_CUT_OFF, NULL, "no reachable host has a container with the address {2}: {3}", "{1}")
-CAUSE(NO_PATH, NULL, "{host} is on node {2}, which this host cannot reach: {3}", "{1}")
-CAUSE(TUNNEL_LARGE, NULL,
+CAUSE(NODE_CUT_OFF, NULL, COMMAND, "no reachable host has a container with the address {2}: {3}", "{1}")
+CAUSE(NO_PATH, NULL, COMMAND, "{host} is on node {2}, which this host cannot reach: {3}", "{1}")
+CAUSE(TUNNEL_LARGE, NULL, ADVICE,
       "it connects, but packets of more than {1} bytes of the network {2} are lost between this host and {3} ({4}): with the tunnel's "
       "headers they exceed the path MTU",
       "Raise the MTU between the two hosts, or create the network with --opt com.docker.network.driver.mtu={1}.")
 
 /* ---- service-vip.c: services ---------------------------------------------------------------------------------------------- */
 
-CAUSE(SERVICE_OTHER_ADDRESS, NULL, "port {port} is published on {1} only, for the service {2}",
+CAUSE(SERVICE_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {1} only, for the service {2}",
       "Connect to such an address, or publish the service's port without one.")
-CAUSE(SERVICE_NO_FAMILY, NULL, "the service {1} has no {3} address, because its network {2} has no {3} subnet",
+CAUSE(SERVICE_NO_FAMILY, NULL, ADVICE, "the service {1} has no {3} address, because its network {2} has no {3} subnet",
       "To serve such clients, create the service on a network with {3}.")
-CAUSE(NO_TASK, NULL, "the service {1} has no task: no container has the service's name as its name or alias",
+CAUSE(NO_TASK, NULL, COMMAND, "the service {1} has no task: no container has the service's name as its name or alias",
       "heddle attach --network {2} --alias {1} CONTAINER")
-CAUSE(TASKS_LOST, NULL, "the service {1} has only tasks on nodes that do not answer: {2}",
+CAUSE(TASKS_LOST, NULL, ADVICE, "the service {1} has only tasks on nodes that do not answer: {2}",
       "Bring those nodes back; `heddle doctor` says what they lack. Their tasks may still be running, so a new one could become a second "
       "primary.")
-CAUSE(TASKS_UNKNOWN, NULL, "no task of the service {1} is known here, but node {2} does not answer, and may run one",
+CAUSE(TASKS_UNKNOWN, NULL, ADVICE, "no task of the service {1} is known here, but node {2} does not answer, and may run one",
       "Bring that node back, or forget it if it is permanently lost. Until then, a new task could become a second primary.")
 
 /* ---- indirect-node-path.c: why there is no direct path to another host -------------------------------------------------------- */
 
-CAUSE(PATH_RULE, NULL,
+CAUSE(PATH_RULE, NULL, COMMAND,
       "chain {2} of table {3} {4}{5} drops packets {6} UDP port {7} of this host, so this host has no direct path to {8}; accept them in "
       "that chain",
       "{1}")
-CAUSE(PATH_FAMILY, NULL,
+CAUSE(PATH_FAMILY, NULL, COMMAND,
       "{1}: this host has no IPv{2} address, and {3} no IPv{4} address; for a direct path, one of them needs both IPv4 and IPv6", "heddle node ls")
-CAUSE(PATH_CLOSED_HERE, NULL,
+CAUSE(PATH_CLOSED_HERE, NULL, COMMAND,
       "{1}: packets to UDP port {2} of {3}, an address of this host, are dropped before they arrive; accept them in the firewall in front"
       " of this host",
       "heddle node ls")
-CAUSE(PATH_CLOSED_THERE, NULL,
+CAUSE(PATH_CLOSED_THERE, NULL, COMMAND,
       "{1}: packets to UDP port {2} of {3}, an address of {4}, are dropped on that host or on the way; accept them in the firewall of {4}",
       "ssh {3} heddle doctor")
-CAUSE(PATH_ROUTER, NULL, "{1}: {2}; forward UDP port {3} of the router {4} to {5}, and have netd advertise that address",
+CAUSE(PATH_ROUTER, NULL, NETD_ADVERTISE, "{1}: {2}; forward UDP port {3} of the router {4} to {5}, and have netd advertise that address",
       "echo 'advertise = {4}' >>/etc/heddle/netd.conf && systemctl restart heddle-netd")
-CAUSE(PATH_ROUTER_KNOWN, NULL, "{1}: {2}; forward UDP port {3} of the router {4} to {5}", "heddle node ls")
-CAUSE(PATH_ONE_ROUTER, NULL,
+CAUSE(PATH_ROUTER_KNOWN, NULL, COMMAND, "{1}: {2}; forward UDP port {3} of the router {4} to {5}", "heddle node ls")
+CAUSE(PATH_ONE_ROUTER, NULL, COMMAND,
       "{1}: both hosts are behind the router {2}, and no packet passes from {3} to {4}; allow UDP port {5} between the two, for example"
       " by turning off WLAN client isolation",
       "ping -c 3 {4}")
-CAUSE(PATH_NO_UDP, NULL,
+CAUSE(PATH_NO_UDP, NULL, COMMAND,
       "other hosts are reachable only over the TCP fallback, and no rule of this host drops UDP; allow outbound UDP from port {1} of "
       "{2}, and the replies, in the upstream router or firewall",
       "heddle node ls")
-CAUSE(PATH_TCP_ALONE, NULL,
+CAUSE(PATH_TCP_ALONE, NULL, COMMAND,
       "{1}: UDP does not pass between the two hosts, although it does pass between this host and others; heddle doctor on {2} says more",
       "heddle node ls")
 

@@ -307,30 +307,37 @@ void note_http_proxy(struct why *w)
 
 /* ---- two containers ---------------------------------------------------------------------------------- */
 
-/* The command that puts both on one network.  @name: must resolve then; NULL: none.  Return: owned. */
+/* The command that puts both on one network.  @name: must resolve then; NULL: none.  Return: owned, of the @kind. */
 static char *suggest_network_connect(const struct why *w, const struct inventory_item *client,
-				     const struct inventory_item *target, const char *name)
+				     const struct inventory_item *target, const char *name,
+				     enum fix_kind *kind)
 {
 	const bool needs_alias = name && strcasecmp(name, target->name) != 0;
 	const char *network = find_joinable_network(w, target, client, name);
 	const char *const alias = needs_alias ? name : target->name;
 
+	*kind = FIX_COMMAND;
 	if (network)
-		return cause_format_message(CAUSE_CONNECT, true, w,
-					    (const char *const[]){ "", client->engine, network,
-								   client->name });
+		return cause_format_fix(CAUSE_CONNECT, w,
+					(const char *const[]){ "", client->engine, network,
+							       client->name },
+					kind);
 	network = find_joinable_network(w, client, target, client->name);
 	if (network)
-		return cause_format_message(needs_alias ? CAUSE_CONNECT_AS : CAUSE_CONNECT, true, w,
-					    (const char *const[]){ "", target->engine, network,
-								   target->name, alias });
-	if (*target->node)
+		return cause_format_fix(needs_alias ? CAUSE_CONNECT_AS : CAUSE_CONNECT, w,
+					(const char *const[]){ "", target->engine, network,
+							       target->name, alias },
+					kind);
+	if (*target->node) {
+		*kind = FIX_ADVICE;
 		return xstrdup(
 			"Connect both containers to a cluster network that has DNS enabled.");
+	}
 
-	return cause_format_message(CAUSE_CONNECT_BOTH, true, w,
-				    (const char *const[]){ "", client->engine, client->name,
-							   target->engine, target->name, alias });
+	return cause_format_fix(CAUSE_CONNECT_BOTH, w,
+				(const char *const[]){ "", client->engine, client->name,
+						       target->engine, target->name, alias },
+				kind);
 }
 
 bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain)
@@ -339,15 +346,16 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 	const struct inventory_item *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
 	AUTO_FREE char *fix = NULL;
+	enum fix_kind kind;
 
 	if (!client || !server || w->published || !*inventory_first_network(client) ||
 	    inventory_find_shared_network(client, server))
 		return false;
-	fix = suggest_network_connect(w, client, server, NULL);
+	fix = suggest_network_connect(w, client, server, NULL, &kind);
 
-	return why_blame(w, owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
-			 inventory_first_network(client), inventory_first_network(server), owner,
-			 chain);
+	return why_blame_as(w, kind, owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
+			    inventory_first_network(client), inventory_first_network(server), owner,
+			    chain);
 }
 
 /* The target has no network of its own, and so no name. */
@@ -382,6 +390,7 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 	const char *network = NULL, *with_names = NULL;
 	AUTO_FREE char *fix = NULL;
 	const json_t *aliases;
+	enum fix_kind kind;
 
 	json_object_foreach(c->networks, network, aliases) {
 		if (!json_object_get(client->networks, network) ||
@@ -401,9 +410,9 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 				 is_created_by_podman(w, shared) ? CAUSE_NAME_PODMAN_NETWORK_WITHOUT
 								 : CAUSE_NAME_NETWORK_WITHOUT,
 				 shared, json_string_value(json_array_get(c->addresses, 0)) ?: "");
-	fix = suggest_network_connect(w, client, c, w->host);
+	fix = suggest_network_connect(w, client, c, w->host, &kind);
 
-	return why_blame(w, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);
+	return why_blame_as(w, kind, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);
 }
 
 /* The client is this host, or a container on its network. */
@@ -421,6 +430,7 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *
 	AUTO_FREE char *fix = NULL;
 	char networks[256] = "";
 	const json_t *aliases;
+	enum fix_kind kind;
 
 	if (c->node_is_dead)
 		return diagnose_dead_node(w, c->node);
@@ -432,13 +442,13 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *
 		return false;
 	if (shared)
 		return explain_dns_on_shared_network(w, client, c, shared);
-	fix = suggest_network_connect(w, client, c, w->host);
+	fix = suggest_network_connect(w, client, c, w->host, &kind);
 	if (json_object_size(c->networks) == 0)
-		return why_blame(w, CAUSE_TARGET_DISCONNECTED, fix, c->name);
+		return why_blame_as(w, kind, CAUSE_TARGET_DISCONNECTED, fix, c->name);
 
 	json_object_foreach(c->networks, network, aliases)
 		text_append(networks, sizeof(networks), ", ", "%s", network);
 
-	return why_blame(w, CAUSE_NAME_APART, fix, json_object_size(c->networks) > 1 ? "s" : "",
-			 networks);
+	return why_blame_as(w, kind, CAUSE_NAME_APART, fix,
+			    json_object_size(c->networks) > 1 ? "s" : "", networks);
 }

@@ -3,489 +3,493 @@
 
 /* ---- cli/doctor/this-host.c: missing state, and failed probes ------------------------------------------------- */
 
-CAUSE(CANNOT_LOOK, NULL, "cannot run this check: {1}", "")
-NOTE(CHECK_SKIPPED, NULL, "the check {1} could not run completely: {2}", "")
-WARN(BRIDGE_HAS_MORE, NULL,
+CAUSE(CANNOT_LOOK, NULL, ADVICE, "cannot run this check: {1}", "")
+NOTE(CHECK_SKIPPED, NULL, ADVICE, "the check {1} could not run completely: {2}", "")
+WARN(BRIDGE_HAS_MORE, NULL, COMMAND,
      "{1} has {2} in addition to {3}, the gateway of {4}, and a container may be given {2}: reserve that address with --aux-address, or "
      "remove it from {1}",
      "ip address show dev {1}")
-CAUSE(CHAIN_DROPS, "forward-chains",
+CAUSE(CHAIN_DROPS, "forward-chains", COMMAND,
       "chain {2} of table {3} {4} drops by default, and has no rule that accepts heddle's mark: containers reach nothing beyond this "
       "host",
       "{1}")
-CAUSE(LEGACY_DROPS, "legacy-iptables",
+CAUSE(LEGACY_DROPS, "legacy-iptables", COMMAND,
       "chain FORWARD of iptables-legacy drops by default, and has no rule that accepts heddle's mark: containers reach nothing beyond "
       "this host",
       "{1}")
-CAUSE(UNMARKED, "forward-chains",
+CAUSE(UNMARKED, "forward-chains", COMMAND,
       "{1} has no firewall plugin, and a chain that hooks forward drops by default: its containers reach nothing beyond this host",
       "iptables -I FORWARD -i {2} -j ACCEPT && iptables -I FORWARD -o {2} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT")
-CAUSE(BRIDGE_NETFILTER, NULL, "{2} does not reach {3}, its neighbour on {4}: bridge-nf-call-iptables is 1, and {5}",
+CAUSE(BRIDGE_NETFILTER, NULL, COMMAND, "{2} does not reach {3}, its neighbour on {4}: bridge-nf-call-iptables is 1, and {5}",
       "iptables -I FORWARD -i {1} -o {1} -j ACCEPT")
-CAUSE(NAMES_WRONG, NULL, "container {1} of network {2} queries {3} port 53 for its own name, and gets no address", "heddle repair")
-CAUSE(NAMES_INCOMPLETE, NULL,
+CAUSE(NAMES_WRONG, NULL, REPAIR, "container {1} of network {2} queries {3} port 53 for its own name, and gets no address", "heddle repair")
+CAUSE(NAMES_INCOMPLETE, NULL, REPAIR,
       "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer: the DNS server's setup is incomplete",
       "heddle repair")
-CAUSE(NAMES_DROPPED, NULL, "container {2} of network {3} queries {4} port 53 for its own name, and gets no answer: {5}", "{1}")
-CAUSE(NAMES_SILENT, NULL, "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer", "nft list ruleset")
+CAUSE(NAMES_DROPPED, NULL, COMMAND, "container {2} of network {3} queries {4} port 53 for its own name, and gets no answer: {5}", "{1}")
+CAUSE(NAMES_SILENT, NULL, COMMAND, "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer", "nft list ruleset")
 
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 
-CAUSE(DEFAULT_ROUTE_MISSING, "default-route", "container {2} has no default route, although its network {3} has a gateway", "{1}")
-CAUSE(ROUTE_ON_INTERNAL, "several-networks",
+CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")
+CAUSE(ROUTE_ON_INTERNAL, "several-networks", COMMAND,
       "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
-CAUSE(PORTS_ON_INTERNAL, "several-networks",
+CAUSE(PORTS_ON_INTERNAL, "several-networks", COMMAND,
       "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}")
-CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")
-CAUSE(RESOLV_CONF_LOOPBACK, "resolv-conf",
+CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", COMMAND, "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")
+CAUSE(RESOLV_CONF_LOOPBACK, "resolv-conf", ADVICE,
       "container {1} cannot resolve names: its /etc/resolv.conf lists {2}, which is the container itself, and no name server runs there",
       "Create the container without that name server. If it was copied from the host, name another one with --dns.")
-CAUSE(RESOLV_CONF_SILENT, "resolv-conf",
+CAUSE(RESOLV_CONF_SILENT, "resolv-conf", COMMAND,
       "container {2} cannot resolve names: its name server {3} does not answer a query for the container's own name",
       "{1}")
-CAUSE(PORT_TAKEN_UNTRACED, "port-path", "port {1} is published for {2}, but a rule of this host sends its traffic to port {3} of {4} first",
+CAUSE(PORT_TAKEN_UNTRACED, "port-path", ADVICE, "port {1} is published for {2}, but a rule of this host sends its traffic to port {3} of {4} first",
       "Find the rule with nft list ruleset or iptables-legacy -t nat -S, and remove it or publish another port.")
-WARN(PORT_TO_LOOPBACK, "port-path", "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
+WARN(PORT_TO_LOOPBACK, "port-path", ADVICE, "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
      "Configure the program to listen on 0.0.0.0.")
 
 /* ---- host-names.c, podman-dns.c ---------------------------------------------------------------------------------------------- */
 
-WARN(HOST_NAMES_SILENT, NULL, "this host cannot resolve its containers' names: their server on hv-host-names does not answer",
+WARN(HOST_NAMES_SILENT, NULL, COMMAND, "this host cannot resolve its containers' names: their server on hv-host-names does not answer",
      "heddle install --host-names --write")
-NOTE(HOST_NAMES_NOT_ASKED, NULL, "heddle's server for this host knows {1}, but the host's resolver does not query it",
+NOTE(HOST_NAMES_NOT_ASKED, NULL, ADVICE, "heddle's server for this host knows {1}, but the host's resolver does not query it",
      "Run `heddle install --host-names --write` for systemd-resolved. Without --write it prints the lines for dnsmasq and unbound.")
-NOTE(PODMAN_DNS_IGNORED, NULL, "--dns {3} (dns: in Compose) of the Podman container {1} has no effect on the network {2}: Podman does not pass it to heddle",
+NOTE(PODMAN_DNS_IGNORED, NULL, ADVICE,
+     "--dns {3} (dns: in Compose) of the Podman container {1} has no effect on the network {2}: Podman does not pass it to heddle",
      "Give the whole network that server with the option dns-servers; in a Compose file, with the network's label heddle.opt.dns-servers.")
 
 /* ---- foreign-rules.c: other programs' rules in heddle's chains ------------------------------------------------------------------ */
 
-WARN(FOREIGN_RULE_LIFTS, NULL, "a rule that heddle did not write lets packets bypass {1}: `{2}` in {3}",
+WARN(FOREIGN_RULE_LIFTS, NULL, ADVICE, "a rule that heddle did not write lets packets bypass {1}: `{2}` in {3}",
      "Remove the rule, or restrict those packets in the program that adds it. NetBird adds such rules: limit its peers in its access policy.")
-NOTE(FOREIGN_RULE, NULL, "a rule that heddle did not write lifts no protection, and is lost when heddle rebuilds the chain: `{1}` in {2}",
+NOTE(FOREIGN_RULE, NULL, ADVICE, "a rule that heddle did not write lifts no protection, and is lost when heddle rebuilds the chain: `{1}` in {2}",
      "If the rule is yours, move it to the chain admin of table inet heddle, or to a table of your own.")
 
 /* ---- kernel-table-limits.c: the kernel's tables --------------------------------------------------------------------------------- */
 
-CAUSE(NEIGHBOURS_FULL, NULL,
+CAUSE(NEIGHBOURS_FULL, NULL, COMMAND,
       "the kernel's {1} neighbour table has overflowed, and packets are dropped: gc_thresh3 is {2}; raise it, also in /etc/sysctl.d",
       "sysctl -w net.{1}.neigh.default.gc_thresh2={3} net.{1}.neigh.default.gc_thresh3={4}")
-WARN(NEIGHBOURS_TIGHT, NULL,
+WARN(NEIGHBOURS_TIGHT, NULL, COMMAND,
      "{5} container interfaces need at least {6} entries in the kernel's {1} neighbour table when all are busy, and gc_thresh3 is {2}; "
      "raise it, also in /etc/sysctl.d", "sysctl -w net.{1}.neigh.default.gc_thresh2={3} net.{1}.neigh.default.gc_thresh3={4}")
-WARN(CONNTRACK_TIGHT, NULL,
+WARN(CONNTRACK_TIGHT, NULL, COMMAND,
      "the conntrack table has {1} entries, and nf_conntrack_max is {2}: new connections are dropped when the table is full; raise the "
      "limit, also in /etc/sysctl.d",
      "sysctl -w net.netfilter.nf_conntrack_max={3}")
 
 /* ---- this-host.c: the kernel -------------------------------------------------------------------------------------- */
 
-WARN(TRANSIT, NULL,
+WARN(TRANSIT, NULL, COMMAND,
      "{1} packets between networks of this host were dropped by the rule of table {2} heddle_transit: this host forwards only "
      "container traffic until you enable forwarding yourself",
      "sysctl -w {3}=1")
-WARN(TRANSIT_UNFILTERED, NULL,
+WARN(TRANSIT_UNFILTERED, NULL, WATCHER_START,
      "this host routes between {1} and {2}: heddle has enabled forwarding for containers, and heddle-repair, which drops other traffic, "
      "is not running", "Start heddle-repair.service, or run `heddle repair --watch`.")
-WARN(DOCKER_WITHOUT_POLICY, NULL,
+WARN(DOCKER_WITHOUT_POLICY, NULL, ADVICE,
      "this host routes between {1} and {2}: forwarding was on before dockerd started, so Docker has not set the policy of FORWARD to DROP",
      "If this host is a router, set net.ipv4.ip_forward=1 in /etc/sysctl.d. Otherwise run `iptables -P FORWARD DROP`.")
-CAUSE(LOCALNET_UNGUARDED, NULL,
+CAUSE(LOCALNET_UNGUARDED, NULL, REPAIR,
       "every host or container on {1} can reach this host's services at 127.0.0.1: route_localnet is enabled on {1}, and its nftables "
       "guard is missing",
       "heddle repair")
-WARN(STRICT_TWO_NETWORKS, NULL,
+WARN(STRICT_TWO_NETWORKS, NULL, COMMAND,
      "strict reverse path filter on {1}: when a container of {2} is on a second network, its replies from that network's address are "
      "dropped",
      "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
-WARN(STRICT_UPLINK, NULL, "strict reverse path filter on {1}: published ports at {2} do not answer", "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
-CAUSE(NO_FEATURE, NULL, "the kernel cannot create {1}: {2}", "modprobe {3}")
-CAUSE(UNSUPPORTED_KERNEL, NULL, "{1}", "Boot a newer kernel. Until then, findings about tables and containers may be wrong.")
-WARN(OLD_KERNEL, NULL, "{1}", "Boot a newer kernel if you need that feature.")
+WARN(STRICT_UPLINK, NULL, COMMAND, "strict reverse path filter on {1}: published ports at {2} do not answer", "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
+CAUSE(NO_FEATURE, NULL, COMMAND, "the kernel cannot create {1}: {2}", "modprobe {3}")
+CAUSE(UNSUPPORTED_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel. Until then, findings about tables and containers may be wrong.")
+WARN(OLD_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel if you need that feature.")
 
 /* ---- this-host.c: networks ---------------------------------------------------------------------------------------- */
 
-CAUSE(SUBNETS_OVERLAP, NULL,
+CAUSE(SUBNETS_OVERLAP, NULL, COMMAND,
       "{1} of {2} and {3} of {4} overlap, and this host reaches the containers of one of them only: give one of the networks a different "
       "subnet",
       "heddle network inspect {2} {4}")
-WARN(ROUTE_OVERLAPS, NULL,
+WARN(ROUTE_OVERLAPS, NULL, COMMAND,
      "{1} of {2} overlaps with the route to {3} through {4}, and its containers do not reach hosts behind that route: change the "
      "network's subnet or the route",
      "ip route show {3}")
-WARN(BRIDGE_MTU, NULL,
+WARN(BRIDGE_MTU, NULL, EDIT,
      "{1}, the bridge of {2}, has MTU {3}, but the uplink {4} has {5}: large packets are lost where ICMP is filtered, so add the "
      "plugin firewall, or \"mtu\": {5}",
      "${EDITOR:-vi} {6}")
 
 /* ---- network-configs.c: files ------------------------------------------------------------------------------------- */
 
-WARN(LEFT_OVER, NULL, "{2} {3} is left over: {4}", "{1}")
-WARN(REMAINS, NULL, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")
-WARN(RESULT_GONE, NULL, "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
-NOTE(UNREACHABLE_NETNS, "attachments", "{1} runs on network {2}, but its namespace {3} cannot be opened from here, so heddle neither checks nor repairs it", "")
-CAUSE(UNREACHABLE_PORTS, "attachments",
+WARN(LEFT_OVER, NULL, COMMAND, "{2} {3} is left over: {4}", "{1}")
+WARN(REMAINS, NULL, COMMAND, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")
+WARN(RESULT_GONE, NULL, REPAIR,
+     "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
+NOTE(UNREACHABLE_NETNS, "attachments", ADVICE,
+     "{1} runs on network {2}, but its namespace {3} cannot be opened from here, so heddle neither checks nor repairs it", "")
+CAUSE(UNREACHABLE_PORTS, "attachments", ADVICE,
       "the rules for the published ports of {1} on network {2} are missing, and no repair can open its namespace {3}: restart the container", "")
-WARN(LEASE_OUTSIDE, NULL, "{1} {2} has {3}, which is outside the subnets of {4}: reattach the container", "heddle ps")
-NOTE(NO_MACHINE_ID, NULL,
+WARN(LEASE_OUTSIDE, NULL, COMMAND, "{1} {2} has {3}, which is outside the subnets of {4}: reattach the container", "heddle ps")
+NOTE(NO_MACHINE_ID, NULL, COMMAND,
      "this host has no ID in /etc/machine-id: after a reboot, the plugins cannot free the addresses of containers that ended without a DEL",
      "tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id")
-CAUSE(READ_ONLY, NULL, "nothing can be written to {1}: {2}; no container can be attached", "mount -o remount,rw \"$(findmnt -nT {3} -o TARGET)\"")
-CAUSE(NO_ROOM, NULL, "nothing can be written to {1}: {2}; no container can be attached", "df -h {3}; df -i {3}")
-WARN(CONFIG_FILE, NULL, "{1}", "cat {2}")
-WARN(CONFIG_DIR, NULL, "{1}", "ls -l {2}")
-WARN(PODS_ON_OURS, NULL,
+CAUSE(READ_ONLY, NULL, COMMAND, "nothing can be written to {1}: {2}; no container can be attached", "mount -o remount,rw \"$(findmnt -nT {3} -o TARGET)\"")
+CAUSE(NO_ROOM, NULL, COMMAND, "nothing can be written to {1}: {2}; no container can be attached", "df -h {3}; df -i {3}")
+WARN(CONFIG_FILE, NULL, COMMAND, "{1}", "cat {2}")
+WARN(CONFIG_DIR, NULL, COMMAND, "{1}", "ls -l {2}")
+WARN(PODS_ON_OURS, NULL, COMMAND,
      "{1} sorts first in {2}, so pods of {3} are put on {4}: define a separate pod network in a config file that sorts earlier, such "
      "as 10-pods.conflist, and set \"disableGC\": true", "ls -l {2}")
-NOTE(PODS_ON_OTHER, NULL,
+NOTE(PODS_ON_OTHER, NULL, ADVICE,
      "{1} sorts before 10-heddle.conflist in {2}, so the runtime attaches pods with that file: unless it delegates to heddle, as Multus "
      "does, no pod is on heddle's network and no NetworkPolicy applies",
      "Remove {2}/{1} on every node, and restart the pods.")
-WARN(CONFIG_DISABLED, NULL, "minikube has renamed {1} to {1}.mk_disabled, so that network is gone", "mv {1}.mk_disabled {1}")
-WARN(CRIO_GC, NULL,
+WARN(CONFIG_DISABLED, NULL, COMMAND, "minikube has renamed {1} to {1}.mk_disabled, so that network is gone", "mv {1}.mk_disabled {1}")
+WARN(CRIO_GC, NULL, COMMAND,
      "CRI-O detaches {1} from {2} when CRI-O restarts, because it keeps only its own pods on that network: {3} lacks \"disableGC\": true",
      "sed -i '0,/{/s//{ \"disableGC\": true,/' {3}")
-WARN(CRIO_PORT_UNBOUND, NULL,
+WARN(CRIO_PORT_UNBOUND, NULL, ADVICE,
      "CRI-O publishes a hostPort of pod {1} at all addresses of this host, although network {2} has host_binding_ipv4={3}: CRI-O writes "
      "its own rules, and ignores that option",
      "Give each hostPort of the pod a hostIP, or remove the hostPort, and recreate the pod.")
-NOTE(CRIO_PORTS_UNREAD, NULL,
+NOTE(CRIO_PORTS_UNREAD, NULL, ADVICE,
      "CRI-O ignores host_binding_ipv4={2} of network {1}, and neither nft nor iptables-save shows its rules: a pod's hostPort may be "
      "open at all addresses of this host",
      "Check that each hostPort has a hostIP.")
-CAUSE(PODMAN_WITHOUT_CNI, NULL, "Podman 5 and later do not support CNI, so every podman command fails: {1} is for Podman 4",
+CAUSE(PODMAN_WITHOUT_CNI, NULL, COMMAND, "Podman 5 and later do not support CNI, so every podman command fails: {1} is for Podman 4",
       "heddle install --engine podman --write")
-CAUSE(SECOND_NAME, NULL, "Podman's network {1} joins the network {2}, which does not exist: its containers do not start", "podman network rm {1}")
-CAUSE(PLUGIN_MISSING, NULL, "plugin {2} of {3} was not found in {4}", "{1}")
-CAUSE(PLUGIN_OF_OTHER, NULL, "plugin {2} of {3} was not found in {4}: the plugin comes with the program that made this network", "cat {1}")
-CAUSE(PLUGIN_FAILS, NULL, "{2} of {3} does not run: {4}", "{1}")
-CAUSE(PLUGIN_VERSION, NULL, "{2} does not support CNI {3}, which the network {4} uses: engines ignore that network", "{1}")
-CAUSE(PLUGIN_NOT_OURS, NULL, "{2} is used for plugin {3} of network {4} and is not heddle's: it ignores some of that network's keys", "{1}")
-WARN(IPAM_WITHOUT_TYPE, NULL,
+CAUSE(SECOND_NAME, NULL, COMMAND, "Podman's network {1} joins the network {2}, which does not exist: its containers do not start", "podman network rm {1}")
+CAUSE(PLUGIN_MISSING, NULL, COMMAND, "plugin {2} of {3} was not found in {4}", "{1}")
+CAUSE(PLUGIN_OF_OTHER, NULL, COMMAND, "plugin {2} of {3} was not found in {4}: the plugin comes with the program that made this network", "cat {1}")
+CAUSE(PLUGIN_FAILS, NULL, COMMAND, "{2} of {3} does not run: {4}", "{1}")
+CAUSE(PLUGIN_VERSION, NULL, COMMAND, "{2} does not support CNI {3}, which the network {4} uses: engines ignore that network", "{1}")
+CAUSE(PLUGIN_NOT_OURS, NULL, COMMAND, "{2} is used for plugin {3} of network {4} and is not heddle's: it ignores some of that network's keys", "{1}")
+WARN(IPAM_WITHOUT_TYPE, NULL, COMMAND,
      "ipam of network {1} has no type, so its containers get no address: write \"type\": \"host-local\" into the ipam section",
      "cat {2}")
-CAUSE(NO_ATTACHMENT, NULL, "no container can be attached: {1}", "${EDITOR:-vi} {2}")
-CAUSE(USERS_REFUSED, NULL, "heddle-users refuses all requests: {1}", "chown root /etc/heddle/users && chmod 644 /etc/heddle/users")
-CAUSE(USER_LINE, NULL, "{2}; the line allows nothing", "sed -i '{1}s/^/# /' /etc/heddle/users")
-WARN(USER_UNKNOWN, NULL, "/etc/heddle/users, line {1}: this host has no {2} {3}", "sed -i '{1}s/^/# /' /etc/heddle/users")
-WARN(USER_NETWORK, NULL, "/etc/heddle/users, line {1}: this host has no network {2}", "heddle network create {2}")
-WARN(USER_ADDRESSES, NULL, "/etc/heddle/users, line {1}: addresses={2} is outside the subnets of network {3}",
+CAUSE(NO_ATTACHMENT, NULL, EDIT, "no container can be attached: {1}", "${EDITOR:-vi} {2}")
+CAUSE(USERS_REFUSED, NULL, COMMAND, "heddle-users refuses all requests: {1}", "chown root /etc/heddle/users && chmod 644 /etc/heddle/users")
+CAUSE(USER_LINE, NULL, COMMAND, "{2}; the line allows nothing", "sed -i '{1}s/^/# /' /etc/heddle/users")
+WARN(USER_UNKNOWN, NULL, COMMAND, "/etc/heddle/users, line {1}: this host has no {2} {3}", "sed -i '{1}s/^/# /' /etc/heddle/users")
+WARN(USER_NETWORK, NULL, COMMAND, "/etc/heddle/users, line {1}: this host has no network {2}", "heddle network create {2}")
+WARN(USER_ADDRESSES, NULL, COMMAND, "/etc/heddle/users, line {1}: addresses={2} is outside the subnets of network {3}",
      "sed -i '{1}s/^/# /' /etc/heddle/users")
 
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
-NOTE(OPTIONS_IGNORED, NULL, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
+NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
      "If you need these settings, remove both networks, and create the network again with them.")
-WARN(LABEL_WITH_DOCKER, NULL, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
+WARN(LABEL_WITH_DOCKER, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
      "Create the network again with the option {2}. In Compose, put it into driver_opts as well.")
-WARN(LABEL_OTHER_DRIVER, NULL, "the label heddle.opt.{2}={3} of the network {1} is not in effect: its driver {4} ignores it",
+WARN(LABEL_OTHER_DRIVER, NULL, ADVICE, "the label heddle.opt.{2}={3} of the network {1} is not in effect: its driver {4} ignores it",
      "Remove the network, and create it again with the driver heddle.")
-NOTE(LABEL_NO_DOCKER_OPTION, NULL, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect, and is no valid option there",
+NOTE(LABEL_NO_DOCKER_OPTION, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect, and is no valid option there",
      "Correct the label, unless it is meant only for Podman.")
-NOTE(LABEL_NOT_APPLIED, NULL, "the label heddle.opt.{2}={3} of the network {1} is not in effect: it is read only when Podman creates a network",
+NOTE(LABEL_NOT_APPLIED, NULL, ADVICE, "the label heddle.opt.{2}={3} of the network {1} is not in effect: it is read only when Podman creates a network",
      "Set the option with heddle network update -o, or change the label with --label-add or --label-rm.")
-NOTE(COMPOSE_OPTIONS_DROPPED, NULL,
+NOTE(COMPOSE_OPTIONS_DROPPED, NULL, ADVICE,
      "if the Compose file has driver_opts for the network {1}, they have no effect: Podman's Docker-compatible API passes only the MTU",
      "Give the network a label heddle.opt.OPTION for each option, such as heddle.opt.allow-egress. Then run `podman compose down` and"
      " `podman compose up -d`.")
-NOTE(IPAM_OPTION_IGNORED, NULL, "Docker's network {1} ignores the IPAM option {2}: heddle's IPAM driver has only the option network",
+NOTE(IPAM_OPTION_IGNORED, NULL, ADVICE, "Docker's network {1} ignores the IPAM option {2}: heddle's IPAM driver has only the option network",
      "Leave it out when you next create the network.")
-NOTE(BINDS_IPV4_ONLY, NULL,
+NOTE(BINDS_IPV4_ONLY, NULL, ADVICE,
      "the published ports of the network {1} are closed to IPv6 clients: an earlier release created it with host_binding_ipv4=0.0.0.0",
      "To publish them in both families, as Docker does, remove the network and create it again.")
-NOTE(ICC_CLOSES_PORTS, NULL,
+NOTE(ICC_CLOSES_PORTS, NULL, ADVICE,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
      "To open these ports to them, as Docker does, remove the network and create it again.")
-NOTE(DEFAULT_VLAN_KEPT, NULL,
+NOTE(DEFAULT_VLAN_KEPT, NULL, ADVICE,
      "the containers of the network {1} are also in their bridge's default VLAN: preserveDefaultVlan is true unless it is set, and "
      "false in upstream's plugin since 1.8",
      "To keep them out of it, set preserveDefaultVlan to false in {2}, and restart them. Otherwise set it to true.")
-CAUSE(SETTING_LOOSER, NULL, "the network {1} is more open than its settings say: in {2}, {3}",
+CAUSE(SETTING_LOOSER, NULL, ADVICE, "the network {1} is more open than its settings say: in {2}, {3}",
       "To apply the setting, run `heddle network update {=4} {1}`. To keep what the containers have, write that into the object heddle.")
-NOTE(SETTING_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
+NOTE(SETTING_DIFFERS, NULL, ADVICE, "the network {1} differs from its settings: in {2}, {3}",
      "If that edit is not intended, apply the setting with `heddle network update {=4} {1}`.")
-NOTE(SETTING_LINK_DIFFERS, NULL, "the network {1} differs from its settings: in {2}, {3}",
+NOTE(SETTING_LINK_DIFFERS, NULL, ADVICE, "the network {1} differs from its settings: in {2}, {3}",
      "Give both the same value. Running containers keep their interface until they are restarted.")
-NOTE(OUTBOUND_NOT_LOCAL, NULL,
+NOTE(OUTBOUND_NOT_LOCAL, NULL, ADVICE,
      "the outbound address {2} of the network {1} is not an address of this host: its containers get no replies from outside, unless "
      "that address is routed here",
      "Correct the option, or remove it with `heddle network update --opt-rm outbound_addr{3} {1}`.")
-NOTE(NETWORK_SERVER_SILENT, NULL,
+NOTE(NETWORK_SERVER_SILENT, NULL, ADVICE,
      "the DNS server {2} of the network {1} does not answer queries from this host: if none does, its containers resolve no outside names",
      "Start that server, or remove it with `heddle network update --dns-servers-rm {2} {1}`.")
-NOTE(FIXED_IN_RANGE, NULL,
+NOTE(FIXED_IN_RANGE, NULL, ADVICE,
      "the network {1} may give these fixed addresses to other containers that start first, as after a reboot: {2}",
      "Create the network with an --ip-range (ip_range in compose.yaml) that does not contain them.")
 
 /* ---- third-party.c: other programs -------------------------------------------------------------------------------- */
 
-CAUSE(PORT_OF_ENGINE, NULL,
+CAUSE(PORT_OF_ENGINE, NULL, COMMAND,
       "{2} port {3} of this host is published for {4} of {5}, and {6} also uses it: connections go to heddle's container",
       "{1}")
-WARN(PORT_OF_PROGRAM, NULL,
+WARN(PORT_OF_PROGRAM, NULL, COMMAND,
      "{2} port {3} of this host is published for {4} of {5}, and {6} also uses it: connections go to heddle's container",
      "{1}")
-WARN(ROUTED_SUBNET_OPEN, NULL,
+WARN(ROUTED_SUBNET_OPEN, NULL, COMMAND,
      "other machines can connect to {2}, a subnet behind {3} on network {1}: no rule of this host drops their packets. The following"
      " command closes all such subnets; name those that must stay open instead of none",
      "heddle network update -o block-routed-except=none {1}")
-NOTE(OVERLAY_ALL_OPEN, NULL,
+NOTE(OVERLAY_ALL_OPEN, NULL, COMMAND,
      "network {1} is not masqueraded: a machine that routes to it through one node reaches all TCP and UDP ports of the containers on other"
      " nodes. The following command closes the unpublished TCP ports",
      "heddle network update -o block-unpublished-tcp=true {1}")
-NOTE(OVERLAY_UDP_OPEN, NULL,
+NOTE(OVERLAY_UDP_OPEN, NULL, ADVICE,
      "network {1} is not masqueraded: a machine that routes to it through one node reaches all UDP ports of the containers on other nodes",
      "If the containers' UDP services are private, filter them at the router, or masquerade the network.")
-WARN(PORTS_OPEN, NULL,
+WARN(PORTS_OPEN, NULL, REPAIR,
      "all ports of the containers of {1} are open to any host that has a route to them, because an earlier release created the network"
      " with gateway mode routed. After the following command, its containers expose only their published ports",
      "sed -i 's/\"unpublished\": \"open\"/\"unpublished\": \"\"/; s/\"type\": \"\\(bridge\\|portmap\\)\"/&, \"routedV4\": true, "
      "\"routedV6\": true/' {2} && heddle repair")
-WARN(PODMAN_PORTS_OPEN, NULL,
+WARN(PODMAN_PORTS_OPEN, NULL, EDIT,
      "all ports of the containers of {1} are open to any host that has a route to them, because an earlier release created the network"
      " with gateway mode routed. To expose only the containers' published ports, restart them after adding the option \"routes_published\": "
      "\"true\"",
      "${EDITOR:-vi} {2}")
-CAUSE(VXLAN_PORT, NULL,
+CAUSE(VXLAN_PORT, NULL, COMMAND,
       "{2} has UDP port {3} of this host, which VXLAN needs: containers here cannot reach other nodes; stop that program, or set another"
       " vxlan-port in netd.conf on all hosts",
       "{1}")
-WARN(DHCPCD, NULL,
+WARN(DHCPCD, NULL, COMMAND,
      "dhcpcd has given addresses and routes to interfaces of containers ({2}, such as {3}): without another default route, the host's "
      "traffic is routed to containers",
      "{1}")
-CAUSE(ZONE_NOT_LOADED, NULL,
+CAUSE(ZONE_NOT_LOADED, NULL, COMMAND,
       "firewalld has no zone for the bridges hb-+: it rejects packets of Docker's containers and of containers on other hosts",
       "firewall-cmd --reload")
-CAUSE(ZONE_MISSING, NULL,
+CAUSE(ZONE_MISSING, NULL, COMMAND,
       "firewalld has no zone for the bridges hb-+: it rejects packets of Docker's containers and of containers on other hosts",
       "firewall-cmd --permanent --zone=trusted --add-interface=hb-+ && firewall-cmd --reload")
-CAUSE(NO_AGENT, NULL,
+CAUSE(NO_AGENT, NULL, COMMAND,
       "heddle's agent does not answer at /run/heddle/policy.sock: {1}; pods keep the NetworkPolicies that they have, and no pod starts",
       "kubectl -n heddle get pods -o wide")
-CAUSE(DOCKER_NO_UNIT, NULL, "Docker has the network {1} of the driver heddle, and the driver does not listen: its containers do not start",
+CAUSE(DOCKER_NO_UNIT, NULL, COMMAND, "Docker has the network {1} of the driver heddle, and the driver does not listen: its containers do not start",
       "systemctl restart heddle-docker.socket heddle-docker-sync")
-CAUSE(DOCKER_NO_DRIVER, NULL,
+CAUSE(DOCKER_NO_DRIVER, NULL, COMMAND,
       "Docker has the network {1} of the driver heddle, and the driver does not run: start the driver now, and at each boot before "
       "dockerd",
       "setsid -f {2} && setsid -f {2} --watch")
-CAUSE(DOCKER_DISABLED, NULL, "Docker has the network {1} of the driver heddle, and netd.conf has docker-socket = off: its containers do not start",
+CAUSE(DOCKER_DISABLED, NULL, ADVICE, "Docker has the network {1} of the driver heddle, and netd.conf has docker-socket = off: its containers do not start",
       "Remove that line from /etc/heddle/netd.conf.")
-WARN(DOCKER_LOST, NULL, "Docker created the network {1}, but no longer lists it: its subnet and its bridge stay reserved",
+WARN(DOCKER_LOST, NULL, COMMAND, "Docker created the network {1}, but no longer lists it: its subnet and its bridge stay reserved",
      "heddle network rm {1}")
-WARN(DOCKER_DANGLING, NULL, "Docker's network {1} refers to a heddle network that does not exist: its containers do not start",
+WARN(DOCKER_DANGLING, NULL, COMMAND, "Docker's network {1} refers to a heddle network that does not exist: its containers do not start",
      "docker network rm {2}")
-WARN(DOCKER_NAME_LOST, NULL, "Docker's endpoint {1} on the network {2} has no container in heddle: other containers may not resolve its names",
+WARN(DOCKER_NAME_LOST, NULL, REPAIR, "Docker's endpoint {1} on the network {2} has no container in heddle: other containers may not resolve its names",
      "heddle repair")
-NOTE(DOCKER_NAME_OVERDUE, NULL, "dockerd lists no container for its endpoint {1} on the network {2} yet: the container has no names there until it does",
+NOTE(DOCKER_NAME_OVERDUE, NULL, ADVICE,
+     "dockerd lists no container for its endpoint {1} on the network {2} yet: the container has no names there until it does",
      "Wait until the container has started. One with many published ports can take minutes.")
 /* Containers without a restart policy end with dockerd. */
-CAUSE(DOCKER_FLUSHED, NULL,
+CAUSE(DOCKER_FLUSHED, NULL, COMMAND,
       "Docker's rules were flushed: Docker cannot start containers with published ports, and containers on its own bridges reach nothing "
       "outside",
       "on=$(docker ps --quiet) && systemctl restart docker && docker start $on")
-WARN(DOCKER_GWBRIDGE_RULE, NULL,
+WARN(DOCKER_GWBRIDGE_RULE, NULL, ADVICE,
      "chain {2} of table {1} names docker_gwbridge or its subnet, but {3} sends and receives on the network {4}: the rule does not match"
      " that traffic",
      "Name the bridge or subnet of {4} in that rule instead.")
-WARN(DOCKER_IPV6, NULL,
+WARN(DOCKER_IPV6, NULL, COMMAND,
      "Docker's network {1} has IPv6, and docker_gwbridge has none: containers with ports have no outbound IPv6 connectivity. Stop the "
      "containers on docker_gwbridge, run the following command, and start them again",
      "heddle install --engine docker --ipv6 --write")
-CAUSE(SWARM_DISABLED, NULL, "Docker's plugin heddle:swarm is disabled: services on the cluster's networks do not start on this host",
+CAUSE(SWARM_DISABLED, NULL, COMMAND, "Docker's plugin heddle:swarm is disabled: services on the cluster's networks do not start on this host",
       "heddle install --engine docker --swarm --write")
-WARN(SWARM_MISSING, NULL, "Docker's services on the network {1} do not run on this host: Docker lacks the plugin heddle:swarm",
+WARN(SWARM_MISSING, NULL, COMMAND, "Docker's services on the network {1} do not run on this host: Docker lacks the plugin heddle:swarm",
      "heddle install --engine docker --swarm --write")
-CAUSE(SWARM_NETWORK, NULL,
+CAUSE(SWARM_NETWORK, NULL, COMMAND,
       "Docker's services cannot use the network {1} on this host: Docker lacks the network {2}, which heddle-docker-sync makes",
       "systemctl restart heddle-docker-sync")
 
 /* ---- cluster.c: netd, its nodes, and the tunnels to them ------------------------------------------------------------- */
 
-CAUSE(NODE_IS_COPY, NULL, "netd accepts no new containers: {1}; then run netd join TOKEN ADDRESS",
+CAUSE(NODE_IS_COPY, NULL, NETD_RESET, "netd accepts no new containers: {1}; then run netd join TOKEN ADDRESS",
       "systemctl stop heddle-netd && rm -r /var/lib/heddle/netd && systemctl start heddle-netd")
-CAUSE(NODE_WITHOUT_ADDRESS, NULL, "netd accepts no new containers: {1}", "ip -brief address")
-CAUSE(NO_CLUSTER, NULL, "the network {1} spans hosts, but this host is in no cluster", "netd join TOKEN ADDRESS")
-CAUSE(NETD_NOT_READY, NULL, "netd accepts no new containers: {1}", "heddle netd status")
-CAUSE(NETD_RECONCILE, NULL, "netd cannot set up a network on this host, and keeps retrying: {1}", "journalctl -u heddle-netd")
-CAUSE(NO_NETD, NULL, "the network {1} spans hosts, and accepts no new containers: {2}", "systemctl start heddle-netd")
-CAUSE(KEY_TAKEN, NULL,
+CAUSE(NODE_WITHOUT_ADDRESS, NULL, COMMAND, "netd accepts no new containers: {1}", "ip -brief address")
+CAUSE(NO_CLUSTER, NULL, COMMAND, "the network {1} spans hosts, but this host is in no cluster", "netd join TOKEN ADDRESS")
+CAUSE(NETD_NOT_READY, NULL, COMMAND, "netd accepts no new containers: {1}", "heddle netd status")
+CAUSE(NETD_RECONCILE, NULL, NETD_LOG, "netd cannot set up a network on this host, and keeps retrying: {1}", "journalctl -u heddle-netd")
+CAUSE(NO_NETD, NULL, NETD_START, "the network {1} spans hosts, and accepts no new containers: {2}", "systemctl start heddle-netd")
+CAUSE(KEY_TAKEN, NULL, NETD_STOP,
       "another process runs with the key of this node {1} ({2} identity conflicts since netd started): the disk was cloned; stop one of"
       " the two, and rejoin that host with an empty /var/lib/heddle",
       "systemctl stop heddle-netd")
-WARN(NODE_COPIED, NULL,
+WARN(NODE_COPIED, NULL, COMMAND,
      "the host at {1} has a copy of the disk of node {2}, which runs at {3} and keeps its identity; rejoin the clone as a new node",
      "ssh {1} heddle doctor")
-WARN(CROWD, NULL,
+WARN(CROWD, NULL, NETD_LOG,
      "hosts outside the cluster, including {1}, occupy all of netd's slots for new connections, so joins are slow or fail: restrict "
      "netd's TCP port to the cluster's hosts with a firewall",
      "journalctl -u heddle-netd")
-WARN(LIAR, NULL,
+WARN(LIAR, NULL, NETD_LOG,
      "node {1} {2}, which violates the protocol: check whether its host is compromised; if so, forget the node and rotate the key",
      "journalctl -u heddle-netd")
-CAUSE(HALF_YIELDS, NULL,
+CAUSE(HALF_YIELDS, NULL, COMMAND,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
       "the same container addresses. This half must yield: make each of its hosts leave, and join the other half with netd join TOKEN "
       "{3}",
       "heddle cluster leave --force")
-CAUSE(HALF_STAYS, NULL,
+CAUSE(HALF_STAYS, NULL, COMMAND,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
       "the same container addresses. This half stays: make the other half's hosts leave, and rejoin them with a token from a node that "
       "has the cluster's key",
       "heddle node ls")
-CAUSE(HALF_STAYS_WITH_KEY, NULL,
+CAUSE(HALF_STAYS_WITH_KEY, NULL, COMMAND,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
       "the same container addresses. This half stays: make the other half's hosts leave, and rejoin them with a token from a node that "
       "has the cluster's key",
       "heddle token create")
-CAUSE(CONTAINERS_UNKNOWN, NULL,
+CAUSE(CONTAINERS_UNKNOWN, NULL, NETD_LOG,
       "{1} containers here are known neither to netd, whose data was restored from an older copy, nor to another node: they cannot "
       "reach other nodes; restart them",
       "journalctl -u heddle-netd | grep 'nor another node'")
-CAUSE(MESH, NULL, "some services and published ports are not balanced across all their tasks on this host: {1}",
+CAUSE(MESH, NULL, NETD_LOG, "some services and published ports are not balanced across all their tasks on this host: {1}",
       "journalctl -u heddle-netd")
-CAUSE(MESH_TAKEN, NULL, "some services and published ports are not balanced across all their tasks on this host: {1}",
+CAUSE(MESH_TAKEN, NULL, COMMAND, "some services and published ports are not balanced across all their tasks on this host: {1}",
       "ip link delete hb-6d6573680000")
-CAUSE(NETWORK_REPLACED, NULL,
+CAUSE(NETWORK_REPLACED, NULL, COMMAND,
       "container {1} is in a network {2} that was removed and recreated while this host was cut off, and reaches no other container: "
       "restart or reconnect it",
       "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
-CAUSE(ADDRESS_LOST, NULL,
+CAUSE(ADDRESS_LOST, NULL, COMMAND,
       "the address of container {1} in network {2} now belongs to another node, and the container is cut off: restart or reconnect it",
       "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
-CAUSE(CUT_OFF, NULL,
+CAUSE(CUT_OFF, NULL, COMMAND,
       "container {1} is cut off from network {2}: netd has no record of it, because this host left the cluster while it was running; "
       "restart or reconnect it",
       "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
-CAUSE(CUT_OFF_NO_CLUSTER, NULL, "container {1} is cut off from network {2}, because this host has left the cluster",
+CAUSE(CUT_OFF_NO_CLUSTER, NULL, ADVICE, "container {1} is cut off from network {2}, because this host has left the cluster",
       "Stop the container, or join the cluster again and then restart the container.")
-WARN(FORGOTTEN, NULL,
+WARN(FORGOTTEN, NULL, COMMAND,
      "node {1} was forgotten and has returned, and the next key rotation locks it out. To lock it out now, run heddle node forget "
      "--force {1} on another node, and rotate the key (heddle key rotate add, use, remove). If you trust its host, readmit it on a node "
      "that holds the cluster's key",
      "heddle node readmit {1}")
-WARN(FORGOTTEN_WITH_KEY, NULL,
+WARN(FORGOTTEN_WITH_KEY, NULL, COMMAND,
      "node {1} was forgotten and has returned, and the next key rotation on another node locks it out. It holds the cluster's key, which "
      "cannot be revoked: if the host was stolen, create a new cluster. To remove it, run heddle cluster leave there. If you trust its "
      "host, readmit it on a node that holds the cluster's key",
      "heddle node readmit {1}")
-WARN(FORGOTTEN_SILENT, NULL,
+WARN(FORGOTTEN_SILENT, NULL, COMMAND,
      "node {1} was forgotten, returned, and no longer answers: a key rotation has locked it out, or it is down. To remove it, run heddle "
      "node forget --force {1}. If you trust its host, readmit it on a node that holds the cluster's key",
      "heddle node readmit {1}")
-CAUSE(LOCKED_OUT, NULL,
+CAUSE(LOCKED_OUT, NULL, COMMAND,
       "this node was forgotten, and a key rotation has locked it out: it assigns no addresses. If a node with the cluster's key still "
       "lists it, run heddle node readmit {1} there. Otherwise join again with a new token (heddle cluster join), after leaving",
       "heddle cluster leave --force")
-WARN(FROZEN, NULL,
+WARN(FROZEN, NULL, COMMAND,
      "another node also claims this node's {1}{2}, so this node has stopped assigning them: restart the containers that heddle doctor "
      "lists on other nodes, then settle the conflict",
      "heddle node settle")
 /* Never suggest forgetting the node: it may return, and still use its containers' addresses. */
-WARN(NODE_WITHOUT_NETD, NULL, "node {1} at {2} {3}: its host is up, but netd is not running{4}", "ssh {5} systemctl start heddle-netd")
-CAUSE(NODE_BEHIND_FIREWALL, NULL,
+WARN(NODE_WITHOUT_NETD, NULL, NETD_START, "node {1} at {2} {3}: its host is up, but netd is not running{4}", "ssh {5} systemctl start heddle-netd")
+CAUSE(NODE_BEHIND_FIREWALL, NULL, COMMAND,
       "node {1} at {2} {3}, but its host answers: a firewall on either host closes netd's port; open port {6}, UDP and TCP, on both "
       "hosts{4}",
       "nft list ruleset")
-WARN(NODE_SILENT, NULL, "node {1} at {2} {3}, and its host does not answer either: check whether the host is down or disconnected{4}",
+WARN(NODE_SILENT, NULL, COMMAND, "node {1} at {2} {3}, and its host does not answer either: check whether the host is down or disconnected{4}",
      "ping -c 3 {5}")
-CAUSE(ALONE, NULL,
+CAUSE(ALONE, NULL, NETD_LOG,
       "netd has received nothing from other nodes for {1} s, and none of their hosts answers: this host is disconnected, or the other "
       "hosts are down",
       "journalctl -u heddle-netd")
-CAUSE(ALONE_WITHOUT_NETD, NULL,
+CAUSE(ALONE_WITHOUT_NETD, NULL, NETD_LOG,
       "netd has received nothing from other nodes for {1} s: the host of node {2} is up, but netd is not running there",
       "journalctl -u heddle-netd")
-CAUSE(ALONE_BY_FIREWALL, NULL,
+CAUSE(ALONE_BY_FIREWALL, NULL, COMMAND,
       "netd has received nothing from other nodes for {1} s, though the host of node {2} answers: a firewall on either host closes netd's"
       " port; open port {3}, UDP and TCP, on both hosts",
       "nft list ruleset")
-CAUSE(ALONE_BY_UDP, NULL,
+CAUSE(ALONE_BY_UDP, NULL, COMMAND,
       "netd has received nothing from other nodes for {1} s, though node {2} answers by TCP: either a firewall closes UDP port {3} "
       "(open it on both hosts), or this host lacks the cluster's current key", "nft list ruleset")
-WARN(KEY_HELD_ONCE, NULL,
+WARN(KEY_HELD_ONCE, NULL, COMMAND,
      "only this node holds the cluster's key: if the node is lost, no host can join any more. To copy the key to a second node, such as "
      "{1}, run the following command here, and pass its output to heddle key open on that node",
      "heddle key seal {1}")
-CAUSE(NETWORK_CONFLICT, NULL,
+CAUSE(NETWORK_CONFLICT, NULL, COMMAND,
       "network {1} ({2}) has lost {3} to network {4} ({5}), which is older. Network {1} accepts no new containers: stop its containers,"
       " and remove it",
       "heddle network rm {2}")
-WARN(NETWORK_HIDES_LAN, NULL, "{1}", "heddle network rm {2}")
-WARN(POD_CIDR_OVERLAPS, NULL, "{1}", "Look for the condition HeddleReady of that node: kubectl describe nodes")
-WARN(OLD_POD_BRIDGE_CONFIGURED, NULL,
+WARN(NETWORK_HIDES_LAN, NULL, COMMAND, "{1}", "heddle network rm {2}")
+WARN(POD_CIDR_OVERLAPS, NULL, ADVICE, "{1}", "Look for the condition HeddleReady of that node: kubectl describe nodes")
+WARN(OLD_POD_BRIDGE_CONFIGURED, NULL, ADVICE,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; {4} in {3} still names it",
      "Remove that file, delete the pods that use it, and run `heddle doctor` again.")
-WARN(OLD_POD_BRIDGE_IN_USE, NULL,
+WARN(OLD_POD_BRIDGE_IN_USE, NULL, ADVICE,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; it still has ports",
      "Delete the pods that are on it and run `heddle doctor` again, or reboot the node.")
-WARN(OLD_POD_BRIDGE, NULL,
+WARN(OLD_POD_BRIDGE, NULL, COMMAND,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR", "ip link delete dev {1}")
-WARN(NETWORK_UNSUPPORTED, NULL, "{1}", "Upgrade heddle on this host, and restart heddle-netd.service.")
-WARN(SETTINGS_NEED_UPGRADE, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}",
+WARN(NETWORK_UNSUPPORTED, NULL, UPGRADE, "{1}", "Upgrade heddle on this host, and restart heddle-netd.service.")
+WARN(SETTINGS_NEED_UPGRADE, NULL, UPGRADE, "the settings of network {2} are not in force everywhere: node {1} {3}",
      "Upgrade heddle on {1}, and restart heddle-netd.service there.")
-WARN(SETTINGS_NEED_REPAIR, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle repair")
-WARN(SETTINGS_NOT_RECEIVED, NULL, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle doctor")
-WARN(UPDATE_DROPPED, NULL, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
+WARN(SETTINGS_NEED_REPAIR, NULL, REPAIR_ADVICE, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle repair")
+WARN(SETTINGS_NOT_RECEIVED, NULL, ADVICE, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle doctor")
+WARN(UPDATE_DROPPED, NULL, ADVICE, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
      "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
-WARN(NETWORK_WITHOUT_IPV6, NULL, "{1}", "ip link show")
-NOTE(OVERLAY_FULL, NULL, "network {1} has no free address in {2} on any live node: {3} are in use or reserved",
+WARN(NETWORK_WITHOUT_IPV6, NULL, COMMAND, "{1}", "ip link show")
+NOTE(OVERLAY_FULL, NULL, ADVICE, "network {1} has no free address in {2} on any live node: {3} are in use or reserved",
      "Remove containers or services from it, or create it again with a larger subnet.")
-NOTE(OVERLAY_QUARANTINED, NULL,
+NOTE(OVERLAY_QUARANTINED, NULL, ADVICE,
      "network {1} has no free address in {2}: {3} are in use or reserved, and {4} are in quarantine and return within {5} s; until "
      "then, only the node that released them can use them",
      "Wait, and stop any container that restarts in a loop.")
-NOTE(NODE_SUSPECT, NULL, "node {1} at {2} does not answer, and counts as dead unless it does within seconds", "ping -c 3 {3}")
-NOTE(SERVICE_WITHOUT_TASK, NULL, "service {1} has no task, so it refuses connections",
+NOTE(NODE_SUSPECT, NULL, COMMAND, "node {1} at {2} does not answer, and counts as dead unless it does within seconds", "ping -c 3 {3}")
+NOTE(SERVICE_WITHOUT_TASK, NULL, ADVICE, "service {1} has no task, so it refuses connections",
      "Start a container with the alias {1} on the network {2}, or remove the service.")
-NOTE(SERVICE_TASKS_LOST, NULL, "service {1} refuses connections: all its tasks are on nodes that do not answer",
+NOTE(SERVICE_TASKS_LOST, NULL, ADVICE, "service {1} refuses connections: all its tasks are on nodes that do not answer",
      "Bring those nodes back; `heddle service ps {1}` names them.")
-NOTE(SERVICE_TASKS_UNKNOWN, NULL, "no task of service {1} is known here, but node {2} does not answer, and may run one",
+NOTE(SERVICE_TASKS_UNKNOWN, NULL, ADVICE, "no task of service {1} is known here, but node {2} does not answer, and may run one",
      "Bring that node back, or forget it if it is permanently lost. Until then, a new task could become a second primary.")
-NOTE(REPLICAS_MISSING, NULL, "this host runs {2} of the {3} tasks of service {1} that heddle service scale last asked for",
+NOTE(REPLICAS_MISSING, NULL, COMMAND, "this host runs {2} of the {3} tasks of service {1} that heddle service scale last asked for",
      "heddle service scale {1}={3}")
-WARN(DOCKER_STAYS_DOWN, "docker", "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",
+WARN(DOCKER_STAYS_DOWN, "docker", COMMAND, "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",
      "docker start {1}")
-NOTE(DOCKER_NEVER_STARTED, "docker", "the container {1} has never started, and its restart policy {2} does not retry that: {3}",
+NOTE(DOCKER_NEVER_STARTED, "docker", ADVICE, "the container {1} has never started, and its restart policy {2} does not retry that: {3}",
      "Remove the container if it is a leftover. Otherwise correct the cause, and start it.")
-WARN(SERVICE_CONFLICT, NULL, "service {1} ({2}): {3}", "heddle service inspect {2}")
-CAUSE(NODE_MTU, NULL,
+WARN(SERVICE_CONFLICT, NULL, COMMAND, "service {1} ({2}): {3}", "heddle service inspect {2}")
+CAUSE(NODE_MTU, NULL, COMMAND,
       "network {1} has MTU {2} plus {3} bytes of encapsulation, but the path MTU to node {4} is {5}: large packets are lost; raise the "
       "MTU between the hosts, or create the network with -o com.docker.network.driver.mtu={6}",
       "ip route get {7}")
-CAUSE(TUNNEL_SILENT, NULL,
+CAUSE(TUNNEL_SILENT, NULL, COMMAND,
       "no packet from containers {1} arrives {2}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
       "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "
       "program uses that port, heddle doctor on that host names the program",
       "nft list ruleset")
-CAUSE(PATH_FAULT, NULL, "{1}", "ip route get {2}")
-NOTE(PATH_FAULT_NOTE, NULL, "{1}", "ip route get {2}")
-CAUSE(TUNNEL_SMALL, NULL,
+CAUSE(PATH_FAULT, NULL, COMMAND, "{1}", "ip route get {2}")
+NOTE(PATH_FAULT_NOTE, NULL, COMMAND, "{1}", "ip route get {2}")
+CAUSE(TUNNEL_SMALL, NULL, COMMAND,
       "packets of {3} bytes from containers {1} do not arrive {2}, but small packets do: raise the MTU between the two hosts, or let "
       "fragments pass",
       "ip link show")
-CAUSE(NO_SESSION, NULL,
+CAUSE(NO_SESSION, NULL, COMMAND,
       "containers of encrypted networks do not reach node {1}: WireGuard has no session with it; open UDP ports 51840 and 51841 "
       "(wireguard-port in netd.conf, and the next one) between the two hosts", "wg show")
-NOTE(PORTS_UNENCRYPTED, NULL, "{1}", "heddle node ls")
-CAUSE(PORTS_DROPPED, NULL, "{1}", "wg show")
-WARN(ENCRYPTED_OUT, NULL,
+NOTE(PORTS_UNENCRYPTED, NULL, COMMAND, "{1}", "heddle node ls")
+CAUSE(PORTS_DROPPED, NULL, COMMAND, "{1}", "wg show")
+WARN(ENCRYPTED_OUT, NULL, COMMAND,
      "{1} packets of encrypted networks were routed outside the WireGuard tunnel, and were dropped: remove any other route to "
      "fd53:6865:6464:7767::/64",
      "ip -6 route")
-WARN(ENCRYPTED_IN, NULL,
+WARN(ENCRYPTED_IN, NULL, COMMAND,
      "{1} packets of encrypted networks came in unencrypted, and were dropped",
      "nft list table inet heddle_overlay")
-CAUSE(NODE_UNREACHABLE, NULL,
+CAUSE(NODE_UNREACHABLE, NULL, COMMAND,
       "node {1} is running, but this host cannot reach it at {2}: ping, TCP and container traffic all fail, so services here prefer "
       "other nodes' tasks; check the routes and firewalls between the two hosts",
       "traceroute {2}")
-CAUSE(NODE_UNREACHED, NULL, "node {1} cannot be reached by TCP at {2}: {3}; open that port (UDP and TCP) and the VXLAN port on both hosts",
+CAUSE(NODE_UNREACHED, NULL, COMMAND, "node {1} cannot be reached by TCP at {2}: {3}; open that port (UDP and TCP) and the VXLAN port on both hosts",
       "nft list ruleset")
 
 /* ---- cli/doctor/versions.c ------------------------------------------------------------------------------ */
 
-NOTE(OLD_UNIT, NULL, "{1} still runs as version {2}, and this is heddle {3}", "systemctl restart {1}")
-NOTE(OLD_PROCESS, NULL, "{1} still runs as version {2}, and this is heddle {3}", "Restart it.")
-NOTE(OLD_HELPER, NULL, "{1} still runs as version {2}, and this is heddle {3}", "It restarts by itself within ten seconds.")
-NOTE(OLD_PROGRAM, NULL, "{1} runs as version {2}, and this is heddle {3}",
+NOTE(OLD_UNIT, NULL, COMMAND, "{1} still runs as version {2}, and this is heddle {3}", "systemctl restart {1}")
+NOTE(OLD_PROCESS, NULL, ADVICE, "{1} still runs as version {2}, and this is heddle {3}", "Restart it.")
+NOTE(OLD_HELPER, NULL, ADVICE, "{1} still runs as version {2}, and this is heddle {3}", "It restarts by itself within ten seconds.")
+NOTE(OLD_PROGRAM, NULL, ADVICE, "{1} runs as version {2}, and this is heddle {3}",
      "That file belongs to another installation of heddle. Upgrade that one too, or stop using it.")

@@ -243,9 +243,10 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
 		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
 		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
-			return why_blame(w, CAUSE_RULE_OF_PROGRAM,
-					 owners[i].fix ? owners[i].fix : fix, owners[i].name, verb,
-					 it, d->chain);
+			return why_blame_as(w, owners[i].fix ? FIX_ADVICE : FIX_COMMAND,
+					    CAUSE_RULE_OF_PROGRAM,
+					    owners[i].fix ? owners[i].fix : fix, owners[i].name,
+					    verb, it, d->chain);
 
 	return false;
 }
@@ -313,8 +314,11 @@ bool diagnose_dropping_rule(struct why *w)
 		       ? "rejects"
 		       : "drops";
 
-	return diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, it, fix) ||
-	       why_blame(w, CAUSE_RULE, fix,
+	if (diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, it, fix))
+		return true;
+	w->is_rule_for_some_targets = text && strstr(text, " daddr ");
+
+	return why_blame(w, CAUSE_RULE, fix,
 			 d->policy ? "the default policy of a chain" : "an administrator's rule",
 			 verb, it, nft_family_name(d->family), d->table, d->chain, text ? ": " : "",
 			 text ? text : "");

@@ -84,43 +84,9 @@ const char *fix_get_safe_text(const char *fix)
 	return fix;
 }
 
-#define POD_OF_NODE "heddle's pod on that node: kubectl -n heddle delete pod NAME"
-#define RESTART	    "Restart " POD_OF_NODE
-
-const char *fix_rewrite_for_daemonset(const char *fix)
+const char *fix_adapt_to_daemonset(enum fix_kind kind, const char *fix)
 {
-	static const struct {
-		const char *has, *instead;
-	} rows[] = {
-		{ "journalctl -u heddle-netd", "Read netd's log in heddle's pod on this node: "
-					       "kubectl -n heddle logs NAME -c netd" },
-		/* The ConfigMap's netd.conf is the same for all nodes, so it cannot name an address. */
-		{ "echo 'advertise = ",
-		  "heddle's pod advertises the Node's own address: give the nodes "
-		  "addresses at which they reach each other, as in a VPN." },
-		{ "Upgrade heddle on ", "Upgrade heddle's DaemonSet, and wait for its pods: "
-					"kubectl -n heddle rollout status ds/heddle" },
-		{ "rm -r /var/lib/heddle/netd",
-		  "Remove /var/lib/heddle/netd, and restart " POD_OF_NODE },
-		{ "systemctl stop heddle-netd", "Shut this node down." },
-		{ "systemctl start heddle-netd", RESTART },
-		{ "systemctl restart heddle-netd", RESTART },
-		{ "Start heddle-netd.service", RESTART },
-		{ "Start heddle-repair.service", "Set the forwarding sysctl to 1 if the node may "
-						 "route between them, or run `heddle "
-						 "repair --watch`." },
-	};
+	const char *other = fix_kind_get_daemonset_text(kind);
 
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (strstr(fix, rows[i].has))
-			return rows[i].instead;
-
-	return fix;
-}
-
-const char *fix_adapt_to_daemonset(const char *fix)
-{
-	const char *other = fix_rewrite_for_daemonset(fix);
-
-	return other != fix && kubernetes_node_has_daemonset() ? other : fix;
+	return other && kubernetes_node_has_daemonset() ? other : fix;
 }

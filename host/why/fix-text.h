@@ -45,10 +45,7 @@ bool fix_is_safe_nft_name(const char *name);
 /* Return: @fix, or a constant sentence if it has a mark or anything else that is not printable. */
 const char *fix_get_safe_text(const char *fix);
 
-/* Return: @fix, or a constant sentence if it names a unit or file that heddle's DaemonSet replaces. */
-const char *fix_rewrite_for_daemonset(const char *fix);
-
-/* Return: as fix_rewrite_for_daemonset() on a node of that DaemonSet; else @fix. */
-const char *fix_adapt_to_daemonset(const char *fix);
+/* Return: @fix; on a node of heddle's DaemonSet, the constant sentence that replaces a fix of @kind, if any. */
+const char *fix_adapt_to_daemonset(enum fix_kind kind, const char *fix);
 
 #endif

@@ -33,6 +33,12 @@ char *why_format_restart_command(const struct inventory_endpoint *ep)
 	return xstrdup("Start the container again.");
 }
 
+/* The kind of that function's result. */
+static enum fix_kind get_restart_kind(const struct inventory_endpoint *ep)
+{
+	return ep->engine_id || is_podman_endpoint(ep) ? FIX_COMMAND : FIX_ADVICE;
+}
+
 /* Return: an attachment of the container; NULL if it has none of heddle's, or no view. */
 static const struct inventory_endpoint *
 load_view(const struct why *w, const struct why_end_point *point, struct container_view *ret)
@@ -57,8 +63,8 @@ bool diagnose_route_on_internal_network(struct why *w)
 		return false;
 	restart = why_format_restart_command(ep);
 
-	return why_blame(w, CAUSE_ROUTE_ON_INTERNAL, restart, ep->name, route->network,
-			 next->label);
+	return why_blame_as(w, get_restart_kind(ep), CAUSE_ROUTE_ON_INTERNAL, restart, ep->name,
+			    route->network, next->label);
 }
 
 bool diagnose_port_on_internal_network(struct why *w)
@@ -76,8 +82,8 @@ bool diagnose_port_on_internal_network(struct why *w)
 			AUTO_FREE char *restart = why_format_restart_command(ep);
 			AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 
-			return why_blame(w, CAUSE_PORTS_ON_INTERNAL, restart, ep->name, a->network,
-					 next->label, ports);
+			return why_blame_as(w, get_restart_kind(ep), CAUSE_PORTS_ON_INTERNAL,
+					    restart, ep->name, a->network, next->label, ports);
 		}
 
 	return false;

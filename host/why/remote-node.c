@@ -19,7 +19,6 @@
 #include <time.h>
 
 #include "host/base/netd-request.h"
-#include "host/why/address-owner.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
@@ -149,6 +148,7 @@ void note_indirect_path(struct why *w)
 		return;
 	memcpy(w->cause, path.cause, sizeof(w->cause));
 	memcpy(w->fix, path.fix, sizeof(w->fix));
+	w->fix_kind = path.fix_kind;
 }
 
 /* ---- faults of the path, which netd finds ---------------------------------- */
@@ -400,7 +400,7 @@ bool diagnose_dead_node(struct why *w, const char *name)
 	struct why path;
 
 	if (diagnose_path_to_node(w, name, true, &path))
-		return why_blame(w, CAUSE_NO_PATH, path.fix, name, path.cause);
+		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, name, path.cause);
 	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
 				NULL);
 	node = find_json_object_by_member(json_object_get(response, "nodes"), "name", name);
@@ -436,7 +436,9 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 			 "knows the other hosts, does not answer",
 			 w->client.name, host->network);
 	snprintf(w->fix, sizeof(w->fix), "%s",
-		 fix_adapt_to_daemonset("Start heddle-netd.service, and ask again."));
+		 fix_adapt_to_daemonset(FIX_NETD_START_ADVICE,
+					"Start heddle-netd.service, and ask again."));
+	w->fix_kind = FIX_ADVICE;
 
 	return why_set_cause_unknown(w, text);
 }
@@ -592,8 +594,8 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 							      "state", "dead"),
 				   "name");
 	if (*dead && diagnose_path_to_node(w, dead, true, &path))
-		return why_blame(w, CAUSE_NODE_CUT_OFF, path.fix, cause_arg_ip(&w->dnat_ip),
-				 path.cause);
+		return why_blame_as(w, path.fix_kind, CAUSE_NODE_CUT_OFF, path.fix,
+				    cause_arg_ip(&w->dnat_ip), path.cause);
 	if (c && c->node_is_dead)
 		return diagnose_dead_node(w, dead);
 	ip = cause_arg_ip(&w->dnat_ip);
@@ -615,7 +617,8 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 	if (bytes == 0 && !w->packet.tunneled && is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
 	if (diagnose_path_to_node(w, host.node, true, &path))
-		return why_blame(w, CAUSE_NO_PATH, path.fix, host.node, path.cause);
+		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, host.node,
+				    path.cause);
 	if (bytes > 0)
 		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(bytes), host.network,
 				 host.node, cause_arg_ip(&host.ip));

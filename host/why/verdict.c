@@ -20,9 +20,12 @@
 /* ---- causes -------------------------------------------------------------------------------------- */
 
 const struct cause_row causes[] = {
-#define CAUSE(name, check, message, fix) [CAUSE_##name] = { check, message, fix, "error" },
-#define WARN(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "warning" },
-#define NOTE(name, check, message, fix)	 [CAUSE_##name] = { check, message, fix, "note" },
+#define CAUSE(name, check, kind, message, fix)                                                     \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "error" },
+#define WARN(name, check, kind, message, fix)                                                      \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "warning" },
+#define NOTE(name, check, kind, message, fix)                                                      \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "note" },
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
@@ -46,40 +49,57 @@ static const char *find_unrepairable_container(const struct why *w)
 	return found;
 }
 
+char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],
+		       enum fix_kind *kind)
+{
+	AUTO_FREE char *for_compose = w ? compose_format_fix(cause, w, args) : NULL;
+	AUTO_FREE char *text = for_compose ? NULL
+					   : cause_expand_text(causes[cause].fix, true, w, args);
+	const char *fix = fix_get_safe_text(for_compose ?: text);
+
+	if (fix == text)
+		fix = fix_adapt_to_daemonset(*kind, text);
+	if (fix != text)
+		*kind = FIX_ADVICE;
+
+	return xstrdup(fix);
+}
+
 char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 			   const char *const args[])
 {
-	AUTO_FREE char *text = NULL;
+	enum fix_kind kind = causes[cause].kind;
 
-	if (!fix)
-		return cause_expand_text(causes[cause].message, false, w, args);
-	text = w ? compose_format_fix(cause, w, args) : NULL;
-	if (!text)
-		text = cause_expand_text(causes[cause].fix, true, w, args);
-
-	return xstrdup(fix_adapt_to_daemonset(fix_get_safe_text(text)));
+	return fix ? cause_format_fix(cause, w, args, &kind)
+		   : cause_expand_text(causes[cause].message, false, w, args);
 }
 
-bool why_set_cause(struct why *w, enum cause cause, const char *const args[])
+bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[])
 {
 	AUTO_FREE char *sentence = cause_format_message(cause, false, w, args);
-	AUTO_FREE char *fix = cause_format_message(cause, true, w, args);
-	const char *other;
+	AUTO_FREE char *fix = cause_format_fix(cause, w, args, &kind);
+	const char *other, *safe;
 
 	if (causes[cause].check)
 		w->area = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
-	if (cause != CAUSE_RULE_OF_HEDDLE && strstr(fix, "heddle repair") &&
-	    (other = find_unrepairable_container(w))) {
+	if (fix_kind_is_repair(kind) && (other = find_unrepairable_container(w))) {
 		free(fix);
 		fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".", other);
+		kind = FIX_ADVICE;
 	}
 	/* A truncated command would do something else. */
-	snprintf(w->fix, sizeof(w->fix), "%s",
-		 fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE));
+	safe = fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE);
+	snprintf(w->fix, sizeof(w->fix), "%s", safe);
+	w->fix_kind = safe == fix ? kind : FIX_ADVICE;
 	w->end = WHY_FAULT;
 
 	return true;
+}
+
+bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[])
+{
+	return why_set_cause(w, cause, causes[cause].kind, args);
 }
 
 bool why_set_cause_unknown(struct why *w, const char *text)

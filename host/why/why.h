@@ -14,6 +14,7 @@
  *	verdict.c			formats causes and the verdict
  *	cause-text.c			expands the placeholders of a cause's texts
  *	end-points.c			the namespaces and attachments of the client and the server
+ *	fix-kind.c			what a suggested fix does
  *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
  *	dns-query.c			one query to one DNS server
@@ -119,14 +120,21 @@ struct why {
 	 */
 	const char *area;
 	char cause[1024], fix[1024];
+	enum fix_kind fix_kind;
+	bool is_rule_for_some_targets; /* the cause is an administrator's rule that matches the destination */
 	bool verbose;
 	bool keep_on_host; /* drop probes before they leave this host */
 	bool hide_rules;   /* hide this host's rules from the user */
 };
 
 /* Ends the diagnosis with a cause: why_blame(w, CAUSE_…, arguments …). Return: true. */
-#define why_blame(w, cause, ...) why_set_cause(w, cause, (const char *const[]){ "", ##__VA_ARGS__ })
-bool why_set_cause(struct why *w, enum cause cause, const char *const args[]);
+#define why_blame(w, cause, ...)                                                                   \
+	why_set_cause_of_row(w, cause, (const char *const[]){ "", ##__VA_ARGS__ })
+/* The same for a row whose fix is {1}, where that argument may be of another @kind than the row says. */
+#define why_blame_as(w, kind, cause, ...)                                                          \
+	why_set_cause(w, cause, kind, (const char *const[]){ "", __VA_ARGS__ })
+bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[]);
+bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[]);
 /* Ends the diagnosis without a cause. @text: what is known, or "". Return: true. */
 bool why_set_cause_unknown(struct why *w, const char *text);
 /* Prints a step's result, with --verbose only. */

@@ -252,7 +252,7 @@ static void refer_fix_to_administrator(struct why *w)
 {
 	AUTO_FREE char *text = xasprintf("The administrator can fix it: %s", w->fix);
 
-	if (islower((unsigned char)*w->fix) && strncmp(w->fix, "nsenter ", 8) != 0)
+	if (fix_kind_needs_root(w->fix_kind))
 		snprintf(w->fix, sizeof(w->fix), "%s", text);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* fix_text_test - values in suggested fixes */
+#include <ctype.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,9 +14,9 @@
 #include "lib/base/memory.h"
 
 static const enum cause all_causes[] = {
-#define CAUSE(name, check, message, fix) CAUSE_##name,
-#define WARN(name, check, message, fix)	 CAUSE_##name,
-#define NOTE(name, check, message, fix)	 CAUSE_##name,
+#define CAUSE(name, check, kind, message, fix) CAUSE_##name,
+#define WARN(name, check, kind, message, fix)  CAUSE_##name,
+#define NOTE(name, check, kind, message, fix)  CAUSE_##name,
 #include "host/why/causes.inc"
 };
 
@@ -89,7 +90,7 @@ static void no_fix_on_a_kubernetes_node_names_what_its_pod_replaces(void **)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(all_causes); i++) {
 		AUTO_FREE char *plain = format_fix_with(all_causes[i], "x");
-		const char *fix = fix_rewrite_for_daemonset(plain);
+		const char *fix = fix_kind_get_daemonset_text(causes[all_causes[i]].kind) ?: plain;
 
 		/* Docker's driver reads the host's own netd.conf, on a node too. */
 		if (all_causes[i] == CAUSE_DOCKER_DISABLED)
@@ -97,6 +98,22 @@ static void no_fix_on_a_kubernetes_node_names_what_its_pod_replaces(void **)
 		else if (strstr(fix, "heddle-netd") || strstr(fix, "heddle-repair") ||
 			 strstr(fix, "netd.conf"))
 			fail_msg("%s", fix);
+	}
+}
+
+/* A new row cannot forget its kind, but it can have the wrong one. */
+static void the_kind_of_each_row_fits_its_fix(void **)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(all_causes); i++) {
+		const struct cause_row *row = &causes[all_causes[i]];
+		const bool is_inside = strncmp(row->fix, "{in-", strlen("{in-")) == 0;
+		const bool is_command = islower((unsigned char)*row->fix) || *row->fix == '{';
+
+		if (strcmp(row->fix, "{1}") == 0 || all_causes[i] == CAUSE_RULE_OF_HEDDLE)
+			continue;
+		if (fix_kind_needs_root(row->kind) != (is_command && !is_inside) ||
+		    fix_kind_is_repair(row->kind) != (strstr(row->fix, "heddle repair") != NULL))
+			fail_msg("%s", row->fix);
 	}
 }
 
@@ -125,6 +142,7 @@ int main(void)
 		cmocka_unit_test(a_value_is_quoted_or_the_fix_becomes_a_sentence),
 		cmocka_unit_test(no_cause_puts_a_value_into_its_fix_unprotected),
 		cmocka_unit_test(no_fix_on_a_kubernetes_node_names_what_its_pod_replaces),
+		cmocka_unit_test(the_kind_of_each_row_fits_its_fix),
 		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
 		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
 	};

@@ -86,7 +86,7 @@ void doctor_print_findings(const json_t *findings)
 	size_t i;
 
 	json_array_foreach(findings, i, finding) {
-		const char *fix = json_text(finding, "mend");
+		const char *fix = json_text(finding, "fix");
 		AUTO_FREE char *text = xasprintf("%-7s  %s: %s", json_text(finding, "severity"),
 						 json_text(finding, "check"),
 						 json_text(finding, "finding"));

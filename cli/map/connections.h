@@ -43,7 +43,7 @@ json_t *connections_list(const struct host_paths *env, const json_t *rows, char 
 /*
  * Waits up to @seconds for a refused connection from or to a container, other than heddle's own probes.
  * Return: {KEY: true}, owned by the caller; {} on timeout, or without permission to capture.  If an
- * allow-list has refused it, the value is {"Network": …, "List": "allow-egress", "cause": …, "cure": …}.
+ * allow-list has refused it, the value is {"Network": …, "List": "allow-egress", "cause": …, "fix": …}.
  */
 json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds);
 

@@ -11,6 +11,7 @@
 #include "host/why/causes.h"
 #include "host/why/other-networks.h"
 #include "host/why/tunnel-only.h"
+#include "host/why/verdict.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
@@ -170,11 +171,12 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
 		allow_flow_locate(route, &f, false);
 	/* By address: a container chooses the names in the log. */
-	if (net && blame_list(&w, net, direction, &f, NULL))
-		answer = json_pack("{s:s, s:s, s:o, s:o}", "Network", network, "List",
+	if (net && blame_list(&w, net, direction, &f, NULL)) {
+		answer = json_pack("{s:s, s:s, s:o}", "Network", network, "List",
 				   allow_option_name(direction), "cause",
-				   escape_to_json_string(w.cause), "cure",
-				   escape_to_json_string(w.fix));
+				   escape_to_json_string(w.cause));
+		verdict_set_fix(answer, w.fix);
+	}
 	store_clear(&w.store);
 
 	return answer;

@@ -21,7 +21,7 @@ bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_
 
 /*
  * Explains a refused connection in the log of @network, without a probe.  Return: an object with
- * "Network", "List", and why's "cause" and "cure", owned by the caller; NULL if the network is gone.
+ * "Network", "List", and why's "cause" and "fix", owned by the caller; NULL if the network is gone.
  */
 json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
 				 const struct allow_log_entry *x);

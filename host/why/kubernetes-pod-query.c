@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 
 #include "host/why/query.h"
+#include "host/why/verdict.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -38,7 +39,7 @@ int why_query_pod_agent(struct why *w, struct err *e)
 		return r;
 	if (!*json_text(answer, "cause"))
 		return err_msg(e, EPROTO, "the response of heddle's agent contains no cause");
-	(void)why_blame(w, CAUSE_OF_AGENT, json_text(answer, "cure"), json_text(answer, "cause"));
+	(void)why_blame(w, CAUSE_OF_AGENT, verdict_get_fix(answer), json_text(answer, "cause"));
 	if (json_is_false(json_object_get(answer, "refused")))
 		w->end = WHY_UNKNOWN;
 

@@ -132,6 +132,19 @@ static const char *const result_names[] = {
 	[WHY_UNKNOWN] = "unknown",
 };
 
+void verdict_set_fix(json_t *answer, const char *fix)
+{
+	AUTO_JSON json_t *text = escape_to_json_string(fix);
+
+	(void)json_object_set(answer, "cure", text);
+	(void)json_object_set(answer, "fix", text);
+}
+
+const char *verdict_get_fix(const json_t *answer)
+{
+	return json_text(answer, json_object_get(answer, "fix") ? "fix" : "cure");
+}
+
 json_t *verdict_to_json(const struct why *w)
 {
 	AUTO_FREE char *sentence = NULL, *how = NULL;
@@ -145,7 +158,7 @@ json_t *verdict_to_json(const struct why *w)
 				       w->server.name, cause_arg_ip(&w->ip), how);
 	json_object_set_new(answer, "result", json_string(result_names[w->end]));
 	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
-	json_object_set_new(answer, "cure", escape_to_json_string(w->fix));
+	verdict_set_fix(answer, w->fix);
 	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));
 
 	return answer;
@@ -153,14 +166,14 @@ json_t *verdict_to_json(const struct why *w)
 
 int verdict_print(json_t *answer, bool json)
 {
-	const char *result = json_text(answer, "result"), *fix = json_text(answer, "cure");
+	const char *result = json_text(answer, "result"), *fix = verdict_get_fix(answer);
 	const int status = strcmp(result, result_names[WHY_CONNECTS]) == 0 ? EXIT_SUCCESS
 			   : strcmp(result, result_names[WHY_FAULT]) == 0  ? EXIT_FAILURE
 									   : WHY_STATUS_UNKNOWN;
 
 	if (json) {
 		(void)json_object_del(answer, "sentence");
-		(void)json_object_set(answer, "fix", json_object_get(answer, "cure"));
+		verdict_set_fix(answer, fix);
 		escape_print_json(stdout, answer, JSON_INDENT(4));
 		return status;
 	}

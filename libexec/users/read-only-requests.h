@@ -32,7 +32,7 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 
 /**
  * diagnose_user_connection() - handle REQUEST_WHY: diagnose a connection from one of the user's containers
- * @ret: {"result", "cause", "cure", "text"}, owned by the caller
+ * @ret: {"result", "cause", "fix", "text"}, owned by the caller
  *
  * The container's files are not read, since they could be symlinks to the host's. Other users'
  * containers are treated like remote machines and are not inspected.

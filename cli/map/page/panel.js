@@ -130,7 +130,7 @@ const drawPairTitle = (client, server) => el('h2', '', el('span', '', client), '
 
 function drawAnswer(answer) {
 	const [colour, verdict] = { connects: ['yes', 'It connects.'], fault: ['no', 'It does not connect.'] }[answer.result] || ['', 'No cause was found.'];
-	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.cure)];
+	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.fix)];
 }
 
 /* Runs `heddle why` from card @from to @target, and shows the answer.  If the address works, it also tries @byName, unless that is null. */

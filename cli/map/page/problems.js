@@ -9,10 +9,10 @@ const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 30000; /* `heddle why` runs unasked for
 const MAX_RUNNING_DIAGNOSES = 2; /* a browser opens six connections to a server, and the refresh needs one */
 const LEVELS = ['error', 'warning', 'unseen', 'note'];
 
-const diagnoses = new Map(); /* by a link's key: { at, cause, cure } */
+const diagnoses = new Map(); /* by a link's key: { at, cause, fix } */
 let problems = [], brokenCards = new Set(), runningDiagnoses = 0;
 
-/* Returns the cause and cure of a failing link as far as they are known, and asks for them when that is due. */
+/* Returns the cause and fix of a failing link as far as they are known, and asks for them when that is due. */
 function diagnose(l) {
 	if (l.failure.list) return l.failure.list;
 	const known = diagnoses.get(l.key), isDue = known ? Date.now() - known.at > DIAGNOSIS_MS : diagnoses.size < MAX_DIAGNOSES;
@@ -32,10 +32,10 @@ function findFailingLinks() {
 	for (const key of diagnoses.keys())
 		if (!failing.some(l => l.key === key)) diagnoses.delete(key);
 	return failing.map(l => {
-		const { cause, cure } = diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
+		const { cause, fix } = diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
 		const text = l.failure.list ? `An allow-list blocks the connection from ${client} to ${server}.`
 			: l.failure.isRefused ? `The connection from ${client} to ${server} is refused.` : `${client} gets no answer from ${server}.`;
-		return { text, cause, fix: cure, peers: [l.from, l.to], show: () => testLink(l) };
+		return { text, cause, fix, peers: [l.from, l.to], show: () => testLink(l) };
 	});
 }
 
@@ -63,13 +63,13 @@ function findHostProblems() {
 		...down.map(n => {
 			const there = cards.filter(c => c.node === n.Name), count = countContainers(there), finding = findings.find(f => isAbout(f, n));
 			const text = `Host ${n.Name} is ${n.State}${count ? `: ${plural(count, 'container')} there ${count === 1 ? 'is' : 'are'} unreachable` : ''}.`;
-			return { text, cause: finding?.finding, fix: finding?.mend || 'heddle doctor', cards: there };
+			return { text, cause: finding?.finding, fix: finding?.fix || 'heddle doctor', cards: there };
 		}),
 		...nodes.filter(n => n.State === 'alive' && /none|small|no /.test(n.Tunnel)).map(n => (
 			{ text: `The tunnel to host ${n.Name} loses packets: ${n.Tunnel}.`, fix: 'heddle doctor', peers: cards.filter(c => c.node === n.Name) })),
 		...findings.filter(f => !down.some(n => isAbout(f, n))).map(f => {
 			const words = new Set(f.finding.split(/[\s,:;"']+/));
-			return { level: LEVELS.includes(f.severity) ? f.severity : 'warning', text: sentence(f.finding), fix: f.mend, peers: cards.filter(c => words.has(c.name)) };
+			return { level: LEVELS.includes(f.severity) ? f.severity : 'warning', text: sentence(f.finding), fix: f.fix, peers: cards.filter(c => words.has(c.name)) };
 		}),
 	];
 }

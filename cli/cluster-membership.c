@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
@@ -40,8 +41,8 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 		return 0;
 	if (geteuid() != 0)
 		return err_msg(e, EPERM,
-			       "netd is not running, and only root can start it: run this command "
-			       "as root");
+			       "netd is not running, and only root can start it: run this "
+			       "command" PHRASE_AS_ROOT);
 	if ((r = subprocess_run(enable, "", &end, e)) < 0)
 		return r;
 	if (end.status != 0)

@@ -12,6 +12,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/netd-client.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -79,7 +80,7 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 		r = lease_create(&s, &o, ip, e);
 	}
 	if (r == -EEXIST)
-		return err_msg(e, EEXIST, "Address already in use: %s is leased to %s",
+		return err_msg(e, EEXIST, "Address already in use: %s" PHRASE_LEASED_TO "%s",
 			       ip_str(ip, text),
 			       lease_describe_holder(&s, ip, holder, sizeof(holder)));
 

@@ -10,6 +10,7 @@
 #include "ipam/requested-ips.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 
 static int parse_configured_addresses(const struct cni_request *rq, struct requested *list,
@@ -156,7 +157,7 @@ static int static_check_address(const struct cni_result *prev, const struct cni_
 		if (!ip_is_set(&want->gateway) || ip_equal(&ip->gateway, &want->gateway))
 			return 0;
 		return err_cni(e, CNI_E_CHECK,
-			       "%s has gateway %s in prevResult and %s in the config",
+			       "%s" PHRASE_GATEWAY_DIFFERS "%s in prevResult and %s in the config",
 			       ip_str(&want->address.addr, text), ip_str(&ip->gateway, got),
 			       ip_str(&want->gateway, gateway));
 	}

@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "ipam/requested-ips.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/interface/ifb.h"
@@ -138,8 +139,8 @@ static int report_netd_down(const struct overlay *o, int r, struct err *e)
 {
 	if (o->in_pod)
 		(void)err_cni(e, CNI_E_AGAIN,
-			      "netd does not answer at %s: %s; heddle's pod has to run on this "
-			      "node",
+			      PHRASE_NETD_UNREACHABLE
+			      "%s: %s; heddle's pod has to run on this node",
 			      o->socket ? o->socket : NETD_SOCKET, strerror(-r));
 
 	return r;
@@ -651,11 +652,12 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 		   *bridge = ((struct overlay *)call->own)->bridge_name;
 	int r;
 
-	if ((r = attachment_check_link(call->host, bridge, "on the host", &call->bridge, e)) < 0 ||
-	    (r = attachment_check_link(call->host, name, "on the host", &call->port, e)) < 0)
+	if ((r = attachment_check_link(call->host, bridge, PHRASE_ON_HOST, &call->bridge, e)) < 0 ||
+	    (r = attachment_check_link(call->host, name, PHRASE_ON_HOST, &call->port, e)) < 0)
 		return r;
 	if (call->port.master != call->bridge.index)
-		r = cni_check_report_mismatch(e, "%s is not a port of the bridge %s", name, bridge);
+		r = cni_check_report_mismatch(e, "%s is not a port of " PHRASE_THE_BRIDGE "%s",
+					      name, bridge);
 	if (!(call->port.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */

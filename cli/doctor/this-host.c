@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/doctor/difference-check.h"
 #include "host/attachments/applied-config.h"
 #include "host/attachments/container-attach.h"
 #include "host/base/paths.h"
@@ -404,30 +405,6 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 
 /* ---- missing state of attachments ------------------------------------------ */
 
-/* Maps a plugin's CHECK error to the check name that scripts see, by keyword. */
-static const char *map_error_to_check_name(const char *text)
-{
-	static const char *const words[][2] = {
-		{ "does not accept packets", "forward-chains" },
-		{ "`ip rule`", "routes" },
-		{ "nftables", "tables" },
-		{ "lease", "leases" },
-		{ "firewalld", "firewalld" },
-		{ "forward", "forwarding" },
-		{ "the bridge ", "bridges" },
-		{ "nf_call_iptables", "bridges" },
-		{ "gateway", "bridges" },
-		{ " on the host", "bridges" },
-		{ "the host has no route", "bridges" },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strstr(text, words[i][0]))
-			return words[i][1];
-
-	return "attachments";
-}
-
 /* Return: whether it is an error.  A container that has closed itself gets only a note. */
 static bool report_incomplete_attachment(struct doctor *d, const struct inventory_endpoint *ep)
 {
@@ -435,7 +412,7 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 
 	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
 	if (gaps.part)
-		doctor_report_as(d, map_error_to_check_name(gaps.part), gaps.cause, ep->name,
+		doctor_report_as(d, difference_get_check_name(gaps.part), gaps.cause, ep->name,
 				 gaps.part, ep->network, gaps.caution);
 	else if (inside_is_closed(&gaps.inside))
 		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening, ep->network);

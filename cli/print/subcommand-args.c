@@ -14,6 +14,7 @@
 #include "cli/print/time-parse.h"
 #include "lib/base/decimal.h"
 #include "lib/base/escape.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -259,7 +260,7 @@ static void print_error_line(const char *text, const char *suffix)
 int command_error(const struct err *e)
 {
 	const bool is_refused = (e->sys == EACCES || e->sys == EPERM) && geteuid() != 0 &&
-				!strstr(e->msg, " as root");
+				!strstr(e->msg, PHRASE_AS_ROOT);
 
 	print_error_line(e->msg, is_refused ? ": run heddle as root" : "");
 	if (e->details[0] != '\0')

@@ -12,6 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/netd-client.h"
 
 #define WAIT_MS	 20000 /* dockerd gives up on a request after 30 s */
@@ -39,11 +40,11 @@ static bool is_start_method(const char *method)
 	       strcmp(method, "/NetworkDriver.Join") == 0;
 }
 
-/* Of a plugin's error only the text arrives here.  These are from lib/cni/netd-client.c. */
+/* Of a plugin's error only the text arrives here. */
 static bool is_netd_away(const struct err *e)
 {
-	return strstr(e->msg, "netd does not answer at ") ||
-	       (strstr(e->msg, "netd at ") && strstr(e->msg, ": it closed the connection"));
+	return strstr(e->msg, PHRASE_NETD_UNREACHABLE) ||
+	       (strstr(e->msg, "netd at ") && strstr(e->msg, ": " PHRASE_CONNECTION_CLOSED));
 }
 
 bool netd_wait_for_retry(const char *method, const struct err *e, int64_t start)

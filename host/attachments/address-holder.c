@@ -5,24 +5,22 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-
-#define LEASED_TO " is leased to " /* followed by lease_describe_holder(): "ID (IFNAME)" */
+#include "lib/base/shared-phrases.h"
 
 void address_holder_name_in_error(const struct host_paths *env, struct err *e)
 {
-	char *holder = e ? strstr(e->msg, LEASED_TO) : NULL;
+	char *holder = e ? strstr(e->msg, PHRASE_LEASED_TO) : NULL;
 	AUTO(cache_clear) struct cache cache = { 0 };
 	AUTO_FREE char *id = NULL, *rest = NULL;
 	const char *end;
 
 	if (!holder)
 		return;
-	holder += strlen(LEASED_TO);
+	holder += strlen(PHRASE_LEASED_TO);
 	id = xstrndup(holder, strcspn(holder, " ;"));
 	if (cache_load_attachments(env, NULL, id, &cache, NULL) < 0 || cache.n == 0 ||
 	    strcmp(container_name(cache.entries), id) == 0)

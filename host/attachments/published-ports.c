@@ -18,6 +18,7 @@
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
@@ -223,8 +224,9 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
 	if (strncmp(who, "heddle-names ", 13) != 0)
 		(void)err_msg(&s->found, EADDRINUSE,
-			      "publish: %s listens on %s port %u of this host, and would get no "
-			      "more connections: choose another port of the host, or use --force",
+			      "publish: %s" PHRASE_LISTENS_ON
+			      "%s port %u of this host, and would get no more connections: choose "
+			      "another port of the host, or use --force",
 			      who, portmappings_proto_name(port->proto), port->host_port);
 
 	return true;

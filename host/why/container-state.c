@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/text.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
@@ -64,7 +65,8 @@ find_container_publishing_port(const struct why *w, const struct inventory_port 
 /* In the words of the kernel, dockerd and heddle.  Other errors have the port's number, too. */
 static bool is_port_conflict_error(const char *error)
 {
-	static const char *const words[] = { "in use", "already allocated", "is taken", "listens" };
+	static const char *const words[] = { "in use", "already allocated", PHRASE_TAKEN_BY,
+					     PHRASE_LISTENS_ON };
 
 	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
 		if (strstr(error, words[i]))

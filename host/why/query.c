@@ -22,6 +22,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -195,9 +196,10 @@ int why_parse_query(struct why *w, struct err *e)
 	if (r < 0 || w->end != WHY_OPEN || !w->client.is_container || userns_owns_netns(w->self))
 		return r;
 	if (netns_enter(w->client.netns, NULL) < 0)
-		return err_msg(e, EPERM,
-			       "No such container: %s is not one of yours: run heddle why as root",
-			       w->from);
+		return err_msg(
+			e, EPERM,
+			"No such container: %s is not one of yours: run heddle why" PHRASE_AS_ROOT,
+			w->from);
 	close(w->self);
 	w->self = netns_open_self(e);
 

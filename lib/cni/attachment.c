@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/kernel/bridge.h"
@@ -195,7 +196,7 @@ int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *
 	char buf[SYSCTL_NAME_SIZE];
 	const char *off = sysctl_find_disabled_forwarding(family, ifname, buf);
 
-	return off ? cni_check_report_mismatch(e, "%s is 0", off) : 0;
+	return off ? cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, off) : 0;
 }
 
 bool attachment_is_kubernetes_pod(const struct cni_request *rq)

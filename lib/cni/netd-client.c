@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/error.h"
 #include "lib/cni/kubernetes-node.h"
 
@@ -61,7 +62,7 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 		return err_sys(e, errno, "connect to netd");
 	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
 		sys = errno;
-		(void)err_cni(e, CNI_E_AGAIN, "netd does not answer at %s: %s; %s", path,
+		(void)err_cni(e, CNI_E_AGAIN, PHRASE_NETD_UNREACHABLE "%s: %s; %s", path,
 			      strerror(sys),
 			      sys == EACCES ? "only root and members of the group heddle "
 					      "(control-group in netd.conf) have access"
@@ -120,7 +121,7 @@ static int report_netd_connection_lost(const struct netd *n, int sys, struct err
 {
 	(void)err_cni(e, CNI_E_AGAIN, "%s at %s: %s", n->server, netd_connected_path(n),
 		      sys == ETIMEDOUT ? "timed out waiting for a response"
-				       : "it closed the connection");
+				       : PHRASE_CONNECTION_CLOSED);
 	if (e)
 		e->sys = sys;
 

@@ -17,6 +17,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/host-access/filter.h"
@@ -138,11 +139,10 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 	for (size_t i = 0; (s = get_setting(a, i)).name; i++)
 		if ((dev->ipv6 || strcmp(s.family, "ipv4") == 0) &&
 		    !sysctl_equals(s.value, "net/%s/conf/%s/%s", s.family, dev->name, s.name))
-			r = cni_check_report_mismatch(e,
-						      "%s of the host access device %s is not %s",
+			r = cni_check_report_mismatch(e, "%s" PHRASE_OF_HOST_ACCESS "%s is not %s",
 						      s.name, dev->name, s.value);
 	if (a->forwards && sysctl_equals("0", FORWARDING, dev->name))
-		r = cni_check_report_mismatch(e, "the host access device %s does not forward",
+		r = cni_check_report_mismatch(e, "the host access device %s" PHRASE_NOT_FORWARDING,
 					      dev->name);
 
 	return r;

@@ -24,6 +24,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
 
@@ -111,7 +112,7 @@ bool netns_is_of_other_user(int fd)
 const char *netns_permission_advice(void)
 {
 	if (geteuid() != 0)
-		return "run heddle as root";
+		return "run heddle" PHRASE_AS_ROOT;
 
 	return "root's privileges are restricted here, as in most containers; run heddle on the "
 	       "host itself";

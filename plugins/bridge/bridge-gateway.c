@@ -10,6 +10,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/attachment.h"
 #include "lib/kernel/addr.h"
@@ -177,11 +178,11 @@ static int bridge_check_gateway(struct nl *host, const struct link *gateway,
 	while (i < all.n && !ip_equal(&all.list[i].net.addr, &own->addr))
 		i++;
 	if (i == all.n)
-		return cni_check_report_mismatch(e, "%s is missing the gateway address %s",
+		return cni_check_report_mismatch(e, "%s is missing" PHRASE_GATEWAY_MISSING "%s",
 						 gateway->name, ip_str(&own->addr, text));
 	if (route_has_connected(host, gateway->index, own, NULL) == 0)
 		r = cni_check_report_mismatch(
-			e, "the host has no route to %s on %s",
+			e, PHRASE_NO_HOST_ROUTE " to %s on %s",
 			ip_net_str(&(struct ip_net){ ip_net_first(own), own->len }, text),
 			gateway->name);
 	if (own->addr.family == AF_INET6 && link_local_exists(host, gateway, NULL) == 0)
@@ -207,10 +208,10 @@ static int check_policy_routing(struct nl *host, const struct link *gateway,
 	int r = fib_rule_find_diverting(host, gateway->index, &address, &rule, e);
 
 	return r <= 0 ? r
-		      : cni_check_report_mismatch(
-				e,
-				"rule %u of `ip rule` diverts packets for containers away from %s",
-				rule.priority, gateway->name);
+		      : cni_check_report_mismatch(e,
+						  "rule %u of " PHRASE_IP_RULE
+						  " diverts packets for containers away from %s",
+						  rule.priority, gateway->name);
 }
 
 int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const struct link *bridge,
@@ -224,15 +225,16 @@ int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const 
 
 	if (!g->is_gateway || !iface)
 		return 0;
-	r = attachment_check_link(host, bridge_gateway_name(g, bridge->name, name), "on the host",
+	r = attachment_check_link(host, bridge_gateway_name(g, bridge->name, name), PHRASE_ON_HOST,
 				  &gateway, e);
 	if (r < 0)
 		return r;
 	if (g->vlan && bridge->vlan_filtering &&
 	    bridge_vlan_is_gateway_connected(host, bridge, g->vlan, &gateway, NULL) == 0)
-		r = cni_check_report_mismatch(
-			e, "%s, the gateway of VLAN %u, is not connected to that VLAN",
-			gateway.name, g->vlan);
+		r = cni_check_report_mismatch(e,
+					      "%s, " PHRASE_GATEWAY_OF_VLAN
+					      " %u, is not connected to that VLAN",
+					      gateway.name, g->vlan);
 	for (size_t i = 0; i < prev->n_ips; i++) {
 		const struct cni_ip *ip = &prev->ips[i];
 		const struct ip_net own = { ip->gateway, ip->address.len };

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
@@ -485,7 +486,7 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 		return r == -ENODEV ? cni_check_report_mismatch(e, "%s is missing in the container",
 								c->rq->ifname)
 		       : r < 0	    ? r
-			       : cni_check_report_mismatch(e, "%s has no veth peer on the host",
+			       : cni_check_report_mismatch(e, "%s has no veth peer " PHRASE_ON_HOST,
 							   c->rq->ifname);
 	if (!cni_check_is_strict(c->rq))
 		return c->conf.egress.rate ? check_redirect_target(c, e) : 0;

@@ -8,6 +8,7 @@
 
 #include "ipam/delegate.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
@@ -162,7 +163,7 @@ int container_link_check(struct plugin_call *call, struct err *e)
 	CNI_CHECK_STEP(r, attachment_check_link(a->master_in_container ? call->inside : call->host,
 						a->master_name,
 						a->master_in_container ? "in the container"
-								       : "on the host",
+								       : PHRASE_ON_HOST,
 						&master, e));
 	if (r == 0 && a->link.peer != master.index)
 		r = cni_check_report_mismatch(e, "%s in the container is not attached to %s", name,

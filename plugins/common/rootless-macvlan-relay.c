@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -426,11 +427,14 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 		return r;
 	if (look_up_macvlan_relay_links(rq, mac, rq->prev, &relay, addrs, outer, NULL) < 0 ||
 	    link_get(host, outer, &link, NULL) < 0)
-		return cni_check_report_mismatch(e, "the macvlan %s is missing on the host", outer);
+		return cni_check_report_mismatch(e, "the macvlan %s is missing " PHRASE_ON_HOST,
+						 outer);
 	if (!(link.flags & IFF_UP) || !(link.flags & IFF_ALLMULTI) || link.macvlan_mode != mode ||
 	    memcmp(link.mac, mac, MAC_LEN) != 0)
-		return cni_check_report_mismatch(
-			e, "%s on the host is down, or has another mode or MAC address", outer);
+		return cni_check_report_mismatch(e,
+						 "%s " PHRASE_ON_HOST
+						 " is down, or has another mode or MAC address",
+						 outer);
 
 	return check_macvlan_relay_chains(nft, &relay, e);
 }

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/nft/nft.h"
@@ -439,15 +440,16 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 
 	if (r == 0 && is_mark_rule_misplaced(&v) && cni_check_is_strict(NULL))
 		return err_cni(e, CNI_E_CHECK,
-			       "chain %s of nftables table %s filter has rules that containers "
-			       "bypass, because heddle's rule that accepts the mark 0x%x/0x%x "
-			       "comes before them: the next ADD moves that rule",
+			       "chain %s of " PHRASE_NFT_TABLE
+			       "%s filter has rules that containers bypass, because heddle's rule "
+			       "that accepts the mark 0x%x/0x%x comes before them: the next ADD "
+			       "moves that rule",
 			       c->chain, nft_family_name(c->family), c->mark, c->mark);
 	if (r < 0 || !v.drops || (!is_mark_rule_missing(&v) && are_packets_marked(c, e)))
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,
-		       "chain %s of nftables table %s filter does not accept packets of containers "
-		       "(mark 0x%x/0x%x): heddle repair restores it",
+		       "chain %s of " PHRASE_NFT_TABLE "%s filter " PHRASE_NOT_ACCEPTED
+		       " of containers (mark 0x%x/0x%x): heddle repair restores it",
 		       c->chain, nft_family_name(c->family), c->mark, c->mark);
 }

@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
@@ -53,7 +54,7 @@ static int firewalld_status_to_error(const struct subprocess_result *end, struct
 	case NOT_RUNNING:
 		return 0;
 	case MISSING:
-		return err_cni(e, CNI_E_CHECK, "firewalld: %.400s: heddle repair restores it",
+		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s: heddle repair restores it",
 			       end->errors);
 	case NO_REPLY:
 		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", end->errors);

@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
@@ -815,8 +816,7 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 				   &next);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD) {
 		r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
-		return r != 0 ? (r < 0 ? r : 0)
-			      : err_cni(e, CNI_E_CHECK, "firewalld is not running");
+		return r != 0 ? (r < 0 ? r : 0) : err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
 	}
 
 	return r;
@@ -837,11 +837,11 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 
 	return bridge.filters_ip
 		       ? 0
-		       : cni_check_report_mismatch(
-				 e,
-				 "bridge %s has nf_call_iptables off, so traffic between its "
-				 "ports bypasses the ingress and egress lists",
-				 policy->bridge);
+		       : cni_check_report_mismatch(e,
+						   "bridge %s" PHRASE_NF_CALL_OFF
+						   ", so traffic between its ports bypasses the "
+						   "ingress and egress lists",
+						   policy->bridge);
 }
 
 int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e)

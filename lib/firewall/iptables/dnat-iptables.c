@@ -24,6 +24,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/firewall/iptables/iptables.h"
@@ -244,11 +245,12 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 				iptables_chains_add(&gone, holder);
 				continue;
 			}
-			(void)err_cni(e, CNI_E_INTERNAL,
-				      "%s port %u is taken by %s %s (iptables chain %s of "
-				      "table nat): detach that container",
-				      portmappings_proto_name(port->proto), port->host_port,
-				      network, id, holder);
+			(void)err_cni(
+				e, CNI_E_INTERNAL,
+				"%s port %u" PHRASE_TAKEN_BY
+				"%s %s (iptables chain %s of table nat): detach that container",
+				portmappings_proto_name(port->proto), port->host_port, network, id,
+				holder);
 			return -EEXIST;
 		}
 	}

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-rules.h"
@@ -895,17 +896,19 @@ int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 			  ruleset_check(a->nft, &rulesets[SHARED_BEFORE_FORWARD], NULL) < 0 ||
 			  allow_bridge_is_cut_off(a->lists->network, bridge) != 0;
 	if (differs)
-		return err_cni(
-			e, CNI_E_CHECK,
-			"the allow-lists of the bridge %s in nftables are missing or outdated",
-			bridge);
+		return err_cni(e, CNI_E_CHECK,
+			       "the allow-lists of " PHRASE_THE_BRIDGE "%s" PHRASE_NFT_OUTDATED
+			       " or outdated",
+			       bridge);
 	if (has_filter != d.fails_closed)
-		return err_cni(e, CNI_E_CHECK, "the bridge %s %s the tc filter of an allow-list",
-			       bridge, has_filter ? "still has" : "lacks");
+		return err_cni(e, CNI_E_CHECK,
+			       PHRASE_THE_BRIDGE "%s %s the tc filter of an allow-list", bridge,
+			       has_filter ? "still has" : "lacks");
 	if (has_filter && (r = tc_mark_filter_is_current(a->route, a->link->index, e)) <= 0)
 		return r
 			       ?: err_cni(e, CNI_E_CHECK,
-					  "the bridge %s has the tc filter of an earlier release",
+					  PHRASE_THE_BRIDGE
+					  "%s has the tc filter of an earlier release",
 					  bridge);
 
 	return d.fails_closed;

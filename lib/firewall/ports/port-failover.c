@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/ports/dnat.h"
@@ -331,8 +332,8 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *owned, cons
 		return r < 0 ? r : 0;
 
 	return err_cni(e, CNI_E_CHECK,
-		       "%s in nftables map %s points to the container's address in another "
-		       "network, which fewer clients can reach",
+		       "%s in " PHRASE_NFT_MAP "%s points to the container's address in another "
+					       "network, which fewer clients can reach",
 		       nft_key_str(worse.list[0].sets->port, &worse.list[0].key, key),
 		       worse.list[0].sets->port->name);
 }

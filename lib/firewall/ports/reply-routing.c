@@ -12,6 +12,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ruleset/ifname-ruleset.h"
 #include "lib/firewall/nft/nft-rule.h"
@@ -91,9 +92,9 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
 		return r;
 	r = nft_get_elem(nft, &container_ifaces, &name, &elem, e);
 	if (r > 0 && (r = ifname_ruleset_is_complete(nft, &reply_routing_ruleset, exists, e)) == 0)
-		return cni_check_report_mismatch(
-			e, "nftables table inet heddle_answers lacks rules: "
-			   "published ports reply only through the first uplink");
+		return cni_check_report_mismatch(e, PHRASE_NFT_TABLE
+						 "inet heddle_answers lacks rules: published ports "
+						 "reply only through the first uplink");
 	if (r > 0 && !sysctl_accepts_local(ifname))
 		return cni_check_report_mismatch(
 			e,
@@ -102,11 +103,11 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
 			ifname);
 
 	return r != 0 ? (r < 0 ? r : 0)
-		      : cni_check_report_mismatch(
-				e,
-				"%s is missing in nftables set ways of table inet heddle_answers: "
-				"published ports reply only through the first uplink",
-				ifname);
+		      : cni_check_report_mismatch(e,
+						  "%s is missing in " PHRASE_NFT_SET
+						  "ways of table inet heddle_answers: published "
+						  "ports reply only through the first uplink",
+						  ifname);
 }
 
 int reply_routing_ensure(struct nl *nft, const char *ifname, struct err *e)

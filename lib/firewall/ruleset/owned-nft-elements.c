@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/cni/plugin-env.h"
@@ -99,12 +100,14 @@ static int report_nft_key_conflict(const struct owned_element *el, const struct 
 	if (port && strstr(el->set->name, "port") &&
 	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2) {
 		(void)err_cni(e, CNI_E_INTERNAL,
-			      "port %s/%.*s of the host is taken by container %s (network %s)",
+			      "port %s/%.*s of the host" PHRASE_TAKEN_BY
+			      "container %s (network %s)",
 			      port + 1, (int)strcspn(proto, " "), proto, id, network);
 		err_detail(e, "choose another port, or detach that container");
 		return -EEXIST;
 	}
-	(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s", text, describe_element_owner(elem));
+	(void)err_cni(e, CNI_E_INTERNAL, "%s" PHRASE_TAKEN_BY "%s", text,
+		      describe_element_owner(elem));
 	err_detail(e, "detach that container");
 	err_detail(e, "nftables set %s of table %s %s", el->set->name,
 		   nft_family_name(el->set->table->family), el->set->table->name);
@@ -547,19 +550,20 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 			nft_key_str(one->set, &one->key, key);
 			if (!lookup[k].found)
 				each = err_cni(&next, CNI_E_CHECK,
-					       "%s is missing in nftables set %s of table %s %s",
+					       "%s is missing in " PHRASE_NFT_SET
+					       "%s of table %s %s",
 					       key, one->set->name,
 					       nft_family_name(one->set->table->family),
 					       one->set->table->name);
 			else if (!one->network &&
 				 !owner_tag_matches(owner, elem->comment, strlen(elem->comment)))
 				each = err_cni(&next, CNI_E_CHECK,
-					       "%s in nftables set %s belongs to %s", key,
+					       "%s in " PHRASE_NFT_SET "%s belongs to %s", key,
 					       one->set->name, describe_element_owner(elem));
 			else if (!nft_value_equal(&one->data, &elem->data))
 				each = err_cni(&next, CNI_E_CHECK,
-					       "%s in nftables map %s has the wrong value", key,
-					       one->set->name);
+					       "%s in " PHRASE_NFT_MAP "%s has the wrong value",
+					       key, one->set->name);
 			r = err_keep_first(r, e, each, &next);
 		}
 	}

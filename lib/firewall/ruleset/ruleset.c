@@ -11,6 +11,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/kernel/nl.h"
 
@@ -179,7 +180,8 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,
-		       "nftables table %s %s is missing or lacks rules: heddle repair restores it",
+		       PHRASE_NFT_TABLE
+		       "%s %s is missing or lacks rules: heddle repair restores it",
 		       nft_family_name(rs->table->family), rs->table->name);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* shared-chain - nftables chains that several attachments jump to, see ruleset.h. */
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
 #include <errno.h>
@@ -109,10 +110,11 @@ int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *
 	if (r < 0 || chain_has_all_rules(c, &view))
 		return r;
 
-	return err_cni(e, CNI_E_CHECK,
-		       "nftables chain %s of table inet heddle, %s, is missing or lacks rules: "
-		       "heddle repair restores it",
-		       c->chain.name, c->what);
+	return err_cni(
+		e, CNI_E_CHECK,
+		PHRASE_NFT_CHAIN
+		"%s of table inet heddle, %s, is missing or lacks rules: heddle repair restores it",
+		c->chain.name, c->what);
 }
 
 /* ---- release ------------------------------------------------------------------------- */

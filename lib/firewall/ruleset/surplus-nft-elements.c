@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/err.h"
+#include "lib/base/shared-phrases.h"
 
 static int compare_set_and_key(const void *a, const void *b)
 {
@@ -42,12 +43,13 @@ int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
 	for (const struct owned_element *one = unwanted->list; one < unwanted->list + unwanted->n;
 	     one++)
 		if (one->state == OWNERSHIP_OURS)
-			r = err_keep_first(
-				r, e,
-				err_cni(&next, CNI_E_CHECK,
-					"%s is in nftables set %s, but no longer in the config",
-					nft_key_str(one->set, &one->key, key), one->set->name),
-				&next);
+			r = err_keep_first(r, e,
+					   err_cni(&next, CNI_E_CHECK,
+						   "%s is in " PHRASE_NFT_SET
+						   "%s, but no longer in the config",
+						   nft_key_str(one->set, &one->key, key),
+						   one->set->name),
+					   &next);
 
 	return r;
 }

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/rtnetlink.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -240,13 +239,14 @@ static void clear_published_ports(struct published_port_list *p)
 }
 
 /* A command that stops the port's other user, which gets no connections, or shows that process. */
-static char *suggest_stopping_listener(const struct publish_port *port, const char *proxy)
+static char *suggest_stopping_listener(const struct publish_port *port, const struct listener *l)
 {
-	char name[65];
+	char name[PORT_PROXY_NAME_SIZE];
 
-	if (sscanf(proxy, "container %64s", name) == 1 && strstr(proxy, " of Podman"))
+	port_proxy_get_podman_name(l->proxy_pid, name);
+	if (*name)
 		return fix_format("podman stop {1}", name);
-	if (strstr(proxy, " of Docker"))
+	if (socket_owner_is_program(l->proxy_pid, "docker-proxy"))
 		/* docker ps --filter publish matches container ports, not host ports. */
 		return xasprintf("docker stop $(docker ps --format '{{.ID}} {{.Ports}}' | "
 				 "sed -n 's|^\\([^ ]*\\) .*:%u->[0-9]*/%s.*|\\1|p')",
@@ -267,10 +267,10 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	if (ep->entry && cache_entry_has_ports_reserved(ep->entry))
 		return true;
 	if (!l->proxy_pid)
-		socket_owner_describe(l->inode, who);
+		(void)socket_owner_describe(l->inode, who);
 	else if (port_proxy_describe_container(l->proxy_pid, ep->container_id, who))
 		return true;
-	fix = suggest_stopping_listener(port, who);
+	fix = suggest_stopping_listener(port, l);
 	doctor_report(p->d, l->proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
 		      portmappings_proto_name(port->proto), cause_arg_int(port->host_port),
 		      ep->name, ep->network, who);
@@ -327,7 +327,7 @@ static bool report_vxlan_port_conflict(const struct publish_port *port, const st
 		(void)port_proxy_describe_container(l->proxy_pid, "", who);
 	else if (!socket_owner_describe(l->inode, who))
 		return false;
-	fix = suggest_stopping_listener(port, who);
+	fix = suggest_stopping_listener(port, l);
 	doctor_report(data, CAUSE_VXLAN_PORT, fix, who, cause_arg_int(port->host_port));
 
 	return true;

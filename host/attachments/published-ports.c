@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdint.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -220,9 +219,8 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	if (l->proxy_pid || l->is_local || *s->found.msg ||
 	    is_port_reservation_socket(s->p, l->inode))
 		return false;
-	socket_owner_describe(l->inode, who);
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
-	if (strncmp(who, "heddle-names ", 13) != 0)
+	if (!socket_owner_is_program(socket_owner_describe(l->inode, who), "heddle-names"))
 		(void)err_msg(&s->found, EADDRINUSE,
 			      "publish: %s" PHRASE_LISTENS_ON
 			      "%s port %u of this host, and would get no more connections: choose "

@@ -150,25 +150,45 @@ static pid_t find_socket_owner(const struct socket_owners *k, uint32_t inode)
 	return found ? found->pid : 0;
 }
 
-bool socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN])
+/* Return: the process that has the socket; 0 if there is none. */
+static pid_t find_socket_process(uint32_t inode)
 {
 	AUTO_DIR DIR *proc = opendir("/proc");
-	bool found = false;
-	char name[32];
 
-	snprintf(text, SOCKET_OWNER_STRLEN, "a program of this host");
-	for (pid_t pid; !found && (pid = proc_next_pid(proc));) {
+	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		AUTO(socket_owners_clear) struct socket_owners sockets = { 0 };
 
 		list_process_sockets(&sockets, pid);
 		for (size_t i = 0; i < sockets.n; i++)
-			found = found || sockets.list[i].inode == inode;
-		read_process_name(pid, name);
-		if (found && *name)
-			snprintf(text, SOCKET_OWNER_STRLEN, "%s (process %d)", name, pid);
+			if (sockets.list[i].inode == inode)
+				return pid;
 	}
 
-	return found;
+	return 0;
+}
+
+pid_t socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN])
+{
+	const pid_t pid = find_socket_process(inode);
+	char name[32] = "";
+
+	if (pid)
+		read_process_name(pid, name);
+	if (*name)
+		snprintf(text, SOCKET_OWNER_STRLEN, "%s (process %d)", name, pid);
+	else
+		snprintf(text, SOCKET_OWNER_STRLEN, "a program of this host");
+
+	return pid;
+}
+
+bool socket_owner_is_program(pid_t pid, const char *program)
+{
+	char name[32];
+
+	read_process_name(pid, name);
+
+	return strcmp(name, program) == 0;
 }
 
 /* ---- the engine ---------------------------------------------------------------- */
@@ -258,6 +278,16 @@ bool port_proxy_describe_container(pid_t pid, const char *container_id,
 	return kind >= 0 &&
 	       (strcmp(find_cmdline_option_value(args, len, "-c"), container_id) == 0 ||
 		is_same_rootless_user(pid, container_id));
+}
+
+void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE])
+{
+	char args[8192];
+	const size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
+
+	snprintf(ret, PORT_PROXY_NAME_SIZE, "%s",
+		 socket_owner_is_program(pid, "conmon") ? find_cmdline_option_value(args, len, "-n")
+							: "");
 }
 
 struct listener_search {

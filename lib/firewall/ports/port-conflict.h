@@ -57,9 +57,17 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 
 /*
  * Describe the process that has a socket: "sshd (process 812)", or "a program of this host".
- * Return: whether it was found; kernel sockets have no process.
+ * Return: its PID; 0 if none was found, as for the kernel's sockets.
  */
-bool socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN]);
+pid_t socket_owner_describe(uint32_t inode, char text[SOCKET_OWNER_STRLEN]);
+
+/* Whether the process @pid has the command name @program. */
+bool socket_owner_is_program(pid_t pid, const char *program);
+
+#define PORT_PROXY_NAME_SIZE 65
+
+/* @ret: the name of the Podman container whose ports @pid holds; "" for any other process */
+void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE]);
 
 /**
  * port_proxy_describe_container() - describe the container that a port proxy belongs to

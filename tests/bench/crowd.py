@@ -19,8 +19,7 @@ import sys
 import tempfile
 import time
 
-from stamp import release
-
+from stamp import stamp
 
 class Host:
     """A network, and containers in namespaces of their own."""
@@ -72,7 +71,6 @@ class Host:
                              check=True, capture_output=True, text=True).stdout
         return out.split(":")[1].strip()
 
-
 def spent(call, *arguments):
     """CPU time of its processes, in milliseconds"""
     def now():
@@ -82,10 +80,9 @@ def spent(call, *arguments):
     call(*arguments)
     return now() - begin
 
-
 PAGE = """# A full host
 
-Made by `tests/bench/crowd.py`, {date}, with {release} on Linux {kernel} with {cpus} CPUs.
+Made by `tests/bench/crowd.py`, {stamp}.
 
 A new container is attached and detached {calls} times, on a network that already has the number of containers in the first column. As a
 baseline, `ip` adds a veth pair to the same bridge and deletes it, which is the minimum kernel work for a container. The `heddle` and `ip`
@@ -93,7 +90,6 @@ calls alternate. Figures are medians of the processes' CPU time in ms. Ratios ar
 
 | containers | `heddle attach` | ratio | `heddle detach` | ratio | `ip link add` | ratio | `ip link del` | ratio |
 |--:|--:|--:|--:|--:|--:|--:|--:|--:|"""
-
 
 def measure(host, calls):
     """Medians of the four columns"""
@@ -107,22 +103,19 @@ def measure(host, calls):
                      spent(host.in_namespace, "ip", "link", "del", "bare0")))
     return [statistics.median(column) for column in zip(*took)]
 
-
 def busy():
     """Seconds that the CPUs were not idle"""
     with open("/proc/stat", encoding="ascii") as file:
         times = [int(word) for word in file.readline().split()[1:]]
     return (sum(times[:8]) - times[3] - times[4]) / os.sysconf("SC_CLK_TCK")
 
-
 IDLE = """
 ## When nothing happens
 
-Made by `tests/bench/crowd.py -i`, {date}, with {release} on Linux {kernel} in a dedicated virtual machine.
+Made by `tests/bench/crowd.py -i`, {stamp}, in a dedicated virtual machine.
 
 | containers | CPU time of the whole machine in 20 s |
 |--:|--:|"""
-
 
 def idle(host, counts):
     """A line for each number of containers"""
@@ -133,15 +126,13 @@ def idle(host, counts):
         time.sleep(20)
         print(f"| {count} | {busy() - before:.2f} s |", flush=True)
 
-
 PORTS = """
 ## With a published port
 
-Made by `tests/bench/crowd.py -p`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load}.
+Made by `tests/bench/crowd.py -p`, {stamp}.
 
 | network | containers | `heddle attach -p`, wall time in ms | ratio | CPU time in ms | ratio |
 |---|--:|--:|--:|--:|--:|"""
-
 
 def ports(host, kind, counts, calls):
     """A line for each number of containers"""
@@ -160,7 +151,6 @@ def ports(host, kind, counts, calls):
         cells = [f"{median:.1f} | {median / base:.2f}" for median, base in zip(medians, first)]
         print(f"| {kind} | {count} | {' | '.join(cells)} |", flush=True)
 
-
 def table(host, counts, calls):
     """A line for each number of containers"""
     first = None
@@ -171,7 +161,6 @@ def table(host, counts, calls):
         first = first or medians
         cells = [f"{median:.1f} | {median / base:.2f}" for median, base in zip(medians, first)]
         print(f"| {count} | {' | '.join(cells)} |", flush=True)
-
 
 def main():
     """One host, which is filled step by step"""
@@ -191,8 +180,7 @@ def main():
             subprocess.run(["mount", "-t", "tmpfs", "tmpfs", place], check=True)
         counts = [int(count) for count in args.c.split(",")]
         if args.ports:
-            print(PORTS.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(),
-                               load=round(os.getloadavg()[0])))
+            print(PORTS.format(stamp=stamp()))
         hosts = [("with IPv6", Host(base, "six", args.heddle, ["--ipv6"]))] if args.ports else []
         hosts.append(("without IPv6", Host(base, "crowd", args.heddle, [])))
         try:
@@ -201,17 +189,16 @@ def main():
                 for kind, one in hosts:
                     ports(one, kind, counts, args.n)
             elif args.idle:
-                print(IDLE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release))
+                print(IDLE.format(stamp=stamp()))
                 idle(host, counts)
             else:
-                print(PAGE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), calls=args.n))
+                print(PAGE.format(stamp=stamp(), calls=args.n))
                 table(host, counts, args.n)
         finally:
             for _, host in hosts:
                 host.holder.kill()
                 host.holder.wait()
             subprocess.run(["umount", "--lazy", base], check=True)
-
 
 if __name__ == "__main__":
     main()

@@ -10,7 +10,6 @@ plugins, and the median of the rounds' ratios, as a Markdown section.  Run as ro
 """
 import argparse
 import os
-import platform
 import random
 import statistics
 import subprocess
@@ -19,10 +18,9 @@ import sys
 sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
 from update import APART, LIST, attach  # noqa: E402
-from stamp import release  # noqa: E402
+from stamp import stamp  # noqa: E402
 
 UPDATES = {"a label": ["--label", "a=1"], "an egress list": LIST}
-
 
 def run_doctor(host: Host) -> None:
     """Doctor stops at a network's first incomplete attachment, so the time would mean nothing then."""
@@ -30,7 +28,6 @@ def run_doctor(host: Host) -> None:
                           check=False, capture_output=True, text=True)
     if done.returncode not in (0, 1) or "is incomplete" in done.stdout:
         sys.exit(done.stdout + done.stderr)
-
 
 def serve(heddle: str, size: int) -> None:
     """One host.  For each line of input, update the network or run doctor, and print the CPU time in ms."""
@@ -42,11 +39,9 @@ def serve(heddle: str, size: int) -> None:
         call = (run_doctor, host) if line == "doctor" else (host.run, "network", "update", *UPDATES[line], host.network)
         print(spent(*call), flush=True)
 
-
 def ask(host: subprocess.Popen, line: str) -> float:
     print(line, file=host.stdin, flush=True)
     return float(host.stdout.readline() or sys.exit("a host has failed"))
-
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -61,8 +56,7 @@ def main() -> None:
         serve(os.path.abspath(args.heddle), args.host)
         return
     few, many = sorted(map(int, args.containers.split(",")))
-    print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
-          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}, its own included.\n"
+    print(f"## Doctor after an update\n\nMade by `tests/bench/doctor.py -n {args.rounds}`, {stamp()}.\n"
           "Figures are medians of CPU time in seconds.\n"
           "The two hosts take turns.\n\n"
           f"| the update has added | {few} containers | {many} containers | ratio |\n|---|--:|--:|--:|", flush=True)
@@ -79,7 +73,6 @@ def main() -> None:
         print(f"| {name} | {statistics.median(times[0]):.2f} | {statistics.median(times[1]):.2f} | {ratio:.1f} |", flush=True)
     for host in hosts:
         host.communicate()
-
 
 if __name__ == "__main__":
     main()

@@ -11,7 +11,6 @@ import collections
 import ctypes
 import json
 import os
-import platform
 import re
 import socket
 import statistics
@@ -23,7 +22,7 @@ import urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
-from stamp import release
+from stamp import stamp
 
 build = os.path.abspath(sys.argv[1])
 NODES, PODS, DAYS = (int(a) for a in sys.argv[2:] + ["500", "20000", "7"][len(sys.argv) - 2:])
@@ -36,7 +35,7 @@ KINDS = {"nodes": "/api/v1/nodes", "pods": "/api/v1/pods", "namespaces": "/api/v
 
 PAGE = """# A node in a large Kubernetes cluster
 
-Made by `make bench-kubernetes`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, at a load of {load:.0f}, its own included.
+Made by `make bench-kubernetes`, {stamp}.
 
 The benchmark runs one node's agent, `heddle-kubernetes` with `network: routes`, against a mock API server. The API server has {nodes} nodes,
 {pods:,} pods of {size:.1f} kB each, and {policies} NetworkPolicies in {spaces} namespaces. {own} of the pods are real, and run on the measured node.
@@ -60,7 +59,6 @@ version = 0
 told = 0
 follows = False  # the agent: it asks for more when a watch ends, and misses nothing
 
-
 def tell(kind, event, thing):
 	"""Store an object or its end, and report it."""
 	global version, told
@@ -80,7 +78,6 @@ def tell(kind, event, thing):
 		for watcher in watchers[path]:
 			watcher.write(recent[path][-1][1])  # waits for a slow reader
 		told += 1
-
 
 class Handler(BaseHTTPRequestHandler):
 	protocol_version = "HTTP/1.1"
@@ -130,7 +127,6 @@ class Handler(BaseHTTPRequestHandler):
 			self.answer(200, b'{"metadata":{"resourceVersion":"%d","continue":"%s"},"items":[%s]}' % (
 				version, rest.encode(), b",".join(things[k] for k in keys[begin:begin + limit] if k in things)))
 
-
 # ---- objects, with what the agent does not read, too --------------------------------------
 
 def node(i):
@@ -140,7 +136,6 @@ def node(i):
 			"conditions": [{"type": t, "status": "False", "message": "as it should be " * 3, "lastHeartbeatTime": time.time()}
 				for t in ("MemoryPressure", "DiskPressure", "PIDPressure", "Ready")],
 			"images": [{"names": [f"registry.example.com/shop/image-{k}@sha256:{'0' * 64}"], "sizeBytes": k} for k in range(30)]}}
-
 
 def pod(i, on, ip, phase="Running"):
 	"""Pod number i; on: its node, or None."""
@@ -155,12 +150,10 @@ def pod(i, on, ip, phase="Running"):
 			"conditions": [{"type": t, "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"}
 				for t in ("Initialized", "Ready", "ContainersReady", "PodScheduled")]}}
 
-
 def policy(space, name, app, peers):
 	"""Who reaches port 80 of the pods of an app."""
 	return {"metadata": {"namespace": space, "name": name}, "spec": {"podSelector": {"matchLabels": {"app": app}},
 		"ingress": [{"from": peers, "ports": [{"port": 80, "protocol": "UDP"}]}] if peers else []}}
-
 
 # ---- this node -----------------------------------------------------------------------------
 
@@ -168,11 +161,9 @@ def run(*argv, **more):
 	done = subprocess.run(argv, check=False, text=True, stdout=subprocess.PIPE, **more)
 	return done.stdout if done.returncode == 0 else sys.exit(f"{argv[0]}: {done.stdout}")
 
-
 def start(log, *argv):
 	with open(f"/run/{log}.log", "w", encoding="utf-8") as out:
 		return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *argv], stdout=out, stderr=out)
-
 
 def wait(what, ready):
 	end = time.monotonic() + 600
@@ -181,19 +172,16 @@ def wait(what, ready):
 			sys.exit(f"gave up waiting for {what}")
 		time.sleep(0.01)
 
-
 def is_ready():
 	try:
 		return urllib.request.urlopen("http://127.0.0.1:4795/readyz", timeout=60).status == 200
 	except OSError:
 		return False
 
-
 def events():
 	"""Return: how many the agent has read."""
 	page = urllib.request.urlopen("http://127.0.0.1:4795/metrics", timeout=60).read().decode()
 	return int(re.search(r"^heddle_kubernetes_api_events_total (\d+)", page, re.M)[1])
-
 
 class Agent:
 	def __init__(self):
@@ -217,7 +205,6 @@ class Agent:
 		self.most = max(self.most, mib)  # the kernel's own maximum is a little behind
 		return mib
 
-
 def attach(i):
 	"""Pod i in the pods' network, as a runtime does it.  Return: its address."""
 	meta = pod(i, 0, None)["metadata"]
@@ -230,7 +217,6 @@ def attach(i):
 		"CNI_IFNAME": "eth0", "CNI_NETNS": f"/run/netns/pod{i}", "CNI_PATH": "/run/bin", "CNI_ARGS": f"IgnoreUnknown=1;{names}"})
 	return json.loads(result)["ips"][0]["address"].split("/")[0]
 
-
 def socket_in(i):
 	"""A socket of a pod, which does not wait."""
 	libc = ctypes.CDLL(None, use_errno=True)
@@ -240,7 +226,6 @@ def socket_in(i):
 		libc.setns(own.fileno(), 0)
 	s.setblocking(False)
 	return s
-
 
 # ---- measurements --------------------------------------------------------------------------
 
@@ -252,7 +237,6 @@ def arrives(client, server, ip):
 		return bool(server.recv(64))
 	except BlockingIOError:
 		return False
-
 
 def change_ms(server, ip, client, peers, rounds=30):
 	"""From a policy's change to the first packet that it lets in."""
@@ -270,14 +254,12 @@ def change_ms(server, ip, client, peers, rounds=30):
 	listener.close()
 	return f"{statistics.median(times):.1f} ({max(times):.1f})"
 
-
 def move(i, old, new, ip):
 	"""Pod i ends on one node, and starts on the other: what the API server tells of that."""
 	for event, thing in (("MODIFIED", pod(i, old, ip, "Succeeded")), ("DELETED", pod(i, old, ip, "Succeeded")),
 			("ADDED", pod(i, None, None, "Pending")), ("MODIFIED", pod(i, new, None, "Pending")), ("MODIFIED", pod(i, new, ip))):
 		tell("pods", event, thing)
 		time.sleep(PACE_S)
-
 
 def day(where, number):
 	"""A seventh of the nodes goes, one after the other, and comes back; its pods go to the node that came before."""
@@ -290,7 +272,6 @@ def day(where, number):
 			where[p] = free
 		tell("nodes", "ADDED", node(i))
 		where["free"] = i
-
 
 def main():
 	global follows
@@ -359,8 +340,7 @@ def main():
 		print(rows[-1], told - count, file=sys.stderr, flush=True)
 	rows.append(("peak memory, MiB", f"{max(agent.memory('VmHWM'), agent.most):.1f}"))
 
-	print(PAGE.format(release=release(), load=os.getloadavg()[2],
-	                  date=time.strftime("%Y-%m-%d"), kernel=platform.release(), cpus=os.cpu_count(), nodes=NODES, pods=PODS, size=size / 1000,
+	print(PAGE.format(stamp=stamp(), nodes=NODES, pods=PODS, size=size / 1000,
 		own=len(own), spaces=SPACES, policies=SPACES * GUARDED, days=DAYS, each=EACH, share=-(-NODES // 7)))
 	for what, value in rows:
 		print(f"| {what} | {value} |")
@@ -368,6 +348,5 @@ def main():
 Cilium's [scalability report](https://docs.cilium.io/en/stable/operations/performance/scalability/report/) used 1,000 nodes with 2 CPUs each
 and 50,000 pods. Cilium's agent took 438 MiB of memory on average, and 0.15 % of the CPUs before any pods were started. A new policy reached
 a pod in less than 600 ms. Cilium's agent also does the work of kube-proxy.""")
-
 
 main()

@@ -11,7 +11,6 @@ import concurrent.futures
 import ctypes
 import json
 import os
-import platform
 import resource
 import signal
 import socket
@@ -20,7 +19,7 @@ import sys
 import time
 import urllib.request
 
-from stamp import release
+from stamp import stamp
 
 BUILD = os.path.abspath(sys.argv[1])
 HEDDLE = [f"{BUILD}/heddle", "--cni-plugin-path", f"{BUILD}/plugins"]
@@ -33,16 +32,13 @@ PEERS = 3  # that a container talks to
 ROOM = 25  # containers in a network
 CROWD = 200  # of more the page asks for so many at a time: the rooms in sight, and others in turn
 
-
 def run(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout.decode()
-
 
 def enter(name):
     with open(NETNS.get(name, f"/run/netns/{name}"), "rb") as file:
         if LIBC.setns(file.fileno(), CLONE_NEWNET) < 0:
             raise OSError(ctypes.get_errno(), "setns")
-
 
 class Talk:
     """Sockets of programs in the containers, all of this process."""
@@ -73,30 +69,25 @@ class Talk:
             one.send(bytes(100 * 4 ** (number % 5)))
             other.recv(1 << 20)
 
-
 def attach(name, network):
     run("ip", "netns", "add", name)
     run("ip", "-n", name, "link", "set", "lo", "up")
     run(*HEDDLE, "attach", "--network", network, name)
 
-
 def addresses():
     rows = json.loads(run(*HEDDLE, "ps", "--all", "--json"))
     return {(row["Name"], row["Network"]): row["Addresses"][0].split("/")[0] for row in rows}
-
 
 def cpu_of(pid, children=False):
     with open(f"/proc/{pid}/stat") as file:
         fields = file.read().rsplit(")", 1)[1].split()
     return sum(map(int, fields[13:15] if children else fields[11:13])) / os.sysconf("SC_CLK_TCK")
 
-
 def add_to_heddle(numbers):
     for number in numbers:
         if number % ROOM == 0:
             run(*HEDDLE, "network", "create", f"net{number // ROOM}")
         attach(f"c{number}", f"net{number // ROOM}")
-
 
 def connect_peers(talk, numbers):
     at = addresses()
@@ -105,10 +96,8 @@ def connect_peers(talk, numbers):
         for other in [n for n in range(room * ROOM, min(numbers.stop, (room + 1) * ROOM)) if n != number][:PEERS]:
             talk.connect(f"c{number}", at[f"c{other}", f"net{room}"], f"c{other}", 80)
 
-
 def refresh_path(count):
     return "/now?" + ("&".join(f"net{n}" for n in range(CROWD // ROOM)) if count > CROWD else "")
-
 
 class Map:
     def __init__(self):
@@ -123,7 +112,6 @@ class Map:
         """Seconds of the requests that have ended."""
         return cpu_of(self.process.pid, children=True)
 
-
 def measure(page, talk, path):
     page.get(path)
     before = page.cpu()
@@ -134,12 +122,10 @@ def measure(page, talk, path):
     page.get("/")  # the server counts ended requests at the next one
     return (page.cpu() - before) / LOOKS, size
 
-
 def bench():
     talk, first, page = Talk(), 0, Map()
     print("# `heddle map`\n")
-    print(f"Made by `make bench-map`, {time.strftime('%Y-%m-%d')}, with {release()} on Linux {platform.release()} with {os.cpu_count()} CPUs, "
-          f"at a load of {os.getloadavg()[0]:.0f}, its own included.\n")
+    print(f"Made by `make bench-map`, {stamp()}.\n")
     print(f"Each network has {ROOM} containers, and each container has connections to {PEERS} others on its network. On every refresh, the map's web page\n"
           f"requests the list of all containers and their connections. With more than {CROWD} containers, a refresh reads the connections of only {CROWD}.\n"
           "The visible networks are read every time, and the other networks in rotation. The page waits ten times as long as the last refresh took, so\n"
@@ -154,21 +140,17 @@ def bench():
         print(f"| {wanted:,} | {cpu * 1000:.0f} | {max(2, 10 * cpu):.0f} | {size:,} | {whole * 1000:.0f} |", flush=True)
     page.process.send_signal(signal.SIGINT)
 
-
 def docker(method, path, *options):
     return run("curl", "-sSf", "--unix-socket", "/run/docker.sock", "-X", method, *options, f"http://docker{path}")
 
-
 def post(path, body):
     return docker("POST", path, "-H", "Content-Type: application/json", "-d", json.dumps(body))
-
 
 def run_in_docker(number):
     name = f"c{number}"
     post(f"/containers/create?name={name}", {"Image": "bb", "Cmd": ["sleep", "9999"], "HostConfig": {"NetworkMode": f"net{number // ROOM}"}})
     docker("POST", f"/containers/{name}/start")
     NETNS[name] = f"/proc/{json.loads(docker('GET', f'/containers/{name}/json'))['State']['Pid']}/ns/net"
-
 
 def host(kind, count):
     """One side of the comparison.  For each line of its input it refreshes, and prints the CPU seconds of the map and dockerd so far."""
@@ -197,7 +179,6 @@ def host(kind, count):
         print(page.cpu(), cpu_of(daemon) if daemon else 0, flush=True)
     page.process.terminate()
 
-
 def compare(count, pids):
     # heddle looks into the namespaces of all processes that it sees, so the first host must not see Docker's containers.
     apart = {"heddle": ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"], "docker": []}
@@ -225,7 +206,6 @@ def compare(count, pids):
         own, engine = ((last - settled) / ROUNDS * 1000 for last, settled in zip(rows[-1], rows[2]))
         print(f"| {'Docker' if kind == 'docker' else kind}'s | {own + engine:.0f} | {engine:.0f} | {(sum(rows[1]) - sum(rows[0])) * 1000:.0f} |")
 
-
 def make_host():
     if socket.if_nameindex() != [(1, "lo")]:
         sys.exit("map.py: run it by unshare --net --mount --propagation private")
@@ -233,7 +213,6 @@ def make_host():
         os.makedirs(place, exist_ok=True)
         run("mount", "-t", "tmpfs", "tmpfs", place)
     run("ip", "link", "set", "lo", "up")
-
 
 def main():
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -245,6 +224,5 @@ def main():
     else:
         make_host()
         bench()
-
 
 main()

@@ -25,7 +25,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "cluster"))
 from hosts import OWN_DIRECTORIES, Namespace  # noqa: E402
 from overlay import CLONE_NEWNET, LIBC  # noqa: E402
-from stamp import release  # noqa: E402
+from stamp import stamp  # noqa: E402
 
 SERVER, PUBLISHED = 80, 8080
 TIMEOUT_S = 120
@@ -70,15 +70,12 @@ COMMIT
 COMMIT
 """
 
-
 # ---- hosts --------------------------------------------------------------------------
-
 
 def enter(place):
     with open(place, encoding="ascii") as netns:
         if LIBC.setns(netns.fileno(), CLONE_NEWNET):
             raise SystemExit(f"cannot enter {place}")
-
 
 def wait_for(what, condition):
     end = time.monotonic() + TIMEOUT_S
@@ -86,7 +83,6 @@ def wait_for(what, condition):
         if time.monotonic() > end:
             raise SystemExit(f"timed out waiting for {what}")
         time.sleep(0.1)
-
 
 class Host(Namespace):
     """A host with empty namespaces for the containers c2 and c3."""
@@ -112,7 +108,6 @@ class Host(Namespace):
         with open("/proc/sys/net/bridge/bridge-nf-call-iptables", "w", encoding="ascii") as f:
             f.write(str(int(on)))
 
-
 def two_hosts():
     """They are 10.99.0.1 and 10.99.0.2, and each is the other's router."""
     hosts = Host(), Host()
@@ -120,7 +115,6 @@ def two_hosts():
         host.run("ip", "-b", "-", text=("" if i else f"link add eth0 type veth peer name eth0 netns {hosts[1].pid}\n") +
                  f"link set eth0 up\naddress add 10.99.0.{1 + i}/24 dev eth0\nroute add default via 10.99.0.{2 - i}\n")
     return hosts
-
 
 def bridge_by_hand(host, net="10.90.0", mtu=1500):
     host.sh(f"""echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -131,27 +125,22 @@ def bridge_by_hand(host, net="10.90.0", mtu=1500):
             printf 'address add {net}.%s/24 dev eth0\\nlink set eth0 up\\nroute add default via {net}.1\\n' $i | ip -n c$i -b -
         done""")
 
-
 def docker_rules(host):
     bridge_by_hand(host)
     host.run("iptables-restore", text=DOCKER)
-
 
 def attach(host, plugins, publish=True):
     for arguments in ([*["-p", f"{PUBLISHED}:{SERVER}"] * publish, "c2"], ["c3"]):
         host.run("heddle", "--cni-plugin-path", plugins, "attach", "--network", "web", *arguments)
 
-
 def allow_fastpath(host):
     """With br_netfilter, fastpath's BPF programs need the first setting.  Its flowtable needs both."""
     host.sh("cd /proc/sys/net/netfilter; echo 1 | tee nf_conntrack_tcp_be_liberal >nf_conntrack_tcp_ignore_invalid_rst")
-
 
 def expect_fastpath(host):
     """Without this a host that cannot load the BPF programs would put the usual path's figures into the row."""
     if os.path.exists(f"{os.environ['CNI_PATH']}/heddle-fastpath"):
         wait_for("the BPF programs of fastpath", lambda: "clsact" in host.run("tc", "qdisc"))
-
 
 def heddle(host, fastpath=False, publish=True):
     host.run("heddle", "network", "create", "--subnet", "10.90.0.0/24", "web")
@@ -162,7 +151,6 @@ def heddle(host, fastpath=False, publish=True):
     if fastpath:
         expect_fastpath(host)
 
-
 def upstream(host, plugins, backend):
     """The plugin firewall has no nftables backend."""
     conf = {"cniVersion": "1.0.0", "name": "web", "plugins": [
@@ -172,7 +160,6 @@ def upstream(host, plugins, backend):
         *[{"type": "firewall"}] * (backend == "iptables")]}
     host.sh("mkdir /etc/cni/net.d && cat >/etc/cni/net.d/web.conflist", json.dumps(conf))
     attach(host, plugins)
-
 
 def netavark(host, program):
     # Its nft reads there, and a new virtual machine has none.
@@ -186,7 +173,6 @@ def netavark(host, program):
                    "networks": {"web": {"interface_name": "eth0", "static_ips": [f"10.90.0.{i}"]}}}
         host.run(program, "--config", "/run/netavark", "--rootless", "false", "setup", f"/run/netns/c{i}", text=json.dumps(request))
 
-
 def routed(hosts, vxlan):
     """As flannel's backends vxlan and host-gw set it up, with one rule that masquerades."""
     for i, host in enumerate(hosts, 1):
@@ -196,7 +182,6 @@ def routed(hosts, vxlan):
             host.sh(f"""ip link add vx up type vxlan id 7 remote 10.99.0.{3 - i} dstport 4789 udpcsum dev eth0
                 ip address add 10.90.{i}.0/32 dev vx
                 ip route add 10.90.{3 - i}.0/24 via 10.90.{3 - i}.0 dev vx onlink""")
-
 
 def overlay(hosts, setting=""):
     def says(host, command):
@@ -220,19 +205,15 @@ def overlay(hosts, setting=""):
     for host in hosts if "fastpath" in setting else ():
         expect_fastpath(host)
 
-
 def use_build(build):
     os.environ.update(PATH=f"{build}:{os.environ['PATH']}", CNI_PATH=f"{build}/plugins")
-
 
 def earlier_overlay(hosts, options):
     use_build(options.earlier)
     overlay(hosts)
     use_build(options.build)
 
-
 # ---- measuring ----------------------------------------------------------------------
-
 
 class Path:
     """From one namespace to a listener in another."""
@@ -271,7 +252,6 @@ class Path:
             raise SystemExit(f"no response from {self.address}")
         return values
 
-
 def set_up(options):
     """All hosts, and paths by kind and row."""
     one = {"bridge without rules": bridge_by_hand, DEFAULT: heddle,
@@ -305,7 +285,6 @@ def set_up(options):
             paths[PORT, row] = Path(b.net, a.place("c2"), "10.99.0.1", PUBLISHED)
     return hosts, paths
 
-
 def measure(paths, ends, rounds):
     """Samples by the keys of @paths.  In each round the rows of a kind take turns, in a new order."""
     samples, order = collections.defaultdict(list), list(paths)
@@ -319,16 +298,13 @@ def measure(paths, ends, rounds):
                 samples[key].append(values)
     return samples
 
-
 # ---- the report ---------------------------------------------------------------------
-
 
 def ratios(samples, kind, row, base):
     if (kind, row) not in samples:
         return ""
     return " / ".join(f"{statistics.median(mine[i] / other[i] for mine, other in zip(samples[kind, row], samples[kind, base])):.2f}"
                       for i in range(len(MEASURES)))
-
 
 def print_table(corner, columns, rows, base):
     """@columns: by title, the samples and the kind of path"""
@@ -340,7 +316,6 @@ def print_table(corner, columns, rows, base):
             cells = [ratios(samples, kind, row, base) for samples, kind in columns.values()]
         print(f"| {row} | {' | '.join(cells)} |")
 
-
 def report(paths, on, off):
     local, remote = ([row for kind, row in paths if kind == wanted] for wanted in (NEIGHBOUR, OVERLAY))
     columns = {NEIGHBOUR: (on, NEIGHBOUR), "the same without br_netfilter": (off, NEIGHBOUR), PORT: (on, PORT), OUTSIDE: (on, OUTSIDE)}
@@ -351,7 +326,6 @@ def report(paths, on, off):
         print_table("as a ratio to the earlier release", between, [row for row in remote if row != EARLIER], EARLIER)
     for peer in (row for row in local if row.startswith("netavark")):
         print_table(f"as a ratio to {peer}", columns, [row for row in local if row.startswith(DEFAULT)], peer)
-
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -379,7 +353,7 @@ def main():
         for host in hosts:
             host.set_br_netfilter(on)
         results.append(measure({key: path for key, path in paths.items() if on or key[0] in (NEIGHBOUR, OVERLAY)}, ends, options.rounds))
-    facts = f"{time.strftime('%Y-%m-%d')}, {release()}, Linux {os.uname().release}, {options.rounds} rounds"
+    facts = f"{stamp()}, {options.rounds} rounds"
     if not os.path.exists(f"{options.build}/plugins/heddle-fastpath"):
         facts += ", built without fastpath's BPF programs"
     if options.instructions:
@@ -387,9 +361,8 @@ def main():
     else:
         with open("/proc/cpuinfo", encoding="ascii") as f:
             cpu = re.search(r"model name\s*: (.*)|$", f.read())[1] or os.uname().machine
-        print(f"\n## CPU time\n\n{facts}, {os.cpu_count()} CPUs ({cpu}), load {os.getloadavg()[0]:.1f}. The baseline is in ns.")
+        print(f"\n## CPU time\n\n{facts}, on {cpu}. The baseline is in ns.")
     report(paths, *results)
-
 
 if __name__ == "__main__":
     try:

@@ -11,7 +11,6 @@ ratio of a round.  Runs as root, in namespaces of its own, and prints a section 
 import json
 import os
 import pathlib
-import platform
 import re
 import socket
 import statistics
@@ -22,42 +21,34 @@ import time
 import urllib.request
 from typing import Callable
 
-from stamp import release
+from stamp import stamp
 
 API = "http://127.0.0.1:6443"
 POLICIES = "/apis/networking.k8s.io/v1/namespaces/{}/networkpolicies"
 PODS = {"first": "10.244.0.2", "tenant": "10.244.0.3"}  # by namespace
 
-
 def blocks(n: int) -> list:
     return [{"ipBlock": {"cidr": f"100.{64 + (i >> 15)}.{i >> 7 & 255}.{(i & 127) * 2}/32"}} for i in range(n)]
-
 
 def selectors(n: int) -> list:
     return [{"podSelector": {"matchLabels": {"app": f"a{i}"}}} for i in range(n)]
 
-
 def ports(n: int) -> list:
     return [{"port": 1 + 2 * i} for i in range(n)]
-
 
 def named_ports(n: int) -> list:
     return [{"port": f"p{i}"} for i in range(n)]
 
-
 SHAPES = {"`ipBlock`s and ports": (blocks, ports), "`ipBlock`s and named ports": (blocks, named_ports),
           "selectors and named ports": (selectors, named_ports)}
-
 
 def request(method: str, path: str, value: object = None) -> bool:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(urllib.request.Request(API + path, json.dumps(value or {}).encode(), method=method), timeout=60):
         return True
 
-
 def put_policy(space: str, rules: list, name: str = "bench") -> None:
     request("POST", POLICIES.format(space), {"metadata": {"namespace": space, "name": name}, "spec": {"podSelector": {}, "ingress": rules}})
-
 
 def wait(what: str, ready: Callable[[], bool]) -> None:
     end = time.monotonic() + 600
@@ -70,10 +61,8 @@ def wait(what: str, ready: Callable[[], bool]) -> None:
         time.sleep(0.02)
     sys.exit(f"gave up waiting for {what}")
 
-
 def attribute(kind: int, value: bytes) -> bytes:
     return struct.pack("HH", 4 + len(value), kind) + value + bytes(-len(value) % 4)
-
 
 def is_isolated(space: str) -> bool:
     """Whether the map ingress4 has the namespace's pod.  nft would read all sets to answer that."""
@@ -83,12 +72,10 @@ def is_isolated(space: str) -> bool:
         s.send(struct.pack("IHHII", 16 + len(body), 10 << 8 | 13, 1, 1, 0) + body)  # NFT_MSG_GETSETELEM
         return struct.unpack_from("H", s.recv(4096), 4)[0] != 2  # NLMSG_ERROR
 
-
 def usage(pid: int) -> tuple[float, float]:
     """Return the CPU time in ms, and the peak of resident memory in MiB."""
     peak = re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())
     return int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e6, int(peak[1]) / 1024
-
 
 def start_cluster() -> None:
     subprocess.run(["sh", "-ec", """mount -t tmpfs none /run; mount -t tmpfs none /var/lib; mkdir /run/heddle /run/conf
@@ -101,14 +88,12 @@ def start_cluster() -> None:
                 {"metadata": {"namespace": space, "name": "pod"}, "spec": {"nodeName": "n1"}, "status": {"podIP": ip}})
     put_policy("first", [])
 
-
 def start_agent(program: str) -> subprocess.Popen:
     with open("/run/agent.log", "w") as log:
         agent = subprocess.Popen([program, "--node=n1", "--address=192.0.2.10", f"--server={API}", "--network=routes",
                                   "--pod-cidr=10.244.0.0/16", "--conf-dir=/run/conf"], stderr=log)
     wait("the agent", lambda: is_isolated("first"))
     return agent
-
 
 def sample(program: str, rules: list) -> tuple[float, float]:
     """Return what usage() gains until the policy is in force."""
@@ -125,7 +110,6 @@ def sample(program: str, rules: list) -> tuple[float, float]:
     subprocess.run(["nft", "flush", "ruleset"], check=True)
     return after[0] - before[0], after[1] - before[1]
 
-
 def main() -> None:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
@@ -134,8 +118,8 @@ def main() -> None:
                    dict(os.environ, POLICY_SIZE_APART="1"))
     rounds, n = map(int, sys.argv[2:] + ["7", "300"][len(sys.argv) - 2:])
     start_cluster()
-    print(f"## A large policy\n\nMade by `make bench-policy-size`, {time.strftime('%Y-%m-%d')}, with {release()} on Linux {platform.release()} "
-          f"with {os.cpu_count()} CPUs.\nOne rule has {n:,} peers and {n:,} ports,\nand then {10 * n:,} of each. The figures are what the agent gains until the policy is in "
+    print(f"## A large policy\n\nMade by `make bench-policy-size`, {stamp()}.\n"
+          f"One rule has {n:,} peers and {n:,} ports,\nand then {10 * n:,} of each. The figures are what the agent gains until the policy is in "
           f"force: CPU time, with the kernel's work on its\ntransactions, and peak resident memory. They are medians of {rounds} interleaved rounds."
           "\n\n| peers and ports | CPU, ms | ratio | memory, MiB | ratio |\n|---|--:|--:|--:|--:|")
     for name, (make_peers, make_ports) in SHAPES.items():
@@ -149,7 +133,6 @@ def main() -> None:
             cells += [f"{statistics.median(small):.1f} → {statistics.median(large):.1f}",
                       f"{statistics.median(b / a for a, b in zip(small, large)):.1f}"]
         print(f"| {name} | {' | '.join(cells)} |", flush=True)
-
 
 if __name__ == "__main__":
     main()

@@ -12,14 +12,13 @@ tables.  Run as root; it works in namespaces and directories of its own.
 import argparse
 import json
 import os
-import platform
 import statistics
 import subprocess
 import sys
 
 sys.dont_write_bytecode = True
 from crowd import Host, spent  # noqa: E402
-from stamp import release  # noqa: E402
+from stamp import stamp  # noqa: E402
 
 APART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib/bin/apart")
 LIST = ["--allow-egress", "192.0.2.0/24:443"]
@@ -38,7 +37,6 @@ CHANGES = {
 }
 ENTRY = (["--allow-egress-add", "198.51.100.1"], ["--allow-egress-rm", "198.51.100.1"])
 
-
 def check_update_reaches_containers(host: Host, number: int) -> None:
     """The times mean nothing unless the containers follow."""
     host.run("network", "update", "-o", "mtu=1300", host.network)
@@ -46,7 +44,6 @@ def check_update_reaches_containers(host: Host, number: int) -> None:
                           check=True, capture_output=True).stdout
     if json.loads(link)[0]["mtu"] != 1300:
         sys.exit(f"container {number} has not followed the update")
-
 
 def measure(host: Host, networks: list[str], rounds: int) -> dict[str, float]:
     """Seconds for each row; for a change, in the more expensive of its two directions."""
@@ -67,11 +64,9 @@ def measure(host: Host, networks: list[str], rounds: int) -> dict[str, float]:
         host.run("network", "update", "--allow-egress", "all", network)
     return seconds
 
-
 def attach(host: Host, network: str) -> None:
     path = host.namespace()
     host.run("attach", "--network", network, "--name", f"c{host.number}", "-p", f"{10000 + host.number}:80", path)
-
 
 def print_series(heddle: str, unit: str, sizes: list[int], rounds: int) -> None:
     """One host, which grows to each number of containers or networks"""
@@ -95,7 +90,6 @@ def print_series(heddle: str, unit: str, sizes: list[int], rounds: int) -> None:
     if unit == "containers":
         print(f"The slowest row takes {max(columns[-1].values()) * 1000 / sizes[-1]:.1f} ms for each container.")
 
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("-c", dest="containers", default="40,400", help="empty: skip this host")
@@ -110,14 +104,12 @@ def main() -> None:
         sizes = sorted(map(int, getattr(args, args.series).split(",")))
         print_series(os.path.abspath(args.heddle), args.series, sizes, args.rounds)
         return
-    print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}` with {release()} on Linux {platform.release()} with "
-          f"{os.cpu_count()} CPUs, at a load of {os.getloadavg()[0]:.0f}, its own included.\n"
+    print(f"# Updating and repairing networks\n\nMade by `tests/bench/update.py -n {args.rounds}`, {stamp()}.\n"
           "Figures are medians of CPU time in seconds.\n"
           "Each container publishes a port. With several networks, each has two containers, and one network is updated.", flush=True)
     for unit in ("containers", "networks"):
         if getattr(args, unit):
             subprocess.run([APART, sys.executable, *sys.argv, "--series", unit], check=True)
-
 
 if __name__ == "__main__":
     main()

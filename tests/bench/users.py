@@ -18,7 +18,7 @@ import subprocess
 import sys
 import time
 
-from stamp import release
+from stamp import stamp
 
 ROUNDS = int(os.environ.get("ROUNDS", "15"))
 SAMPLE_S = 2
@@ -37,33 +37,29 @@ WAYS = {"pasta": ("pasta", 8011), "Podman's bridge": ("podman", 8012),
 
 PAGE = """# Containers of ordinary users
 
-Made by `make bench-users`, {date}, with {release} on Linux {kernel} with {cpus} CPUs, with {podman}.
+Made by `make bench-users`, {stamp}, with {podman}.
 
 Each round tests the four network setups in random order. For each setup, the benchmark starts a container and sends data to it from another
 machine on the LAN for {sample} s. The container then sends data back for the same time, and is removed. pasta is Podman's default for rootless
 containers. CPU time covers the sender, the receiver and the user's programs that relay packets.
 Figures are medians of {rounds} rounds. Each ratio compares a setup with pasta in the same round, and the table shows the median ratio.
-The machine's 15-minute load average was {load:.0f}. When sending to the LAN, pasta loses packets whenever it has to wait for a CPU.
+When sending to the LAN, pasta loses packets whenever it has to wait for a CPU.
 """
-
 
 def enter(path):
     with open(path, "rb") as space:
         if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0) != 0:
             sys.exit(f"cannot enter {path}")
 
-
 def podman(*words):
     enter("/proc/1/ns/net")
     return subprocess.run([*ALICE, *words], check=True, capture_output=True, text=True).stdout.strip()
-
 
 def listen(place, port):
     enter(place)
     s = socket.create_server(("", port))
     s.settimeout(GIVE_UP_S)
     return s
-
 
 def carriers_s():
     """CPU time of pasta, rootlessport and whatever else runs as the user."""
@@ -78,7 +74,6 @@ def carriers_s():
         except OSError:  # it has ended
             continue
     return total / TICKS
-
 
 def stream(sender, receiver):
     """Gbit/s, and CPU time in ms of 100 MB."""
@@ -103,7 +98,6 @@ def stream(sender, receiver):
     cpu = time.process_time() + carriers_s() - cpu + used.ru_utime + used.ru_stime - before.ru_utime - before.ru_stime
     return got * 8 / took / 1e9, cpu / max(got, 1) * 1e11
 
-
 def connect(place, address, listener, own):
     """@own: the client's address, which the server is to see; heddle-users forwards a new port there in a moment."""
     end, peer = time.monotonic() + GIVE_UP_S, ["nobody"]
@@ -122,7 +116,6 @@ def connect(place, address, listener, own):
         time.sleep(0.05)
     return sys.exit(f"{address}: the server sees {peer[0]} instead of {own}")
 
-
 def once(way, outside, world):
     network, port = WAYS[way]
     begin = time.monotonic()
@@ -139,10 +132,8 @@ def once(way, outside, world):
     podman("rm", "--force", "--time", "0", "one")
     return found
 
-
 def median(values):
     return sorted(values)[len(values) // 2]
-
 
 def main():
     host = sys.argv[1]
@@ -154,8 +145,7 @@ def main():
     with listen(outside, WORLD) as world:
         for _ in range(ROUNDS):
             rounds.append({way: once(way, outside, world) for way in random.sample(list(WAYS), len(WAYS))})
-    print(PAGE.format(release=release(), date=time.strftime("%Y-%m-%d"), kernel=os.uname().release, cpus=os.cpu_count(), podman=podman("--version"),
-                      sample=SAMPLE_S, rounds=ROUNDS, load=os.getloadavg()[2]))
+    print(PAGE.format(stamp=stamp(), podman=podman("--version"), sample=SAMPLE_S, rounds=ROUNDS))
     print("|  | `podman run`, ms | ratio | from the LAN, Gbit/s | ratio | CPU ms per 100 MB | ratio | to the LAN, Gbit/s | ratio | "
           "CPU ms per 100 MB | ratio |")
     print("|---" + "|--:" * 10 + "|")
@@ -165,6 +155,5 @@ def main():
             cells += [f"{median([r[way][i] for r in rounds]):.{2 if i in (1, 3) else 0}f}",
                       f"{median([r[way][i] / r['pasta'][i] for r in rounds]):.2f}"]
         print(f"| {way} | {' | '.join(cells)} |")
-
 
 main()

@@ -11,15 +11,16 @@ halves, stand still in turn, and lose packets.  Beside each figure stands how bu
 both slower, and what others do with it shows.
 """
 import collections
-import datetime
 import os
 import statistics
-import subprocess
 import sys
 import time
 
 from agents import Netd, Serf, now
 from hosts import Underlay, busy_s
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from stamp import stamp  # noqa: E402
 
 REST_S = float(os.environ.get("REST_S", 60))
 CUT_S = 60
@@ -32,7 +33,6 @@ BYTES, CPU, MEMORY = "idle: bytes sent per second", "idle: CPU, ms per second", 
 WRONG = "false deaths: "
 ROWS = (JOIN, FIRST, ALL, BACK, BYTES, CPU, MEMORY,
         WRONG + "joining", WRONG + "while another node is killed", WRONG + "within one half of the partition", WRONG + "paused for 3 s", WRONG + f"{LOSS_PERCENT} % loss")
-
 
 class Round:
     def __init__(self, agents, figures):
@@ -117,11 +117,9 @@ class Round:
         self.loss()
         self.a.stop_all()
 
-
 def cell(figures):
     values, busy = zip(*figures)
     return statistics.median(values), statistics.median(busy)
-
 
 METHOD = f"""
 Each host is a network namespace with its own netd or Serf process. The figures come from the processes' logs, from `/proc` and from the
@@ -138,18 +136,15 @@ hosts' interfaces. Each round has these steps, in which all processes take part:
 *Busy* is the share of the machine's CPU time that all its processes used during the step. Figures are medians of the rounds.
 """
 
-
 def table(count, rounds, seconds, of):
     print("# A cluster of hosts: netd beside Serf\n")
-    version = subprocess.check_output([os.path.dirname(os.path.abspath(__file__)) + "/../../../release/version"], text=True).strip()
-    print(f"Made by `make bench-cluster`, {datetime.date.today()}, with heddle {version} on Linux {os.uname().release} "
-          f"with {os.cpu_count()} CPUs, in {seconds / 60:.0f} minutes.\nnetd and Serf ran alternately on {count} hosts, for {rounds} rounds each.\n{METHOD}")
+    print(f"Made by `make bench-cluster`, {stamp()}, "
+          f"in {seconds / 60:.0f} minutes.\nnetd and Serf ran alternately on {count} hosts, for {rounds} rounds each.\n{METHOD}")
     print("| | netd | Serf | netd ahead | busy, netd | busy, Serf |\n|---|--:|--:|---|--:|--:|")
     for row in ROWS:
         (netd, netd_busy), (serf, serf_busy) = cell(of[Netd][row]), cell(of[Serf][row])
         ahead = "yes" if netd < serf else "equal" if netd == serf else "no"
         print(f"| {row} | {netd:.2f} | {serf:.2f} | {ahead} | {netd_busy:.0f} % | {serf_busy:.0f} % |")
-
 
 def main(build, count, rounds, minutes="inf"):
     begin, underlay = now(), Underlay(int(count))
@@ -160,7 +155,6 @@ def main(build, count, rounds, minutes="inf"):
             Round(kind(underlay, os.path.abspath(build)), figures[kind]).run()
         done += 1
     table(int(count), done, now() - begin, figures)
-
 
 if __name__ == "__main__":
     main(*sys.argv[1:])

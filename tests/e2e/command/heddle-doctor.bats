@@ -3,9 +3,9 @@
 #
 # heddle doctor: provoke each finding, and check that its suggested fix clears it.
 #
-# covers: cli/doctor/{checks,doctor,findings,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
+# covers: cli/doctor/{checks,difference-check,doctor,findings,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
 # covers: host/inventory/lease-count.* host/networks/{conf-file,cri-default-network}.* lib/kernel/missing-features.*
-# covers: tests/checks/fixes.* cli/doctor/crio-ports.c
+# covers: lib/base/shared-phrases.h tests/checks/fixes.* cli/doctor/crio-ports.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -122,6 +122,17 @@ traced() {
 	[[ $status -eq 1 ]]
 	assert_json '[.[].check] == ["features", "forwarding"]'
 	assert_json '.[0].finding | startswith("cannot run this check: ")'
+}
+
+@test "the name of a bridge does not choose the check" {
+	local bridge
+	for bridge in web release nftables; do
+		create -o "com.docker.network.bridge.name=$bridge" "$bridge"
+		attach --network "$bridge"
+		in_ns host sh -c "ip link set \$(ip -j link show master $bridge | jq -r '.[0].ifname') nomaster"
+		finds bridges error "is not a port of the bridge $bridge"
+		in_ns host "${HEDDLE_CMD[@]}" detach c1
+	done
 }
 
 @test "reports disabled forwarding" {

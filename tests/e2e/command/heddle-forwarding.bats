@@ -9,7 +9,7 @@
 #	                             c1
 #
 # covers: lib/firewall/forward/transit-filter.* host/repair/forward-guard.* lib/kernel/{forwarding,accept-ra}.*
-# covers: cli/doctor/forwarding-exposure.c cli/restore-host.c
+# covers: lib/base/engine-bridges.* cli/doctor/forwarding-exposure.c cli/restore-host.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -202,6 +202,15 @@ finds_no_router() {
 	HEDDLE_IN=("${systemd[@]}")
 	finds_no_router
 	cannot_reach vm1 203.0.113.2
+}
+
+@test "doctor takes br-lan for one of the host's own networks, and a bridge with Docker's digits for Docker's" {
+	in_ns host sysctl -qw net.ipv4.ip_forward=1
+	in_ns host iptables -N DOCKER
+	in_ns host sh -ec 'ip link set vms0 down; ip link set vms0 name br-lan up'
+	finds_router br-lan
+	in_ns host sh -ec 'ip link set br-lan down; ip link set br-lan name br-0123456789ab up'
+	finds_no_router
 }
 
 @test "doctor reports a Docker host whose FORWARD accepts, unless sysctl.d makes it a router" {

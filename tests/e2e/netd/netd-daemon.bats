@@ -3,7 +3,7 @@
 #
 # The netd process: configuration, user and access control, signals, systemd notification, a full disk, and SIGKILL.
 #
-# covers: netd/{daemon.*,main.c} netd/loop/* netd/node/{config,daemon-context,lmdb-store,metrics-server,privileges-and-notify}.*
+# covers: netd/node/config-warnings.* netd/{daemon.*,main.c} netd/loop/* netd/node/{config,daemon-context,lmdb-store,metrics-server,privileges-and-notify}.*
 # covers: lib/base/unix-socket.* conf-examples/netd.conf
 
 # shellcheck disable=SC2016 # jq programs
@@ -55,6 +55,13 @@ refused() {
 	host_start a
 	run on_host a "$NETD" --config "$TOP_DIR/conf-examples/netd.conf" check
 	[[ $status -eq 0 && $output == *"netd.conf is valid" ]]
+}
+
+@test "check accepts nerdctl's bridge as a trusted interface, with a warning" {
+	host_start a
+	echo 'trusted-interfaces = eth1 nerdctl0' >"$BATS_TEST_TMPDIR/trusting.conf"
+	capture on_host a "$NETD" --config "$BATS_TEST_TMPDIR/trusting.conf" check
+	[[ $status == 0 && $out == *'is valid' && $errout == 'netd: warning: trusted-interfaces: nerdctl0 is an interface of containers'* ]]
 }
 
 @test "the control socket is for root and its group" {

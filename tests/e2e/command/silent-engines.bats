@@ -1,0 +1,84 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# silent-engines - what commands do when dockerd or Podman is absent, answers, or does not answer
+#
+# covers: host/engines/* cli/doctor/{ask-engines.*,findings.c} lib/docker/dockerd-client.* tests/checks/engine-questions
+
+# shellcheck disable=SC2016,SC2154 # jq programs; capture sets what a command said
+load ../../lib/host
+
+setup() {
+	hosts_setup
+	host_start a
+	heddle a network create web >/dev/null
+}
+teardown() { hosts_teardown; }
+
+# mock_dockerd SCRIPT: it logs each request line to /run/requests, and then runs SCRIPT as the response
+mock_dockerd() {
+	printf '%s\n' 'read -r line; echo "$line" >>/run/requests' "$1" | on_host a tee /run/api >/dev/null
+	on_host a touch /run/docker.pid /run/requests
+	host_background a socat -t 600 UNIX-LISTEN:/run/docker.sock,fork EXEC:'sh /run/api' >/dev/null 2>&1
+	wait_for on_host a sh -c 'ss -Hx state listening src /run/docker.sock | grep -q .'
+}
+count_requests() { on_host a grep -c HTTP /run/requests; }
+
+# mock_podman SCRIPT
+mock_podman() {
+	printf '#!/bin/sh\ntouch /run/podman-ran\n%s\n' "$1" | install -D /dev/stdin "$BATS_TEST_TMPDIR/bin/podman"
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH
+}
+
+@test "doctor waits once for a dockerd that never answers, and names each check that could not run" {
+	mock_dockerd 'exec cat >/dev/null'
+	capture heddle a doctor
+	[[ $status == 0 && $out == *'checks, nothing found apart from these notes; 4 could not run completely' ]] || fail "four checks"
+	[[ $out == *'note     docker: the check docker could not run completely: dockerd does not answer within 10 s'* ]] || fail "the reason"
+	[[ $(count_requests) == 1 ]]
+}
+
+@test "doctor has no note for a dockerd that is stopped or answers, and one for each check where it fails" {
+	capture heddle a doctor
+	[[ $status == 0 && $out == *'checks, nothing found' ]] || fail "absent"
+	mock_dockerd 'while read -r line && [ ${#line} -gt 1 ]; do :; done; printf "HTTP/1.0 %s\r\n\r\n[]" "$(cat /run/status)"'
+	on_host a sh -c 'echo 200 >/run/status'
+	capture heddle a doctor
+	[[ $status == 0 && $out == *'checks, nothing found' ]] || fail "it answers"
+	on_host a sh -c 'echo 500 >/run/status'
+	capture heddle a doctor --json
+	[[ $status == 0 ]]
+	jq_true 'map(.check) == ["netd", "docker", "options", "fixed-addresses"] and all(.severity == "note" and (.finding | test("status 500")))' <<<"$out"
+}
+
+@test "the last line counts checks that could not run, also beside an error" {
+	on_host a touch /run/docker.pid
+	on_host a sh -c 'echo "{" >/etc/cni/net.d/broken.conflist'
+	capture heddle a doctor
+	[[ $status == 1 && $out == *'/run/docker.sock: No such file or directory'*' checks; 4 could not run completely' ]] || fail "the count"
+}
+
+@test "prune asks a Podman that has only a database, and keeps a network while it fails" {
+	mock_podman 'exit 125'
+	on_host a mkdir -p /var/lib/containers/storage
+	heddle a network prune --force | grep -qx web
+	on_host a test ! -e /run/podman-ran
+	heddle a network create web >/dev/null
+	on_host a touch /var/lib/containers/storage/db.sql
+	capture heddle a network prune --force
+	[[ $errout == *'network web is kept: Podman does not answer'* ]] || fail "it fails"
+	mock_podman "echo '[{\"Id\": \"1\", \"Names\": [\"stopped\"], \"Networks\": [\"web\"]}]'"
+	heddle a network prune --force
+	heddle a network inspect web >/dev/null
+	mock_podman 'echo []'
+	heddle a network prune --force | grep -qx web
+}
+
+@test "lint names a request to dockerd outside host/engines" {
+	cd "$BATS_TEST_TMPDIR" || return
+	mkdir -p cli host/engines libexec drivers/podman
+	echo 'dockerd_request(DOCKERD_SOCKET, "GET"' >host/engines/docker.c
+	"$TOP_DIR/tests/checks/engine-questions" "$PWD"
+	echo 'dockerd_get_json(DOCKERD_SOCKET, "/networks")' >cli/ps.c
+	fails_with 'cli/ps.c:1:' "$TOP_DIR/tests/checks/engine-questions" "$PWD"
+}

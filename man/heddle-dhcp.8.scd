@@ -54,10 +54,19 @@ The daemon runs one process per lease to renew it, and drops the lease when the 
 directory _PATH_.leases, where _PATH_ is the daemon's socket, so they survive a restart of the daemon. While the daemon is not running, no
 address is renewed or removed.
 
+At the time T1 the daemon asks the lease's server to renew it. From T2 on it broadcasts the request to all servers, by a packet socket that the
+container's own firewall does not filter. The server's T1 and T2 apply if 0 < T1 < T2 < lease time; otherwise they are 1/2 and 7/8 of the lease
+time. A restart of the daemon keeps these timers.
+
+A renewal only extends the lease. If it has another router, other routes or other DNS servers, reattach the container to apply them.
+
+On a LAN with several servers, any of them can extend a lease, but only the one that granted it last can revoke it. A NAK that names another
+server is ignored, also after T2.
+
 Servers' replies are parsed by a short-lived child, *dhcp-client*, which runs as the user nobody, under a seccomp filter and without file
 system access.
 
-When a lease expires or the server revokes it, the daemon removes the address and its routes from the interface and keeps requesting the
+When a lease expires or its server revokes it, the daemon removes the address and its routes from the interface and keeps requesting the
 same address. Once a server leases that address again, the daemon restores the address and its routes, and the container does not need a
 restart. If the server only offers a different address, reattach the container. While the address is missing, *heddle check* and the
 daemon's log give the reason.

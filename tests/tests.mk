@@ -91,6 +91,10 @@ $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBA)
 $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
+# This test simulates the clock, the LAN and the container.
+$(BUILD)/unit/plugins/dhcp_two_servers_test: HEDDLE_LDFLAGS += $(addprefix -Xlinker --wrap=,clock_gettime timerfd_settime poll socket sendto bind \
+	setsockopt ioctl addr_conflict_probe netns_open netns_cookie netns_run_inside dhcp_confined_acquire dhcp_confined_renew dhcp_address_snapshot \
+	dhcp_address_remove dhcp_address_restore)
 
 # For suites of tests/system that download packages.  The tests of a file build on each other, so none can be repeated alone.
 RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200

@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <linux/if_packet.h>
 #include <linux/sockios.h>
 #include <net/ethernet.h>
@@ -39,10 +40,13 @@ struct dhcp_transaction {
 	const struct dhcp_client *c;
 	int fd;
 	int broadcast_fd; /* receives broadcast NAKs; -1: @fd does */
-	bool raw;	  /* a packet socket, for a client without an address */
+	bool raw;	  /* a packet socket, which can only broadcast */
 	int index;
 	struct dhcp_client_message request;
 	struct sockaddr_in to;
+	struct ip_addr server;	 /* chosen, or that of the lease; unset: none yet */
+	struct ip_addr address;	 /* the only one that is of use; unset: any */
+	struct ip_addr unwanted; /* the last other one that was offered */
 };
 
 int64_t dhcp_now_ms(void)
@@ -84,14 +88,24 @@ int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e)
 	return bring_up_dhcp_interface(&(struct dhcp_transaction){ .c = c }, e);
 }
 
+/* The filter keeps a running container's traffic from filling the socket's queue. */
 static int open_packet_socket(struct dhcp_transaction *t, struct err *e)
 {
+	struct sock_filter to_client_port[] = {
+		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(struct dhcp_packet, udp.dest)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, CLIENT_PORT, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, sizeof(struct dhcp_packet)),
+		BPF_STMT(BPF_RET | BPF_K, 0),
+	};
+	const struct sock_fprog filter = { ARRAY_SIZE(to_client_port), to_client_port };
 	const struct sockaddr_ll at = { .sll_family = AF_PACKET,
 					.sll_protocol = htons(ETH_P_IP),
 					.sll_ifindex = t->index };
 
 	t->raw = true;
 	t->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (t->fd >= 0)
+		(void)setsockopt(t->fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
 
 	return t->fd < 0 || bind(t->fd, (const struct sockaddr *)&at, sizeof(at)) < 0
 		       ? err_sys(e, errno, "open a packet socket")
@@ -148,6 +162,8 @@ static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 				       .daddr = INADDR_BROADCAST,
 				       .tot_len =
 					       htons((uint16_t)(sizeof(p) - sizeof(p.msg) + len)) };
+		if (t->request.type == DHCP_REQUEST)
+			memcpy(&p.ip.saddr, t->request.own.b, 4);
 		p.ip.check = ip_checksum(&p.ip, sizeof(p.ip), 0);
 		n = sendto(t->fd, &p, sizeof(p) - sizeof(p.msg) + len, 0,
 			   (const struct sockaddr *)&all, sizeof(all));
@@ -171,9 +187,7 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 	size_t ip_len;
 
 	if (!t->raw)
-		return n > 0 ? dhcp_decode_reply(p.msg, (size_t)n, t->request.id, t->request.mac,
-						 ret, why)
-			     : 0;
+		return n > 0 ? dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, why) : 0;
 	/* The UDP checksum is not verified: it may be incomplete if the server is on this host. */
 	if (n < (ssize_t)ahead || p.ip.ihl != 5 || p.ip.protocol != IPPROTO_UDP ||
 	    p.udp.dest != htons(CLIENT_PORT) || p.udp.source != htons(SERVER_PORT))
@@ -182,7 +196,7 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 	if (ip_len < ahead || ip_len > (size_t)n)
 		return 0;
 
-	return dhcp_decode_reply(p.msg, ip_len - ahead, t->request.id, t->request.mac, ret, why);
+	return dhcp_decode_reply(p.msg, ip_len - ahead, &t->request, ret, why);
 }
 
 /* ---- exchanges ----------------------------------------------------------- */
@@ -200,11 +214,40 @@ int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e)
 	return err_msg(e, ECANCELED, "the DHCP request on %s was cancelled", c->ifname);
 }
 
+int dhcp_client_report_other_address(const struct ip_addr *offered, struct err *e)
+{
+	char text[IP_STRLEN];
+
+	return err_msg(e, EADDRNOTAVAIL,
+		       "the DHCP server offered %s instead of the container's address: reattach "
+		       "the container",
+		       ip_str(offered, text));
+}
+
 /*
- * Retransmit the message with exponential backoff until a reply of type @answer or a NAK arrives.
+ * Whether a reply ends the exchange.  Any server may grant the address, but only the client's own
+ * can refuse it: an authoritative dnsmasq NAKs the requests for other servers' leases, too.
+ */
+static bool is_final_reply(const struct dhcp_transaction *t, int type,
+			   const struct dhcp_lease *reply)
+{
+	const bool is_of_use = !ip_is_set(&t->address) ||
+			       ip_equal(&reply->address.addr, &t->address);
+
+	if (t->request.type == DHCP_DISCOVER)
+		return type == DHCP_OFFER && is_of_use;
+	if (type == DHCP_ACK && is_of_use)
+		return true;
+
+	return (type == DHCP_ACK || type == DHCP_NAK) &&
+	       (!ip_is_set(&reply->server) || ip_equal(&reply->server, &t->server));
+}
+
+/*
+ * Retransmit the message with exponential backoff until is_final_reply() accepts a reply.
  * Return: the reply's type, 0 if @end has passed, or an errno.
  */
-static int send_dhcp_and_await_reply(const struct dhcp_transaction *t, int answer, int64_t end,
+static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t end,
 				     struct dhcp_lease *ret, char why[256], struct err *e)
 {
 	const int64_t max_backoff = MIN(t->c->resend_max, t->c->timeout);
@@ -229,8 +272,11 @@ static int send_dhcp_and_await_reply(const struct dhcp_transaction *t, int answe
 		if (in[2].revents || in[3].revents)
 			return dhcp_client_report_cancelled(t->c, e);
 		r = receive_dhcp_reply(t, in[0].revents ? t->fd : t->broadcast_fd, ret, why);
-		if (r == answer || r == DHCP_NAK)
+		if (is_final_reply(t, r, ret))
 			return r;
+		if (r == DHCP_OFFER && ip_is_set(&t->address) &&
+		    !ip_equal(&ret->address.addr, &t->address))
+			t->unwanted = ret->address.addr;
 	}
 
 	return 0;
@@ -284,24 +330,23 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
  * address for 3 s, one client after the other.  Return: DHCP_ACK, DHCP_NAK, 0 without a response, or
  * an errno.
  */
-static int dhcp_discover_and_request(struct dhcp_transaction *t, const struct ip_addr *wanted,
-				     int64_t end, struct dhcp_lease *ret, char why[256],
-				     struct err *e)
+static int dhcp_discover_and_request(struct dhcp_transaction *t, int64_t end,
+				     struct dhcp_lease *ret, char why[256], struct err *e)
 {
 	int64_t begin;
 	int r;
 
 	start_dhcp_transaction(t, DHCP_DISCOVER);
-	t->request.wanted = *wanted;
+	t->request.wanted = t->address;
 	t->request.server = (struct ip_addr){ 0 };
-	r = send_dhcp_and_await_reply(t, DHCP_OFFER, end, ret, why, e);
+	r = send_dhcp_and_await_reply(t, end, ret, why, e);
 	if (r != DHCP_OFFER)
 		return r;
 	t->request.type = DHCP_REQUEST;
 	t->request.wanted = ret->address.addr;
-	t->request.server = ret->server;
+	t->request.server = t->server = ret->server;
 	begin = dhcp_now_ms();
-	r = send_dhcp_and_await_reply(t, DHCP_ACK, MIN(end, begin + t->c->timeout), ret, why, e);
+	r = send_dhcp_and_await_reply(t, MIN(end, begin + t->c->timeout), ret, why, e);
 	ret->begin = begin;
 
 	return r;
@@ -311,9 +356,9 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 			struct dhcp_lease *ret, struct err *e)
 {
 	AUTO(close_dhcp_sockets)
-	struct dhcp_transaction t = { .c = c, .fd = -1, .broadcast_fd = -1 };
+	struct dhcp_transaction t = { .c = c, .fd = -1, .broadcast_fd = -1, .address = *wanted };
 	const int64_t end = dhcp_now_ms() + timeout;
-	struct ip_addr ask = *wanted, declined = { 0 };
+	struct ip_addr declined = { 0 };
 	struct err taken = { 0 };
 	int64_t backoff = FIRST_RESEND;
 	struct dhcp_lease lease = { 0 };
@@ -323,7 +368,7 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 	if ((r = bring_up_dhcp_interface(&t, e)) < 0 || (r = open_packet_socket(&t, e)) < 0)
 		return r;
 	do {
-		r = dhcp_discover_and_request(&t, &ask, end, &lease, why, e);
+		r = dhcp_discover_and_request(&t, end, &lease, why, e);
 		if (r == DHCP_NAK) {
 			/* Back off: a server may keep NAKing its own offer. */
 			if (wait_for_dhcp_cancel(c, MIN(backoff, end - dhcp_now_ms())))
@@ -341,18 +386,24 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 		if (r <= 0)
 			return err_keep_first(0, e, r, &taken);
 		declined = lease.address.addr;
-		ask = (struct ip_addr){ 0 };
+		if (ip_is_set(wanted))
+			break;
 	} while (r >= 0 && dhcp_now_ms() < end);
 	if (r < 0)
 		return r;
 	if (ip_is_set(&declined))
 		return err_keep_first(0, e, -EADDRINUSE, &taken);
+	if (ip_is_set(&t.unwanted))
+		return dhcp_client_report_other_address(&t.unwanted, e);
 
 	return err_msg(e, ETIMEDOUT, "no DHCP server answered on %s within %d ms%s%s", c->ifname,
 		       timeout, *why ? ", but one refused: " : "", why);
 }
 
-/* Open sockets for a bound client: unicast to the lease's server or, with @any, broadcast. */
+/*
+ * Open sockets for a bound client: unicast to the lease's server or, with @any, broadcast.  A
+ * broadcast uses a packet socket, so that the container's own firewall cannot cost it the lease.
+ */
 static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dhcp_lease *lease,
 				     bool any, struct err *e)
 {
@@ -363,10 +414,13 @@ static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dh
 		return r;
 	memcpy(&own, lease->address.addr.b, 4);
 	memcpy(&server, lease->server.b, 4);
-	t->request.own = lease->address.addr;
+	t->request.own = t->address = lease->address.addr;
+	t->server = lease->server;
+	if (any)
+		return open_packet_socket(t, e);
 	t->to = (struct sockaddr_in){ .sin_family = AF_INET,
 				      .sin_port = htons(SERVER_PORT),
-				      .sin_addr = any ? all : server };
+				      .sin_addr = server };
 	/* Servers broadcast their NAKs: RFC 2131, section 4.1. */
 	t->fd = open_udp_socket(t, own, e);
 	t->broadcast_fd = t->fd < 0 ? t->fd : open_udp_socket(t, all, e);
@@ -393,7 +447,7 @@ int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, boo
 		return r;
 	start_dhcp_transaction(&t, DHCP_REQUEST);
 	t.request.broadcast = false;
-	r = send_dhcp_and_await_reply(&t, DHCP_ACK, MIN(end, begin + c->timeout), &next, why, e);
+	r = send_dhcp_and_await_reply(&t, MIN(end, begin + c->timeout), &next, why, e);
 	if (r == DHCP_ACK && ip_equal(&next.address.addr, &lease->address.addr)) {
 		*lease = next;
 		lease->begin = begin;

@@ -36,14 +36,18 @@ int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e);
 /* Return: -ECANCELED. */
 int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e);
 
+/* Report that the container's address is not on offer.  Return: -EADDRNOTAVAIL. */
+int dhcp_client_report_other_address(const struct ip_addr *offered, struct err *e);
+
 /**
  * dhcp_client_acquire() - get a lease for an interface without an address, and bring it up
- * @wanted:	the address to ask for; unset: any.  The server may lease another one
+ * @wanted:	only offers of this address count; unset: any.  An ACK may still have another
  * @timeout:	ms for all attempts
  *
- * An address that another host uses is declined, and the server is asked for another one.
+ * An address that another host uses is declined.  Without @wanted, the client then starts again.
  *
- * Return: 0; -ETIMEDOUT; -EADDRINUSE if the server offers no free address; or another errno.
+ * Return: 0; -ETIMEDOUT; -EADDRINUSE if the server offers no free address; -EADDRNOTAVAIL if
+ * servers offer only others than @wanted; or another errno.
  */
 int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wanted, int timeout,
 			struct dhcp_lease *ret, struct err *e);
@@ -54,7 +58,7 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
  * @any:	rebind: broadcast to any server
  * @end:	dhcp_now_ms() at which to give up at the latest
  *
- * Return: 0; -ETIMEDOUT; -EADDRNOTAVAIL if a server revokes the address; or another errno.
+ * Return: 0; -ETIMEDOUT; -EADDRNOTAVAIL if the lease's server revokes it; or another errno.
  */
 int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any, int64_t end,
 		      struct err *e);

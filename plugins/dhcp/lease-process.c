@@ -26,7 +26,7 @@
 #include "plugins/dhcp/rpc.h"
 #include "plugins/dhcp/confined-client.h"
 
-#define RETRY_MS   60000   /* after a failed renewal: RFC 2131, section 4.4.5 */
+#define RETRY_MS   60000   /* the least after a failed renewal: RFC 2131, section 4.4.5 */
 #define UNKNOWN_MS 3600000 /* assumed if the lease time is unknown */
 #define NEVER	   INT64_MAX
 
@@ -125,6 +125,8 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 	(void)json_object_set_new(doc, "cookie", json_integer((json_int_t)proc->cookie));
 	(void)json_object_del(doc, "lost");
 	(void)json_object_del(doc, "withdrawn");
+	(void)json_object_set_new(doc, "renew", json_integer(proc->renew_at));
+	(void)json_object_set_new(doc, "rebind", json_integer(proc->rebind_at));
 	(void)json_object_set_new(doc, "expires", json_integer(proc->expires_at));
 	if (proc->lost.msg[0])
 		(void)json_object_set_new(doc, "lost",
@@ -202,7 +204,6 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	struct lease_process *proc = data;
 	const struct ip_addr address = proc->lease.address.addr;
 	struct dhcp_lease next;
-	char text[IP_STRLEN];
 	int r = proc->withdrawn
 			? 0
 			: dhcp_address_snapshot(proc->call.ifname, &address, &proc->withdrawn, e);
@@ -216,10 +217,7 @@ static int reacquire_lost_lease(void *data, struct err *e)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
 		(void)dhcp_client_release(&proc->client, &next, NULL);
-		return err_msg(e, EADDRNOTAVAIL,
-			       "the DHCP server offered %s instead of the container's address: "
-			       "reattach the container",
-			       ip_str(&next.address.addr, text));
+		return dhcp_client_report_other_address(&next.address.addr, e);
 	}
 	enter_dhcp_bound_state(proc, &next);
 	r = proc->withdrawn ? dhcp_address_restore(proc->call.ifname, proc->withdrawn, e) : 0;
@@ -228,7 +226,10 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	return r;
 }
 
-/* The namespace is opened each time: an open descriptor would keep it alive. */
+/*
+ * The namespace is opened each time: an open descriptor would keep it alive.  @fn: NULL only checks
+ * that it exists.
+ */
 static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k, struct err *e),
 				  struct err *e)
 {
@@ -249,7 +250,7 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 			path);
 	proc->cookie = cookie ?: proc->cookie;
 
-	return netns_run_inside(fd, fn, proc, e);
+	return fn ? netns_run_inside(fd, fn, proc, e) : 0;
 }
 
 /* ---- responding to ADD ----------------------------------------------------- */
@@ -304,22 +305,29 @@ static int acquire_lease_and_respond(struct lease_process *proc, int conn, struc
 	return r;
 }
 
+static int64_t get_saved_time(const struct lease_process *proc, const char *key, int64_t fallback)
+{
+	const json_t *value = json_object_get(proc->doc, key);
+
+	return json_is_integer(value) ? MAX(json_integer_value(value), 0) : fallback;
+}
+
 /*
- * Resume a lease of an earlier daemon; any server may renew it.  If it has expired in the meantime,
- * it gets one attempt before the address is removed.  Earlier releases stored no expiry: such a
- * lease gets UNKNOWN_MS.
+ * Resume a lease of an earlier daemon, in the state that its timers give.  The files of earlier
+ * releases lack T1 and T2, and count as being at T1.  Without an expiry, a lease gets UNKNOWN_MS.
  */
 static int resume_saved_lease(struct lease_process *proc, struct err *e)
 {
 	const char *server = json_string_value(json_object_get(proc->doc, "server"));
-	const json_t *expires = json_object_get(proc->doc, "expires");
+	const int64_t now = dhcp_now_ms();
 
 	if (ip_parse(proc->call.address, &proc->lease.address.addr) < 0 || !server ||
 	    ip_parse(server, &proc->lease.server) < 0)
 		return err_msg(e, EINVAL, "%s: not a valid lease file", proc->file);
-	proc->expires_at =
-		expires ? MAX(json_integer_value(expires), dhcp_now_ms() + proc->o->timeout)
-			: dhcp_now_ms() + UNKNOWN_MS;
+	proc->expires_at = get_saved_time(proc, "expires", now + UNKNOWN_MS);
+	proc->renew_at = get_saved_time(proc, "renew", now);
+	proc->rebind_at =
+		get_saved_time(proc, "rebind", proc->expires_at - (proc->expires_at - now) / 4);
 	proc->cookie = (uint64_t)json_integer_value(json_object_get(proc->doc, "cookie"));
 	if (json_object_get(proc->doc, "lost"))
 		err_msg(&proc->lost, EADDRNOTAVAIL, "%s", json_text(proc->doc, "lost"));
@@ -381,19 +389,25 @@ static int advance_lease_state(struct lease_process *proc, struct err *e)
 	return r;
 }
 
-/* When to act after advance_lease_state() gave @r.  No retry skips rebinding or the expiry. */
+/*
+ * When to act after advance_lease_state() gave @r.  A failed renewal is repeated after half the time
+ * that is left until T2, and a failed rebinding after half the time until the expiry.
+ */
 static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 {
 	const int64_t now = dhcp_now_ms();
+	const int64_t limit = proc->rebind_at > proc->attempted_at
+				      ? MIN(proc->rebind_at, proc->expires_at)
+				      : proc->expires_at;
 
 	if (proc->lost.msg[0])
-		return now +
-		       (r == -ETIMEDOUT ? MIN(proc->o->timeout, proc->o->resend_max) : RETRY_MS);
-	if (r == 0)
-		return MIN(MAX(proc->renew_at, now + 1000), proc->expires_at);
+		return now + (r == -ETIMEDOUT || r == -EADDRNOTAVAIL
+				      ? MIN(proc->o->timeout, proc->o->resend_max)
+				      : RETRY_MS);
+	if (r == 0 || proc->renew_at > now)
+		return MIN(MAX(proc->renew_at, proc->attempted_at + 1000), proc->expires_at);
 
-	return MIN(now + RETRY_MS,
-		   proc->rebind_at > proc->attempted_at ? proc->rebind_at : proc->expires_at);
+	return MIN(now + MAX(RETRY_MS, (limit - now) / 2), limit);
 }
 
 static int run_dhcp_renewal_loop(struct lease_process *proc)
@@ -402,6 +416,11 @@ static int run_dhcp_renewal_loop(struct lease_process *proc)
 	int64_t when = proc->lost.msg[0] ? 0 : next_dhcp_attempt_time(proc, 0);
 	uint32_t signal;
 
+	/* The container of a resumed lease may have ended while no daemon ran. */
+	if (netns_is_gone(run_in_container_netns(proc, NULL, NULL))) {
+		remove(proc->file);
+		return 0;
+	}
 	while ((signal = sleep_until(proc, when)) == 0) {
 		struct err e = { 0 };
 		int r;

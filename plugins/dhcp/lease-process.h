@@ -5,7 +5,7 @@
  * It stores the lease in a file, so that the next daemon can resume it.  On SIGUSR1 it releases the
  * address and exits; on SIGTERM it just exits.  It also exits when the namespace is gone.
  *
- * When the lease expires or a server revokes it, the process removes the address from the interface
+ * When the lease expires or its server revokes it, the process removes the address from the interface
  * and keeps requesting it.  Once it is leased again, the address and its routes are restored.
  */
 #ifndef DHCP_LEASE_PROCESS_H

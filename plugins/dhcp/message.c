@@ -31,10 +31,20 @@ static uint8_t *put_dhcp_option(uint8_t *at, uint8_t code, const void *data, siz
 	return at + len;
 }
 
+/* Return: the client identifier among the extras, from its code on; NULL: there is none. */
+static const uint8_t *find_client_id_option(const struct dhcp_client_message *request)
+{
+	for (size_t at = 0; at < request->extras_len; at += 2u + request->extras[at + 1])
+		if (request->extras[at] == DHCP_O_CLIENT)
+			return request->extras + at;
+
+	return NULL;
+}
+
 size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t buf[DHCP_SIZE])
 {
 	const uint16_t size = htons(DHCP_SIZE);
-	const uint8_t type = (uint8_t)request->type;
+	const uint8_t type = (uint8_t)request->type, *id = find_client_id_option(request);
 	struct dhcp_header h = {
 		.op = 1,
 		.htype = 1,
@@ -58,10 +68,12 @@ size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t bu
 		if (request->n_options > 0)
 			at = put_dhcp_option(at, DHCP_O_PARAMETER_LIST, request->options,
 					     request->n_options);
+		if (request->extras_len > 0)
+			at = mempcpy(at, request->extras, request->extras_len);
+	} else if (id) {
+		/* RFC 2131, table 5, forbids all other options in these two. */
+		at = put_dhcp_option(at, DHCP_O_CLIENT, id + 2, id[1]);
 	}
-	if (request->extras_len > 0)
-		memcpy(at, request->extras, request->extras_len);
-	at += request->extras_len;
 	*at++ = DHCP_END;
 	/* Some relays drop messages that are shorter than BOOTP's 300 bytes. */
 	while (at < buf + 300)
@@ -152,19 +164,27 @@ static void get_dhcp_string_option(const uint8_t *msg, size_t len, uint8_t code,
 			*c = '?';
 }
 
-/* Option 121: each route is a prefix length, the significant subnet bytes, and a gateway. */
+/*
+ * Option 121: each route is a prefix length, the significant subnet bytes, and a gateway.  Routes
+ * without a gateway are moved to the front: they make the gateways of the others reachable.
+ */
 static void parse_classless_routes(const uint8_t *b, size_t n, struct dhcp_lease *ret)
 {
+	size_t on_link = 0;
+
 	while (n > 0 && ret->n_routes < DHCP_ROUTES) {
-		struct dhcp_route *route = &ret->routes[ret->n_routes];
-		size_t bytes = (b[0] + 7u) / 8;
+		struct dhcp_route route = { .dst.len = b[0], .dst.addr.family = AF_INET };
+		size_t bytes = (b[0] + 7u) / 8, at;
 
 		if (b[0] > 32 || n < 1 + bytes + 4)
 			return;
-		*route = (struct dhcp_route){ .dst.len = b[0], .dst.addr.family = AF_INET };
-		memcpy(route->dst.addr.b, b + 1, bytes);
-		route->dst.addr = ip_net_first(&route->dst);
-		route->gw = ipv4_from_bytes(b + 1 + bytes);
+		memcpy(route.dst.addr.b, b + 1, bytes);
+		route.dst.addr = ip_net_first(&route.dst);
+		route.gw = ipv4_from_bytes(b + 1 + bytes);
+		at = ip_is_unspecified(&route.gw) ? on_link++ : ret->n_routes;
+		memmove(ret->routes + at + 1, ret->routes + at,
+			(ret->n_routes - at) * sizeof(route));
+		ret->routes[at] = route;
 		ret->n_routes++;
 		b += 1 + bytes + 4;
 		n -= 1 + bytes + 4;
@@ -186,28 +206,60 @@ static void parse_static_routes(const uint8_t *b, size_t n, struct dhcp_lease *r
 			(struct dhcp_route){ { .addr.family = AF_INET }, ret->router };
 }
 
-int dhcp_decode_reply(const uint8_t *msg, size_t len, uint32_t id, const uint8_t mac[MAC_LEN],
+/* RFC 6842.  The start of our identifier is enough, in case the server has cut a long one. */
+static bool has_other_client_id(const uint8_t *msg, size_t len,
+				const struct dhcp_client_message *request)
+{
+	const uint8_t *id = find_client_id_option(request);
+	uint8_t echoed[255];
+	const size_t n = get_dhcp_option(msg, len, DHCP_O_CLIENT, echoed, sizeof(echoed));
+
+	return id && (n > id[1] || memcmp(echoed, id + 2, n) != 0);
+}
+
+/* Set T1 and T2: the server's if 0 < T1 < T2 < lease time, or else those of RFC 2131, 4.4.5. */
+static void parse_lease_timers(const uint8_t *msg, size_t len, struct dhcp_lease *ret)
+{
+	const bool is_infinite = ret->seconds == UINT32_MAX;
+	uint32_t renew, rebind;
+
+	ret->renew = is_infinite ? UINT32_MAX : ret->seconds / 2;
+	ret->rebind = is_infinite ? UINT32_MAX : (uint32_t)((uint64_t)ret->seconds * 7 / 8);
+	renew = get_dhcp_u32_option(msg, len, DHCP_O_RENEW, ret->renew);
+	rebind = get_dhcp_u32_option(msg, len, DHCP_O_REBIND, ret->rebind);
+	if (renew > 0 && renew < rebind && (rebind < ret->seconds || is_infinite)) {
+		ret->renew = renew;
+		ret->rebind = rebind;
+	}
+}
+
+int dhcp_decode_reply(const uint8_t *msg, size_t len, const struct dhcp_client_message *request,
 		      struct dhcp_lease *ret, char why[256])
 {
 	const struct dhcp_header *h = (const struct dhcp_header *)msg;
 	uint8_t type = 0, b[DHCP_SIZE];
-	uint32_t hosts, all;
+	uint32_t hosts;
 	size_t n;
 
-	if (len < sizeof(*h) || h->op != 2 || h->id != htonl(id) ||
-	    h->cookie != htonl(DHCP_COOKIE) || memcmp(h->mac, mac, MAC_LEN) != 0 ||
+	if (len < sizeof(*h) || h->op != 2 || h->id != htonl(request->id) ||
+	    h->cookie != htonl(DHCP_COOKIE) || memcmp(h->mac, request->mac, MAC_LEN) != 0 ||
 	    get_dhcp_option(msg, len, DHCP_O_TYPE, &type, 1) != 1)
 		return 0;
+	if (has_other_client_id(msg, len, request)) {
+		snprintf(why, 256, "it replied with another client identifier");
+		return 0;
+	}
+	*ret = (struct dhcp_lease){ .address.addr = ipv4_from_bytes(h->given) };
+	if (get_dhcp_option(msg, len, DHCP_O_SERVER, b, sizeof(b)) == 4)
+		ret->server = ipv4_from_bytes(b);
 	if (type == DHCP_NAK)
 		get_dhcp_string_option(msg, len, DHCP_O_MESSAGE, why);
 	if (type != DHCP_OFFER && type != DHCP_ACK)
 		return type == DHCP_NAK ? type : 0;
 
-	*ret = (struct dhcp_lease){ .address.addr = ipv4_from_bytes(h->given) };
 	if (ip_is_unspecified(&ret->address.addr) || ip_is_multicast(&ret->address.addr) ||
-	    get_dhcp_option(msg, len, DHCP_O_SERVER, b, sizeof(b)) != 4)
+	    !ip_is_set(&ret->server))
 		return 0;
-	ret->server = ipv4_from_bytes(b);
 	hosts = ~get_dhcp_u32_option(msg, len, DHCP_O_MASK, UINT32_MAX);
 	/* The ones of a mask must be contiguous. */
 	if (hosts == UINT32_MAX || hosts & (hosts + 1))
@@ -227,22 +279,12 @@ int dhcp_decode_reply(const uint8_t *msg, size_t len, uint32_t id, const uint8_t
 		ret->dns[ret->n_dns++] = ipv4_from_bytes(b + i);
 	get_dhcp_string_option(msg, len, DHCP_O_DOMAIN, ret->domain);
 
-	all = get_dhcp_u32_option(msg, len, DHCP_O_LEASE_TIME, 3600);
-	if (all == 0) {
+	ret->seconds = get_dhcp_u32_option(msg, len, DHCP_O_LEASE_TIME, 3600);
+	if (ret->seconds == 0) {
 		snprintf(why, 256, "it leases addresses for 0 seconds");
 		return 0;
 	}
-	ret->seconds = all;
-	ret->rebind =
-		get_dhcp_u32_option(msg, len, DHCP_O_REBIND,
-				    all == UINT32_MAX ? all : (uint32_t)((uint64_t)all * 7 / 8));
-	if (ret->rebind > all)
-		ret->rebind = all;
-	ret->renew = get_dhcp_u32_option(msg, len, DHCP_O_RENEW, all == UINT32_MAX ? all : all / 2);
-	if (ret->renew == 0)
-		ret->renew = all / 2;
-	if (ret->renew > ret->rebind)
-		ret->renew = ret->rebind;
+	parse_lease_timers(msg, len, ret);
 
 	return type;
 }

@@ -93,13 +93,13 @@ size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t bu
 /**
  * dhcp_decode_reply() - decode a server's reply
  * @msg: a UDP payload
- * @id, @mac: transaction ID and MAC address of the client's message
- * @ret: filled in for an OFFER or ACK
+ * @request: the client's message, whose transaction ID, MAC address and client identifier must match
+ * @ret: filled in for an OFFER or ACK; for a NAK only its server, which may be unset
  * @why: 256 bytes for the server's reason for a NAK, or for what is wrong with its lease
  *
  * Return: DHCP_OFFER, DHCP_ACK or DHCP_NAK; 0 for an invalid or unrelated message.
  */
-int dhcp_decode_reply(const uint8_t *msg, size_t len, uint32_t id, const uint8_t mac[MAC_LEN],
+int dhcp_decode_reply(const uint8_t *msg, size_t len, const struct dhcp_client_message *request,
 		      struct dhcp_lease *ret, char why[256]);
 
 #endif

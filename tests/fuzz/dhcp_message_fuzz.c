@@ -24,7 +24,10 @@ static void check_invariants(const struct dhcp_lease *l)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const uint8_t mac[MAC_LEN] = { 2, 0, 0x5e, 0x10, 0, 1 };
+	static const uint8_t id[] = { DHCP_O_CLIENT, 2, 0, 'c' };
+	static const struct dhcp_client_message request = {
+		.id = 7, .mac = { 2, 0, 0x5e, 0x10, 0, 1 }, .extras = id, .extras_len = sizeof(id)
+	};
 	static const uint8_t begin[] = { 2, 1, 6, 0, 0, 0, 0, 7 };
 	static const uint8_t cookie[] = { 0x63, 0x82, 0x53, 0x63 };
 	struct dhcp_lease lease;
@@ -34,11 +37,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	size = size < sizeof(msg) ? size : sizeof(msg);
 	memcpy(msg, data, size);
-	(void)dhcp_decode_reply(msg, size, 7, mac, &lease, why);
+	(void)dhcp_decode_reply(msg, size, &request, &lease, why);
 	memcpy(msg, begin, sizeof(begin));
-	memcpy(msg + 28, mac, sizeof(mac));
+	memcpy(msg + 28, request.mac, MAC_LEN);
 	memcpy(msg + 236, cookie, sizeof(cookie));
-	r = dhcp_decode_reply(msg, size, 7, mac, &lease, why);
+	r = dhcp_decode_reply(msg, size, &request, &lease, why);
 	MUST(r == 0 || r == DHCP_OFFER || r == DHCP_ACK || r == DHCP_NAK);
 	if (r == DHCP_OFFER || r == DHCP_ACK)
 		check_invariants(&lease);

@@ -191,6 +191,8 @@ has_lost_it() {
 
 @test "a restarted daemon renews the leases, and DEL releases them" {
 	local config until before
+	stop_server
+	LEASE='option 0x3a 00000003' start_server # T1
 	config=$(dhcp_conf)
 	cni ADD bridge "$config" c1 c1 eth0
 	assert_ok
@@ -270,6 +272,15 @@ given_by_router() {
 	reaches c1 10.9.0.1
 }
 
+@test "a DHCP route may come before the route to its gateway" {
+	stop_server
+	LEASE='option staticroutes 10.8.0.0/16 10.9.0.1, 10.9.0.0/16 0.0.0.0' start_server
+	in_ns host ip address add 10.9.0.1/16 dev lows0
+	in_ns host ip address add 10.8.0.1/32 dev lo
+	given_by_router
+	reaches c1 10.8.0.1
+}
+
 @test "accepts a /32 address with a router outside its subnet" {
 	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	MASK=255.255.255.255 start_server
@@ -280,6 +291,8 @@ given_by_router() {
 
 @test "a broadcast NAK is received, and the client starts over" {
 	local said=$BATS_TEST_TMPDIR/said
+	stop_server
+	LEASE='option 0x3a 00000003' start_server # T1
 	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
 	assert_ok
 	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")" "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
@@ -345,9 +358,9 @@ client_ids() { sed 1d "$BATS_TEST_TMPDIR/said" | uniq; }
 	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/udhcpd.pid")"
 	rm "$BATS_TEST_TMPDIR/udhcpd.leases"
 	start_server 192.168.1.131
-	forget
+	TIMEOUT=2s forget
 	cni REPAIR bridge "$config" c1 c1 eth0
-	assert_fails 'leases 192.168.1.131 instead of 192.168.1.130'
+	assert_fails "offered 192.168.1.131 instead of the container's address"
 	wait_for 30 keeps_nothing
 }
 
@@ -544,6 +557,18 @@ checks() { cni CHECK bridge "$config" c1 c1 eth0 && ((status == 0)); }
 	wait_for 30 checks
 }
 
+@test "a container whose own firewall drops everything keeps its lease" {
+	local before
+	stop_server
+	LEASE=$'option 0x3a 00000002\noption 0x3b 00000004' start_server # T1 and T2
+	gets_address
+	in_ns c1 nft 'add table inet own; add chain inet own in { type filter hook input priority 0; policy drop; }
+		add chain inet own out { type filter hook output priority 0; policy drop; }'
+	before=$(jq .expires "$BATS_TEST_TMPDIR/dhcp.sock.leases/c1:eth0")
+	wait_for 30 jq_true ".expires > $before" "$BATS_TEST_TMPDIR/dhcp.sock.leases/c1:eth0"
+	not has_no_address
+}
+
 # resume_stored FILE: the next daemon finds this lease of tests/stored, for the namespace c1 of this test
 resume_stored() {
 	local file=$BATS_TEST_TMPDIR/dhcp.sock.leases/c1:eth0 lease
@@ -600,6 +625,18 @@ resume_stored() {
 	# The server's ten minutes, and not the hour that is assumed without it.
 	is_renewed() { jq_true --argjson now "$(cut -d. -f1 /proc/uptime)" '.expires != null and .expires / 1000 < $now + 700' "$file" >/dev/null; }
 	wait_for 30 is_renewed
+	reaches c1 192.168.1.1
+}
+
+@test "a stored lease is renewed at its T1, long before it expires" {
+	local file=$BATS_TEST_TMPDIR/dhcp.sock.leases/c1:eth0 lease
+	gets_address
+	# The sample's times move to this boot, with T1 in two seconds.
+	lease=$(jq -c --slurpfile own "$file" --argjson now "$(cut -d. -f1 /proc/uptime)" '($now * 1000 + 2000 - .renew) as $shift
+		| (.renew, .rebind, .expires) += $shift | . + ($own[0] | {network, container, netns, cookie, address, server})' "$TOP_DIR/tests/stored/dhcp-3.json")
+	echo "$lease" >"$file"
+	daemon_again
+	wait_for 30 jq_true '.expires - .renew == 300000' "$file"
 	reaches c1 192.168.1.1
 }
 

@@ -84,7 +84,7 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 |  another record type for a name in one of the client's networks
 :  no records
 |  another record type for a name or alias with a dot, such as shop.example.com
-:  forwarded upstream, so that the public name keeps its TXT, MX and SOA records; no records if the client is only on internal networks
+:  forwarded upstream, so that the public name keeps its TXT, MX and SOA records; no records if upstream says NXDOMAIN, or if the client is only on internal networks
 |  _NAME_._NETWORK_, such as db.back
 :  the addresses of _NAME_ in that network, if the client is on that network and _NAME_ has addresses there
 |  PTR for a container in one of the client's networks
@@ -92,7 +92,9 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 |  one of the client's private aliases (HEDDLE_LINKS)
 :  the same as for the name that the alias refers to
 |  NS, SOA, DS or DNSKEY for a single-label name (a top-level domain)
-:  forwarded upstream
+:  forwarded upstream; for a container's name, no records in place of NXDOMAIN
+|  _NETWORK_.heddle.internal, if the client is on that network
+:  no records
 |  _NAME_.dns.podman
 :  the same as for _NAME_
 |  a name on a network that uses Podman's own driver, if the client is on it
@@ -108,7 +110,8 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 |  anything else, including single-label names such as *nas*
 :  forwarded upstream
 
-A response contains at most 1,024 addresses.
+A response contains at most 1,024 addresses. The server's own negative responses have no SOA record, so that no resolver caches them: a
+container's name resolves as soon as it has started.
 
 A network is internal if its config contains *"firewall": {"internal": true}*. If _firewall.internal_ is not set at all, the server treats
 the network as internal when the CNI result has no routes.
@@ -125,7 +128,27 @@ After an upstream server has been silent for a whole second, later queries wait 
 five seconds, or until that server responds. If no server responds, a single-label name gets NXDOMAIN after two seconds, and any other name
 gets SERVFAIL after ten.
 
-At most 1,024 forwarded queries may be outstanding, 256 per container. Further queries get SERVFAIL.
+Over UDP, at most 1,024 forwarded queries may be outstanding, 256 per container address. Further queries get SERVFAIL.
+
+## TCP
+
+A client may send many queries on one connection, and gets each response as soon as it is ready.
+
+[[ *Limit*
+:[ *Per container address*
+:[ *In total*
+:[ *Beyond it*
+|  queries in progress, until their response is sent
+:  128
+:  512
+:  the next query waits, in the order of arrival
+|  connections
+:  256
+:  1,024
+:  a new connection is closed
+
+A waiting connection has no buffer in the server. A query in progress has 64 KiB, and while it is forwarded a copy of itself and 64 KiB for each
+upstream server. A connection is closed after ten seconds in which it was idle, or did not read a response.
 
 ## Ports and firewalls
 
@@ -157,6 +180,8 @@ resolve.
 # LIMITS
 
 - If the upstream servers refuse a query for a single-label name, the container gets NXDOMAIN. aardvark-dns returns REFUSED.
+- Alpine's libc ends its search list at a name without records. It therefore cannot resolve an outside host by a single label that is also the
+  name of the container's network; use the host's full name.
 - The host's own queries to 169.254.53.53 time out. *heddle install --host-names* gives it a separate server.
 - 127.0.0.11 is served only in Docker's containers. Elsewhere it would need _route_localnet_, or a socket on port 53 inside the container.
 - Where BPF is not available, as with rootless engines, nftables rules redirect port 53 for IPv4. Flushing them breaks DNS until the next ADD

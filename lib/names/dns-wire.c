@@ -14,6 +14,7 @@
 #define FLAG_RD	    0x01 /* recursion desired */
 #define FLAG_RA	    0x80 /* recursion available; in the fourth byte */
 #define FLAG_CD	    0x10 /* checking disabled; copied to the response */
+#define FLAG_DO	    0x80 /* DNSSEC OK, in the OPT record; copied, too (RFC 3225) */
 
 #define POINTER	      0xc0 /* length bits that mark a compression pointer */
 #define TYPE_OPT      41
@@ -57,20 +58,20 @@ static size_t dns_skip_name(const uint8_t *packet, size_t len, size_t at)
 	return at + 1;
 }
 
-/* A query's only records are OPT and perhaps a signature, which comes last. */
-static void parse_edns_record(const uint8_t *packet, size_t len, struct dns_query *q)
+/* Read the OPT record, if there is one.  @at: the end of the question section */
+static void parse_edns_record(const uint8_t *packet, size_t len, size_t at, struct dns_query *q)
 {
-	size_t at = q->end;
+	const unsigned int additional = dns_get16(packet + 10);
 
-	if (dns_get16(packet + 6) > 0 || dns_get16(packet + 8) > 0)
-		return;
-	for (unsigned int n = dns_get16(packet + 10); n > 0; n--) {
+	for (unsigned int n = additional + dns_get16(packet + 6) + dns_get16(packet + 8); n > 0;
+	     n--) {
 		at = dns_skip_name(packet, len, at);
 		if (at + RECORD_FIXED > len)
 			return;
-		if (dns_get16(packet + at) == TYPE_OPT) {
+		if (n <= additional && dns_get16(packet + at) == TYPE_OPT) {
 			q->has_edns = true;
 			q->edns_version = packet[at + 5];
+			q->dnssec_ok = packet[at + 6] & FLAG_DO;
 			if (dns_get16(packet + at + 2) > DNS_UDP_SIZE)
 				q->max_response = dns_get16(packet + at + 2);
 			return;
@@ -96,7 +97,7 @@ int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 	q.type = dns_get16(packet + at);
 	q.class = dns_get16(packet + at + 2);
 	q.end = at + 4;
-	parse_edns_record(packet, len, &q);
+	parse_edns_record(packet, len, q.end, &q);
 	*ret = q;
 
 	return 0;
@@ -148,15 +149,16 @@ void dns_response_begin(struct dns_response *resp, uint8_t *packet, size_t capac
 {
 	*resp = (struct dns_response){
 		.packet = packet,
-		.len = q ? q->end : DNS_HEADER,
-		.has_edns = q && q->has_edns,
+		.len = q->end,
+		.has_edns = q->has_edns,
+		.dnssec_ok = q->dnssec_ok,
 		.high_code = (uint8_t)(code >> 4),
 	};
 	resp->capacity = capacity - (resp->has_edns ? OPT_SIZE : 0);
 	memcpy(packet, query, resp->len);
 	packet[2] = (uint8_t)(FLAG_QR | FLAG_AA | (query[2] & (OPCODE_MASK | FLAG_RD)));
 	packet[3] = (uint8_t)(FLAG_RA | (query[3] & FLAG_CD) | (code & 0x0f));
-	dns_put16(packet + 4, q ? 1 : 0);
+	dns_put16(packet + 4, q->end > DNS_HEADER);
 	memset(packet + 6, 0, 6);
 }
 
@@ -220,6 +222,7 @@ size_t dns_response_finish(struct dns_response *resp)
 		at[2] = TYPE_OPT;
 		dns_put16(at + 3, EDNS_UDP_SIZE);
 		at[5] = resp->high_code;
+		at[7] = resp->dnssec_ok ? FLAG_DO : 0;
 		resp->packet[11] = 1;
 		resp->len += OPT_SIZE;
 	}
@@ -227,7 +230,27 @@ size_t dns_response_finish(struct dns_response *resp)
 	return resp->len;
 }
 
+size_t dns_reject_query(uint8_t *ret, const uint8_t *packet, size_t len, int code)
+{
+	struct dns_query q = { .end = DNS_HEADER };
+	struct dns_response resp;
+	size_t at = DNS_HEADER;
+
+	for (unsigned int n = dns_get16(packet + 4); n > 0 && at < len; n--)
+		at = dns_skip_name(packet, len, at) + 4;
+	parse_edns_record(packet, len, at, &q);
+	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, &q, code);
+
+	return dns_response_finish(&resp);
+}
+
 /* ---- upstream responses ---------------------------------------------------- */
+
+bool dns_is_nodata(const uint8_t *response)
+{
+	return dns_rcode(response) == DNS_OK && dns_get16(response + 6) == 0 &&
+	       !(response[2] & FLAG_TC);
+}
 
 int dns_parse_first_address(const uint8_t *response, size_t len, const struct dns_query *q,
 			    struct ip_addr *ret)

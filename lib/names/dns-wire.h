@@ -40,6 +40,7 @@ struct dns_query {
 	uint16_t type, class;
 	size_t end;    /* offset of the end of the question section */
 	bool has_edns; /* the response then has an OPT record, too */
+	bool dnssec_ok;
 	uint8_t edns_version;
 	size_t max_response; /* the client's maximum UDP response size */
 };
@@ -65,7 +66,7 @@ struct dns_response {
 	size_t len, capacity;
 	uint16_t n_records;
 	bool is_truncated; /* a record did not fit: set TC */
-	bool has_edns;
+	bool has_edns, dnssec_ok;
 	uint8_t high_code; /* upper bits of an extended RCODE */
 };
 
@@ -74,7 +75,7 @@ struct dns_response {
  * @resp: initialized here
  * @packet: buffer of @capacity bytes, at least DNS_UDP_SIZE
  * @query: the query's packet, at least DNS_HEADER bytes
- * @q: from dns_parse_query(); NULL for a header-only response
+ * @q: from dns_parse_query()
  * @code: the RCODE, such as DNS_OK
  */
 void dns_response_begin(struct dns_response *resp, uint8_t *packet, size_t capacity,
@@ -84,6 +85,12 @@ bool dns_response_add_ip(struct dns_response *resp, const struct ip_addr *ip);
 bool dns_response_add_ptr(struct dns_response *resp, const char *name);
 /* Finish the response. Return: its length in bytes. */
 size_t dns_response_finish(struct dns_response *resp);
+
+/*
+ * Respond with @code to a query of at least DNS_HEADER bytes that dns_parse_query() has rejected:
+ * without a question, and with OPT if the query has it.  @ret: DNS_UDP_SIZE bytes.  Return: the length.
+ */
+size_t dns_reject_query(uint8_t *ret, const uint8_t *packet, size_t len, int code);
 
 static inline uint16_t dns_get16(const uint8_t *at)
 {
@@ -101,6 +108,9 @@ static inline int dns_rcode(const uint8_t *packet)
 {
 	return packet[3] & 15;
 }
+
+/* Whether a response of at least DNS_HEADER bytes is complete, and has neither error nor answer. */
+bool dns_is_nodata(const uint8_t *response);
 
 /*
  * The address in the first record of a response to @q.  Return: 1; 0 if it has no error and no

@@ -28,6 +28,7 @@ struct lookup {
 	struct ip_addr *addrs; /* MAX_ADDRESSES entries */
 	size_t n;
 	bool is_derived; /* look for derived names instead of explicit ones */
+	enum dns_fallback fallback;
 };
 
 static bool is_container_alive(const struct dns_zone_view *view, const struct zone_entry *entry)
@@ -373,7 +374,7 @@ static const struct zone_entry *find_entry_with_host_address(const struct lookup
 }
 
 /* Handle host.docker.internal and host.containers.internal, if no container has that name. */
-static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_response *resp)
+static enum dns_action respond_to_host_name(struct lookup *s, struct dns_response *resp)
 {
 	static const uint16_t types[] = { DNS_A, DNS_AAAA };
 	const struct zone_entry *entry;
@@ -385,6 +386,9 @@ static enum dns_action respond_to_host_name(const struct lookup *s, struct dns_r
 	for (size_t i = 0; s->q->class == DNS_IN && i < ARRAY_SIZE(types); i++)
 		if (ip_is_set(&entry->host[i]) && (s->q->type == types[i] || s->q->type == DNS_ANY))
 			(void)dns_response_add_ip(resp, &entry->host[i]);
+	/* If upstream has the name without AAAA, its A record must not get our IPv6 address beside it. */
+	s->fallback = s->q->type == DNS_AAAA && ip_is_set(&entry->host[0]) ? DNS_FALLBACK_ON_FAILURE
+									   : DNS_FALLBACK_ON_NODATA;
 
 	return find_route(s, NULL) ? DNS_FORWARD_WITH_FALLBACK : DNS_RESPOND;
 }
@@ -409,12 +413,22 @@ static void add_found_addresses(const struct lookup *s, struct dns_response *res
 			break;
 }
 
+/* Whether the query is for NETWORK.heddle.internal, which exists because the names below it do. */
+static bool is_client_network_name(const struct lookup *s)
+{
+	char rest[DNS_NAME_SIZE];
+
+	for (const struct dns_zone *net = s->view->nets; net < s->view->nets + s->view->n; net++)
+		if (host_names_split(s->q->name, net->name, rest) && !*rest &&
+		    is_client_on_network(s, net))
+			return true;
+
+	return false;
+}
+
 static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)
 {
 	const char *linked = resolve_link_alias(s);
-
-	if (is_tld_zone_query(s->q))
-		return DNS_FORWARD;
 
 	s->name = linked ? linked : s->q->name;
 	/* Whatever the networks' domains are: the host's resolver may know all networks' names. */
@@ -424,10 +438,13 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 	s->is_derived = !s->is_known;
 	if (s->is_derived)
 		lookup_name_in_client_networks(s);
+	if (!s->is_known && is_tld_zone_query(s->q))
+		return DNS_FORWARD;
 	if (!s->is_known && !s->is_inside)
 		return respond_to_host_name(s, resp);
-	if (is_public_dns_record(s) && find_route(s, NULL))
-		return DNS_FORWARD;
+	if ((is_public_dns_record(s) || is_tld_zone_query(s->q)) && find_route(s, NULL))
+		return s->is_known ? DNS_FORWARD_WITH_FALLBACK : DNS_FORWARD;
+	s->is_known = s->is_known || is_client_network_name(s);
 	add_found_addresses(s, resp);
 
 	return DNS_RESPOND;
@@ -448,14 +465,9 @@ static void lookup_name_for_host(struct lookup *s)
 }
 
 /* For a query that dns_parse_query() has rejected with @r.  Return: the length of the response. */
-static size_t respond_to_invalid_query(int r, const uint8_t *packet, uint8_t *ret)
+static size_t respond_to_invalid_query(int r, const uint8_t *packet, size_t len, uint8_t *ret)
 {
-	struct dns_response resp;
-
-	dns_response_begin(&resp, ret, DNS_UDP_SIZE, packet, NULL,
-			   r == -EINVAL ? DNS_FORMERR : DNS_NOTIMP);
-
-	return dns_response_finish(&resp);
+	return dns_reject_query(ret, packet, len, r == -EINVAL ? DNS_FORMERR : DNS_NOTIMP);
 }
 
 size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const uint8_t *packet,
@@ -469,7 +481,7 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 	int r = dns_parse_query(packet, len, &q);
 
 	if (r < 0)
-		return r == -EBADMSG ? 0 : respond_to_invalid_query(r, packet, ret);
+		return r == -EBADMSG ? 0 : respond_to_invalid_query(r, packet, len, ret);
 	r = host_names_is_in_domain(q.name) ? DNS_OK : DNS_REFUSED;
 	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : r);
@@ -512,7 +524,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 	if (!s.client)
 		return DNS_DROP;
 	if (r < 0) {
-		*ret_len = respond_to_invalid_query(r, packet, ret);
+		*ret_len = respond_to_invalid_query(r, packet, len, ret);
 		return DNS_RESPOND;
 	}
 	s.q = &q;
@@ -528,6 +540,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 		resp.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;
 	}
+	route->fallback = s.fallback;
 	if (kind != DNS_FORWARD)
 		*ret_len = dns_response_finish(&resp);
 

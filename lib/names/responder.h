@@ -7,7 +7,8 @@
  *	query                          response
  *	a name; A, AAAA or ANY         addresses of live containers, in round-robin order
  *	a name; another type           NODATA; forwarded if it may be a public name, such as
- *	                               the alias shop.example.com
+ *	                               the alias shop.example.com, but never NXDOMAIN
+ *	NETWORK.heddle.internal        NODATA
  *	a link alias of the client     as for the linked name
  *	PTR of a container's address   the container's name
  *	host.docker.internal,
@@ -66,6 +67,13 @@ enum dns_action {
 enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *asker,
 			    const uint8_t *packet, size_t len, uint8_t *ret, size_t *ret_len);
 
+/* When our response replaces upstream's, for DNS_FORWARD_WITH_FALLBACK.  Each includes those above. */
+enum dns_fallback {
+	DNS_FALLBACK_ON_NXDOMAIN,
+	DNS_FALLBACK_ON_FAILURE, /* any other error, or no response within two seconds */
+	DNS_FALLBACK_ON_NODATA,
+};
+
 #define DNS_ROUTE_ENTRIES 32 /* further ones open no address */
 
 /* For an outside name: the client's attachments that have servers or an egress list. */
@@ -76,6 +84,7 @@ struct dns_route {
 		const struct zone_entry *entry;
 	} v[DNS_ROUTE_ENTRIES];
 	size_t n;
+	enum dns_fallback fallback;
 };
 
 /*

@@ -377,6 +377,7 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 	struct resolv own = { .n = 0 };
 
 	upstream.servers = &own;
+	upstream.fallback_on = route->fallback;
 	if (!find_network_servers(route, &own)) {
 		resolv_conf_reload_if_changed(f->resolv_file, &f->host_servers);
 		upstream.servers = &f->host_servers;

@@ -236,6 +236,8 @@ struct tcp {
 	ev_io io[2];		 /* IPv4, IPv6 */
 	ev_timer accept_retry;	 /* resumes accepting after an error */
 	struct tcp_client *open; /* list of connections */
+	size_t n_queries;	 /* of all connections */
+	uint64_t last_turn;	 /* given to a connection that has to wait */
 };
 
 /* Start the watchers, but read no query; the caller sets the first three members. Return: 0 or an errno. */

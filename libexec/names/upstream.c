@@ -117,11 +117,21 @@ static void close_upstream_socket(struct attempt *a)
 	a->io.fd = -1;
 }
 
+static bool needs_fallback(const struct upstream_request *rq, const uint8_t *response)
+{
+	if (rq->fallback_len == 0)
+		return false;
+	if (dns_rcode(response) == DNS_OK)
+		return rq->fallback_on == DNS_FALLBACK_ON_NODATA && dns_is_nodata(response);
+
+	return dns_rcode(response) == DNS_NXDOMAIN || rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN;
+}
+
 static void finish_upstream_query(struct upstream_query *q, uint8_t *response, size_t len)
 {
 	ev_timer_stop(q->loop, &q->next);
 	ev_timer_stop(q->loop, &q->timeout);
-	if (q->rq.fallback_len > 0 && dns_rcode(response) != DNS_OK) {
+	if (needs_fallback(&q->rq, response)) {
 		response = q->frame + FRAME_PREFIX + q->rq.len;
 		len = q->rq.fallback_len;
 	}
@@ -348,7 +358,8 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 	q->rq.servers = &q->servers;
 	q->rq.packet = q->frame + FRAME_PREFIX;
 	q->client_id = dns_get16(rq->packet);
-	q->is_short = dns_query_is_single_label(&asked) || rq->fallback_len > 0;
+	q->is_short = dns_query_is_single_label(&asked) ||
+		      (rq->fallback_len > 0 && rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN);
 	q->code = q->is_short ? DNS_NXDOMAIN : DNS_SERVFAIL;
 	dns_put16(q->frame, rq->len);
 	memcpy(q->frame + FRAME_PREFIX, rq->packet, rq->len);

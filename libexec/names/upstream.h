@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/names/responder.h"
 #include "libexec/names/resolv-conf.h"
 
 struct upstream_query;
@@ -34,12 +35,9 @@ struct upstream_request {
 	bool by_tcp;
 	const uint8_t *packet; /* copied; dns_parse_query() accepts it */
 	size_t len;
-	/*
-	 * Copied.  The response unless a server responds with NOERROR within two seconds; length 0:
-	 * none.
-	 */
-	const uint8_t *fallback;
-	size_t fallback_len;
+	const uint8_t *fallback; /* copied; the response in the cases of @fallback_on */
+	size_t fallback_len;	 /* 0: none */
+	enum dns_fallback fallback_on;
 	/*
 	 * Called once, from the event loop; the query is freed afterwards.  @response has the ID of
 	 * the client's query and is valid during the call.  If no server gave a usable response, it

@@ -77,6 +77,9 @@ upstream() {
 	END
 	upstream 127.0.0.3=3
 	assert_resolved <<<'app host.docker.internal A soon: NOERROR 192.0.2.3'
+	assert_resolved <<<'app host.docker.internal AAAA: NOERROR'
+	upstream 127.0.0.5=5:16
+	assert_resolved <<<'app host.containers.internal A soon: NOERROR 10.1.0.1'
 	upstream 127.0.0.4=4:-1
 	assert_resolved <<<'app host.docker.internal A soon wait=9: NOERROR 10.1.0.1'
 }

@@ -10,7 +10,7 @@
 # Containers query the server directly on port 5300; dnsname.bats covers the rest.
 #
 # covers: libexec/heddle-names.c libexec/names/* lib/names/{dns-wire,responder,zone-file}.* lib/base/hash-table.* lib/kernel/bpf.*
-# covers: tests/lib/py/dns.py
+# covers: tests/lib/py/{dns,dns_tcp_load}.py
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; capture sets out
 
@@ -176,6 +176,45 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 	# TCP, too, waits for a slow server.
 	names_set_resolv_conf 127.0.0.3
 	ask <<<'c1 slow.example.com A tcp: NOERROR 192.0.2.13'
+}
+
+tcp_load() { in_ns "$1" "$PY_DIR/dns_tcp_load.py" "${@:2}"; }
+
+@test "over TCP a slow query delays no local name, and any number of pipelined queries is answered" {
+	names_upstream_start 127.0.0.1=11
+	run tcp_load c1 1 'slow.example.com*2' db
+	[[ $output == $'sent\n1 db=0*1 slow.example.com=0*2' ]]
+	run tcp_load c1 1 'a.example.com*300'
+	[[ $output == $'sent\n1 a.example.com=0*300' ]]
+}
+
+@test "a burst of TCP connections waits and is answered up to the limit, and delays no other container" {
+	local said=$BATS_TEST_TMPDIR/said load
+	names_upstream_start 127.0.0.1=11
+	tcp_load c1 260 slow.example.com >"$said" 3>&- &
+	load=$!
+	wait_for grep -q sent "$said"
+	ask <<<'c2 a.example.com A tcp: NOERROR 192.0.2.11'
+	wait "$load"
+	[[ $(<"$said") == $'sent\n4 closed\n256 slow.example.com=0*1' ]] || fail "$(<"$said")"
+	(($(names_upstream_queries | grep -n a.example.com | cut -d: -f1) <= 129)) || fail "c2 has waited for c1"
+}
+
+@test "a name that exists gets no NXDOMAIN for another type, and upstream's failure is passed on" {
+	names_upstream_start 127.0.0.1=11
+	rename db 11-3.example.com,11-2.example.com,11-3
+	ask <<-END
+		c1 11-3.example.com MX: NOERROR
+		c1 11-3.example.com HTTPS tcp: NOERROR
+		c1 11-2.example.com MX: SERVFAIL
+		c1 11-3 SOA: NOERROR
+		c1 blue.heddle.internal A: NOERROR
+		c1 red.heddle.internal A: NXDOMAIN
+		c3 11-3.example.com MX: NXDOMAIN
+	END
+	rename 0a1b2c3d4e5f '& - internal'
+	ask <<<'c1 web SOA: NOERROR'
+	[[ $(names_upstream_queries) != *@(web|heddle.internal)* ]] || fail "the server got: $(names_upstream_queries)"
 }
 
 @test "two replicas alternate for a resolver that queries A and AAAA" {

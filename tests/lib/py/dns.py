@@ -5,7 +5,7 @@
 	dns.py serve LOG ADDRESS=NUMBER[:CODE]...
 		name servers at port 53 of these addresses, by UDP and TCP, until they are killed.  They
 		answer 192.0.2.NUMBER to A, 3000 bytes to TXT, and CODE to all if there is one; -1 is no
-		answer.  A name whose first label is "NUMBER-CODE" gets that code from that server alone;
+		answer, and 16 is NOERROR without records.  A name whose first label is "NUMBER-CODE" gets that code from that server alone;
 		one whose first label is "slow" is answered after 3.5 seconds, by TCP.
 		A name whose first label is "ip-A-B-C-D" has that address, and 2001:db8::D; "ip6-fd00--1" has only fd00::1.
 		LOG gets "NUMBER PROTOCOL NAME PORT ID" for each question.
@@ -70,7 +70,7 @@ def answer(query, number, code):
     if name.startswith("ip6-"):
         data = socket.inet_pton(socket.AF_INET6, name.split(".")[0][4:].replace("-", ":")) if kind == 28 else None
     if code or data is None:
-        return query[:2] + struct.pack(">5H", 0x8180 | code, 1, 0, 0, 0) + query[12 : end + 4]
+        return query[:2] + struct.pack(">5H", 0x8180 | code & 15, 1, 0, 0, 0) + query[12 : end + 4]
     record = struct.pack(">3HIH", 0xC00C, kind, 1, 60, len(data)) + data
     return query[:2] + struct.pack(">5H", 0x8180, 1, 1, 0, 0) + query[12 : end + 4] + record
 
@@ -100,7 +100,7 @@ def serve_one(log, address, number, code):
                 udp.sendto(packet, peer)
 
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    tcp = socket.create_server((address, 53), family=family)
+    tcp = socket.create_server((address, 53), family=family, backlog=1024)
     udp = socket.socket(family, socket.SOCK_DGRAM)
     udp.bind((address, 53))
     return [threading.Thread(target=by_tcp), threading.Thread(target=by_udp)]

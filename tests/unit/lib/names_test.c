@@ -165,9 +165,8 @@ static void only_names_in_the_clients_networks_resolve(void **state)
 		{ "10.0.0.2", "br0", "old", DNS_A, NULL },
 		{ "10.0.0.2", "br0", "other", DNS_A, NULL },
 		{ "10.0.0.2", "br0", "nosuch", 15, NULL },
-		/* Queries for a top-level domain, regardless of container names. */
+		/* A query for a top-level domain. */
 		{ "10.0.0.2", "br0", "com", DNS_DS, NULL },
-		{ "10.0.0.2", "br0", "db", DNS_DNSKEY, NULL },
 		{ "10.1.0.2", "br1", "web", DNS_A, "3" },
 		/* A remote container, which may have the same ID as a local one. */
 		{ "10.0.0.2", "br0", "far", DNS_A, "10.0.0.8" },
@@ -212,6 +211,8 @@ static void only_names_in_the_clients_networks_resolve(void **state)
 		if (cases[i].records)
 			assert_string_equal(format_records(lab), cases[i].records);
 	}
+	assert_int_equal(send_query(*state, "10.0.0.2", "br0", "db", DNS_DNSKEY),
+			 DNS_FORWARD_WITH_FALLBACK);
 }
 
 /*
@@ -385,6 +386,36 @@ static void a_later_edns_version_is_refused_and_the_cd_bit_is_kept(void **state)
 	assert_int_equal(dns_get16(opt + 1), 41);
 	assert_int_equal(opt[5], DNS_BADVERS >> 4);
 	assert_int_equal(opt[6], 0);
+}
+
+static void every_response_to_edns_has_opt_with_the_do_bit_of_the_query(void **state)
+{
+	static const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
+						 .device = "br0" };
+	static const int codes[] = { DNS_OK, DNS_NOTIMP, DNS_FORMERR };
+	struct lab *lab = *state;
+
+	for (size_t i = 0; i < 2 * ARRAY_SIZE(codes); i++) {
+		const uint8_t flag = i % 2 ? 0x80 : 0, *opt;
+
+		build_query(lab, "db", DNS_A, 1232);
+		lab->query[lab->query_len - 4] = flag;
+		if (codes[i / 2] == DNS_NOTIMP)
+			lab->query[2] = 0x28;
+		if (codes[i / 2] == DNS_FORMERR) { /* no question */
+			memmove(lab->query + DNS_HEADER, lab->query + lab->query_len - 11, 11);
+			lab->query_len = DNS_HEADER + 11;
+			lab->query[5] = 0;
+		}
+		assert_int_equal(dns_respond(&lab->view, &asker, lab->query, lab->query_len,
+					     lab->answer, &lab->answer_len),
+				 DNS_RESPOND);
+		opt = lab->answer + lab->answer_len - 11;
+		assert_int_equal(dns_rcode(lab->answer), codes[i / 2]);
+		assert_int_equal(dns_get16(lab->answer + 10), 1);
+		assert_int_equal(dns_get16(opt + 1), 41);
+		assert_int_equal(opt[7], flag);
+	}
 }
 
 static void a_response_must_match_its_query(void **state)
@@ -767,6 +798,7 @@ int main(void)
 		TEST(an_oversized_udp_response_is_truncated),
 		TEST(an_invalid_query_gets_an_error_or_no_response),
 		TEST(a_later_edns_version_is_refused_and_the_cd_bit_is_kept),
+		TEST(every_response_to_edns_has_opt_with_the_do_bit_of_the_query),
 		TEST(a_response_must_match_its_query),
 		cmocka_unit_test(a_file_is_updated_atomically_and_removed_with_its_last_name),
 		cmocka_unit_test(containers_of_other_hosts_do_not_keep_a_file),

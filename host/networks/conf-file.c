@@ -66,7 +66,7 @@ static int is_dropin_plugin_file(const struct dirent *d)
 {
 	const size_t len = strlen(d->d_name);
 
-	return len > 5 && strcmp(d->d_name + len - 5, ".conf") == 0;
+	return d->d_type != DT_DIR && len > 5 && strcmp(d->d_name + len - 5, ".conf") == 0;
 }
 
 static int compare_file_names(const struct dirent **a, const struct dirent **b)

@@ -263,6 +263,7 @@ static void dropin_plugins_are_appended(void **state)
 	put("a/20-z.conf", "{\"type\":\"z\"}");
 	put("a/10-y.conf", "{\"type\":\"y\"}");
 	put("a/30.json", "not read");
+	assert_int_equal(mkdir(path_of("a/40.conf"), 0755), 0);
 	s = load();
 	assert_int_equal(store_find_network(&s, "a", &net, &err), 0);
 	plugins = json_object_get(net->conf, "plugins");

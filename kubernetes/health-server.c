@@ -28,6 +28,9 @@
 #define SETTLE_S       5. /* before a reason is published: each PATCH reaches every node's agent */
 #define RETRY_MAX_S    30.
 #define SHUTDOWN_S     3. /* timeout of the final PATCH */
+/* Between two PATCHes that clear NetworkUnavailable, since its other writer may insist. */
+#define RECLEAR_MIN_S 5.
+#define RECLEAR_MAX_S 300.
 
 #define READY_CONDITION "HeddleReady"
 
@@ -47,6 +50,7 @@ struct health {
 	bool is_published; /* the last PATCH has succeeded */
 	bool clearing;	   /* the last PATCH sets NetworkUnavailable to False */
 	bool cleared;	   /* such a PATCH has succeeded */
+	double cleared_at, reclear_s; /* its ev_now(), and the time until the next may follow */
 	bool stopping;
 };
 
@@ -59,7 +63,7 @@ static const char *get_node_not_ready_reason(const struct health *h)
 
 	if (n->why.msg[0])
 		return n->why.msg;
-	if (n->unavailable && !h->cleared && h->refused.msg[0])
+	if (n->unavailable.msg[0] && !h->cleared && h->refused.msg[0])
 		return h->refused.msg;
 
 	return n->unrouted.msg[0] ? n->unrouted.msg : NULL;
@@ -122,6 +126,8 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 	h->is_published = r == 0;
 	if (r == 0) {
 		h->cleared |= h->clearing;
+		if (h->clearing)
+			h->cleared_at = ev_now(h->node->loop);
 		h->backoff_s = 0;
 		return;
 	}
@@ -132,7 +138,7 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 		h->node->settings->node, e->msg);
 	h->backoff_s = h->backoff_s > 0 ? MIN(2 * h->backoff_s, RETRY_MAX_S) : CHECK_S;
 	log_warning("%s; retrying in %.0f s", h->refused.msg, h->backoff_s);
-	h->retry_at = ev_now(h->node->loop) + h->backoff_s + api_retry_after_s(h->node->api);
+	h->retry_at = ev_now(h->node->loop) + h->backoff_s;
 }
 
 /* Return: a condition of a Node, owned by the caller. */
@@ -176,7 +182,7 @@ static void publish_readiness(struct health *h, const struct err *why)
 	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
 	if (must_clear && !h->clearing && !h->patch)
 		h->backoff_s = h->retry_at = 0;
-	if (h->patch || now < h->retry_at ||
+	if (h->patch || now < h->retry_at || api_retry_after_s(h->node->api) > 0 ||
 	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
 		return;
 	h->published = *why;
@@ -189,6 +195,21 @@ static void publish_readiness(struct health *h, const struct err *why)
 			      must_clear ? build_condition("NetworkUnavailable", false,
 							   "HeddleIsUp", serves)
 					 : NULL);
+}
+
+/* Another program may set NetworkUnavailable, as an earlier pod network does when it stops. */
+static void check_network_unavailable(struct health *h)
+{
+	const double age = ev_now(h->node->loop) - h->cleared_at;
+
+	if (!h->cleared || !h->node->unavailable.msg[0] || age < h->reclear_s)
+		return;
+	log_warning(
+		"the condition NetworkUnavailable of Node %s was set again, with %s; clearing it",
+		h->node->settings->node, h->node->unavailable.msg);
+	h->reclear_s = age > 2 * RECLEAR_MAX_S ? RECLEAR_MIN_S
+					       : MIN(2 * h->reclear_s, RECLEAR_MAX_S);
+	h->cleared = false;
 }
 
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
@@ -208,6 +229,7 @@ static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 			log_info("this node is ready");
 		h->logged = *why;
 	}
+	check_network_unavailable(h);
 	publish_readiness(h, why);
 	timer_restart(loop, &h->timer, CHECK_S);
 }
@@ -240,6 +262,7 @@ int health_server_open(const struct node *node, struct metrics *m, struct health
 	h->node = node;
 	h->metrics = m;
 	h->patched_at = ev_now(node->loop);
+	h->reclear_s = RECLEAR_MIN_S;
 	h->logged = node->why;
 	if (r == 0)
 		r = http_server_start(&h->server, node->loop, fd, READERS_MAX, serve_health_page, h,

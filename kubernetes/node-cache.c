@@ -2,11 +2,13 @@
 /* node-cache - see node-cache.h */
 #include "kubernetes/node-cache.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "kubernetes/api/http-client.h"
+#include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/json.h"
 
@@ -81,16 +83,27 @@ const char *nodes_find_address(const json_t *node, uint8_t family)
 	return internal ? internal : find_node_address_of_type(node, "ExternalIP", family);
 }
 
-bool nodes_has_condition(const json_t *node, const char *type)
+/* Return: a Node's condition of this type, borrowed; NULL unless it is True. */
+static const json_t *find_true_condition(const json_t *node, const char *type)
 {
 	const json_t *list = json_object_get(json_object_get(node, "status"), "conditions"), *one;
 	size_t i;
 
 	json_array_foreach(list, i, one)
 		if (strcmp(json_text(one, "type"), type) == 0)
-			return strcmp(json_text(one, "status"), "True") == 0;
+			return strcmp(json_text(one, "status"), "True") == 0 ? one : NULL;
 
-	return false;
+	return NULL;
+}
+
+void nodes_get_unavailable_reason(const json_t *node, struct err *ret)
+{
+	const json_t *condition = find_true_condition(node, "NetworkUnavailable");
+
+	*ret = (struct err){ 0 };
+	if (condition)
+		err_msg(ret, ENETDOWN, "reason \"%s\", message \"%s\"",
+			json_text(condition, "reason"), json_text(condition, "message"));
 }
 
 /* ---- the table -------------------------------------------------------------------------- */
@@ -118,7 +131,7 @@ bool nodes_cache_upsert(struct nodes *n, const json_t *node)
 	char member[NODES_NAME_LEN], former[NODES_NAME_LEN];
 	bool changed;
 
-	if (nodes_has_condition(node, "Ready"))
+	if (find_true_condition(node, "Ready"))
 		json_object_set_new(n->ready, name, json_true());
 	else
 		json_object_del(n->ready, name);

@@ -13,6 +13,8 @@
 
 #define NODES_NAME_LEN 64 /* a member name, including the NUL */
 
+struct err;
+
 struct nodes {
 	json_t *addresses; /* member name -> node address */
 	json_t *owners;	   /* member name -> Node name */
@@ -42,8 +44,8 @@ void node_to_legacy_member_name(const char *node, char ret[NODES_NAME_LEN]);
  */
 const char *nodes_find_address(const json_t *node, uint8_t family);
 
-/* Whether a Node's condition of this type, such as "Ready", is True. */
-bool nodes_has_condition(const json_t *node, const char *type);
+/* Describe a Node's condition NetworkUnavailable.  @ret: empty unless it is True */
+void nodes_get_unavailable_reason(const json_t *node, struct err *ret);
 
 void nodes_cache_init(struct nodes *n, uint8_t family);
 void nodes_cache_clear(struct nodes *n);

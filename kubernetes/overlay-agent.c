@@ -97,7 +97,7 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 	struct agent *a = ctx;
 
 	if (strcmp(api_object_name(node), a->node->settings->node) == 0)
-		a->node->unavailable = nodes_has_condition(node, "NetworkUnavailable");
+		nodes_get_unavailable_reason(node, &a->node->unavailable);
 	if (nodes_cache_upsert(&a->nodes, node))
 		schedule_overlay_reconcile(a);
 }

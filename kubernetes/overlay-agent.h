@@ -47,9 +47,9 @@ struct node {
 	const struct settings *settings;
 	const struct policy_agent *policies; /* pods start once these are enforced */
 	struct err why;			     /* why pods cannot start; empty: they can */
-	struct err unrouted; /* why pods of some other node are unreachable; empty: none is */
-	bool unavailable;    /* the Node has the condition NetworkUnavailable */
-	double seen;	     /* time of netd's last response; 0: netd is not needed */
+	struct err unrouted;	/* why pods of some other node are unreachable; empty: none is */
+	struct err unavailable; /* why the Node has NetworkUnavailable; empty: it has not */
+	double seen;		/* time of netd's last response; 0: netd is not needed */
 };
 
 /*

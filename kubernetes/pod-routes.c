@@ -77,7 +77,7 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 	struct routes *s = ctx;
 
 	if (strcmp(api_object_name(node), s->node->settings->node) == 0)
-		s->node->unavailable = nodes_has_condition(node, "NetworkUnavailable");
+		nodes_get_unavailable_reason(node, &s->node->unavailable);
 	if (v4)
 		json_array_append_new(addresses, json_string(v4));
 	if (v6)

@@ -2,19 +2,21 @@
 /* http-client - HTTP requests; see http-client.h. Source: libcurl-multi(3), "multi_socket". */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "kubernetes/api/private.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/ip.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 #define REQUEST_TIMEOUT_S 30
 #define CONNECT_TIMEOUT_S 5
-/* TCP keepalive detects a dead server within a minute. */
+/* TCP keepalive ends an idle connection to a dead server within a minute. */
 #define KEEPALIVE_IDLE_S     15
 #define KEEPALIVE_INTERVAL_S 5
 #define RETRY_AFTER_MAX	     600		/* seconds */
@@ -341,6 +343,10 @@ static void set_curl_options(struct api_transfer *t, const struct api_request *r
 	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)request->timeout_s);
+	curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)request->own_connection);
+	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)request->own_connection);
+	if (t->api->skips_proxy)
+		curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
 	if (request->stall_s) {
 		curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
 		curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)request->stall_s);
@@ -417,6 +423,31 @@ struct api_transfer *api_send_json_request(struct api *a, const char *method, co
 
 /* ---- the client ------------------------------------------------------------ */
 
+/* Whether NO_PROXY has a range with the IPv6 address of @url, which libcurl 7.88 ignores. */
+static bool is_in_no_proxy_range(const char *url)
+{
+	const char *list = getenv("no_proxy"), *host = strchr(url, '[');
+	char text[IP_NET_STRLEN];
+	struct ip_addr server;
+	struct ip_net range;
+
+	if (!list || !*list)
+		list = getenv("NO_PROXY");
+	if (!list || !host)
+		return false;
+	snprintf(text, sizeof(text), "%.*s", (int)strcspn(host + 1, "]"), host + 1);
+	if (ip_parse(text, &server) < 0)
+		return false;
+	for (size_t len; *list; list += len + !!list[len]) {
+		len = strcspn(list, ", ");
+		snprintf(text, sizeof(text), "%.*s", (int)len, list);
+		if (ip_net_parse(text, &range) == 0 && ip_net_contains(&range, &server))
+			return true;
+	}
+
+	return false;
+}
+
 int api_client_new(struct ev_loop *loop, const struct api_server *where, struct api **ret,
 		   struct err *e)
 {
@@ -427,6 +458,7 @@ int api_client_new(struct ev_loop *loop, const struct api_server *where, struct 
 	a = xcalloc(1, sizeof(*a));
 	a->loop = loop;
 	a->url = xstrdup(where->url);
+	a->skips_proxy = is_in_no_proxy_range(a->url);
 	a->token_file = where->token_file ? xstrdup(where->token_file) : NULL;
 	a->ca_file = where->ca_file ? xstrdup(where->ca_file) : NULL;
 	a->multi = xcheck_alloc(curl_multi_init());
@@ -445,6 +477,7 @@ void api_client_free(struct api *a)
 {
 	if (!a)
 		return;
+	api_free_watches(a);
 	while (a->transfers)
 		api_cancel_request(a->transfers);
 	curl_multi_cleanup(a->multi);
@@ -452,7 +485,6 @@ void api_client_free(struct api *a)
 		unwatch_curl_socket(a->sockets);
 	ev_timer_stop(a->loop, &a->timer);
 	curl_global_cleanup();
-	api_free_watches(a);
 	free(a->url);
 	free(a->token_file);
 	free(a->ca_file);

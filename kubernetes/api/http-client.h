@@ -13,7 +13,8 @@
  * reported once the server responds again. An object that cannot be parsed is logged and passed to
  * unreadable() instead of put().
  *
- * Only the list and its watch trigger these callbacks, so they arrive in the server's order.
+ * Only the list and its watch trigger these callbacks, so they arrive in the server's order.  After
+ * a restore of etcd, put() is called for every object, which may be older than before.
  * Responses to other requests never change the known state: see api_watch_has_caught_up().
  *
  * Lists are parsed one object at a time, so memory use is bounded by the largest object.
@@ -118,6 +119,12 @@ void api_list_and_watch(struct api *a, const char *path, const struct api_watch_
  * has been deleted since.
  */
 bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t *list);
+
+/*
+ * If @list, as above, is older than the watch, ask the server whether it was restored from a backup.
+ * If so, all kinds are listed again.  Until then, the watch has not caught up with @list.
+ */
+void api_watch_check_for_restore(struct api *a, const char *path, const json_t *list);
 
 /*
  * The caller waits for a change of the objects at @path.  This cuts a backoff short, and reopens a

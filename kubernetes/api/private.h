@@ -21,6 +21,7 @@ struct api_socket;
 struct api {
 	struct ev_loop *loop;
 	char *url, *token_file, *ca_file;
+	bool skips_proxy; /* NO_PROXY has an IPv6 range with the server */
 	CURLM *multi;
 	ev_timer timer; /* libcurl's */
 	struct api_transfer *transfers;
@@ -41,9 +42,10 @@ struct api_response {
 /* Callbacks run outside libcurl, so they may start and cancel any request, including this one. */
 struct api_request {
 	const char *method, *path;
-	const char *body; /* text; NULL: none */
-	int timeout_s;	  /* for the whole request */
-	int stall_s;	  /* without a response byte; 0: only @timeout_s */
+	const char *body;    /* text; NULL: none */
+	int timeout_s;	     /* for the whole request */
+	int stall_s;	     /* without a response byte; 0: only @timeout_s */
+	bool own_connection; /* an idle one may lead to a dead server */
 	/*
 	 * Called when a 200 response starts (@len may be 0), and whenever more of it arrives. @text
 	 * is NUL-terminated. Return: bytes consumed; the rest is passed again with the next data.
@@ -65,7 +67,7 @@ int api_parse_response(struct api *a, const struct api_response *end, json_t **r
 /* Record that the server wants no request for @s seconds. */
 void api_set_retry_after(struct api *a, json_int_t s);
 
-/* Stop and free all watches. */
+/* Stop and free all watches, and cancel their version checks. */
 void api_free_watches(struct api *a);
 
 #endif

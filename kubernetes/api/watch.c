@@ -5,8 +5,13 @@
  * The known objects and their resourceVersions survive an outage, so a relist reports only the
  * differences. As in client-go's reflector, only the list and the watch write to this store, and
  * only a list that was read to its end removes objects.
+ *
+ * A restore of etcd can lower the server's resourceVersion.  The server accepts a watch from a future
+ * version and sends nothing, so each watch that is resumed comes with a version check: a list of one
+ * object, whose resourceVersion must not be below ours.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +37,12 @@
 #define BACKOFF_MAX_S	15.
 #define SILENCE_S	1. /* of a watch while a change is awaited */
 #define REOPEN_S	5. /* minimum age of a watch that is reopened for its silence */
+/*
+ * A watch without data for this long is reopened: its server may be frozen, or dead behind a proxy
+ * that answers TCP keepalives.  Servers send a bookmark about once a minute.
+ */
+#define STALL_S		70.
+#define CHECK_TIMEOUT_S 15 /* of a version check */
 
 struct reflector {
 	struct api *api;
@@ -47,15 +58,20 @@ struct reflector {
 	struct json_stream parser; /* parser of the current chunk */
 	json_t *metadata;	   /* of the current chunk */
 	struct api_transfer *watch;
-	double since;	/* when the watch started */
-	bool got_event; /* the watch has delivered an event */
-	bool failing;	/* the last request failed */
+	struct api_transfer *check; /* the version check in flight, or NULL */
+	uint64_t checked;	    /* @applied when it was sent */
+	bool is_outdated;	    /* the store is from before a restore */
+	double since;		    /* when the watch started */
+	bool got_event;		    /* the watch has delivered an event */
+	bool failing;		    /* the last request failed */
 	struct log_ratelimit log, parse_log;
 	struct err why; /* error of the last list; empty: none */
-	ev_timer backoff, idle_timer;
+	ev_timer backoff, idle_timer, stall_timer;
 	double backoff_s;
 };
 
+static void request_api_list_page(struct reflector *w);
+static void send_watch_request(struct reflector *w);
 static void start_list_or_watch(struct reflector *w);
 
 /* Exponential backoff with jitter, since all nodes retry at the same time. */
@@ -86,6 +102,8 @@ static void on_api_server_recovered(struct reflector *w)
 
 static void force_watch_relist(struct reflector *w)
 {
+	if (w->check)
+		api_cancel_request(MOVE_PTR(w->check));
 	free(w->version);
 	free(w->more);
 	json_decref(w->listed);
@@ -170,6 +188,13 @@ static void set_resource_version(struct reflector *w, const char *version)
 		w->applied = parse_resource_version(w->version);
 }
 
+static bool is_list_older(const json_t *list, uint64_t version)
+{
+	const char *own = get_resource_version(list);
+
+	return *own && parse_resource_version(own) < version;
+}
+
 static struct reflector *find_reflector(const struct api *a, const char *path)
 {
 	struct reflector *w = a->watches;
@@ -186,11 +211,75 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 	const json_t *object;
 	size_t i;
 
+	if (w && (w->is_outdated || (w->check && is_list_older(list, w->applied))))
+		return false;
 	json_array_foreach(json_object_get(list, "items"), i, object)
 		if (!w || parse_resource_version(get_resource_version(object)) > w->applied)
 			return false;
 
 	return true;
+}
+
+/* ---- a restored server ----------------------------------------------------- */
+
+/* The objects stay until the new list is complete, but their versions may be in use again. */
+static void relist_after_restore(struct reflector *w)
+{
+	const char *key;
+	json_t *version;
+
+	json_object_foreach(w->known, key, version)
+		json_string_set(version, "");
+	w->is_outdated = true;
+	if (!w->version)
+		return;
+	if (w->watch)
+		api_cancel_request(MOVE_PTR(w->watch));
+	force_watch_relist(w);
+	w->backoff_s = 0;
+	retry_watch_with_backoff(w);
+}
+
+static void on_version_check_response(void *ctx, int r, json_t *list, const struct err *e)
+{
+	struct reflector *w = ctx;
+
+	w->check = NULL;
+	/* A watch that has failed too has logged that, and its next attempt has a new check. */
+	if (r < 0 && w->watch) {
+		log_ratelimited(&w->log, LOG_WARNING, LOG_AREA, "%s", e->msg);
+		timer_restart(w->api->loop, &w->stall_timer, BACKOFF_MAX_S);
+	}
+	if (r < 0 || !is_list_older(list, w->checked))
+		return;
+	log_warning("the API server's resourceVersion went back from %" PRIu64 " to %s, as after a "
+		    "restore of etcd; listing all objects again",
+		    w->checked, get_resource_version(list));
+	for (struct reflector *o = w->api->watches; o; o = o->next)
+		relist_after_restore(o);
+}
+
+static void start_version_check(struct reflector *w)
+{
+	AUTO_FREE char *path = xasprintf("%s%climit=1", w->path, strchr(w->path, '?') ? '&' : '?');
+
+	if (w->check)
+		api_cancel_request(w->check);
+	w->checked = w->applied;
+	w->check = api_start_request(w->api, &(struct api_request){
+						     .method = "GET",
+						     .path = path,
+						     .timeout_s = CHECK_TIMEOUT_S,
+						     .on_response = on_version_check_response,
+						     .ctx = w });
+}
+
+void api_watch_check_for_restore(struct api *a, const char *path, const json_t *list)
+{
+	struct reflector *w = find_reflector(a, path);
+
+	if (w && w->version && !w->check && is_list_older(list, w->applied))
+		start_version_check(w);
 }
 
 /* ---- identifying an object that cannot be parsed --------------------------- */
@@ -311,10 +400,13 @@ static void on_api_list_response(void *ctx, const struct api_response *end)
 				notify_watched_object_deleted(w, key);
 		json_decref(w->listed);
 		w->listed = NULL;
+		w->is_outdated = false;
 		if (w->f->synced)
 			w->f->synced(w->ctx);
+		send_watch_request(w);
+	} else {
+		request_api_list_page(w);
 	}
-	start_list_or_watch(w);
 }
 
 /* ---- watch ----------------------------------------------------------------- */
@@ -370,6 +462,7 @@ static size_t on_watch_stream_data(void *ctx, char *text, size_t len)
 	char *end;
 
 	on_api_server_recovered(w);
+	timer_restart(w->api->loop, &w->stall_timer, STALL_S);
 	while ((end = memchr(text + at, '\n', len - at))) {
 		char *line = text + at;
 
@@ -446,9 +539,11 @@ static void send_watch_request(struct reflector *w)
 
 	w->since = ev_now(w->api->loop);
 	w->got_event = false;
+	timer_restart(w->api->loop, &w->stall_timer, STALL_S);
 	w->watch = api_start_request(w->api, &(struct api_request){ .method = "GET",
 								    .path = path,
 								    .timeout_s = WATCH_TIMEOUT_S,
+								    .own_connection = true,
 								    .more = on_watch_stream_data,
 								    .done = on_watch_closed,
 								    .ctx = w });
@@ -456,10 +551,12 @@ static void send_watch_request(struct reflector *w)
 
 static void start_list_or_watch(struct reflector *w)
 {
-	if (w->version)
-		send_watch_request(w);
-	else
+	if (!w->version) {
 		request_api_list_page(w);
+		return;
+	}
+	send_watch_request(w);
+	start_version_check(w);
 }
 
 static void on_watch_backoff_timer(struct ev_loop *, ev_timer *timer, int)
@@ -471,8 +568,12 @@ static void reopen_silent_watch(struct ev_loop *loop, ev_timer *timer, int)
 {
 	struct reflector *w = timer->data;
 
-	if (!w->watch || ev_now(loop) - w->since < REOPEN_S || api_retry_after_s(w->api) > 0)
+	if (!w->watch || ev_now(loop) - w->since < REOPEN_S)
 		return;
+	if (api_retry_after_s(w->api) > 0) {
+		timer_restart(loop, timer, api_retry_after_s(w->api));
+		return;
+	}
 	api_cancel_request(MOVE_PTR(w->watch));
 	start_list_or_watch(w);
 }
@@ -502,7 +603,8 @@ void api_list_and_watch(struct api *a, const char *path, const struct api_watch_
 	w->ctx = ctx;
 	ev_timer_init(&w->backoff, on_watch_backoff_timer, 0., 0.);
 	ev_timer_init(&w->idle_timer, reopen_silent_watch, 0., 0.);
-	w->backoff.data = w->idle_timer.data = w;
+	ev_timer_init(&w->stall_timer, reopen_silent_watch, 0., 0.);
+	w->backoff.data = w->idle_timer.data = w->stall_timer.data = w;
 	w->next = a->watches;
 	a->watches = w;
 	start_list_or_watch(w);
@@ -525,6 +627,7 @@ void api_free_watches(struct api *a)
 		a->watches = w->next;
 		ev_timer_stop(a->loop, &w->backoff);
 		ev_timer_stop(a->loop, &w->idle_timer);
+		ev_timer_stop(a->loop, &w->stall_timer);
 		force_watch_relist(w);
 		json_decref(w->known);
 		json_decref(w->metadata);

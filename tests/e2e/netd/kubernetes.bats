@@ -543,6 +543,48 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	is_isolated db
 }
 
+@test "after a restore of etcd a pod starts, and the restored policies apply" {
+	routed_start
+	agents_ready a
+	container_new a db
+	container_new a web
+	isolate db
+	on_host a curl -sSf -X POST "$API/backup"
+	unisolate db
+	on_host a curl -sSf -X PATCH -d '{}' "$API/api/v1/nodes/a?n=[1-20]" >/dev/null
+	isolate late
+	routed_pod ADD db >/dev/null
+	is_open db
+	on_host a curl -sSf -X POST "$API/restore"
+	isolate web
+	routed_pod ADD web >/dev/null
+	is_isolated web
+	is_isolated db
+	grep -q 'resourceVersion went back' "$BATS_TEST_TMPDIR/a-agent.log"
+}
+
+@test "a starting pod waits for Retry-After before it lists its policies again" {
+	local adding
+	routed_start
+	agents_ready a
+	container_new a db
+	fault POST busy
+	routed_pod ADD db >/dev/null 3>&- &
+	adding=$!
+	wait_for fault GET busy
+	fault DELETE busy
+	wait "$adding"
+	not fault GET early
+}
+
+@test "NetworkUnavailable is cleared again after another program has set it, and the log has its reason" {
+	routed_start
+	wait_for network_is a False
+	api PATCH nodes/a/status '{"status": {"conditions": [{"type": "NetworkUnavailable", "status": "True", "reason": "CalicoIsDown"}]}}' >/dev/null
+	wait_for network_is a False
+	grep -q 'NetworkUnavailable of Node a was set again, with reason "CalicoIsDown"' "$BATS_TEST_TMPDIR/a-agent.log"
+}
+
 @test "a Node with only an ExternalIP joins the overlay" {
 	routed_node a "" "ExternalIP=$(host_ip a)"
 	routed_node b "" "ExternalIP=$(host_ip b)"

@@ -13,11 +13,15 @@ succeeds once a request has run into it.
 	cut	one list of all policies breaks off; the next ones wait until the fault ends
 	mute	the watches of policies that are open by now deliver nothing more
 	refuse	a PATCH of a status gets 403
+	busy	a list of one namespace's policies gets 429 with Retry-After; one that comes too soon sets the fault "early"
+
+POST /backup notes the current version, and POST /restore returns to it, as a restore of etcd does.  Open watches stay open.
 """
 import json
 import re
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
@@ -25,6 +29,9 @@ changed = threading.Condition()
 objects = {}  # path -> object
 events = []  # (version, path, type, object)
 faults = {}  # name -> whether a request has run into it
+backup = {}  # "objects" and "events"
+retry_at = {}  # path -> time.monotonic() at which its Retry-After ends
+RETRY_AFTER_S = 3
 
 TEXT = {"type": "string"}
 TEXTS = {"additionalProperties": TEXT}
@@ -88,6 +95,8 @@ class Handler(BaseHTTPRequestHandler):
     def say(self, status, value, missing=0):
         text = json.dumps(value).encode()
         self.send_response(status)
+        if status == 429:
+            self.send_header("Retry-After", str(RETRY_AFTER_S))
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()
         self.wfile.write(text[:len(text) - missing])
@@ -131,8 +140,13 @@ class Handler(BaseHTTPRequestHandler):
             all_policies = path == "/apis/networking.k8s.io/v1/networkpolicies"
             if all_policies:
                 changed.wait_for(lambda: not faults.get("cut"))
+            if time.monotonic() < retry_at.get(path, 0):
+                faults["early"] = True
             if path.startswith("/fault/"):
                 self.say(200 if faults.get(path.split("/")[2]) else 404, {})
+            elif path.endswith("/networkpolicies") and not all_policies and has_fault("busy"):
+                retry_at[path] = time.monotonic() + RETRY_AFTER_S - 0.5
+                self.refuse(429, "TooManyRequests")
             elif "limit" in query or path.endswith(("/pods", "/services", "/networkpolicies", "/endpointslices")):
                 items = [o for p, o in objects.items() if self.chosen(query, p, o)]
                 answer = {"metadata": {"resourceVersion": str(len(events))}, "items": items}
@@ -155,6 +169,16 @@ class Handler(BaseHTTPRequestHandler):
                 if self.command == "POST":
                     faults[path.split("/")[2]] = False
                 changed.notify_all()
+            self.say(200, {})
+            return
+        if path in ("/backup", "/restore"):
+            with changed:
+                if path == "/backup":
+                    backup.update(objects=json.dumps(objects), events=len(events))
+                else:
+                    objects.clear()
+                    objects.update(json.loads(backup["objects"]))
+                    del events[backup["events"]:]
             self.say(200, {})
             return
         if self.command == "POST":

@@ -58,6 +58,12 @@ static void lab_serve(struct ev_loop *loop, ev_io *w, int events)
 	assert_true(n > 0);
 	head[n] = '\0';
 	assert_non_null(strstr(head, "Authorization: Bearer secret\r\n"));
+	/* Version checks run beside the watch, in any order.  This response passes them. */
+	if (strstr(head, "?limit=1 ")) {
+		dprintf(fd, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{}");
+		close(fd);
+		return;
+	}
 	assert_non_null(l->next->path);
 	if (strncmp(head, l->next->path, strlen(l->next->path)) != 0)
 		fail_msg("asked %.200s, not %s", head, l->next->path);
@@ -291,6 +297,42 @@ static void the_client_waits_the_requested_delay_after_an_error(void **state)
 	lab_stop(&l);
 }
 
+static void on_any_response(void *ctx, int, json_t *, const struct err *)
+{
+	ev_break(((struct lab *)ctx)->loop, EVBREAK_ALL);
+}
+
+/* Return: whether the request went to the proxy, which the script plays, instead of to ::1. */
+static bool uses_proxy(const char *no_proxy)
+{
+	static const struct answer script[] = { { "GET http://[::1]:1/pods ", 200, "{}" }, { 0 } };
+	struct lab l = { .wanted = 1 };
+
+	lab_start(&l, script);
+	api_client_free(l.api);
+	setenv("http_proxy", l.url, 1);
+	setenv("no_proxy", no_proxy, 1);
+	assert_int_equal(api_client_new(l.loop,
+					&(struct api_server){ .url = "http://[::1]:1",
+							      .token_file = l.token },
+					&l.api, NULL),
+			 0);
+	api_send_json_request(l.api, "GET", "/pods", NULL, on_any_response, &l);
+	ev_run(l.loop, 0);
+	unsetenv("http_proxy");
+	unsetenv("no_proxy");
+	lab_stop(&l);
+
+	return l.next != script;
+}
+
+static void no_proxy_may_have_an_ipv6_range(void **state)
+{
+	(void)lab_nl(state);
+	assert_true(uses_proxy("10.96.0.0/12,fd00::/64"));
+	assert_false(uses_proxy("10.96.0.0/12, ::/112,.svc"));
+}
+
 /* ---- a long list ---------------------------------------------------------------------------- */
 
 #define LONG_PODS 80
@@ -404,6 +446,8 @@ static int setup(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(no_proxy_may_have_an_ipv6_range, setup,
+						lab_teardown),
 		cmocka_unit_test_setup_teardown(the_watch_delivers_lists_and_events, setup,
 						lab_teardown),
 		cmocka_unit_test_setup_teardown(has_seen_compares_a_response_with_the_store, setup,

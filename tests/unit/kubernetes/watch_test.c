@@ -44,6 +44,7 @@ struct conn {
 	int fd;		/* -1: unused */
 	bool requested; /* the request has been read */
 	bool watch;
+	bool is_frozen; /* it stays open and sends nothing */
 	int sent;	/* watch: the last version that it has delivered */
 	char *response; /* computed when the request arrived, and not sent yet */
 };
@@ -236,7 +237,7 @@ static void serve(struct history *h)
 		if (c->fd >= 0 && !c->requested)
 			read_request(h, c);
 		/* Connections stall independently, so responses and events overtake each other. */
-		if (!c->requested || is_faulty(h, 2))
+		if (!c->requested || c->is_frozen || is_faulty(h, 2))
 			continue;
 		if (c->response) {
 			AUTO_FREE char *response = MOVE_PTR(c->response);
@@ -424,10 +425,57 @@ static void the_store_converges_to_the_server_state(void **state)
 		run_seed((unsigned int)i);
 }
 
+/* ---- a server that dies or is restored, while no pod starts ---------------- */
+
+/* Return: the simulated seconds until the store equals the server's state; at most 1000. */
+static int64_t run_until_equal(struct history *h, struct ev_loop *loop)
+{
+	const int64_t begin = now_ms;
+
+	do {
+		now_ms += 50;
+		ev_run(loop, EVRUN_NOWAIT);
+		serve(h);
+	} while (memcmp(h->store, h->states[h->version], sizeof(h->store)) != 0 &&
+		 now_ms - begin < 1000000);
+
+	return (now_ms - begin) / 1000;
+}
+
+static void a_frozen_or_restored_server_is_noticed_within_90_s(void **state)
+{
+	AUTO_FREE struct history *h = xcalloc(1, sizeof(*h));
+	struct ev_loop *loop = ev_loop_new(EVFLAG_NOENV);
+
+	(void)lab_nl(state);
+	assert_int_equal(system("ip link set lo up"), 0);
+	history_start(h, loop, 1);
+	h->step = STEPS;
+	for (int i = 0; i < 20; i++) {
+		change_object(h);
+		assert_in_range(run_until_equal(h, loop), 0, 5);
+	}
+	for (int i = 0; i < CONNS; i++)
+		h->conns[i].is_frozen = h->conns[i].fd >= 0;
+	change_object(h);
+	assert_in_range(run_until_equal(h, loop), 5, 89);
+
+	/* An object that has the same version as before the restore must be reported, too. */
+	memcpy(h->states[3], h->store, sizeof(h->store));
+	h->version = 3;
+	memset(h->store, 0, sizeof(h->store));
+	memset(h->newest, 0, sizeof(h->newest));
+	assert_in_range(run_until_equal(h, loop), 5, 89);
+	history_end(h);
+	ev_loop_destroy(loop);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(the_store_converges_to_the_server_state,
+						lab_setup_route, lab_teardown),
+		cmocka_unit_test_setup_teardown(a_frozen_or_restored_server_is_noticed_within_90_s,
 						lab_setup_route, lab_teardown),
 	};
 

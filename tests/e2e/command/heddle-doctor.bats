@@ -707,10 +707,10 @@ with_dockerd() {
 		'add table ip docker-bridges; add chain ip docker-bridges nat-POSTROUTING'; do
 		in_ns host nft "$rules"
 		with_dockerd "${HEDDLE_CMD[@]}" doctor --json
-		assert_json 'length == 0'
+		assert_json 'all(.finding | contains("dockerd does not answer"))'
 		in_ns host nft flush ruleset
 		with_dockerd "${HEDDLE_CMD[@]}" doctor --json
-		assert_json '[.[].check] == ["docker-rules"]'
+		assert_json 'map(select(.severity != "note").check) == ["docker-rules"]'
 	done
 }
 

@@ -104,6 +104,15 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 *ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104*
 	This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard. Deleted when nothing needs it any more.
 
+*ip rule: iif hb-6d6573680000 fwmark 0x4000000/0xfffff000 goto N, and nop, proto 105*
+	These rules leave the lookups of rp_filter to the host's own rules, also if src_valid_mark is set. Deleted when nothing needs it any more.
+
+*ip rule: from or to SUBNET fwmark 0x84000000/0x84000000 iif lo lookup 1045104 proto 104*
+	These rules let packets from other nodes for a service's published port pass a firewall's reverse path filter. A similar rule with table 1045106 does that for WireGuard during a key rotation. Deleted when nothing needs it any more.
+
+*ip rule: to the addresses inside the cluster's WireGuard tunnel lookup main proto 104*
+	heddle adds this rule only if another program has an IPv6 routing rule, which could capture the tunnel's inner packets. Deleted when nothing needs it any more.
+
 *tc: the filters heddle-fastpath on an overlay's uplink, and their clsact*
 	These filters add and remove VXLAN headers, and exist only if fastpath is enabled. Deleted when the network is removed.
 

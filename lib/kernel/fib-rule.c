@@ -36,7 +36,7 @@ static struct nlmsghdr *put_fib_rule_request(struct nl *nl, uint16_t type, uint1
 	frh->src_len = rule->src.len;
 	frh->dst_len = rule->dst.len;
 	frh->table = rule->table < 256 ? (uint8_t)rule->table : RT_TABLE_UNSPEC;
-	frh->action = FR_ACT_TO_TBL;
+	frh->action = rule->nop ? FR_ACT_NOP : rule->target ? FR_ACT_GOTO : FR_ACT_TO_TBL;
 	if (rule->src.len > 0)
 		mnl_attr_put(req, FRA_SRC, ip_size(frh->family), rule->src.addr.b);
 	if (rule->dst.len > 0)
@@ -47,6 +47,10 @@ static struct nlmsghdr *put_fib_rule_request(struct nl *nl, uint16_t type, uint1
 		mnl_attr_put_u32(req, FRA_PRIORITY, rule->priority);
 	if (rule->specific)
 		mnl_attr_put_u32(req, FRA_SUPPRESS_PREFIXLEN, get_suppressed_length(rule));
+	if (*rule->iifname)
+		mnl_attr_put_strz(req, FRA_IIFNAME, rule->iifname);
+	if (rule->target)
+		mnl_attr_put_u32(req, FRA_GOTO, rule->target);
 	if (rule->mark) {
 		mnl_attr_put_u32(req, FRA_FWMARK, rule->mark);
 		mnl_attr_put_u32(req, FRA_FWMASK, rule->mark_mask);
@@ -101,6 +105,13 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 		rule->mark_mask = nl_attr_u32(attr);
 		rule->plain = false;
 		break;
+	case FRA_IIFNAME:
+		nl_attr_str(attr, rule->iifname, sizeof(rule->iifname));
+		rule->plain = false;
+		break;
+	case FRA_GOTO:
+		rule->target = nl_attr_u32(attr);
+		break;
 	case FRA_PAD:
 		break;
 	/* The kernel sends -1 for no suppression. */
@@ -131,6 +142,7 @@ static int parse_fib_rule_message(const struct nlmsghdr *nlh, void *data)
 		.src = { .addr.family = frh->family, .len = frh->src_len },
 		.dst = { .addr.family = frh->family, .len = frh->dst_len },
 		.table = frh->table,
+		.nop = frh->action == FR_ACT_NOP,
 		.inverted = frh->flags & FIB_RULE_INVERT,
 		.plain = frh->action == FR_ACT_TO_TBL && frh->dst_len == 0 && frh->tos == 0 &&
 			 !(frh->flags & FIB_RULE_INVERT),
@@ -186,6 +198,39 @@ void fib_rule_list_clear(struct rule_list *l)
 {
 	free(l->list);
 	*l = (struct rule_list){ 0 };
+}
+
+bool fib_rule_list_has(const struct rule_list *l, const struct rule *rule)
+{
+	for (const struct rule *one = l->list; one < l->list + l->n; one++)
+		if (one->priority == rule->priority && one->protocol == rule->protocol &&
+		    ip_net_same(&one->src, &rule->src) && one->dst.len == rule->dst.len &&
+		    (one->dst.len == 0 || ip_net_same(&one->dst, &rule->dst)) &&
+		    one->mark == rule->mark && one->mark_mask == rule->mark_mask &&
+		    strcmp(one->iifname, rule->iifname) == 0 && one->table == rule->table &&
+		    one->target == rule->target && one->nop == rule->nop)
+			return true;
+
+	return false;
+}
+
+void fib_rule_list_add(struct rule_list *l, const struct rule *rule)
+{
+	if (!fib_rule_list_has(l, rule))
+		(void)fib_rule_list_append(rule, l);
+}
+
+int fib_rule_add_missing(struct nl *nl, const struct rule_list *now, const struct rule_list *wanted,
+			 struct err *e)
+{
+	int r;
+
+	for (size_t i = 0; i < wanted->n; i++)
+		if (!fib_rule_list_has(now, &wanted->list[i]))
+			fib_rule_put_add(nl, &wanted->list[i]);
+	r = nl_commit(nl, e);
+
+	return r == -EEXIST ? 0 : r;
 }
 
 #define BYPASS_TRIES 4 /* to find an address that is not the host's */

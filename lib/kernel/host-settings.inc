@@ -53,6 +53,12 @@ RULE("ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105", WITH_USE,
      "This rule lets connections to a service's published port reach tasks on other nodes.")
 RULE("ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104", WITH_USE,
      "This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard.")
+RULE("ip rule: iif hb-6d6573680000 fwmark 0x4000000/0xfffff000 goto N, and nop, proto 105", WITH_USE,
+     "These rules leave the lookups of rp_filter to the host's own rules, also if src_valid_mark is set.")
+RULE("ip rule: from or to SUBNET fwmark 0x84000000/0x84000000 iif lo lookup 1045104 proto 104", WITH_USE,
+     "These rules let packets from other nodes for a service's published port pass a firewall's reverse path filter. A similar rule with table 1045106 does that for WireGuard during a key rotation.")
+RULE("ip rule: to the addresses inside the cluster's WireGuard tunnel lookup main proto 104", WITH_USE,
+     "heddle adds this rule only if another program has an IPv6 routing rule, which could capture the tunnel's inner packets.")
 RULE("tc: the filters heddle-fastpath on an overlay's uplink, and their clsact", WITH_NETWORK,
      "These filters add and remove VXLAN headers, and exist only if fastpath is enabled.")
 RULE("iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT", WITH_PACKAGE,

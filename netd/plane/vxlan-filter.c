@@ -159,9 +159,7 @@ static const struct ruleset_chain filter_chains[] = {
 	[POSTROUTING] = POSTROUTING_CHAIN,
 };
 
-#define COMMENT "overlay networks of heddle's netd, see docs/nftables.md"
-
-static const struct ruleset ruleset = { &filter_table, COMMENT, sets, filter_chains,
+static const struct ruleset ruleset = { &filter_table, FILTER_TABLE_COMMENT, sets, filter_chains,
 					ARRAY_SIZE(filter_chains) };
 
 /* ---- the same filter for kernels before Linux 5.19 ------------------------------------------ */
@@ -209,8 +207,8 @@ static const struct ruleset_chain compat_chains[] = {
 			 compat_prerouting },
 };
 
-static const struct ruleset compat_ruleset = { &filter_table, COMMENT, sets, compat_chains,
-					       ARRAY_SIZE(compat_chains) };
+static const struct ruleset compat_ruleset = { &filter_table, FILTER_TABLE_COMMENT, sets,
+					       compat_chains, ARRAY_SIZE(compat_chains) };
 
 /* The variant that this kernel accepts, as found by vxlan_filter_install(). */
 static const struct ruleset *active_ruleset = &ruleset;
@@ -306,7 +304,8 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 		{ leak_guard_chains[THROUGH], through + (open->relay ? 0 : 1), .marks = true },
 		{ leak_guard_chains[INSIDE], inside, .marks = true },
 	};
-	const struct ruleset rs = { &filter_table, COMMENT, leak_guard_sets, all, CHAINS };
+	const struct ruleset rs = { &filter_table, FILTER_TABLE_COMMENT, leak_guard_sets, all,
+				    CHAINS };
 	int r;
 
 	(void)ip_net_str(&by, net);
@@ -373,8 +372,8 @@ static const struct ruleset_chain arp_guard_chains[] = {
 int filter_ensure_arp_guard(struct nl *nl, struct err *e)
 {
 	static const struct nft_set *const none[] = { NULL };
-	static const struct ruleset rs = { &arp_guard_table, COMMENT, none, arp_guard_chains,
-					   ARRAY_SIZE(arp_guard_chains) };
+	static const struct ruleset rs = { &arp_guard_table, FILTER_TABLE_COMMENT, none,
+					   arp_guard_chains, ARRAY_SIZE(arp_guard_chains) };
 
 	return ruleset_ensure(nl, &rs, e);
 }

@@ -19,6 +19,7 @@
 #include "netd/tunnel/interface.h"
 #include "netd/tunnel/pcp.h"
 #include "netd/wireguard/device.h"
+#include "netd/wireguard/policy-routing.h"
 
 #define LOG_AREA "tunnel"
 #include "netd/loop/log.h"
@@ -76,7 +77,8 @@ struct cluster_tunnel {
 	unsigned int tests;	     /* reachability tests since the last confirmation */
 	struct node_id tried;	     /* the target of the last test */
 	ms_t test_at;		     /* when the next test is due */
-	struct wg_state state;	     /* as of @read_at */
+	struct wg_routing routing;
+	struct wg_state state; /* as of @read_at */
 	ms_t read_at, check_at, since;
 	ms_t failing_since; /* since when the interface has been failing; 0: it works */
 	struct ev_timer timer;
@@ -648,19 +650,6 @@ static void on_path_probe_received(void *ctx, const struct node_addr *from,
 
 /* ---- reconciling with the kernel ------------------------------------------- */
 
-/* Insert a relay in sorted order.  All nodes must choose the same ones: the lowest IDs. */
-static void insert_relay_sorted(struct tunnel_interface *want, const struct node_id *id)
-{
-	size_t i = want->n_relays;
-
-	if (i == TUNNEL_RELAYS && node_id_cmp(id, &want->relays[--i]) > 0)
-		return;
-	for (; i > 0 && node_id_cmp(id, &want->relays[i - 1]) < 0; i--)
-		want->relays[i] = want->relays[i - 1];
-	want->relays[i] = *id;
-	want->n_relays += want->n_relays < TUNNEL_RELAYS;
-}
-
 static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 {
 	struct tunnel_interface want = {
@@ -671,11 +660,13 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 		.in_use = t->socket != NULL,
 		.renew = t->failing_since && monotonic_ms() - t->failing_since > UNRESPONSIVE_MS
 	};
+	static struct log_ratelimit ratelimit;
+	struct err why;
 	int index, r;
 
 	for (size_t i = 0; i < t->n; i++)
 		if (t->v[i].advert.relays)
-			insert_relay_sorted(&want, &t->v[i].id);
+			tunnel_interface_add_relay(&want, &t->v[i].id);
 
 	derive_wg_private_key(&t->conf.self->identity, want.secret);
 	r = tunnel_interface_ensure(t->nl, &want, &index, e);
@@ -683,6 +674,9 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 	if (r > 0)
 		t->read_at = 0;
 	t->failing_since = r >= 0 ? 0 : t->failing_since ? t->failing_since : monotonic_ms();
+	if (r >= 0 && wg_routing_ensure(&t->routing, t->loop, t->nl, &why) < 0)
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
+				"%s; a VPN of this host may capture the tunnel's packets", why.msg);
 
 	return r;
 }
@@ -902,6 +896,7 @@ struct cluster_tunnel *cluster_tunnel_new(struct ev_loop *loop, const struct tun
 
 	t->loop = loop;
 	t->conf = *conf;
+	t->routing.has_relays = true;
 	pcp_init(&t->mapping, loop, conf->port, on_nat_port_mapping_changed, t);
 	ev_timer_init(&t->timer, on_tunnel_maintenance_timer, 0, 0);
 	t->timer.data = t;
@@ -913,6 +908,7 @@ static void close_tunnel_resources(struct cluster_tunnel *t)
 {
 	ev_timer_stop(t->loop, &t->timer);
 	pcp_stop(&t->mapping);
+	wg_routing_stop(&t->routing);
 	path_probe_socket_close(t->socket);
 	tcp_fallback_free(t->fallback);
 	path_table_free(t->paths);
@@ -987,6 +983,7 @@ void cluster_tunnel_destroy(struct cluster_tunnel *t)
 {
 	if (t->nl) {
 		tunnel_interface_delete(t->nl);
+		wg_routing_remove(&t->routing, t->nl);
 		tunnel_clear_uplink_routes(t->nl);
 	}
 	close_tunnel_resources(t);

@@ -137,6 +137,18 @@ static void delete_tunnel_link(struct nl *nl)
 		(void)link_del_async(nl, s.index, NULL);
 }
 
+void tunnel_interface_add_relay(struct tunnel_interface *want, const struct node_id *id)
+{
+	size_t i = want->n_relays;
+
+	if (i == TUNNEL_RELAYS && node_id_cmp(id, &want->relays[--i]) > 0)
+		return;
+	for (; i > 0 && node_id_cmp(id, &want->relays[i - 1]) < 0; i--)
+		want->relays[i] = want->relays[i - 1];
+	want->relays[i] = *id;
+	want->n_relays += want->n_relays < TUNNEL_RELAYS;
+}
+
 int tunnel_check_wireguard_support(struct err *e)
 {
 	int r = wg_check_support(e);

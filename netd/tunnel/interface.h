@@ -36,6 +36,9 @@ struct tunnel_interface {
 	uint16_t port;
 };
 
+/* Add @id to the relays of @want, in sorted order.  All nodes must choose the same ones: the lowest IDs. */
+void tunnel_interface_add_relay(struct tunnel_interface *want, const struct node_id *id);
+
 /* Check that this host supports WireGuard.  Return: as wg_check_support(). */
 int tunnel_check_wireguard_support(struct err *e);
 

@@ -22,6 +22,7 @@
 #include "lib/kernel/sysctl.h"
 #include "netd/loop/metrics.h"
 #include "netd/model/tunnel-address.h"
+#include "netd/wireguard/policy-routing.h"
 
 #define LOG_AREA "wireguard"
 #include "netd/loop/log.h"
@@ -56,6 +57,7 @@ struct wireguard {
 	struct node_id self;
 	uint32_t mtu, epoch; /* of wireguard_start() */
 	struct wg_interface v[TUNNEL_SLOTS];
+	struct wg_routing routing;
 	struct wg_node *nodes;
 	size_t n_nodes;
 	bool complete;
@@ -266,6 +268,23 @@ static int load_wg_interfaces(struct wireguard *w, struct err *e)
 	return r;
 }
 
+/* Most hosts need neither rules nor marks, so an error is only logged. */
+static void ensure_policy_routing(struct wireguard *w)
+{
+	static struct log_ratelimit ratelimit;
+	const struct wg_interface *new = retiring_wg_interface(w) ? newest_wg_interface(w) : NULL;
+	struct err e, next;
+	int r = wg_routing_mark_interface(&w->routing, w->nl, new ? new->index : 0,
+					  new ? new->name : NULL, &e);
+
+	r = err_keep_first(r, &e, wg_routing_ensure(&w->routing, w->loop, w->nl, &next), &next);
+	if (r < 0)
+		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
+				"encrypted networks: %s; a VPN or a reverse path filter of this "
+				"host may drop their packets",
+				e.msg);
+}
+
 static int create_first_wg_interface(struct wireguard *w, struct err *e)
 {
 	int r;
@@ -444,6 +463,7 @@ static int start_key_rotation(struct wireguard *w, const struct wg_interface *ol
 	if (r < 0)
 		return r;
 	w->old_since = 0;
+	ensure_policy_routing(w);
 	log_info("created a new key for encrypted networks, on the interface %s", i->name);
 
 	return wireguard_set_peers(w, i, e);
@@ -487,6 +507,7 @@ static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 		if (w->v[i].index)
 			r = err_keep_first(r, e, wireguard_set_peers(w, &w->v[i], &next), &next);
 	old = retiring_wg_interface(w);
+	ensure_policy_routing(w);
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), true);
 	/* Nodes without a handshake on the new interface are routed through the old one. */
 	r = err_keep_first(r, e,
@@ -595,6 +616,7 @@ void wireguard_free(struct wireguard *w)
 	ev_timer_stop(w->loop, &w->timer);
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
 		clear_wg_interface_cache(&w->v[i]);
+	wg_routing_stop(&w->routing);
 	nl_close(w->nl);
 	free(w->nodes);
 	free(w);
@@ -616,6 +638,7 @@ int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mt
 	if (r < 0 || w->on)
 		return r < 0 ? r : 0;
 	w->on = true;
+	ensure_policy_routing(w);
 	w->last_error = (struct err){ 0 };
 	ev_timer_again(w->loop, &w->timer);
 
@@ -640,6 +663,10 @@ void wireguard_teardown(struct wireguard *w)
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
 		delete_wg_interface(w, &w->v[i]);
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), false);
+	(void)wg_routing_mark_interface(&w->routing, w->nl, 0, NULL, NULL);
+	/* A cluster-wide tunnel has the same rules. */
+	if (w->on || !if_nametoindex(TUNNEL_DEVICE_PREFIX "-all"))
+		wg_routing_remove(&w->routing, w->nl);
 	ev_timer_stop(w->loop, &w->timer);
 	free(w->nodes);
 	w->nodes = NULL;

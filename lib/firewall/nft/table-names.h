@@ -21,6 +21,8 @@
 #define TRANSIT_TABLE	    "heddle_transit"  /* transit-filter.c */
 #define WHY_TABLE_PREFIX    "heddle_why_"     /* nft-trace.c: one table for each probe */
 
+#define FILTER_TABLE_COMMENT "overlay networks of heddle's netd, see docs/nftables.md"
+
 /* Of dockerd with --firewall-backend=nftables, in the families ip and ip6. */
 #define DOCKER_TABLE "docker-bridges"
 

@@ -271,3 +271,19 @@ int ruleset_rebuild(struct nl *nl, const struct ruleset *rs, struct err *e)
 
 	return r;
 }
+
+int ruleset_remove_chains(struct nl *nl, const struct ruleset *rs, struct err *e)
+{
+	struct ruleset_state view;
+	struct nft_batch b;
+	const int r = ruleset_probe_installed(nl, rs, &view, e);
+
+	if (r < 0)
+		return r;
+	nft_begin_batch(&b, nl, 0);
+	for (size_t i = 0; i < rs->n_chains; i++)
+		if (view.chain_exists[i])
+			nft_del_chain(&b, &rs->chains[i].chain);
+
+	return nft_commit(&b, e);
+}

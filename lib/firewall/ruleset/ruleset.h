@@ -329,6 +329,8 @@ int ruleset_is_installed(struct nl *nl, const struct ruleset *rs, struct err *e)
  * errno.
  */
 int ruleset_rebuild(struct nl *nl, const struct ruleset *rs, struct err *e);
+/* Delete those chains that exist, in one transaction; sets stay.  Return: 0 or an errno. */
+int ruleset_remove_chains(struct nl *nl, const struct ruleset *rs, struct err *e);
 
 /*
  * Write a small table without a layout version in its chains.  If @rs has no comment, the caller

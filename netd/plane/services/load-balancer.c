@@ -219,6 +219,8 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
 	if (now->n_ports != of->n_ports || now->mtu != of->mtu ||
+	    !ip_net_same(&now->subnets[0], &of->subnets[0]) ||
+	    !ip_net_same(&now->subnets[1], &of->subnets[1]) ||
 	    (s->encrypted && strcmp(now->bridge, of->bridge) != 0) ||
 	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
 		lb->mesh.check = lb->changed = true;

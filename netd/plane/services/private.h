@@ -26,8 +26,9 @@
 #include "lib/firewall/nft/nft-element-sync.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/route.h"
 
-#define LB_PROTOCOL 105 /* of routes and addresses */
+#define LB_PROTOCOL RULE_PROTOCOL_SERVICES /* of routes, rules and addresses */
 
 struct nl;
 struct plane;
@@ -88,7 +89,7 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 
 /*
  * fwmark of routing mesh packets; the low bits select the destination node.  After routing, packets
- * of encrypted networks keep only those bits.
+ * of encrypted networks keep only those bits.  Packets from the mesh briefly have SOURCE_MARK.
  */
 #define MESH_MARK	    0x4000000u
 #define MESH_MARK_NODE_MASK 0xfffu

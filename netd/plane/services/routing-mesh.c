@@ -23,6 +23,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/ruleset/source-mark.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -39,6 +40,8 @@
 #define MESH_PRIORITY 104      /* highest priority number of the policy rule */
 /* The same routes with WireGuard's MTU, for replies: br_netfilter forgets their fragments' size. */
 #define ENCRYPTED_TABLE 1045105
+/* Of both tables' routes.  strongSwan takes its source address from the best route of any table. */
+#define MESH_METRIC 0x7fffffff
 
 /* Its bridge is MESH_BRIDGE. */
 static const struct network_id mesh_id = { .b = "mesh" };
@@ -391,38 +394,55 @@ const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
 
 /* ---- routes and rules ------------------------------------------------------------------------ */
 
+/*
+ *	102:	iif MESH_BRIDGE fwmark NODE goto 105				IPv4 only
+ *	103:	from SUBNET fwmark NODE lookup ENCRYPTED_TABLE			if it is encrypted
+ *	103:	from SUBNET iif lo fwmark SOURCE_MARK lookup MESH_TABLE		likewise to SUBNET
+ *	104:	fwmark NODE lookup MESH_TABLE
+ *	105:	nop
+ *
+ * NODE is MESH_MARK with any node's number, and SUBNET that of a service with ports.  The rules
+ * precede all others except `local`, or a VPN's rule would capture the packets.
+ *
+ * With src_valid_mark, rp_filter looks up the source of a packet for the mesh with its mark, and
+ * with the mesh as input interface.  The first rule leaves that lookup to the host's own rules.
+ *
+ * Rules with a subnet have RULE_PROTOCOL, or the plugins would take them for a second uplink's.
+ */
+
 /* @f: 0: IPv4; 1: IPv6 */
 static bool is_mesh_ip_rule(const struct rule *rule, int f)
 {
-	return (rule->src.addr.family == AF_INET6) == f &&
-	       ((rule->table == MESH_TABLE && rule->protocol == LB_PROTOCOL) ||
-		(rule->table == ENCRYPTED_TABLE && rule->protocol == RULE_PROTOCOL));
+	if ((rule->src.addr.family == AF_INET6) != f)
+		return false;
+	if (rule->protocol == RULE_PROTOCOL)
+		return rule->table == MESH_TABLE || rule->table == ENCRYPTED_TABLE;
+
+	return rule->protocol == LB_PROTOCOL &&
+	       (rule->table == MESH_TABLE || rule->nop || strcmp(rule->iifname, MESH_BRIDGE) == 0);
 }
 
-/* Whether @l has @rule.  Earlier releases' mask had one bit, which a VPN's fwmark may also have. */
-static bool has_ip_rule(const struct rule_list *l, const struct rule *rule)
+/* List the rules for one service's subnet, which precede @by_node. */
+static void list_subnet_ip_rules(const struct ip_net *subnet, bool has_encrypted_replies,
+				 const struct rule *by_node, struct rule_list *ret)
 {
-	for (const struct rule *one = l->list; one < l->list + l->n; one++)
-		if (ip_net_same(&one->src, &rule->src) && one->table == rule->table &&
-		    one->protocol == rule->protocol && one->priority == rule->priority &&
-		    one->mark_mask == rule->mark_mask)
-			return true;
+	struct rule rule = *by_node;
 
-	return false;
+	rule.priority -= rule.priority > 0;
+	rule.protocol = RULE_PROTOCOL;
+	rule.src = *subnet;
+	rule.table = ENCRYPTED_TABLE;
+	if (has_encrypted_replies)
+		fib_rule_list_add(ret, &rule);
+	rule.table = MESH_TABLE;
+	rule.mark = rule.mark_mask = SOURCE_MARK;
+	strcpy(rule.iifname, "lo");
+	fib_rule_list_add(ret, &rule);
+	rule.src = by_node->src;
+	rule.dst = *subnet;
+	fib_rule_list_add(ret, &rule);
 }
 
-static void add_desired_ip_rule(struct rule_list *wanted, const struct rule *rule)
-{
-	if (has_ip_rule(wanted, rule))
-		return;
-	wanted->list = array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(*rule));
-	wanted->list[wanted->n++] = *rule;
-}
-
-/*
- * List the rule for MESH_TABLE, and before it one for each served encrypted network with ports.  They
- * must precede all others except `local`, or a VPN's rule would capture the packets.
- */
 static void list_desired_ip_rules(const struct load_balancer *lb, int f,
 				  const struct rule_list *now, struct rule_list *ret)
 {
@@ -438,17 +458,27 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int f,
 		if ((one->src.addr.family == AF_INET6) == f && !is_mesh_ip_rule(one, f) &&
 		    one->priority > 0 && one->priority <= rule.priority)
 			rule.priority = one->priority - 1;
-	add_desired_ip_rule(ret, &rule);
-	rule.table = ENCRYPTED_TABLE;
-	rule.protocol = RULE_PROTOCOL; /* or the plugins would take it for a second uplink's rule */
-	rule.priority -= rule.priority > 0;
-	while (lb->mesh.encryption_served && (n = hash_table_iterate(&lb->services, n))) {
+	fib_rule_list_add(ret, &rule);
+	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		rule.src = s->subnets[f];
-		if (s->encrypted && *s->bridge && ip_is_set(&rule.src.addr))
-			add_desired_ip_rule(ret, &rule);
+		if (s->n_ports > 0 && ip_is_set(&s->subnets[f].addr))
+			list_subnet_ip_rules(&s->subnets[f],
+					     lb->mesh.encryption_served && s->encrypted &&
+						     *s->bridge,
+					     &rule, ret);
 	}
+	if (f == 1)
+		return;
+	rule.table = 0;
+	rule.target = rule.priority + 1;
+	rule.priority = rule.priority > 2 ? rule.priority - 2 : 0;
+	strcpy(rule.iifname, MESH_BRIDGE);
+	fib_rule_list_add(ret, &(struct rule){ .src = rule.src,
+					       .priority = rule.target,
+					       .protocol = LB_PROTOCOL,
+					       .nop = true });
+	fib_rule_list_add(ret, &rule);
 }
 
 static int ensure_mesh_ip_rules(struct load_balancer *lb, int f, const struct rule_list *now,
@@ -458,16 +488,13 @@ static int ensure_mesh_ip_rules(struct load_balancer *lb, int f, const struct ru
 	int r;
 
 	list_desired_ip_rules(lb, f, now, &wanted);
-	for (size_t i = 0; i < wanted.n; i++)
-		if (!has_ip_rule(now, &wanted.list[i]))
-			fib_rule_put_add(lb->route, &wanted.list[i]);
-	r = nl_commit(lb->route, e);
-	if (r < 0 && r != -EEXIST)
+	r = fib_rule_add_missing(lb->route, now, &wanted, e);
+	if (r < 0)
 		return r;
-	/* The rules of an earlier process stay until all services have been set. */
+	/* An earlier process's rules for subnets stay until all services have been set. */
 	for (const struct rule *one = now->list; one < now->list + now->n; one++)
-		if (is_mesh_ip_rule(one, f) && !has_ip_rule(&wanted, one) &&
-		    (one->table == MESH_TABLE || lb->elements.complete))
+		if (is_mesh_ip_rule(one, f) && !fib_rule_list_has(&wanted, one) &&
+		    (one->protocol == LB_PROTOCOL || lb->elements.complete))
 			fib_rule_put_del(lb->route, one);
 
 	return nl_commit(lb->route, e);
@@ -506,6 +533,7 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 			       .gw = mesh_hop[f],
 			       .index = bridge,
 			       .table = table,
+			       .priority = MESH_METRIC,
 			       .mtu = mtu,
 			       .scope = -1,
 			       .protocol = LB_PROTOCOL,
@@ -537,7 +565,7 @@ static int mark_mesh_route_present_or_stale(const struct route *route, void *dat
 		return 0;
 	for (size_t i = 0; i < s->missing.n; i++) {
 		if (!ip_net_same(&route->dst, &s->missing.list[i].dst) ||
-		    route->table != s->missing.list[i].table ||
+		    route->table != s->missing.list[i].table || route->priority != MESH_METRIC ||
 		    route->mtu != s->missing.list[i].mtu)
 			continue;
 		s->missing.list[i] = s->missing.list[--s->missing.n];
@@ -562,9 +590,14 @@ static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families
 	}
 	r = route_each_on_link(lb->route, bridge, mark_mesh_route_present_or_stale, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
-		route_put_del(lb->route, &s.stale.list[i]);
+		if (s.stale.list[i].priority == MESH_METRIC)
+			route_put_del(lb->route, &s.stale.list[i]);
 	for (size_t i = 0; r >= 0 && i < s.missing.n; i++)
 		route_put_add(lb->route, &s.missing.list[i]);
+	/* An earlier release's routes have another metric, and go last, which leaves no gap. */
+	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
+		if (s.stale.list[i].priority != MESH_METRIC)
+			route_put_del(lb->route, &s.stale.list[i]);
 	route_list_clear(&s.missing);
 	route_list_clear(&s.stale);
 	r = r < 0 ? r : nl_commit(lb->route, e);

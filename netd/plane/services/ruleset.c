@@ -12,6 +12,7 @@
 #include "lib/firewall/nft/nft-probe.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/source-mark.h"
 #include "netd/node/underlay.h"
 #include "netd/plane/services/private.h"
 
@@ -217,6 +218,22 @@ static const struct nft_rule mesh_arrive[] = {
 	{ 0 },
 };
 
+/* A reverse path filter would also drop the local source address. */
+static const struct nft_rule mesh_mark[] = {
+	{ "not from the mesh", "iifname != " MESH_BRIDGE " accept" },
+	{ "for reverse path filters", SOURCE_MARK_ADD },
+	{ "from this host's program, by another node",
+	  "ct direction original fib saddr type local ip saddr set " HOST_ALIAS4 },
+	{ "from this host's program, by another node",
+	  "ct direction original fib saddr type local ip6 saddr set " HOST_ALIAS6 },
+	{ 0 },
+};
+
+static const struct nft_rule mesh_mark_again[] = {
+	{ "for reverse path filters", FROM_MESH SOURCE_MARK_ADD },
+	{ 0 },
+};
+
 /* Clears MESH_MARK, which routing no longer needs, so that to_node selects WireGuard. */
 #define ENCRYPT "meta mark set meta mark & 0xfbffffff"
 
@@ -240,7 +257,23 @@ static const struct nft_rule mesh_abroad[] = {
 /* Ends the rule unless the connection came through the mesh. */
 #define TO_CLIENT_ELSEWHERE "ct direction reply meta mark set ct original zone map @back"
 
+#define REPLY_BY_MESH "ct direction reply ct status dnat "
+
+/*
+ * Another program has saved SOURCE_MARK over our conntrack mark.  Whether that had LB_CT_ASYMMETRIC is
+ * unknown, but the bit harms no forwarded connection.
+ */
+static const struct nft_rule mesh_unmark[] = {
+	{ "past the reverse path filters", SOURCE_MARK_REMOVE },
+	{ "saved by another program", SOURCE_MARK_IS_SAVED REPLY_BY_MESH
+	  "ct mark set ct mark | 0x08000000 "
+	  "fib daddr type != local ct mark set ct mark | 0x20000000" },
+	{ "saved by another program", SOURCE_MARK_UNSAVE },
+	{ 0 },
+};
+
 static const struct nft_rule mesh_way[] = {
+	{ "from the mesh", FROM_MESH "jump mesh-unmark" },
 	TO_TASK_ELSEWHERE,
 	/* Another node can define a network whose subnet contains any address of this host. */
 	{ "a task with an address of this host",
@@ -258,10 +291,6 @@ static const struct nft_rule mesh_way[] = {
 	 */
 	{ "requests that fit", FROM_MESH "tcp flags syn " CLAMP "ct reply ip saddr map @mss4" },
 	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
-	{ "from this host's program, by another node",
-	  FROM_MESH "ct direction original fib saddr type local ip saddr set " HOST_ALIAS4 },
-	{ "from this host's program, by another node",
-	  FROM_MESH "ct direction original fib saddr type local ip6 saddr set " HOST_ALIAS6 },
 	{ "the answer to it",
 	  TO_CLIENT_ELSEWHERE " meta nfproto ipv4 fib daddr type local ip daddr set " HOST_ALIAS4 },
 	{ "the answer to it", TO_CLIENT_ELSEWHERE
@@ -282,6 +311,18 @@ static const struct nft_rule mesh_home[] = {
 	FROM_HOME,
 	/* In POSTROUTING, which the SYNs of this host's programs pass too. */
 	{ "segments that fit", TO_MESH "tcp flags syn " CLAMP "rt mtu" },
+	{ 0 },
+};
+
+/* Other programs' rules in mangle may have replaced the mark, or saved it over our conntrack mark. */
+static const struct nft_rule mesh_remark[] = {
+	{ "a reply by the mesh", FROM_MESH REPLY_BY_MESH "ct mark set ct mark | 0x08000000" },
+	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
+	{ "saved by another program", "ct mark & 0xf5fff000 == 0x04000000 ct mark set 0" },
+	{ "a request by the mesh",
+	  "ct direction original ct status dnat ct mark set ct mark | 0x08000000" },
+	TO_TASK_ELSEWHERE,
+	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
 	{ 0 },
 };
 
@@ -400,9 +441,9 @@ static const struct nft_rule to_node[] = {
 /* After all other port DNAT (-99 and earlier), and before routing. */
 #define PRIORITY_PORTS -98
 #define PRIORITY_WAY   -95
-/* After conntrack (-200). */
-#define PRIORITY_BEFORE_DNAT -150
-#define PRIORITY_AFTER_SNAT  150
+/* After mangle (-150), where other programs may replace the mark. */
+#define PRIORITY_AFTER_MANGLE -149
+#define PRIORITY_AFTER_SNAT   150
 
 #define HOOK(name, type, hook, priority)                                                           \
 	{                                                                                          \
@@ -422,13 +463,18 @@ static const struct ruleset_chain chains[] = {
 
 static const struct ruleset_chain mesh_chains[] = {
 	{ HOOK("mesh-arrive", "filter", PRE_ROUTING, NF_IP_PRI_RAW), mesh_arrive },
+	{ HOOK("mesh-mark", "filter", PRE_ROUTING, SOURCE_MARK_BEFORE_MANGLE), mesh_mark },
+	{ HOOK("mesh-mark-again", "filter", PRE_ROUTING, SOURCE_MARK_AFTER_MANGLE),
+	  mesh_mark_again },
 	{ HOOK("mesh-ports", "nat", PRE_ROUTING, PRIORITY_PORTS), mesh_ports },
 	{ HOOK("mesh-ports-out", "nat", LOCAL_OUT, PRIORITY_PORTS), mesh_ports_out },
-	{ HOOK("mesh-way", "filter", PRE_ROUTING, PRIORITY_WAY), mesh_way },
-	{ HOOK("mesh-by-port-out", "filter", LOCAL_OUT, PRIORITY_BEFORE_DNAT), mesh_by_port_out },
+	{ HOOK("mesh-way", "filter", PRE_ROUTING, SOURCE_MARK_AFTER_FILTERS), mesh_way },
+	{ { &table, "mesh-unmark" }, mesh_unmark },
+	{ HOOK("mesh-by-port-out", "filter", LOCAL_OUT, PRIORITY_AFTER_MANGLE), mesh_by_port_out },
 	{ HOOK("mesh-way-out", "route", LOCAL_OUT, PRIORITY_WAY), mesh_way_out },
 	{ HOOK("mesh-onward", "filter", FORWARD, NF_IP_PRI_RAW), mesh_onward, .marks = true },
 	{ HOOK("mesh-home", "filter", POST_ROUTING, NF_IP_PRI_RAW), mesh_home },
+	{ HOOK("mesh-remark", "filter", POST_ROUTING, PRIORITY_AFTER_MANGLE), mesh_remark },
 	{ HOOK("mesh-source", "nat", POST_ROUTING, PRIORITY_SNAT), mesh_source },
 	{ HOOK("mesh-abroad", "filter", POST_ROUTING, PRIORITY_AFTER_SNAT), mesh_abroad },
 };
@@ -502,20 +548,7 @@ int lb_ensure_egress_chains(struct nl *nl, struct err *e)
 
 int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e)
 {
-	struct nft_chain_state state;
-	struct nft_batch b;
-	int r = 0;
-
-	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(mesh_chains); i++) {
-		r = nft_get_chain(nl, &mesh_chains[i].chain, &state, e);
-		if (r <= 0)
-			continue;
-		nft_begin_batch(&b, nl, 0);
-		nft_del_chain(&b, &mesh_chains[i].chain);
-		r = nft_commit(&b, e);
-	}
-
-	return r < 0 ? r : 0;
+	return ruleset_remove_chains(nl, &mesh, e);
 }
 
 /* ---- selector chains ------------------------------------------------------- */

@@ -266,6 +266,9 @@ repair_as_before() {
 		ip route add 198.51.100.9 dev lo proto 104 metric 1025
 		ip rule add to 10.7.0.0/24 lookup main suppress_prefixlength 0 protocol 104
 		ip rule add from 10.7.0.0/24 fwmark 0x4000000/0xfffff000 lookup 1045105 protocol 104
+		ip rule add to 10.7.0.0/24 iif lo fwmark 0x84000000/0x84000000 lookup 1045104 protocol 104
+		ip -6 rule add to fd53:6865:6464:7767::/64 iif lo fwmark 0x84000000/0x84000000 lookup 1045106 protocol 104
+		ip rule add priority 102 iif hb-6d6573680000 goto 105 protocol 105; ip rule add priority 105 nop protocol 105
 		for family in -4 -6; do ip $family rule add fwmark 0x4000000/0xfffff000 lookup 1045104 protocol 105; done'
 	# The tables on the host, by the manual.
 	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |

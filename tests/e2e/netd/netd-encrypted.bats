@@ -74,8 +74,24 @@ forge_vxlan() {
 		"$mac" 10.64.0.9 10.64.0.8 forged
 }
 
+# The filters of NixOS and firewalld, a rule that saves marks, wg-quick's that restores them, and a check of decapsulated packets.
+FILTERS_AND_MARKS='table inet host {
+	chain early { type filter hook prerouting priority -150; iifname "heddle-wg*" fib saddr . mark . iif oif missing drop
+		meta mark != 0 ct mark set meta mark
+		meta l4proto udp meta mark set 0x100; }
+	chain late { type filter hook prerouting priority 10; iifname "heddle-wg*" fib saddr . mark . iif oif missing drop; }
+	chain input { type filter hook input priority 0; iifname "heddle-wg*" meta l4proto udp meta mark & 0xfdffffff != 0x100 drop
+		ct mark & 0x84000000 != 0 drop; }
+}'
+
+# has_no_rekey_routing HOST
+has_no_rekey_routing() {
+	[[ -z $(on_host "$1" sh -c 'ip -6 rule; ip -6 route show table all; nft list table inet heddle_overlay' | grep -E '1045106|rekey_') ]]
+}
+
 # bats test_tags=kernel
 @test "what containers say in an encrypted network is not on the underlay" {
+	local host
 	cluster_start a b
 	capture_start
 	network_create a secret '{"ipv6": true, "options": {"encrypted": ""}}'
@@ -86,7 +102,8 @@ forge_vxlan() {
 	netd_ask a tunnel.list | jq_true '.tunnels[0].session and .encryption.interface == "heddle-wg0"'
 	on_host a "${PLUGINS%/*}/heddle" node ls --format '{{.Name}} {{.Handshake}}' | grep -qE '^b [0-9]+$'
 
-	# Key rotation on both hosts loses no packet.
+	# Key rotation on both hosts loses no packet, also behind reverse path filters, and beside rules that use the mark.
+	for host in a b; do on_host "$host" nft -f - <<<"$FILTERS_AND_MARKS"; done
 	ping_start a c1 "$(container_address b c2 4)"
 	netd_ask a key.rotate '{"step": "add"}'
 	netd_ask a key.rotate '{"step": "use"}'
@@ -94,6 +111,10 @@ forge_vxlan() {
 	wait_for 60 tunnels_are a heddle-wg1
 	wait_for 60 tunnels_are b heddle-wg1
 	ping_loses_none
+	for host in a b; do
+		wait_for has_no_rekey_routing "$host"
+		on_host "$host" nft delete table inet host
+	done
 	all_say
 
 	# Traffic continues without netd.  Without the interface nothing leaks, ...

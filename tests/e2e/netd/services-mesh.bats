@@ -318,7 +318,7 @@ guest_add() {
 rule_is_removed() {
 	local family
 	for family in -4 -6; do
-		in_ns "$1" ip $family rule del table 1045104
+		in_ns "$1" ip $family rule del table 1045104 protocol 105
 		wait_for 30 has_rule "$1" $family
 	done
 }
@@ -328,7 +328,7 @@ filter_is_strict() {
 	wait_for 30 is_loose "$1"
 }
 is_loose() { [[ $(in_ns "$1" sysctl -n "net.ipv4.conf.$MESH.rp_filter") == 2 ]]; }
-has_rule() { [[ -n $(in_ns "$1" ip "$2" rule show table 1045104) ]]; }
+has_rule() { [[ $(in_ns "$1" ip "$2" rule show table 1045104) == *'proto 105'* ]]; }
 
 @test "mesh: a VPN fwmark that includes the mesh's bit is not routed into the mesh, also after an earlier release's rule" {
 	plane_hosts_add a b
@@ -337,7 +337,7 @@ has_rule() { [[ -n $(in_ns "$1" ip "$2" rule show table 1045104) ]]; }
 	nodes_up
 	plane_task b c2
 	plane_service tcp/8080:80
-	takes_exact_marks() { [[ $(in_ns a ip rule show table 1045104 | grep -o 'fwmark [^ ]*') == 'fwmark 0x4000000/0xfffff000' ]]; }
+	takes_exact_marks() { [[ $(in_ns a ip rule show table 1045104 | grep 'proto 105' | grep -o 'fwmark [^ ]*') == 'fwmark 0x4000000/0xfffff000' ]]; }
 	wait_for 30 takes_exact_marks
 	wait_for 30 mesh_is_up
 	[[ $(in_ns a ip route get 10.99.0.254 mark 0x6d6f6c65) != *"$MESH"* ]]

@@ -88,7 +88,7 @@ event_ipv6() {
 	fi
 }
 event_flush() { on_host "$1" nft flush ruleset; }
-event_no_rule() { [[ -n $VIP ]] && on_host "$1" sh -c 'ip -6 rule del table 1045104; ip rule del table 1045104' 2>/dev/null; }
+event_no_rule() { [[ -n $VIP ]] && on_host "$1" sh -c 'ip -6 rule del table 1045104 protocol 105; ip rule del table 1045104 protocol 105' 2>/dev/null; }
 # on_bridges HOST COMMAND…: run it with the name of each of heddle's bridges; fails if there is none.  /sys shows another namespace.
 on_bridges() {
 	local dev bridges

@@ -4,7 +4,8 @@
 
 	tell.py serve NAME		ports 80 and 81 say "NAME CLIENT", then what they are told; a datagram
 					of more than a byte comes back
-	tell.py ask N PROTO ADDRESS PORT	N connections; prints each answer, or why there is none
+	tell.py ask N PROTO ADDRESS PORT	N connections; prints each answer, or why there is none.
+					PROTO and ADDRESS may be lists, with commas
 	tell.py echo N ADDRESS PORT	N bytes to a task and back
 	tell.py datagram N ADDRESS PORT	N bytes in one datagram, and back; prints how often it was sent
 	tell.py twins SOURCE-PORT ADDRESS ADDRESS PORT	a connection to each, from one port, at the same time
@@ -127,8 +128,10 @@ def main(args):
 	if args[:1] != ["ask"] or len(args) != 5:
 		print(__doc__, file=sys.stderr)
 		return 2
-	for _ in range(int(args[1])):
-		print(ask(args[2], args[3], int(args[4])))
+	for proto in args[2].split(","):
+		for address in args[3].split(","):
+			for _ in range(int(args[1])):
+				print(ask(proto, address, int(args[4])))
 	return 0
 
 

@@ -9,6 +9,7 @@
  *	holder PORT		who has a port of tcp on this host
  *	balances		the counters
  *
+ * The subnets are the /24 and the /64 of the VIPs.
  * NETWORK is the id of a network that is served, or "-".  "-" is no address, too.  A PORT is
  * tcp/8080:80, or tcp/8080:80/host for the hosts of tasks alone.  A TASK is 10.1.0.5,fd01::5@here
  * or 10.1.0.5@10.99.0.2 with its node's address.  Behind it "/draining", "/doubted", "/failing" or
@@ -136,6 +137,12 @@ int do_service(struct driver *d, const struct args *a, struct err *e)
 		r = read_pair(word(a, 3), s.vips, e);
 	if (r == 0)
 		r = read_pair(word(a, 4), s.own, e);
+	for (int f = 0; f < 2; f++) {
+		const struct ip_net around = { s.vips[f], f ? 64 : 24 };
+
+		if (ip_is_set(&around.addr))
+			s.subnets[f] = (struct ip_net){ ip_net_first(&around), around.len };
+	}
 	if (r == 0)
 		r = read_rest(a, &s, ports, tasks, e);
 

@@ -5,7 +5,8 @@
 #
 # The old release creates a plain and an encrypted network, a service with a published port and a health check, a valid and a revoked
 # token, and rotates the key.  After each switch of a node, every node must list what was stored, and every container reach the others.
-# Nodes of both releases create networks and services, rotate keys and admit new nodes.  No ping and no request may be lost.
+# Nodes of both releases create networks and services, rotate keys and admit new nodes.  No ping, request or open connection may
+# be lost.
 
 # shellcheck disable=SC2034 # installation.bash prints $stage
 
@@ -33,6 +34,9 @@ start_httpd() {
 	echo hello >"$BATS_TEST_TMPDIR/www/index.html"
 	daemon_start "$1" "httpd-$2" ip netns exec "$2-$1" busybox httpd -f -p 80 -h "$BATS_TEST_TMPDIR/www"
 }
+
+# start_echo NODE NETWORK: on port 81
+start_echo() { daemon_start "$1" "echo-$2" ip netns exec "$2-$1" socat TCP-LISTEN:81,fork,reuseaddr PIPE; }
 
 # pings_by_name NETWORK FROM-NODE TO-NODE
 pings_by_name() { in_container "$2" "$1-$2" ping -q -c 1 -W 2 "$1-$3" >/dev/null; }
@@ -82,7 +86,19 @@ switch() {
 	heddle "$1" gc
 	heddle "$1" repair
 	daemon_start "$1" repair heddle repair --watch
+	[[ $2 == new ]] || grep -qa mesh-unmark "$OLD_INSTALL/usr/sbin/netd" || remove_later_routing "$1"
 	check_cluster
+}
+
+has_only_rules_of_2_3_0() {
+	[[ $(on_host "$1" sh -c 'ip rule; ip -6 rule; nft list ruleset') != *@(0x84000000|goto\ 105|nop\ proto|to\ fd53:6865:6464:77)* &&
+		$(on_host "$1" ip rule show table 1045104) == 104:* ]]
+}
+
+# remove_later_routing NODE: with the commands of docs/upgrade.md
+remove_later_routing() {
+	on_host "$1" sh -ec "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/upgrade.md")"
+	wait_for has_only_rules_of_2_3_0 "$1"
 }
 
 # create_and_remove NODE NETWORK: a network and a service made there work on all nodes, and n2 removes them
@@ -156,8 +172,10 @@ create_cluster() {
 		wait_for has_networks "$node" "${NETWORKS[@]}"
 		for network in "${NETWORKS[@]}"; do add_container "$node" "$network:alias=${network/grid/shop}"; done
 		start_httpd "$node" grid
+		for network in "${NETWORKS[@]}"; do start_echo "$node" "$network"; done
 	done
-	heddle n2 service create --network grid -p 8080:80 --health-tcp 80 --health-interval 2s -l team=a shop
+	((${#NETWORKS[@]} == 1)) || heddle n2 service create --network vault -p 8082:81 vault
+	heddle n2 service create --network grid -p 8080:80 -p 8081:81 --health-tcp 80 --health-interval 2s -l team=a shop
 	for node in "${NODES[@]}"; do
 		wait_for sees_all_tasks "$node"
 		list_stored "$node" >"$BATS_TEST_TMPDIR/stored-$node"
@@ -165,9 +183,25 @@ create_cluster() {
 	check_cluster
 }
 
+port_echoes() { [[ $(on_host client socat -t 2 - "TCP:$1,connect-timeout=2" <<<hello) == hello ]]; }
+
+# hold_connections N: three to each service through that node, so that nearly always some cross the mesh
+hold_connections() {
+	local port i
+	for port in $(seq 8081 $((8080 + ${#NETWORKS[@]}))); do
+		wait_for port_echoes "10.99.0.$1:$port"
+		for i in 1 2 3; do
+			daemon_start client "held-$1-$port-$i" sh -c "ping -i 0.2 127.0.0.1 | socat - TCP:10.99.0.$1:$port"
+		done
+	done
+}
+
+has_grown() { (($(wc -l <"$1") > $2)); }
+
 start_traffic() {
 	local n network
 	for n in 1 2 3; do
+		hold_connections "$n"
 		for network in "${NETWORKS[@]}"; do
 			daemon_start "n$n" "ping-$network" ip netns exec "$network-n$n" ping -i 0.2 "$(address_of "$network" "n$((n % 3 + 1))")"
 		done
@@ -184,8 +218,9 @@ has_all_replies() {
 list_errors() { heddle "$1" doctor --json | jq -r '.[] | select(.severity == "error").finding'; }
 
 check_traffic() {
-	local node network
+	local node network log
 	stage='at the end'
+	for log in "$BATS_TEST_TMPDIR"/held-*.log; do wait_for has_grown "$log" "$(($(wc -l <"$log") + 1))"; done
 	for node in "${NODES[@]}"; do
 		daemon_stop client "curl-$node"
 		daemon_stop "$node" "${NETWORKS[@]/#/ping-}"

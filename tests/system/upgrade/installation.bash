@@ -25,7 +25,7 @@ upgrade_setup() {
 upgrade_teardown() {
 	hosts_teardown
 	[[ -z ${BATS_TEST_COMPLETED:-} ]] || return 0
-	(cd "$BATS_TEST_TMPDIR" && find . -maxdepth 1 -name '*.log' ! -name 'ping-*' ! -name 'curl-*' -size +0 -exec tail -v -n 3 {} +)
+	(cd "$BATS_TEST_TMPDIR" && find . -maxdepth 1 -name '*.log' ! -name 'ping-*' ! -name 'curl-*' ! -name 'held-*' -size +0 -exec tail -v -n 3 {} +)
 	echo "failed in the stage: $stage"
 }
 

@@ -63,7 +63,11 @@ join_endpoint() {
 
 has_queries() { (($(on_host a wc -l /run/queries | cut -d' ' -f1) >= $1)); }
 has_names() { [[ $(heddle a names web) == *site*shop* && $(heddle a ps --format '{{.Name}}') == site ]]; }
-findings() { heddle a doctor --json | jq -r '.[] | select(.check == "docker") | "\(.severity): \(.finding): \(.mend)"'; }
+# The mock has no list of networks, which doctor notes.
+findings() {
+	heddle a doctor --json |
+		jq -r '.[] | select(.check == "docker" and (.finding | contains("could not run") | not)) | "\(.severity): \(.finding): \(.mend)"'
+}
 
 # waiters: the driver's processes that hold the lock of a wait, which is on the directory of the records
 waiters() {

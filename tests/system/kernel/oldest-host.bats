@@ -20,7 +20,8 @@ teardown() { lab_teardown; }
 
 @test "doctor names the missing feature, blames no container, and still finds a real fault" {
 	run_heddle doctor --json
-	assert_json 'map([.check, .severity]) == [["kernel", "warning"]]'
+	assert_json 'map([.check, .severity]) == [["kernel", "warning"], ["ways", "note"]]'
+	assert_json '.[1].finding | endswith("this kernel cannot trace packets")'
 	assert_json '.[0].finding | contains("tables with an owner (Linux 5.13)")'
 	in_ns host sysctl -qw net.ipv4.ip_forward=0
 	run_heddle doctor --json

@@ -15,7 +15,7 @@ teardown() { hosts_teardown; }
 	network_everywhere warp a
 	overlay_attach a warp c1
 	findings=$(heddle a doctor --json) || :
-	jq -e 'all(.severity == "warning") and
+	jq -e 'all(.severity == "warning" or .check == "ways" and .severity == "note") and
 		(map(select(.check == "kernel").finding | capture("Linux (?<v>[0-9.]+)").v) == ["5.13", "5.16", "5.18"])' \
 		<<<"$findings" || fail "$findings"
 }

@@ -23,6 +23,7 @@ URL, KEY = sys.argv[1].split("#")
 SESSION = sys.argv[2]
 ENTER, ESCAPE = "\ue007", "\ue00c"
 
+
 class Host:
     """The responses of one host's heddle map."""
 
@@ -60,6 +61,7 @@ class Host:
     def connect(self, client, server, port=80):
         self.now["links"][self.key(client, server, port)] = [2, 0, 5000, 0]
 
+
 def shop():
     host = Host()
     host.network("shop_front", Engine="docker")
@@ -73,6 +75,7 @@ def shop():
     for client, server, port in ("web", "db", 5432), ("web", "cache", 6379), ("worker", "db", 5432):
         host.connect(f"shop-{client}-1", f"shop-{server}-1", port)
     return host
+
 
 def home_server(tenants):
     """Returns a host with 40 containers, and 26 more for each tenant."""
@@ -101,6 +104,7 @@ def home_server(tenants):
             host.connect(f"t{tenant}-svc-{number // 2}", f"t{tenant}-svc-{(number * 7 + 3) % 26}")
     return host
 
+
 class Replay(http.server.BaseHTTPRequestHandler):
     host = Host()
 
@@ -125,6 +129,7 @@ class Replay(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
 
 class Page:
     def __init__(self, address):
@@ -180,14 +185,17 @@ class Page:
             with open(f"{os.environ['HEDDLE_SCREENSHOTS']}/{name}-{scheme}.png", "wb") as file:
                 file.write(base64.b64decode(self.call("/screenshot")))
 
+
 def wait_for(condition, what):
     deadline = time.monotonic() + 120
     while not condition():
         assert time.monotonic() < deadline, f"gave up waiting for {what}"
         time.sleep(0.5)
 
+
 def equal(got, wanted):
     assert got == wanted, f"got {got!r}, wanted {wanted!r}"
+
 
 def test_blocked_client_that_retries(page):
     """Each refresh catches a new handshake, and none is ever retransmitted."""
@@ -207,6 +215,7 @@ def test_blocked_client_that_retries(page):
     page.picture("5")
     host.now["handshakes"], host.now["links"][blocked] = {}, [1, 0, 100, 0]
     page.wait("#summary", "Nothing is broken.")
+
 
 def test_allow_list(page):
     host = shop()
@@ -229,6 +238,7 @@ def test_allow_list(page):
     page.picture("phone")
     page.resize(1400)
 
+
 def test_network_without_a_file_and_odd_data(page):
     host, markup = shop(), "<img src=x onerror=alert(1)>"
     host.now["containers"] += [
@@ -245,6 +255,7 @@ def test_network_without_a_file_and_odd_data(page):
     page.click_card(markup)
     page.wait("#panel", f"Project {markup}")
     equal(page.each("img", "1"), [])
+
 
 def test_server_is_gone(page):
     host = home_server(0)
@@ -263,6 +274,7 @@ def test_server_is_gone(page):
     host.held["/now"].set()
     page.wait("#summary", "Nothing is broken.")
 
+
 def test_slow_engine_and_ipv6(page):
     """The requests that ask an engine hang, with more failing connections than a browser has connections to a server."""
     host = shop()
@@ -279,6 +291,7 @@ def test_slow_engine_and_ipv6(page):
     wait_for(lambda: "/why?shop-proxy-1&[fd00::3]:88" in host.requests, "the last diagnosis")
     page.click("//ul[@id='news']//button")
     page.wait("#panel code", "heddle why shop-proxy-1 '[fd00::3]:81'")
+
 
 def test_search_among_300(page):
     host = home_server(10)
@@ -313,6 +326,7 @@ def test_search_among_300(page):
     equal(page.texts(".card b"), ["t8-svc-3", "t9-svc-4"])
     page.picture("300-problems")
 
+
 def test_service_with_a_missing_task(page):
     host = Host()
     host.network("web", Scope="swarm")
@@ -335,6 +349,7 @@ def test_service_with_a_missing_task(page):
     page.click_card("hello-c")
     assert "80" not in page.texts("#panel dd")
 
+
 def main():
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Replay)
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -343,5 +358,6 @@ def main():
         print(name, flush=True)
         globals()[name](page)
         assert "cannot be drawn" not in page.texts("#news")[0]
+
 
 main()

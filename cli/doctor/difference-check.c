@@ -5,9 +5,10 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
 
-const char *difference_get_check_name(const char *text)
+const char *difference_get_check_name(const char *text, const char *network)
 {
 	/* The first match counts. */
 	static const struct {
@@ -30,6 +31,8 @@ const char *difference_get_check_name(const char *text)
 		{ ".forwarding" PHRASE_SYSCTL_OFF, "forwarding" },
 		{ "forwarding" PHRASE_OF_HOST_ACCESS, "forwarding" },
 		{ PHRASE_NOT_FORWARDING, "forwarding" },
+		{ PHRASE_FORWARD_RULES, "forwarding" },
+		{ "-forward" PHRASE_OF_INET_TABLE, "forwarding" },
 		{ PHRASE_THE_BRIDGE, "bridges" },
 		{ PHRASE_NF_CALL_OFF, "bridges" },
 		{ PHRASE_GATEWAY_MISSING, "bridges" },
@@ -38,7 +41,10 @@ const char *difference_get_check_name(const char *text)
 		{ PHRASE_ON_HOST, "bridges" },
 		{ PHRASE_NO_HOST_ROUTE, "bridges" },
 	};
+	AUTO_FREE char *prefix = xasprintf("network %s: ", network);
 
+	if (strncmp(text, prefix, strlen(prefix)) == 0)
+		text += strlen(prefix);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
 		if (strstr(text, rows[i].phrase))
 			return rows[i].check;

@@ -412,8 +412,8 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 
 	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
 	if (gaps.part)
-		doctor_report_as(d, difference_get_check_name(gaps.part), gaps.cause, ep->name,
-				 gaps.part, ep->network, gaps.caution);
+		doctor_report_as(d, difference_get_check_name(gaps.part, ep->network), gaps.cause,
+				 ep->name, gaps.part, ep->network, gaps.caution);
 	else if (inside_is_closed(&gaps.inside))
 		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening, ep->network);
 

@@ -25,6 +25,8 @@
 #define PHRASE_FIREWALLD_STOPPED "firewalld is not running"
 #define PHRASE_SYSCTL_OFF	 " is 0"
 #define PHRASE_NOT_FORWARDING	 " does not forward"
+#define PHRASE_FORWARD_RULES	 "forwarding rules"
+#define PHRASE_OF_INET_TABLE	 " of table inet heddle is "
 #define PHRASE_OF_HOST_ACCESS	 " of the host access device "
 #define PHRASE_THE_BRIDGE	 "the bridge "
 #define PHRASE_NF_CALL_OFF	 " has nf_call_iptables off"

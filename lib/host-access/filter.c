@@ -12,6 +12,7 @@
 #include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -223,8 +224,10 @@ int host_access_filter_check(const char *ifname, const struct host_access *a, bo
 	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
 
-	return chain ? cni_check_report_mismatch(
-			       e, "chain %s of table inet heddle is missing or outdated", chain)
+	return chain ? cni_check_report_mismatch(e,
+						 "chain %s" PHRASE_OF_INET_TABLE
+						 "missing or outdated",
+						 chain)
 		     : r;
 }
 

@@ -869,7 +869,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 				   for_each_address_family(nl, policy, docker_bridges_check, &next),
 				   &next);
 
-	return r < 0 ? err_wrap(e, r, "forwarding rules") : 0;
+	return r < 0 ? err_wrap(e, r, PHRASE_FORWARD_RULES) : 0;
 }
 
 /* ---- with masquerading and ports, in one transaction ------------------------------------------- */

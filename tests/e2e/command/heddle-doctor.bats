@@ -135,6 +135,25 @@ traced() {
 	done
 }
 
+@test "missing rules of the iptables backend are reported under forwarding, whatever the network's name" {
+	mkdir -p "$CNI_CONF_DIR"
+	jq -n --arg dir "$BATS_TEST_TMPDIR/leases" '{cniVersion: "1.0.0", name: "firewalld", plugins: [
+		{type: "bridge", isDefaultGateway: true, ipam: {type: "host-local", subnet: "10.61.0.0/24", dataDir: $dir}},
+		{type: "firewall", backend: "iptables"}]}' >"$CNI_CONF_DIR/firewalld.conflist"
+	attach --network firewalld
+	in_ns host iptables -w -F CNI-FORWARD
+	finds forwarding error 'chain CNI-FORWARD of table filter has no rule'
+}
+
+@test "the flushed forward chain of host access is reported under forwarding" {
+	in_ns host ip link add lan0 up type veth peer name lan1
+	in_ns host ip link set lan1 up
+	create -d macvlan -o parent=lan0 --subnet 10.61.0.0/24 -o host-access=10.61.0.200 -o host-access-forward=true lan
+	attach --network lan
+	in_ns host nft flush chain inet heddle "$(in_ns host nft list chains | grep -o 'hv-.*-forward')"
+	finds forwarding error 'is missing or outdated'
+}
+
 @test "reports disabled forwarding" {
 	create --ipv6 --subnet 10.61.0.0/24 --subnet fd00:61::/64 n
 	attach --network n

@@ -115,7 +115,8 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 			      struct err *e)
 {
 	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
-	AUTO(doctor_clear) struct doctor d = { .env = env, .findings = json_array() };
+	AUTO(doctor_clear)
+	struct doctor d = { .env = env, .is_cluster_status = true, .findings = json_array() };
 	int r = nl_open(NETLINK_ROUTE, &d.route, e);
 
 	if (r < 0 || (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0)

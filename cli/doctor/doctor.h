@@ -28,6 +28,7 @@ struct doctor {
 	struct nl *route, *nft; /* of the host's namespace */
 	const char *check;	/* name of the running check */
 	bool is_full; /* doctor_check_state_dirs_writable() has found that nothing can be written */
+	bool is_cluster_status; /* for `heddle cluster status`, which members of the control group run */
 	const char *last_skipped; /* name of the last check that could not run */
 	size_t n_skipped;
 	json_t *findings;

@@ -119,7 +119,9 @@ pty.spawn(sys.argv[2:], read)' "$1" nsenter --target "${HOST_PIDS[$2]}" --mount 
 	[[ $status -eq 0 && $output != *warning* ]]
 	heddle a network create --scope swarm -o encrypted vault
 	container_attach a one --network plain
+	on_host a touch /run/docker.pid # a member needs no answer from Docker
 	as_member /proc/self/fd/9 cluster status | tee /dev/stderr | grep -x 'No problems found.'
+	on_host a rm /run/docker.pid
 	as_member /proc/self/fd/9 service create --network plain hello
 	as_member /proc/self/fd/9 service ls | grep hello
 	as_member /proc/self/fd/9 service rm hello

@@ -30,8 +30,12 @@ int doctor_check_host_names(struct doctor *d, struct err *e)
 {
 	AUTO_FD int self = -1;
 
-	if (geteuid() != 0 || !is_turned_on())
+	if (!is_turned_on())
 		return 0;
+	if (geteuid() != 0) {
+		doctor_skip_check(d, "it needs root");
+		return 0;
+	}
 	self = netns_open_self(e);
 	if (self < 0)
 		return self;

@@ -420,6 +420,21 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 	return gaps.part;
 }
 
+/*
+ * Whether the result @r of CHECK leaves a running container unchecked.  Other checks report a missing plugin and
+ * a netd that is away, and some configs have no CHECK.
+ */
+static bool has_check_failed(const struct inventory_endpoint *ep, int r)
+{
+	AUTO_FD int netns = -1;
+
+	if (r >= 0 || r == -ESTALE || r == -ENOENT || r == -EAGAIN || r == -ENOTSUP)
+		return false;
+	netns = netns_open(ep->netns, NULL);
+
+	return netns >= 0;
+}
+
 /* Reports only the first incomplete attachment of a network. Return: whether there is one. */
 static bool check_attachments_complete(struct doctor *d, const struct network *net)
 {
@@ -453,6 +468,8 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 			sound_conf = v[i]->entry->conf;
 		if (r == -ESTALE && report_incomplete_attachment(d, v[i]))
 			return true;
+		if (has_check_failed(v[i], r))
+			doctor_skip_check(d, why.msg);
 		/* A CHECK that could not run, as for a container that has just ended, proves nothing. */
 		if (signature && r >= 0)
 			json_object_set_new(sound, signature, json_true());

@@ -58,6 +58,19 @@ mock_podman() {
 	[[ $status == 1 && $out == *'/run/docker.sock: No such file or directory'*' checks; 4 could not run completely' ]] || fail "the count"
 }
 
+@test "doctor notes a plugin that dies in CHECK, and a check that needs root" {
+	on_host a ip netns add c1
+	heddle a attach --network web c1
+	printf '#!/bin/sh\n[ "$CNI_COMMAND" != CHECK ] || kill -KILL $$\nexec %s/bridge\n' "$PLUGINS" |
+		install -D /dev/stdin "$BATS_TEST_TMPDIR/plugins/bridge"
+	PLUGINS=$BATS_TEST_TMPDIR/plugins:$PLUGINS capture heddle a doctor
+	[[ $out == *'the check bridges could not run completely: network web: bridge was killed'* ]] || fail "CHECK"
+	host_start b
+	on_host b ip link add hv-host-names type bridge
+	capture on_host b setpriv --reuid 65534 --regid 65534 --clear-groups /proc/self/fd/9 doctor 9<"$HEDDLE"
+	[[ $out == *'the check host-names could not run completely: it needs root'* ]] || fail "root"
+}
+
 @test "prune asks a Podman that has only a database, and keeps a network while it fails" {
 	mock_podman 'exit 125'
 	on_host a mkdir -p /var/lib/containers/storage

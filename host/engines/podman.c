@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* podman - whether Podman is in use, and its answers from the command podman; see engine.h */
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "host/base/paths.h"
 #include "host/base/toml-edit.h"
+#include "host/engines/podman-conf.h"
 #include "host/engines/private.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
-#define CONF_MAX_BYTES (1 << 20)
+#define VENDOR_STORAGE_CONF "/usr/share/containers/storage.conf"
 
 /* ---- whether it is in use -------------------------------------------------- */
 
@@ -35,13 +34,31 @@ static bool has_database(const char *dir)
 /* Whether the directory that @key of the TOML file @path names has a database.  @path: may be NULL */
 static bool names_database(const char *path, const struct toml_key *key)
 {
-	AUTO_FD int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-	AUTO_FREE char *text = NULL, *value = NULL;
-
-	if (fd >= 0 && file_read(fd, CONF_MAX_BYTES, &text, NULL) == 0)
-		(void)toml_get(text, key, &value, NULL);
+	AUTO_FREE char *value = path ? podman_conf_read_value(path, key) : NULL;
 
 	return value && has_database(strtok_r(value, "\"'", &(char *){ NULL }));
+}
+
+static bool has_database_in_static_dir(void)
+{
+	static const struct toml_key key = { { "engine", "static_dir" }, 2 };
+	AUTO(globfree) glob_t files = { 0 };
+
+	podman_conf_list_files("", &files);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		if (names_database(files.gl_pathv[i], &key))
+			return true;
+
+	return false;
+}
+
+/* The value may contain variables, so its directory is not examined. */
+static bool moves_users_storage(const char *storage_conf)
+{
+	static const struct toml_key key = { { "storage", "rootless_storage_path" }, 2 };
+	AUTO_FREE char *value = podman_conf_read_value(storage_conf, &key);
+
+	return value;
 }
 
 static bool has_podman_run_since_boot(void)
@@ -53,14 +70,12 @@ static bool has_podman_run_since_boot(void)
 static bool is_used_by_root(void)
 {
 	static const struct toml_key graph_root = { { "storage", "graphroot" }, 2 };
-	static const struct toml_key static_dir = { { "engine", "static_dir" }, 2 };
 
 	/* Drop-in files may move the database anywhere. */
 	return has_podman_run_since_boot() || has_database(PODMAN_STORAGE_DIR) ||
 	       names_database(getenv("CONTAINERS_STORAGE_CONF"), &graph_root) ||
 	       names_database(PODMAN_STORAGE_CONF, &graph_root) ||
-	       names_database("/usr/share/containers/storage.conf", &graph_root) ||
-	       names_database("/etc/containers/containers.conf", &static_dir) ||
+	       names_database(VENDOR_STORAGE_CONF, &graph_root) ||
 	       exists_in("/etc/containers", "storage.conf.d") ||
 	       exists_in("/etc/containers", "storage.rootful.conf.d");
 }
@@ -79,12 +94,14 @@ static bool is_used_by_user(void)
 	return geteuid() == 0 || getenv("CONTAINERS_STORAGE_CONF") ||
 	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") || has_database(graph_root) ||
 	       exists_in(getenv("XDG_CONFIG_HOME"), "containers/storage.conf") ||
-	       exists_in(getenv("HOME"), ".config/containers/storage.conf");
+	       exists_in(getenv("HOME"), ".config/containers/storage.conf") ||
+	       moves_users_storage(PODMAN_STORAGE_CONF) || moves_users_storage(VENDOR_STORAGE_CONF);
 }
 
 bool engine_is_podman_in_use(void)
 {
-	return host_is_rootless() ? is_used_by_user() : is_used_by_root();
+	return (host_is_rootless() ? is_used_by_user() : is_used_by_root()) ||
+	       has_database_in_static_dir();
 }
 
 /* ---- questions ------------------------------------------------------------- */

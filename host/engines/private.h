@@ -5,6 +5,7 @@
  *	engine.c	the questions that both engines answer
  *	docker.c	dockerd's API
  *	podman.c	Podman's command and files
+ *	podman-conf.c	Podman's configuration files
  *	command.c	runs an engine's command with a time limit
  *	silence.c	which engine has not answered
  *

@@ -87,6 +87,40 @@ mock_podman() {
 	heddle a network prune --force | grep -qx web
 }
 
+# private_podman_conf: an empty /etc/containers
+private_podman_conf() {
+	host_mount_etc a
+	on_host a sh -ec 'mkdir -p /etc/containers; mount -t tmpfs -o mode=755 tmpfs /etc/containers'
+}
+
+@test "prune keeps the network of a stopped container whose Podman has moved its database by a drop-in" {
+	mock_podman "echo '[{\"Id\": \"1\", \"Names\": [\"stopped\"], \"Networks\": [\"web\"]}]'"
+	private_podman_conf
+	on_host a mkdir -p /var/lib/containers/storage /var/lib/moved /etc/containers/containers.conf.d
+	on_host a touch /var/lib/moved/db.sql
+	on_host a tee /etc/containers/containers.conf.d/db.conf <<<$'[engine]\nstatic_dir = "/var/lib/moved"'
+	heddle a network prune --force
+	heddle a network inspect web >/dev/null
+}
+
+@test "prune keeps the network of a user's stopped container under rootless_storage_path" {
+	private_podman_conf
+	on_host a tee /etc/containers/storage.conf <<<$'[storage]\nrootless_storage_path = "/run/home/moved"'
+	on_host a install -d -o 65534 /run/home
+	printf '#!/bin/sh\necho %q\n' '[{"Id": "1", "Names": ["stopped"], "Networks": ["own"]}]' |
+		on_host a sh -ec 'cat >/run/home/podman; chmod 755 /run/home/podman'
+	as_user() {
+		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i HOME=/run/home PATH=/run/home:/usr/bin NETCONFPATH=/run/home/net.d \
+			/proc/self/fd/9 --state-dir /run/home/state --cache-dir /run/home/cache --podman-conf-dir /run/home/moved/networks "$@" 9<"$HEDDLE"
+	}
+	as_user network create --subnet 10.61.0.0/24 own
+	on_host a install -d -o 65534 /run/home/moved/networks
+	on_host a touch /run/home/moved/db.sql
+	capture as_user network prune --force
+	[[ $status == 0 && $errout != *'does not answer'* ]] || fail "Podman answers"
+	as_user network inspect own >/dev/null
+}
+
 @test "lint names a request to dockerd outside host/engines" {
 	cd "$BATS_TEST_TMPDIR" || return
 	mkdir -p cli host/engines libexec drivers/podman

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* podman-conf - see podman-conf.h */
+#include "host/engines/podman-conf.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/base/paths.h"
+#include "host/base/toml-edit.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+
+#define MAX_BYTES (1 << 20)
+
+static void add_files(glob_t *files, const char *dir, const char *pattern)
+{
+	AUTO_FREE char *path = xasprintf("%s%s", dir, pattern);
+
+	(void)glob(path, GLOB_BRACE | (files->gl_pathv ? GLOB_APPEND : 0), NULL, files);
+}
+
+/* By file name; for the same name, /etc comes after /usr, and the directory for root or users last. */
+static int compare_drop_ins(const void *a, const void *b)
+{
+	const char *x = *(char *const *)a, *y = *(char *const *)b;
+	const int by_name = strcmp(strrchr(x, '/'), strrchr(y, '/'));
+	const int by_tree = !strstr(x, "/usr/share/") - !strstr(y, "/usr/share/");
+
+	return by_name ?: by_tree ?: strcmp(x, y);
+}
+
+/* Adds the system's drop-in files.  Podman 6 reads four directories; earlier versions, fewer. */
+static void add_drop_ins(glob_t *files, const char *root)
+{
+	const size_t first = files->gl_pathc;
+	AUTO_FREE char *pattern =
+		xasprintf("/{usr/share,etc}/containers/containers{,.%s}.conf.d/*.conf",
+			  !*root && host_is_rootless() ? "rootless" : "rootful");
+
+	add_files(files, root, pattern);
+	if (files->gl_pathc > first)
+		qsort(files->gl_pathv + first, files->gl_pathc - first, sizeof(char *),
+		      compare_drop_ins);
+}
+
+void podman_conf_list_files(const char *root, glob_t *ret)
+{
+	const char *only = *root ? NULL : getenv("CONTAINERS_CONF");
+	const char *last = *root ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
+	const char *xdg = getenv("XDG_CONFIG_HOME") ?: "";
+	AUTO_FREE char *own = *xdg ? xstrdup(xdg) : xasprintf("%s/.config", getenv("HOME") ?: "");
+
+	if (only && *only) {
+		add_files(ret, only, "");
+	} else {
+		add_files(ret, root, "/usr/share/containers/containers.conf");
+		add_files(ret, root, "/etc/containers/containers.conf");
+		add_drop_ins(ret, root);
+		if (!*root) {
+			add_files(ret, own, "/containers/containers.conf");
+			add_files(ret, own, "/containers/containers.conf.d/*.conf");
+		}
+	}
+	if (last && *last)
+		add_files(ret, last, "");
+}
+
+char *podman_conf_read_value(const char *path, const struct toml_key *key)
+{
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	AUTO_FREE char *text = NULL;
+	char *value = NULL;
+	size_t len;
+
+	if (fd >= 0 && file_read(fd, MAX_BYTES, &text, &len) == 0)
+		(void)toml_get(text, key, &value, NULL);
+
+	return value;
+}

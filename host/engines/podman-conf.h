@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* podman-conf - find and read Podman's configuration files */
+#ifndef ENGINES_PODMAN_CONF_H
+#define ENGINES_PODMAN_CONF_H
+
+#include <glob.h>
+
+struct toml_key;
+
+/**
+ * podman_conf_list_files() - this user's containers.conf and its drop-ins, in the order in which Podman reads them
+ * @root:	"" or the directory that /etc is in
+ * @ret:	zeroed at first; free it with globfree()
+ */
+void podman_conf_list_files(const char *root, glob_t *ret);
+
+/* Return: as it is written, owned by the caller; NULL if the TOML file @path is unreadable or lacks @key. */
+char *podman_conf_read_value(const char *path, const struct toml_key *key);
+
+#endif

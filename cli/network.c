@@ -581,6 +581,7 @@ static int connect_new_container(const struct host_paths *env, const struct stor
 		return r;
 	if (r < 0 || !t.name) {
 		(void)err_msg(e, ENOENT, "No such container: %s", ref);
+		engine_add_silence_details(e);
 		return store_hint_not_a_container(store, ref, e);
 	}
 	c = (struct container){ .id = t.id ? t.id : t.name, .name = t.name, .netns = t.path };

@@ -181,6 +181,7 @@ int netns_target_ask_engines(const char *text, bool with_podman, struct target *
 			return open_inspected_container(engines[i], text, json_array_get(list, 0),
 							ret, e);
 	}
+	engine_add_silence_details(e);
 
 	return r;
 }

@@ -15,6 +15,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct err;
+
 enum engine { ENGINE_DOCKER, ENGINE_PODMAN, N_ENGINES };
 
 enum engine_reply {
@@ -100,5 +102,8 @@ void engine_remember_silence(bool remember);
 
 /* Return: why the last question to @engine had no answer, as a clause; NULL if it had one, or there was none. */
 const char *engine_describe_silence(enum engine engine);
+
+/* Add those reasons to the details of @e, for a search that has found nothing.  @e: may be NULL */
+void engine_add_silence_details(struct err *e);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "host/engines/private.h"
+#include "lib/base/err.h"
 
 static struct silence {
 	char reason[256]; /* "": the engine has answered */
@@ -20,6 +21,13 @@ void engine_remember_silence(bool remember)
 const char *engine_describe_silence(enum engine engine)
 {
 	return *silences[engine].reason ? silences[engine].reason : NULL;
+}
+
+void engine_add_silence_details(struct err *e)
+{
+	for (size_t i = 0; i < N_ENGINES; i++)
+		if (*silences[i].reason)
+			err_detail(e, "%s, so it may have this container", silences[i].reason);
 }
 
 bool silence_is_remembered(enum engine engine)

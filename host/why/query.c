@@ -115,11 +115,14 @@ static int open_client_container_netns(struct why *w, struct err *e)
 		return 0;
 	similar = inventory_find_similar_name(w, w->from);
 	if (similar)
-		return err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from,
-			       similar);
+		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from, similar);
+	else
+		r = err_msg(e, ENOENT,
+			    "No such container: %s (there are also \"host\" and \"outside\")",
+			    w->from);
+	engine_add_silence_details(e);
 
-	return err_msg(e, ENOENT, "No such container: %s (there are also \"host\" and \"outside\")",
-		       w->from);
+	return r;
 }
 
 /* The client is a container, this host, "outside", or an address. */

@@ -71,6 +71,13 @@ mock_podman() {
 	[[ $out == *'the check host-names could not run completely: it needs root'* ]] || fail "root"
 }
 
+@test "why and attach name the engine that has timed out when they find no container" {
+	mock_podman 'exit 124' # as from timeout(1)
+	on_host a mkdir /run/libpod
+	fails_with 'podman does not answer within 15 s, so it may have' heddle a why app db:80
+	fails_with 'podman does not answer within 15 s, so it may have' heddle a network connect web app
+}
+
 @test "prune asks a Podman that has only a database, and keeps a network while it fails" {
 	mock_podman 'exit 125'
 	on_host a mkdir -p /var/lib/containers/storage

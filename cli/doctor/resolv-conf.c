@@ -203,6 +203,8 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 			      ep->name);
 	else if (ip_is_loopback(first) && !is_docker_resolver(first))
 		doctor_report(d, CAUSE_RESOLV_CONF_LOOPBACK, ep->name, cause_arg_ip(first));
+	else if (dns_is_server_address(first)) /* on the host, so a restart changes nothing */
+		doctor_report(d, CAUSE_RESOLV_CONF_UNREACHED, ep->name, cause_arg_ip(first));
 	else
 		doctor_report(d, CAUSE_RESOLV_CONF_SILENT, restart, ep->name, cause_arg_ip(first));
 

@@ -43,6 +43,10 @@ CAUSE(RESOLV_CONF_LOOPBACK, "resolv-conf", ADVICE,
 CAUSE(RESOLV_CONF_SILENT, "resolv-conf", COMMAND,
       "container {2} cannot resolve names: its name server {3} does not answer a query for the container's own name",
       "{1}")
+CAUSE(RESOLV_CONF_UNREACHED, "resolv-conf", ADVICE,
+      "container {1} cannot resolve names: its name server {2} does not answer a query for the container's own name",
+      "If the container has a firewall, such as a VPN's kill switch, allow UDP and TCP port 53 to {2} in it. To find what drops the "
+      "query, run heddle why {1} NAME, with a name that it needs.")
 CAUSE(PORT_TAKEN_UNTRACED, "port-path", ADVICE, "port {1} is published for {2}, but a rule of this host sends its traffic to port {3} of {4} first",
       "Find the rule with nft list ruleset or iptables-legacy -t nat -S, and remove it or publish another port.")
 WARN(PORT_TO_LOOPBACK, "port-path", ADVICE, "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",

@@ -73,7 +73,7 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 }
 
 @test "Podman: a resolv.conf without a name server, and a lost default route" {
-	local pid
+	local pid server
 	need_podman5
 	podman5_host a
 	podman5 a network create --driver heddle --subnet 10.48.0.0/24 front >/dev/null
@@ -84,6 +84,17 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	says ''
 	podman5 a network disconnect second web
 	says ''
+
+	# A VPN's kill switch.
+	pid=$(podman5 a inspect -f '{{.State.Pid}}' web)
+	nsenter --target "$pid" --net nft 'table inet vpn { chain out { type filter hook output priority 0; policy drop; ip daddr 10.48.0.0/24 accept; }; }'
+	server=$(podman5 a exec web cat /etc/resolv.conf | awk '$1 == "nameserver" && !n++ { print $2 }')
+	says "resolv-conf: container web cannot resolve names: its name server $server does not answer a query for the container's own name"
+	[[ $FIX == *"allow UDP and TCP port 53 to $server in it"*'run heddle why web NAME'* ]]
+	fails_with 'the firewall inside web' heddle a why web first:80
+	nsenter --target "$pid" --net nft "add rule inet vpn out ip daddr $server meta l4proto { udp, tcp } th dport 53 accept"
+	says ''
+
 	podman5 a exec web sh -c 'echo search heddle.internal >/etc/resolv.conf'
 	says 'resolv-conf: container web cannot resolve names: its /etc/resolv.conf lists no name server'
 	[[ $FIX == 'podman restart '* ]]

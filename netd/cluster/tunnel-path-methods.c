@@ -64,7 +64,7 @@ static bool probe_tunnel_output_filter(const struct cluster *c)
 {
 	struct node_addr nobody = c->addr;
 
-	nobody.ip.b[15] ^= 1;
+	nobody.ip.b[14] ^= 1; /* in the node's ID */
 
 	return sockets_send_datagram(c->port, &nobody, &c->addr.ip, NULL, 0) == -EPERM;
 }

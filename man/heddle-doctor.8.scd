@@ -64,13 +64,22 @@ Each entry describes the state in which the check passes.
 
 *reverse-path*
 	Reverse path filtering (_rp_filter_) lets through the replies of a container that is on two networks, and packets to published ports on
-	every uplink.
+	every uplink. On a host with a service's port or an encrypted network, a note names a strict filter in nftables or iptables that ignores the
+	packet mark, or runs elsewhere than in prerouting at a priority from -150 to 10.
 
 *dhcpcd*
 	The host's DHCP client has not assigned addresses and routes to the host ends of containers' veth pairs.
 
 *firewalld*
-	If firewalld is active, it has a zone for the bridges of netd's networks.
+	If firewalld is active, it has a zone for the bridges of netd's networks. Notes name _StrictForwardPorts=yes_ and
+	_IPv6_rpfilter=strict-forward_ if the host has ports or services that they limit.
+
+*host-firewall*
+	Reads the host's own rules for the notes of *reverse-path* and *firewalld*.
+
+*nftables-service*
+	If nftables.service is enabled, its file and those that it includes have no table of heddle's that fails to load in an empty network
+	namespace, as it would at boot. A note names a _flush ruleset_, which can reset containers' connections at each reload.
 
 *tables*
 	The nftables tables that running containers need exist, and no rule is missing from them.

@@ -461,6 +461,21 @@ CAUSE(OF_AGENT, NULL, ADVICE, "{2}", "{1}")
 CAUSE(POLICY, NULL, ADVICE, "a NetworkPolicy of the cluster {1} {2}: {3}",
       "Allow the connection in a NetworkPolicy: heddle why NAMESPACE/POD NAMESPACE/POD:PORT says more.")
 CAUSE(FIREWALLD, "firewalld", REPAIR, "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
+CAUSE(FIREWALLD_OWN_RULE, "firewalld", COMMAND, "firewalld {1} {2} before any zone sees it: chain {3}: {4}", "nft list chain inet firewalld {3}")
+CAUSE(FIREWALLD_RPFILTER, "firewalld", ADVICE,
+      "firewalld's reverse path filter, IPv6_rpfilter, drops {1}: the route to its source does not use the interface on which it "
+      "arrives (chain {2})",
+      "Correct that route. Or set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf and reload, which turns the filter off for the whole host.")
+CAUSE(FIREWALLD_STRICT_FORWARD, "firewalld", ADVICE,
+      "firewalld's IPv6_rpfilter=strict-forward drops the packets between a service's port and its tasks on other hosts",
+      "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
+CAUSE(FIREWALLD_STRICT_PORTS, "firewalld", ADVICE, "firewalld rejects the connection: with StrictForwardPorts=yes it rejects other programs' DNAT",
+      "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.")
+CAUSE(RPFILTER, "reverse-path", ADVICE, "the strict reverse path filter in chain {1} of table {2} drops {3} between the service's port and its task",
+      "Let it use the mark (fib saddr . mark . iif, or --validmark), in prerouting at a priority from -150 to 10. A loose filter works too, "
+      "but relaxes the test for the whole host.")
+CAUSE(REMOTE_TASK_SILENT, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and no reply returns",
+      "On {1}: heddle doctor")
 CAUSE(UFW, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
 CAUSE(UFW_FORWARD, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})",
       "ufw route allow proto {proto} from {6} to {2} port {3}")

@@ -52,6 +52,28 @@ CAUSE(PORT_TAKEN_UNTRACED, "port-path", ADVICE, "port {1} is published for {2}, 
 WARN(PORT_TO_LOOPBACK, "port-path", ADVICE, "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
      "Configure the program to listen on 0.0.0.0.")
 
+/* ---- host-firewall.c, nftables-service.c ------------------------------------------------------------------------------------- */
+
+NOTE(RPFILTER_NOTE, "reverse-path", ADVICE,
+     "the strict reverse path filter in chain {1} of table {2} {3} {4}: a service's port may not reach tasks on other hosts, and an "
+     "encrypted network may lose packets when its keys change",
+     "Let it use the mark (fib saddr . mark . iif, or --validmark), in prerouting at a priority from -150 to 10. A loose filter works too, "
+     "but relaxes the test for the whole host.")
+NOTE(FIREWALLD_STRICT_FORWARD_NOTE, "firewalld", ADVICE,
+     "with firewalld's IPv6_rpfilter=strict-forward, IPv6 clients of a service's port do not reach its tasks on other hosts",
+     "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
+NOTE(FIREWALLD_STRICT_PORTS_NOTE, "firewalld", ADVICE,
+     "with StrictForwardPorts=yes, firewalld rejects connections to services' VIPs, and to published ports that it does not forward itself",
+     "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.")
+WARN(BOOT_FILE_FAILS, NULL, ADVICE,
+     "nftables.service loads {1}, whose table {2} {3} does not load on a host that has just booted ({4}): nft then loads none of your "
+     "rules either",
+     "Delete that table from {1}, except for your rules in its chain admin. heddle creates its tables itself.")
+NOTE(BOOT_FILE_FLUSHES, NULL, ADVICE,
+     "nftables.service loads {1}, which has `flush ruleset`: each reload deletes heddle's tables for a moment, and can reset containers' "
+     "connections",
+     "Replace that line with one for each table of yours, such as: table inet filter; delete table inet filter")
+
 /* ---- host-names.c, podman-dns.c ---------------------------------------------------------------------------------------------- */
 
 WARN(HOST_NAMES_SILENT, NULL, COMMAND, "this host cannot resolve its containers' names: their server on hv-host-names does not answer",

@@ -139,5 +139,5 @@ bool diagnose_rp_filter(struct why *w)
 	    net->link)
 		device = net->link;
 
-	return why_blame(w, CAUSE_RP_FILTER, device);
+	return *device && why_blame(w, CAUSE_RP_FILTER, device);
 }

@@ -15,6 +15,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
+#include "host/why/host-firewall.h"
 #include "host/why/macvlan-host-access.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
@@ -298,7 +299,7 @@ bool diagnose_dropping_rule(struct why *w)
 				netns_same(p->namespaces[d->netns_index], w->server.netns)
 			? &w->server
 			: NULL;
-	AUTO_FREE char *text = NULL, *fix = NULL;
+	AUTO_FREE char *text = NULL, *chain = NULL, *fix = NULL;
 
 	if (d->tunnel || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
@@ -308,13 +309,15 @@ bool diagnose_dropping_rule(struct why *w)
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->policy ? " (default policy)" : "");
 	text = w->hide_rules ? NULL : format_rule_text(d);
+	chain = w->hide_rules || !w->is_service ? NULL : list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))
 		       ? "rejects"
 		       : "drops";
 
-	if (diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, it, fix))
+	if (diagnose_host_firewall(w, verb, it, text, chain) || diagnose_whole_mark(w) ||
+	    blame_program_owning_rule(w, verb, it, fix))
 		return true;
 	w->is_rule_for_some_targets = text && strstr(text, " daddr ");
 

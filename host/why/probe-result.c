@@ -24,6 +24,7 @@
 #include "host/why/probe-progress.h"
 #include "host/why/probe.h"
 #include "host/why/remote-node.h"
+#include "host/why/remote-task.h"
 #include "host/why/route.h"
 #include "host/why/subnet-overlap.h"
 #include "host/why/why.h"
@@ -302,7 +303,7 @@ static bool diagnose_loss_beyond_host(struct why *w)
 
 	if (w->server.netns >= 0 || (w->client.is_container && !*p->out))
 		return false;
-	if (diagnose_misrouted_reply(w))
+	if (diagnose_silent_remote_task(w) || diagnose_misrouted_reply(w))
 		return true;
 	trial = send_probe_from_host(w, &own);
 	if (trial == HOST_GETS_REPLY && strcmp(own.out, p->out) != 0)

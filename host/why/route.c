@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/subprocess.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -91,7 +92,8 @@ bool diagnose_wrong_egress(struct why *w)
 {
 	struct link link;
 
-	return *w->packet.out && find_link_on_target_subnet(w, false, &link) &&
+	return *w->packet.out && !(w->is_service && is_heddle_ifname(w->packet.out)) &&
+	       find_link_on_target_subnet(w, false, &link) &&
 	       strcmp(link.name, w->packet.out) != 0 &&
 	       why_blame(w, CAUSE_ASTRAY, link.name, w->packet.out);
 }

@@ -41,6 +41,8 @@
  *	dropping-rule.c			who owns the rule that drops the probe
  *	blame-rule.c			a rule that drops or translates the probe, and a narrow fix
  *	remote-node.c			a target on another host of the cluster
+ *	remote-task.c			a service's task on another host
+ *	host-firewall.c			reverse path filters, and firewalld's settings
  *	indirect-node-path.c		why there is no direct path to that host
  *	tcp-handshake.c			a complete TCP connection, for --connect
  *	probe-progress.c		how far the packet got, when no probe shows a cause

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * host-firewall - doctor's check for rules of the host that heddle's traffic cannot pass
+ *
+ * The mesh and the tunnels route by the packet mark.  A strict reverse path filter passes them only if it
+ * uses the mark, and runs while that selects the route to the source (docs/nftables.md).
+ */
+#include <net/if.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter_ipv4.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/why/host-firewall.h"
+#include "host/why/read-file-run-command.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+#define FIRST_PRIORITY NF_IP_PRI_MANGLE
+#define LAST_PRIORITY  (NF_IP_PRI_FILTER + 10)
+#define MAX_JUMPS      16 /* the kernel's limit */
+
+/* A rule of another program, as nft lists it. */
+struct listed_rule {
+	const char *text;
+	char family[16], table[64], chain[64];
+	char hook[16]; /* "": of a regular chain */
+	long priority;
+};
+
+struct listed_rules {
+	struct listed_rule *list;
+	size_t n, capacity;
+};
+
+/* Append the filters and jumps of @listing to @ret.  They point into @listing, which is modified. */
+static void parse_listing(char *listing, struct listed_rules *ret)
+{
+	struct listed_rule at = { 0 };
+	char number[16];
+
+	while ((at.text = strsep(&listing, "\n"))) {
+		if (sscanf(at.text, "table %15s %63s", at.family, at.table) == 2 ||
+		    sscanf(at.text, " chain %63s", at.chain) == 1) {
+			*at.hook = '\0';
+		} else if (sscanf(at.text, " type %*s hook %15s priority %15s", at.hook, number) ==
+			   2) {
+			at.priority = strtol(number, NULL, 10);
+		} else if (!is_heddle_table(at.table) &&
+			   (is_strict_rpfilter_rule(at.text) || strstr(at.text, "jump "))) {
+			ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(at));
+			ret->list[ret->n++] = at;
+		}
+	}
+}
+
+/* Return: the first rule that jumps to the chain of @rule, or NULL. */
+static const struct listed_rule *find_caller(const struct listed_rules *all,
+					     const struct listed_rule *rule)
+{
+	for (const struct listed_rule *x = all->list; x < all->list + all->n; x++) {
+		const char *jump = strstr(x->text, "jump ");
+		char target[64];
+
+		if (jump && sscanf(jump, "jump %63s", target) == 1 &&
+		    strcmp(target, rule->chain) == 0 && strcmp(x->table, rule->table) == 0 &&
+		    strcmp(x->family, rule->family) == 0)
+			return x;
+	}
+
+	return NULL;
+}
+
+static void check_filter(struct doctor *d, const struct listed_rules *all,
+			 const struct listed_rule *rule)
+{
+	const struct listed_rule *base = rule;
+	bool is_forward;
+
+	for (int i = 0; base && !*base->hook && i < MAX_JUMPS; i++)
+		base = find_caller(all, base);
+	/* A filter for one interface is taken to be for the uplink. */
+	if (!base || strstr(rule->text, "iifname \"") || strstr(rule->text, "iif \""))
+		return;
+	is_forward = strcmp(base->hook, "forward") == 0;
+	if (is_forward && !if_nametoindex(RULESET_MESH))
+		return;
+	if (is_forward && strcmp(rule->table, "firewalld") == 0)
+		doctor_report(d, CAUSE_FIREWALLD_STRICT_FORWARD_NOTE);
+	else if (!strstr(rule->text, " . mark"))
+		doctor_report(d, CAUSE_RPFILTER_NOTE, rule->chain, rule->family, rule->table,
+			      "ignores the packet mark");
+	else if (strcmp(base->hook, "prerouting") != 0 || base->priority < FIRST_PRIORITY ||
+		 base->priority > LAST_PRIORITY)
+		doctor_report(d, CAUSE_RPFILTER_NOTE, rule->chain, rule->family, rule->table,
+			      "runs at another hook or priority than heddle supports");
+}
+
+static void check_reverse_path_filters(struct doctor *d)
+{
+	static const char *const argv[] = { "nft",  "--stateless", "--terse", "--numeric-priority",
+					    "list", "ruleset",	   NULL };
+	struct listed_rules all = { 0 };
+	AUTO_FREE char *listing = NULL;
+
+	if (!if_nametoindex(RULESET_MESH) && !if_nametoindex("heddle-wg0") &&
+	    !if_nametoindex("heddle-wg1"))
+		return;
+	listing = why_run_command(argv);
+	if (!listing)
+		doctor_skip_check(d, "`nft list ruleset` fails, or nft is not installed");
+	parse_listing(listing, &all);
+	for (size_t i = 0; i < all.n; i++)
+		if (is_strict_rpfilter_rule(all.list[i].text))
+			check_filter(d, &all, &all.list[i]);
+	free(all.list);
+}
+
+static bool has_chain(const struct doctor *d, const char *table, const char *name)
+{
+	const struct nft_table inet = { NFPROTO_INET, table };
+	struct nft_chain_state state;
+
+	return nft_get_chain(d->nft, &(struct nft_chain){ &inet, name }, &state, NULL) > 0;
+}
+
+/* firewalld has this chain only with StrictForwardPorts=yes. */
+static void check_strict_forward_ports(struct doctor *d)
+{
+	bool uses_dnat;
+
+	if (!has_chain(d, "firewalld", "filter_FORWARD_dnat"))
+		return;
+	uses_dnat = has_chain(d, LB_TABLE, "prerouting");
+	for (size_t i = 0; i < d->inventory.n; i++)
+		uses_dnat |= json_array_size(d->inventory.v[i]->ports) > 0;
+	if (uses_dnat)
+		doctor_report(d, CAUSE_FIREWALLD_STRICT_PORTS_NOTE);
+}
+
+int doctor_check_host_firewall(struct doctor *d, struct err *)
+{
+	check_reverse_path_filters(d);
+	check_strict_forward_ports(d);
+
+	return 0;
+}

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * nftables-service - doctor's check of the file that an enabled nftables.service loads
+ *
+ * nft loads a file in one transaction, so a table of heddle's that fails takes the host's firewall with
+ * it.  Whether one does depends on the kernel and on nft, so `nft --check` tries each in an empty
+ * network namespace.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/why/read-file-run-command.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/netns.h"
+
+#define UNIT_DIR	  "/etc/systemd/system/"
+#define UNIT		  "nftables.service"
+#define MAX_INCLUDE_DEPTH 4
+#define MAX_FILE_BYTES	  (64 << 20) /* a saved ruleset may have long blocklists */
+
+/* Replace *@file with the argument of -f in the last ExecStart= of the unit file or drop-in @path. */
+static void parse_unit(const char *path, char **file)
+{
+	AUTO_FREE char *text = why_read_file(path, NULL);
+	char *rest = text;
+
+	for (const char *line; (line = strsep(&rest, "\n"));) {
+		const char *option = strstr(line, " -f ");
+
+		if (strncmp(line, "ExecStart=", strlen("ExecStart=")) != 0)
+			continue;
+		free(*file);
+		*file = option ? xstrndup(option + 4, strcspn(option + 4, " \t")) : NULL;
+	}
+}
+
+/* Return: the file that the service loads, owned by the caller; NULL if it is not enabled. */
+static char *find_boot_file(void)
+{
+	AUTO(globfree) glob_t links = { 0 }, drop_ins = { 0 };
+	char *file = NULL;
+
+	if (glob(UNIT_DIR "*.wants/" UNIT, 0, NULL, &links) != 0)
+		return NULL;
+	/* The administrator's copy overrides the package's, and is empty if the unit is masked. */
+	parse_unit(access(UNIT_DIR UNIT, F_OK) == 0 ? UNIT_DIR UNIT : links.gl_pathv[0], &file);
+	if (file && glob(UNIT_DIR UNIT ".d/*.conf", 0, NULL, &drop_ins) == 0)
+		for (size_t i = 0; i < drop_ins.gl_pathc; i++)
+			parse_unit(drop_ins.gl_pathv[i], &file);
+
+	return file;
+}
+
+struct trial {
+	const char *table;
+	struct subprocess_result result;
+};
+
+/* For netns_run_inside(), which returns to the host's namespace. */
+static int check_in_empty_netns(void *data, struct err *e)
+{
+	static const char *const argv[] = { "nft", "--check", "--file", "-", NULL };
+	struct trial *t = data;
+
+	if (unshare(CLONE_NEWNET) < 0)
+		return err_sys(e, errno, "make a network namespace");
+
+	return subprocess_run(argv, t->table, &t->result, e);
+}
+
+/* @start: a line of the file @path.  If it begins a table of heddle's as nft lists it, try that table. */
+static void check_table(struct doctor *d, const char *path, const char *start)
+{
+	AUTO_FREE char *table = NULL, *reason = NULL;
+	char family[16], name[64], brace[2];
+	struct trial t = { 0 };
+	const char *end, *error;
+	AUTO_FD int self = -1;
+	struct err e;
+
+	if (sscanf(start, "table %15s %63s %1[{]", family, name, brace) != 3 ||
+	    !is_heddle_table(name) || !(end = strstr(start, "\n}")))
+		return;
+	table = xasprintf("%.*s\n}\n", (int)(end - start), start);
+	t.table = table;
+	self = netns_open_self(&e);
+	if (self < 0 || netns_run_inside(self, check_in_empty_netns, &t, &e) < 0) {
+		doctor_skip_check(d, e.msg);
+	} else if (t.result.status != 0) {
+		error = strstr(t.result.errors, "Error: ") ?: t.result.errors;
+		reason = xstrndup(error, strcspn(error, "\n"));
+		doctor_report(d, CAUSE_BOOT_FILE_FAILS, path, family, name, reason);
+	}
+	subprocess_result_clear(&t.result);
+}
+
+/* Check the files that match @pattern, and those that they include. */
+/* NOLINTNEXTLINE(misc-no-recursion): at most MAX_INCLUDE_DEPTH deep */
+static void check_files(struct doctor *d, const char *pattern, unsigned int depth)
+{
+	/* nft searches /etc for a relative path. */
+	AUTO_FREE char *absolute = xasprintf("%s%s", *pattern == '/' ? "" : "/etc/", pattern);
+	AUTO(globfree) glob_t files = { 0 };
+	char included[256];
+
+	if (depth > MAX_INCLUDE_DEPTH || glob(absolute, 0, NULL, &files) != 0)
+		return;
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		AUTO_FD int fd = open(files.gl_pathv[i], O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+		AUTO_FREE char *text = NULL;
+
+		if (fd < 0 || file_read(fd, MAX_FILE_BYTES, &text, NULL) < 0)
+			doctor_skip_check(d, "a file that nftables.service loads cannot be read");
+		for (const char *at = text ?: ""; *(at += strspn(at, " \t\n"));
+		     at += strcspn(at, "\n")) {
+			if (strncmp(at, "table ", strlen("table ")) == 0)
+				check_table(d, files.gl_pathv[i], at);
+			else if (strncmp(at, "flush ruleset", strlen("flush ruleset")) == 0)
+				doctor_report(d, CAUSE_BOOT_FILE_FLUSHES, files.gl_pathv[i]);
+			else if (*at == 'i' && sscanf(at, "include \"%255[^\"\n]", included) == 1)
+				check_files(d, included, depth + 1);
+		}
+	}
+}
+
+int doctor_check_nftables_service(struct doctor *d, struct err *)
+{
+	AUTO_FREE char *file = find_boot_file();
+
+	if (file)
+		check_files(d, file, 0);
+
+	return 0;
+}

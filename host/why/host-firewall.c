@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-firewall - see host-firewall.h */
+#include "host/why/host-firewall.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "host/why/causes.h"
+#include "host/why/why.h"
+#include "lib/firewall/nft/table-names.h"
+
+bool is_strict_rpfilter_rule(const char *rules)
+{
+	return rules &&
+	       (strstr(rules, "fib saddr . iif ") || strstr(rules, "fib saddr . mark . iif "));
+}
+
+static bool diagnose_firewalld_setting(struct why *w, const char *verb, const char *it,
+				       const char *rule)
+{
+	const char *chain = w->packet.drop.chain;
+
+	if (fnmatch("filter_*_dnat", chain, 0) == 0)
+		return why_blame(w, CAUSE_FIREWALLD_STRICT_PORTS);
+	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr ")))
+		return strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->published
+			       ? why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD)
+			       : why_blame(w, CAUSE_FIREWALLD_RPFILTER, it, chain);
+
+	/* A base chain's last rule rejects what no zone has accepted.  Its others have conditions. */
+	return rule && strchr(chain, '_') == strrchr(chain, '_') &&
+	       strncmp(rule, "reject", strlen("reject")) != 0 && strcmp(rule, "drop") != 0 &&
+	       why_blame(w, CAUSE_FIREWALLD_OWN_RULE, verb, it, chain, rule);
+}
+
+bool diagnose_host_firewall(struct why *w, const char *verb, const char *it, const char *rule,
+			    const char *chain)
+{
+	const struct trace_drop *d = &w->packet.drop;
+	/* A filter may also accept the valid packets, and leave the others to the end of its chain. */
+	const bool is_end = d->policy || (rule && strcmp(rule, "drop") == 0);
+
+	if (strcmp(d->table, "firewalld") == 0)
+		return diagnose_firewalld_setting(w, verb, it, rule);
+
+	return w->is_service && w->published && !is_heddle_table(d->table) &&
+	       is_strict_rpfilter_rule(is_end ? chain : rule) &&
+	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, it);
+}

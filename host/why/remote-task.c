@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* remote-task - see remote-task.h */
+#include "host/why/remote-task.h"
+
+#include <string.h>
+
+#include "host/base/netd-request.h"
+#include "host/why/causes.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/kernel/host-settings.h"
+
+bool diagnose_silent_remote_task(struct why *w)
+{
+	const char *service = strchr(w->server.name, ' '); /* "service NAME" */
+	const char *to = cause_arg_ip(&w->dnat_ip);
+	AUTO_JSON json_t *whole = NULL;
+	const json_t *task, *ip;
+	size_t i, k;
+
+	if (!w->is_service || !service || !is_heddle_ifname(w->packet.out))
+		return false;
+	(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", service + 1),
+				NETD_REQUEST_MS, &whole, NULL);
+	json_array_foreach(json_object_get(whole, "tasks"), i, task)
+		json_array_foreach(json_object_get(task, "ips"), k, ip)
+			if (json_is_string(ip) && strcmp(json_string_value(ip), to) == 0)
+				return why_blame(w, CAUSE_REMOTE_TASK_SILENT,
+						 json_text(task, "node"), to);
+
+	return false;
+}

@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days pairs cluster-pairs underlays fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim days pairs cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -26,12 +26,18 @@ soak-cluster-pairs: deps-test
 	seed=$(or $(SEED),$$(date +%s)); echo "seed $$seed"; printf '%s\n' $(or $(CLUSTERS),0 1 2 3) | \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),1) -I % sh -c 'log=$(BUILD)/logs/cluster-pairs-$$0-%.log; \
 			tests/cluster-pairs/run.py --seed $$0 --cluster % >$$log 2>&1; status=$$?; echo "$$log: $$(tail -n 1 $$log)"; exit $$status' $$seed
-# The rows of tests/underlays/table.txt whose names match ROWS, JOBS at a time.  All of them run, also after a failure.
+# $(call run_rows,TABLE,FILE,JOBS): the rows of a table in tests/underlays whose names match ROWS.  All of them run, also after a failure.
+run_rows = awk '!/^\#/ && $$1 ~ /$(or $(value ROWS),.)/ { print $$1 }' tests/underlays/$(1) | \
+	HEDDLE_SLOW=1 HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),$(3)) -I % sh -c \
+		'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/underlays/$(2) 2>&1) || { echo "%: $$said"; exit 1; }; \
+		grep -hE "has a (known fault|stated limit):" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
 soak-underlays: deps-test
 	$(AGAIN) plugins heddle netd
-	awk '!/^#/ && $$1 ~ /$(or $(ROWS),.)/ { print $$1 }' tests/underlays/table.txt | HEDDLE_SLOW=1 HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
-		xargs -P $(or $(JOBS),4) -I % sh -c 'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/underlays/row.bats 2>&1) || \
-			{ echo "%: $$said"; exit 1; }; grep -h "has a known fault:" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
+	$(call run_rows,table.txt,row.bats,4)
+soak-profiles: deps-test
+	tests/lib/bin/fetch firewalld-2
+	$(AGAIN) plugins heddle netd
+	$(call run_rows,profiles.txt,profile.bats,2)
 soak-fuzz: fuzz
 soak-faults: test-full
 soak-sanitizers:

@@ -164,14 +164,14 @@ static void conn_append_output(struct conn *c, const void *data, size_t len)
  * Write errors are left for the watcher to find again, so that this call never frees the
  * connection.
  */
-int conn_send(struct conn *c, const uint8_t *msg, size_t len)
+int conn_send_with_limit(struct conn *c, const uint8_t *msg, size_t len, size_t limit)
 {
 	uint8_t head[LENGTH_LEN];
 	bool idle = c->out.len == 0;
 
 	if (!c->open || c->close_pending || c->finishing)
 		return -ENOTCONN;
-	if (c->out.len + LENGTH_LEN + len > CONN_UNSENT_MAX)
+	if (c->out.len + LENGTH_LEN + len > limit)
 		return -ENOBUFS;
 	put_le32(head, (uint32_t)len);
 	conn_append_output(c, head, LENGTH_LEN);
@@ -181,6 +181,11 @@ int conn_send(struct conn *c, const uint8_t *msg, size_t len)
 	conn_update_io_watcher(c);
 
 	return 0;
+}
+
+int conn_send(struct conn *c, const uint8_t *msg, size_t len)
+{
+	return conn_send_with_limit(c, msg, len, CONN_UNSENT_MAX);
 }
 
 size_t conn_send_queue_len(const struct conn *c)

@@ -88,6 +88,9 @@ void conn_mark_authenticated(struct conn *c);
 /* Return the loop time of the last complete message, or of the connection's creation. */
 double conn_last_message_time(const struct conn *c);
 
+/* As conn_send(), with a send queue of @limit bytes in place of CONN_UNSENT_MAX. */
+int conn_send_with_limit(struct conn *c, const uint8_t *msg, size_t len, size_t limit);
+
 /* Change the maximum length of received messages. */
 void conn_set_max_message_size(struct conn *c, uint32_t limit);
 

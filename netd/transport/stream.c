@@ -103,6 +103,20 @@ static struct stream *new_stream(struct streams *all, bool unauthenticated)
 
 /* ---- sending --------------------------------------------------------------------------- */
 
+/* The bytes that @s may queue.  A new node gets the digests of a large ledger in one burst. */
+static size_t get_stream_queue_limit(const struct stream *s)
+{
+	size_t others = 0;
+
+	for (const struct stream *at = s->all->list; at; at = at->next)
+		if (at != s)
+			others +=
+				at->waiting_bytes + (at->conn ? conn_send_queue_len(at->conn) : 0);
+
+	return STREAM_WAITING_BYTES +
+	       (others < STREAMS_BULK_BYTES ? STREAMS_BULK_BYTES - others : 0);
+}
+
 /* Return: 0; -ENOTCONN: keep it queued; another errno: drop it. */
 static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_t len)
 {
@@ -113,7 +127,7 @@ static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_
 	if (r < 0)
 		return r;
 	len = (size_t)r;
-	r = conn_send(s->conn, frame, len);
+	r = conn_send_with_limit(s->conn, frame, len, get_stream_queue_limit(s));
 	if (r < 0)
 		return r;
 	s->used = clock_ms();
@@ -158,7 +172,7 @@ static bool stream_enqueue_message(struct stream *s, const uint8_t *plain, size_
 {
 	struct stream_message *one;
 
-	if (s->waiting_bytes + len > STREAM_WAITING_BYTES)
+	if (s->waiting_bytes + len > get_stream_queue_limit(s))
 		return false;
 	one = xmalloc(sizeof(*one) + len);
 	one->next = NULL;

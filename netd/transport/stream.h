@@ -20,7 +20,8 @@ struct stream;
 struct streams;
 
 #define STREAMS_MAX	     128 /* concurrent streams, not counting unauthenticated ones */
-#define STREAM_WAITING_BYTES (1024 * 1024)
+#define STREAM_WAITING_BYTES (1024 * 1024)	/* that each stream may queue */
+#define STREAMS_BULK_BYTES   (16 * 1024 * 1024) /* more, for all streams together */
 
 struct streams_ops {
 	/* As channel_encrypt_message() and channel_build_first_hello(). */

@@ -275,33 +275,25 @@ static int cmp_set_entry_handles(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-struct chosen {
-	uint32_t handles[sizeof(((set_Want *)0)->ids.bytes) / ENTRY_DIGEST_LEN];
-	uint32_t n, at;
-};
-
-static bool set_entry_was_requested(void *ctx, uint32_t handle)
-{
-	struct chosen *c = ctx;
-
-	while (c->at < c->n && c->handles[c->at] < handle)
-		c->at++;
-
-	return c->at < c->n && c->handles[c->at] == handle;
-}
-
+/* The entries go out in the order of their handles, which has a grant's parent first. */
 static void handle_set_sync_want(struct set_sync *s, const struct origin *o, const set_Want *m)
 {
-	struct chosen c = { 0 };
+	uint32_t handles[sizeof(m->ids.bytes) / ENTRY_DIGEST_LEN] = { 0 }, n = 0;
+	struct stream_batch batch;
 
 	for (pb_size_t i = 0; i + ENTRY_DIGEST_LEN <= m->ids.size; i += ENTRY_DIGEST_LEN) {
-		uint32_t handle = digest_set_find(s->digests, get_le64(m->ids.bytes + i));
-
-		if (handle != DIGEST_SET_NONE)
-			c.handles[c.n++] = handle;
+		handles[n] = digest_set_find(s->digests, get_le64(m->ids.bytes + i));
+		n += handles[n] != DIGEST_SET_NONE;
 	}
-	qsort(c.handles, c.n, sizeof(c.handles[0]), cmp_set_entry_handles);
-	send_matching_set_entries(s, &o->from, set_entry_was_requested, &c);
+	qsort(handles, n, sizeof(handles[0]), cmp_set_entry_handles);
+	stream_batch_init(&batch, s->engine, &o->from);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct tlv tlv = s->ops->part(s->self, handles[i]);
+
+		if (i == 0 || handles[i] != handles[i - 1])
+			stream_batch_append(&batch, &tlv);
+	}
+	stream_batch_flush(&batch);
 }
 
 void set_sync_receive(struct set_sync *s, const struct origin *o, const struct tlv *tlv, ms_t now)

@@ -12,6 +12,7 @@
 #include "cli/commands.h"
 #include "cli/print/terminal-report.h"
 #include "host/base/netd-request.h"
+#include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -262,6 +263,7 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 		{ 0 },
 	};
 	AUTO_JSON json_t *before = NULL;
+	AUTO_JSON json_t *reply = NULL;
 	json_int_t endpoints;
 	int r;
 
@@ -272,9 +274,12 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 	if (force)
 		(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &before,
 					NULL);
-	r = netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, NULL, e);
+	r = netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, &reply,
+			      e);
 	if (r < 0)
 		return r;
+	if (json_object_get(reply, "warning"))
+		notice_warn("%s", json_text(reply, "warning"));
 	command_report_at_terminal(line, "This host has left the cluster.");
 	endpoints = json_integer_value(
 		json_object_get(json_object_get(before, "networks"), "endpoints"));

@@ -75,8 +75,9 @@ standard output is a terminal.
 	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this
 	host. If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the containers keep
 	running but are cut off, even after a new join, until you restart or reconnect them; *heddle doctor* lists them. The last node with the
-	cluster key also needs *-f*. A node that has had no response from the others since its last reboot cannot hand over its address
-	ranges. To free those ranges, run *node forget* on another node.
+	cluster key also needs *-f*. A node cannot hand over its address ranges if no other node is alive, or if none has responded since
+	its last reboot. The command then succeeds with a warning, which names the networks and the *node forget* that frees their ranges. If
+	netd's store cannot be written, the command fails and changes nothing, also with *-f*.
 
 *cluster status*
 	Show the holders of the cluster key, the next step of a key rotation, the nodes, and the findings of *heddle-doctor*(8) about the

@@ -460,6 +460,16 @@ WARN(UPDATE_DROPPED, NULL, ADVICE, "node {1} could not merge its update of netwo
 WARN(NETWORK_WITHOUT_IPV6, NULL, COMMAND, "{1}", "ip link show")
 NOTE(OVERLAY_FULL, NULL, ADVICE, "network {1} has no free address in {2} on any live node: {3} are in use or reserved",
      "Remove containers or services from it, or create it again with a larger subnet.")
+NOTE(OVERLAY_OWNER_LEFT, NULL, COMMAND,
+     "network {1} has no free address in {2} on any live node: node {3} has left the cluster without handing over its addresses",
+     "heddle node forget {4}")
+NOTE(LEDGER_SPACES, NULL, ADVICE, "this cluster has created {1} of the {2} overlay subnets that it can create in its lifetime",
+     "Reuse networks in place of creating new ones, or plan a move to a new cluster.")
+NOTE(LEDGER_SPACES_OLD_NODE, NULL, UPGRADE,
+     "this cluster has created {1} overlay subnets in its lifetime, and the release of node {3} can hold only {2}",
+     "Upgrade heddle on {3} and the other hosts, and restart heddle-netd.service there.")
+NOTE(LEDGER_ENTRIES, NULL, ADVICE, "the cluster's record of address ranges has {1} entries, and a new node cannot fetch more than {2}",
+     "Reuse networks and services in place of creating new ones, or plan a move to a new cluster.")
 NOTE(OVERLAY_QUARANTINED, NULL, ADVICE,
      "network {1} has no free address in {2}: {3} are in use or reserved, and {4} are in quarantine and return within {5} s; until "
      "then, only the node that released them can use them",

@@ -21,6 +21,8 @@ enum member_feature {
 	FEATURE_LAN_NAMES = 1 << 3,
 	/* Can carry the routing mesh's traffic for encrypted networks through WireGuard. */
 	FEATURE_PORT_ENCRYPTION = 1 << 4,
+	/* Holds more than 4,096 address spaces, and accepts a digest in place of many grants. */
+	FEATURE_LARGE_LEDGER = 1 << 5,
 };
 
 #endif

@@ -169,6 +169,8 @@ static int create_gossip_engine(struct cluster *c, struct err *e)
 	c->counts = endpoint_counts_new(c->engine);
 	c->remote_trace = remote_trace_new(c->engine);
 	c->wanted = desired_fdb_new(&self->identity.id, c->desired_fdb_callback);
+	blocks_set_space_lister(c->blocks,
+				(struct blocks_space_lister){ cluster_list_used_spaces, c });
 	definitions_set_cluster_key(c->definitions, self->cluster_key);
 	if ((r = engine_attach_module(c->engine, &rows_ops, c->rows, e)) < 0 ||
 	    (r = engine_attach_module(c->engine, &blocks_ops, c->blocks, e)) < 0 ||
@@ -291,19 +293,34 @@ static void clear_membership_state(struct cluster *c)
 	c->draining = false;
 }
 
-void cluster_end_membership(struct cluster *c)
+void cluster_erase_membership(struct cluster *c)
 {
 	struct err e = { 0 };
+	const int r = node_state_erase_from_store(c->d->store, &c->d->self, &e);
 
+	if (r < 0) {
+		(void)err_wrap(
+			&e, r,
+			"this node has left, but a restart would make it a member again: free "
+			"some disk space, and netd removes its records of the cluster");
+		if (!c->must_erase)
+			log_error("%s", e.msg);
+		c->retry_at = cluster_now_ms(c) + RETRY_MIN_MS;
+	}
+	c->must_erase = r < 0;
+	c->retry_error = e;
+	cluster_complete_leave_call(c, r < 0 ? &e : NULL);
+}
+
+void cluster_end_membership(struct cluster *c)
+{
 	cluster_stop_gossip(c, true);
 	cluster_update_underlay_members(c);
 	cluster_close_sockets(c);
 	cluster_tunnel_destroy(c->tunnel);
 	clear_membership_state(c);
 	c->left_at = cluster_now_ms(c);
-	if (node_state_erase_from_store(c->d->store, &c->d->self, &e) < 0)
-		log_error("cannot remove this node's records of the cluster: %s", e.msg);
-	cluster_complete_leave_call(c);
+	cluster_erase_membership(c);
 }
 
 /* ---- retries and restarts -------------------------------------------------- */

@@ -6,15 +6,22 @@
 #include <sodium.h>
 #include <time.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
+#include "netd/node/lmdb-store.h"
 #include "netd/tunnel/interface.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/secure/join-token.h"
+
+#define KEPT_SHOWN 8 /* networks and pools in a warning; further ones are only counted */
 
 /* Return: whether @call was refused, because another caller is waiting for a join. */
 static bool refuse_if_joining(const struct cluster *c, struct control_call *call)
@@ -150,6 +157,71 @@ static int check_can_leave_cluster(const struct cluster *c, bool force, struct e
 		"-f");
 }
 
+/* The store must take the grants of this node's ranges, and the end of its membership. */
+static int check_store_allows_leave(const struct cluster *c, struct err *e)
+{
+	const int r = store_test_write(c->d->store, e);
+
+	return r < 0 ? err_wrap(e, r,
+				"this node is still a member: free some disk space and try again, "
+				"or "
+				"stop netd and run heddle node forget on another host")
+		     : 0;
+}
+
+static bool has_other_member(const struct cluster *c)
+{
+	const struct members *t = engine_members(c->engine);
+
+	for (uint32_t i = 0; i < members_slot_count(t); i++) {
+		const struct member *m = members_at(t, i);
+
+		if (m->profile && m->state != MEMBER_LEFT &&
+		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+			return true;
+	}
+
+	return false;
+}
+
+static const char *explain_kept_ranges(const struct cluster *c)
+{
+	if (!blocks_recovery_is_done(c->blocks))
+		return "the other members have not confirmed them since netd started";
+
+	return members_alive_count(engine_members(c->engine)) == 1 ? "no other member is alive"
+								   : "the store cannot be written";
+}
+
+/* Return: a new warning that names where this node still owns ranges; NULL if nobody misses any. */
+static char *describe_kept_ranges(const struct cluster *c)
+{
+	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, engine_id(c->engine));
+	AUTO_JSON json_t *seen = json_object();
+	char list[KEPT_SHOWN * (DEFINITION_NAME_MAX + 16) + 32] = "", id[NODE_ID_TEXT];
+	const json_t *range;
+	size_t i;
+
+	if (json_array_size(kept) == 0 || !has_other_member(c))
+		return NULL;
+	json_array_foreach(kept, i, range) {
+		const char *network = json_string_value(json_object_get(range, "network"));
+		AUTO_FREE char *item = xasprintf("%s %s", network ? "network" : "pool",
+						 network ?: json_text(range, "space"));
+
+		if (!json_object_get(seen, item) && json_object_size(seen) < KEPT_SHOWN)
+			text_append(list, sizeof(list), ", ", "%s", item);
+		json_object_set_new(seen, item, json_true());
+	}
+	if (json_object_size(seen) > KEPT_SHOWN)
+		text_append(list, sizeof(list), " ", "and %zu more",
+			    json_object_size(seen) - KEPT_SHOWN);
+
+	return xasprintf("this node leaves without handing over its address ranges of %s, because "
+			 "%s. To free them, run on another host: heddle node forget %s",
+			 list, explain_kept_ranges(c), node_id_text(engine_id(c->engine), id));
+}
+
 static void handle_cluster_leave(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
@@ -158,7 +230,7 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 	int runs;
 
 	if (cluster_require_up(c, &e) < 0 || jn_get_bool(params, "force", &force, &e) < 0 ||
-	    check_can_leave_cluster(c, force, &e) < 0) {
+	    check_can_leave_cluster(c, force, &e) < 0 || check_store_allows_leave(c, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -167,10 +239,9 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 			c->users[i].leaving(c->users[i].ctx);
 	runs = blocks_donate_all_ranges(c->blocks, cluster_now_ms(c));
 	log_info("leaving: %d ranges of addresses passed to other nodes", runs);
-	if (!blocks_recovery_is_done(c->blocks))
-		log_warning("this node leaves without handing over its address ranges, because the "
-			    "other members have not confirmed them since netd started: run heddle "
-			    "node forget on another host to free them");
+	c->calls.leave_warning = describe_kept_ranges(c);
+	if (c->calls.leave_warning)
+		log_warning("%s", c->calls.leave_warning);
 	engine_leave_cluster(c->engine, cluster_now_ms(c));
 	c->phase = CLUSTER_LEAVING;
 	cluster_defer_leave_reply(c, call);

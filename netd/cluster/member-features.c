@@ -8,14 +8,17 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "netd/cluster/private.h"
+#include "overlay/blocks/grant-evidence.h"
 #include "overlay/members/member-profile.h"
 
 #define NAMES_SHOWN 4 /* in an error */
 
+_Static_assert(FEATURE_LARGE_LEDGER == EVIDENCE_FEATURE, "overlay/blocks reads this bit");
+
 uint32_t cluster_local_features(void)
 {
 	return FEATURE_NETWORK_CHANGES | FEATURE_SERVICE_OPTIONS | FEATURE_BLOCK_TCP |
-	       FEATURE_LAN_NAMES | FEATURE_PORT_ENCRYPTION;
+	       FEATURE_LAN_NAMES | FEATURE_PORT_ENCRYPTION | FEATURE_LARGE_LEDGER;
 }
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)

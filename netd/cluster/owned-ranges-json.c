@@ -1,47 +1,90 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* owned-ranges-json - list the ranges that nodes own as addresses, VNIs or subnets, for display */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/memory.h"
+#include "netd/model/network-change.h"
 #include "netd/model/network-def.h"
 #include "netd/cluster/private.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
-/* The network and subnet that a space belongs to. */
+/* A space, and the pool, or the network and subnet, that it belongs to. */
 struct space_info {
+	struct grant_id id;
 	char name[DEFINITION_NAME_MAX + 1];
 	bool is_subnet;
 	struct ip_net subnet;
 };
 
-static struct space_info describe_allocation_space(const struct cluster *c,
-						   const struct grant_id *space)
+struct space_list {
+	struct space_info *v; /* for free() */
+	size_t n, capacity;
+	bool is_partial; /* a network's definition is too new to read */
+};
+
+static struct space_info *append_space(struct space_list *l, const struct definition *d,
+				       const uint8_t id[GRANT_ID_LEN])
 {
-	struct space_info u = { .is_subnet = false };
+	l->v = array_grow(l->v, l->n, &l->capacity, sizeof(*l->v));
+	l->v[l->n] = (struct space_info){ .is_subnet = false };
+	memcpy(l->v[l->n].id.b, id, GRANT_ID_LEN);
+	memcpy(l->v[l->n].name, d->name, sizeof(d->name));
+
+	return &l->v[l->n++];
+}
+
+/* List the spaces that definitions refer to.  The ledger also has those of removed networks. */
+static struct space_list list_defined_spaces(const struct cluster *c)
+{
+	struct space_list l = { 0 };
 	struct definition d;
 
 	for (uint32_t at = 0; definitions_next_of_kind(c->definitions, DEFINITION_SPACE, &at, &d);)
-		if (d.body_len >= GRANT_ID_LEN && memcmp(d.body, space->b, GRANT_ID_LEN) == 0)
-			memcpy(u.name, d.name, sizeof(u.name));
+		if (d.body_len >= GRANT_ID_LEN)
+			(void)append_space(&l, &d, d.body);
 	for (uint32_t at = 0;
 	     definitions_next_of_kind(c->definitions, DEFINITION_NETWORK, &at, &d);) {
 		struct network_def def = { 0 };
 
-		if (network_def_parse(&d, &def, NULL) < 0)
-			continue;
-		for (size_t i = 0; i < def.net.n_subnets && i < NETWORK_DEF_SUBNETS; i++) {
-			if (!grant_id_equal(&def.spaces[i], space))
-				continue;
-			memcpy(u.name, d.name, sizeof(u.name));
-			u.is_subnet = true;
-			u.subnet = def.net.subnets[i].subnet;
+		l.is_partial |= network_def_parse(&d, &def, NULL) < 0 &&
+				network_def_parse_known_options(&d, &def, NULL) < 0;
+		for (size_t i = 0; def.net.scope == NETWORK_SWARM && i < def.net.n_subnets &&
+				   i < NETWORK_DEF_SUBNETS;
+		     i++) {
+			struct space_info *u = append_space(&l, &d, def.spaces[i].b);
+
+			u->is_subnet = true;
+			u->subnet = def.net.subnets[i].subnet;
 		}
 		network_def_clear(&def);
 	}
 
-	return u;
+	return l;
+}
+
+ssize_t cluster_list_used_spaces(void *ctx, struct grant_id **ret)
+{
+	const struct space_list l = list_defined_spaces(ctx);
+
+	*ret = xcalloc(l.n + 1, sizeof(**ret));
+	for (size_t i = 0; i < l.n; i++)
+		(*ret)[i] = l.v[i].id;
+	free(l.v);
+
+	return l.is_partial ? -1 : (ssize_t)l.n;
+}
+
+static bool has_frozen_range(const struct ledger *l)
+{
+	for (uint32_t i = 0; i < l->n_spaces; i++)
+		if (l->spaces[i].n_frozen > 0)
+			return true;
+
+	return false;
 }
 
 static json_t *owned_range_to_json(const struct space_info *u, const struct owned_range *run)
@@ -77,21 +120,20 @@ json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id 
 	const struct ledger *l = blocks_get_grant_ledger(c->blocks);
 	char node[NODE_ID_TEXT + NODE_NAME_MAX];
 	json_t *list = json_array();
+	struct space_list spaces = { 0 };
 
-	for (uint32_t i = 0; i < l->n_spaces; i++) {
-		const struct range_map *map = &l->spaces[i];
-		struct space_info u;
+	if (owner || has_frozen_range(l))
+		spaces = list_defined_spaces(c);
+	for (size_t i = 0; i < spaces.n; i++) {
+		const struct range_map *map = ledger_get_range_map(l, &spaces.v[i].id);
 
-		if (!owner && map->n_frozen == 0)
-			continue;
-		u = describe_allocation_space(c, &map->grants[0]->id);
-		for (uint32_t k = 0; k < map->n_runs; k++) {
+		for (uint32_t k = 0; map && k < map->n_runs; k++) {
 			const struct owned_range *run = &map->runs[k];
 			json_t *o;
 
 			if (owner ? !node_id_equal(range_owner(run), owner) : !run->frozen)
 				continue;
-			o = owned_range_to_json(&u, run);
+			o = owned_range_to_json(&spaces.v[i], run);
 			json_array_append_new(list, o);
 			if (owner)
 				continue;
@@ -103,6 +145,7 @@ json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id 
 								       engine_id(c->engine))));
 		}
 	}
+	free(spaces.v);
 
 	return list;
 }

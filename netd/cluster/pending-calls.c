@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* pending-calls - pending control calls, which wait for a join, leave or node.forget to finish */
+#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "netd/cluster/private.h"
 
@@ -47,15 +48,20 @@ void cluster_defer_leave_reply(struct cluster *c, struct control_call *call)
 	control_set_cancel_callback(call, on_leave_call_cancelled, c);
 }
 
-void cluster_complete_leave_call(struct cluster *c)
+void cluster_complete_leave_call(struct cluster *c, const struct err *failure)
 {
 	struct control_call *call = c->calls.leave;
+	AUTO_FREE char *warning = c->calls.leave_warning;
 
+	c->calls.leave_warning = NULL;
 	if (!call)
 		return;
 	c->calls.leave = NULL;
 	control_set_cancel_callback(call, NULL, NULL);
-	control_reply(call, NULL);
+	if (failure)
+		control_reply_error(call, failure);
+	else
+		control_reply(call, warning ? json_pack("{s:s}", "warning", warning) : NULL);
 }
 
 /* ---- node.forget ----------------------------------------------------------- */

@@ -117,6 +117,7 @@ struct cluster_counters {
 /* Control calls that wait for a join or leave to finish. */
 struct cluster_calls {
 	struct control_call *join, *leave;
+	char *leave_warning; /* for the reply to @leave; owned, or NULL */
 };
 
 struct forget_call {
@@ -273,7 +274,7 @@ struct cluster {
 	bool fresh;	  /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool forgotten, key_in_use, members_changed, seeds_are_due;
+	bool forgotten, key_in_use, members_changed, spaces_changed, seeds_are_due;
 	bool must_erase; /* this node has left, but the store still has its membership */
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
 	struct ev_timer split_brain_timer;
@@ -353,6 +354,8 @@ void cluster_stop_gossip(struct cluster *c, bool left);
 
 /* Stop permanently and erase the membership, because this node has left or was forgotten. */
 void cluster_end_membership(struct cluster *c);
+/* Its last step: erase the membership from the store.  After a failure, @c->retry_at is set. */
+void cluster_erase_membership(struct cluster *c);
 
 /*
  * Restart the engine because another process, a clone or the original, has this node's key.  This
@@ -589,6 +592,8 @@ json_t *cluster_local_node_json(const struct cluster *c); /* name and ID; works 
  * two nodes claim, each with its "node" and whether that is this one ("own").
  */
 json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id *owner);
+/* Implements struct blocks_space_lister; @ctx is the cluster. */
+ssize_t cluster_list_used_spaces(void *ctx, struct grant_id **ret);
 
 /* ---- pending-calls.c ----------------------------------------------------------------- */
 
@@ -603,7 +608,7 @@ void cluster_defer_forget_reply(struct cluster *c, struct control_call *call,
 				const struct node_id *id);
 /* Complete the pending join call.  @failure: NULL on success.  Return: whether there was one. */
 bool cluster_complete_join_call(struct cluster *c, const struct err *failure);
-void cluster_complete_leave_call(struct cluster *c);
+void cluster_complete_leave_call(struct cluster *c, const struct err *failure);
 void cluster_complete_forget_calls(struct cluster *c, const struct node_id *id);
 void cluster_fail_forget_calls(struct cluster *c);
 

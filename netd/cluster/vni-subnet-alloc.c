@@ -16,6 +16,7 @@
 #include "netd/node/daemon-context.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/definitions/definitions.h"
+#include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 
 #define LOG_AREA "networks"
@@ -257,9 +258,40 @@ static int64_t pool_index_of_subnet(const struct space_def *s, const struct ip_n
 
 /* ---- VNIs ---------------------------------------------------------------- */
 
-/* Turn an error of the blocks module into a message for the user.  @what: "VNIs" or "subnets". */
-static int explain_allocation_error(struct cluster *c, int r, const char *what, struct err *e)
+const struct member *cluster_find_range_owner(const struct cluster *c, const struct grant_id *space,
+					      enum member_state state)
 {
+	const struct range_map *map =
+		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(c)), space);
+	const struct member *best = NULL;
+	uint64_t most = 0;
+
+	for (uint32_t i = 0; map && i < map->n_runs; i++) {
+		const struct owned_range *run = &map->runs[i];
+		const struct member *m = cluster_find_member(c, range_owner(run));
+
+		if (m && m->state == state && (!best || run->last - run->first > most)) {
+			best = m;
+			most = run->last - run->first;
+		}
+	}
+
+	return best;
+}
+
+/* Turn an error of the blocks module into a message for the user.  @what: "VNIs" or "subnets". */
+static int explain_allocation_error(struct cluster *c, const struct space_def *s, int r,
+				    const char *what, struct err *e)
+{
+	const struct member *left = r == -EAGAIN ? cluster_find_range_owner(c, &s->id, MEMBER_LEFT)
+						 : NULL;
+	char id[NODE_ID_TEXT];
+
+	if (left)
+		return err_cni(e, CNI_E_AGAIN,
+			       "no live node has answered with free %s, and node %s has left the "
+			       "cluster without handing over its share: run heddle node forget %s",
+			       what, left->profile->name, node_id_text(&left->profile->id, id));
 	if (r == -EAGAIN && members_count(engine_members(cluster_gossip_engine(c))) == 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "all %s of the cluster's pools are in use, or were a minute ago: "
@@ -276,7 +308,7 @@ int cluster_alloc_vni(struct cluster *c, uint32_t *ret, struct err *e)
 	int r = load_allocation_space(c, VNI, &s, e);
 
 	if (r == 0)
-		r = explain_allocation_error(c,
+		r = explain_allocation_error(c, &s,
 					     blocks_alloc_address(cluster_block_allocator(c), &s.id,
 								  &number, cluster_now_ms(c), e),
 					     "VNIs", e);
@@ -302,7 +334,7 @@ int cluster_alloc_exact_vni(struct cluster *c, uint32_t vni, struct err *e)
 	if (r < 0 || !vni_to_pool_index(&s, vni, &number))
 		return r;
 
-	return explain_allocation_error(c,
+	return explain_allocation_error(c, &s,
 					blocks_alloc_exact_address(cluster_block_allocator(c),
 								   &s.id, number, cluster_now_ms(c),
 								   e),
@@ -352,7 +384,7 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 			       "larger: specify a subnet",
 			       largest, len);
 	while (r == 0) {
-		r = explain_allocation_error(c,
+		r = explain_allocation_error(c, &s,
 					     blocks_alloc_address(cluster_block_allocator(c), &s.id,
 								  &number, cluster_now_ms(c), e),
 					     "subnets", e);

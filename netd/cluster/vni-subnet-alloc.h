@@ -16,11 +16,13 @@
 #define NETD_VNI_SUBNET_ALLOC_H
 
 #include "lib/base/ip.h"
+#include "overlay/members/members.h"
 
 struct cluster;
 struct config;
 struct daemon;
 struct err;
+struct grant_id;
 
 /**
  * cluster_create_vni_subnet_pools() - create the spaces, if this node is the founder and has not done so yet
@@ -37,6 +39,13 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 int cluster_alloc_vni(struct cluster *c, uint32_t *ret, struct err *e);
 int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct ip_net *ret,
 			 struct err *e);
+
+/*
+ * Find the owner of a range of @space that is in @state, such as MEMBER_LEFT; of several, the one
+ * with the largest range.  Return: NULL if there is none.
+ */
+const struct member *cluster_find_range_owner(const struct cluster *c, const struct grant_id *space,
+					      enum member_state state);
 
 /* Allocate a specific VNI; succeeds if it is outside the space.  Return: as blocks_alloc_exact_address(). */
 int cluster_alloc_exact_vni(struct cluster *c, uint32_t vni, struct err *e);

@@ -12,8 +12,10 @@
 #include "lib/base/clock.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/memory.h"
+#include "netd/cluster/vni-subnet-alloc.h"
 #include "netd/networks/private.h"
 #include "overlay/blocks/distributed-ipam.h"
+#include "overlay/members/member-profile.h"
 
 static void add_ip(struct pool *used, const struct network_subnet *s, const struct ip_addr *ip)
 {
@@ -109,13 +111,18 @@ json_t *address_usage_json(const struct cluster_network *n)
 		return list;
 	for (size_t i = 0; i < n->def.net.n_subnets && get_range_map(n, i); i++) {
 		const struct address_usage u = address_usage_count(n, i);
+		const struct member *left =
+			cluster_find_range_owner(n->nets->c, &n->def.spaces[i], MEMBER_LEFT);
+		char id[NODE_ID_TEXT];
 
-		json_array_append_new(list, json_pack("{s:o, s:I, s:I, s:I, s:i}", "subnet",
-						      ip_net_json(&n->def.net.subnets[i].subnet),
-						      "inUse", (json_int_t)u.in_use, "available",
-						      (json_int_t)u.available, "quarantined",
-						      (json_int_t)u.quarantined,
-						      "quarantineSeconds", (int)u.quarantine_s));
+		json_array_append_new(
+			list, json_pack("{s:o, s:I, s:I, s:I, s:i, s:s*, s:s*}", "subnet",
+					ip_net_json(&n->def.net.subnets[i].subnet), "inUse",
+					(json_int_t)u.in_use, "available", (json_int_t)u.available,
+					"quarantined", (json_int_t)u.quarantined,
+					"quarantineSeconds", (int)u.quarantine_s, "leftOwner",
+					left ? left->profile->name : NULL, "leftOwnerId",
+					left ? node_id_text(&left->profile->id, id) : NULL));
 	}
 
 	return list;

@@ -18,6 +18,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
+#include "netd/cluster/vni-subnet-alloc.h"
 #include "netd/networks/private.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/members/member-profile.h"
@@ -224,25 +225,6 @@ static int retry_if_address_space_unknown(int r, struct err *e)
 		"this node has not learned yet which nodes own the network's address ranges");
 }
 
-/* Find a dead node that owns part of the subnet; NULL if there is none. */
-static const struct member *find_dead_owner(const struct cluster_network *n,
-					    const struct network_subnet *s)
-{
-	const struct range_map *map =
-		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
-				     subnet_address_space(n, s));
-
-	for (uint32_t i = 0; map && i < map->n_runs; i++) {
-		const struct member *m =
-			cluster_find_member(n->nets->c, range_owner(&map->runs[i]));
-
-		if (m && m->state == MEMBER_DEAD)
-			return m;
-	}
-
-	return NULL;
-}
-
 /*
  * Set @e to why no node has a free address.  Return: -ENOSPC; -EAGAIN for a moment if this node has
  * just joined the network, and cannot tell used from quarantined addresses yet.
@@ -251,10 +233,12 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 				    struct err *e)
 {
 	const bool has_rows = rows_initial_sync_is_done(cluster_gossip_rows(n->nets->c), &n->id);
-	const struct member *dead = find_dead_owner(n, s);
+	const struct grant_id *space = subnet_address_space(n, s);
+	const struct member *dead = cluster_find_range_owner(n->nets->c, space, MEMBER_DEAD);
+	const struct member *left = cluster_find_range_owner(n->nets->c, space, MEMBER_LEFT);
 	const size_t i = (size_t)(s - n->def.net.subnets);
 	struct address_usage u = { 0 };
-	char why[512] = "";
+	char why[640] = "", id[NODE_ID_TEXT];
 
 	if (has_rows) {
 		n->remote_quarantine_until[i] = n->denials[i].at + POOL_QUARANTINE_MS;
@@ -266,6 +250,12 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 			    " released addresses in quarantine, which "
 			    "return within %u s: try again then",
 			    u.quarantined, u.quarantine_s);
+	/* The host may have joined again with the same name. */
+	if (left)
+		text_append(why, sizeof(why), "",
+			    "; node %s has left the cluster without handing over its addresses: "
+			    "run heddle node forget %s",
+			    left->profile->name, node_id_text(&left->profile->id, id));
 	if (dead)
 		text_append(why, sizeof(why), "",
 			    "; the remaining addresses belong to node %s, which does not respond: "
@@ -394,6 +384,12 @@ void ipam_release_address(struct cluster_network *n, const struct ip_addr *ip)
 		(void)blocks_release_address(cluster_block_allocator(n->nets->c),
 					     subnet_address_space(n, s), subnet_offset_of_ip(s, ip),
 					     cluster_now_ms(n->nets->c));
+}
+
+void ipam_release_address_spaces(const struct cluster_network *n)
+{
+	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++)
+		blocks_release_space(cluster_block_allocator(n->nets->c), &n->def.spaces[i]);
 }
 
 static int mark_ip_used_in_allocator(struct cluster_network *n, const struct ip_addr *ip,

@@ -454,6 +454,15 @@ int store_flush(struct store *s, struct err *e)
 	return s->pending ? store_commit(s, NULL, e) : 0;
 }
 
+int store_test_write(struct store *s, struct err *e)
+{
+	struct store_change probe = { .removed = false };
+
+	store_make_key(&probe.key, TABLE_META, probe_key, sizeof(probe_key));
+
+	return store_commit(s, &probe, e);
+}
+
 static int store_try_clear(struct store *s, uint8_t table)
 {
 	MDB_val k = { .mv_size = 1, .mv_data = &table }, v;

@@ -98,6 +98,9 @@ int store_each(struct store *s, enum store_table table,
 /* Write the pending changes now.  Return: 0, or as store_put(); they then remain pending. */
 int store_flush(struct store *s, struct err *e);
 
+/* Make a durable write that changes no table, to test the disk.  Return: 0, or as store_put(). */
+int store_test_write(struct store *s, struct err *e);
+
 /* Remove all keys of a table, durably.  Return: 0, or as store_put(). */
 int store_clear_table(struct store *s, enum store_table table, struct err *e);
 

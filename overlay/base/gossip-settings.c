@@ -32,6 +32,7 @@ const struct settings settings_default = {
 	.confirm_sends = 1,
 	.gossip_rate = 21000,
 	.dead_probe = 5 * 1000,
+	.evidence_grants = 1024,
 };
 
 const struct settings settings_swim = {

@@ -36,7 +36,8 @@ struct settings {
 	unsigned int retransmit;    /* an item is sent retransmit * ceil(log10(n + 1)) times */
 	unsigned int confirm_sends; /* transmissions of a suspicion's confirmation */
 	uint32_t gossip_rate;	    /* bytes per second of gossip-only datagrams */
-	ms_t dead_probe; /* longest interval of pings to dead members; heals partitions */
+	ms_t dead_probe;	  /* longest interval of pings to dead members; heals partitions */
+	uint32_t evidence_grants; /* more are replaced by their digest: grant-evidence.h */
 };
 
 /* The defaults of the product. */

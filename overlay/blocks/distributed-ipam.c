@@ -17,49 +17,20 @@
 #include "overlay/members/broadcast-queue.h"
 
 #define BROADCAST_SENDS	       4 /* gossip retransmit limit; anti-entropy repairs losses */
+#define BROADCAST_BULK	       1024 /* from this length of the queue, received grants are not gossiped */
 #define BROADCAST_FIRST_FANOUT 3 /* initial gossip fan-out */
 
-/* ---- node id sets ---------------------------------------------------------- */
-
-static uint32_t id_set_lower_bound(const struct id_set *s, const struct node_id *id)
-{
-	uint32_t low = 0, high = s->n;
-
-	while (low < high) {
-		uint32_t mid = low + (high - low) / 2;
-
-		if (node_id_cmp(&s->v[mid], id) < 0)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-
-	return low;
-}
-
-bool id_set_has(const struct id_set *s, const struct node_id *id)
-{
-	uint32_t at = id_set_lower_bound(s, id);
-
-	return at < s->n && node_id_equal(&s->v[at], id);
-}
-
-void id_set_add(struct id_set *s, const struct node_id *id)
-{
-	uint32_t at = id_set_lower_bound(s, id);
-
-	if (at < s->n && node_id_equal(&s->v[at], id))
-		return;
-	if (s->n == s->cap) {
-		s->cap = s->cap ? 2 * s->cap : 16;
-		s->v = xreallocarray(s->v, s->cap, sizeof(*s->v));
-	}
-	memmove(s->v + at + 1, s->v + at, (s->n - at) * sizeof(*s->v));
-	s->v[at] = *id;
-	s->n++;
-}
-
 /* ---- spaces ---------------------------------------------------------------- */
+
+/* The local allocator state of a space, or NULL if this node has not used the space. */
+static struct space *find_address_space(const struct blocks *b, const struct grant_id *id)
+{
+	for (uint32_t i = 0; i < b->n_spaces; i++)
+		if (grant_id_equal(&b->spaces[i].id, id))
+			return &b->spaces[i];
+
+	return NULL;
+}
 
 /* Local allocator state for a space in the ledger, created on first use. */
 static int get_or_create_address_space(struct blocks *b, const struct grant_id *id,
@@ -69,12 +40,9 @@ static int get_or_create_address_space(struct blocks *b, const struct grant_id *
 
 	if (!map)
 		return err_sys(e, ENOENT, "unknown address space");
-	for (uint32_t i = 0; i < b->n_spaces; i++) {
-		if (grant_id_equal(&b->spaces[i].id, id)) {
-			*ret = &b->spaces[i];
-			return 0;
-		}
-	}
+	*ret = find_address_space(b, id);
+	if (*ret)
+		return 0;
 	b->spaces = xreallocarray(b->spaces, b->n_spaces + 1, sizeof(*b->spaces));
 	*ret = &b->spaces[b->n_spaces++];
 	**ret = (struct space){ .id = *id,
@@ -89,6 +57,64 @@ struct space *blocks_get_address_space(struct blocks *b, const struct grant_id *
 	struct space *s;
 
 	return get_or_create_address_space(b, id, &s, NULL) == 0 ? s : NULL;
+}
+
+void blocks_release_space(struct blocks *b, const struct grant_id *space)
+{
+	struct space *s = find_address_space(b, space);
+
+	if (!s)
+		return;
+	pool_clear(&s->pool);
+	*s = b->spaces[--b->n_spaces];
+}
+
+void blocks_set_space_lister(struct blocks *b, struct blocks_space_lister lister)
+{
+	b->lister = lister;
+}
+
+size_t blocks_list_used_spaces(const struct blocks *b, uint32_t **ret)
+{
+	const struct ledger *l = &b->ledger;
+	struct grant_id *ids = NULL;
+	const ssize_t listed = b->lister.list ? b->lister.list(b->lister.ctx, &ids) : -1;
+	const size_t most = listed < 0 ? l->n_spaces : (size_t)listed;
+	size_t n = 0;
+
+	*ret = xcalloc(most + 1, sizeof(**ret));
+	for (size_t i = 0; i < most; i++) {
+		const struct range_map *map = listed < 0 ? &l->spaces[i]
+							 : ledger_get_range_map(l, &ids[i]);
+
+		if (map)
+			(*ret)[n++] = (uint32_t)(map - l->spaces);
+	}
+	free(ids);
+
+	return n;
+}
+
+void blocks_request_unknown_owners(struct blocks *b, ms_t now)
+{
+	struct members *t = engine_members(b->engine);
+	uint32_t *spaces;
+	const size_t n = blocks_list_used_spaces(b, &spaces);
+	struct peer from;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct range_map *map = &b->ledger.spaces[spaces[i]];
+
+		/* A single address is most likely a VIP, whose owner is no node. */
+		for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs;
+		     run++)
+			if (run->first < run->last &&
+			    members_find(t, range_owner(run)) == MEMBER_NONE &&
+			    !ledger_owner_is_forgotten(&b->ledger, run->by) &&
+			    members_pick_random_alive(t, 1, NULL, &from) == 1)
+				engine_request_member(b->engine, &from, range_owner(run), now);
+	}
+	free(spaces);
 }
 
 const uint8_t *blocks_own_public_key(const struct blocks *b)
@@ -156,14 +182,16 @@ int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_
 			     &handle);
 	if (r < 0)
 		return r;
-	blocks_gossip_ledger_entry(b, handle, now);
+	/* A new node fetches the whole ledger, which the other members have already. */
+	if (from == 0 || broadcast_queue_length(engine_broadcast_queue(b->engine)) < BROADCAST_BULK)
+		blocks_gossip_ledger_entry(b, handle, now);
 	range_request_cache_reply(b, handle);
 	if (mine_from_another) {
 		recovery_mark_disk_stale(b, now);
 		blocks_emit_event(b, EVENT_BLOCKS_RESTORED, NULL, NULL, now);
 	}
 	in = b->ledger.entries[handle].grant;
-	s = blocks_get_address_space(b, &more.space);
+	s = find_address_space(b, &more.space);
 	if (s) {
 		evict_lost_addresses(b, s, now);
 		range_request_on_grant(b, s, in, now);
@@ -202,6 +230,20 @@ int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct s
 
 /* ---- engine hooks ---------------------------------------------------------- */
 
+/* Gossip and anti-entropy repeat grants, and a signature takes far longer to check than this. */
+static bool is_known_grant(const struct blocks *b, const struct tlv *tlv)
+{
+	struct grant *grant;
+	uint32_t handle;
+
+	if (grant_parse(NULL, tlv->body, tlv->len, &grant) < 0)
+		return false;
+	handle = ledger_find_grant_or_forget(&b->ledger, &grant->id);
+	grant_free(grant);
+
+	return handle != DIGEST_SET_NONE;
+}
+
 static void blocks_receive_tlv(void *self, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	struct blocks *b = self;
@@ -210,6 +252,8 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 
 	switch (tlv->kind) {
 	case TLV_GRANT:
+		if (is_known_grant(b, tlv))
+			break;
 		r = grant_parse(engine_env(b->engine), tlv->body, tlv->len, &grant);
 		if (r == 0)
 			(void)blocks_apply_grant(b, grant, node_id_short(&o->from.id), now);
@@ -344,6 +388,7 @@ void blocks_free(struct blocks *b)
 		pool_clear(&b->spaces[i].pool);
 	free(b->spaces);
 	free(b->recovery_acks.from.v);
+	free(b->evidence_due.v);
 	free(b->gained);
 	takeover_clear(b);
 	set_sync_clear(&b->sync);
@@ -569,30 +614,22 @@ int blocks_release_address(struct blocks *b, const struct grant_id *space, uint6
 
 /* ---- operator commands ----------------------------------------------------- */
 
-/* Call @what for each range this node owns in @space, or in all spaces if it is NULL. */
-static int for_each_owned_range(struct blocks *b, const struct grant_id *space,
+/* Call @what for each range that this node owns in @map.  Return: the sum of the results. */
+static int for_each_owned_range(struct blocks *b, const struct range_map *map,
 				int (*what)(struct blocks *b, const struct owned_range *run,
 					    ms_t now),
 				ms_t now)
 {
-	const struct ledger *l = &b->ledger;
+	struct owned_range run;
+	uint64_t at = 0;
 	int done = 0;
 
-	for (uint32_t i = 0; i < l->n_spaces; i++) {
-		const struct range_map *map = &l->spaces[i];
-
-		if (space && !grant_id_equal(&map->grants[0]->id, space))
-			continue;
-		for (uint64_t at = 0; at <= range_map_last(map);) {
-			struct owned_range run = *range_map_lookup(map, at);
-
-			if (node_id_equal(range_owner(&run), engine_id(b->engine)))
-				done += what(b, &run, now);
-			if (run.last == range_map_last(map))
-				break;
-			at = run.last + 1;
-		}
-	}
+	do {
+		run = *range_map_lookup(map, at);
+		if (node_id_equal(range_owner(&run), engine_id(b->engine)))
+			done += what(b, &run, now);
+		at = run.last + 1;
+	} while (run.last != range_map_last(map));
 
 	return done;
 }
@@ -608,14 +645,16 @@ static int unfreeze_address_range(struct blocks *b, const struct owned_range *ru
 int blocks_unfreeze_own_ranges(struct blocks *b, const struct grant_id *space, ms_t now,
 			       struct err *e)
 {
-	if (!ledger_get_range_map(&b->ledger, space))
+	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
+
+	if (!map)
 		return err_sys(e, ENOENT, "unknown address space");
 	if (!b->ready)
 		return err_msg(e, EBUSY,
 			       "cannot settle addresses until the other members have confirmed "
 			       "which ones this node owns");
 
-	return for_each_owned_range(b, space, unfreeze_address_range, now);
+	return for_each_owned_range(b, map, unfreeze_address_range, now);
 }
 
 static int donate_address_range(struct blocks *b, const struct owned_range *run, ms_t now)
@@ -644,5 +683,14 @@ static int donate_address_range(struct blocks *b, const struct owned_range *run,
 
 int blocks_donate_all_ranges(struct blocks *b, ms_t now)
 {
-	return for_each_owned_range(b, NULL, donate_address_range, now);
+	uint32_t *spaces;
+	const size_t n = blocks_list_used_spaces(b, &spaces);
+	int done = 0;
+
+	for (size_t i = 0; i < n; i++)
+		done += for_each_owned_range(b, &b->ledger.spaces[spaces[i]], donate_address_range,
+					     now);
+	free(spaces);
+
+	return done;
 }

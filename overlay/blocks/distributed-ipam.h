@@ -32,6 +32,8 @@
 #ifndef OVERLAY_DISTRIBUTED_IPAM_H
 #define OVERLAY_DISTRIBUTED_IPAM_H
 
+#include <sys/types.h>
+
 #include "overlay/blocks/grant-ledger.h"
 #include "overlay/base/module.h"
 #include "overlay/blocks/address-pool.h"
@@ -57,6 +59,28 @@ extern const struct module_ops blocks_ops;
 /* For engine_attach_module(e, &blocks_ops, b). */
 struct blocks *blocks_new(struct gossip_engine *e);
 void blocks_free(struct blocks *b);
+
+/*
+ * The ledger keeps the spaces of removed networks.  @list puts the ids of the other spaces into
+ * @ret, for free(), and returns how many; -1 if it cannot tell.  Only ranges of those spaces are
+ * handed over by a leave, and claimed by a successor.
+ */
+struct blocks_space_lister {
+	ssize_t (*list)(void *ctx, struct grant_id **ret);
+	void *ctx;
+};
+
+/* Without this call, all spaces count as used. */
+void blocks_set_space_lister(struct blocks *b, struct blocks_space_lister lister);
+
+/* The list of used spaces has grown: claim what this node has inherited in them. */
+void blocks_on_space_used(struct blocks *b, ms_t now);
+
+/* Free the local state of a space in which this node has no addresses in use any more. */
+void blocks_release_space(struct blocks *b, const struct grant_id *space);
+
+/* Ask a member for the owners of ranges that are not in the table: they may have left long ago. */
+void blocks_request_unknown_owners(struct blocks *b, ms_t now);
 
 /* Call after all records are restored and the engine has started. */
 void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now);
@@ -200,7 +224,10 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 int blocks_unfreeze_own_ranges(struct blocks *b, const struct grant_id *space, ms_t now,
 			       struct err *e);
 
-/* Graceful leave: donate all usable ranges to live members.  Return: how many were donated. */
+/*
+ * Graceful leave: donate all usable ranges to live members.  Return: how many were donated.  The
+ * others still belong to this node in the ledger.
+ */
 int blocks_donate_all_ranges(struct blocks *b, ms_t now);
 
 #endif

@@ -8,7 +8,6 @@
 
 #include "overlay/members/gossip-engine.h"
 #include "overlay/members/members.h"
-#include "overlay/members/stream-batch.h"
 
 void ledger_init(struct ledger *l, struct gossip_engine *engine)
 {
@@ -73,11 +72,12 @@ static int ledger_persist_record(struct ledger *l, const struct record *r, enum 
 
 struct range_map *ledger_get_range_map(const struct ledger *l, const struct grant_id *space)
 {
-	for (uint32_t i = 0; i < l->n_spaces; i++)
-		if (grant_id_equal(&l->spaces[i].grants[0]->id, space))
-			return &l->spaces[i];
+	const uint32_t root = ledger_find_grant_or_forget(l, space);
+	const struct grant *grant = root == DIGEST_SET_NONE ? NULL : l->entries[root].grant;
 
-	return NULL;
+	return grant && grant_id_equal(&grant->body.space, space)
+		       ? &l->spaces[l->entries[root].space]
+		       : NULL;
 }
 
 /*
@@ -198,20 +198,18 @@ static int store_grant(struct ledger *l, const struct grant *grant, enum durabil
 	return ledger_persist_record(l, &r, how);
 }
 
-int ledger_persist_grant_chain(struct ledger *l, uint32_t handle)
+/* A durable write includes all records that were stored before it. */
+int ledger_persist_grants(struct ledger *l)
 {
-	struct ledger_entry *e = &l->entries[handle];
+	uint32_t end = l->n;
 	int r = 0;
 
-	if (e->durable)
-		return 0;
-	if (!grant_is_root(e->grant))
-		r = ledger_persist_grant_chain(l,
-					       ledger_find_grant_or_forget(l,
-									   &e->grant->body.parent));
+	while (end > l->n_durable && !l->entries[end - 1].grant)
+		end--;
+	if (end > l->n_durable)
+		r = store_grant(l, l->entries[end - 1].grant, STORE_DURABLE);
 	if (r == 0)
-		r = store_grant(l, e->grant, STORE_DURABLE);
-	e->durable = r == 0;
+		l->n_durable = l->n;
 
 	return r;
 }
@@ -233,11 +231,6 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 		*ret = ledger_find_grant_or_forget(l, &grant->id);
 	if (r == 0)
 		ledger_grow(l);
-
-	/* Persist ancestors first, so that a crash cannot orphan a grant. */
-	if (r == 0 && how && *how == STORE_DURABLE && !grant_is_root(grant))
-		r = ledger_persist_grant_chain(l,
-					       ledger_find_grant_or_forget(l, &grant->body.parent));
 	if (r == 0 && how)
 		r = store_grant(l, grant, *how);
 	if (r == 0)
@@ -247,10 +240,12 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 		grant_free(grant);
 		return r == -EINVAL ? -EPERM : r;
 	}
-	l->n_spaces += !space;
-	handle =
-		ledger_append(l, (struct ledger_entry){ .grant = grant,
-							.durable = !how || *how == STORE_DURABLE });
+	if (!space)
+		space = &l->spaces[l->n_spaces++];
+	handle = ledger_append(l, (struct ledger_entry){ .grant = grant,
+							 .space = (uint32_t)(space - l->spaces) });
+	if (!how || *how == STORE_DURABLE)
+		l->n_durable = l->n;
 	if (node_id_equal(&grant->by, engine_id(l->engine)) &&
 	    grant->body.sequence > l->own_sequence)
 		l->own_sequence = grant->body.sequence;
@@ -389,8 +384,16 @@ void ledger_restore_record(struct ledger *l, const struct record *r)
 
 	if (r->kind == RECORD_FORGET && forget_parse_record(env, r->value, r->len, &f) == 0)
 		(void)insert_forget_entry(l, &f, NULL, NULL);
-	if (r->kind != RECORD_GRANT || grant_parse(env, r->value, r->len, &grant) < 0)
+	/*
+	 * A grant's signature was checked before it was stored; to check thousands again would delay
+	 * a start.  The id proves that the signed bytes are unchanged.
+	 */
+	if (r->kind != RECORD_GRANT || grant_parse(NULL, r->value, r->len, &grant) < 0)
 		return;
+	if (r->key_len != GRANT_ID_LEN || memcmp(r->key, grant->id.b, GRANT_ID_LEN) != 0) {
+		grant_free(grant);
+		return;
+	}
 	if (l->n_restored == l->cap_restored) {
 		l->cap_restored = l->cap_restored ? 2 * l->cap_restored : 64;
 		l->restored = xreallocarray(l->restored, l->cap_restored, sizeof(struct grant *));
@@ -452,35 +455,4 @@ void ledger_sync_init(struct set_sync *s, const struct ledger *l)
 					    .part = ledger_entry_tlv_cb };
 
 	set_sync_init(s, l->engine, &ops, &l->digests, l);
-}
-
-void ledger_send_grant_chains(struct ledger *l, const struct peer *to, ledger_filter_fn wanted,
-			      void *ctx, const struct tlv_writer *end)
-{
-	struct tlv_reader last = { .at = end->buf, .end = end->buf + end->len };
-	uint8_t *digests = xcalloc(l->n, 1);
-	struct stream_batch o;
-	struct tlv tlv;
-
-	/*
-	 * Select the wanted grants, their ancestors, and all forgets (they authorize successors).
-	 */
-	for (uint32_t i = l->n; i-- > 0;) {
-		const struct ledger_entry *e = &l->entries[i];
-
-		digests[i] |= e->forget || wanted(ctx, i, e);
-		if (digests[i] && e->grant && !grant_is_root(e->grant))
-			digests[ledger_find_grant_or_forget(l, &e->grant->body.parent)] = 1;
-	}
-	stream_batch_init(&o, l->engine, to);
-	for (uint32_t i = 0; i < l->n; i++) {
-		if (digests[i]) {
-			tlv = ledger_entry_as_tlv(&l->entries[i]);
-			stream_batch_append(&o, &tlv);
-		}
-	}
-	while (tlv_next(&last, &tlv) > 0)
-		stream_batch_append(&o, &tlv);
-	stream_batch_flush(&o);
-	free(digests);
 }

@@ -15,14 +15,16 @@
 #include "overlay/blocks/range-map.h"
 #include "overlay/members/set-anti-entropy.h"
 
-#define LEDGER_SPACES 4096 /* limit; further spaces are rejected */
+#define LEDGER_SPACES 262144 /* limit; further spaces are rejected */
+/* The digests of so many entries fill a stream's queue, so a new node cannot fetch more. */
+#define LEDGER_ENTRIES 2000000
 
 struct gossip_engine;
 
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
 	struct forget *forget;
-	bool durable;	 /* known to be persisted */
+	uint32_t space;	 /* of a grant: its index in the ledger's @spaces */
 	bool is_history; /* a forget of a generation that was never in the member table */
 };
 
@@ -34,6 +36,7 @@ struct ledger {
 	uint32_t *forgets;	   /* handles of the forget entries */
 	struct grant **restored;   /* grants loaded from disk, not yet sorted */
 	uint32_t n_spaces, cap_spaces, n, cap, n_forgets, n_restored, cap_restored;
+	uint32_t n_durable;    /* the grants with lower handles are known to be on disk */
 	uint64_t own_sequence; /* highest sequence number this node has signed */
 };
 
@@ -43,7 +46,7 @@ void ledger_clear(struct ledger *l);
 /**
  * ledger_add_grant() - validate, store and add a grant
  * @grant: always consumed
- * @how: with STORE_DURABLE, the grant and its ancestors are on disk on return
+ * @how: with STORE_DURABLE, the grant and all earlier ones are on disk on return
  * @ret: its handle, also set on -EEXIST; may be NULL
  *
  * Return: as range_map_add_grant(); -ENOSPC if there are too many spaces; or the error from
@@ -51,8 +54,8 @@ void ledger_clear(struct ledger *l);
  */
 int ledger_add_grant(struct ledger *l, struct grant *grant, enum durability how, uint32_t *ret);
 
-/* Persist a known grant and its ancestors.  Return: 0, or the error from store(). */
-int ledger_persist_grant_chain(struct ledger *l, uint32_t handle);
+/* Persist all grants that were stored lazily.  Return: 0, or the error from store(). */
+int ledger_persist_grants(struct ledger *l);
 
 /* As ledger_add_grant(), for a forget.  -EEXIST if it is known in this or a higher state. */
 int ledger_add_forget(struct ledger *l, const struct forget *forget, enum durability how,
@@ -122,15 +125,5 @@ bool ledger_append_entry_tlv(const struct ledger_entry *e, struct tlv_writer *w)
 
 /* Set up anti-entropy (TLV_COMPARE, TLV_HAVE, TLV_WANT). */
 void ledger_sync_init(struct set_sync *s, const struct ledger *l);
-
-/* Selects the entries to send. */
-typedef bool (*ledger_filter_fn)(void *ctx, uint32_t handle, const struct ledger_entry *e);
-
-/**
- * ledger_send_grant_chains() - send grants with their ancestors, so that the receiver can verify them
- * @end: parts to append after the last entry
- */
-void ledger_send_grant_chains(struct ledger *l, const struct peer *to, ledger_filter_fn wanted,
-			      void *ctx, const struct tlv_writer *end);
 
 #endif

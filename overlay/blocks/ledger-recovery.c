@@ -11,6 +11,7 @@
  */
 
 #include "overlay/blocks/block.pb.h"
+#include "overlay/blocks/grant-evidence.h"
 #include "overlay/blocks/private.h"
 #include "overlay/members/gossip-engine.h"
 #include "overlay/base/event.h"
@@ -146,11 +147,19 @@ void recovery_mark_disk_stale(struct blocks *b, ms_t now)
 }
 
 /*
- * Never while a forget of this node is pending.  A committed one is fine: grant_is_usable()
- * excludes the ranges that went to the successor.
+ * Never while a member's evidence differs from this node's, or a forget of this node is pending.  A
+ * committed one is fine: grant_is_usable() excludes the ranges that went to the successor.
  */
 static bool stored_ledger_is_trusted(const struct blocks *b)
 {
+	const struct members *t = engine_members(b->engine);
+
+	for (uint32_t i = 0; i < b->evidence_due.n; i++) {
+		const uint32_t slot = members_find(t, &b->evidence_due.v[i]);
+
+		if (slot != MEMBER_NONE && member_must_reply_to_recovery(b, members_at(t, slot)))
+			return false;
+	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		const struct forget *f = b->ledger.entries[b->ledger.forgets[i]].forget;
 
@@ -190,9 +199,9 @@ static void send_recovery_requests(struct blocks *b)
 /* Persist all grants first: the next process may skip recovery (BLOCKS_SAME_BOOT). */
 static void finish_ledger_recovery(struct blocks *b, ms_t now)
 {
-	for (uint32_t i = 0; i < b->ledger.n; i++)
-		if (b->ledger.entries[i].grant && ledger_persist_grant_chain(&b->ledger, i) < 0)
-			return;
+	if (ledger_persist_grants(&b->ledger) < 0)
+		return;
+	b->evidence_due.n = 0;
 	b->ready = true;
 	b->disk_is_stale = false;
 	blocks_emit_event(b, EVENT_BLOCKS_READY, NULL, NULL, now);
@@ -232,39 +241,17 @@ bool blocks_trust_stored_ledger(struct blocks *b, ms_t now)
 
 /* ---- responder ------------------------------------------------------------- */
 
-/* The requester also gets the grants of forgotten nodes, since it may be their successor. */
-struct recovery_query {
-	const struct ledger *ledger;
-	struct node_id who;
-};
-
-static bool is_requester_or_forgotten(const struct recovery_query *q, const struct node_id *id)
-{
-	return node_id_equal(id, &q->who) || ledger_is_forgotten(q->ledger, id, 0, false);
-}
-
-static bool recovery_reply_filter(void *ctx, uint32_t, const struct ledger_entry *e)
-{
-	const struct recovery_query *q = ctx;
-
-	return e->grant && (is_requester_or_forgotten(q, &e->grant->by) ||
-			    is_requester_or_forgotten(q, &e->grant->body.to));
-}
-
 static void handle_recovery_request(struct blocks *b, const struct origin *o, uint32_t number)
 {
-	struct recovery_query q = { .ledger = &b->ledger, .who = o->from.id };
 	block_RecoveryReply met = { .nonce = number, .view_hash = membership_view_hash(b) };
-	uint8_t buf[128];
-	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	uint32_t pending;
 
 	met.roots.size = (pb_size_t)engine_write_short_digests(b->engine, &o->from.id, number,
 							       met.roots.bytes,
 							       sizeof(met.roots.bytes));
 	met.members = count_required_members(b, &b->recovery_acks.from, &pending);
-	if (tlv_put_protobuf(&w, TLV_RECOVERY_REPLY, block_RecoveryReply_fields, &met))
-		ledger_send_grant_chains(&b->ledger, &o->from, recovery_reply_filter, &q, &w);
+	evidence_send_reply(&b->ledger, &o->from, &o->from.id, TLV_RECOVERY_REPLY,
+			    block_RecoveryReply_fields, &met, &met.evidence);
 }
 
 static void handle_recovery_reply(struct blocks *b, const struct origin *o,
@@ -278,6 +265,11 @@ static void handle_recovery_reply(struct blocks *b, const struct origin *o,
 	engine_compare_short_digests(b->engine, o, m->nonce, m->roots.bytes, m->roots.size, now);
 	if (m->members > b->max_members_reported)
 		b->max_members_reported = m->members;
+	if (!evidence_is_complete(&b->ledger, engine_id(b->engine), m->evidence)) {
+		id_set_add(&b->evidence_due, &o->from.id);
+		return;
+	}
+	id_set_remove(&b->evidence_due, &o->from.id);
 	if (ack_set_add(b, &b->recovery_acks, &o->from.id, m->view_hash) &&
 	    blocks_pending_recovery_replies(b) == 0)
 		finish_ledger_recovery(b, now);

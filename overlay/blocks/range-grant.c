@@ -119,7 +119,7 @@ int grant_parse(const struct env *env, const uint8_t *bytes, size_t len, struct 
 	inner = pb_istream_from_buffer(s.grant.bytes, s.grant.size);
 	if (!pb_decode(&inner, block_Grant_fields, &m) || !grant_body_from_protobuf(&m, &body))
 		return -EBADMSG;
-	if (!env->ops->verify(env->ctx, m.signer, s.grant.bytes, s.grant.size, s.signature))
+	if (env && !env->ops->verify(env->ctx, m.signer, s.grant.bytes, s.grant.size, s.signature))
 		return -EKEYREJECTED;
 
 	*ret = grant_alloc(&s, &m, &body, bytes, len);

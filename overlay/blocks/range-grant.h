@@ -74,7 +74,7 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
 
 /**
  * grant_parse() - decode a grant and verify its signature
- * @env: provides verify()
+ * @env: provides verify(); NULL: the signature is not checked
  * @ret: a new grant; release it with grant_free()
  *
  * Whether the signer owned the range is checked later, by range_map_check_grant().

@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "overlay/blocks/block.pb.h"
+#include "overlay/blocks/grant-evidence.h"
 #include "overlay/blocks/private.h"
 #include "overlay/base/bytes.h"
 #include "overlay/members/gossip-engine.h"
@@ -240,18 +241,6 @@ static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, st
 
 /* ---- acking ---------------------------------------------------------------- */
 
-/*
- * Covers all forgotten nodes, not just the subject: if the subject was a successor, the issuer
- * inherits those ranges too and needs their grants.
- */
-static bool involves_forgotten_node(void *ctx, uint32_t, const struct ledger_entry *e)
-{
-	const struct ledger *l = ctx;
-
-	return e->grant && (ledger_is_forgotten(l, &e->grant->by, 0, false) ||
-			    ledger_is_forgotten(l, &e->grant->body.to, 0, false));
-}
-
 static bool has_conflicting_forget(const struct blocks *b, const struct forget *f)
 {
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
@@ -285,11 +274,8 @@ static bool try_persist_forget_ack(struct blocks *b, const struct forget *f)
 	    !recovery_all_replied(b))
 		return false;
 	/* Received grants are written lazily, but must be durable before the ack. */
-	for (uint32_t i = 0; i < b->ledger.n; i++)
-		if (involves_forgotten_node(&b->ledger, i, &b->ledger.entries[i]) &&
-		    ledger_persist_grant_chain(&b->ledger, i) < 0)
-			return false;
-	if (env->ops->store(env->ctx, &r, STORE_DURABLE, NULL) < 0)
+	if (ledger_persist_grants(&b->ledger) < 0 ||
+	    env->ops->store(env->ctx, &r, STORE_DURABLE, NULL) < 0)
 		return false;
 	if (ack)
 		*ack = new;
@@ -314,8 +300,6 @@ static void send_forget_ack(struct blocks *b, const struct forget *f)
 	const struct members *t = engine_members(b->engine);
 	uint32_t slot = members_find(t, &f->issuer), pending;
 	block_ForgetAck m = { 0 };
-	uint8_t buf[64];
-	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	struct peer to;
 
 	if (slot == MEMBER_NONE || find_conflicting_takeover(b, f) || !try_persist_forget_ack(b, f))
@@ -324,8 +308,8 @@ static void send_forget_ack(struct blocks *b, const struct forget *f)
 	m.view_hash = membership_view_hash(b);
 	m.members = count_required_members(b, &b->recovery_acks.from, &pending);
 	memcpy(m.forget, f->id.b, sizeof(m.forget));
-	if (tlv_put_protobuf(&w, TLV_FORGET_ACK, block_ForgetAck_fields, &m))
-		ledger_send_grant_chains(&b->ledger, &to, involves_forgotten_node, &b->ledger, &w);
+	evidence_send_reply(&b->ledger, &to, NULL, TLV_FORGET_ACK, block_ForgetAck_fields, &m,
+			    &m.evidence);
 }
 
 /* ---- issuing --------------------------------------------------------------- */
@@ -393,31 +377,61 @@ static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeo
 	return missing;
 }
 
+static int claim_inherited_ranges_of_space(struct blocks *b, uint32_t space, ms_t now)
+{
+	const struct node_id *self = engine_id(b->engine);
+	const struct range_map *map = &b->ledger.spaces[space];
+	struct owned_range range;
+	uint64_t at = 0;
+	int r = 0;
+
+	do {
+		range = *range_map_lookup(map, at);
+		if (ledger_is_current_successor(&b->ledger, range.by, self))
+			r = blocks_transfer_range(b, range.by,
+						  (struct span){ range.first, range.last }, self,
+						  engine_own_generation(b->engine), 0, false, now,
+						  NULL);
+		at = range.last + 1;
+	} while (r >= 0 && range.last != range_map_last(map));
+
+	return r < 0 ? r : 0;
+}
+
+static bool has_issued_forget(const struct blocks *b)
+{
+	for (uint32_t i = 0; i < b->ledger.n_forgets; i++)
+		if (node_id_equal(&forget_record_at(b, b->ledger.forgets[i])->issuer,
+				  engine_id(b->engine)))
+			return true;
+
+	return false;
+}
+
 /* Grant the inherited ranges to this node.  Return: 0 or a negative errno. */
 static int claim_inherited_ranges(struct blocks *b, ms_t now)
 {
-	const struct node_id *self = engine_id(b->engine);
+	uint32_t *spaces;
+	size_t n;
+	int r = 0;
 
-	for (uint32_t i = 0; i < b->ledger.n_spaces; i++) {
-		const struct range_map *map = &b->ledger.spaces[i];
-		uint64_t at = 0;
-		struct owned_range range;
-		int r = 0;
+	if (b->claimed_root == b->ledger.digests.root || !has_issued_forget(b))
+		return 0;
+	n = blocks_list_used_spaces(b, &spaces);
+	for (size_t i = 0; r == 0 && i < n; i++)
+		r = claim_inherited_ranges_of_space(b, spaces[i], now);
+	free(spaces);
+	if (r == 0)
+		b->claimed_root = b->ledger.digests.root;
 
-		do {
-			range = *range_map_lookup(map, at);
-			if (ledger_is_current_successor(&b->ledger, range.by, self))
-				r = blocks_transfer_range(b, range.by,
-							  (struct span){ range.first, range.last },
-							  self, engine_own_generation(b->engine), 0,
-							  false, now, NULL);
-			if (r < 0)
-				return r;
-			at = range.last + 1;
-		} while (range.last != range_map_last(map));
-	}
+	return r;
+}
 
-	return 0;
+void blocks_on_space_used(struct blocks *b, ms_t now)
+{
+	b->claimed_root = 0;
+	if (b->ready)
+		(void)claim_inherited_ranges(b, now);
 }
 
 void takeover_on_grant(struct blocks *b, const struct grant *grant, ms_t now)
@@ -571,9 +585,10 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 		const struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
 		const struct forget *f = e->forget;
 
+		/* A takeover in progress withdraws itself if its subject returns. */
 		if (e->is_history && node_id_equal(&f->subject, id) &&
 		    f->generation >= generation && generation_is_in_future(b, f->generation, now) &&
-		    !node_id_equal(&f->issuer, engine_id(b->engine)))
+		    (f->state != FORGET_ISSUED || !node_id_equal(&f->issuer, engine_id(b->engine))))
 			any |= drop_forget_record(b, b->ledger.forgets[i]);
 	}
 
@@ -749,6 +764,8 @@ void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct
 		return;
 	if (ack.members > takeover->max_members_reported)
 		takeover->max_members_reported = ack.members;
-	if (ack_set_add(b, &takeover->acked, &o->from.id, ack.view_hash))
+	if (!evidence_is_complete(&b->ledger, NULL, ack.evidence))
+		set_sync_on_peer_digest(&b->sync, o, false, now);
+	else if (ack_set_add(b, &takeover->acked, &o->from.id, ack.view_hash))
 		try_commit_takeover(b, takeover, now);
 }

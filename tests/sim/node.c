@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "overlay/base/identity.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
@@ -95,6 +96,9 @@ static bool env_verify(void *ctx, const uint8_t key[NODE_KEY_LEN], const uint8_t
 	uint8_t right[NODE_SIG_LEN];
 
 	(void)ctx;
+	/* The escrow key of a reserved address signs without the environment, with Ed25519. */
+	if (memcmp(sig + 8, key, NODE_KEY_LEN) != 0)
+		return identity_verify(key, SIGN_GOSSIP, msg, len, sig);
 	hash_of(key, msg, len, right);
 	return memcmp(sig, right, NODE_SIG_LEN) == 0;
 }

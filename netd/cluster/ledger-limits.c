@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ledger-limits - see ledger-limits.h */
+#include "netd/cluster/ledger-limits.h"
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "netd/cluster/member-features.h"
+#include "netd/cluster/private.h"
+#include "overlay/blocks/distributed-ipam.h"
+
+#define SPACES_OLD_RELEASES 4096 /* a member without FEATURE_LARGE_LEDGER rejects more */
+#define SPACES_MAX	    256000
+
+_Static_assert(SPACES_MAX < LEDGER_SPACES, "room for the spaces that nodes create concurrently");
+
+int ledger_limits_check_room(const struct cluster *c, size_t n, struct err *e)
+{
+	const size_t total = blocks_get_grant_ledger(c->blocks)->n_spaces + n;
+
+	if (total <= SPACES_OLD_RELEASES)
+		return 0;
+	if (total > SPACES_MAX)
+		return err_cni(e, CNI_E_CONFIG,
+			       "this cluster has created %d overlay subnets, the limit for its "
+			       "lifetime; those of removed networks count too. Use an existing "
+			       "network, or move the hosts to a new cluster",
+			       SPACES_MAX);
+
+	return cluster_require_feature(c, FEATURE_LARGE_LEDGER,
+				       "creating more than 4096 overlay subnets in a cluster's "
+				       "lifetime",
+				       e);
+}
+
+json_t *ledger_limits_json(const struct cluster *c)
+{
+	const struct ledger *l = blocks_get_grant_ledger(c->blocks);
+	AUTO_JSON json_t *old = cluster_list_members_lacking(c, FEATURE_LARGE_LEDGER);
+	const bool has_old = json_array_size(old) > 0;
+
+	return json_pack("{s:I, s:i, s:I, s:i, s:O*}", "spaces", (json_int_t)l->n_spaces,
+			 "max_spaces", has_old ? SPACES_OLD_RELEASES : SPACES_MAX, "entries",
+			 (json_int_t)l->n, "max_entries", LEDGER_ENTRIES, "limited_by",
+			 json_array_get(old, 0));
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ledger_limits_test - how many address spaces a cluster may create, with and without old members */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/overlay_one_engine.h"
+
+#include "lib/base/err.h"
+#include "netd/cluster/ledger-limits.h"
+#include "netd/cluster/member-features.h"
+#include "netd/cluster/private.h"
+#include "overlay/blocks/private.h"
+
+static struct cluster cluster;
+
+/* Check for room for two more spaces, as if the ledger had @n. */
+static int check_room(uint32_t n, struct err *e)
+{
+	int r;
+
+	cluster.blocks->ledger.n_spaces = n;
+	r = ledger_limits_check_room(&cluster, 2, e);
+	cluster.blocks->ledger.n_spaces = 0;
+
+	return r;
+}
+
+static void the_limit_depends_on_the_oldest_member(void **)
+{
+	const struct person me = person_of(0), old = person_of(1);
+	struct engine_self self = { .generation = 1, .features = cluster_local_features() };
+	struct world *w = world_new(NULL);
+	const struct env env = *engine_env(w->e);
+	struct err e = { 0 };
+
+	memcpy(self.key, me.key, sizeof(self.key));
+	engine_free_gossip(w->e);
+	cluster.engine = w->e = engine_new_gossip(&env, NULL, &self);
+	cluster.blocks = blocks_new(w->e);
+
+	assert_int_equal(check_room(255998, &e), 0);
+	assert_int_equal(check_room(255999, &e), -EINVAL);
+	assert_non_null(strstr(e.msg, "256000 overlay subnets"));
+
+	world_join(w, &old);
+	world_claim(w, &old, &old.id, (struct member_version){ 1, 0, MEMBER_DEAD }, NULL);
+	assert_int_equal(check_room(4094, &e), 0);
+	assert_int_equal(check_room(4095, &e), -EINVAL);
+	assert_non_null(strstr(e.msg, "needs a newer release of heddle on node a-member"));
+
+	world_claim(w, &old, &old.id, (struct member_version){ 1, 0, MEMBER_LEFT }, NULL);
+	assert_int_equal(check_room(4095, &e), 0);
+	blocks_free(cluster.blocks);
+	world_free(w);
+}
+
+int main(void)
+{
+	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_limit_depends_on_the_oldest_member),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim days pairs cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging days pairs cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -12,6 +12,9 @@ SUBMAKE = $(MAKE) --no-print-directory
 soak-sim:
 	HEDDLE_SEED=$(or $(SEED),$(shell date +%s)) $(SUBMAKE) test TESTS=build/sim
 	$(SUBMAKE) explore
+soak-aging:
+	$(SUBMAKE) $(SIM)
+	$(SIM) --full --first $(or $(SEED),$(shell date +%s)) --seeds $(or $(SEEDS),2) aging
 soak-days: test-days
 # SEEDS seeds, beginning with SEED.  All of them run, also after a failure.
 soak-pairs: deps-test

@@ -33,9 +33,9 @@ policy_firewalld() {
 	wait_for 60 on_host "$1" firewall-cmd -q --state
 }
 
-# On a busy machine firewall-cmd stops waiting before the reload ends.
+# On a busy machine firewall-cmd stops waiting before firewalld has answered.
 reload_firewalld() { on_host "$1" firewall-cmd -q --reload || wait_for 60 on_host "$1" firewall-cmd -q --state; }
-save_firewalld() { on_host "$1" firewall-cmd -q --runtime-to-permanent; reload_firewalld "$1"; }
+save_firewalld() { wait_for 60 on_host "$1" firewall-cmd -q --runtime-to-permanent; reload_firewalld "$1"; }
 
 # Debian 13's firewalld, with the setting ARGUMENT.
 policy_firewalld2() {

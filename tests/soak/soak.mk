@@ -38,7 +38,7 @@ soak-underlays: deps-test
 	$(AGAIN) plugins heddle netd
 	$(call run_rows,table.txt,row.bats,4)
 soak-profiles: deps-test
-	tests/lib/bin/fetch firewalld-2
+	tests/lib/bin/fetch docker-28 firewalld-2
 	$(AGAIN) plugins heddle netd
 	$(call run_rows,profiles.txt,profile.bats,2)
 soak-fuzz: fuzz

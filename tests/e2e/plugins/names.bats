@@ -200,6 +200,20 @@ tcp_load() { in_ns "$1" "$PY_DIR/dns_tcp_load.py" "${@:2}"; }
 	(($(names_upstream_queries | grep -n a.example.com | cut -d: -f1) <= 129)) || fail "c2 has waited for c1"
 }
 
+server_has_no_connection() { ! in_ns host ss -Htnp | grep -q heddle-names; }
+
+@test "a TCP client that exits with queries pending and waiting gives their room back" {
+	local said=$BATS_TEST_TMPDIR/said server
+	server=$(names_pids)
+	names_upstream_start 127.0.0.1=11
+	background c1 "$PY_DIR/dns_tcp_load.py" 50 'slow.example.com*4' >"$said"
+	wait_for grep -q sent "$said"
+	kill_and_wait $!
+	wait_for server_has_no_connection
+	run tcp_load c1 1 'slow.example.com*127' db
+	[[ $output == $'sent\n1 db=0*1 slow.example.com=0*127' && $(names_pids) == "$server" ]]
+}
+
 @test "a name that exists gets no NXDOMAIN for another type, and upstream's failure is passed on" {
 	names_upstream_start 127.0.0.1=11
 	rename db 11-3.example.com,11-2.example.com,11-3

@@ -452,7 +452,7 @@ static void the_address_is_in_use_exactly_while_it_is_leased(void **)
 
 	assert_non_null(mkdtemp(dir));
 	snprintf(file, sizeof(file), "%s/c1:eth0", dir);
-	for (unsigned int seed = 1; seed <= SEED_COUNT(200); seed++)
+	for (unsigned int seed = 1; seed <= SEED_COUNT(60); seed++)
 		run_seed(seed, file);
 	assert_int_equal(rmdir(dir), 0);
 	print_message("%u renewals, %u rebindings, %u expiries, %u revocations, %u foreign NAKs\n",

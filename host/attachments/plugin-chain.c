@@ -8,6 +8,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
@@ -304,7 +305,10 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 	};
 	int r = conflist_parse(net->conf, &conf, e);
 	struct cache_entry entry;
+	AUTO_FD int hold = -1;
 
+	if (r == 0 && (r = store_hold_network(net, &hold, e)) < 0)
+		return r;
 	if (r == 0)
 		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
 	/* Cache the entry before ADD too: an entry without a result then reveals a killed ADD. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/attachments/result-cache.h"
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/hook-attached-containers.h"
@@ -58,12 +59,11 @@ void network_remover_close(struct network_remover *remover)
 
 /* ---- preconditions --------------------------------------------------------- */
 
-static int refuse_if_active_endpoints(const struct network_remover *remover,
+static int refuse_if_active_endpoints(const struct attachment_inventory *inventory,
 				      const struct network *net, struct err *e)
 {
 	size_t n;
-	struct inventory_endpoint *const *v =
-		inventory_network_endpoints(&remover->inventory, net->name, &n);
+	struct inventory_endpoint *const *v = inventory_network_endpoints(inventory, net->name, &n);
 	char alive[sizeof(e->msg)] = "";
 
 	for (size_t i = 0; i < n; i++)
@@ -94,7 +94,24 @@ int network_remover_check(const struct network_remover *remover, const struct ne
 		return -EBUSY;
 	}
 
-	return refuse_if_active_endpoints(remover, net, e);
+	return refuse_if_active_endpoints(&remover->inventory, net, e);
+}
+
+/*
+ * Keeps heddle's commands and drivers from attaching containers until @lock is closed, and refuses if
+ * they have attached one since the remover's inventory was made.  Each has a cached result.
+ */
+static int exclude_new_endpoints(const struct network_remover *remover, const struct network *net,
+				 int *lock, struct err *e)
+{
+	AUTO(inventory_clear_attachments) struct attachment_inventory now = { 0 };
+	int r = store_lock_network(net, lock, e);
+
+	if (r < 0 || cache_has_network_entries(remover->env, net->name, NULL) == 0)
+		return r;
+	r = inventory_load_network(remover->env, &remover->store, net->name, &now, e);
+
+	return r < 0 ? r : refuse_if_active_endpoints(&now, net, e);
 }
 
 /* ---- leases -------------------------------------------------------------- */
@@ -172,9 +189,10 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 				.inventory = &remover->inventory };
 	struct err why;
 	struct bridge_users users;
+	AUTO_FD int lock = -1;
 	int r = network_remover_check(remover, net, e);
 
-	if (r < 0)
+	if (r < 0 || (r = exclude_new_endpoints(remover, net, &lock, e)) < 0)
 		return r;
 	address_record_remove(net->name);
 	lookup_log_remove(net->name);

@@ -9,7 +9,7 @@
  *	network_remover_close(&m);
  *
  * Attachments are listed once, under the store's lock, which is held until the
- * end.
+ * end.  A network that has cached results is listed again, once no container can join it.
  */
 #ifndef NETWORK_REMOVE_H
 #define NETWORK_REMOVE_H

@@ -21,6 +21,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
@@ -96,6 +97,36 @@ int store_lock(const struct host_paths *env, struct err *e)
 	remove_temp_files(templates);
 
 	return MOVE_FD(fd);
+}
+
+#define NETWORK_LOCK	"holders of network %s"
+#define HOLDERS_WAIT_MS 5000 /* dockerd may be waiting for the removal */
+
+int store_hold_network(const struct network *net, int *lock, struct err *e)
+{
+	AUTO_FREE char *name = xasprintf(NETWORK_LOCK, net->name);
+
+	if (lock_acquire_shared(lock, name, LOCK_MS) == -ETIMEDOUT)
+		return err_msg(e, EAGAIN, "network %s has been in removal for %d s: try again",
+			       net->name, LOCK_MS / 1000);
+	if (net->file && access(net->file, F_OK) < 0 && errno == ENOENT)
+		return err_msg(e, ENOENT, "network %s not found: it has just been removed",
+			       net->name);
+
+	return 0;
+}
+
+int store_lock_network(const struct network *net, int *lock, struct err *e)
+{
+	AUTO_FREE char *name = xasprintf(NETWORK_LOCK, net->name);
+
+	*lock = lock_acquire(name, HOLDERS_WAIT_MS);
+	if (*lock == -ETIMEDOUT)
+		return err_msg(e, EBUSY,
+			       "network %s has active endpoints: a container is being attached",
+			       net->name);
+
+	return 0;
 }
 
 /* ---- networks ------------------------------------------------------------ */

@@ -150,6 +150,23 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
 int store_lock(const struct host_paths *env, struct err *e);
 
 /**
+ * store_hold_network() - keep a network from being removed while a container is attached to it
+ * @lock: negative; receives a shared lock, which the caller closes, also after a failure
+ *
+ * Return: 0, also if locking is impossible, as with a read-only /run; -ENOENT if the network's file
+ * is gone by now; -EAGAIN if a removal has held it for 30 s.
+ */
+int store_hold_network(const struct network *net, int *lock, struct err *e);
+
+/**
+ * store_lock_network() - wait for the holders of a network, and keep new ones out
+ * @lock: receives the lock, which the caller closes; negative if locking is impossible
+ *
+ * Return: 0, or -EBUSY if it is still held after 5 s.
+ */
+int store_lock_network(const struct network *net, int *lock, struct err *e);
+
+/**
  * store_add_network() - save a new network; call it under store_lock()
  * @net: must have @net->conf; receives @net->file
  *

@@ -273,8 +273,9 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	return r == -EEXIST ? -ERESTART : r;
 }
 
-int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
-			   const struct owner *owner, struct err *e)
+static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
+				  struct owned_elements *owned, const struct owner *owner,
+				  struct err *e)
 {
 	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
 	int r = owned->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
@@ -290,6 +291,47 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
 					       i == 0 && owned->n > MAX_KEYS_LOOKED_UP, e);
 
 	return r == -ERESTART ? nft_report_busy(e) : r;
+}
+
+/*
+ * Add again the shared elements that were found, if a DEL has removed them between the lookup and
+ * the commit.  No DEL does so after the commit, since it then sees the new user.
+ *
+ * Binding the batch to the lookup's generation would make parallel ADDs retry each other, and adding
+ * these elements blindly would not tell whether the cache of interface pairs needs a flush.
+ */
+static int restore_shared_elements(struct nl *nl, const struct ruleset *rs,
+				   const struct owned_elements *owned, const struct owner *owner,
+				   struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements shared = { 0 };
+	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
+
+	for (const struct owned_element *el = owned->list; el < owned->list + owned->n; el++) {
+		shared.network = el->network;
+		if (el->network && el->state == OWNERSHIP_OURS)
+			owned_elements_append_value(&shared, el->set, &el->key, &el->data);
+	}
+	for (size_t i = 0; i < shared.n; i += NFT_MAX_LOOKUPS) {
+		const int n =
+			lookup_nft_key_batch(nl, shared.list + i, shared.n - i, lookup, NULL, e);
+
+		if (n < 0)
+			return n;
+		for (int k = 0; k < n; k++)
+			if (!lookup[k].found)
+				return add_owned_nft_elements(nl, rs, &shared, owner, e);
+	}
+
+	return 0;
+}
+
+int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned_elements *owned,
+			   const struct owner *owner, struct err *e)
+{
+	const int r = add_owned_nft_elements(nl, rs, owned, owner, e);
+
+	return r < 0 ? r : restore_shared_elements(nl, rs, owned, owner, e);
 }
 
 /* ---- release --------------------------------------------------------------- */

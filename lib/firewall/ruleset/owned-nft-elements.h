@@ -14,7 +14,8 @@
  * ADD and DEL look the keys up first, so that no transaction fails in normal use.  The kernel
  * refuses an addition if another program has added the key since.  A deletion is bound to the
  * generation of the lookup (nft.h) and split into small batches, so that concurrent writers
- * cannot starve it.
+ * cannot starve it.  A shared element that ADD has found is looked up again after its transaction,
+ * because the DEL of its last other user may have come in between.
  *
  * An owner without an interface and a namespace (attachment-liveness.h) is dead.  The first
  * attachment that needs one of its keys removes all of them.

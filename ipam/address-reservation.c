@@ -14,6 +14,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
 #include "lib/cni/netd-client.h"
+#include "lib/kernel/lan-bridge.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
@@ -115,11 +116,9 @@ static int find_lowest_unleased_address(struct lease_store *s, const struct host
 
 	if (r < 0)
 		return r;
-	taken = xreallocarray(taken, n + n_avoid + 1, sizeof(*taken));
-	for (size_t i = 0; i < n_avoid; i++)
-		taken[n + i] = avoid[i];
+	lease_list_append(&taken, &n, avoid, n_avoid);
 
-	return find_lowest_free_address(conf, subnet, taken, n + n_avoid, ret);
+	return find_lowest_free_address(conf, subnet, taken, n, ret);
 }
 
 int reservation_add_lowest(const struct network *net, const struct ip_net *subnet,
@@ -129,22 +128,27 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	const struct jnode ipam = jn_root(network_get_ipam_config(net));
 	AUTO(host_local_conf_clear) struct host_local_conf conf = { 0 };
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
+	AUTO_FREE struct ip_addr *skip = NULL; /* those in use on a LAN bridge, and then @avoid */
 	struct ip_addr ip, last;
+	size_t n_skip;
 	struct lease_owner o;
-	int set, r;
+	int set, n_used, r;
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	if ((r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
+	n_used = r = net->adopted ? lan_bridge_list_used_addresses(net->link, &skip, e) : 0;
+	if (r < 0 || (r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
 	    (r = open_lease_store(net, &s, e)) < 0)
 		return r;
-	set = find_lowest_unleased_address(&s, &conf, subnet, avoid, n_avoid, &ip, e);
+	n_skip = (size_t)n_used;
+	lease_list_append(&skip, &n_skip, avoid, n_avoid);
+	set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	/* This reads every lease.  Loading the index has already removed those of an earlier boot. */
 	if (set == -ENOSPC && (set = lease_remove_stale(&s, e)) == 0)
-		set = find_lowest_unleased_address(&s, &conf, subnet, avoid, n_avoid, &ip, e);
+		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	if (set == -ENOSPC)
-		set = find_lowest_unleased_address(&s, &conf, subnet, NULL, 0, &ip, e);
+		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used, &ip, e);
 	if (set < 0)
 		return set == -ENOSPC ? err_msg(e, ENOSPC, "no available addresses on this pool")
 				      : set;

@@ -690,3 +690,12 @@ void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_
 		unlinkat(s->dir, name, 0);
 	s->last_len = len;
 }
+
+void lease_list_append(struct ip_addr **list, size_t *n, const struct ip_addr *more, size_t n_more)
+{
+	if (n_more == 0)
+		return;
+	*list = xreallocarray(*list, *n + n_more, sizeof(**list));
+	memcpy(*list + *n, more, n_more * sizeof(**list));
+	*n += n_more;
+}

@@ -219,6 +219,9 @@ int lease_release(struct lease_store *s, const struct lease_owner *o, const stru
  */
 int lease_list(struct lease_store *s, struct ip_addr **ret, size_t *ret_n, struct err *e);
 
+/* Append @n_more addresses that count as leased to the @n of @list, which is reallocated. */
+void lease_list_append(struct ip_addr **list, size_t *n, const struct ip_addr *more, size_t n_more);
+
 /**
  * lease_remove_stale() - read all leases, and remove the stale ones
  *

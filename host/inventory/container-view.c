@@ -11,6 +11,7 @@
 #include "host/attachments/published-ports.h"
 #include "host/engines/engine.h"
 #include "host/inventory/inventory.h"
+#include "host/networks/foreign-bridge.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
@@ -65,7 +66,7 @@ struct view_network_access view_get_network_access(const struct network *net)
 	const bool has_options = driver_options_parse(net, &o, NULL) == 0;
 
 	access.masquerades = has_options && o.masquerade && strcmp(net->driver, "macvlan") != 0;
-	if (net->internal) {
+	if (net->internal && !foreign_bridge_has_router(net)) {
 		access.egress = access.ingress = VIEW_CLOSED;
 	} else if (has_options && !o.allow_audit) {
 		access.egress = get_list_access(o.allow_egress, ALLOW_EGRESS);

@@ -16,6 +16,7 @@
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/cluster-network.h"
+#include "host/networks/foreign-bridge.h"
 #include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
@@ -596,6 +597,17 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	return 0;
 }
 
+static void warn_if_mtu_is_below_ipv6(const struct network *net)
+{
+	struct driver_options o;
+
+	if (net->ipv6 && driver_options_parse(net, &o, NULL) == 0 && o.mtu && o.mtu < MTU_IPV6_MIN)
+		notice_warn(
+			"no container can start on network %s: it has IPv6, which needs an MTU of "
+			"at least %d; run `heddle network update -o mtu=%d %s`",
+			net->name, MTU_IPV6_MIN, MTU_IPV6_MIN, net->name);
+}
+
 static int complete_network_config(const struct host_paths *env, struct network_request *n,
 				   struct store *s, struct err *e)
 {
@@ -620,6 +632,9 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
 		return r;
 	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
+	foreign_bridge_warn_about_bypass(&n->net);
+	foreign_bridge_warn_about_mtu(&n->net);
+	warn_if_mtu_is_below_ipv6(&n->net);
 	/* Docker's range is known only after it has created its entry. */
 	if (n->docker_id)
 		network_warn_about_host_access(NULL, &n->net);

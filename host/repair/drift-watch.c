@@ -145,6 +145,22 @@ static void record_drifted_ifindex(struct drift_watch *watch, int index, bool is
 		record_drifted_link(watch, link.name);
 }
 
+/* Records the bridge of a port that is not ours: its first other machine changes its rules. */
+static void handle_bridge_port_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
+{
+	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
+	const struct nlattr *attr;
+
+	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*ifi) || ifi->ifi_family != AF_BRIDGE ||
+	    is_heddle_ifname(get_string_attr(nlh, sizeof(*ifi), IFLA_IFNAME)))
+		return;
+	mnl_attr_for_each(attr, nlh, sizeof(*ifi))
+		if (mnl_attr_get_type(attr) == IFLA_MASTER &&
+		    mnl_attr_get_payload_len(attr) >= sizeof(uint32_t) &&
+		    mnl_attr_get_u32(attr) != (uint32_t)ifi->ifi_index)
+			record_drifted_ifindex(watch, (int)mnl_attr_get_u32(attr), false);
+}
+
 static void handle_route_deletion(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
 	const struct nlattr *attr;
@@ -296,6 +312,8 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	case RTM_NEWLINK:
 	case RTM_DELLINK:
 		handle_link_event(watch, nlh);
+		if (nlh->nlmsg_type == RTM_NEWLINK)
+			handle_bridge_port_event(watch, nlh);
 		break;
 	case RTM_NEWADDR:
 	case RTM_DELADDR:
@@ -479,13 +497,15 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 {
 	const bool publishes = json_array_size(cache_entry_port_mappings(entry)) > 0;
 	const json_t *plugin, *iface;
-	struct owner owner;
+	struct owner owner, shared; /* the tag of a bridge's elements names no container */
 	size_t i;
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 	if (del_marker_exists(owner.host_ifname))
 		return false;
-	if (watch->all || is_link_affected_by_drift(watch, owner.host_ifname))
+	owner_init_attachment_tags(&shared, entry->network, "", "");
+	if (watch->all || is_link_affected_by_drift(watch, owner.host_ifname) ||
+	    is_link_affected_by_drift(watch, shared.host_ifname))
 		return true;
 	for (i = 0; publishes && i < watch->n_closed; i++)
 		if (strncmp(watch->closed[i], entry->container_id, strlen(watch->closed[i])) == 0)

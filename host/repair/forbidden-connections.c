@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "host/attachments/live-settings.h"
+#include "host/networks/bridge.h"
 #include "host/networks/store.h"
 #include "host/repair/list-verdict.h"
 #include "lib/base/cleanup.h"
@@ -15,13 +16,14 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
 enum end_kind {
 	END_NETWORK,	   /* a container of the changed network */
-	END_HOST,	   /* an address of this host */
+	END_HOST,	   /* an address of this host, or another machine on the network's bridge */
 	END_OTHER_NETWORK, /* a container of a network that has a firewall */
 	END_OUTSIDE,
 };
@@ -52,6 +54,7 @@ struct connection_search {
 	struct policy policy;
 	struct enforced_lists lists;
 	struct addr_list local;
+	struct owned_elements lan_bridges, admitted; /* the latter only if there are such bridges */
 	struct conntrack_delete_queue to_delete;
 	int n_open; /* of these */
 };
@@ -119,6 +122,48 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 
 /* ---- conntrack --------------------------------------------------------------------------------- */
 
+/* On a LAN bridge, the network's subnet also has other machines, whose connections must stay. */
+static bool is_container_of(const struct connection_search *s, const struct network *net,
+			    const struct ip_addr *ip)
+{
+	const struct nft_set *set = ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6;
+	char buf[IFNAMSIZ];
+	bool is_lan = false;
+	const char *ifname;
+	struct nft_value key;
+
+	if (!network_find_subnet(net, ip))
+		return false;
+	if (!net->link || s->lan_bridges.n == 0)
+		return true;
+	ifname = network_gateway_ifname(net, buf);
+	key = nft_build_key(set, ip, ifname);
+	for (size_t i = 0; i < s->lan_bridges.n; i++)
+		is_lan |= strcmp((const char *)s->lan_bridges.list[i].key.b, ifname) == 0;
+	for (size_t i = 0; is_lan && i < s->admitted.n; i++)
+		if (nft_value_equal(&s->admitted.list[i].key, &key))
+			return true;
+
+	return !is_lan;
+}
+
+static bool matches_any_tag(const char *, size_t, const void *)
+{
+	return true;
+}
+
+static int find_lan_containers(struct nl *nft, struct connection_search *s, struct err *e)
+{
+	static const struct nft_set *const bridges[] = { &ruleset_lan_bridges, NULL };
+	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
+	const struct element_filter any = { .match = matches_any_tag };
+	const int r = owned_elements_find(nft, bridges, any, &s->lan_bridges, e);
+
+	return r < 0 || s->lan_bridges.n == 0
+		       ? r
+		       : owned_elements_find(nft, admitted, any, &s->admitted, e);
+}
+
 static struct connection_end classify_end(const struct connection_search *s,
 					  const struct ip_addr *ip)
 {
@@ -129,12 +174,12 @@ static struct connection_end classify_end(const struct connection_search *s,
 	for (const struct addr *own = s->local.list; own < s->local.list + s->local.n; own++)
 		if (ip_equal(&own->net.addr, ip))
 			return end;
-	end.kind = network_find_subnet(s->net, ip) ? END_NETWORK : END_OUTSIDE;
+	end.kind = is_container_of(s, s->net, ip) ? END_NETWORK : END_OUTSIDE;
 	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n; i++) {
 		const struct network *other = &s->store->networks[i];
 		struct firewall_conf firewall;
 
-		if (!network_find_subnet(other, ip))
+		if (!is_container_of(s, other, ip))
 			continue;
 		firewall = conflist_get_firewall(other->conf);
 		if (!firewall.exists)
@@ -145,6 +190,10 @@ static struct connection_end classify_end(const struct connection_search *s,
 				   ? END_NETWORK
 				   : END_OTHER_NETWORK;
 	}
+
+	/* No rule of heddle's stands between a container and the machines on its bridge. */
+	if (end.kind == END_OUTSIDE && network_find_subnet(s->net, ip))
+		end.kind = END_HOST;
 
 	return end;
 }
@@ -176,6 +225,8 @@ static void connection_search_clear(struct connection_search *s)
 {
 	enforced_lists_clear(&s->lists);
 	addr_list_clear(&s->local);
+	owned_elements_clear(&s->lan_bridges);
+	owned_elements_clear(&s->admitted);
 	free(s->to_delete.list);
 }
 
@@ -213,7 +264,8 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
 	    (r = enforced_lists_init(&search.lists, net, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0)
+	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0 ||
+	    (r = find_lan_containers(ct, &search, e)) < 0)
 		return r;
 	conntrack_put_dump(ct);
 	r = nl_query(ct, queue_if_forbidden, &search, e);

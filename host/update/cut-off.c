@@ -7,6 +7,7 @@
 #include "host/attachments/reconcile.h"
 #include "host/inventory/container-view.h"
 #include "host/inventory/inventory.h"
+#include "host/networks/foreign-bridge.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -139,7 +140,8 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 	size_t n;
 	int r;
 
-	if (!old || !can_cut_off(old, net) ||
+	/* Nothing changes for containers that have a router on their bridge. */
+	if (!old || !can_cut_off(old, net) || (net->internal && foreign_bridge_has_router(net)) ||
 	    (r = cache_has_network_entries(env, net->name, e)) == 0)
 		return 0;
 	if (r < 0 || (r = inventory_load_attachments(env, s, &inv, e)) < 0)

@@ -15,6 +15,7 @@
 #include "host/engines/engine.h"
 #include "host/networks/container-references.h"
 #include "host/networks/docker-id-map.h"
+#include "host/networks/foreign-bridge.h"
 #include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
@@ -311,6 +312,8 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 		return r;
 	warn_about_stricter_networks(env, s, old, new);
 	network_warn_about_host_access(old, new);
+	if (new->internal != old->internal || has_icc(new) != has_icc(old))
+		foreign_bridge_warn_about_bypass(new);
 
 	return 0;
 }

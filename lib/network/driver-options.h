@@ -14,6 +14,8 @@
 
 #include "lib/base/ip.h"
 
+#define MTU_IPV6_MIN 1280 /* RFC 8200 */
+
 struct err;
 struct network;
 struct network_pair;

@@ -13,8 +13,6 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/validate.h"
 
-#define MTU_IPV6_MIN 1280 /* RFC 8200 */
-
 #define FIXED_GATEWAY "the containers' default routes lead to it"
 #define FIXED_SUBNET  "the containers have addresses in it; only an IPv6 subnet can be added"
 

@@ -245,11 +245,14 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 static int builtin_chain_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
+	bool has_foreign_bridge = false;
 	struct parts p;
 	int r = find_configured_chained_plugins(rq, &p, e);
 
 	if (r < 0)
 		return r;
+	p.list[MAIN_PLUGIN].rq.has_foreign_bridge = &has_foreign_bridge;
+	p.list[FIREWALL].rq.has_foreign_bridge = &has_foreign_bridge;
 	if (p.list[PORTMAP].plugin || p.list[FIREWALL].plugin) {
 		(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
 		p.list[MAIN_PLUGIN].rq.masq = &p.masq;

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/forward/lan-isolation.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/subprocess.h"
@@ -242,7 +243,7 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	if (!*ret->port && has_keyword_list(rq))
 		return report_keywords_unsupported(e);
 	r = forward_policy_choose_backend(nft, ret, e);
-	if (r < 0)
+	if (r < 0 || (r = lan_isolation_detect(nft, ret, e)) < 0)
 		return r;
 	c = (struct coexist){ .nl = nft, .chain = "FORWARD" };
 	r = ruleset_get_mark(nft, ret->mark, &c.mark, e);
@@ -326,7 +327,8 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 		return r;
 	forward_policy_init(&policy, rq);
 	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = forward_policy_choose_backend(nft, &policy, e)) < 0)
+	    (r = forward_policy_choose_backend(nft, &policy, e)) < 0 ||
+	    (cni_check_is_strict(rq) && (r = lan_isolation_detect(nft, &policy, e)) < 0))
 		return r;
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 	if (cni_check_is_strict(rq))

@@ -123,6 +123,8 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	int r;
 
 	rq.new_bridge = !call->bridge.index || call->bridge.never_up;
+	if (rq.has_foreign_bridge && *rq.has_foreign_bridge)
+		rq.foreign_bridge = call->bridge.name;
 	r = ipam_add(&rq, call->new_result, plugin->result_index, e);
 	if (r == 0 && plugin->complete)
 		r = plugin->complete(call, e);

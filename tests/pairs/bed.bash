@@ -40,7 +40,8 @@ bed_start() {
 	local host
 	hosts_setup
 	trap bed_stop EXIT
-	host_start a b router
+	host_start a b router vm
+	on_host vm ip link delete eth0
 	bed_route
 	if [[ $* == *podman* ]]; then
 		podman5_host a
@@ -76,6 +77,26 @@ host_names_start() {
 }
 host_names_listens() { [[ -n $(on_host a ss -Hltn 'sport = :16') ]]; }
 host_names_stop() { daemon_stop a host-names && heddle a install --host-names --undo; }
+
+# vm_add BRIDGE NUMBER: a bridge of host a, with the host vm on it.  Its addresses are outside the networks' subnets.
+vm_add() {
+	on_host a ip -batch - <<-END &&
+		link add $1 up type bridge
+		link add vnet$2 master $1 up type veth peer name vm$2 netns ${HOST_PIDS[vm]}
+		address add fe80::1/64 dev $1 nodad
+		route add 10.255.0.2 dev $1
+		route add fd01:ffff::2 dev $1
+	END
+		on_host vm ip -batch - <<-END
+			link set vm$2 up
+			address add 10.255.0.2 dev vm$2
+			address add fd01:ffff::2 dev vm$2 nodad
+			address add fe80::2/64 dev vm$2 nodad
+			route replace default via 10.99.0.1 dev vm$2 onlink
+			route replace default via fe80::1 dev vm$2
+		END
+}
+vm_remove() { on_host a ip link delete "vnet$2" && on_host a ip link delete "$1"; }
 
 pid_of_host() { echo "${HOST_PIDS[$1]}"; }
 

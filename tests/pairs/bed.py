@@ -16,6 +16,7 @@ import probes
 LAN = {4: "10.99.0.0/24", 6: "fd00:99::/64"}
 OTHER_LAN = {4: "10.98.0.0/24", 6: "fd00:98::/64"}
 UPLINK = {4: "10.99.0.1", 6: "fd00:99::1"}  # host a
+VM = {4: "10.255.0.2", 6: "fd01:ffff::2"}  # of bridge=vms
 SPARE = {4: "10.99.0.12", 6: "fd00:99::12"}  # host a's second address
 ROUTER = {4: "10.99.0.3", 6: "fd00:99::3"}  # also the hosts' name server, and LAN_NAME
 HOST_ACCESS = {4: "10.99.0.13", 6: "fd00:99::13"}  # host a's on a macvlan network with host-access
@@ -86,11 +87,12 @@ class Bed:
         shell.call("set", "-e")
         shell.call("bed_start", *engines)
         shell.call("set", "+e")
-        self.pids = {host: int(shell.call("pid_of_host", host).stdout) for host in ("a", "b", "router")}
-        self.host, self.router = (f"/proc/{self.pids[host]}/ns/net" for host in ("a", "router"))
+        self.pids = {host: int(shell.call("pid_of_host", host).stdout) for host in ("a", "b", "router", "vm")}
+        self.host, self.router, self.vm = (f"/proc/{self.pids[host]}/ns/net" for host in ("a", "router", "vm"))
 
         probes.serve_tcp(self.host, HOST_PORT)
         probes.serve_tcp(self.router, ROUTER_PORT)
+        probes.serve_tcp(self.vm, PRIVATE_PORT)
         for address in (*ROUTER.values(), OWN_NAME_SERVER):
             probes.serve_dns(self.router, address, FAR, {LAN_NAME: ROUTER})
 

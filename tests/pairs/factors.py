@@ -62,7 +62,8 @@ OPTIONS = {
     "aux": Option(ANY, {"reserved": "--aux-address one{family}={reserved[0]} --aux-address two{family}={reserved[1]}",
                         "router": "--aux-address DefaultGatewayIPv{family}={router}"}),
     "gateway": Option(BRIDGE, {"routed": "-o gateway_mode=routed", "open": "-o gateway_mode=nat-unprotected"}),
-    "bridge": Option(BRIDGE, {"named": "-o com.docker.network.bridge.name=br{number}"}),
+    "bridge": Option(BRIDGE, {"named": "-o com.docker.network.bridge.name=br{number}",
+                              "vms": "-o com.docker.network.bridge.name=br{number}"}),  # the host's own, with a VM on it
     "exposed": Option(ANY, {"yes": "-o list_exposed=true"}),
     "prefix": Option(ANY, {"lan": "-o com.docker.network.container_iface_prefix=lan"}),
     "link_local": Option(ROUTED, {"yes": "-o link_local=true"}),
@@ -165,6 +166,8 @@ def why_unsupported(row):
         if engine == "podman" and "macvlan" in (kind, second):
             return "Podman's driver creates only bridges"
 
+    if row["bridge"] == "vms" and not row["egress"] == row["ingress"] == row["mtu"] == OFF:
+        return "lists and the MTU need a bridge that heddle has created"
     if kind == "overlay" and row["fastpath"] == "force":
         return "a cluster network refuses fastpath=force"
     if row["dns"] != OFF and (row["servers"] != OFF or row["egress"] in ("none", "name", "lan-name")):

@@ -12,7 +12,7 @@ import ipaddress
 import itertools
 
 from bed import (FAR, HOST_ACCESS, HOST_NAMES_PORT, HOST_NAMES_SERVER, HOST_PORT, LAN_NAME, NAMELESS, OWN_NAME_SERVER,
-                 PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK)
+                 PRIVATE_PORT, ROUTER, ROUTER_PORT, SPARE, UPLINK, VM)
 from factors import OFF, engines_of
 from probes import Echo, Fact, Lookup, MissingName
 
@@ -56,6 +56,9 @@ class Model:
         if self.settings["second"] in ("macvlan", "dockers"):
             for family, address in self.app.addresses(self.scenario.second.subnets).items():
                 yield f"second-macvlan{family}", True, Echo(self.bed.router, address.ip, PRIVATE_PORT, source=FAR[family])
+        if self.settings["bridge"] == "vms":
+            for family in self.families:
+                yield from self.bystanders(family)
         if self.has("publish"):
             if self.settings["engine"] == "attach" and self.settings["event"] == "leave":
                 is_named = self.settings["publish"] + "->" in self.scenario.warnings
@@ -63,6 +66,12 @@ class Model:
             for family, protocol in itertools.product(self.families, ("tcp", "udp")):
                 for name, expected, probe in self.published_port(family, protocol):
                     yield f"port-{name}-{protocol}{family}", expected, probe
+
+    def bystanders(self, family):
+        """docs/lan.md: a network on the host's bridge restricts only its own containers."""
+        yield f"stranger-to-vm{family}", True, Echo(self.bed.stranger.netns, VM[family], PRIVATE_PORT)
+        # Docker's FORWARD policy drops the VM's packets, with or without heddle.
+        yield f"vm-to-far{family}", "docker" not in engines_of(self.settings) or None, Echo(self.bed.vm, FAR[family], ROUTER_PORT)
 
     def interface(self, container, family):
         address = self.addresses[container][family]

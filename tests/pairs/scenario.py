@@ -120,6 +120,8 @@ class Scenario:
         kind, second = self.row["kind"], self.row["second"]
         if self.row["host_names"] != OFF:
             self.shell.call("host_names_start")
+        if self.row["bridge"] == "vms":
+            self.shell.call("vm_add", f"br{self.number}", self.number)
         self.first = self.plan_network("main", kind, 0)
         options = self.options(is_live=False) | ({} if self.row["event"] == "update" else self.options(is_live=True))
         self.create_network(self.first, kind, 0, self.flags(options))
@@ -160,6 +162,8 @@ class Scenario:
             result = self.shell.run(network.tool, "a", "network", "rm", network.name)
             if result.status and "create" not in self.problems:
                 self.problems["remove"] = result.stderr.strip()
+        if self.row["bridge"] == "vms":
+            self.shell.run("vm_remove", f"br{self.number}", self.number)
         if self.row["host_names"] != OFF:
             self.shell.call("host_names_stop")
 

@@ -20,6 +20,7 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
 	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prune;
 	policy->network = rq->network;
+	policy->has_own_bridge = rq->has_foreign_bridge && !*rq->has_foreign_bridge;
 	policy->container_id = rq->container_id;
 	owner_init_attachment_tags(&policy->of_network, rq->network, "", "");
 	policy->ifname = prev ? attachment_host_ifname(prev) : "";

@@ -22,6 +22,7 @@
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/forward/antispoof.h"
+#include "lib/firewall/forward/lan-isolation.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
@@ -66,6 +67,13 @@ static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingres
 						  &ruleset_routers, NULL };
 static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
 						    &ruleset_hairpin_ports, NULL };
+static const struct nft_set *const lan_sets[] = { &ruleset_lan_members,
+						  &ruleset_lan_internal,
+						  &ruleset_lan_isolated,
+						  &ruleset_lan_ports,
+						  &ruleset_lan_internal_ports,
+						  &ruleset_lan_macs,
+						  NULL };
 
 static bool has_hairpin(const struct forward_policy *policy)
 {
@@ -199,30 +207,41 @@ static const struct nft_set *const shared_sets[] = { &ruleset_shut,
 						     &ruleset_isolated_hairpin,
 						     &ruleset_routed_blocked,
 						     &ruleset_routed_exempt,
+						     &ruleset_lan_bridges,
+						     &ruleset_lan_routed,
 						     NULL };
+
+/* The map that leads to the bridge's ACL of routed subnets. */
+static const struct nft_set *get_routed_acl_map(const struct forward_policy *policy)
+{
+	return policy->on_lan_bridge ? &ruleset_lan_routed : &ruleset_routed_exempt;
+}
 
 /* Whether the policy puts its bridge into @set, which is one of shared_sets. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
 	const bool open = policy->policy == INGRESS_OPEN;
 	const bool isolated = policy->policy == INGRESS_ISOLATED;
-	/* Any policy but "open" blocks unpublished ports already. */
-	const bool closed = open && policy->unpublished == UNPUBLISHED_CLOSED;
+	const bool whole = !policy->on_lan_bridge; /* restrictions may name the whole interface */
+	/* The set shut blocks unpublished ports already. */
+	const bool closed = open ? policy->unpublished == UNPUBLISHED_CLOSED
+				 : !whole && policy->unpublished != UNPUBLISHED_OPEN;
 	const struct {
 		const struct nft_set *set;
 		bool belongs;
 	} rows[] = {
-		{ &ruleset_shut, !open },
+		{ &ruleset_shut, whole && !open },
 		/* This also permits traffic between the containers of an internal network. */
 		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
-		{ &ruleset_isolated, isolated },
-		{ &ruleset_internal, policy->internal },
+		{ &ruleset_isolated, whole && isolated },
+		{ &ruleset_internal, whole && policy->internal },
 		{ &ruleset_strict, policy->strict },
 		{ &ruleset_reached, !open && policy->unpublished == UNPUBLISHED_OPEN },
 		{ &ruleset_closed, closed },
 		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
 		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
-		{ &ruleset_routed_exempt, acl_is_set(&policy->routed_exempt) },
+		{ get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
+		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
@@ -239,6 +258,13 @@ static void append_bridge_element(struct owned_elements *ret, const struct nft_s
 	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
 }
 
+/* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
+static bool is_left_to_lan_isolation(const struct forward_policy *policy, const struct nft_set *set)
+{
+	return lan_isolation_applies(policy) &&
+	       (set == &ruleset_shut || set == &ruleset_internal || set == &ruleset_isolated);
+}
+
 /* Append the bridge's @wanted or unwanted elements.  The iptables backend has chains instead. */
 static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				 bool wanted)
@@ -246,7 +272,8 @@ static void list_bridge_elements(struct owned_elements *ret, const struct forwar
 	ret->network = &policy->of_network;
 	for (size_t i = 0;
 	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && shared_sets[i]; i++)
-		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted)
+		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted &&
+		    !is_left_to_lan_isolation(policy, shared_sets[i]))
 			append_bridge_element(ret, shared_sets[i], policy);
 	ret->network = NULL;
 }
@@ -335,7 +362,7 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 	uint32_t genid;
 	int r;
 
-	append_bridge_element(&wanted, &ruleset_routed_exempt, policy);
+	append_bridge_element(&wanted, get_routed_acl_map(policy), policy);
 	one = wanted.list;
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
 	    (r = nft_get_elem(nl, one->set, &one->key, &elem, e)) <= 0)
@@ -380,6 +407,8 @@ static void list_surplus_elements(struct owned_elements *ret, const struct forwa
 	/* A rebuilt cache entry has lost the key routedSources. */
 	list_router_element(ret, policy, policy->routed_sources);
 	list_bridge_port_elements(ret, policy, true);
+	lan_isolation_list_elements(ret, policy, true);
+	lan_isolation_list_elements(&wanted, policy, false);
 	list_container_address_elements(&wanted, policy, false);
 	list_router_element(&wanted, policy, false);
 	list_bridge_port_elements(&wanted, policy, false);
@@ -496,7 +525,7 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 		if (owned.list[i].state == OWNERSHIP_OTHER)
 			continue;
 		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
-		had_acl |= owned.list[i].set == &ruleset_routed_exempt;
+		had_acl |= owned.list[i].set->data[0] == NFT_TYPE_VERDICT;
 		n++;
 	}
 	r = nft_commit(&b, e);
@@ -590,7 +619,8 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e)) < 0 ||
 	     (r = owned_elements_prune(nl, &port, antispoof_sets, policy->owner, e)) < 0))
 		return r;
-	if ((r = list_router_element_if_free(nl, policy, &own, e)) < 0 ||
+	if ((r = lan_isolation_add(nl, policy, e)) < 0 ||
+	    (r = list_router_element_if_free(nl, policy, &own, e)) < 0 ||
 	    (r = owned_elements_acquire(nl, &rs, &own, policy->owner, e)) < 0 ||
 	    (!policy->prune && !policy->keep_surplus &&
 	     (r = owned_elements_prune(nl, &own, own_sets, policy->owner, e)) < 0) ||
@@ -653,6 +683,8 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 			r = add_forward_elements(nl, policy, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
+	if (r == 0)
+		r = lan_isolation_remove_bridge_wide(nl, policy, e);
 	if (r == 0 && nftables)
 		r = remove_obsolete_bridge_elements(nl, policy, e);
 	if (r == 0 && nftables && policy->prune)
@@ -675,6 +707,8 @@ static int find_forward_elements(struct nl *nl, struct element_filter filter,
 
 	if (r == 0)
 		r = owned_elements_find(nl, other_sets, filter, ret, e);
+	if (r == 0)
+		r = owned_elements_find(nl, lan_sets, filter, ret, e);
 
 	return r < 0 ? r : owned_elements_find(nl, antispoof_sets, filter, ret, e);
 }
@@ -720,6 +754,7 @@ static int delete_forward_elements(struct nl *nl, const void *what, struct err *
 		list_container_address_elements(&owned, policy, true);
 		list_router_element(&owned, policy, true);
 		list_bridge_port_elements(&owned, policy, true);
+		lan_isolation_list_elements(&owned, policy, true);
 	} else if ((r = find_forward_elements(nl, element_filter_by_owner(policy->owner), &owned,
 					      e)) < 0) {
 		return r;
@@ -730,6 +765,8 @@ static int delete_forward_elements(struct nl *nl, const void *what, struct err *
 	if (own < 0 || (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
 		return own < 0 ? own : r;
 	own += r;
+	if ((r = owned_elements_prune(nl, &owned, lan_sets, policy->owner, e)) < 0)
+		return r;
 
 	for (const struct acl *list = &policy->ingress; list;
 	     list = list == &policy->ingress ? &policy->egress : NULL) {
@@ -814,6 +851,7 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 				   owned_elements_check(nl, &ruleset_bridge, &port, policy->owner,
 							&next),
 				   &next);
+	r = err_keep_first(r, e, lan_isolation_check(nl, policy, &next), &next);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD) {
 		r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
 		return r != 0 ? (r < 0 ? r : 0) : err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
@@ -876,7 +914,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 
 /*
  * Whether @batch needs only elements of table inet heddle.  Ports of one host address need a
- * conflict check; port conditions and ACLs have chains; anti-spoofing and isolated ports are in
+ * conflict check; port conditions, ACLs and LAN bridges have chains; anti-spoofing and isolated ports are in
  * another table.
  */
 static bool fits_one_nft_transaction(const struct firewall_batch *batch)
@@ -893,7 +931,8 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 		       !port_conditions_are_set(p->conditions6))) &&
 	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
 			    policy->policy != INGRESS_ISOLATED && !policy->spoofchk &&
-			    !has_acls(policy) && !acl_is_set(&policy->routed_exempt)));
+			    !policy->on_lan_bridge && !has_acls(policy) &&
+			    !acl_is_set(&policy->routed_exempt)));
 }
 
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,

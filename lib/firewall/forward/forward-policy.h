@@ -23,14 +23,16 @@
  * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
  * (acl.h) limit new connections.  spoofchk drops packets with a spoofed source (antispoof.h).
  *
+ * On a bridge that has other machines, these restrictions apply to each container (lan-isolation.h).
+ *
  * An attachment owns set elements for its addresses (table inet heddle), for its bridge port (table
  * bridge heddle), and for the addresses that are sources of a firewalld zone.
  *
  * The elements of a bridge are shared by its attachments.  The first one adds them with the network
  * as their owner.  They are removed when no element of admitted4 or admitted6 names the bridge any
  * more. Attachments without an address have no such element, so they leave that to GC.  The
- * decision and the removal are bound to one generation (nft.h), so a concurrent ADD cannot lose
- * elements that it relies on.
+ * decision and the removal are bound to one generation (nft.h), so none follows the transaction of a
+ * concurrent ADD, which then restores what an earlier removal has taken (owned-nft-elements.h).
  *
  * Source: docs/internals/kernel.md, "Forwarding".
  */
@@ -88,6 +90,8 @@ struct forward_policy {
 	const char *ifname;	 /* host interface that routes to it; "" if there is none */
 	const char *bridge;	 /* its bridge: @ifname, unless the gateway is in a VLAN */
 	const char *port;	 /* its port of that bridge, "" if there is none */
+	bool has_own_bridge;	 /* heddle is known to have created it */
+	bool on_lan_bridge;	 /* see lan_isolation_detect() */
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
 	struct ip_addr *addrs;

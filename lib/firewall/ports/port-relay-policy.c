@@ -163,6 +163,9 @@ static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, con
 		r = allow_bridge_filters_clients(nft, to);
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, to));
+	if (r == 0)
+		r = nft_dump_elems_complete(nft, &ruleset_lan_internal, deny_if_element_has_ifname,
+					    (void *)to, NULL) < 0;
 
 	return r > 0 ? -EACCES : r;
 }

@@ -545,7 +545,7 @@ static const struct nft_rule input[] = {
 
 /* ---- chains --------------------------------------------------------------------------------- */
 
-static const struct nft_chain admin = { .table = &ruleset_inet_table, .name = "admin" };
+const struct nft_chain ruleset_admin_chain = { .table = &ruleset_inet_table, .name = "admin" };
 
 /* One before dstnat (-100): iptables-nft's rules, Docker's too, come after ours. */
 #define PRIORITY_DSTNAT -101
@@ -608,7 +608,7 @@ const struct ruleset ruleset_publish = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = ARRAY_SIZE(inet_chains),
-	.own = &admin,
+	.own = &ruleset_admin_chain,
 };
 
 const struct ruleset ruleset_localnet = {
@@ -625,7 +625,7 @@ const struct ruleset ruleset_inet = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = ARRAY_SIZE(inet_chains) - LOCALNET_CHAINS,
-	.own = &admin,
+	.own = &ruleset_admin_chain,
 };
 
 const struct ruleset ruleset_masq = {

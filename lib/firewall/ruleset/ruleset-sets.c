@@ -119,6 +119,14 @@ SET(routers, "may route a subnet behind it: container's MAC . interface", NFT_TY
 SET(routed_blocked, "subnets behind containers are closed: bridge . itself", IFNAME, IFNAME);
 MAP(routed_exempt, NFT_TYPE_VERDICT, "bridge . itself : list of the subnets that are not closed",
     IFNAME, IFNAME);
+SET(lan_bridges, "have other machines, so only containers are restricted: bridge . itself", IFNAME,
+    IFNAME);
+MAP(lan_routed, NFT_TYPE_VERDICT,
+    "bridge with other machines . itself : list of the subnets that are not closed", IFNAME,
+    IFNAME);
+SET(lan_members, "sees no other network: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
+SET(lan_internal, "is not routed: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
+SET(lan_isolated, "does not see its neighbours: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(internal, "bridges that nothing enters or leaves", IFNAME);
 SET(strict, "shut bridges that do not see open ones either", IFNAME);
 SET(reached, "shut bridges whose unpublished ports are open", IFNAME);
@@ -218,6 +226,11 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_routers,
 	&ruleset_routed_blocked,
 	&ruleset_routed_exempt,
+	&ruleset_lan_bridges,
+	&ruleset_lan_routed,
+	&ruleset_lan_members,
+	&ruleset_lan_internal,
+	&ruleset_lan_isolated,
 	TWINS(foreign),
 	&ways_by_name,
 	&ruleset_established_cache,
@@ -227,7 +240,7 @@ const struct nft_set *const ruleset_inet_sets[] = {
 bool ruleset_set_isolates(const struct nft_set *set)
 {
 	return set == &ruleset_shut || set == &ruleset_isolated || set == &ruleset_internal ||
-	       set == &ruleset_strict;
+	       set == &ruleset_strict || set == &ruleset_lan_bridges;
 }
 
 /* ---- table bridge heddle ---------------------------------------------------------------------- */
@@ -265,19 +278,17 @@ const struct nft_set ruleset_pinned_nd = { &ruleset_bridge_table,
 SET(isolated_ports, "bridge ports that do not see each other", NFT_TYPE_IFNAME);
 SET(hairpin_ports, "isolated port . MAC that neighbours reach at published ports", NFT_TYPE_IFNAME,
     NFT_TYPE_MAC);
+SET(lan_ports, "ports of a bridge with other machines that see no other network", NFT_TYPE_IFNAME);
+SET(lan_internal_ports, "such ports that nothing is routed to", NFT_TYPE_IFNAME);
+SET(lan_macs, "such a port . its container's MAC", NFT_TYPE_IFNAME, NFT_TYPE_MAC);
 
 const struct nft_set *const ruleset_bridge_sets[] = {
-	&ruleset_guarded,
-	&ruleset_allowed_mac,
-	&ruleset_isolated_ports,
-	&ruleset_pinned,
-	&ruleset_pinned_mac,
-	&ruleset_pinned4,
-	&ruleset_pinned6,
-	&ruleset_pinned_own4,
-	&ruleset_pinned_own6,
-	&ruleset_pinned_nd_mac,
-	&ruleset_pinned_nd,
-	&ruleset_hairpin_ports,
-	NULL,
+	&ruleset_guarded,	 &ruleset_allowed_mac,
+	&ruleset_isolated_ports, &ruleset_pinned,
+	&ruleset_pinned_mac,	 &ruleset_pinned4,
+	&ruleset_pinned6,	 &ruleset_pinned_own4,
+	&ruleset_pinned_own6,	 &ruleset_pinned_nd_mac,
+	&ruleset_pinned_nd,	 &ruleset_hairpin_ports,
+	&ruleset_lan_ports,	 &ruleset_lan_internal_ports,
+	&ruleset_lan_macs,	 NULL,
 };

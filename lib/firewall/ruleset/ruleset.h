@@ -122,6 +122,10 @@ extern const struct ruleset ruleset_input;
 extern const struct ruleset ruleset_elsewhere;
 /* The same for TCP only, without connection state (ruleset_spanning_tcp). */
 extern const struct ruleset ruleset_elsewhere_tcp;
+/* Optional chains of both tables, for networks on a LAN bridge (lan-isolation.h). */
+extern const struct ruleset ruleset_lan_inet, ruleset_lan_bridge;
+/* The administrator's chain in `inet heddle`. */
+extern const struct nft_chain ruleset_admin_chain;
 
 /* Masqueraded: container address . its host interface. */
 extern const struct nft_set ruleset_masq4, ruleset_masq6;
@@ -197,6 +201,15 @@ extern const struct nft_set ruleset_lan4, ruleset_lan6;
  * the bridge is allowed.  isolated: bridge . bridge, where it is not.
  */
 extern const struct nft_set ruleset_shut, ruleset_shut_own, ruleset_isolated;
+/*
+ * LAN bridges that have restricted containers: bridge . bridge.  lan_routed: the same key, in place of
+ * routed_exempt.
+ */
+extern const struct nft_set ruleset_lan_bridges, ruleset_lan_routed;
+/* These containers, MAC . host interface: all, the internal ones, and those with the policy "isolated". */
+extern const struct nft_set ruleset_lan_members, ruleset_lan_internal, ruleset_lan_isolated;
+/* In table bridge heddle: their ports, those of the internal ones, and port . MAC. */
+extern const struct nft_set ruleset_lan_ports, ruleset_lan_internal_ports, ruleset_lan_macs;
 /* Bridges of `isolated` whose containers reach each other's published ports. */
 extern const struct nft_set ruleset_isolated_hairpin;
 /* Containers that may route other sources (forward-policy.h): MAC . host interface. */

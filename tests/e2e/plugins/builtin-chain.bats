@@ -199,8 +199,8 @@ bounded() {
 	cni ADD bridge "$plain" c1 c1 eth1
 	assert_ok
 	# Each ADD makes one call to remove an earlier DEL's marker from /run, if there is one.
-	bounded "$(whole 8081)" 1 263 3 160
-	bounded "$plain" 0 90 0 85
+	bounded "$(whole 8081)" 1 270 3 166
+	bounded "$plain" 0 93 0 85
 }
 
 @test "an ADD after the last container's DEL does not search the firewall for lost leases" {

@@ -33,7 +33,7 @@ publish() {
 # everything: create attachments that together use every set, map and rule of both tables
 everything() {
 	local filter set
-	policies=([a]=isolated [b]=same-bridge [c]=open [d]=open) numbers=([a]=1 [b]=2 [c]=3 [d]=4)
+	policies=([a]=isolated [b]=same-bridge [c]=open [d]=open [e]=isolated) numbers=([a]=1 [b]=2 [c]=3 [d]=4 [e]=5)
 	keys[a]='.spoofchk = true | .egress = [{cidr: "203.0.113.0/24", protocol: "tcp", port: "1-9"}]
 		| .ingress = [{cidr: "2001:db8::/64", protocol: "udp", port: 53}]'
 	nft_loads_lists || keys[a]='.spoofchk = true'
@@ -42,7 +42,11 @@ everything() {
 	keys[b]+=' | .blockRoutedExcept = [{cidr: ("10.200.0.7/32", "10.200.0.0/24", "fd00:200:1:2:3:4:5:0/112", "::/0")}]'
 	keys[c]='.unpublished = "closed"'
 	keys[d]='.internal = true'
-	netns_add c4 c5
+	keys[e]='.internal = true | .blockRoutedExcept = []'
+	netns_add c4 c5 c6
+	# A bridge of the host's, with a VM.
+	in_ns host ip link add e0 type bridge
+	in_ns host ip link add vnet0 master e0 type veth peer name vm0
 	# Docker's bridges are recognised by its rules.
 	for filter in iptables ip6tables; do
 		in_ns host "$filter" -N DOCKER
@@ -53,6 +57,7 @@ everything() {
 	firewall_attach c2 b
 	firewall_attach c4 c
 	firewall_attach c5 d
+	firewall_attach c6 e
 	cni ADD bridge "$(conf bridge-macspoofchk '.bridge = "m0"')" c3 c3 eth0
 	assert_ok
 	cni ADD bridge "$(conf bridge-macspoofchk '.name = "snat" | .bridge = "s0" | .ipam = {type: "static", addresses: [{address: "10.77.0.2/24"}, {address: "fd00:77::2/64"}]}

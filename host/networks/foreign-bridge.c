@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* foreign-bridge - see foreign-bridge.h */
+#include "host/networks/foreign-bridge.h"
+
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/bridge.h"
+#include "lib/base/cleanup.h"
+#include "lib/kernel/lan-bridge.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+bool foreign_bridge_has_router(const struct network *net)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct driver_options o;
+	struct link bridge;
+	char name[IFNAMSIZ];
+
+	if (!net->link || strcmp(net->driver, "bridge") != 0 ||
+	    driver_options_parse(net, &o, NULL) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
+		return false;
+	for (size_t i = 0; !o.bridge_address && i < net->n_subnets; i++)
+		if (ip_is_set(&net->subnets[i].gateway) &&
+		    route_is_local_address(nl, &net->subnets[i].gateway, NULL) == 0)
+			return true;
+	if (link_find(nl, network_gateway_ifname(net, name), &bridge, NULL) > 0)
+		(void)route_list_all(nl, 0, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].dst.len == 0 && routes.list[i].index == bridge.index)
+			return true;
+
+	return false;
+}
+
+const char *foreign_bridge_find_bypassed_setting(const struct network *net)
+{
+	struct driver_options o;
+
+	if (driver_options_parse(net, &o, NULL) < 0 || (o.icc && !net->internal) ||
+	    !foreign_bridge_has_router(net))
+		return NULL;
+
+	return net->internal ? "--internal" : "icc=false";
+}
+
+void foreign_bridge_warn_about_bypass(const struct network *net)
+{
+	const char *setting = foreign_bridge_find_bypassed_setting(net);
+
+	if (setting)
+		notice_warn(
+			"%s does not hold on network %s: its bridge %s leads to a router, through "
+			"which its containers reach %s; give the network a bridge of its own",
+			setting, net->name, net->link,
+			net->internal ? "the outside" : "each other");
+}
+
+void foreign_bridge_warn_about_mtu(const struct network *net)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct driver_options o;
+	struct link bridge;
+
+	if (net->adopted && driver_options_parse(net, &o, NULL) == 0 && o.mtu &&
+	    nl_open(NETLINK_ROUTE, &nl, NULL) == 0 && link_find(nl, net->link, &bridge, NULL) > 0 &&
+	    o.mtu < bridge.mtu)
+		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
+			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "
+			    "update -o mtu=%u %s`",
+			    net->name, net->link, bridge.mtu, o.mtu, bridge.mtu, net->name);
+}

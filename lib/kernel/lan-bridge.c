@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* lan-bridge - see lan-bridge.h. */
+#include "lib/kernel/lan-bridge.h"
+
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/bridge.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
+
+/*
+ * The plugins create a bridge with no_linklocal_learn and without DAD, and netd gives it an alias.
+ * spoofchk sets the first on any bridge, so it suffices only together with a generated name.
+ */
+bool lan_bridge_is_foreign(const struct link *link)
+{
+	char dad[8];
+
+	if (strcmp(link->kind, "bridge") != 0 ||
+	    (is_heddle_ifname(link->name) && (link->guarded || *link->alias)))
+		return false;
+
+	return !link->guarded ||
+	       (sysctl_get(dad, sizeof(dad), "net/ipv6/conf/%s/accept_dad", link->name) >= 0 &&
+		strcmp(dad, "0") != 0);
+}
+
+/* Docker and the upstream plugins name their ports "veth" and seven or eight hexadecimal digits. */
+static bool may_lead_to_machine(const struct link *port)
+{
+	const size_t digits = strncmp(port->name, "veth", 4) == 0
+				      ? strspn(port->name + 4, "0123456789abcdef")
+				      : 0;
+
+	return !is_heddle_ifname(port->name) && strcmp(port->kind, "dummy") != 0 &&
+	       (strcmp(port->kind, "veth") != 0 || digits < 7);
+}
+
+int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list ports = { 0 };
+	const int r = lan_bridge_is_foreign(link) ? bridge_list_ports(route, link->index, &ports, e)
+						  : 0;
+
+	for (size_t i = 0; r >= 0 && i < ports.n; i++)
+		if (may_lead_to_machine(&ports.list[i]))
+			return 1;
+
+	return r < 0 ? r : 0;
+}
+
+int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct err *e)
+{
+	const int r = link_find(route, name, ret, e);
+
+	return r <= 0 ? r : lan_bridge_detect(route, ret, e);
+}
+
+int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link bridge;
+	int r = nl_open(NETLINK_ROUTE, &nl, e), n = 0;
+
+	if (r < 0 || (r = lan_bridge_find(nl, name, &bridge, e)) <= 0 ||
+	    (r = addr_list_all(nl, 0, &own, e)) < 0 || (r = route_list_all(nl, 0, &routes, e)) < 0)
+		return r;
+	*ret = xcalloc(own.n + routes.n + 1, sizeof(**ret));
+	for (size_t i = 0; i < own.n; i++)
+		(*ret)[n++] = own.list[i].net.addr;
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].index == bridge.index && ip_is_set(&routes.list[i].gw))
+			(*ret)[n++] = routes.list[i].gw;
+
+	return n;
+}

@@ -1,0 +1,309 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A network on a bridge that has other machines restricts its own containers, and nobody else
+#
+#	outside 203.0.113.2, and 198.51.100.7 behind it ---- wan0 ┐
+#	                                         vm 203.0.113.50 ---- lan0 host 203.0.113.1 ---- app 10.60.0.2
+#	                        tv 203.0.113.128, pc 203.0.113.129 ┘
+#
+# covers: lib/firewall/forward/lan-isolation.* lib/firewall/ruleset/ruleset-lan.c lib/kernel/lan-bridge.*
+# covers: host/networks/foreign-bridge.*
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
+load ../../lib/command
+
+HOST=203.0.113.1 ROUTER=203.0.113.2 FAR=198.51.100.7 VM=203.0.113.50 TV=203.0.113.128 PC=203.0.113.129 APP=10.60.0.2
+
+setup() {
+	lab_setup
+	heddle_setup
+	netns_add app tv pc vm
+	outside_add
+	in_ns outside ip address add $FAR/32 dev lo
+	in_ns outside ip link set lo up
+	in_ns host ip link add lan0 up type bridge
+	in_ns host sysctl -qw net.ipv4.conf.{all,lan0}.send_redirects=0
+	heddle_ok network create --subnet 10.60.0.0/24 app
+	heddle_attach app app --ip $APP -p 8080:80
+}
+teardown() { lab_teardown; }
+
+# vm_add GATEWAY
+vm_add() {
+	in_ns host ip link add vnet0 master lan0 up type veth peer name eth0 netns "$(netns_name vm)"
+	in_ns vm ip -batch - <<-END
+		address add $VM/24 dev eth0
+		link set eth0 up
+		route add default via $1
+	END
+}
+
+# The bridge is the host's uplink, and the router is the gateway.
+as_uplink() {
+	in_ns host ip -batch - <<-END
+		address flush dev wan0
+		link set wan0 master lan0
+		address add $HOST/24 dev lan0
+		route add default via $ROUTER
+	END
+	vm_add $ROUTER
+	ON_LAN=(-o com.docker.network.bridge.inhibit_ipv4=true --gateway "$ROUTER")
+}
+
+# The host is the gateway of the bridge's machines, and has its uplink elsewhere.
+as_gateway() {
+	in_ns host ip -batch - <<-END
+		address flush dev wan0
+		address add 192.0.2.1/24 dev wan0
+		address add $HOST/24 dev lan0
+		route add default via 192.0.2.2
+	END
+	in_ns outside ip -batch - <<-END
+		address flush dev eth0
+		address add 192.0.2.2/24 dev eth0
+		route add default via 192.0.2.1
+	END
+	ON_LAN=(--gateway "$HOST")
+}
+
+create_lan() { heddle_ok network create -o com.docker.network.bridge.name=lan0 "${ON_LAN[@]}" --subnet 203.0.113.0/24 "$@" lan; }
+start_both() { heddle_attach tv lan --ip $TV && heddle_attach pc lan --ip $PC; }
+
+echoes() { in_ns "$1" nstat -asz IcmpInEchos | awk '/IcmpInEchos/ { print $2 }'; }
+
+# never_arrives FROM ADDRESS TO: not even the request, which a dropped reply would hide
+never_arrives() {
+	local before
+	before=$(echoes "$3")
+	in_ns "$1" ping -n -c2 -i0.05 -W0.1 "$2" >/dev/null || :
+	[[ $(echoes "$3") == "$before" ]] || fail "$1 reaches $3 at $2"
+}
+
+others_work() {
+	reaches app $FAR
+	reaches app $VM
+	reaches vm $FAR
+	reaches host $VM
+	background app socat TCP-LISTEN:80,reuseaddr 'SYSTEM:echo app'
+	wait_for_server tcp 80 in_ns app
+	[[ $(read_from vm TCP:$HOST:8080) == app ]]
+}
+
+nothing_to_repair() {
+	heddle_ok repair --dry-run
+	[[ $out == "nothing to repair"* ]] || fail "a repair would change something"
+}
+
+lan_elements() { in_ns host nft -j list ruleset | jq -r '.nftables[] | .set // .map // empty | select(.elem and (.name | test("^lan_"))).name'; }
+
+# isolates_only_containers BR_NETFILTER
+isolates_only_containers() {
+	br_netfilter "$1"
+	as_uplink
+	create_lan
+	start_both
+	others_work
+	reaches tv $FAR
+	reaches tv $PC
+	reaches vm $TV
+	# A floating address, and a subnet behind a container.
+	in_ns tv ip address add 203.0.113.200/24 dev eth0
+	in_ns tv ip address add 10.200.0.1/32 dev eth0
+	in_ns host ip route add 10.200.0.0/24 via $TV
+	in_ns tv ip route add 10.60.0.0/24 via $HOST src 203.0.113.200
+	for address in $TV 203.0.113.200 10.200.0.1; do
+		reaches host "$address"
+		never_arrives app "$address" tv
+	done
+	never_arrives tv $APP app
+	nothing_to_repair
+	heddle_ok detach tv
+	heddle_ok detach pc
+	[[ -z $(lan_elements) ]]
+}
+
+@test "on the uplink, other networks stay online, and apart from the containers" { isolates_only_containers 0; }
+
+# bats test_tags=br_netfilter
+@test "on the uplink, other networks stay online with br_netfilter too" { isolates_only_containers 1; }
+
+@test "containers are kept from a network whose unpublished ports are open to the LAN" {
+	as_uplink
+	heddle_ok network create --subnet 10.61.0.0/24 -o com.docker.network.bridge.gateway_mode_ipv4=nat-unprotected open
+	heddle_attach pc open --ip 10.61.0.2
+	create_lan
+	heddle_attach tv lan --ip $TV
+	for name in tv vm; do in_ns $name ip route add 10.61.0.0/24 via $HOST; done
+	reaches vm 10.61.0.2
+	never_arrives tv 10.61.0.2 pc
+	in_ns tv ip link set eth0 address 02:00:00:00:00:77
+	never_arrives tv 10.61.0.2 pc
+}
+
+# bats test_tags=br_netfilter
+@test "behind a router, --internal and icc=false get a warning, and harm nobody else" {
+	br_netfilter 1
+	as_uplink
+	create_lan
+	start_both
+	reaches app $VM
+	heddle_ok network update --internal lan
+	[[ $errout == *'--internal does not hold on network lan'* && $out != *'cut off'* ]] || fail 'a warning, and no claim'
+	[[ $errout$out != *connection* ]]
+	others_work
+	heddle_ok network update --internal=false -o icc=false lan
+	[[ $errout == *'icc=false does not hold on network lan'* ]]
+	others_work
+	reaches tv $FAR
+	never_arrives tv $PC pc
+	heddle_ok detach tv
+	heddle_ok detach pc
+	heddle_ok network rm lan
+	create_lan --internal
+	[[ $errout == *'--internal does not hold on network lan'* ]]
+}
+
+# disguise CONTAINER ADDRESS [MAC]: it takes another address, and a default route
+disguise() {
+	[[ -z ${3:-} ]] || in_ns "$1" ip link set eth0 address "$3"
+	in_ns "$1" ip -batch - <<-END
+		address flush dev eth0
+		address add $2/24 dev eth0
+		route replace default via $HOST
+		neighbour replace $HOST lladdr $(link_json host lan0 .address) dev eth0
+	END
+}
+
+@test "with the host as gateway, --internal holds against a changed address and MAC, and VMs are routed" {
+	as_gateway
+	vm_add $HOST
+	create_lan --internal
+	[[ -z $errout ]]
+	start_both
+	others_work
+	reaches tv $PC
+	reaches tv $HOST
+	reaches outside $VM
+	never_arrives outside $TV tv
+	disguise tv 203.0.113.60
+	never_arrives tv $FAR outside
+	never_arrives outside 203.0.113.60 tv
+	disguise tv 203.0.113.61 02:00:00:00:00:77
+	never_arrives tv $FAR outside
+	heddle_ok detach tv
+	heddle_ok network update --internal=false lan
+	in_ns pc ip route replace default via $HOST
+	reaches pc $FAR
+	nothing_to_repair
+}
+
+@test "with the host as gateway, icc=false holds against a detour through the host" {
+	as_gateway
+	vm_add $HOST
+	create_lan -o icc=false
+	[[ -z $errout ]]
+	start_both
+	others_work
+	reaches tv $FAR
+	never_arrives tv $PC pc
+	disguise pc 203.0.113.62
+	reaches host 203.0.113.62
+	for mac in '' 02:00:00:00:00:77; do
+		disguise tv 203.0.113.60 $mac
+		in_ns tv ip route add 203.0.113.62 via $HOST
+		never_arrives tv 203.0.113.62 pc
+	done
+}
+
+@test "block-routed-except closes the subnets behind containers, and not the uplink" {
+	as_uplink
+	create_lan -o isolate=false -o block-routed-except=10.201.0.0/24
+	heddle_attach tv lan --ip $TV
+	for address in 10.200.0.1 10.201.0.1; do
+		in_ns tv ip address add $address/32 dev eth0
+		in_ns host ip route add $address via $TV
+	done
+	others_work
+	reaches app 10.201.0.1
+	never_arrives app 10.200.0.1 tv
+	nothing_to_repair
+}
+
+is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) == *lan0* ]]; }
+
+@test "a bridge with only containers is restricted as a whole, until the watcher sees its first VM" {
+	as_gateway
+	create_lan --internal
+	heddle_attach tv lan --ip $TV
+	is_whole_bridge_internal
+	[[ -z $(lan_elements) ]]
+	vm_add $HOST
+	# The first container has no elements of its own yet.
+	heddle_attach pc lan --ip $PC
+	disguise tv 203.0.113.60
+	never_arrives tv $FAR outside
+	heddle_ok detach pc
+	heddle_ok detach tv
+	in_ns host ip link delete vnet0
+	heddle_attach pc lan --ip $PC
+	is_whole_bridge_internal
+	in_ns host nft flush map inet heddle port4
+	background host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair --watch >/dev/null
+	wait_for has_published_port
+	vm_add $HOST
+	wait_for not is_whole_bridge_internal
+	others_work
+	in_ns pc ip route add default via $HOST
+	never_arrives pc $FAR outside
+	in_ns host ip link delete vnet0
+	nothing_to_repair
+}
+
+@test "a bridge that heddle has created is restricted as a whole, whatever its name and ports" {
+	in_ns host ip link delete lan0
+	in_ns host ip address flush dev wan0
+	heddle_ok network create -o com.docker.network.bridge.name=lan0 --subnet 203.0.113.0/24 --internal lan
+	vm_add $HOST
+	heddle_attach tv lan
+	is_whole_bridge_internal
+	[[ -z $(lan_elements) ]]
+}
+
+@test "automatic addresses skip those of the host and its routers, and requested ones do not" {
+	as_uplink
+	in_ns host ip address add 203.0.113.3/24 dev lan0
+	in_ns host ip route add 10.200.0.0/24 via 203.0.113.4
+	create_lan
+	heddle_attach tv lan
+	[[ $(link_json tv eth0 '.addr_info[0].local') == 203.0.113.5 ]]
+	heddle_attach pc lan --ip 203.0.113.4
+	nothing_to_repair
+}
+
+@test "create warns of an MTU that lowers the bridge's, or is too small for IPv6, and its fixes work" {
+	local fix
+	as_uplink
+	create_lan -o mtu=1400
+	[[ $errout == *'bridge lan0 from 1500 to 1400'* ]]
+	read -ra fix < <(cut -d'`' -f2 <<<"$errout")
+	heddle_ok "${fix[@]:1}"
+	heddle_attach tv lan
+	[[ $(link_json host lan0 .mtu) == 1500 ]]
+	heddle_ok network create --ipv6 -o mtu=1200 small
+	[[ $errout == *'needs an MTU of at least 1280'* ]]
+	read -ra fix < <(cut -d'`' -f2 <<<"$errout")
+	heddle_ok "${fix[@]:1}"
+	heddle_attach pc small
+}
+
+@test "a listing of the rules can be loaded, and still isolates" {
+	as_uplink
+	create_lan -o icc=false -o block-routed-except=none
+	heddle_attach tv lan --ip $TV
+	in_ns tv ip address add 203.0.113.200/24 dev eth0
+	in_ns host nft list ruleset >"$BATS_TEST_TMPDIR/saved"
+	in_ns host nft "flush ruleset; include \"$BATS_TEST_TMPDIR/saved\""
+	others_work
+	never_arrives app 203.0.113.200 tv
+}

@@ -466,14 +466,19 @@ static int ignore_eperm_if_rootless(int r)
 	return (r == -EPERM || r == -EACCES) && host_is_rootless() ? 0 : r;
 }
 
-/* Whether @tag is that of a network's bridge or gateway, which all its containers share. */
-static bool is_network_wide_tag(const char *tag)
+/*
+ * Whether @tag may be that of a network's bridge or gateway, which all its containers share.  If it
+ * has only a part of the network's name, an attachment's is known by its cached result, lease or record.
+ */
+static bool may_be_network_wide_tag(const struct attachment_inventory *inv, const char *tag)
 {
 	char network[OWNER_TAG_SIZE] = "";
 	struct owner owner;
 
 	(void)sscanf(owner_tag_description(tag), "%128s", network);
 	owner_init_attachment_tags(&owner, network, "", "");
+	if (owner_tag_is_cut(tag) && !owner_tag_matches_network(&owner, tag, strlen(tag)))
+		return !inventory_has_owner_key(inv, tag) && !attach_record_exists(tag);
 
 	return owner_tag_matches(&owner, tag, strlen(tag));
 }
@@ -530,7 +535,7 @@ static bool match_attachment_tag(const char *tag, size_t len, const void *data)
 	char link[IFNAMSIZ];
 
 	return owner_tag_to_ifname(tag, len, link) && is_tag_of_listed_network(data, tag) &&
-	       !is_network_wide_tag(tag) && !is_legacy_docker_tag(tag);
+	       !may_be_network_wide_tag(data, tag) && !is_legacy_docker_tag(tag);
 }
 
 static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
@@ -699,7 +704,8 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 					 (struct veth_end){ link->index, pair->ep, true });
 		return;
 	}
-	if (!is_tag_of_listed_network(s->u, link->alias) || is_network_wide_tag(link->alias))
+	if (!is_tag_of_listed_network(s->u, link->alias) ||
+	    may_be_network_wide_tag(s->u, link->alias))
 		return;
 	if (s->inside && link->peer_netns_id >= 0 && link->peer_netns_id != s->host_id) {
 		s->unsure = true;

@@ -298,3 +298,60 @@ void attach_record_keys_clear(struct attach_record_keys *keys)
 	free(keys->v);
 	*keys = (struct attach_record_keys){ 0 };
 }
+
+/* ---- container IDs that a tag has cut ------------------------------------------ */
+
+#define RANDOM_ID_MIN 16 /* hexadecimal digits that identify a container */
+
+/* Return: the container ID of @tag, which the caller frees; with @is_cut, only its beginning. */
+static char *get_container_id(const char *tag, bool *is_cut)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+	const char *id = strchr(owner_tag_description(tag), ' ');
+	const size_t len = id ? strcspn(++id, " ") : 0;
+
+	*is_cut = owner_tag_is_cut(tag) && !(id && id[len]);
+	if (!*is_cut || !attach_record_read(tag, &record))
+		return xstrndup(id ?: "", len);
+	*is_cut = false;
+
+	return xstrdup(record.container_id);
+}
+
+static bool is_same_id(const char *a, bool is_a_cut, const char *b, bool is_b_cut)
+{
+	const size_t n = strlen(a), m = strlen(b), shared = n < m ? n : m;
+
+	if (!is_a_cut && !is_b_cut)
+		return n > 0 && strcmp(a, b) == 0;
+
+	return (n == m || (n < m ? is_a_cut : is_b_cut)) && strncmp(a, b, shared) == 0 &&
+	       shared >= RANDOM_ID_MIN && strspn(a, "0123456789abcdef") >= shared;
+}
+
+bool attach_record_is_of_container(const char *tag, const char *container_id)
+{
+	const char *word = strchr(owner_tag_description(tag), ' ');
+	AUTO_FREE char *id = NULL;
+	bool is_cut;
+
+	/* Most tags differ in their text already, and need no record. */
+	if (word && strncmp(word + 1, container_id, strcspn(word + 1, " ")) != 0)
+		return false;
+	id = get_container_id(tag, &is_cut);
+
+	return is_same_id(id, is_cut, container_id, false);
+}
+
+bool attach_record_is_of_same_container(const char *tag, const char *other)
+{
+	AUTO_FREE char *a = NULL, *b = NULL;
+	bool is_a_cut, is_b_cut;
+
+	if (strncmp(tag, other, OWNER_KEY_LEN) == 0)
+		return true;
+	a = get_container_id(tag, &is_a_cut);
+	b = get_container_id(other, &is_b_cut);
+
+	return is_same_id(a, is_a_cut, b, is_b_cut);
+}

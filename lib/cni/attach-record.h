@@ -87,6 +87,14 @@ bool attach_record_is_unfinished(const char *key);
 bool attach_record_read(const char *key, struct attach_record *ret);
 void attach_record_clear(struct attach_record *record);
 
+/*
+ * Whether @tag is of an attachment of the container @container_id, or of the same container as the tag
+ * @other.  Where a tag's text is cut, the record has the ID.  Without a record, only 16 or more
+ * hexadecimal digits identify a container.
+ */
+bool attach_record_is_of_container(const char *tag, const char *container_id);
+bool attach_record_is_of_same_container(const char *tag, const char *other);
+
 /* Whether @res is the result of the recorded ADD, and not of an earlier one with the same names. */
 bool attach_record_has_result(const struct attach_record *record, const struct cni_result *res);
 

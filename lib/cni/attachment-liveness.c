@@ -405,14 +405,16 @@ void liveness_scan_clear(struct liveness_scan *scan)
 /* ---- the decision --------------------------------------------------------------------------- */
 
 /*
- * Whether @tag names one attachment.  A tag shared by a whole network ends after the network name.
+ * Whether @tag names one attachment.  A tag shared by a whole network ends after the network name.  If
+ * that name fills the tag, only an attachment has a record.
  */
 static bool is_attachment_tag(const char *tag, char ret_link[IFNAMSIZ])
 {
 	const char *id = strchr(owner_tag_description(tag), ' ');
 
 	return owner_tag_to_ifname(tag, strlen(tag), ret_link) &&
-	       (strlen(tag) == OWNER_KEY_LEN || (id && id[1] && id[1] != ' '));
+	       (strlen(tag) == OWNER_KEY_LEN || (id && id[1] && id[1] != ' ') ||
+		(owner_tag_is_cut(tag) && attach_record_exists(tag)));
 }
 
 static enum liveness_state return_liveness_with_reason(struct probe *p, enum liveness_state state,

@@ -137,6 +137,11 @@ static bool owner_is_tag(const char *tag)
 	return strncmp(tag, "h1:", 3) == 0 && strlen(tag) > OWNER_KEY_LEN;
 }
 
+bool owner_tag_is_cut(const char *tag)
+{
+	return owner_is_tag(tag) && strlen(tag) >= OWNER_TAG_SIZE - 1;
+}
+
 void owner_tag_with_count(const struct owner *o, unsigned int count, char ret[OWNER_TAG_SIZE])
 {
 	snprintf(ret, OWNER_TAG_SIZE, "%.*s+%u%s", OWNER_KEY_LEN, o->tag, count,

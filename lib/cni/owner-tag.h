@@ -67,6 +67,9 @@ bool owner_tag_matches_network(const struct owner *o, const char *tag, size_t le
  */
 bool owner_tag_to_ifname(const char *tag, size_t len, char ret[IFNAMSIZ]);
 
+/* Whether the names in @tag may be incomplete, so that no decision can rest on the last of them. */
+bool owner_tag_is_cut(const char *tag);
+
 /* Format @o's tag with a count of dependent elements. */
 void owner_tag_with_count(const struct owner *o, unsigned int count, char ret[OWNER_TAG_SIZE]);
 unsigned int owner_tag_count(const char *tag); /* 0 if @tag has no count */

@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/attach-record.h"
 #include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
@@ -90,25 +91,12 @@ bool element_is_port_mapping(const struct owned_element *el)
 
 /* ---- ownership ------------------------------------------------------------- */
 
-#define ID_CUT_MIN 16 /* characters of a container ID that a truncated tag must have */
-
-/*
- * A tag's hash identifies the attachment.  The container ID is only in its text, "network id
- * ifname", which may be truncated.
- */
 bool tag_is_sibling_attachment(const char *tag, size_t len, const void *data)
 {
 	const struct publish *p = data;
-	const char *id = strchr(owner_tag_description(tag), ' ');
-	size_t n;
 
-	if (!id || owner_tag_matches(p->owner, tag, len))
-		return false;
-	n = strcspn(++id, " ");
-	if (!id[n] && len == OWNER_TAG_SIZE - 1)
-		return n >= ID_CUT_MIN && strncmp(id, p->container_id, n) == 0;
-
-	return strlen(p->container_id) == n && memcmp(id, p->container_id, n) == 0;
+	return !owner_tag_matches(p->owner, tag, len) &&
+	       attach_record_is_of_container(tag, p->container_id);
 }
 
 /* ---- active and standby ports ---------------------------------------------- */

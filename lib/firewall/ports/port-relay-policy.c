@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* port-relay-policy - see port-relay-policy.h. */
+#include "lib/cni/attach-record.h"
 #include "lib/firewall/ports/port-relay-policy.h"
 
 #include <errno.h>
@@ -21,21 +22,6 @@ static int nft_set_has_key(struct nl *nft, const struct nft_set *set, struct nft
 	return nft_get_elem(nft, set, &key, &elem, NULL);
 }
 
-/* A tag's words are "network id ifname", of which the end may be cut. */
-static bool is_same_container(const char *tag, const char *other)
-{
-	const char *a = strchr(owner_tag_description(tag), ' '),
-		   *b = strchr(owner_tag_description(other), ' ');
-	size_t n, m;
-
-	if (!a || !b)
-		return strcmp(tag, other) == 0;
-	n = strcspn(++a, " ");
-	m = strcspn(++b, " ");
-
-	return (n == m || !(n < m ? a[n] : b[m])) && strncmp(a, b, n < m ? n : m) == 0;
-}
-
 /* Whether the container of @port has put that port into @marks.  Return: 1, 0 or an errno. */
 static int is_port_in_relay_set(struct nl *nft, const struct nft_set *marks,
 				const struct relay_client *c, const struct nft_elem *port)
@@ -46,7 +32,7 @@ static int is_port_in_relay_set(struct nl *nft, const struct nft_set *marks,
 	struct nft_elem mark;
 	int r = nft_get_elem(nft, marks, &key, &mark, NULL);
 
-	return r <= 0 ? r : is_same_container(mark.comment, port->comment);
+	return r <= 0 ? r : attach_record_is_of_same_container(mark.comment, port->comment);
 }
 
 /* ---- the port ---------------------------------------------------------------------------- */
@@ -120,7 +106,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	if (r <= 0)
 		return r;
 
-	return c->fallback ? is_same_container(port6.comment, ret->comment)
+	return c->fallback ? attach_record_is_of_same_container(port6.comment, ret->comment)
 			   : is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
 }
 

@@ -204,7 +204,8 @@ next_dnat_rule_for_port(const struct dnat_rules *rules, const struct publish_por
 
 /*
  * Two attachments of one container may publish the same port.  Chains of dead containers are
- * deleted by the script @f.  Return: 0 or -EEXIST.
+ * deleted by the script @f.  Return: 0; 1 if a restored port of one address must precede another
+ * container's wildcard mapping; or -EEXIST.
  */
 static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err *e)
 {
@@ -212,7 +213,7 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 	AUTO(dnat_rules_clear) struct dnat_rules rules = { 0 };
 	AUTO(iptables_chains_clear) struct iptables_chains gone = { 0 };
 	const char *holder = ""; /* the last chain examined */
-	bool other = false;
+	bool other = false, precedes = false;
 
 	index_dnat_rules(s->listing, &rules);
 	for (size_t i = 0; i < s->p->n_ports; i++) {
@@ -240,6 +241,11 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 			}
 			if (!other)
 				continue;
+			if (s->p->is_restored && !ip_is_unspecified(&port->host_ip) &&
+			    !find_iptables_option_value(rule, " -d ")) {
+				precedes = true;
+				continue;
+			}
 			if (find_chain_dnat_address(s->listing, holder, NULL, &ip) &&
 			    liveness_check(&holder_query, NULL) == LIVENESS_DEAD) {
 				iptables_chains_add(&gone, holder);
@@ -256,7 +262,7 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 	}
 	iptables_put_delete_chains(f, s->listing, &gone);
 
-	return 0;
+	return precedes;
 }
 
 /* ---- shared chains --------------------------------------------------------- */
@@ -389,9 +395,9 @@ static void write_multiport_jump(FILE *f, const struct dnat_family *s, bool firs
 }
 
 /* The ports are sorted, so those of one protocol are adjacent. */
-static void write_multiport_jumps(FILE *f, const struct dnat_family *s)
+static void write_multiport_jumps(FILE *f, const struct dnat_family *s, bool precedes)
 {
-	const bool first = jump_should_precede_siblings(s);
+	const bool first = precedes || jump_should_precede_siblings(s);
 	char list[MULTIPORT_MAX * 6 + 1] = "";
 	const struct publish_port *last = NULL;
 	size_t n = 0;
@@ -435,7 +441,7 @@ static int add_dnat_rules(const struct iptables_edit *ed, struct err *e)
 	for (size_t i = 0; i < s.p->n_ports; i++)
 		if (s.p->ports[i].host_ip.family == ed->family)
 			write_port_dnat_rules(ed->script, &s, &s.p->ports[i]);
-	write_multiport_jumps(ed->script, &s);
+	write_multiport_jumps(ed->script, &s, r > 0);
 
 	return 0;
 }

@@ -609,7 +609,7 @@ static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
 	int r;
 
 	list_desired_dnat_elements(&owned, p);
-	r = check_wildcard_port_conflicts(nl, p, e);
+	r = p->is_restored ? 0 : check_wildcard_port_conflicts(nl, p, e);
 	if (r == 0 && owned.n > 0)
 		r = acquire_published_ports(nl, &owned, p, e);
 	/* The kernel may have committed the transaction although its reply was lost. */

@@ -66,7 +66,8 @@ struct iptables_args {
 
 /* An attachment's mappings; all borrowed. */
 struct publish {
-	bool iptables; /* the backend; false: nftables */
+	bool iptables;	  /* the backend; false: nftables */
+	bool is_restored; /* by a repair: the ports have worked before */
 	const struct owner *owner;
 	const char *container_id;
 	const char *ifname;	 /* host interface that routes to the container, or "" */
@@ -103,7 +104,8 @@ bool dnat_is_6to4_port(const struct publish *p, size_t i);
  * @p: the attachment
  *
  * A port of one host address is refused if another container has a wildcard mapping of it.  A later
- * wildcard mapping is accepted, and the specific ones take precedence.
+ * wildcard mapping is accepted, and the specific ones take precedence.  A repair may restore the two in
+ * either order.
  *
  * Engines pass a container's ports to each of its networks, in any order.  A port that another
  * attachment of the same container holds is taken over if more clients can reach our address

@@ -932,6 +932,57 @@ assert_served_by() {
 	[[ -z $errout ]] || fail "a warning about its own port"
 }
 
+@test "another listener on the same port does not hide the port of another engine" {
+	local name address
+	cat >"$BATS_TEST_TMPDIR/server" <<-'END'
+		#!/usr/bin/python3
+		import socket, sys
+		s = socket.create_server((sys.argv[1], 8080))
+		s.accept()
+	END
+	chmod +x "$BATS_TEST_TMPDIR/server"
+	cp "$BATS_TEST_TMPDIR"/{server,conmon}
+	in_ns host ip link set lo up
+	# The kernel lists them in the order of a hash, so there are several.
+	for address in 127.0.0.{1..8} "$WAN4"; do
+		if [[ $address == "$WAN4" ]]; then name=conmon; else name=server; fi
+		background host "$BATS_TEST_TMPDIR/$name" "$address" -c 0123abcd -n web
+	done
+	has_all_listeners() { [[ $(in_ns host ss -Hltn 'sport = :8080' | wc -l) == 9 ]]; }
+	wait_for has_all_listeners
+	plug c1
+	add c1 "$(port_mapping 8080 80)"
+	assert_fails "tcp port 8080" "container web of Podman"
+}
+
+@test "a repair restores a port of one address after a later wildcard mapping of it" {
+	local one any backend
+	one=$(port_mapping 8080 80 tcp "$WAN4") any=$(port_mapping 8080 80)
+	ports_serve c1 80
+	ports_serve c2 80
+	plug c1
+	plug c2
+	for backend in . '.backend = "iptables"'; do
+		with c1
+		add c1 "$one" "$backend"
+		assert_ok
+		with c2
+		add c2 "$any" "$backend"
+		assert_ok
+		in_ns host nft flush ruleset
+		cni REPAIR portmap "$(publishing "$any" "$backend")" c2 c2 eth0
+		assert_ok
+		with c1
+		cni REPAIR portmap "$(publishing "$one" "$backend")" c1 c1 eth0
+		assert_ok
+		assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
+		unpublish c1 "$one" "$backend"
+		add c1 "$one" "$backend"
+		assert_fails 8080
+		unpublish c2 "$any" "$backend"
+	done
+}
+
 # ---- backend "iptables" -------------------------------------------------------
 
 IPTABLES='.backend = "iptables"'

@@ -21,7 +21,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 
 /* Raise it when the rules change, so that a repair replaces those of an earlier release. */
-#define RULES_VERSION 4
+#define RULES_VERSION 5
 
 #define MATCH_STRLEN 160
 
@@ -400,6 +400,12 @@ static const char *format_peer_match(const struct writer *w, const struct allow_
 	return buf;
 }
 
+/*
+ * The priority of a packet that a `host` entry has accepted.  IPVS sends that same packet on to a real
+ * server, where the second test knows it by this value.  Routing would have overwritten it.
+ */
+#define FOR_HOST "0x68640030"
+
 /* One rule, or one per family if they differ. */
 static void put_entry(const struct writer *w, const struct allow_entry *entry)
 {
@@ -408,6 +414,9 @@ static void put_entry(const struct writer *w, const struct allow_entry *entry)
 	const char *allow = w->direction == ALLOW_EGRESS ? "accept" : "return";
 	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN], port[MATCH_STRLEN];
 
+	if (entry->kind == ALLOW_HOST && w->direction == ALLOW_EGRESS && !w->is_translated &&
+	    !w->drops)
+		allow = "meta priority set " FOR_HOST " accept";
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
 		if (ip_is_set(&entry->cidr.addr) ? entry->cidr.addr.family != families[i]
 						 : i > 0 && !per_family)
@@ -463,6 +472,9 @@ static void put_out_chain(struct writer *w)
 		return;
 	}
 	RULE(w, "its own network", "oifname \"%s\" accept", w->r->bridge);
+	if (w->drops)
+		RULE(w, "to a virtual server of this host",
+		     "meta priority " FOR_HOST " meta priority set 0 accept");
 	put_egress_addresses(w);
 	put_entries(w, ALLOW_DEV);
 	if (*w->r->chains[ALLOW_CHAIN_SCOPE])

@@ -108,6 +108,24 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	is_silent c1 203.0.113.9:80
 }
 
+# bats test_tags=kernel
+@test "host in an egress list covers the host's virtual servers of IPVS, and a foreign accept opens no other" {
+	local port
+	env modprobe ip_vs_rr 2>/dev/null || [[ -e /proc/net/ip_vs ]] || skip "kernel: no IPVS"
+	published_world --allow-egress host:8000
+	on_host a sysctl -qw net.ipv4.vs.conntrack=1
+	for port in 8000 8001; do
+		on_host a ipvsadm -A -t 192.0.2.10:$port -s rr
+		on_host a ipvsadm -a -t 192.0.2.10:$port -r 203.0.113.2:80 -m
+	done
+	container_serve a far PIPE 6
+	in_container a far ip route replace 10.60.0.0/24 via 10.77.0.1
+	wait_for passes c1 192.0.2.10:8000
+	accept_in_all_chains a "$WEB_BRIDGE"
+	is_silent c1 192.0.2.10:8001
+	is_silent c1 203.0.113.2:80
+}
+
 @test "an ingress list does not apply to a tunnel from this host to a container" {
 	published_world --allow-ingress 192.0.2.0/24
 	container_attach a c2 --network web --ip 10.60.0.7

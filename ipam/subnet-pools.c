@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
@@ -244,6 +245,8 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 
 	if (r < 0 && r != -ENOENT)
 		return err_sys(e, -r, "read %s", POOLS_FILE);
+	if (r == 0 && text_normalize(&text, &len) < 0)
+		return err_msg(e, EINVAL, "%s is malformed UTF-16: save it as UTF-8", POOLS_FILE);
 	if (r == 0 && (r = subnet_pools_parse(&p, text, POOLS_FILE, e)) < 0)
 		return r;
 	r = nl_open(NETLINK_ROUTE, &nl, e);

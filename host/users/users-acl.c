@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 
 #define FILE_SIZE   ((size_t)1 << 20)
 #define COUNT_LIMIT 65535
@@ -156,7 +157,7 @@ int users_acl_load(const char *path, char **ret, struct err *e)
 	r = file_read(fd, FILE_SIZE, &text, &len);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", path);
-	if (strlen(text) != len)
+	if (text_normalize(&text, &len) < 0 || strlen(text) != len)
 		return err_msg(e, EINVAL, "%s is not a text file", path);
 	*ret = MOVE_PTR(text);
 

@@ -10,6 +10,15 @@
 #include "netd/loop/log.h"
 #include "netd/node/config.h"
 
+/* Whether @name looks like the syntax of TOML, YAML or iptables, or like an address. */
+static bool is_misspelt_interface(const char *name)
+{
+	struct ip_addr ip;
+
+	return strpbrk(name, "\"'[]{}()<>?") || name[strlen(name) - 1] == '+' ||
+	       ip_parse(name, &ip) == 0;
+}
+
 #define LOG_AREA "config"
 
 char *config_warnings_format(const struct config *c)
@@ -19,7 +28,14 @@ char *config_warnings_format(const struct config *c)
 	FILE *to = xcheck_alloc(open_memstream(&text, &size));
 
 	for (size_t i = 0; i < c->n_trusted_interfaces; i++)
-		if (config_is_container_bridge_name(c->trusted_interfaces[i]))
+		if (is_misspelt_interface(c->trusted_interfaces[i]))
+			fprintf(to,
+				"trusted-interfaces: %s is taken literally, as the name of one "
+				"interface: list plain names, without quotes, brackets, patterns "
+				"or "
+				"addresses\n",
+				c->trusted_interfaces[i]);
+		else if (config_is_container_bridge_name(c->trusted_interfaces[i]))
 			fprintf(to,
 				"trusted-interfaces: %s is an interface of containers, which could "
 				"pose as members: remove it\n",

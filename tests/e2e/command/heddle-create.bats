@@ -195,6 +195,10 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 	create a && assert_ok
 	create b && assert_ok
 	[[ "$(subnets a) $(subnets b)" == "10.33.0.0/24 10.33.1.0/24" ]] || fail "they are elsewhere: $(subnets a) $(subnets b)"
+	# A byte-order mark, a no-break space, and lone carriage returns.
+	printf '\xef\xbb\xbf# ours\r10.34.0.0/16\xc2\xa0size 24\r' >"$BATS_TEST_TMPDIR/pools"
+	create saved && assert_ok
+	[[ $(subnets saved) == 10.34.0.0/24 ]]
 	echo '10.33.0.0/16' >"$BATS_TEST_TMPDIR/pools"
 	refused '/etc/heddle/pools:1: "10.33.0.0/16": expected NET size LEN, such as 10.10.0.0/16 size 24' c
 }

@@ -64,6 +64,17 @@ refused() {
 	[[ $status == 0 && $out == *'is valid' && $errout == 'netd: warning: trusted-interfaces: nerdctl0 is an interface of containers'* ]]
 }
 
+@test "check warns of a trusted interface in quotes or brackets, a pattern and an address, but not of an absent one" {
+	local value
+	host_start a
+	for value in '"eth1"' "'eth1'" '[eth1, eth2]' wg+ 'eth?' 10.0.0.1 absent0; do
+		echo "trusted-interfaces = $value" >"$BATS_TEST_TMPDIR/trusting.conf"
+		capture on_host a "$NETD" --config "$BATS_TEST_TMPDIR/trusting.conf" check
+		assert_ok
+		if [[ $value == absent0 ]]; then [[ -z $errout ]]; else [[ $errout == *'is taken literally'* ]]; fi
+	done
+}
+
 @test "the control socket is for root and its group" {
 	host_start a
 	netd_configure a "control-group = games"

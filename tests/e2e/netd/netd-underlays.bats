@@ -19,6 +19,10 @@ teardown() { hosts_teardown; }
 	scenario cloud-peer-stopped
 }
 
+@test "a link that has never answered carries the overlay only where trusted-interfaces names it" {
+	scenario links-unanswered
+}
+
 # bats test_tags=slow
 @test "an IPv6 cluster follows a new prefix while the old one is deprecated" {
 	scenario v6-new-prefix

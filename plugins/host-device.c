@@ -136,7 +136,7 @@ static int parse_host_device_name(const struct jnode *n, void *data, struct err 
 	struct host_device *conf = data;
 	int r = jn_str(n, &conf->device, e);
 
-	return r == 0 && *conf->device ? attachment_read_ifname(n, &conf->device, e) : r;
+	return r == 0 && *conf->device ? attachment_read_existing_ifname(n, &conf->device, e) : r;
 }
 
 static int device_read_hwaddr(const struct jnode *n, void *data, struct err *e)

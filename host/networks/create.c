@@ -96,6 +96,18 @@ static int resolve_scope_and_driver(struct network_request *n, struct err *e)
 }
 
 /* All checks that do not depend on other networks. */
+/* A network stores its parent's name, which has no room for a long altname. */
+static void resolve_parent_altname(struct network *net)
+{
+	const char *parent = network_pairs_get(&net->options, "parent");
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+
+	if (parent && strlen(parent) >= IFNAMSIZ && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	    link_get(nl, parent, &link, NULL) == 0)
+		network_pairs_set(&net->options, "parent", link.name);
+}
+
 static int validate_create_flags(struct network_request *n, struct err *e)
 {
 	struct driver_options o;
@@ -121,6 +133,7 @@ static int validate_create_flags(struct network_request *n, struct err *e)
 			       "on a configuration network");
 	if ((r = resolve_scope_and_driver(n, e)) < 0)
 		return r;
+	resolve_parent_altname(&n->net);
 	driver = n->driver ? n->driver : "bridge";
 	if ((n->driver || !n->net.config_only) && (r = network_check_driver(driver, e)) < 0)
 		return r;

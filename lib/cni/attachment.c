@@ -40,6 +40,16 @@ int attachment_read_ifname(const struct jnode *n, void *ret, struct err *e)
 	return r;
 }
 
+#define ALTNAME_SIZE 128 /* the kernel's ALTIFNAMSIZ */
+
+int attachment_read_existing_ifname(const struct jnode *n, void *ret, struct err *e)
+{
+	const size_t len = json_string_length(n->json);
+
+	return len >= IFNAMSIZ && len < ALTNAME_SIZE ? jn_str(n, ret, e)
+						     : attachment_read_ifname(n, ret, e);
+}
+
 int attachment_open_netlink(const struct cni_request *rq, struct nl **host, struct nl **inside,
 			    struct err *e)
 {

@@ -23,6 +23,8 @@ struct nl;
  * A JN_CALL reader for an interface name (const char *).  Return: 0, or -EINVAL with CNI_E_CONFIG.
  */
 int attachment_read_ifname(const struct jnode *n, void *ret, struct err *e);
+/* The same for an interface that exists, which link_get() also finds by an altname of up to 127 bytes. */
+int attachment_read_existing_ifname(const struct jnode *n, void *ret, struct err *e);
 
 /**
  * attachment_open_netlink() - open rtnetlink in both namespaces of an attachment

@@ -25,8 +25,8 @@ int container_link_parse_master(const struct jnode *n, void *data, struct err *e
 {
 	return json_is_string(n->json) && json_string_length(n->json) == 0
 		       ? 0
-		       : attachment_read_ifname(n, &((struct container_link *)data)->master_name,
-						e);
+		       : attachment_read_existing_ifname(
+				 n, &((struct container_link *)data)->master_name, e);
 }
 
 /* The default route of the main table with the best metric. */
@@ -51,7 +51,9 @@ static int find_or_create_vlan_master(struct plugin_call *call, struct err *e)
 {
 	struct container_link *a = call->own;
 	struct link trunk;
-	int id = vlan_find_parent(call->host, a->master_name, &trunk, e);
+	int id = strlen(a->master_name) < IFNAMSIZ
+			 ? vlan_find_parent(call->host, a->master_name, &trunk, e)
+			 : 0;
 
 	if (id < 0)
 		return id;

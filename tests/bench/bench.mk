@@ -163,7 +163,7 @@ bench-map: deps-bench-overlay heddle plugins
 	@cat docs/bench/map.md
 
 # The screenshot in README.md: the map of a Compose stack on Docker's own networks.
-.PHONY: picture
-picture:
-	@$(call need,fonts-inter)
+.PHONY: picture deps-picture
+deps-picture: ; @$(call need,$(DEPS_TEST) $(DEPS_BROWSER) fonts-inter)
+picture: deps-picture
 	$(MAKE) test TESTS=tests/bench/map-picture.bats

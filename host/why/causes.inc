@@ -263,8 +263,9 @@ CAUSE(HOST_ACCESS_NOT_FORWARDED, NULL, COMMAND,
       "heddle network update -o host-access-forward=true {1}")
 CAUSE(HOST_ACCESS_DROPS, NULL, REPAIR_ADVICE,
       "host-access of the macvlan network {1} does not forward for {client}: host-access-forward serves only containers on the bridges of "
-      "heddle, Docker and Podman",
-      "Connect both to one network. If {client} is on a new network of Docker, run heddle repair.")
+      "heddle, and on those of Docker and Podman that have their default names",
+      "Connect both to one network, or create the client's network without a bridge name of its own. If that network is a new one of Docker "
+      "without such a name, run heddle repair.")
 
 /* ---- target-listeners.c: the program that should answer --------------------------------------------------------------------- */
 

@@ -17,6 +17,8 @@
 #define ISOLATION   "the isolation of networks"
 #define EGRESS_LIST "an egress list", "allow_own_sources", true
 
+#define NETBIRD_IFNAME "wt0"
+
 /*
  * What heddle's chains protect.  The chains of an allow-list's first test have no row, because the second
  * one repeats them (allow-rules.h).
@@ -26,16 +28,22 @@ static const struct protection {
 	const char *name;
 	const char *sets; /* it is in force if one of these has elements; NULL: always */
 	bool by_iifname;  /* and only for packets from the interfaces in them */
+	bool is_default;  /* nobody has asked for it, so NetBird's access policy may stand in */
 } protections[] = {
-	{ "inet heddle forward", UNPUBLISHED, "shut closed" },
-	{ "inet heddle forward", ISOLATION, "shut", true },
+	{ "inet heddle forward", UNPUBLISHED, "shut closed", .is_default = true },
+	{ "inet heddle forward", ISOLATION, "shut", true, .is_default = true },
 	{ "inet heddle forward", "the isolation of internal networks", "internal" },
 	{ "inet heddle forward", "ACLs", "ingress4 ingress6 egress4 egress6 routed_blocked" },
-	{ "inet heddle unpublished", UNPUBLISHED, "shut closed" },
+	{ "inet heddle lan_*", ISOLATION, "lan_bridges", true, .is_default = true },
+	{ "inet heddle lan_[fp]*", "the isolation of internal networks", "lan_internal" },
+	{ "inet heddle lan_[fp]*", "ACLs", "lan_routed" },
+	{ "bridge heddle lan_*", ISOLATION, "lan_ports" },
+	{ "inet heddle unpublished", UNPUBLISHED, "shut closed", .is_default = true },
 	{ "inet heddle internal", ISOLATION, "internal" },
-	{ "inet heddle strict", ISOLATION, "strict" },
-	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp" },
-	{ "inet heddle loopback", "the protection of 127.0.0.0/8" },
+	{ "inet heddle strict", ISOLATION, "strict", .is_default = true },
+	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp",
+	  .is_default = true },
+	{ "inet heddle loopback", "the protection of 127.0.0.0/8", .is_default = true },
 	{ "inet heddle allow_*_recheck_*", "the second test of an allow-list" },
 	{ "inet heddle allow_*_drop_*", "the second test of an allow-list" },
 	{ "inet heddle allow_*_published", EGRESS_LIST },
@@ -50,13 +58,13 @@ static const struct protection {
 	{ "inet heddle allow_*_out", "an egress ACL", "allow_unknown", true },
 	{ "inet heddle allow_prerouting", "an egress list's check of sources", "allow_own_sources",
 	  true },
-	{ "inet heddle *-forward", "the filter of host-access" },
-	{ "inet heddle *-in", "the filter of host-access" },
+	{ "inet heddle *-forward", "the filter of host-access", .is_default = true },
+	{ "inet heddle *-in", "the filter of host-access", .is_default = true },
 	{ "bridge heddle forward", "icc=false", "isolated_ports", true },
 	{ "bridge heddle p*", "anti-spoofing", "pinned guarded", true },
 	{ "* " TRANSIT_TABLE " *", "the block on forwarding between the host's own networks",
-	  "closed", true },
-	{ "* " FILTER_TABLE " *", "the filter of the overlay's traffic" },
+	  "closed", true, .is_default = true },
+	{ "* " FILTER_TABLE " *", "the filter of the overlay's traffic", .is_default = true },
 	{ "* " POLICY_TABLE " *", "NetworkPolicies" },
 };
 
@@ -88,8 +96,12 @@ static bool is_in_force(struct nl *nft, const struct protection *p, const struct
 	return s.found;
 }
 
-/* Return: the names of the protections that @rule lifts in the chain @place, owned by the caller; or NULL. */
-static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *place)
+/*
+ * Return: the names of the protections that @rule lifts in the chain @place, owned by the caller; or NULL.
+ * @only_defaults: cleared if the user has asked for one of them.
+ */
+static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *place,
+			   bool *only_defaults)
 {
 	char *names = rule->skips_own_rules && strcmp(place, "inet heddle forward") == 0 &&
 				      nft_count_rules(nft, ruleset_inet.own, NULL) > 0
@@ -102,6 +114,7 @@ static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, cons
 
 		if (fnmatch(p->chains, place, 0) != 0 || !is_in_force(nft, p, rule))
 			continue;
+		*only_defaults &= p->is_default;
 		before = names;
 		names = xasprintf("%s%s%s", before ?: "", before ? ", and " : "", p->name);
 	}
@@ -132,13 +145,17 @@ int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 	for (const struct foreign_rule *x = all.list; x < all.list + all.n; x++) {
 		AUTO_FREE char *place =
 			xasprintf("%s %s %s", nft_family_name(x->family), x->table, x->chain);
-		AUTO_FREE char *text = describe_rule(x), *lifted = format_lifted(d->nft, x, place);
+		bool is_expected = strcmp(x->iifname, NETBIRD_IFNAME) == 0;
+		AUTO_FREE char *text = describe_rule(x),
+			       *lifted = format_lifted(d->nft, x, place, &is_expected);
 		const char *others = json_string_value(json_object_get(harmless, text));
 		AUTO_FREE char *places =
 			xasprintf("%s%s%s", others ?: "", others ? ", " : "", place);
 
 		if (lifted)
-			doctor_report(d, CAUSE_FOREIGN_RULE_LIFTS, lifted, text, place);
+			doctor_report(d,
+				      is_expected ? CAUSE_NETBIRD_RULE : CAUSE_FOREIGN_RULE_LIFTS,
+				      lifted, text, place);
 		else
 			json_object_set_new_nocheck(harmless, text, json_string_nocheck(places));
 	}

@@ -88,6 +88,7 @@ NOTE(PODMAN_DNS_IGNORED, NULL, ADVICE,
 
 WARN(FOREIGN_RULE_LIFTS, NULL, ADVICE, "a rule that heddle did not write lets packets bypass {1}: `{2}` in {3}",
      "Remove the rule, or restrict those packets in the program that adds it. NetBird adds such rules: limit its peers in its access policy.")
+NOTE(NETBIRD_RULE, NULL, ADVICE, "NetBird's rule lets its peers bypass {1}: `{2}` in {3}", "Limit the peers in NetBird's access policy.")
 NOTE(FOREIGN_RULE, NULL, ADVICE, "a rule that heddle did not write lifts no protection, and is lost when heddle rebuilds the chain: `{1}` in {2}",
      "If the rule is yours, move it to the chain admin of table inet heddle, or to a table of your own.")
 

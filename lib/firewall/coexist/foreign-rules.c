@@ -32,7 +32,8 @@ struct own_chain {
 	bool is_base, is_list;	   /* the latter: a regular chain of one allow-list or ACL */
 	struct listed_rule {
 		struct foreign_rule rule;
-		bool has_comment;
+		bool has_comment, returns;
+		char jump[64]; /* the chain that it jumps to, if only that chain could accept */
 	} * rules;
 	size_t n, capacity;
 };
@@ -122,8 +123,9 @@ static bool may_accept(const struct nftnl_expr *x)
 		!has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_CONTINUE));
 }
 
-static void parse_expressions(const struct nftnl_rule *rule, struct foreign_rule *ret)
+static void parse_expressions(const struct nftnl_rule *rule, struct listed_rule *one)
 {
+	struct foreign_rule *ret = &one->rule;
 	struct nftnl_expr_iter *iter = xcheck_alloc(nftnl_expr_iter_create(rule));
 	const struct nftnl_expr *last[3] = { NULL };
 	bool only_known = false;
@@ -133,6 +135,12 @@ static void parse_expressions(const struct nftnl_rule *rule, struct foreign_rule
 		last[1] = last[2];
 		last[2] = x;
 		only_known |= matches_only_known_connections(last);
+		if (!only_known && !ret->skips_own_rules &&
+		    has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_JUMP))
+			snprintf(one->jump, sizeof(one->jump), "%s",
+				 nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN));
+		one->returns |=
+			has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_RETURN);
 		ret->skips_own_rules |= may_accept(x) && !only_known;
 		if (has_number(last[1], "meta", NFTNL_EXPR_META_KEY, NFT_META_IIFNAME) &&
 		    has_number(x, "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_EQ)) {
@@ -159,7 +167,7 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
 
 		one.has_comment = *get_comment(udata, len) != '\0';
 		one.rule.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
-		parse_expressions(rule, &one.rule);
+		parse_expressions(rule, &one);
 		/* The dump restarts from the first rule if the ruleset changes meanwhile. */
 		if (c->n > 0 && c->rules[0].rule.handle == one.rule.handle)
 			c->n = 0;
@@ -191,27 +199,63 @@ static bool is_foreign(const struct own_chain *c, const struct listed_rule *one)
 	return !one->has_comment || (is_later && (c->is_list || explained < c->surplus));
 }
 
-static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rules *ret,
-			struct err *e)
+static int list_rules(struct nl *nft, struct own_chain *c, struct err *e)
 {
 	struct nlmsghdr *nlh = nl_put(nft, NFT_MESSAGE(NFT_MSG_GETRULE), NLM_F_DUMP,
 				      "list the rules of nftables chain %s", c->place.chain);
-	/* An egress list refuses what returns from its inner chains. */
-	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->place.chain, 0) == 0 &&
-				 !strstr(c->place.chain, "_drop_") &&
-				 !strstr(c->place.chain, "_out");
-	int r;
 
 	nft_put_nfgenmsg(nlh, c->place.family, 0);
 	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, c->place.table);
 	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, c->place.chain);
-	r = nl_query(nft, parse_rule, c, e);
+
+	return nl_query(nft, parse_rule, c, e);
+}
+
+#define JUMPS_MAX 64 /* chains that are read for one rule */
+
+/* Whether @from jumps to a chain that, with those that it jumps to, can only drop or return. */
+static bool jumps_only_to_drops(struct nl *nft, const struct listed_rule *from)
+{
+	char chains[JUMPS_MAX][sizeof(from->jump)];
+	bool only_drops = *from->jump;
+	size_t n = 1;
+
+	memcpy(chains[0], from->jump, sizeof(from->jump));
+	for (size_t i = 0; only_drops && i < n; i++) {
+		struct own_chain c = { .place = from->rule };
+
+		c.place.skips_own_rules = false;
+		memcpy(c.place.chain, chains[i], sizeof(c.place.chain));
+		/* A name that fills the buffer may have been cut. */
+		only_drops = strlen(chains[i]) < sizeof(from->jump) - 1 &&
+			     list_rules(nft, &c, NULL) >= 0;
+		for (const struct listed_rule *x = c.rules; x < c.rules + c.n; x++)
+			if (*x->jump && n < JUMPS_MAX)
+				memcpy(chains[n++], x->jump, sizeof(x->jump));
+			else if (x->rule.skips_own_rules && !x->returns)
+				only_drops = false;
+		free(c.rules);
+	}
+
+	return only_drops;
+}
+
+static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rules *ret,
+			struct err *e)
+{
+	/* An egress list refuses what returns from its inner chains. */
+	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->place.chain, 0) == 0 &&
+				 !strstr(c->place.chain, "_drop_") &&
+				 !strstr(c->place.chain, "_out");
+	const int r = list_rules(nft, c, e);
+
 	for (size_t i = c->n; r >= 0 && i-- > 0;) {
 		if (!is_foreign(c, &c->rules[i])) {
 			precedes_own_rule = true;
 			continue;
 		}
-		c->rules[i].rule.skips_own_rules &= precedes_own_rule;
+		c->rules[i].rule.skips_own_rules &= precedes_own_rule &&
+						    !jumps_only_to_drops(nft, &c->rules[i]);
 		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
 		ret->list[ret->n++] = c->rules[i].rule;
 	}

@@ -56,6 +56,31 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	[[ $(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0) == "$before" ]]
 }
 
+@test "NetBird's own rule is a note, until it lifts --internal" {
+	published_world
+	accept_in_all_chains a wt0
+	[[ -z $(findings warning) && $(findings note) == *"NetBird's rule lets its peers bypass the block on unpublished ports"* ]]
+	heddle a network update --internal web
+	[[ $(findings warning) == *'internal networks: `iifname "wt0" accept`'* ]]
+}
+
+@test "a jump lifts a protection only if its chain can accept" {
+	published_world
+	on_host a nft -f - <<-END
+		add chain inet heddle blocklist
+		add chain inet heddle inner
+		add rule inet heddle blocklist ip saddr 192.0.2.0/24 return
+		add rule inet heddle blocklist jump inner
+		add rule inet heddle inner ip saddr 198.51.100.0/24 drop
+		insert rule inet heddle forward jump blocklist
+	END
+	[[ -z $(findings warning) && $(findings note) == *'jump blocklist'* ]]
+	on_host a nft add rule inet heddle inner tcp dport 22 accept
+	[[ $(findings warning) == *'jump blocklist'* ]]
+	on_host a nft 'flush chain inet heddle inner; insert rule inet heddle forward goto blocklist'
+	[[ $(findings warning) == *'goto blocklist'* ]]
+}
+
 @test "a foreign rule is a note unless it lifts a protection, and is found with a comment too" {
 	published_world --allow-egress none
 	on_host a nft -f - <<-'END'

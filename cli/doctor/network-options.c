@@ -4,6 +4,7 @@
 
 #include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
+#include "host/networks/foreign-bridge.h"
 #include "cli/doctor/option-labels.h"
 #include "host/networks/ownership.h"
 #include "host/networks/docker-id-map.h"
@@ -102,6 +103,14 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
 }
 
+static void check_router_on_bridge(struct doctor *d, const struct network *net)
+{
+	const char *setting = foreign_bridge_find_bypassed_setting(net);
+
+	if (setting)
+		doctor_report(d, CAUSE_ROUTER_ON_BRIDGE, setting, net->name, net->link);
+}
+
 /* Upstream's bridge has another default for preserveDefaultVlan. */
 static void check_default_vlan(struct doctor *d, const struct network *net)
 {
@@ -131,6 +140,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	for (i = 0; i < d->store.n; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
+		check_router_on_bridge(d, &d->store.networks[i]);
 	}
 
 	return 0;

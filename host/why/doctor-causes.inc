@@ -203,6 +203,8 @@ WARN(USER_ADDRESSES, NULL, COMMAND, "/etc/heddle/users, line {1}: addresses={2} 
 
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
+WARN(ROUTER_ON_BRIDGE, NULL, ADVICE, "{1} does not hold on the network {2}: its containers can bypass it through the router on the bridge {3}",
+     "Create the network again on a bridge of its own, or remove that setting with heddle network update.")
 NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
      "If you need these settings, remove both networks, and create the network again with them.")
 WARN(LABEL_WITH_DOCKER, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",

@@ -151,6 +151,8 @@ isolates_only_containers() {
 	heddle_ok network update --internal lan
 	[[ $errout == *'--internal does not hold on network lan'* && $out != *'cut off'* ]] || fail 'a warning, and no claim'
 	[[ $errout$out != *connection* ]]
+	run_heddle doctor
+	[[ $status == 1 && $out == *'--internal does not hold on the network lan'* ]] || fail 'doctor should fail'
 	others_work
 	heddle_ok network update --internal=false -o icc=false lan
 	[[ $errout == *'icc=false does not hold on network lan'* ]]

@@ -321,7 +321,7 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *owned, cons
 
 	return err_cni(e, CNI_E_CHECK,
 		       "%s in " PHRASE_NFT_MAP "%s points to the container's address in another "
-					       "network, which fewer clients can reach",
+		       "network, which fewer clients can reach",
 		       nft_key_str(worse.list[0].sets->port, &worse.list[0].key, key),
 		       worse.list[0].sets->port->name);
 }

@@ -68,8 +68,8 @@ assert_isolated() {
 	[[ $(echoes) == "$before" ]] || fail "$1: a stranger reaches the container"
 }
 
-# calls_of NAME: its netlink requests, and those of its plugin, as "PID CALL" lines
-calls_of() {
+# netlink_requests NAME: its netlink requests, and those of its plugin, as strace prints them
+netlink_requests() {
 	begin "$1" strace -f -qq -o "$BATS_TEST_TMPDIR/calls" -e trace=sendto
 	wait_for has_ended "$1"
 	has_succeeded "$1"
@@ -79,7 +79,7 @@ calls_of() {
 @test "the last stop between a start's lookup and its transaction leaves the network isolated" {
 	local k
 	heddle_attach old web
-	k=$(calls_of start | awk '/sendto/ { n[$1]++ } /NFT_MSG_NEWSETELEM/ && !k { k = n[$1] - 1 } END { print k }')
+	k=$(netlink_requests start | awk '/sendto/ { n[$1]++ } /NFT_MSG_NEWSETELEM/ && !k { k = n[$1] - 1 } END { print k }')
 	heddle_ok detach new
 	overlap start sendto "$k" stop
 	has_succeeded start
@@ -90,7 +90,7 @@ calls_of() {
 @test "a start that changes no isolation flushes nothing" {
 	heddle_ok network update -o fastpath=true web
 	heddle_attach old web
-	calls_of start >"$BATS_TEST_TMPDIR/start.calls"
+	netlink_requests start >"$BATS_TEST_TMPDIR/start.calls"
 	grep -q NFT_MSG_NEWSETELEM "$BATS_TEST_TMPDIR/start.calls"
 	not grep -E 'NFT_MSG_DEL(SETELEM|FLOWTABLE)' "$BATS_TEST_TMPDIR/start.calls"
 }

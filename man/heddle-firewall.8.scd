@@ -58,6 +58,9 @@ The key _unpublished_ controls new connections to ports that are not published. 
 "same-bridge": block traffic between this bridge and other bridges whose policy is not "open", except to published ports.++
 "isolated": in addition, block traffic between the containers on this bridge. This works with or without _br_netfilter_.
 
+	On a bridge that heddle did not create and that has other machines, this key, _internal_ and _blockRoutedExcept_ restrict only the
+	containers, except with the iptables backend. A router on that bridge defeats "isolated" and _internal_.
+
 *unpublished* (string, default "")
 	Who may connect to ports that are not published. Containers on heddle's networks may always connect, unless _ingressPolicy_ blocks them. Not
 	supported with the iptables backend.

@@ -203,6 +203,15 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 	refused '/etc/heddle/pools:1: "10.33.0.0/16": expected NET size LEN, such as 10.10.0.0/16 size 24' c
 }
 
+@test "the file of users is read as an editor may have saved it" {
+	# shellcheck disable=SC2016 # for that shell
+	HEDDLE_IN=(unshare --mount --propagation private sh -ec 'mount --bind "$0" /etc/heddle; exec "$@"' "$BATS_TEST_TMPDIR")
+	create web && assert_ok
+	printf '\xef\xbb\xbf# ours\rroot\xc2\xa0web\rroot typo\r' >"$BATS_TEST_TMPDIR/users"
+	run_heddle doctor --json
+	[[ $(jq -r '.[] | select(.check == "users").finding' <<<"$out" | grep 'line ') == *'line 3: this host has no network typo' ]] || fail "not that line"
+}
+
 @test "predefined, duplicate, reserved and invalid names are rejected" {
 	for name in bridge host none; do
 		refused "operation is not permitted on predefined $name network" "$name"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Hosts with several interfaces, VPNs and changing addresses: six rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
+# Hosts with several interfaces, VPNs and changing addresses: seven rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
 #
 # covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
 # covers: netd/plane/admitted-paths.c netd/model/admitted-path.h

@@ -34,6 +34,7 @@
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/ports/route-localnet.h"
+#include "lib/firewall/ruleset/damaged-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/host-access/withdrawal.h"
 #include "lib/kernel/nl.h"
@@ -400,6 +401,22 @@ static void reconcile_localnet_guard(struct reconcile_report *report)
 					       "that protect 127.0.0.0/8"));
 }
 
+static void remove_damaged_rules(struct reconcile_report *report)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	struct err why = { 0 };
+	int r = 1;
+
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
+	    damaged_rules_remove(nft, true, NULL) <= 0)
+		return;
+	if (report->how != REPAIR_DRY_RUN)
+		r = damaged_rules_remove(nft, false, &why);
+	(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
+				    make_repair_report_row("this host", "chain", "", "mesh-way",
+							   r < 0 ? why.msg : DAMAGED_RULES_REASON));
+}
+
 /* For the watcher it is no repair that the fast path follows other tools' rules. */
 static void reconcile_fastpath(const struct host_paths *env, struct reconcile_report *report)
 {
@@ -435,6 +452,7 @@ int reconcile_host(const struct host_paths *env, struct reconcile_report *report
 	struct err next = { 0 };
 	int r = reconcile_adopted_containers(env, report, e);
 
+	remove_damaged_rules(report);
 	reconcile_localnet_guard(report);
 	reconcile_fastpath(env, report);
 	if (report->how == REPAIR_ALL)

@@ -284,6 +284,16 @@ void nft_flush_chain(struct nft_batch *b, const struct nft_chain *chain)
 	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, chain->name);
 }
 
+void nft_del_rule(struct nft_batch *b, const struct nft_chain *chain, uint64_t handle)
+{
+	struct nlmsghdr *nlh = put_nft_object_message(b, NFT_MSG_DELRULE, 0, chain->table,
+						      "delete a rule of chain", chain->name);
+
+	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, chain->table->name);
+	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, chain->name);
+	mnl_attr_put_u64(nlh, NFTA_RULE_HANDLE, htobe64(handle));
+}
+
 /* After other tools' ingress chains. */
 #define FLOWTABLE_PRIORITY 10
 

@@ -245,6 +245,8 @@ void nft_del_table(struct nft_batch *b, const struct nft_table *table);
 
 /* Deletes the rules of a chain that stays. */
 void nft_flush_chain(struct nft_batch *b, const struct nft_chain *chain);
+/* @handle: as in struct nft_dumped_rule */
+void nft_del_rule(struct nft_batch *b, const struct nft_chain *chain, uint64_t handle);
 
 /* Nothing may refer to it any more when the batch is done; its elements go with it. */
 void nft_del_set(struct nft_batch *b, const struct nft_set *set);

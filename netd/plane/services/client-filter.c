@@ -49,8 +49,18 @@ const struct nft_set lb_set_listed = {
 #define PUBLISHED_PORT "meta l4proto . ct original proto-dst "
 _Static_assert(LB_CT_MARK == 0x08000000, "TO_TASK");
 
+/* One rule for each protocol: without that match, nft 1.0.6 cannot load its own listing of the port. */
+/* clang-format off */
+#define BY_PROTOCOL(comment, words) \
+	{ comment, "meta l4proto tcp " words }, \
+	{ comment, "meta l4proto udp " words }, \
+	{ comment, "meta l4proto 132 " words }
+/* clang-format on */
+
 static const struct nft_rule forward[] = {
-	{ "to a service of a network with a list", TO_TASK PUBLISHED_PORT "vmap @clients" },
+	{ "to no service's port", "ct mark & 0x08000000 == 0 accept" },
+	BY_PROTOCOL("to a service of a network with a list",
+		    TO_TASK PUBLISHED_PORT "vmap @clients"),
 	{ 0 },
 };
 
@@ -60,8 +70,9 @@ static const struct nft_rule forward[] = {
  */
 static const struct nft_rule prerouting[] = {
 	{ "maybe from the mesh", "meta iifkind bridge accept" },
-	{ "to a service of a network with a list",
-	  TO_TASK "iifname != lo " PUBLISHED_PORT "vmap @clients" },
+	{ "to no service's port", "ct mark & 0x08000000 == 0 accept" },
+	BY_PROTOCOL("to a service of a network with a list",
+		    TO_TASK "iifname != lo " PUBLISHED_PORT "vmap @clients"),
 	{ 0 },
 };
 
@@ -69,8 +80,10 @@ static const struct nft_rule prerouting[] = {
 
 /* The task's node tests the client again, and this host's address need not be in the list. */
 static const struct nft_rule source[] = {
-	{ "asked by this host", FROM_THIS_HOST "meta nfproto ipv4 snat ip to " MESH_SOURCE4 },
-	{ "asked by this host", FROM_THIS_HOST "meta nfproto ipv6 snat ip6 to " MESH_SOURCE6 },
+	BY_PROTOCOL("asked by this host",
+		    FROM_THIS_HOST "meta nfproto ipv4 snat ip to " MESH_SOURCE4),
+	BY_PROTOCOL("asked by this host",
+		    FROM_THIS_HOST "meta nfproto ipv6 snat ip6 to " MESH_SOURCE6),
 	{ 0 },
 };
 

@@ -45,6 +45,7 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 		done
 	done
 
+	on_host b "$TOP_DIR/tests/lib/bin/compare-saved-rules"
 	echoes "$(heddle a service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' echo | cut -d/ -f1):80" in_container a t1
 
 	at=$(host_ip b)

@@ -5,10 +5,11 @@
 # element must come back.  `make test-engines SUITE=trixie` saves and loads with the nft of that Debian.
 #
 # covers: lib/firewall/nft/{nft,nft-rule,nft-value}.* lib/firewall/ruleset/ruleset* netd/plane/{vxlan-filter,services/ruleset}.c
+# covers: lib/firewall/ruleset/damaged-rules.* tests/lib/bin/compare-saved-rules tests/lib/py/rule_meanings.py
 
 # shellcheck disable=SC2016,SC2034,SC2154 # jq programs; variables of the files that are loaded
 
-load ../../lib/cni
+load ../../lib/command
 load ../../lib/firewall
 
 setup() { firewall_setup; }
@@ -85,8 +86,9 @@ everything() {
 # latter with byte-swapped keys, as in every map keyed only by `ct zone`.
 compared() { sed '/ expires /d; /map back {/,/}$/d' "$1"; }
 
-# load_back HOST: the ruleset lists the same after a save, flush and load
+# load_back HOST: the rules mean the same, and the ruleset lists the same, after a save, flush and load
 load_back() {
+	in_ns "$1" "$TOP_DIR/tests/lib/bin/compare-saved-rules" "${NFT[@]}" || fail "what was loaded has other expressions"
 	in_ns "$1" "${NFT[@]}" list ruleset >"$BATS_TEST_TMPDIR/saved"
 	in_ns "$1" nft flush ruleset
 	in_ns "$1" "${NFT[@]}" -f - <"$BATS_TEST_TMPDIR/saved" || fail "what nft saved does not load"
@@ -132,6 +134,10 @@ unused() {
 	lab_of_two
 	# shellcheck disable=SC2034 # task_args_of() reads it
 	TASKS=([c1]=a [c2]=b)
+	for task in c1 c2; do
+		background $task "$PY_DIR/tell.py" serve $task
+		wait_for listens_at $task
+	done
 	nodes_up
 	plane_service affinity tcp/8080:80 udp/53:5353
 	# It would restore what is flushed.
@@ -140,11 +146,47 @@ unused() {
 	in_ns a "${PING_ONCE[@]}" 10.99.0.254
 	in_ns a "${PING_ONCE[@]}" fd99::254
 	reach_each_other c1 c2
+	# The client has one task, which one of the hosts reaches through the mesh.
+	for at in 10.99.0.1,10.99.0.2 fd99::1,fd99::2; do [[ $(tasks_reached wire $at 1 tcp 8080) == c[12] ]]; done
 	plane_start a
 	announce_nodes a
 	plane_service_on a affinity tcp/8080:80 udp/53:5353
 	wait_for knows_return_path
 }
+
+@test "repair and netd mend the chain that a ruleset of 2.3.0 has damaged, and keep other rules" {
+	load ../../lib/plane
+	load ../../lib/plane-services
+	netns_del c1 c2
+	lab_of_two
+	nodes_up
+	plane_service tcp/8080:80
+	plane_stop a
+	in_ns a nft 'add table inet heddle; add chain inet heddle admin; add rule inet heddle admin tcp dport 23 drop
+		add table inet mine; add chain inet mine kept; add rule inet mine kept tcp dport 23 drop'
+	in_ns a nft list ruleset | sed -E 's/heddle layout [0-9]+/heddle layout 27/
+		/the answer to it/s/meta mark set ct original zone map @back //' >"$BATS_TEST_TMPDIR/saved"
+	load_damaged() {
+		in_ns a nft -f - < <(echo flush ruleset && cat "$BATS_TEST_TMPDIR/saved")
+		not in_ns a "${PING_ONCE[@]}" 10.99.0.254
+	}
+	is_repaired() { in_ns a "${PING_ONCE[@]}" 10.99.0.254 && (($(in_ns a nft list ruleset | grep -c 'tcp dport 23 drop') == 2)); }
+
+	load_damaged
+	[[ $(in_ns a "${PLUGINS%/*}/heddle" repair --dry-run) == *'would repair'*mesh-way* ]]
+	not is_repaired
+	in_ns a "${PLUGINS%/*}/heddle" repair
+	is_repaired
+
+	load_damaged
+	plane_start a
+	is_repaired
+	announce_nodes a
+	plane_service_on a tcp/8080:80
+	[[ $(in_ns a nft list chain inet heddle_services mesh-way) == *'map @back'*'the answer to it'* ]]
+	[[ $(in_ns a "${PLUGINS%/*}/heddle" repair --dry-run) != *mesh-way* ]]
+}
+
 knows_return_path() {
 	[[ $(in_ns a nft list map inet heddle_services back) =~ [{,]\ ([0-9]+)\ :\ (0x04000[0-9a-f]{3}) ]] &&
 		((BASH_REMATCH[1] == (BASH_REMATCH[2] & 0xfff)))

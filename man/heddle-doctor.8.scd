@@ -45,7 +45,8 @@ Each entry describes the state in which the check passes.
 *kernel*
 	The kernel supports comments on nftables chains (Linux 5.10), which heddle requires. Three other kernel features cause only a warning if
 	they are missing. The checks that trace packets need nftables tables with an owner (5.13), and are skipped without them. Overlay networks
-	use the netdev egress hook (5.16) and locked bridge ports (5.18).
+	use the netdev egress hook (5.16) and locked bridge ports (5.18). A note says if the host is an unprivileged container where nftables
+	may not rewrite packets, so that services' published ports reach only its own tasks.
 
 *storage*
 	The file systems for leases and cached results are neither full nor read-only.

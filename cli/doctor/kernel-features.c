@@ -97,6 +97,8 @@ int doctor_check_kernel(struct doctor *d, struct err *e)
 		return 0;
 	if (nft_probe_feature(nft, FEATURE_EGRESS_HOOK, &missing) == -ENOSYS)
 		doctor_report(d, CAUSE_OLD_KERNEL, missing.msg);
+	if (nft_probe_feature(nft, FEATURE_PAYLOAD_WRITE, &missing) == -ENOSYS)
+		doctor_report(d, CAUSE_NO_PAYLOAD_WRITE, missing.msg);
 	if (probe_locked_bridge_ports(scratch, &missing) == -ENOSYS)
 		doctor_report(d, CAUSE_OLD_KERNEL, missing.msg);
 

@@ -129,6 +129,7 @@ WARN(STRICT_UPLINK, NULL, COMMAND, "strict reverse path filter on {1}: published
 CAUSE(NO_FEATURE, NULL, COMMAND, "the kernel cannot create {1}: {2}", "modprobe {3}")
 CAUSE(UNSUPPORTED_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel. Until then, findings about tables and containers may be wrong.")
 WARN(OLD_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel if you need that feature.")
+NOTE(NO_PAYLOAD_WRITE, NULL, ADVICE, "{1}", "Publish ports with mode=host, or use a privileged container or a virtual machine as this host.")
 
 /* ---- this-host.c: networks ---------------------------------------------------------------------------------------- */
 

@@ -26,6 +26,13 @@ static const struct {
 
 int feature_report_kernel_lacks(enum feature feature, struct err *e)
 {
+	if (feature == FEATURE_PAYLOAD_WRITE)
+		return err_msg(
+			e, ENOSYS,
+			"this host is an unprivileged container, where the kernel does not let "
+			"nftables rewrite packets, so its services' published ports reach only "
+			"its own tasks, and other hosts' ports do not reach these");
+
 	return err_msg(e, ENOSYS, "this kernel lacks %s (Linux %s), so %s", features[feature].name,
 		       features[feature].since, features[feature].consequence);
 }

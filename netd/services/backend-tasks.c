@@ -392,7 +392,7 @@ static void set_network_subscription(struct service *s, bool needed)
 	}
 }
 
-static bool has_mesh_port(const struct service *s)
+bool service_has_mesh_port(const struct service *s)
 {
 	for (size_t i = 0; i < s->settings.n_ports; i++)
 		if (!s->settings.ports[i].host_mode)
@@ -405,8 +405,8 @@ bool service_has_encrypted_port(const struct service *s)
 {
 	struct networks_local_state place;
 
-	return has_mesh_port(s) && networks_local_state(s->svcs->nets, &s->def.network, &place) &&
-	       place.encrypted;
+	return service_has_mesh_port(s) &&
+	       networks_local_state(s->svcs->nets, &s->def.network, &place) && place.encrypted;
 }
 
 static void count_encrypting_service(struct service *s, bool encrypts)
@@ -511,7 +511,7 @@ static bool sync_service_to_load_balancer(struct service *s)
 	const bool there = networks_local_state(svcs->nets, &s->def.network, &place);
 	struct err e = { 0 };
 
-	set_network_subscription(s, there && has_mesh_port(s));
+	set_network_subscription(s, there && service_has_mesh_port(s));
 	count_encrypting_service(s, service_has_encrypted_port(s));
 	if (!s->subscribed && !*place.bridge) {
 		service_remove_from_lb(s);

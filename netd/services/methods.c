@@ -71,6 +71,7 @@ static json_t *service_conflicts_to_json(const struct service *s)
 /* @with_tasks: include the list of tasks */
 static json_t *service_to_json(const struct service *s, bool with_tasks)
 {
+	const char *limit = service_has_mesh_port(s) ? lb_get_mesh_limit(s->svcs->to) : NULL;
 	AUTO_JSON json_t *obj = service_settings_json(&s->settings);
 	AUTO_JSON json_t *tasks = json_array(), *lost = json_array();
 	AUTO_FREE const struct task **sorted = NULL;
@@ -116,6 +117,7 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 	    json_object_set_new(obj, "lost", json_integer((json_int_t)json_array_size(lost))) < 0 ||
 	    json_object_set_new(obj, "encryptedPorts",
 				json_boolean(service_has_encrypted_port(s))) < 0 ||
+	    (limit && json_object_set_new(obj, "meshLimit", json_string(limit)) < 0) ||
 	    (with_tasks && (json_object_set(obj, "tasks", tasks) < 0 ||
 			    json_object_set(obj, "lostTasks", lost) < 0)))
 		return NULL;

@@ -204,6 +204,8 @@ bool holddowns_update_node(struct services *svcs, const struct node_id *node);
 /* Free the hold-down state of all nodes. */
 void holddowns_clear(struct services *svcs);
 
+/* Whether the service publishes a port on all hosts. */
+bool service_has_mesh_port(const struct service *s);
 /* Whether the routing mesh carries a port of the service into a network with WireGuard of its own. */
 bool service_has_encrypted_port(const struct service *s);
 /* Send all dirty services to the load balancer. */

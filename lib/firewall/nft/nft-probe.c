@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
+#include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
 
@@ -18,6 +19,32 @@ static bool is_unsupported_feature_errno(int r)
 	return r == -EINVAL || r == -EOPNOTSUPP;
 }
 
+/* Return: 0 if the kernel accepts the rule @words, or an errno. */
+static int try_rule(struct nl *nl, const char *words, struct err *e)
+{
+	const struct nft_table table = { NFPROTO_INET, PROBE_TABLE };
+	const struct nft_chain chain = { .table = &table, .name = "rule" };
+	struct nft_batch b;
+
+	nft_begin_batch(&b, nl, 0);
+	nft_add_table(&b, &table, "probe");
+	nft_add_chain(&b, &chain, NULL);
+	nft_add_rule(&b, &chain, NULL, "%s", words);
+	nft_del_table(&b, &table);
+
+	return nft_commit(&b, e);
+}
+
+/* A process without CAP_NET_ADMIN gets EPERM too, but for any rule. */
+static int probe_payload_write(struct nl *nl, struct err *e)
+{
+	const int r = try_rule(nl, "ip saddr set 192.0.2.1", e);
+
+	return r == -EPERM && try_rule(nl, "accept", NULL) == 0
+		       ? feature_report_kernel_lacks(FEATURE_PAYLOAD_WRITE, e)
+		       : r;
+}
+
 int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
 {
 	const bool egress = feature == FEATURE_EGRESS_HOOK;
@@ -26,6 +53,8 @@ int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
 	struct nft_batch b;
 	int r;
 
+	if (feature == FEATURE_PAYLOAD_WRITE)
+		return probe_payload_write(nl, e);
 	nft_begin_batch(&b, nl, 0);
 	if (egress) {
 		nft_add_table(&b, &table, "probe");

@@ -186,6 +186,8 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	lb_collect_backend_addresses(now, s);
 	now->ports = xmemdup(s->ports, s->n_ports * sizeof(*now->ports));
 	now->n_ports = s->n_ports;
+	for (size_t i = 0; i < s->n_ports; i++)
+		now->ports[i].host_mode |= lb_get_mesh_limit(lb) != NULL;
 	memcpy(now->vips_of, s->vips, sizeof(now->vips_of));
 	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
 	memcpy(now->subnets, s->subnets, sizeof(now->subnets));
@@ -206,8 +208,8 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 		add_vip_nft_elements(&w, f);
 		add_routeless_backends(&w, f);
 		for (size_t i = 0; i < s->n_ports; i++) {
-			everywhere |= !s->ports[i].host_mode;
-			add_published_port_nft_elements(&w, &s->ports[i], f);
+			everywhere |= !now->ports[i].host_mode;
+			add_published_port_nft_elements(&w, &now->ports[i], f);
 		}
 		if (!everywhere)
 			continue;
@@ -347,6 +349,7 @@ int lb_new(struct ev_loop *loop, struct plane *p, struct load_balancer **ret, st
 		r = lb_start_reconciler(lb, e);
 	if (r < 0)
 		return err_wrap(e, r, "start the service load balancer");
+	mesh_remove_damaged_rules(lb);
 	*ret = MOVE_PTR(lb);
 
 	return 0;

@@ -90,8 +90,8 @@ struct lb_service {
  * lb_new() - open the sockets and read the state left by an earlier process
  * @p: borrowed; carries the routing mesh's network
  *
- * Changes nothing in the kernel before the first lb_set_service(). Return: 0; -EPERM without
- * CAP_NET_ADMIN; -EOPNOTSUPP without nf_tables; other socket errnos.
+ * Changes nothing in the kernel before the first lb_set_service(), apart from damaged_rules_remove().
+ * Return: 0; -EPERM without CAP_NET_ADMIN; -EOPNOTSUPP without nf_tables; other socket errnos.
  */
 int lb_new(struct ev_loop *loop, struct plane *p, struct load_balancer **ret, struct err *e);
 
@@ -132,6 +132,12 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
  */
 int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const struct ip_addr *vtep,
 		     struct err *e);
+
+/*
+ * Return why this host cannot use the routing mesh, borrowed, or NULL if it can.  Its published ports
+ * then reach only its own tasks, as in host mode.  The first call probes the kernel.
+ */
+const char *lb_get_mesh_limit(struct load_balancer *lb);
 
 /* Set whether the routing mesh needs its VXLAN device for WireGuard. */
 void lb_set_mesh_encryption(struct load_balancer *lb, bool on);

@@ -109,8 +109,8 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 
 /* Create the table or its missing parts, keeping elements. Return: 1 if created, 0 or an errno. */
 int lb_ensure_vip_chains(struct nl *nl, struct err *e);
-/* Likewise for the chains of published ports. */
-int lb_ensure_routing_mesh_chains(struct nl *nl, struct err *e);
+/* Likewise for the chains of published ports.  @local_only: for lb_get_mesh_limit() */
+int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e);
 /* Create the netdev egress chains of the mesh's devices that exist. Return: 0 or an errno. */
 int lb_ensure_egress_chains(struct nl *nl, struct err *e);
 /* Delete the chains of published ports. Return: 0, even if they are missing, or an errno. */
@@ -180,6 +180,8 @@ struct mesh {
 	bool served;	  /* the data plane has the mesh network */
 	bool families[2]; /* IPv4, IPv6: used by a published port */
 	bool check;
+	bool is_probed;
+	struct err limit;		 /* of lb_get_mesh_limit(); empty: none */
 	bool encrypts;			 /* the mesh needs its VXLAN device for WireGuard */
 	bool encryption_served;		 /* the data plane has that device */
 	struct err encryption_error;	 /* of the last attempt to set it up; empty: none */
@@ -264,6 +266,8 @@ uint32_t mesh_get_node_fwmark(struct load_balancer *lb, const struct node_id *id
 			      const struct ip_addr *vtep);
 /* Reconcile the mesh's devices, routes and chains, or remove them if no service needs them. */
 int routing_mesh_reconcile(struct load_balancer *lb, struct err *e);
+/* Remove the rules of damaged-rules.h, which cut the host off even if it has no mesh. */
+void mesh_remove_damaged_rules(struct load_balancer *lb);
 /* Why the mesh's devices are missing or down (borrowed), or NULL if they work. */
 const char *mesh_device_error(const struct load_balancer *lb);
 

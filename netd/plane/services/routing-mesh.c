@@ -22,6 +22,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/nft/nft-probe.h"
+#include "lib/firewall/ruleset/damaged-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/ruleset/source-mark.h"
 #include "lib/kernel/link.h"
@@ -664,6 +666,22 @@ static int find_mesh_bridge_ifindex(struct load_balancer *lb, struct err *e)
 	return plane_is_overlay_device(&s, &id) && network_id_equal(&id, &mesh_id) ? s.index : 0;
 }
 
+const char *lb_get_mesh_limit(struct load_balancer *lb)
+{
+	if (!lb->mesh.is_probed) {
+		struct err e;
+		const int r = nft_probe_feature(lb->nft, FEATURE_PAYLOAD_WRITE, &e);
+
+		lb->mesh.is_probed = r == 0 || r == -ENOSYS;
+		if (r == -ENOSYS) {
+			lb->mesh.limit = e;
+			log_warning("%s", e.msg);
+		}
+	}
+
+	return *lb->mesh.limit.msg ? lb->mesh.limit.msg : NULL;
+}
+
 const char *mesh_device_error(const struct load_balancer *lb)
 {
 	return plane_get_device_error(lb->plane, &mesh_id);
@@ -672,7 +690,7 @@ const char *mesh_device_error(const struct load_balancer *lb)
 /* Published ports reach local tasks even if the path to other nodes cannot be set up. */
 static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 {
-	const bool changed = update_mesh_ip_families(lb);
+	const bool changed = update_mesh_ip_families(lb), local_only = lb_get_mesh_limit(lb);
 	int r = lb->mesh.served && !changed ? 0 : configure_mesh_network(lb, e), bridge, made;
 	struct err next;
 
@@ -692,9 +710,10 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 	if (lb->mesh.served && bridge > 0) {
 		r = ensure_mesh_routing(lb, bridge, e);
 		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &next), &next);
-		r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &next), &next);
+		if (!local_only)
+			r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &next), &next);
 	}
-	made = lb_ensure_routing_mesh_chains(lb->nft, &next);
+	made = lb_ensure_routing_mesh_chains(lb->nft, local_only, &next);
 	if (made > 0)
 		lb_queue_pre_dnat_flow_flush(lb);
 	r = err_keep_first(r, e, made, &next);
@@ -725,6 +744,12 @@ static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 	return r;
 }
 
+void mesh_remove_damaged_rules(struct load_balancer *lb)
+{
+	if (damaged_rules_remove(lb->nft, false, NULL) > 0)
+		log_warning("repaired the chain mesh-way: " DAMAGED_RULES_REASON);
+}
+
 int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 {
 	int r = 0;
@@ -734,6 +759,8 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 		r = ensure_routing_mesh(lb, e);
 	else if (lb->mesh.served && lb->elements.complete)
 		r = remove_routing_mesh(lb, e);
+	else
+		mesh_remove_damaged_rules(lb);
 	if (r == 0 && lb->mesh.served && lb->elements.complete) {
 		plane_end_fdb_resync(lb->plane, &mesh_id);
 		plane_end_fdb_resync(lb->plane, &encrypted_mesh_id);

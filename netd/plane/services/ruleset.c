@@ -526,9 +526,40 @@ int lb_ensure_vip_chains(struct nl *nl, struct err *e)
 	return r < 0 ? r : ensure_nft_ruleset(nl, &vips, e);
 }
 
-int lb_ensure_routing_mesh_chains(struct nl *nl, struct err *e)
+/* Return a copy of @rules without those that rewrite an address, which the caller frees. */
+static struct nft_rule *omit_payload_writes(const struct nft_rule *rules)
 {
-	return ensure_nft_ruleset(nl, &mesh, e);
+	struct nft_rule *kept;
+	size_t n = 0;
+
+	while (rules[n].words)
+		n++;
+	kept = xcalloc(n + 1, sizeof(*kept));
+	for (n = 0; rules->words; rules++)
+		if (!strstr(rules->words, "addr set "))
+			kept[n++] = *rules;
+
+	return kept;
+}
+
+int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e)
+{
+	struct ruleset_chain reduced[ARRAY_SIZE(mesh_chains)];
+	struct nft_rule *rules[ARRAY_SIZE(mesh_chains)];
+	const struct ruleset local = RULESET(table, LB_TABLE_COMMENT, inet_maps, reduced);
+	int r;
+
+	if (!local_only)
+		return ensure_nft_ruleset(nl, &mesh, e);
+	for (size_t i = 0; i < ARRAY_SIZE(reduced); i++) {
+		reduced[i] = mesh_chains[i];
+		reduced[i].lines = rules[i] = omit_payload_writes(mesh_chains[i].lines);
+	}
+	r = ensure_nft_ruleset(nl, &local, e);
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+		free(rules[i]);
+
+	return r;
 }
 
 int lb_ensure_egress_chains(struct nl *nl, struct err *e)

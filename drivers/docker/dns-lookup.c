@@ -407,6 +407,12 @@ void lookup_verdict_clear(struct lookup_verdict *v)
 	*v = (struct lookup_verdict){ 0 };
 }
 
+void lookup_verdict_correct_rcode(const struct lookup_verdict *v, uint8_t *response, size_t len)
+{
+	if (v->name_exists && len >= DNS_HEADER && dns_rcode(response) == DNS_NXDOMAIN)
+		response[3] ^= DNS_NXDOMAIN;
+}
+
 bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t *response,
 				   size_t len)
 {
@@ -436,6 +442,7 @@ struct request {
 	const json_t *addresses; /* the container's, by network */
 	uint8_t *response;
 	size_t *response_len;
+	bool *name_exists; /* see struct lookup_verdict */
 };
 
 /* Addresses come from @net alone.  Whether other types are forwarded depends on all networks. */
@@ -450,11 +457,24 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 					    .data = l,
 					    .rotation = l->rotation };
 	struct dns_client asker = { .by_tcp = rq->by_tcp };
+	char rest[DNS_NAME_SIZE];
+	struct dns_route route;
+	enum dns_action kind;
 
 	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &asker))
 		return DNS_DROP;
 
-	return dns_respond(&view, &asker, rq->packet, rq->len, rq->response, rq->response_len);
+	kind = dns_respond_and_route(&view, &asker, rq->packet, rq->len, rq->response,
+				     rq->response_len, &route);
+	/* NETWORK.heddle.internal must not hide a container of that name on another network. */
+	if ((kind == DNS_FORWARD_WITH_FALLBACK && route.fallback == DNS_FALLBACK_ON_NXDOMAIN) ||
+	    (kind == DNS_RESPOND && dns_is_nodata(rq->response) &&
+	     host_names_split(rq->q.name, net->name, rest) && !*rest)) {
+		*rq->name_exists = true;
+		return DNS_FORWARD;
+	}
+
+	return kind;
 }
 
 /*
@@ -484,7 +504,8 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 		return LOOKUP_FALLBACK;
 	if (!is_ours)
 		return LOOKUP_UNKNOWN;
-	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q,
+			   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
 	*rq->response_len = dns_response_finish(&resp);
 
 	return LOOKUP_FOUND;
@@ -584,7 +605,7 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 		v->names_server = choose_names_server(json_object_get(l->state.doc, "names"));
 	} else {
 		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q,
-				   DNS_NXDOMAIN);
+				   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
 		*rq->response_len = dns_response_finish(&resp);
 		v->result = LOOKUP_FOUND;
 	}
@@ -657,7 +678,9 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 		.packet = query, .len = len, .by_tcp = by_tcp, .addresses = addresses
 	};
 	struct lookup_verdict v = { .result = LOOKUP_UNKNOWN };
+	bool name_exists = false;
 
+	rq.name_exists = &name_exists;
 	rq.response = ret;
 	rq.response_len = ret_len;
 	if (dns_parse_query(query, len, &rq.q) < 0) {
@@ -669,6 +692,7 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 		return v;
 	}
 	v = look_up_name_or_new_alias(l, &rq);
+	v.name_exists = name_exists;
 	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))
 		v.result = LOOKUP_FOUND;
 	if (v.result != LOOKUP_FOUND)

@@ -152,6 +152,7 @@ static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
 {
 	struct pending *p = &r->pending[i];
 
+	lookup_verdict_correct_rcode(&p->verdict, remote, len);
 	if (lookup_verdict_prefers_docker(&p->verdict, remote, len))
 		send_dns_udp_response(r, &p->client, remote, len);
 	else
@@ -268,6 +269,7 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 		docker = connect_upstream(&v, SOCK_STREAM);
 	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
 		remote_len = dns_tcp_receive_message(docker, remote, choose_forward_timeout_ms(&v));
+	lookup_verdict_correct_rcode(&v, remote + 2, remote_len);
 	if (lookup_verdict_prefers_docker(&v, remote + 2, remote_len))
 		return dns_tcp_send_message(client, remote, remote_len);
 	if (v.result == LOOKUP_UNKNOWN)

@@ -70,6 +70,7 @@ enum lookup_result {
 struct lookup_verdict {
 	enum lookup_result result;
 	struct ip_addr names_server; /* ask heddle-names there, in place of Docker; unset: do not */
+	bool name_exists;	     /* a container has it, so the client must not get NXDOMAIN */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;
 	struct ip_net *subnets; /* of the preceding networks; owned */
@@ -78,6 +79,9 @@ struct lookup_verdict {
 };
 
 void lookup_verdict_clear(struct lookup_verdict *v);
+
+/* Turn NXDOMAIN in Docker's @response of @len bytes into NOERROR, if the name exists. */
+void lookup_verdict_correct_rcode(const struct lookup_verdict *v, uint8_t *response, size_t len);
 
 /* Whether the client gets Docker's @response of @len bytes, instead of heddle's. */
 bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t *response,

@@ -31,6 +31,25 @@ port_forwards_to() { [[ $(at b "$PY_DIR/addresses.py" tcp $HOST "$1" 1) == "$OUT
 has_no_resolver() { [[ -z $(resolvers_of a) ]]; }
 is_healthy() { heddle a check "$1" >/dev/null; }
 
+@test "DNS: a name that exists gets no NXDOMAIN, and a network's name hides no container" {
+	local by
+	two_hosts
+	heddle a network create --subnet 10.7.1.0/24 db
+	heddle a network create --subnet 10.7.2.0/24 web
+	wait_for docker_has a web
+	run_tracked db web --ip 10.7.2.2 --network-alias 8-3.example.com --network-alias shop.example.com
+	run_tracked app db --dns $OUTSIDE
+	docker a network connect web app
+	wait_for resolves app 8-3.example.com 10.7.2.2
+	resolves app db.heddle.internal 10.7.2.2
+	[[ $(lookup app web.heddle.internal) == NOERROR ]]
+	for by in udp tcp; do
+		[[ $(lookup app 8-3.example.com HTTPS $by) == NOERROR ]]
+		[[ $(lookup app 8-3.example.org HTTPS $by) == NXDOMAIN ]]
+	done
+	[[ $(lookup app shop.example.com TXT tcp) == 'NOERROR 3012 bytes' ]]
+}
+
 @test "DNS: on loopback only, behind the container's firewall, and without heddle's processes" {
 	local name
 	two_hosts

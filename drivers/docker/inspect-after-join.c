@@ -216,13 +216,11 @@ static json_t *list_dns_names(const struct driver *d, const json_t *container,
 			      const json_t *network)
 {
 	const char *name = json_text(container, "Name");
-	const json_t *dns_names = json_object_get(network, "DNSNames");
 	json_t *names = json_pack("[s]", name + (*name == '/'));
 
 	json_array_extend(names, json_object_get(network, "Aliases"));
 	swarm_names_add(d->dockerd, container, names);
-	/* From API 1.45 on, the short ID and the hostname are only in DNSNames. */
-	json_array_extend(names, (json_t *)(uintptr_t)dns_names);
+	network_order_add_implicit_names(container, network, names);
 
 	return names;
 }

@@ -19,6 +19,7 @@
 #include "lib/base/json-file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "drivers/docker/driver.h"
@@ -74,20 +75,37 @@ static json_t *make_lower_case_name(const char *name)
 	return json_string(lower);
 }
 
+void network_order_add_implicit_names(const json_t *container, const json_t *endpoint,
+				      json_t *names)
+{
+	const char *hostname = json_text(json_object_get(container, "Config"), "Hostname");
+	json_t *name;
+	size_t i;
+
+	json_array_foreach(json_object_get(endpoint, "DNSNames"), i, name) {
+		const char *text = json_string_value(name) ?: "";
+
+		if (strcmp(text, hostname) == 0 ||
+		    (strlen(text) == CONTAINER_SHORT_ID &&
+		     strncmp(text, json_text(container, "Id"), CONTAINER_SHORT_ID) == 0))
+			json_array_append(names, name);
+	}
+}
+
 /* @endpoint, here and below: an entry of the container's NetworkSettings.Networks */
 static json_t *list_docker_names(const json_t *container, const json_t *endpoint)
 {
-	static const char *const keys[] = { "Aliases", "DNSNames" };
+	AUTO_JSON json_t *aliases = json_array();
 	const char *name = json_text(container, "Name");
 	json_t *names = json_array();
 	const json_t *alias;
 	size_t i;
 
 	json_array_append_new(names, make_lower_case_name(name + (*name == '/')));
-	for (size_t k = 0; k < ARRAY_SIZE(keys); k++)
-		json_array_foreach(json_object_get(endpoint, keys[k]), i, alias)
-			json_array_append_new(names,
-					      make_lower_case_name(json_string_value(alias) ?: ""));
+	json_array_extend(aliases, json_object_get(endpoint, "Aliases"));
+	network_order_add_implicit_names(container, endpoint, aliases);
+	json_array_foreach(aliases, i, alias)
+		json_array_append_new(names, make_lower_case_name(json_string_value(alias) ?: ""));
 
 	return names;
 }

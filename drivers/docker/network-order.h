@@ -49,4 +49,11 @@ json_t *network_order_find_name(const char *name);
 /* Free that index. */
 void network_order_flush_index(void);
 
+/*
+ * Append the container's short ID and host name to @names, if Docker resolves them on the network of @endpoint.
+ * From API 1.45 on they are only in DNSNames, where a live restore also brings back the name from before a rename.
+ */
+void network_order_add_implicit_names(const json_t *container, const json_t *endpoint,
+				      json_t *names);
+
 #endif

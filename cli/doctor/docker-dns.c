@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* docker-dns - the check "docker-dns": containers whose --dns, --link or service name does not work */
 #include "cli/doctor/ask-engines.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/names/docker-dns.h"
 
 #include <netinet/in.h>
@@ -165,7 +166,7 @@ static void check_service_name(struct doctor *d, const json_t *listed)
 
 int doctor_check_docker_dns(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *containers = NULL, *config = NULL;
+	AUTO_JSON json_t *containers = NULL, *daemon_servers = NULL;
 	const json_t *container;
 	bool is_needed = false;
 	size_t i;
@@ -176,13 +177,12 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 	if (!is_needed)
 		return 0;
 	containers = doctor_list_docker_containers(d, ENGINE_RUNNING);
-	config = json_load_file(DOCKERD_CONFIG, 0, NULL);
+	daemon_servers = dockerd_process_get_setting("dns");
 	json_array_foreach(containers, i, container) {
 		const char *network = find_restricting_network(d, container);
 
 		if (network)
-			check_container(d, json_text(container, "Id"), network,
-					json_object_get(config, "dns"));
+			check_container(d, json_text(container, "Id"), network, daemon_servers);
 		check_service_name(d, container);
 	}
 

@@ -36,7 +36,9 @@ void engine_cache_create(void)
 /* Returns a number that changes when dockerd or a container starts or stops, or a veth is added. */
 static json_int_t get_change_stamp(void)
 {
-	static const char *const paths[] = { DOCKERD_PIDFILE, "/run/docker/netns", "/run/netns" };
+	static const char *const paths[] = { DOCKERD_PIDFILE, DOCKERD_SNAP_PIDFILE,
+					     "/run/docker/netns", "/run/snap.docker/netns",
+					     "/run/netns" };
 	struct if_nameindex *links = if_nameindex();
 	uint64_t stamp = 0;
 	struct stat st;

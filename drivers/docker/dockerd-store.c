@@ -3,10 +3,10 @@
 #include "drivers/docker/dockerd-store.h"
 
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
@@ -20,42 +20,17 @@
 /* Return: the content, owned by the caller; NULL if the file cannot be read. */
 static char *read_dockerd_file(const char *path, size_t *len)
 {
-	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO_FD int fd = dockerd_process_open(path, O_RDONLY);
 	char *bytes;
 
 	return fd >= 0 && file_read(fd, DATABASE_MAX, &bytes, len) == 0 ? bytes : NULL;
 }
 
-/* Return: the value of the last "@flag VALUE" or "@flag=VALUE" in a command line, or NULL. */
-static const char *find_dockerd_flag(const char *args, size_t len, const char *flag)
-{
-	const size_t n = strlen(flag);
-	const char *value = NULL;
-
-	for (const char *at = args; at < args + len; at += strlen(at) + 1)
-		if (strncmp(at, flag, n) == 0 && (at[n] == '=' || !at[n]) && at + n < args + len)
-			value = at + n + 1;
-
-	return value;
-}
-
 /* Return: the path of @name in dockerd's data root, owned by the caller. */
 static char *get_data_root_path(const char *name)
 {
-	size_t len = 0;
-	AUTO_FREE char *pid = read_dockerd_file(DOCKERD_PIDFILE, &len);
-	AUTO_JSON json_t *config = NULL;
-	const char *root;
-	char args[4096];
-
-	len = pid ? file_read_proc(atoi(pid), "cmdline", args, sizeof(args)) : 0;
-	root = find_dockerd_flag(args, len, "--data-root");
-	if (!root) {
-		config = json_load_file(find_dockerd_flag(args, len, "--config-file")
-						?: DOCKERD_CONFIG,
-					0, NULL);
-		root = json_text(config, "data-root");
-	}
+	AUTO_JSON json_t *setting = dockerd_process_get_setting("data-root");
+	const char *root = json_string_value(setting) ?: "";
 
 	return xasprintf("%s/%s", *root ? root : "/var/lib/docker", name);
 }
@@ -123,8 +98,9 @@ json_t *dockerd_store_read_networks(void)
 DIR *dockerd_store_open_containers(void)
 {
 	AUTO_FREE char *root = get_data_root_path("containers");
+	const int fd = dockerd_process_open(root, O_RDONLY | O_DIRECTORY);
 
-	return opendir(root);
+	return fd < 0 ? NULL : xcheck_alloc(fdopendir(fd));
 }
 
 json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)

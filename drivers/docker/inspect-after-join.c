@@ -21,6 +21,7 @@
 #include "host/attachments/container-attach.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
@@ -320,6 +321,34 @@ static void record_configured_interface(const struct driver *d,
 		(void)update_cached_result(d, record, netns, NULL, NULL);
 }
 
+/* `docker inspect` waits for the end of the start. */
+static bool has_container_started(const struct driver *d, const struct docker_endpoint *record)
+{
+	AUTO_JSON json_t *names = json_array();
+	AUTO_FREE char *container = NULL, *inspect = NULL;
+
+	if (!dockerd_is_running() || !driver_find_container(d, record, &container, names))
+		return false;
+	inspect = xasprintf("/containers/%s/json", container);
+
+	return is_container_running(d, inspect);
+}
+
+/* Open the namespace of a container that runs.  Return: as netns_open(), whose error is logged. */
+static int open_sandbox_or_give_up(const struct docker_endpoint *record)
+{
+	struct err e = { 0 };
+	const int netns = netns_open(record->sandbox, &e);
+
+	if (netns < 0)
+		escape_print_line(stderr,
+				  "endpoint %.12s: its container runs, but heddle cannot enter it: "
+				  "%s; see heddle doctor",
+				  record->id, e.msg);
+
+	return netns;
+}
+
 /*
  * Wait until dockerd has configured the endpoint's interface.  Up to Docker 27 the namespace is
  * created after Join, and no call follows, so this process races the container's first instruction.
@@ -339,6 +368,9 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 
 		if (netns < 0)
 			netns = netns_open(path, NULL);
+		if (netns < 0 && ms >= SETTLE_MS && has_container_started(d, record) &&
+		    (netns = open_sandbox_or_give_up(record)) < 0)
+			return netns;
 		/* After an error, the pass that follows `docker inspect` retries. */
 		if (netns >= 0 && !has_resolver)
 			(void)sandbox_reconcile(d, path, SANDBOX_CREATED, NULL, NULL);
@@ -368,7 +400,7 @@ static bool wait_for_container(const struct driver *d, const struct docker_endpo
 			       char **container, json_t *names)
 {
 	for (int64_t ms = 0;
-	     docker_endpoint_exists(record->id) && access(record->sandbox, F_OK) == 0;
+	     docker_endpoint_exists(record->id) && dockerd_process_has_path(record->sandbox);
 	     ms = pause_wait(ms, 20))
 		/* A query would make systemd start a dockerd that has been stopped since. */
 		if ((ms < EAGER_MS || dockerd_is_running()) &&

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/err.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/file.h"
@@ -235,7 +236,7 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 					  (r = json_file_save(AT_FDCWD, order, 0, new)) < 0))
 		return err_sys(e, -r, "write %s", file);
 	/* The container may have stopped meanwhile, and its last event been handled. */
-	if (access(sandbox, F_OK) < 0)
+	if (!dockerd_process_has_path(sandbox))
 		(void)unlink(file);
 
 	return affects_guard ? docker_dns_guard_sync(sandbox, NULL, e) : 0;
@@ -267,7 +268,7 @@ void network_order_prune(void)
 	while (dir && (entry = readdir(dir))) {
 		AUTO_JSON json_t *order = load_order_file(entry->d_name);
 
-		if (order && access(json_text(order, "sandbox"), F_OK) < 0)
+		if (order && !dockerd_process_has_path(json_text(order, "sandbox")))
 			(void)unlinkat(dirfd(dir), entry->d_name, 0);
 	}
 }

@@ -35,7 +35,6 @@
 #include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
-#include "drivers/docker/network-order.h"
 #include "drivers/docker/sandbox.h"
 
 #define UDP_PENDING 960	  /* forwarded queries; below the usual limit of 1,024 descriptors */
@@ -304,17 +303,23 @@ static void on_resolver_signal(int number)
 	child_ended |= number == SIGCHLD;
 }
 
+/*
+ * The file at the sandbox's path when the resolver started: the namespace, or its mount point if dockerd has a mount
+ * namespace of its own.  st_ino is 0 if the host does not have that either.
+ */
+static struct stat sandbox_file;
+
 /* dockerd may have removed the container while the driver was not running. */
-static bool is_sandbox_gone(const struct resolver *r, const char *sandbox)
+static bool is_sandbox_gone(const char *sandbox)
 {
 	AUTO_FD int fd = file_broker_open(sandbox, O_RDONLY);
-	struct stat its, ours;
+	struct stat now;
 
 	if (fd < 0)
-		return errno != EMFILE && errno != ENFILE;
+		return sandbox_file.st_ino && errno != EMFILE && errno != ENFILE;
 
-	return fstat(fd, &its) < 0 || fstat(r->netns, &ours) < 0 || its.st_dev != ours.st_dev ||
-	       its.st_ino != ours.st_ino;
+	return fstat(fd, &now) < 0 || now.st_dev != sandbox_file.st_dev ||
+	       now.st_ino != sandbox_file.st_ino;
 }
 
 /* Return: false if the file broker has died. */
@@ -355,7 +360,7 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 			accept_dns_tcp_connection(r);
 		was_used |= r->fds[UDP].revents != 0;
 		if (clock_ms() >= check) {
-			if (is_sandbox_gone(r, sandbox))
+			if (is_sandbox_gone(sandbox))
 				return;
 			if (!was_used)
 				dns_lookup_flush_zones(r->lookup);
@@ -461,6 +466,7 @@ int resolver_main(const char *sandbox)
 	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
 	install_signal_handlers();
 	r.lookup = dns_lookup_create(state_file);
+	(void)stat(sandbox, &sandbox_file);
 	r.netns = netns_open(sandbox, &e);
 	if (r.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
 	    (r.broker = start_file_broker(sandbox, state_file, &e)) < 0 ||

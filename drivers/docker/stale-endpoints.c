@@ -5,9 +5,9 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
@@ -23,7 +23,8 @@ static bool endpoint_has_lost_container(const struct docker_endpoint *record)
 {
 	const char *sandbox = *record->adopted.netns ? record->adopted.netns : record->sandbox;
 
-	return *sandbox && (access(sandbox, F_OK) < 0 || if_nametoindex(record->ifname) > 0);
+	return *sandbox &&
+	       (!dockerd_process_has_path(sandbox) || if_nametoindex(record->ifname) > 0);
 }
 
 static bool is_endpoint_unknown_to_dockerd(const struct driver *d,

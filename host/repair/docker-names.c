@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "host/attachments/reconcile.h"
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -76,7 +76,7 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 		*json_text(entry->heddle, "container") ? NULL : docker_endpoint_load(id);
 	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
 
-	if (!record || record->is_adopted || access(record->sandbox, F_OK) < 0 ||
+	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||
 	    !dockerd_is_running())
 		return DOCKER_NAME_OK;
 	if (is_awaited(id))

@@ -14,8 +14,8 @@
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/json.h"
-#include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
@@ -42,20 +42,9 @@ bool docker_has_nftables_backend(uint8_t family)
 	return has_chain(family, DOCKER_TABLE, "nat-POSTROUTING") > 0;
 }
 
-/* Whether a running dockerd has neither --iptables=false nor that key in its file. */
 static bool dockerd_manages_iptables(void)
 {
-	AUTO_FREE char *pid = why_read_file(DOCKERD_PIDFILE, NULL);
-	AUTO_FREE char *path = xasprintf("/proc/%.*s/cmdline", (int)strspn(pid, "0123456789"), pid);
-	AUTO_JSON json_t *config = json_load_file(DOCKERD_CONFIG, 0, NULL);
-	size_t len = 0;
-	AUTO_FREE char *words = why_read_file(*pid ? path : "", &len);
-
-	for (const char *word = words; word < words + len; word += strlen(word) + 1)
-		if (strcmp(word, "--iptables=false") == 0)
-			return false;
-
-	return len > 0 && !json_is_false(json_object_get(config, "iptables"));
+	return dockerd_process_exists() && !dockerd_process_has_disabled("iptables");
 }
 
 bool docker_rules_are_flushed(void)

@@ -29,7 +29,7 @@ bool dockerd_is_running(void)
 	};
 	struct stat st;
 
-	if (access(DOCKERD_PIDFILE, F_OK) == 0)
+	if (access(DOCKERD_PIDFILE, F_OK) == 0 || access(DOCKERD_SNAP_PIDFILE, F_OK) == 0)
 		return true;
 	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return access(DOCKERD_SOCKET, F_OK) == 0;

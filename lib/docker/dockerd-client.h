@@ -12,11 +12,10 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "lib/base/engine-bridges.h" /* DOCKER_GWBRIDGE */
+#include "lib/base/dockerd-process.h" /* DOCKERD_PIDFILE */
+#include "lib/base/engine-bridges.h"  /* DOCKER_GWBRIDGE */
 
-#define DOCKERD_SOCKET	"/run/docker.sock"
-#define DOCKERD_PIDFILE "/run/docker.pid" /* exists while dockerd runs */
-#define DOCKERD_CONFIG	"/etc/docker/daemon.json"
+#define DOCKERD_SOCKET "/run/docker.sock"
 
 /* dockerd's file about a container, in that container's directory. */
 #define DOCKER_CONTAINER_FILE "config.v2.json"

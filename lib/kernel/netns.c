@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -28,16 +29,27 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
 
-int netns_open(const char *path, struct err *e)
+/* O_NONBLOCK: a FIFO left at the path must not hang the plugin. */
+#define OPEN_FLAGS (O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+
+/* Return: the namespace that dockerd has mounted at @path in a mount namespace of its own; or -1. */
+static int open_sandbox_of_dockerd(const char *path)
 {
-	/* O_NONBLOCK: a FIFO left at the path must not hang the plugin. */
-	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
-	AUTO_FD int fd = open(path, flags);
+	AUTO_FD int fd =
+		dockerd_process_is_sandbox_key(path) ? dockerd_process_open(path, OPEN_FLAGS) : -1;
+	struct statfs fs;
+
+	return fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == NSFS_MAGIC ? MOVE_FD(fd) : -1;
+}
+
+static int open_on_host(const char *path, struct err *e)
+{
+	AUTO_FD int fd = open(path, OPEN_FLAGS);
 	int r;
 
 	/* /proc/PID/ns/net of an exiting process gives EACCES; a retry gives ENOENT. */
 	if (fd < 0 && errno == EACCES)
-		fd = open(path, flags);
+		fd = open(path, OPEN_FLAGS);
 	if (fd < 0) {
 		r = err_sys(e, errno, "open the network namespace %s", path);
 	} else {
@@ -59,6 +71,18 @@ int netns_open(const char *path, struct err *e)
 		e->cni = CNI_E_NETNS;
 
 	return r;
+}
+
+int netns_open(const char *path, struct err *e)
+{
+	struct err why = { 0 };
+	const int r = open_on_host(path, &why);
+	const int fd = r == -ENOENT || r == -EINVAL ? open_sandbox_of_dockerd(path) : -1;
+
+	if (r < 0 && fd < 0 && e)
+		*e = why;
+
+	return fd >= 0 ? fd : r;
 }
 
 bool netns_is_gone(int r)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/ask-engines.h"
+#include "cli/doctor/docker-unfinished.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/container-attach.h"
 #include "cli/doctor/doctor.h"
@@ -133,6 +134,7 @@ int doctor_check_docker(struct doctor *d, struct err *)
 
 	check_adopted_containers(d);
 	check_container_names(d);
+	doctor_report_unfinished_endpoints(d);
 	entries = doctor_list_docker_networks(d);
 	if (!entries)
 		return 0;

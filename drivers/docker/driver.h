@@ -102,6 +102,7 @@ enum driver_refresh_container {
 	REFRESH_NETWORKS, /* Docker has connected or disconnected a network; only outdated names */
 	REFRESH_NAMES,	  /* the container was renamed */
 	REFRESH_ALL,	  /* dockerd or heddle was restarted */
+	REFRESH_PENDING,  /* only the steps that have not completed, and outdated names */
 };
 
 /* Inspect a container, and update its routes, ports and DNS names.  Errors are logged. */

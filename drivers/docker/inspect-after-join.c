@@ -286,7 +286,7 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
 				  e.msg);
 	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
-	    is_container_running(d, what))
+	    stage != SANDBOX_RETRIED && is_container_running(d, what))
 		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
 				  e.msg);
 	json_object_foreach(json_object_get(settings, "Networks"), key, network)
@@ -298,8 +298,14 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 void driver_refresh_container(const struct driver *d, const char *container,
 			      enum driver_refresh_container what)
 {
-	refresh_container_networking(d, container, what == REFRESH_NETWORKS ? NULL : "",
-				     what == REFRESH_ALL ? SANDBOX_RESTORED : SANDBOX_READY);
+	static const enum sandbox_stage stages[] = { [REFRESH_NETWORKS] = SANDBOX_READY,
+						     [REFRESH_NAMES] = SANDBOX_READY,
+						     [REFRESH_ALL] = SANDBOX_RESTORED,
+						     [REFRESH_PENDING] = SANDBOX_RETRIED };
+
+	refresh_container_networking(d, container,
+				     what == REFRESH_NAMES || what == REFRESH_ALL ? "" : NULL,
+				     stages[what]);
 }
 
 /* Sleep between two polls.  @ms: how long the wait has slept so far.  Return: the same afterwards. */

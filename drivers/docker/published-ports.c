@@ -275,7 +275,7 @@ static bool lacks_only_marks(const json_t *had, const json_t *ports)
 
 /* @ports: NULL for none */
 static int set_port_mappings(const struct sandbox *s, const struct docker_endpoint *endpoint,
-			     const json_t *ports, struct err *e)
+			     const json_t *ports, bool has_failed, struct err *e)
 {
 	const struct driver *d = s->driver;
 	const char *id = endpoint->id;
@@ -290,7 +290,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 		return r;
 	had = json_object_get(entry.capability_args, "portMappings");
 	if (mappings ? json_equal(had, mappings) : !had)
-		return 0;
+		return mappings && has_failed ? run_portmap_repair(d, entry, e) : 0;
 	if (mappings &&
 	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
 		return r;
@@ -313,7 +313,8 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	return r;
 }
 
-int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool has_failed,
+			      struct err *e)
 {
 	const struct docker_endpoint *holder =
 		default_route_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
@@ -332,12 +333,13 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struc
 		const struct docker_endpoint *endpoint = s->endpoints.v[i];
 
 		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE &&
-		    (r = set_port_mappings(s, endpoint, NULL, e)) < 0)
+		    (r = set_port_mappings(s, endpoint, NULL, false, e)) < 0)
 			return r;
 	}
 	if (!holder)
 		return 0;
 	mappings = apply_bind_address(ports, holder);
 
-	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, e) : 0;
+	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, has_failed, e)
+					     : 0;
 }

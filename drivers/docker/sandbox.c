@@ -11,8 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-file.h"
@@ -24,6 +26,14 @@
 #include "drivers/docker/driver.h"
 
 #define LOCK_MS 60000
+
+/* The keys of SANDBOX_PENDING. */
+#define STEP_RESOLVER "resolver"
+#define STEP_ROUTES   "default routes"
+#define STEP_PORTS    "published ports"
+#define STEP_REPLIES  "reply routes"
+
+static const char *const steps[] = { STEP_RESOLVER, STEP_ROUTES, STEP_PORTS, STEP_REPLIES };
 
 /* Append @endpoint, which is consumed and may be NULL, if it belongs to the sandbox @path. */
 static void add_if_in_sandbox(const char *path, struct docker_endpoint *endpoint,
@@ -128,6 +138,46 @@ static json_t *list_external_networks(const struct sandbox *s)
 	return networks;
 }
 
+/* ---- pending steps --------------------------------------------------------- */
+
+static void set_step_pending(struct sandbox *s, const char *step, const char *error)
+{
+	if (!json_object_get(s->state, SANDBOX_PENDING))
+		json_object_set_new(s->state, SANDBOX_PENDING, json_object());
+	json_object_set_new(json_object_get(s->state, SANDBOX_PENDING), step,
+			    escape_to_json_string(error));
+}
+
+static bool is_step_due(const struct sandbox *s, enum sandbox_stage stage, const char *step)
+{
+	return stage != SANDBOX_RETRIED ||
+	       json_object_get(json_object_get(s->state, SANDBOX_PENDING), step);
+}
+
+static bool has_step_failed(const struct sandbox *s, const char *step)
+{
+	return *json_text(json_object_get(s->state, SANDBOX_PENDING), step);
+}
+
+/* Note the result @r of a step.  Until dockerd has finished, a success may be only a part.  Return: @r. */
+static int record_step(struct sandbox *s, enum sandbox_stage stage, const char *step, int r,
+		       const struct err *e)
+{
+	json_t *pending = json_object_get(s->state, SANDBOX_PENDING);
+
+	if (r < 0) {
+		set_step_pending(s, step, e->msg);
+	} else if (stage >= SANDBOX_READY) {
+		json_object_del(pending, step);
+		if (json_object_size(pending) == 0)
+			json_object_del(s->state, SANDBOX_PENDING);
+	}
+
+	return r;
+}
+
+/* ---- Join and reconciliation ----------------------------------------------- */
+
 int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 {
 	AUTO(sandbox_clear)
@@ -143,6 +193,10 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 		s.state = json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
 	list_endpoints_in_state(&s, id);
 	json_array_append_new(json_object_get(s.state, "endpoints"), json_string(id));
+	/* Now, while a failure to write still fails the Join. */
+	for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
+		if (!has_step_failed(&s, steps[i]))
+			set_step_pending(&s, steps[i], "");
 
 	return save_sandbox_state(&s, e);
 }
@@ -232,26 +286,67 @@ static void undo_routes(struct sandbox *s)
 	reply_routes_remove(s);
 }
 
+static int reconcile_default_routes(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	const int r = default_route_set(s, stage, e);
+
+	/* The spare goes down only when another interface has the default route. */
+	return r < 0 ? r : default_route_disable_spare(s, e);
+}
+
+/* @e: not NULL */
 static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
 	struct err next = { 0 };
 	int r;
 
 	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, e)) < 0 ||
-	    (r = default_route_find_spare(s, e)) < 0 || (r == 0 && stage == SANDBOX_STARTING))
-		return r;
+	    (r = default_route_find_spare(s, e)) < 0)
+		return record_step(s, stage, STEP_ROUTES, r, e);
+	if (r == 0 && stage == SANDBOX_STARTING)
+		return 0;
 	r = sandbox_load_interfaces(s, e);
-	if (r == 0)
-		r = default_route_set(s, stage, e);
-	/* The spare goes down only when another interface has the default route. */
-	if (r == 0)
-		r = default_route_disable_spare(s, e);
-	if (r == 0 && has_published_ports(s))
-		r = reconcile_published_ports(s, stage, e);
-	r = err_keep_first(r, e, reply_routes_reconcile(s, &next), &next);
-	r = err_keep_first(r, e, save_sandbox_state(s, &next), &next);
+	if (r == 0 && is_step_due(s, stage, STEP_ROUTES))
+		r = reconcile_default_routes(s, stage, e);
+	if (record_step(s, stage, STEP_ROUTES, r, e) < 0) {
+		if (!has_step_failed(s, STEP_PORTS))
+			set_step_pending(s, STEP_PORTS, "");
+	} else if (is_step_due(s, stage, STEP_PORTS)) {
+		if (has_published_ports(s))
+			r = reconcile_published_ports(s, stage, has_step_failed(s, STEP_PORTS), e);
+		(void)record_step(s, stage, STEP_PORTS, r, e);
+	}
+	if (is_step_due(s, stage, STEP_REPLIES))
+		r = err_keep_first(r, e,
+				   record_step(s, stage, STEP_REPLIES,
+					       reply_routes_reconcile(s, &next), &next),
+				   &next);
 
 	return r < 0 ? r : 1;
+}
+
+/* Return: as sandbox_reconcile().  @e: not NULL */
+static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	struct err next = { 0 };
+	int r = 0, traffic = 1;
+
+	if (is_step_due(s, stage, STEP_RESOLVER))
+		r = record_step(s, stage, STEP_RESOLVER,
+				reconcile_sandbox_resolver(s, stage == SANDBOX_RESTORED, e), e);
+	if (stage == SANDBOX_CREATED)
+		return r < 0 ? r : 1;
+	if (needs_routes_or_ports(s))
+		traffic = reconcile_routes_and_ports(s, stage, &next);
+	else
+		for (size_t i = 1; i < ARRAY_SIZE(steps); i++) /* all after the resolver */
+			(void)record_step(s, stage, steps[i], 0, NULL);
+	r = err_keep_first(r, e, traffic < 0 ? traffic : 0, &next);
+	/* Without dockerd's default route, what is known of the spare may be incomplete. */
+	if (traffic != 0)
+		r = err_keep_first(r, e, save_sandbox_state(s, &next), &next);
+
+	return r < 0 ? r : traffic;
 }
 
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
@@ -265,9 +360,9 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 			     .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
 	AUTO_FD int lock = *path ? lock_sandbox(lock_file, e) : -1;
-	struct err next = { 0 };
-	int r, traffic = 1;
+	struct err why = { 0 };
 	bool lost_spare;
+	int r;
 
 	if (lock < 0)
 		return *path ? lock : 1;
@@ -296,12 +391,11 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	if (lost_spare)
 		json_object_del(s.state, "spare");
 	sandbox_record_foreign_networks(&s);
-	r = reconcile_sandbox_resolver(&s, stage == SANDBOX_RESTORED, e);
-	if (stage != SANDBOX_CREATED && needs_routes_or_ports(&s))
-		traffic = reconcile_routes_and_ports(&s, stage, &next);
-	r = err_keep_first(r, e, traffic < 0 ? traffic : 0, &next);
+	r = run_steps(&s, stage, &why);
+	if (r < 0 && e)
+		*e = why;
 
-	return r < 0 ? r : traffic;
+	return r;
 }
 
 void sandbox_restart_resolvers(const struct driver *d)

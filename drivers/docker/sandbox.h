@@ -72,6 +72,7 @@ enum sandbox_stage {
 	SANDBOX_STARTING, /* also routes and ports, if dockerd has added its default route */
 	SANDBOX_READY,	  /* dockerd has finished */
 	SANDBOX_RESTORED, /* the same, after a restart of dockerd or an upgrade of heddle */
+	SANDBOX_RETRIED, /* the same, but only the steps that are pending (host/repair/docker-pending.h) */
 };
 
 /**
@@ -186,8 +187,12 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 
 /* ---- published-ports.c ------------------------------------------------------------- */
 
-/* Publish the ports on one endpoint, and on no other.  Return: 0 or a negative errno. */
-int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e);
+/*
+ * Publish the ports on one endpoint, and on no other.  @has_failed: the last attempt has, so the cached result proves
+ * nothing.  Return: 0 or a negative errno.
+ */
+int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool has_failed,
+			      struct err *e);
 
 /* ---- docker-proxy-cmdline.c ----------------------------------------------------------- */
 

@@ -2,46 +2,26 @@
 /* stale-endpoints - see stale-endpoints.h */
 #include "drivers/docker/stale-endpoints.h"
 
-#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/dockerd-process.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "drivers/docker/driver.h"
-
-/*
- * The endpoint has joined, so dockerd has stored it, but its interface is no longer in a container.
- */
-static bool endpoint_has_lost_container(const struct docker_endpoint *record)
-{
-	const char *sandbox = *record->adopted.netns ? record->adopted.netns : record->sandbox;
-
-	return *sandbox &&
-	       (!dockerd_process_has_path(sandbox) || if_nametoindex(record->ifname) > 0);
-}
 
 static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 					   const struct docker_endpoint *record)
 {
 	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id), *why = NULL;
 	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd, what);
-	const json_t *container;
-	const char *key;
 
-	if (!network)
-		return dockerd_call(d->dockerd, "GET", what, NULL, &why) == 404;
-	json_object_foreach(json_object_get(network, "Containers"), key, container)
-		if (strcmp(json_text(container, "EndpointID"), record->id) == 0)
-			return false;
-
-	return true;
+	return network ? !docker_pending_is_listed(network, record->id)
+		       : dockerd_call(d->dockerd, "GET", what, NULL, &why) == 404;
 }
 
 static void delete_stale_endpoint(const struct driver *d, const char *id)
@@ -58,13 +38,24 @@ static void delete_stale_endpoint(const struct driver *d, const char *id)
 				  e.msg);
 }
 
-void stale_endpoints_remove(const struct driver *d)
+size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+	AUTO_JSON json_t *earlier = *suspects;
 
+	*suspects = json_object();
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		if (endpoint_has_lost_container(all.v[i]) &&
+	for (size_t i = 0; i < all.n; i++) {
+		const char *id = all.v[i]->id;
+
+		if (!docker_pending_may_need_teardown(all.v[i]))
+			continue;
+		if ((!earlier || json_object_get(earlier, id)) &&
 		    is_endpoint_unknown_to_dockerd(d, all.v[i]))
-			delete_stale_endpoint(d, all.v[i]->id);
+			delete_stale_endpoint(d, id);
+		if (docker_endpoint_exists(id))
+			json_object_set_new(*suspects, id, json_true());
+	}
+
+	return json_object_size(*suspects);
 }

@@ -15,6 +15,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "drivers/docker/refresh-in-child.h"
 #include "host/engines/engine.h"
 #include "host/health/engine-health.h"
 #include "host/networks/cluster-network.h"
@@ -22,6 +23,7 @@
 #include "host/networks/engine-sync.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
+#include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
@@ -37,9 +39,11 @@
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/sandbox.h"
 #include "drivers/docker/stale-endpoints.h"
+#include "lib/docker/endpoint-record.h"
 
-#define RETRY_MS  1000
-#define RESYNC_MS 60000 /* full resync, in case a watched directory was recreated */
+#define RETRY_MS       1000
+#define FIRST_PAUSE_MS 2000  /* between retries; it doubles up to RESYNC_MS */
+#define RESYNC_MS      60000 /* full resync, in case a watched directory was recreated */
 
 /*
  * {"type": ["container", "plugin", "network"],
@@ -84,9 +88,55 @@ static bool can_have_services(const struct driver *d)
 	return store_load_skip_bridge_subnet(d->env, &s, NULL) < 0 || store_has_service_network(&s);
 }
 
+/* When to look again for starts and teardowns that have not finished. */
+struct retry {
+	int64_t at;
+	int pause_ms;
+	json_t *suspects; /* of stale_endpoints_remove() */
+};
+
+static void retry_clear(struct retry *retry)
+{
+	json_decref(retry->suspects);
+}
+
+/* @state: of a sandbox.  dockerd lists no container for an endpoint whose Join has failed. */
+static void retry_start(const struct driver *d, const json_t *state)
+{
+	const json_t *id;
+	size_t i;
+
+	json_array_foreach(json_object_get(state, "endpoints"), i, id) {
+		AUTO(docker_endpoint_freep)
+		struct docker_endpoint *record = docker_endpoint_load(json_string_value(id) ?: "");
+		AUTO_JSON json_t *names = json_array();
+		AUTO_FREE char *container = NULL;
+
+		if (record && driver_find_container(d, record, &container, names)) {
+			refresh_in_child(d, container, REFRESH_PENDING);
+			return;
+		}
+	}
+}
+
+static void retry_pending_work(const struct driver *d, struct retry *retry)
+{
+	const size_t n_teardowns = stale_endpoints_remove(d, &retry->suspects);
+	size_t n_busy, i;
+	AUTO_JSON json_t *starts = docker_pending_list_starts(&n_busy);
+	const json_t *state;
+
+	json_array_foreach(starts, i, state)
+		retry_start(d, state);
+	retry->at =
+		clock_ms() +
+		(n_teardowns + n_busy + json_array_size(starts) > 0 ? retry->pause_ms : RESYNC_MS);
+	retry->pause_ms = MIN(2 * retry->pause_ms, RESYNC_MS);
+}
+
 /* @health: NULL if no service can exist */
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
-				bool *networks)
+				bool *networks, struct retry *retry)
 {
 	AUTO_JSON json_t *event = json_load_lenient(line, strlen(line), NULL);
 	const json_t *actor = json_object_get(event, "Actor");
@@ -98,10 +148,13 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
 		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
-		driver_refresh_container(d, json_text(actor, "ID"), REFRESH_NAMES);
+		refresh_in_child(d, json_text(actor, "ID"), REFRESH_NAMES);
 	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
-	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0)
-		driver_refresh_container(d, json_text(attributes, "container"), REFRESH_NETWORKS);
+	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0) {
+		refresh_in_child(d, json_text(attributes, "container"), REFRESH_NETWORKS);
+		retry->pause_ms = FIRST_PAUSE_MS;
+		retry->at = MIN(retry->at, clock_ms() + FIRST_PAUSE_MS);
+	}
 }
 
 /* Returns when dockerd closes the event stream. */
@@ -109,6 +162,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 {
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
 	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
+	AUTO(retry_clear) struct retry retry = { clock_ms() + FIRST_PAUSE_MS, FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
 	bool networks = true, adopted = false, reports_health = false;
 	int64_t synced_at = 0;
@@ -120,7 +174,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		return;
 	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
 	fds[1].fd = fileno(events);
-	stale_endpoints_remove(d);
+	(void)stale_endpoints_remove(d, &retry.suspects);
 	network_order_prune();
 	refresh_all_containers(d);
 	/* From here on, a container that blocks its inspection must not hold up the events. */
@@ -139,7 +193,10 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			sandbox_restart_resolvers(d);
 			reports_health = can_have_services(d);
 		}
+		if (clock_ms() >= retry.at)
+			retry_pending_work(d, &retry);
 		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
+		wait_ms = (int)MIN(wait_ms, MAX(retry.at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
@@ -147,7 +204,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			continue;
 		if (getline(&line, &size, events) <= 0)
 			return;
-		handle_docker_event(d, reports_health ? health : NULL, line, &networks);
+		handle_docker_event(d, reports_health ? health : NULL, line, &networks, &retry);
 	}
 }
 

@@ -41,7 +41,7 @@ int docker_names_mark_awaited(const char *id)
 	return fd >= 0 && fcntl(fd, F_OFD_SETLK, &lock) == 0 ? MOVE_FD(fd) : -1;
 }
 
-static bool is_awaited(const char *id)
+bool docker_names_is_awaited(const char *id)
 {
 	AUTO_FD int fd = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_CLOEXEC);
 	struct flock lock = make_wait_lock(id, F_WRLCK);
@@ -79,7 +79,7 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||
 	    !dockerd_is_running())
 		return DOCKER_NAME_OK;
-	if (is_awaited(id))
+	if (docker_names_is_awaited(id))
 		return is_overdue(id) ? DOCKER_NAME_OVERDUE : DOCKER_NAME_OK;
 
 	/* The wait may have succeeded since @entry was read. */

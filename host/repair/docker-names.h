@@ -30,6 +30,8 @@ enum docker_name_state {
  * Return: a descriptor, or -1.
  */
 int docker_names_mark_awaited(const char *id);
+/* Whether a process of the driver is still completing the Join of the endpoint @id. */
+bool docker_names_is_awaited(const char *id);
 
 /* @entry: any attachment */
 enum docker_name_state docker_names_get_state(const struct host_paths *env,

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-unfinished - see docker-unfinished.h */
+#include "cli/doctor/docker-unfinished.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/doctor/ask-engines.h"
+#include "cli/doctor/doctor.h"
+#include "host/repair/docker-names.h"
+#include "host/repair/docker-pending.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/kernel/netns.h"
+
+/* Return: the name of the container of dockerd's list that has the endpoint @id, borrowed; or NULL. */
+static const char *find_container_name(const json_t *containers, const char *id)
+{
+	const json_t *container, *endpoint;
+	const char *network;
+	size_t i;
+
+	json_array_foreach(containers, i, container) {
+		const char *name =
+			json_string_value(json_array_get(json_object_get(container, "Names"), 0))
+				?: "";
+
+		json_object_foreach(json_object_get(json_object_get(container, "NetworkSettings"),
+						    "Networks"),
+				    network, endpoint)
+			if (strcmp(json_text(endpoint, "EndpointID"), id) == 0)
+				return name + (*name == '/');
+	}
+
+	return NULL;
+}
+
+/* As that, among the running containers.  @running: their list; loaded at the first call */
+static const char *find_running_container(struct doctor *d, json_t **running, const char *id)
+{
+	if (!*running)
+		*running = doctor_list_docker_containers(d, ENGINE_RUNNING) ?: json_null();
+
+	return find_container_name(*running, id);
+}
+
+static bool can_open_sandbox(const struct docker_endpoint *record, struct err *e)
+{
+	AUTO_FD int netns = netns_open(record->sandbox, e);
+
+	return netns >= 0;
+}
+
+/* Return: whether it has reported the endpoint. */
+static bool check_sandbox(struct doctor *d, json_t **running, const struct docker_endpoint *record)
+{
+	AUTO(docker_endpoint_freep) struct docker_endpoint *now = NULL;
+	struct err why = { 0 };
+	const char *name;
+
+	if (!*record->sandbox || record->is_adopted || can_open_sandbox(record, NULL) ||
+	    !(name = find_running_container(d, running, record->id)))
+		return false;
+	/* The container may have started or stopped meanwhile. */
+	now = docker_endpoint_load(record->id);
+	if (!now || !*now->sandbox || can_open_sandbox(now, &why))
+		return false;
+	doctor_report(d, CAUSE_DOCKER_SANDBOX_CLOSED, name, record->network, why.msg);
+
+	return true;
+}
+
+static void check_teardown(struct doctor *d, const struct docker_endpoint *record)
+{
+	AUTO_FREE char *id = xstrndup(record->id, CONTAINER_SHORT_ID);
+	AUTO_JSON json_t *network = NULL;
+
+	if (docker_pending_may_need_teardown(record) &&
+	    doctor_has_answer(d, ENGINE_DOCKER,
+			      engine_inspect_network(ENGINE_DOCKER, record->network_id,
+						     &network)) &&
+	    !docker_pending_is_listed(network, record->id) &&
+	    !docker_names_is_awaited(record->id) && docker_endpoint_exists(record->id))
+		doctor_report(d, CAUSE_DOCKER_TEARDOWN_PENDING, id, record->network,
+			      cause_arg_ip(&docker_endpoint_get_address(record)->addr));
+}
+
+/* Steps without an error may have worked while dockerd was still starting the container, so they get only a note. */
+static void report_pending_steps(struct doctor *d, const char *container, json_t *steps)
+{
+	bool has_error = false;
+	const json_t *error;
+	const char *step;
+
+	json_object_foreach(steps, step, error) {
+		if (json_string_length(error) == 0)
+			continue;
+		doctor_report(d, CAUSE_DOCKER_STEP_FAILED, container, step,
+			      json_string_value(error));
+		has_error = true;
+	}
+	if (!has_error)
+		doctor_report(d, CAUSE_DOCKER_START_PENDING, container);
+}
+
+/* @closed: {SandboxKey: true} of those that have a finding already */
+static void check_starts(struct doctor *d, json_t **running, const json_t *closed)
+{
+	AUTO_JSON json_t *starts = docker_pending_list_starts(NULL);
+	const json_t *state;
+	size_t i;
+
+	json_array_foreach(starts, i, state) {
+		const char *id =
+			json_string_value(json_array_get(json_object_get(state, "endpoints"), 0));
+		const char *name = id && !json_object_get(closed, json_text(state, "path"))
+					   ? find_running_container(d, running, id)
+					   : NULL;
+
+		if (name)
+			report_pending_steps(d, name, json_object_get(state, SANDBOX_PENDING));
+	}
+}
+
+void doctor_report_unfinished_endpoints(struct doctor *d)
+{
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+	AUTO_JSON json_t *running = NULL, *closed = json_object();
+
+	if (geteuid() != 0)
+		return;
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.n; i++)
+		if (check_sandbox(d, &running, all.v[i]))
+			json_object_set_new_nocheck(closed, all.v[i]->sandbox, json_true());
+		else
+			check_teardown(d, all.v[i]);
+	check_starts(d, &running, closed);
+}

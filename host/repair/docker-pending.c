@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-pending - see docker-pending.h */
+#include "host/repair/docker-pending.h"
+
+#include <dirent.h>
+#include <net/if.h>
+#include <string.h>
+
+#include "host/repair/docker-names.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/names/docker-dns.h"
+
+static bool has_awaited_endpoint(const json_t *state)
+{
+	const json_t *id;
+	size_t i;
+
+	json_array_foreach(json_object_get(state, "endpoints"), i, id)
+		if (docker_names_is_awaited(json_string_value(id) ?: ""))
+			return true;
+
+	return false;
+}
+
+json_t *docker_pending_list_starts(size_t *n_busy)
+{
+	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
+	json_t *states = json_array();
+	const struct dirent *entry;
+	size_t busy = 0;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_FREE char *file = xasprintf(SANDBOX_DIR "/%s", entry->d_name);
+		AUTO_JSON json_t *state =
+			strchr(entry->d_name, '.') ? NULL : json_load_file(file, 0, NULL);
+		AUTO_JSON json_t *later = NULL;
+
+		if (json_object_size(json_object_get(state, SANDBOX_PENDING)) == 0)
+			continue;
+		/* The Join may have ended between the first reading and the test. */
+		later = has_awaited_endpoint(state) ? NULL : json_load_file(file, 0, NULL);
+		if (json_equal(state, later))
+			json_array_append(states, state);
+		else
+			busy++;
+	}
+	if (n_busy)
+		*n_busy = busy;
+
+	return states;
+}
+
+bool docker_pending_may_need_teardown(const struct docker_endpoint *record)
+{
+	const char *sandbox = *record->adopted.netns ? record->adopted.netns : record->sandbox;
+
+	/* Leave clears the sandbox, and keeps the name. */
+	if (!*sandbox)
+		return *record->ifname && !record->is_adopted;
+
+	return !dockerd_process_has_path(sandbox) || if_nametoindex(record->ifname) > 0;
+}
+
+bool docker_pending_is_listed(const json_t *network, const char *id)
+{
+	const json_t *container;
+	const char *key;
+
+	json_object_foreach(json_object_get(network, "Containers"), key, container)
+		if (strcmp(json_text(container, "EndpointID"), id) == 0)
+			return true;
+
+	return false;
+}

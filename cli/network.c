@@ -18,6 +18,7 @@
 #include "host/attachments/endpoint-spec.h"
 #include "host/attachments/netns-target.h"
 #include "host/engines/engine.h"
+#include "host/networks/ignored-port-settings.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
@@ -182,6 +183,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 		return r;
 	warn_if_default_pod_network(env, &new.net);
 	overlay_warn_of_exposure(&new.net, NULL);
+	port_settings_warn_if_ignored(&new.net);
 	network_log_warn_of_audit_without_list(&new.net);
 	setting_warn_about_outbound_addresses(&new.net);
 	if (!is_draft_conf_dir(env))

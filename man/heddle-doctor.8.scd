@@ -90,6 +90,10 @@ Each entry describes the state in which the check passes.
 	with a conflicting port without an error, but the connections go to the container on heddle's network. The check also reports networks in
 	gateway mode *routed* that expose all ports instead of only the published ones.
 
+*engine-ports*
+	No port is open that the engine's settings would keep closed on its own bridge: Docker's *"iptables": false*, its default
+	*host_binding_ipv4* for a network with *ports=heddle*, or Podman's *firewall_driver = "none"*. A finding is a note.
+
 *relay*
 	On a host with IPv6, the administrator's forward rules allow the userspace relay heddle-ports to relay IPv6 clients to IPv4-only
 	containers (*heddle-portmap*(8)).

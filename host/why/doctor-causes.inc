@@ -257,6 +257,9 @@ CAUSE(PORT_OF_ENGINE, NULL, COMMAND,
 WARN(PORT_OF_PROGRAM, NULL, COMMAND,
      "{2} port {3} of this host is published for {4} of {5}, and {6} also uses it: connections go to heddle's container",
      "{1}")
+NOTE(ENGINE_SETTING_IGNORED, NULL, ADVICE,
+     "{2} does not apply to network {1}: these published ports are open to every host, whatever the input rules say: {3}",
+     "Publish private ports at 127.0.0.1, or name the clients with `heddle network update --allow-ingress SUBNET {1}`.")
 WARN(ROUTED_SUBNET_OPEN, NULL, COMMAND,
      "other machines can connect to {2}, a subnet behind {3} on network {1}: no rule of this host drops their packets. The following"
      " command closes all such subnets; name those that must stay open instead of none",

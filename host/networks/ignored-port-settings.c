@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ignored-port-settings - see ignored-port-settings.h */
+#include "host/networks/ignored-port-settings.h"
+
+#include <string.h>
+
+#include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/containers-conf.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
+
+#define HOST_BINDING "com.docker.network.bridge.host_binding_ipv4"
+
+/* Otherwise the setting holds, because docker_gwbridge inherits it. */
+static bool ignores_default_binding(const struct driver_options *o)
+{
+	AUTO_JSON json_t *defaults = o->maps_ports && !ip_is_set(&o->host_ip)
+					     ? dockerd_process_get_setting("default-network-opts")
+					     : NULL;
+	struct ip_addr ip;
+
+	return ip_parse(json_text(json_object_get(defaults, "bridge"), HOST_BINDING), &ip) == 0 &&
+	       !ip_is_unspecified(&ip);
+}
+
+static char *find_in_docker(const struct driver_options *o)
+{
+	if (!dockerd_process_exists())
+		return NULL;
+	if (dockerd_process_has_disabled("iptables"))
+		return xstrdup("Docker's setting \"iptables\": false");
+
+	return ignores_default_binding(o)
+		       ? xstrdup("host_binding_ipv4 in Docker's default-network-opts")
+		       : NULL;
+}
+
+static char *find_in_podman(void)
+{
+	AUTO_FREE char *file = containers_conf_find_disabled_firewall("");
+
+	return file && engine_is_podman_in_use()
+		       ? xasprintf("Podman's firewall_driver = \"none\" in %s", file)
+		       : NULL;
+}
+
+char *port_settings_find_ignored(enum engine engine, const struct network *net)
+{
+	struct driver_options o;
+
+	if (host_is_rootless() || !net->conf || net->internal || net->config_only ||
+	    strcmp(net->driver, "macvlan") == 0 ||
+	    conflist_get_firewall(net->conf).ingress.is_enforced_allow_list ||
+	    driver_options_parse(net, &o, NULL) < 0 ||
+	    (ip_is_set(&o.host_ip) && ip_is_loopback(&o.host_ip)))
+		return NULL;
+
+	return engine == ENGINE_DOCKER ? find_in_docker(&o) : find_in_podman();
+}
+
+void port_settings_warn_if_ignored(const struct network *net)
+{
+	for (enum engine engine = 0; engine < N_ENGINES; engine++) {
+		AUTO_FREE char *setting = port_settings_find_ignored(engine, net);
+
+		if (setting)
+			notice_warn("%s does not apply to network %s: its published ports are open "
+				    "to every host, whatever the input rules say; "
+				    "publish them at 127.0.0.1, or name their clients with "
+				    "--allow-ingress",
+				    setting, net->name);
+	}
+}

@@ -46,7 +46,8 @@ _SOCKET_
 
 *--watch*
 	Keep running: register each heddle network with dockerd, and follow Docker's container events. If dockerd is not running,
-	wait for it.
+	wait for it. Repeat a teardown that has failed, once dockerd has answered that the endpoint is gone, and those steps of a start that
+	have not completed. The pauses grow from two seconds to a minute.
 
 *--sync*
 	Register all networks with dockerd once, and exit.
@@ -193,6 +194,11 @@ _/run/heddle/docker.sock_
 
 _/run/docker.sock_
 	dockerd's API, which the driver queries for the names of networks and containers.
+
+_/run/docker.pid_, _/run/snap.docker/docker.pid_
+	dockerd's PID. If dockerd has a mount namespace of its own, as Docker's snap does, heddle opens containers' namespaces and dockerd's
+	files within that process's root. The file must belong to root. Without it, heddle cannot enter such containers: they have no names,
+	those with published ports bypass egress lists, and *heddle doctor* fails.
 
 _/var/lib/docker_
 	dockerd's data root, or the one that its command line or config file names. The driver reads containers' labels there for the

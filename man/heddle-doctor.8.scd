@@ -234,9 +234,9 @@ Each entry describes the state in which the check passes.
 *docker*
 	No container with a restart policy is stopped because heddle has refused its start.
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
-	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. Docker's
-	networks are not checked while dockerd does not respond. heddle knows the container of each running endpoint; if the driver is still
-	waiting for it after ten seconds, that is a note.
+	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. heddle
+	knows the container of each running endpoint; if the driver is still waiting for it after ten seconds, that is a note. heddle can enter
+	each running container, and the driver has finished each start and teardown.
 
 *docker-rules*
 	Docker's iptables or nftables rules for docker_gwbridge exist. Docker writes these rules at startup, and does not restore them after a

@@ -47,7 +47,7 @@ static int open_named_process(const char *pidfile)
 		return -1;
 	name = read_and_close(openat(dir, "comm", O_RDONLY | O_CLOEXEC), PROC_FILE_MAX, NULL);
 
-	return name && strcmp(name, "dockerd\n") == 0 ? MOVE_FD(dir) : -1;
+	return name && strncmp(name, "dockerd", strlen("dockerd")) == 0 ? MOVE_FD(dir) : -1;
 }
 
 static int open_process(void)

@@ -4,7 +4,7 @@
  *
  * dockerd may have a mount namespace of its own, as Docker's snap has.  Its paths then mean other files on the
  * host: a SandboxKey is an empty file there.  The process is looked up at each use, because it changes at a live
- * restore.  It is the one that a PID file of root names, if that runs as root and is called dockerd.
+ * restore.  It is the one that a PID file of root names, if that runs as root and its name begins with dockerd.
  */
 #ifndef BASE_DOCKERD_PROCESS_H
 #define BASE_DOCKERD_PROCESS_H

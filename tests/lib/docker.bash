@@ -64,8 +64,10 @@ dockerd_answers() {
 }
 
 # dockerd_run HOST [ARGUMENT…]: the host's daemon `dockerd` (see daemon_start); does not wait for it
+# With HEDDLE_DOCKERD_APART=1 it has a mount namespace of its own, as Docker's snap does.  DOCKERD_PIDFILE: another PID file.
 dockerd_run() {
-	daemon_start "$1" dockerd dockerd --data-root /var/lib/docker --exec-root /run/docker/exec --pidfile /run/docker.pid \
+	daemon_start "$1" dockerd ${HEDDLE_DOCKERD_APART:+unshare --mount} \
+		dockerd --data-root /var/lib/docker --exec-root /run/docker/exec --pidfile "${DOCKERD_PIDFILE:-/run/docker.pid}" \
 		-H unix:///run/docker.sock --storage-driver vfs "${@:2}"
 }
 

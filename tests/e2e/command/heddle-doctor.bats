@@ -711,6 +711,7 @@ port_is_free() { [[ -z $(in_ns host ss -Htln 'sport = 8080') ]]; }
 with_dockerd() {
 	capture in_ns host "${HEDDLE_IN[@]}" unshare --mount --propagation private sh -c '
 		mount -t tmpfs tmpfs /run
+		printf dockerd >/proc/$$/comm
 		echo $$ >/run/docker.pid
 		"$@"
 		exit $?' sh "$@"

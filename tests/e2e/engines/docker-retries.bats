@@ -64,6 +64,20 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	[[ -z $(in_docker a app ip route show default) ]]
 }
 
+@test "a step that is pending in a stored state is finished after the watcher's start" {
+	local state
+	docker_host a
+	network_new a web
+	run_on a app web
+	wait_for is_complete app
+	driver_end a
+	state=$(on_host a jq --slurpfile stored "$TOP_DIR/tests/stored/docker-sandbox-1.json" '.pending = $stored[0].pending' "$(state_of app)")
+	on_host a tee "$(state_of app)" <<<"$state"
+	doctor_says "could not set up the resolver of Docker's container app: cannot start"
+	driver_start a
+	wait_for is_complete app
+}
+
 @test "a renamed container does not get its old name back at a live restore" {
 	local old
 	docker_host a --live-restore

@@ -1125,6 +1125,21 @@ assert_no_rules() {
 	assert_no_rules
 }
 
+@test "the upstream plugin's DEL closes ports that heddle published only if their backend is iptables" {
+	local old='.cniVersion = "1.0.0" | .prevResult.cniVersion = "1.0.0"'
+	need_upstream portmap
+	publish c1 "$(port_mapping 8081 80)" "$IPTABLES"
+	ports_serve c1 80
+	cni_reference DEL portmap "$(publishing "$(port_mapping 8081 80)" "$IPTABLES | $old")" c1 c1 eth0
+	assert_ok
+	assert_closed host tcp "$WAN4" 8081
+	cni ADD portmap "$(publishing "$(port_mapping 8080 80)")" c1 c1 eth0
+	assert_ok
+	cni_reference DEL portmap "$(publishing "$(port_mapping 8080 80)" "$old")" c1 c1 eth0
+	assert_ok
+	assert_answer "c1 80 *" host tcp "$WAN4" 8080
+}
+
 @test "backend iptables: GC works, also with two attachments of a container to one network" {
 	publish c1 "$(port_mapping 8080 80)" "$IPTABLES"
 	cni ADD bridge "$(conf portmap '.isDefaultGateway = false | .isGateway = true')" c1 c1 eth1

@@ -15,6 +15,9 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
+#define LENGTH_HEADER  "Content-Length:"
+#define SHORT_BODY_MAX (1 << 20)
+
 static int default_timeout_ms; /* 0: none */
 
 bool dockerd_is_running(void)
@@ -88,9 +91,12 @@ static bool has_timed_out(FILE *f)
 	return ferror(f) && errno == EAGAIN;
 }
 
-/* Send a request, and read the response up to its body.  Return: as dockerd_request(). */
+/*
+ * Send a request, and read the response up to its body.  @length: gets its Content-Length, if it has one.
+ * Return: as dockerd_request().
+ */
 static int open_response(const char *socket_path, const char *method, const char *what,
-			 const char *body, int timeout_ms, FILE **ret)
+			 const char *body, int timeout_ms, FILE **ret, long *length)
 {
 	AUTO_FD int fd = is_valid_request_path(what) ? connect_with_timeout(socket_path, timeout_ms)
 						     : -EINVAL;
@@ -112,7 +118,8 @@ static int open_response(const char *socket_path, const char *method, const char
 		return has_timed_out(f) ? -ETIMEDOUT : -ECONNRESET;
 	status = (int)strtol(line + strcspn(line, " "), NULL, 10);
 	while (getline(&line, &size, f) > 0 && strcmp(line, "\r\n") != 0)
-		;
+		if (strncasecmp(line, LENGTH_HEADER, strlen(LENGTH_HEADER)) == 0)
+			*length = strtol(line + strlen(LENGTH_HEADER), NULL, 10);
 	if (has_timed_out(f))
 		return -ETIMEDOUT;
 	if (status <= 0)
@@ -126,8 +133,21 @@ FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms)
 {
 	AUTO(dockerd_closep) FILE *f = NULL;
 
-	return open_response(socket_path, "GET", what, NULL, timeout_ms, &f) == 200 ? MOVE_PTR(f)
-										    : NULL;
+	return open_response(socket_path, "GET", what, NULL, timeout_ms, &f, &(long){ 0 }) == 200
+		       ? MOVE_PTR(f)
+		       : NULL;
+}
+
+/* dockerd ends a body by closing the connection, but heddle's driver does not.  @length: -1 if it is not known */
+static json_t *read_body(FILE *f, long length)
+{
+	AUTO_FREE char *text = NULL;
+
+	if (length < 0 || length > SHORT_BODY_MAX)
+		return json_load_lenient_file(f);
+	text = xcalloc((size_t)length + 1, 1);
+
+	return json_load_lenient(text, fread(text, 1, (size_t)length, f), NULL);
 }
 
 int dockerd_request(const char *socket_path, const char *method, const char *what,
@@ -135,8 +155,9 @@ int dockerd_request(const char *socket_path, const char *method, const char *wha
 {
 	AUTO_FREE char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
 	AUTO(dockerd_closep) FILE *f = NULL;
-	const int status = open_response(socket_path, method, what, text, timeout_ms, &f);
-	json_t *response = status > 0 ? json_load_lenient_file(f) : NULL;
+	long length = -1;
+	const int status = open_response(socket_path, method, what, text, timeout_ms, &f, &length);
+	json_t *response = status > 0 ? read_body(f, length) : NULL;
 
 	if (status < 0)
 		return status;

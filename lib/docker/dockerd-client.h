@@ -2,7 +2,7 @@
 /*
  * dockerd-client - a client for Docker's HTTP API on its Unix socket
  *
- * It uses HTTP/1.0, so a response ends with the connection and needs no other framing.  Paths
+ * It uses HTTP/1.0, so a response is never chunked.  Paths
  * contain others' names and IDs, so one with a space or a control character is never sent.
  */
 #ifndef DOCKERD_CLIENT_H

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -50,10 +51,44 @@ static void a_path_with_a_space_or_control_character_is_not_sent(void **state)
 	assert_int_equal(rmdir(dir), 0);
 }
 
+/* The server's end stays open until the client has closed its own. */
+static void a_response_ends_at_its_content_length(void **)
+{
+	static const char response[] = "HTTP/1.1 200 OK\r\ncontent-length: 7\r\n\r\n{\"a\":1}";
+	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	AUTO_FD int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	char dir[] = "/tmp/dockerd-client-XXXXXX", request[256];
+	json_t *body = NULL;
+	pid_t server;
+
+	assert_non_null(mkdtemp(dir));
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/socket", dir);
+	assert_int_equal(bind(listener, (const struct sockaddr *)&at, sizeof(at)), 0);
+	assert_int_equal(listen(listener, 1), 0);
+	server = fork();
+	if (server == 0) {
+		const int client = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+
+		/* A client that reads on gets invalid JSON. */
+		if (read(client, request, sizeof(request)) > 0 &&
+		    dprintf(client, "%s and more", response) > 0)
+			while (read(client, request, sizeof(request)) > 0)
+				;
+		_exit(0);
+	}
+	assert_int_equal(dockerd_request(at.sun_path, "GET", "/x", NULL, 60000, &body), 200);
+	assert_int_equal(json_integer_value(json_object_get(body, "a")), 1);
+	json_decref(body);
+	assert_int_equal(waitpid(server, NULL, 0), server);
+	assert_int_equal(unlink(at.sun_path), 0);
+	assert_int_equal(rmdir(dir), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_path_with_a_space_or_control_character_is_not_sent),
+		cmocka_unit_test(a_response_ends_at_its_content_length),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -407,6 +407,8 @@ int doctor_check_firewalld(struct doctor *d, struct err *e)
 	r = subprocess_run(argv, "", &end, e);
 	if (r == -ENOENT)
 		doctor_skip_check(d, "firewall-cmd is not installed");
+	else if (r == 0 && end.status != 0 && end.status != in_none)
+		doctor_skip_check(d, "firewall-cmd cannot list firewalld's zones");
 	/* A start or a reload reads the zone, if it is installed. */
 	if (r == 0 && end.status == in_none)
 		doctor_report(d,

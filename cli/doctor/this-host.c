@@ -708,6 +708,8 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 				  HOST_PORT, to->netns, &w, e);
 		if (r < 0)
 			return r;
+		if (w.packet.failure == -ENOSYS)
+			doctor_skip_check(d, "this kernel cannot trace packets");
 		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
 		    !is_allow_list_rule(&w.packet.drop))
 			doctor_report(d, CAUSE_BRIDGE_NETFILTER, net->link, from->name, to->name,

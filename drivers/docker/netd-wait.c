@@ -44,7 +44,8 @@ static bool is_start_method(const char *method)
 static bool is_netd_away(const struct err *e)
 {
 	return strstr(e->msg, PHRASE_NETD_UNREACHABLE) ||
-	       (strstr(e->msg, "netd at ") && strstr(e->msg, ": " PHRASE_CONNECTION_CLOSED));
+	       (strstr(e->msg, "netd" PHRASE_SERVER_AT) &&
+		strstr(e->msg, ": " PHRASE_CONNECTION_CLOSED));
 }
 
 bool netd_wait_for_retry(const char *method, const struct err *e, int64_t start)

@@ -27,6 +27,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/shell-word.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/del-marker.h"
@@ -221,8 +222,7 @@ static bool is_being_detached(const struct cache_entry *entry)
 static int add_repaired_row(json_t *rows, const struct cache_entry *entry, const char *difference,
 			    struct err *e)
 {
-	static const char *const advice[] = { ": heddle repair restores it",
-					      ": heddle repair starts it" };
+	static const char *const advice[] = { PHRASE_REPAIR_RESTORES, PHRASE_REPAIR_STARTS };
 	AUTO_FREE char *text = xstrdup(difference);
 
 	for (size_t i = 0; i < ARRAY_SIZE(advice); i++) {

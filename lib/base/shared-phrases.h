@@ -36,8 +36,13 @@
 #define PHRASE_ON_HOST		 "on the host"
 #define PHRASE_NO_HOST_ROUTE	 "the host has no route"
 
+/* The advice that ends a difference, which a repair removes from its report. */
+#define PHRASE_REPAIR_RESTORES ": heddle repair restores it"
+#define PHRASE_REPAIR_STARTS   ": heddle repair starts it"
+
 /* netd is away, so Docker's driver waits for it. */
 #define PHRASE_NETD_UNREACHABLE	 "netd does not answer at "
+#define PHRASE_SERVER_AT	 " at " /* between its name and its socket */
 #define PHRASE_CONNECTION_CLOSED "it closed the connection"
 
 /* It precedes "ID (IFNAME)", which the caller replaces by a container's name. */

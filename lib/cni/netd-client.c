@@ -119,7 +119,8 @@ const char *netd_connected_path(const struct netd *n)
 
 static int report_netd_connection_lost(const struct netd *n, int sys, struct err *e)
 {
-	(void)err_cni(e, CNI_E_AGAIN, "%s at %s: %s", n->server, netd_connected_path(n),
+	(void)err_cni(e, CNI_E_AGAIN, "%s" PHRASE_SERVER_AT "%s: %s", n->server,
+		      netd_connected_path(n),
 		      sys == ETIMEDOUT ? "timed out waiting for a response"
 				       : PHRASE_CONNECTION_CLOSED);
 	if (e)

@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/firewall-conf.h"
@@ -396,9 +397,9 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		while (i < net.n && !is_own_zone_entry(net.entries[i].key, &rq->owner))
 			i++;
 	if (i == net.n)
-		first = cni_check_report_mismatch(
-			e, "%s/%s has no name in %s: heddle repair restores it", rq->container_id,
-			rq->ifname, zone_dir());
+		first = cni_check_report_mismatch(e,
+						  "%s/%s has no name in %s" PHRASE_REPAIR_RESTORES,
+						  rq->container_id, rq->ifname, zone_dir());
 	else if (has_wrong_device(&reg, &net.entries[i]))
 		first = cni_check_report_mismatch(
 			e, "the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",

@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
@@ -118,8 +119,7 @@ int dns_server_check(int family, struct err *e)
 	    (r = addr_exists_on_link(route, LO, &net, e)) < 0)
 		return r;
 	if (r == 0)
-		first = cni_check_report_mismatch(e,
-						  "lo has no address %s: heddle repair restores it",
+		first = cni_check_report_mismatch(e, "lo has no address %s" PHRASE_REPAIR_RESTORES,
 						  family == AF_INET ? NAMES_ADDRESS
 								    : NAMES_ADDRESS6);
 	r = nl_open(NETLINK_NETFILTER, &nft, &step);
@@ -129,7 +129,7 @@ int dns_server_check(int family, struct err *e)
 	CNI_CHECK_STEP(first, cni_check_merge_error(e, r, &step));
 	if (!helper_is_running(NAMES_SERVER_LOCK))
 		first = cni_check_report_mismatch(
-			e, "heddle-names is not running: heddle repair starts it");
+			e, "heddle-names is not running" PHRASE_REPAIR_STARTS);
 
 	return first;
 }

@@ -4,6 +4,7 @@
 
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ports/dnat.h"
@@ -39,7 +40,7 @@ int relay_process_check(struct nl *nft, struct err *e)
 	if (r <= 0 || helper_is_running(PUBLISH_RELAYS_CURRENT))
 		return r < 0 ? r : 0;
 
-	return cni_check_report_mismatch(e, "heddle-ports %s: heddle repair starts it",
+	return cni_check_report_mismatch(e, "heddle-ports %s" PHRASE_REPAIR_STARTS,
 					 helper_is_running(PUBLISH_RELAYS)
 						 ? "of this release does not run"
 						 : "does not run");

@@ -6,6 +6,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -121,7 +122,7 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 			e, "the port %s accepts IP packets, which bypass the allow-list", port);
 	if (r >= 0 && has_dead_logger)
 		return cni_check_report_mismatch(e, ALLOW_LOGGER_NAME
-						 " is not running: heddle repair starts it");
+						 " is not running" PHRASE_REPAIR_STARTS);
 
 	return r < 0 ? cni_check_merge_error(e, r, &step) : 0;
 }

@@ -190,9 +190,9 @@ int docker_bridges_check(struct nl *nl, uint8_t family, struct err *e)
 	if (r != 0)
 		return r < 0 ? r : 0;
 
-	return err_cni(e, CNI_E_CHECK,
-		       "set foreign%c of " PHRASE_NFT_TABLE
-		       "inet heddle differs from Docker's bridges in chain FORWARD: heddle repair "
-		       "restores it",
-		       family == AF_INET ? '4' : '6');
+	return err_cni(
+		e, CNI_E_CHECK,
+		"set foreign%c of " PHRASE_NFT_TABLE
+		"inet heddle differs from Docker's bridges in chain FORWARD" PHRASE_REPAIR_RESTORES,
+		family == AF_INET ? '4' : '6');
 }

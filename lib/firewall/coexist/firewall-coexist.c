@@ -450,6 +450,6 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 
 	return err_cni(e, CNI_E_CHECK,
 		       "chain %s of " PHRASE_NFT_TABLE "%s filter " PHRASE_NOT_ACCEPTED
-		       " of containers (mark 0x%x/0x%x): heddle repair restores it",
+		       " of containers (mark 0x%x/0x%x)" PHRASE_REPAIR_RESTORES,
 		       c->chain, nft_family_name(c->family), c->mark, c->mark);
 }

@@ -54,7 +54,7 @@ static int firewalld_status_to_error(const struct subprocess_result *end, struct
 	case NOT_RUNNING:
 		return 0;
 	case MISSING:
-		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s: heddle repair restores it",
+		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s" PHRASE_REPAIR_RESTORES,
 			       end->errors);
 	case NO_REPLY:
 		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", end->errors);

@@ -180,8 +180,7 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,
-		       PHRASE_NFT_TABLE
-		       "%s %s is missing or lacks rules: heddle repair restores it",
+		       PHRASE_NFT_TABLE "%s %s is missing or lacks rules" PHRASE_REPAIR_RESTORES,
 		       nft_family_name(rs->table->family), rs->table->name);
 }
 

@@ -113,7 +113,7 @@ int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *
 	return err_cni(
 		e, CNI_E_CHECK,
 		PHRASE_NFT_CHAIN
-		"%s of table inet heddle, %s, is missing or lacks rules: heddle repair restores it",
+		"%s of table inet heddle, %s, is missing or lacks rules" PHRASE_REPAIR_RESTORES,
 		c->chain.name, c->what);
 }
 

@@ -316,11 +316,11 @@ CAUSE(DOCKER_SANDBOX_CLOSED, NULL, ADVICE,
       "heddle cannot enter Docker's container {1}, so it has no names on the network {2}, and its traffic may bypass that network's lists: {3}",
       "If dockerd has a mount namespace of its own, it needs its PID file at /run/docker.pid. Then restart heddle-docker-sync.")
 NOTE(DOCKER_START_PENDING, NULL, ADVICE, "the driver has not finished setting up Docker's container {1}, which may lack names, routes or ports",
-     "`heddle-docker --watch`, which heddle-docker-sync.service runs, finishes it within a minute.")
+     "Check that `heddle-docker --watch` runs, as heddle-docker-sync.service: it finishes it within a minute.")
 WARN(DOCKER_STEP_FAILED, NULL, ADVICE, "the driver could not set up the {2} of Docker's container {1}: {3}",
      "Correct the cause. `heddle-docker --watch`, which heddle-docker-sync.service runs, tries again every minute.")
 WARN(DOCKER_TEARDOWN_PENDING, NULL, ADVICE, "Docker has deleted its endpoint {1} on the network {2}, but the driver has not: it keeps {3} and its ports",
-     "`heddle-docker --watch`, which heddle-docker-sync.service runs, tries again every minute, and logs what fails.")
+     "Check that `heddle-docker --watch` runs, as heddle-docker-sync.service: it tries again every minute, and logs what fails.")
 NOTE(DOCKER_NAME_OVERDUE, NULL, ADVICE,
      "dockerd lists no container for its endpoint {1} on the network {2} yet: the container has no names there until it does",
      "Wait until the container has started. One with many published ports can take minutes.")

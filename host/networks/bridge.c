@@ -151,8 +151,17 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return 0;
 	(void)localnet_release_guard(nft, NULL);
-	if (fastpath_table_get_mode(nft, net->link, NULL) > 0)
-		(void)fastpath_reconcile(nft, &(struct fastpath_request){ .n = 0 }, NULL);
+	if (fastpath_table_get_mode(nft, net->link, NULL) > 0) {
+		/* A bridge that is kept leaves the fast path too, unless another network uses it. */
+		const char *bridge = net->link;
+		struct fastpath_request off = {
+			.bridges = &bridge,
+			.n = bridge_has_container_ports(nl, bridge, NULL) == 0,
+			.mode = FASTPATH_DISABLED,
+		};
+
+		(void)fastpath_reconcile(nft, &off, NULL);
+	}
 
 	return 0;
 }

@@ -7,6 +7,7 @@
 # covers: lib/base/unix-socket.* conf-examples/netd.conf
 
 # shellcheck disable=SC2016 # jq programs
+# shellcheck disable=SC2154 # capture sets what a command said
 load ../../lib/cluster
 
 setup() { hosts_setup; }

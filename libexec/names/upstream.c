@@ -375,8 +375,3 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 
 	return q;
 }
-
-uint16_t upstream_get_query_id(const struct upstream_query *q)
-{
-	return dns_get16(q->rq.packet);
-}

@@ -62,9 +62,6 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop,
 void upstream_choose_device(const union resolv_address *server, const char *devices,
 			    char ret[IFNAMSIZ]);
 
-/* The ID under which the servers see the query. */
-uint16_t upstream_get_query_id(const struct upstream_query *q);
-
 /**
  * upstream_write_error_response() - write the response to a query that cannot be forwarded
  * @ret:	room for DNS_UDP_SIZE bytes

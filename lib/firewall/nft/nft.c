@@ -318,15 +318,6 @@ void nft_add_flowtable(struct nft_batch *b, const struct nft_table *table, const
 	mnl_attr_nest_end(nlh, hook);
 }
 
-void nft_del_flowtable(struct nft_batch *b, const struct nft_table *table, const char *name)
-{
-	struct nlmsghdr *nlh =
-		put_nft_object_message(b, NFT_MSG_DELFLOWTABLE, 0, table, "delete flowtable", name);
-
-	mnl_attr_put_strz(nlh, NFTA_FLOWTABLE_TABLE, table->name);
-	mnl_attr_put_strz(nlh, NFTA_FLOWTABLE_NAME, name);
-}
-
 void nft_flush_set(struct nft_batch *b, const struct nft_set *set)
 {
 	struct nlmsghdr *nlh = put_nft_object_message(b, NFT_MSG_DELSETELEM, 0, set->table,

@@ -290,8 +290,6 @@ void nft_del_elem(struct nft_batch *b, const struct nft_set *set, const struct n
  */
 void nft_add_flowtable(struct nft_batch *b, const struct nft_table *table, const char *name,
 		       const char *const devices[], size_t n);
-/* No rule may refer to it any more. */
-void nft_del_flowtable(struct nft_batch *b, const struct nft_table *table, const char *name);
 
 /* Deletes all elements of a set, also if it has none. */
 void nft_flush_set(struct nft_batch *b, const struct nft_set *set);

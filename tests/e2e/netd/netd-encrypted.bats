@@ -86,7 +86,7 @@ FILTERS_AND_MARKS='table inet host {
 
 # has_no_rekey_routing HOST
 has_no_rekey_routing() {
-	[[ -z $(on_host "$1" sh -c 'ip -6 rule; ip -6 route show table all; nft list table inet heddle_overlay' | grep -E '1045106|rekey_') ]]
+	[[ $(on_host "$1" sh -c 'ip -6 rule; ip -6 route show table all; nft list table inet heddle_overlay' | grep -cE '1045106|rekey_') == 0 ]]
 }
 
 # bats test_tags=kernel

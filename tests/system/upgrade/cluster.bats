@@ -91,7 +91,7 @@ switch() {
 }
 
 has_only_rules_of_2_3_0() {
-	[[ -z $(on_host "$1" sh -c 'ip rule; ip -6 rule; nft list ruleset' | grep -E '0x84000000|goto 105|nop proto|to fd53:6865:6464:77') &&
+	[[ $(on_host "$1" sh -c 'ip rule; ip -6 rule; nft list ruleset' | grep -cE '0x84000000|goto 105|nop proto|to fd53:6865:6464:77') == 0 &&
 		$(on_host "$1" ip rule show table 1045104) == 104:* ]]
 }
 

@@ -24,7 +24,7 @@ passes_vpn() {
 	rules_are b ''
 
 	on_host b sh -ec 'ip link add vpn0 up type bridge; ip -6 route add default dev vpn0 table 52
-		ip -6 route add throw fd99::/64 table 52; ip -6 rule add priority 5270 lookup 52'
+		ip -6 route add throw fd00:99::/64 table 52; ip -6 rule add priority 5270 lookup 52'
 	wait_for rules_are b "$1"
 	container_reaches b c2 "$peer"
 	on_host b ip -6 rule add priority 1000 not fwmark 51820 lookup 52

@@ -79,11 +79,16 @@ netlink_requests() {
 @test "the last stop between a start's lookup and its transaction leaves the network isolated" {
 	local k
 	heddle_attach old web
+	# Only an address's first holder is not announced, which takes other requests.
+	heddle_attach new web --ip $NEW
+	heddle_ok detach new
 	k=$(netlink_requests start | awk '/sendto/ { n[$1]++ } /NFT_MSG_NEWSETELEM/ && !k { k = n[$1] - 1 } END { print k }')
 	heddle_ok detach new
 	overlap start sendto "$k" stop
 	has_succeeded start
 	has_succeeded stop
+	[[ $(grep -A20 'stopped by SIGSTOP' "$BATS_TEST_TMPDIR/held" | grep -m1 sendto) == *NFT_MSG_NEWSETELEM* ]] ||
+		fail "not held before its transaction: $(grep -B2 -A3 'stopped by' "$BATS_TEST_TMPDIR/held" | cut -c1-200)"
 	assert_isolated "after request $k"
 }
 

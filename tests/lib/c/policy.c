@@ -140,6 +140,16 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 	return true;
 }
 
+/* This server is never restored, and never asks to wait. */
+void api_watch_check_for_restore(struct api *, const char *, const json_t *)
+{
+}
+
+double api_retry_after_s(const struct api *)
+{
+	return 0;
+}
+
 void api_watch_expedite_retry(struct api *a, const char *path)
 {
 	for (size_t i = 0; i < a->n; i++)

@@ -585,9 +585,12 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 		const struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
 		const struct forget *f = e->forget;
 
-		/* A takeover in progress withdraws itself if its subject returns. */
-		if (e->is_history && node_id_equal(&f->subject, id) &&
-		    f->generation >= generation && generation_is_in_future(b, f->generation, now) &&
+		/*
+		 * A subject that runs in the forgotten generation proves that one real, and its
+		 * successor may use its addresses.  A takeover in progress withdraws itself.
+		 */
+		if (e->is_history && node_id_equal(&f->subject, id) && f->generation > generation &&
+		    generation_is_in_future(b, f->generation, now) &&
 		    (f->state != FORGET_ISSUED || !node_id_equal(&f->issuer, engine_id(b->engine))))
 			any |= drop_forget_record(b, b->ledger.forgets[i]);
 	}

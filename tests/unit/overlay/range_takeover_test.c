@@ -171,6 +171,20 @@ static void history_stays_if_its_subject_returns_in_a_later_generation(void **st
 	assert_int_equal(count_forgets(), 1);
 }
 
+/* It was only cut off, and its successor has given its addresses to containers since. */
+static void history_stays_if_its_subject_returns_in_the_forgotten_generation(void **state)
+{
+	const struct grant_id space = receive_grant(&lost, NULL);
+
+	(void)state;
+	world_join(world, &issuer);
+	receive_forget(FUTURE);
+	(void)receive_grant(&issuer, &space);
+	receive_profile(&lost, &lost, FUTURE, MEMBER_ALIVE);
+	assert_true(owns(&issuer, &space));
+	assert_int_equal(world_state(world, &lost), -1);
+}
+
 static void a_forgotten_member_cannot_undo_its_forget_with_a_fast_clock(void **state)
 {
 	(void)state;
@@ -191,6 +205,7 @@ int main(void)
 		TEST(a_forget_of_a_future_generation_evicts_no_member),
 		TEST(history_holds_until_its_subject_makes_contact),
 		TEST(history_stays_if_its_subject_returns_in_a_later_generation),
+		TEST(history_stays_if_its_subject_returns_in_the_forgotten_generation),
 		TEST(a_forgotten_member_cannot_undo_its_forget_with_a_fast_clock),
 	};
 

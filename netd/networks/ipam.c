@@ -386,10 +386,25 @@ void ipam_release_address(struct cluster_network *n, const struct ip_addr *ip)
 					     cluster_now_ms(n->nets->c));
 }
 
+/* Whether a network other than @n names @space, which only a faulty member's definition causes. */
+static bool address_space_is_shared(const struct cluster_network *n, const struct grant_id *space)
+{
+	for (const struct cluster_network *at = n->nets->networks; at; at = at->next)
+		for (size_t i = 0;
+		     at != n && at->def.net.scope == NETWORK_SWARM && i < at->def.net.n_subnets;
+		     i++)
+			if (grant_id_equal(&at->def.spaces[i], space))
+				return true;
+
+	return false;
+}
+
 void ipam_release_address_spaces(const struct cluster_network *n)
 {
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++)
-		blocks_release_space(cluster_block_allocator(n->nets->c), &n->def.spaces[i]);
+		if (!address_space_is_shared(n, &n->def.spaces[i]))
+			blocks_release_space(cluster_block_allocator(n->nets->c),
+					     &n->def.spaces[i]);
 }
 
 static int mark_ip_used_in_allocator(struct cluster_network *n, const struct ip_addr *ip,

@@ -94,3 +94,16 @@ is_reported_once() { [[ $(netd_log a | grep -c "node b has announced $1") == 1 ]
 	heddle a service create --network web shop
 	netd_ask a service.update '{"name": "shop", "affinity": true}'
 }
+
+@test "removing a member's network that names another one's address space frees no address in use" {
+	heddle b network create --scope swarm --subnet 10.30.0.0/24 db
+	fault space same
+	heddle b network create --scope swarm --subnet 10.31.0.0/24 twin
+	settle a b
+	container_attach a d1 --network db
+	heddle b network rm twin
+	settle a b
+	container_attach a d2 --network db
+	container_attach a d3 --network db
+	[[ $(for c in d1 d2 d3; do container_address a $c 4; done | sort -u | wc -l) == 3 ]]
+}

@@ -9,6 +9,7 @@
  *	/run/fault-mac		its MAC
  *	/run/fault-vip		the first VIP of a new service
  *	/run/fault-revision	the revision of a service's change
+ *	/run/fault-space	any text: a new subnet gets the address space of the one before
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +17,14 @@
 
 #include "lib/base/mac.h"
 #include "netd/model/service-def.h"
+#include "overlay/blocks/distributed-ipam.h"
 #include "overlay/rows/endpoint-row.h"
 
 __typeof__(endpoint_encode_row) __real_endpoint_encode_row, __wrap_endpoint_encode_row;
 __typeof__(service_def_serialize) __real_service_def_serialize, __wrap_service_def_serialize;
 __typeof__(service_edit_serialize) __real_service_edit_serialize, __wrap_service_edit_serialize;
+__typeof__(blocks_create_address_space) __real_blocks_create_address_space,
+	__wrap_blocks_create_address_space;
 
 /* Return: the first line of @path, valid until the next call; "" if there is no such file. */
 static const char *read_fault(const char *path)
@@ -67,4 +71,17 @@ char *__wrap_service_edit_serialize(const struct service_change *c, const struct
 				 ?: c->revision;
 
 	return __real_service_edit_serialize(&wrong, by, before);
+}
+
+int __wrap_blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_id *ret,
+				       ms_t now, struct err *e)
+{
+	static struct grant_id last;
+	int r = 0;
+
+	if (!*read_fault("/run/fault-space"))
+		r = __real_blocks_create_address_space(b, count, &last, now, e);
+	*ret = last;
+
+	return r;
 }

@@ -15,14 +15,14 @@
 
 static struct world *world;
 static struct blocks *blocks;
-static struct person me, sender, issuer, lost;
+static struct person this_node, sender, issuer, lost;
 
 static int set_up(void **state)
 {
 	(void)state;
 	if (sodium_init() < 0)
 		return -1;
-	me = person_of(0);
+	this_node = person_of(0);
 	sender = person_of(1);
 	issuer = person_of(2);
 	lost = person_of(3);
@@ -64,7 +64,7 @@ static void receive_forget(uint32_t generation)
 	memcpy(f.issuer_key, issuer.key, NODE_KEY_LEN);
 	world->key = issuer.key;
 	forget_sign_record(engine_env(world->e), &f);
-	world->key = me.key;
+	world->key = this_node.key;
 	receive(TLV_FORGET, f.bytes, f.len);
 }
 
@@ -81,7 +81,7 @@ static struct grant_id receive_grant(const struct person *to, const struct grant
 	}
 	world->key = to->key;
 	grant = grant_create(engine_env(world->e), to->key, &body);
-	world->key = me.key;
+	world->key = this_node.key;
 	receive(TLV_GRANT, grant->bytes, grant->len);
 	id = grant->id;
 	grant_free(grant);

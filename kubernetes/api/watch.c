@@ -259,12 +259,13 @@ static void on_version_check_response(void *ctx, int r, json_t *list, const stru
 		relist_after_restore(o);
 }
 
+/* A check in flight goes on: a waiting pod reopens the watch sooner than a slow server responds. */
 static void start_version_check(struct reflector *w)
 {
 	AUTO_FREE char *path = xasprintf("%s%climit=1", w->path, strchr(w->path, '?') ? '&' : '?');
 
 	if (w->check)
-		api_cancel_request(w->check);
+		return;
 	w->checked = w->applied;
 	w->check = api_start_request(w->api, &(struct api_request){
 						     .method = "GET",
@@ -278,7 +279,7 @@ void api_watch_check_for_restore(struct api *a, const char *path, const json_t *
 {
 	struct reflector *w = find_reflector(a, path);
 
-	if (w && w->version && !w->check && is_list_older(list, w->applied))
+	if (w && w->version && is_list_older(list, w->applied))
 		start_version_check(w);
 }
 

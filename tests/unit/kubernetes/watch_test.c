@@ -47,12 +47,14 @@ struct conn {
 	bool is_frozen; /* it stays open and sends nothing */
 	int sent;	/* watch: the last version that it has delivered */
 	char *response; /* computed when the request arrived, and not sent yet */
+	int64_t due_ms; /* the response is not sent before */
 };
 
 struct history {
 	unsigned int seed, random;
 	struct api *api;
 	int listener, step;
+	int list_ms; /* how long the server takes for a list */
 	struct conn conns[CONNS];
 	/* The server: states[v][i] is the resourceVersion of object i at version v; 0: absent. */
 	int states[STEPS + 2][OBJECTS], version, compacted;
@@ -161,6 +163,7 @@ static void read_request(struct history *h, struct conn *c)
 		printf("%u %d: %.*s\n", h->seed, h->step, (int)strcspn(request, "\r"), request);
 	token = parameter(request, "continue=");
 	c->sent = parameter(request, "resourceVersion=");
+	c->due_ms = now_ms + (c->sent < 0 ? h->list_ms : 0);
 	if (is_faulty(h, 12)) {
 		c->response = error_response(pick(h, 2) ? 503 : 403);
 	} else if (c->sent >= 0) {
@@ -237,7 +240,7 @@ static void serve(struct history *h)
 		if (c->fd >= 0 && !c->requested)
 			read_request(h, c);
 		/* Connections stall independently, so responses and events overtake each other. */
-		if (!c->requested || c->is_frozen || is_faulty(h, 2))
+		if (!c->requested || c->is_frozen || now_ms < c->due_ms || is_faulty(h, 2))
 			continue;
 		if (c->response) {
 			AUTO_FREE char *response = MOVE_PTR(c->response);
@@ -470,6 +473,35 @@ static void a_frozen_or_restored_server_is_noticed_within_90_s(void **state)
 	ev_loop_destroy(loop);
 }
 
+/* The pod's list is older than the watch, as when an event has overtaken it. */
+static void a_pod_waits_for_only_one_version_check_of_a_slow_server(void **state)
+{
+	AUTO_FREE struct history *h = xcalloc(1, sizeof(*h));
+	AUTO_JSON json_t *list = json_pack("{s:{s:s}}", "metadata", "resourceVersion", "0");
+	struct ev_loop *loop = ev_loop_new(EVFLAG_NOENV);
+	int64_t begin;
+
+	(void)lab_nl(state);
+	assert_int_equal(system("ip link set lo up"), 0);
+	history_start(h, loop, 1);
+	h->step = STEPS;
+	for (int i = 0; i < 5; i++) {
+		change_object(h);
+		assert_in_range(run_until_equal(h, loop), 0, 5);
+	}
+	h->list_ms = 8000;
+	api_watch_check_for_restore(h->api, "/pods", list);
+	for (begin = now_ms; !api_watch_has_caught_up(h->api, "/pods", list); now_ms += 50) {
+		assert_in_range(now_ms - begin, 0, 2 * h->list_ms);
+		api_watch_expedite_retry(h->api, "/pods");
+		ev_run(loop, EVRUN_NOWAIT);
+		serve(h);
+	}
+	assert_true(now_ms - begin >= h->list_ms);
+	history_end(h);
+	ev_loop_destroy(loop);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -477,6 +509,9 @@ int main(void)
 						lab_setup_route, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_frozen_or_restored_server_is_noticed_within_90_s,
 						lab_setup_route, lab_teardown),
+		cmocka_unit_test_setup_teardown(
+			a_pod_waits_for_only_one_version_check_of_a_slow_server, lab_setup_route,
+			lab_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -93,8 +93,6 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 :  the same as for the name that the alias refers to
 |  NS, SOA, DS or DNSKEY for a single-label name (a top-level domain)
 :  forwarded upstream; for a container's name, no records in place of NXDOMAIN
-|  _NETWORK_.heddle.internal, if the client is on that network
-:  no records
 |  _NAME_.dns.podman
 :  the same as for _NAME_
 |  a name on a network that uses Podman's own driver, if the client is on it
@@ -180,8 +178,8 @@ resolve.
 # LIMITS
 
 - If the upstream servers refuse a query for a single-label name, the container gets NXDOMAIN. aardvark-dns returns REFUSED.
-- Alpine's libc ends its search list at a name without records. It therefore cannot resolve an outside host by a single label that is also the
-  name of the container's network; use the host's full name.
+- _NETWORK_.heddle.internal gets NXDOMAIN in containers, although names below it exist (contrary to RFC 8020). Alpine's libc ends its search
+  list at a name without records, and would not find a container or an outside host that has the network's name.
 - The host's own queries to 169.254.53.53 time out. *heddle install --host-names* gives it a separate server.
 - 127.0.0.11 is served only in Docker's containers. Elsewhere it would need _route_localnet_, or a socket on port 53 inside the container.
 - Where BPF is not available, as with rootless engines, nftables rules redirect port 53 for IPv4. Flushing them breaks DNS until the next ADD

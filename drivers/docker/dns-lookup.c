@@ -457,7 +457,6 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 					    .data = l,
 					    .rotation = l->rotation };
 	struct dns_client asker = { .by_tcp = rq->by_tcp };
-	char rest[DNS_NAME_SIZE];
 	struct dns_route route;
 	enum dns_action kind;
 
@@ -466,10 +465,7 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 
 	kind = dns_respond_and_route(&view, &asker, rq->packet, rq->len, rq->response,
 				     rq->response_len, &route);
-	/* NETWORK.heddle.internal must not hide a container of that name on another network. */
-	if ((kind == DNS_FORWARD_WITH_FALLBACK && route.fallback == DNS_FALLBACK_ON_NXDOMAIN) ||
-	    (kind == DNS_RESPOND && dns_is_nodata(rq->response) &&
-	     host_names_split(rq->q.name, net->name, rest) && !*rest)) {
+	if (kind == DNS_FORWARD_WITH_FALLBACK && route.fallback == DNS_FALLBACK_ON_NXDOMAIN) {
 		*rq->name_exists = true;
 		return DNS_FORWARD;
 	}
@@ -504,8 +500,7 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 		return LOOKUP_FALLBACK;
 	if (!is_ours)
 		return LOOKUP_UNKNOWN;
-	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q,
-			   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
 	*rq->response_len = dns_response_finish(&resp);
 
 	return LOOKUP_FOUND;

@@ -413,19 +413,10 @@ static void add_found_addresses(const struct lookup *s, struct dns_response *res
 			break;
 }
 
-/* Whether the query is for NETWORK.heddle.internal, which exists because the names below it do. */
-static bool is_client_network_name(const struct lookup *s)
-{
-	char rest[DNS_NAME_SIZE];
-
-	for (const struct dns_zone *net = s->view->nets; net < s->view->nets + s->view->n; net++)
-		if (host_names_split(s->q->name, net->name, rest) && !*rest &&
-		    is_client_on_network(s, net))
-			return true;
-
-	return false;
-}
-
+/*
+ * NETWORK.heddle.internal gets NXDOMAIN, although names below it exist: musl ends its search list at
+ * NODATA, and so would not find a container or an outside host that has the name of the network.
+ */
 static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)
 {
 	const char *linked = resolve_link_alias(s);
@@ -444,7 +435,6 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 		return respond_to_host_name(s, resp);
 	if ((is_public_dns_record(s) || is_tld_zone_query(s->q)) && find_route(s, NULL))
 		return s->is_known ? DNS_FORWARD_WITH_FALLBACK : DNS_FORWARD;
-	s->is_known = s->is_known || is_client_network_name(s);
 	add_found_addresses(s, resp);
 
 	return DNS_RESPOND;

@@ -8,7 +8,6 @@
  *	a name; A, AAAA or ANY         addresses of live containers, in round-robin order
  *	a name; another type           NODATA; forwarded if it may be a public name, such as
  *	                               the alias shop.example.com, but never NXDOMAIN
- *	NETWORK.heddle.internal        NODATA
  *	a link alias of the client     as for the linked name
  *	PTR of a container's address   the container's name
  *	host.docker.internal,

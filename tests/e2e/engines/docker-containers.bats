@@ -42,7 +42,7 @@ is_healthy() { heddle a check "$1" >/dev/null; }
 	docker a network connect web app
 	wait_for resolves app 8-3.example.com 10.7.2.2
 	resolves app db.heddle.internal 10.7.2.2
-	[[ $(lookup app web.heddle.internal) == NOERROR ]]
+	[[ $(lookup app web.heddle.internal) == NXDOMAIN ]]
 	for by in udp tcp; do
 		[[ $(lookup app 8-3.example.com HTTPS $by) == NOERROR ]]
 		[[ $(lookup app 8-3.example.org HTTPS $by) == NXDOMAIN ]]

@@ -222,13 +222,18 @@ server_has_no_connection() { ! in_ns host ss -Htnp | grep -q heddle-names; }
 		c1 11-3.example.com HTTPS tcp: NOERROR
 		c1 11-2.example.com MX: SERVFAIL
 		c1 11-3 SOA: NOERROR
-		c1 blue.heddle.internal A: NOERROR
-		c1 red.heddle.internal A: NXDOMAIN
 		c3 11-3.example.com MX: NXDOMAIN
 	END
 	rename 0a1b2c3d4e5f '& - internal'
 	ask <<<'c1 web SOA: NOERROR'
 	[[ $(names_upstream_queries) != *@(web|heddle.internal)* ]] || fail "the server got: $(names_upstream_queries)"
+}
+
+@test "the name of the client's network in the search domain gets NXDOMAIN, so that musl searches on" {
+	ask <<-END
+		c1 blue.heddle.internal A: NXDOMAIN
+		c1 blue.heddle.internal AAAA: NXDOMAIN
+	END
 }
 
 @test "two replicas alternate for a resolver that queries A and AAAA" {

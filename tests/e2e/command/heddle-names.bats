@@ -311,3 +311,22 @@ traced() {
 	assert_dns_answers <<<'web web A: NOERROR 10.85.0.2'
 }
 is_free() { ! has_server tcp 5300 in_ns host; }
+
+@test "an internal network on a bridge with other machines keeps its names while a container publishes port 53" {
+	local family
+	in_ns host sysctl -qw net.ipv6.conf.default.accept_dad=0
+	for family in 4 6; do
+		in_ns host ip link add lan$family up type bridge
+		in_ns host ip link add vnet$family master lan$family up type veth peer name vm$family
+	done
+	heddle_ok network create -o com.docker.network.bridge.name=lan4 --internal --subnet 10.81.0.0/24 lan
+	heddle_ok network create -o com.docker.network.bridge.name=lan6 --internal --ipv4=false --ipv6 --subnet fd00:81::/64 six
+	heddle_ok network create --subnet 10.82.0.0/24 far
+	heddle_attach web lan --ip 10.81.0.9
+	heddle_attach db six --ip6 fd00:81::9
+	heddle_attach other far -p 53:53/udp
+	assert_dns_answers <<-END
+		web web A: NOERROR 10.81.0.9
+		db db AAAA: NOERROR fd00:81::9
+	END
+}

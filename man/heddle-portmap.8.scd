@@ -120,7 +120,7 @@ that publishes the port. The host forwards packets from 192.0.0.8 and 100:0:0:1:
 
 The host's firewall must accept the published port in INPUT, as it would for a local process. Outside clients are not relayed:
 
-- into or out of an internal network, or between the containers of an isolated network
+- into or out of an internal network, or between the containers of an isolated network, unless it has _hairpin_ and its bridge has other machines
 - to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
 - while any of the administrator's rules can drop forwarded packets, unless *relay* is "force" or *relayLenient* exempts the rule
 - over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"

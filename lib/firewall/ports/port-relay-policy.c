@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* port-relay-policy - see port-relay-policy.h. */
-#include "lib/cni/attach-record.h"
 #include "lib/firewall/ports/port-relay-policy.h"
 
 #include <errno.h>
@@ -9,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/attach-record.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/ruleset/ruleset.h"
@@ -120,6 +120,23 @@ static int deny_if_element_has_ifname(const struct nft_elem *elem, void *data)
 }
 
 /*
+ * Whether @bridge is a LAN bridge whose containers must not reach each other's published ports.  The
+ * relay cannot tell them from its other machines.  Return: 1, 0 or an errno.
+ */
+static int is_lan_without_hairpin(struct nl *nft, char bridge[IFNAMSIZ])
+{
+	int r;
+
+	if (nft_dump_elems_complete(nft, &ruleset_lan_isolated, deny_if_element_has_ifname, bridge,
+				    NULL) >= 0)
+		return 0;
+	r = nft_set_has_key(nft, &ruleset_isolated_hairpin,
+			    nft_build_key(&ruleset_isolated_hairpin, bridge));
+
+	return r < 0 ? r : !r;
+}
+
+/*
  * A container can make up link-local addresses, so its interface on the host identifies it.  An
  * egress list names destinations that the relay's addresses are not among.
  */
@@ -130,6 +147,8 @@ static int check_relay_client_origin(struct nl *nft, char from[IFNAMSIZ], const 
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_isolated,
 				    nft_build_key(&ruleset_isolated, from, to));
+	if (r == 0 && strcmp(from, to) == 0)
+		r = is_lan_without_hairpin(nft, from);
 	if (r == 0)
 		r = nft_dump_elems_complete(nft, &ruleset_egress4, deny_if_element_has_ifname, from,
 					    NULL) < 0 ||

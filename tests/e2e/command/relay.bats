@@ -233,6 +233,51 @@ load relay
 	is_unanswered outside tcp "$WAN6" 5432
 }
 
+# create_on_lan_bridge [OPTION…]: the network lan, on the host's bridge lan0 with the machine vm
+create_on_lan_bridge() {
+	netns_add vm
+	in_ns host ip link add lan0 up type bridge
+	in_ns host ip link add vnet0 master lan0 up type veth peer name eth0 netns "$(netns_name vm)"
+	in_ns vm sysctl -qw net.ipv6.conf.eth0.accept_dad=0
+	in_ns vm ip link set eth0 up
+	in_ns host ip address add 10.76.0.1/24 brd + dev lan0
+	in_ns host ip address add fd00:76::1/64 dev lan0 nodad
+	in_ns vm ip address add fd00:76::50/64 dev eth0 nodad
+	create -o com.docker.network.bridge.name=lan0 --subnet 10.76.0.0/24 --gateway 10.76.0.1 "$@" lan
+}
+
+@test "on a bridge with other machines, the relay serves them, and no internal container" {
+	web
+	create_on_lan_bridge
+	heddle_attach c2 lan -p 5432:54
+	ports_serve c2 54
+	in_ns c2 sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0
+	in_ns c2 ip address add fd00:76::60/64 dev eth0 nodad
+	in_ns c2 ip address add 10.76.0.60/24 dev eth0
+	in_ns c2 ip route replace broadcast 10.76.0.255 dev eth0 table local src 10.76.0.60
+	assert_answer "c1 80 $RELAYED"$'\n'"c1 80 $RELAYED by *" c2 tcp fd00:76::1 8080 , broadcast 10.76.0.255 8080
+	assert_answer "c2 54 $RELAYED" outside tcp "$WAN6" 5432
+	heddle_ok network update --internal lan
+	is_unanswered c2 tcp fd00:76::1 8080
+	is_unanswered c2 broadcast 10.76.0.255 8080
+	is_unanswered outside tcp "$WAN6" 5432
+	assert_answer "c1 80 $RELAYED" vm tcp fd00:76::1 8080
+}
+
+@test "on a bridge with other machines, the relay does not connect containers that are isolated without hairpin" {
+	create_on_lan_bridge -o icc=false
+	edit_network lan 'del(.plugins[0].firewall.hairpin)'
+	heddle_attach c1 lan -p 8080:80
+	heddle_attach c2 lan
+	ports_serve c1 80
+	in_ns c2 sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0
+	in_ns c2 ip address add fd00:76::60/64 dev eth0 nodad
+	reaches c2 fd00:76::1
+	assert_answer "c1 80 $RELAYED" outside tcp "$WAN6" 8080
+	is_unanswered c2 tcp 10.76.0.1 8080
+	is_unanswered c2 tcp fd00:76::1 8080
+}
+
 @test "the relay obeys the ACLs of the client's and the server's networks" {
 	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	web -o relay=force

@@ -479,12 +479,13 @@ static void an_interface_that_is_gone_or_not_in_the_result_is_a_difference(void 
 
 static void a_failed_query_is_not_reported_as_a_difference(void **state)
 {
-	static const char name[] = "a-name-of-more-than-fifteen-bytes";
 	struct cni_result res = both_families();
+	char name[200] = ""; /* too long even for an altname */
 	struct err e;
 	int r;
 
 	(void)lab_nl(state);
+	memset(name, 'a', sizeof(name) - 1);
 	r = check(name, &res, &e);
 	assert_true(r < 0 && r != -ESTALE);
 	assert_int_not_equal(e.cni, CNI_E_CHECK);

@@ -234,20 +234,6 @@ static const struct nft_rule mesh_mark_again[] = {
 	{ 0 },
 };
 
-/* Clears MESH_MARK, which routing no longer needs, so that to_node selects WireGuard. */
-#define ENCRYPT "meta mark set meta mark & 0xfbffffff"
-
-static const struct nft_rule mesh_abroad[] = {
-	{ "to an encrypted network", TO_MESH "ip daddr @encrypted4 " ENCRYPT },
-	{ "to an encrypted network", TO_MESH "ip6 daddr @encrypted6 " ENCRYPT },
-	{ "from an encrypted network",
-	  TO_MESH "iifname @encrypted_bridges ct direction reply " ENCRYPT },
-	{ "another program masquerades it", TO_MESH "ip saddr " OWN4 " ip saddr set " MASQ_ALIAS4 },
-	{ "another program masquerades it",
-	  TO_MESH "ip6 saddr " OWN6 " ip6 saddr set " MASQ_ALIAS6 },
-	{ 0 },
-};
-
 #define TO_TASK_ELSEWHERE                                                                          \
 	{ "to a task of another node", TO_TASK "meta mark set ip daddr map @away4" },              \
 	{                                                                                          \
@@ -314,15 +300,32 @@ static const struct nft_rule mesh_home[] = {
 	{ 0 },
 };
 
-/* Other programs' rules in mangle may have replaced the mark, or saved it over our conntrack mark. */
+/* Other programs' rules in mangle may have saved the packet mark over our conntrack mark. */
 static const struct nft_rule mesh_remark[] = {
 	{ "a reply by the mesh", FROM_MESH REPLY_BY_MESH "ct mark set ct mark | 0x08000000" },
 	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
 	{ "saved by another program", "ct mark & 0xf5fff000 == 0x04000000 ct mark set 0" },
 	{ "a request by the mesh",
 	  "ct direction original ct status dnat ct mark set ct mark | 0x08000000" },
+	{ 0 },
+};
+
+/* Clears MESH_MARK, which routing no longer needs, so that to_node selects WireGuard. */
+#define ENCRYPT "meta mark set meta mark & 0xfbffffff"
+
+/*
+ * Sets the node's mark again, as another program may have replaced it.  That must follow SNAT, because
+ * Tailscale and others masquerade by a bit that they add in FORWARD.
+ */
+static const struct nft_rule mesh_abroad[] = {
+	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
 	TO_TASK_ELSEWHERE,
 	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
+	{ "to an encrypted network", "ip daddr @encrypted4 " ENCRYPT },
+	{ "to an encrypted network", "ip6 daddr @encrypted6 " ENCRYPT },
+	{ "from an encrypted network", "iifname @encrypted_bridges ct direction reply " ENCRYPT },
+	{ "another program masquerades it", "ip saddr " OWN4 " ip saddr set " MASQ_ALIAS4 },
+	{ "another program masquerades it", "ip6 saddr " OWN6 " ip6 saddr set " MASQ_ALIAS6 },
 	{ 0 },
 };
 

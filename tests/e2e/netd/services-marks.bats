@@ -118,6 +118,15 @@ forged_is_dropped() {
 	done
 }
 
+@test "a mark that another program adds in forward reaches its masquerading rule, as Tailscale needs" {
+	lab_of_mesh
+	on_both add_bit forward 0 'meta mark set meta mark | 0x40000'
+	on_both check postrouting 101 "oifname $MESH iif != 0 meta mark & 0x40000 == 0 drop"
+	all_pass "marked in forward"
+	in_ns b nft 'table ip vpn { chain out { type nat hook postrouting priority 100; meta mark & 0xff0000 == 0x40000 masquerade; }; }'
+	[[ $(task_replies wire 10.99.0.2 1 tcp 8080) == 'c1 169.254.77.4' ]]
+}
+
 @test "the mesh's routes rank last among all tables, also after an earlier release's, and take no foreign mark" {
 	local family
 	lab_of_mesh

@@ -17,6 +17,7 @@
 #include "lib/firewall/ruleset/ifname-ruleset.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/firewall/ruleset/source-mark.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -48,8 +49,9 @@ static const struct nft_rule forward_rules[] = {
 };
 
 /*
- * The first chain runs after all DNAT and before routing.  The second restores the source after
- * routing, before other chains see the packet.
+ * The first chain runs before routing, but after all DNAT and after reverse path filters, which would
+ * drop the local source.  The second restores the source after routing, before other chains see the
+ * packet.
  */
 static const struct ruleset reply_routing_ruleset = {
 	.table = &table,
@@ -57,7 +59,8 @@ static const struct ruleset reply_routing_ruleset = {
 	.sets = (const struct nft_set *const[]){ &container_ifaces, NULL },
 	.chains =
 		(const struct ruleset_chain[]){
-			{ { &table, "prerouting", "filter", NF_INET_PRE_ROUTING, -95 },
+			{ { &table, "prerouting", "filter", NF_INET_PRE_ROUTING,
+			    SOURCE_MARK_AFTER_FILTERS },
 			  prerouting_rules },
 			{ { &table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 			  forward_rules },

@@ -74,6 +74,14 @@ all_answer() {
 	in_ns host nft list table ip seen | grep 'packets 0 '
 }
 
+@test "replies through the second uplink pass a loose reverse path filter at firewalld's priority" {
+	rules_add
+	attach
+	in_ns host nft 'table inet host { chain rpfilter { type filter hook prerouting priority 10
+		icmpv6 type 135-136 accept; fib saddr . mark oif missing drop; }; }'
+	all_answer
+}
+
 @test "check finds an uplink added later, and repair sets up its reply routing" {
 	attach
 	rules_add

@@ -8,7 +8,8 @@
  *
  * The second rule keeps a VPN's rule from capturing the tunnel's inner packets.  It exists only while
  * another program has a rule before that of the main table, and moves when such a rule comes first.
- * WireGuard's outer packets have underlay addresses, and follow the host's rules.
+ * WireGuard's outer packets have underlay addresses, and follow the host's rules.  But wireguard-go
+ * names an output interface for IPv4, with which the kernel skips a VPN's routes.
  *
  * During a rotation, peers send to the new interface while the main table still routes their source
  * addresses to the old one.  The chains `rekey_…` give these packets SOURCE_MARK (source-mark.h), and

@@ -22,6 +22,9 @@ static const struct {
 				   "with the option pin=false" },
 	[FEATURE_COMPAT_NSFS] = { "namespace ioctls for 32-bit programs", "6.3",
 				  "a 32-bit heddle-users cannot verify who owns a namespace" },
+	[FEATURE_BRIDGE_FAMILY] = { "the option CONFIG_NF_TABLES_BRIDGE", "3.13",
+				    "a network on a bridge that has other machines restricts "
+				    "those too" },
 };
 
 int feature_report_kernel_lacks(enum feature feature, struct err *e)

@@ -17,6 +17,7 @@ enum feature {
 	FEATURE_EGRESS_HOOK,	/* NF_NETDEV_EGRESS */
 	FEATURE_LOCKED_PORTS,	/* IFLA_BRPORT_LOCKED */
 	FEATURE_COMPAT_NSFS,	/* ioctl_ns(2) from a 32-bit program on a 64-bit kernel */
+	FEATURE_BRIDGE_FAMILY,	/* CONFIG_NF_TABLES_BRIDGE */
 	FEATURE_PAYLOAD_WRITE, /* nftables may rewrite headers; recent kernels refuse that in user namespaces */
 };
 

@@ -2,12 +2,15 @@
 /* lan-isolation - see lan-isolation.h. */
 #include "lib/firewall/forward/lan-isolation.h"
 
+#include <errno.h>
 #include <linux/netlink.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/nft/nft-probe.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/kernel/lan-bridge.h"
 #include "lib/kernel/link.h"
@@ -16,6 +19,18 @@
 static bool is_restricted(const struct forward_policy *policy)
 {
 	return policy->policy != INGRESS_OPEN || policy->internal;
+}
+
+/* Warns if the kernel lacks it.  Any other failure is left to the transaction that needs it. */
+static bool has_bridge_family(struct nl *nl)
+{
+	struct err missing;
+
+	if (nft_probe_feature(nl, FEATURE_BRIDGE_FAMILY, &missing) != -ENOSYS)
+		return true;
+	fprintf(stderr, "firewall: %s\n", missing.msg);
+
+	return false;
 }
 
 int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct err *e)
@@ -36,8 +51,8 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 	    !lan_bridge_is_foreign(&bridge))
 		return r < 0 ? r : 0;
 	r = nft_get_elem(nl, &ruleset_lan_bridges, &key, &elem, e);
-	if (r == 0)
-		r = lan_bridge_detect(route, &bridge, e);
+	if (r == 0 && (r = lan_bridge_detect(route, &bridge, e)) > 0 && is_restricted(policy))
+		r = has_bridge_family(nl);
 	policy->on_lan_bridge = r > 0;
 
 	return r < 0 ? r : 0;

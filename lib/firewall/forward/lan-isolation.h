@@ -22,7 +22,10 @@ struct owned_elements;
 
 /* All take a NETLINK_NETFILTER socket, and return 0 or a negative errno. */
 
-/* Set @policy->on_lan_bridge.  @policy: with a backend chosen. */
+/*
+ * Set @policy->on_lan_bridge.  It stays false, with a warning, if the policy needs nftables' bridge family and
+ * the kernel lacks it: the rules for whole interfaces then isolate the containers.  @policy: with a backend chosen.
+ */
 int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct err *e);
 
 /* Whether the policy puts its bridge into lan_bridges, and has elements of its own there. */

@@ -10,6 +10,7 @@
 #include "lib/firewall/nft/table-names.h"
 
 #include <linux/netfilter.h>
+#include <linux/netfilter_bridge.h>
 
 #define HOOK_EGRESS 1 /* NF_NETDEV_EGRESS, in the headers since Linux 5.16 */
 
@@ -45,6 +46,25 @@ static int probe_payload_write(struct nl *nl, struct err *e)
 		       : r;
 }
 
+/* Older kernels accept a table of any family, and answer its first base chain with ENOENT. */
+static int probe_bridge_family(struct nl *nl, struct err *e)
+{
+	const struct nft_table table = { NFPROTO_BRIDGE, PROBE_TABLE };
+	const struct nft_chain chain = { &table, "input", "filter", NF_BR_LOCAL_IN };
+	struct nft_batch b;
+	int r;
+
+	nft_begin_batch(&b, nl, 0);
+	nft_add_table(&b, &table, "probe");
+	nft_add_chain(&b, &chain, NULL);
+	nft_del_table(&b, &table);
+	r = nft_commit(&b, e);
+
+	return r == -EOPNOTSUPP || r == -ENOENT
+		       ? feature_report_kernel_lacks(FEATURE_BRIDGE_FAMILY, e)
+		       : r;
+}
+
 int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
 {
 	const bool egress = feature == FEATURE_EGRESS_HOOK;
@@ -55,6 +75,8 @@ int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
 
 	if (feature == FEATURE_PAYLOAD_WRITE)
 		return probe_payload_write(nl, e);
+	if (feature == FEATURE_BRIDGE_FAMILY)
+		return probe_bridge_family(nl, e);
 	nft_begin_batch(&b, nl, 0);
 	if (egress) {
 		nft_add_table(&b, &table, "probe");

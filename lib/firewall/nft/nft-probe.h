@@ -14,7 +14,7 @@ struct nl;
 /**
  * nft_probe_feature() - try a feature
  * @nl:		a NETLINK_NETFILTER socket with no request pending
- * @feature:	FEATURE_TABLE_OWNER, FEATURE_EGRESS_HOOK or FEATURE_PAYLOAD_WRITE
+ * @feature:	FEATURE_TABLE_OWNER, FEATURE_EGRESS_HOOK, FEATURE_BRIDGE_FAMILY or FEATURE_PAYLOAD_WRITE
  *
  * Return: 0; -ENOSYS with the message of feature_report_kernel_lacks(); another negative errno if the
  * probe itself failed.

@@ -31,15 +31,24 @@ bool lan_bridge_is_foreign(const struct link *link)
 		strcmp(dad, "0") != 0);
 }
 
-/* Docker and the upstream plugins name their ports "veth" and seven or eight hexadecimal digits. */
+/*
+ * Docker and the upstream plugins name their ports "veth" and seven or eight hexadecimal digits.
+ * netavark lets the kernel choose, which appends a decimal number.
+ */
+static bool is_engine_port_name(const char *name)
+{
+	const char *suffix = name + strlen("veth");
+
+	if (strncmp(name, "veth", strlen("veth")) != 0 || !*suffix)
+		return false;
+
+	return strspn(suffix, "0123456789abcdef") >= 7 || !suffix[strspn(suffix, "0123456789")];
+}
+
 static bool may_lead_to_machine(const struct link *port)
 {
-	const size_t digits = strncmp(port->name, "veth", 4) == 0
-				      ? strspn(port->name + 4, "0123456789abcdef")
-				      : 0;
-
 	return !is_heddle_ifname(port->name) && strcmp(port->kind, "dummy") != 0 &&
-	       (strcmp(port->kind, "veth") != 0 || digits < 7);
+	       (strcmp(port->kind, "veth") != 0 || !is_engine_port_name(port->name));
 }
 
 int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)

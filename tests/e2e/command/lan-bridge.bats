@@ -236,6 +236,9 @@ is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) 
 
 @test "a bridge with only containers is restricted as a whole, until the watcher sees its first VM" {
 	as_gateway
+	# The ports of Docker's and of Podman's containers.
+	in_ns host ip link add veth12ab34c master lan0 type veth peer name peer0
+	in_ns host ip link add veth0 master lan0 type veth peer name peer1
 	create_lan --internal
 	heddle_attach tv lan --ip $TV
 	is_whole_bridge_internal

@@ -118,8 +118,8 @@ static enum engine_reply list_containers(enum engine_selection which, json_t **r
 	static const char *const paths[] = {
 		[ENGINE_RUNNING] = "/containers/json",
 		/* {"status":["exited","created"]} */
-		[ENGINE_STOPPED] = "/containers/json?all=1&filters="
-				   "%7B%22status%22:%5B%22exited%22,%22created%22%5D%7D",
+		[ENGINE_STOPPED] = ("/containers/json?all=1&filters="
+				    "%7B%22status%22:%5B%22exited%22,%22created%22%5D%7D"),
 		[ENGINE_ALL] = "/containers/json?all=1",
 	};
 

@@ -369,7 +369,8 @@ bool default_route_restore_spare(const struct sandbox *s)
 
 /*
  * dockerd removes the spare with the last network that needs it.  It moves the interface to the host
- * and deletes it there, and waits for several RCU grace periods.  It skips both if the spare is gone.
+ * and deletes it there, and waits for several RCU grace periods.  It skips both if the spare is gone,
+ * but a running container would lose its statistics (placeholder-link.h).
  */
 void default_route_delete_last_spare(const struct sandbox *s)
 {
@@ -377,7 +378,7 @@ void default_route_delete_last_spare(const struct sandbox *s)
 	const json_t *spare = json_object_get(state, "spare");
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
-	AUTO_FD int netns = spare ? netns_open(s->path, NULL) : -1;
+	AUTO_FD int netns = spare && !sandbox_is_running(s->path) ? netns_open(s->path, NULL) : -1;
 	struct link port;
 
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||

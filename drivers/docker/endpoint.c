@@ -46,6 +46,7 @@
 #include "drivers/docker/driver.h"
 #include "drivers/docker/exposed-ports.h"
 #include "drivers/docker/host-binding.h"
+#include "drivers/docker/placeholder-link.h"
 #include "drivers/docker/sandbox.h"
 
 #define PORTMAP "com.docker.network.portmap"
@@ -733,6 +734,8 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 				e);
 	if (r < 0)
 		return r;
+	if (*j.record->ifname) /* it has left before */
+		placeholder_link_delete(j.record->id);
 	j.n_ports = parse_requested_ports(rq, &j.ports);
 	record_gateways(j.net, j.record);
 	mode = choose_port_mode(&j);
@@ -791,16 +794,22 @@ static int release_endpoint(const struct driver *d, const json_t *rq, bool may_j
 	const char *sandbox = record ? record->sandbox : "";
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
+	char ifname[IFNAMSIZ];
 	int r = store_load(d->env, NULL, &store, e);
+	const bool needs_placeholder = may_join_again && record &&
+				       placeholder_link_prepare(record, ifname);
 
 	if (!may_join_again)
 		address_reuse_abandon_flush(id);
 	if (r < 0 || (r = detach_endpoint(d, id, record, &store, e)) < 0)
 		return r;
+	if (needs_placeholder)
+		placeholder_link_create(record, ifname);
 	net = record ? store_network_by_name(&store, record->network) : NULL;
 	if (!may_join_again) {
 		if (net)
 			release_addresses(net, record);
+		placeholder_link_delete(id);
 		docker_endpoint_remove(id);
 	} else if (record) {
 		if (net)

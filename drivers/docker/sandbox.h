@@ -23,7 +23,8 @@
  * keeps the default route if Docker's order says so.
  *
  * The sandbox's state lists the IDs of its "endpoints", and has the host's last "pid" at the first
- * Join.  So a start reads neither other containers' records nor older processes.
+ * Join.  So a start reads neither other containers' records nor older processes.  "init" is the PID of
+ * the container's first process, once dockerd has told it.
  */
 #ifndef DOCKER_SANDBOX_H
 #define DOCKER_SANDBOX_H
@@ -104,6 +105,9 @@ void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
 /* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
 char *sandbox_get_state_file(const char *path);
 
+/* Whether the first process of the container with the sandbox @path is known and alive.  dockerd is not asked. */
+bool sandbox_is_running(const char *path);
+
 /* Whether the endpoint is a macvlan whose gateway dockerd uses only until another network has the ports. */
 bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint);
 
@@ -175,7 +179,7 @@ int default_route_disable_spare(struct sandbox *s, struct err *e);
  */
 bool default_route_restore_spare(const struct sandbox *s);
 
-/* Delete the spare interface if it is the container's last one, which dockerd is about to remove. */
+/* Delete the spare interface if it is a stopped container's last one, which dockerd is about to remove. */
 void default_route_delete_last_spare(const struct sandbox *s);
 
 /*

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* placeholder-link - see placeholder-link.h */
+#include "drivers/docker/placeholder-link.h"
+
+#include <linux/netlink.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/escape.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "drivers/docker/sandbox.h"
+
+static const char *format_host_ifname(const char *id, char ret[IFNAMSIZ])
+{
+	snprintf(ret, IFNAMSIZ, "hl%.12s", id);
+
+	return ret;
+}
+
+/* A macvlan or ipvlan has the attachment's tag as its alias.  @port: the host's end, if it is a veth. */
+static bool is_attachment_link(const struct link *link, const struct owner *owner,
+			       const struct link *port)
+{
+	return port->index ? link->index == port->peer && link->peer == port->index
+			   : owner_tag_matches(owner, link->alias, strlen(link->alias));
+}
+
+bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFNAMSIZ])
+{
+	AUTO_FD int netns = sandbox_is_running(record->sandbox) ? netns_open(record->sandbox, NULL)
+								: -1;
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
+	struct link port = { 0 };
+	struct owner owner;
+
+	if (netns < 0 || nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
+	    netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
+	    link_list_all(inside, &links, NULL) < 0)
+		return false;
+	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
+	(void)link_find(host, owner.host_ifname, &port, NULL);
+	for (size_t i = 0; i < links.n; i++) {
+		struct nl *const side = port.index ? host : inside;
+
+		if (!is_attachment_link(&links.list[i], &owner, &port))
+			continue;
+		link_put_flags(side, port.index ?: links.list[i].index, 0, IFF_UP);
+		(void)nl_commit(side, NULL); /* DEL deletes it anyway */
+		memcpy(ret, links.list[i].name, IFNAMSIZ);
+		return true;
+	}
+
+	return false;
+}
+
+static int create_pair(const struct docker_endpoint *record, const char *ifname, struct err *e)
+{
+	AUTO_FD int netns = netns_open(record->sandbox, e);
+	AUTO_FD int host = netns < 0 ? netns : netns_open_self(e);
+	AUTO(nl_closep) struct nl *inside = NULL;
+	uint8_t mac[MAC_LEN], peer_mac[MAC_LEN];
+	char peer[IFNAMSIZ];
+	int r = host;
+
+	if (r < 0 || (r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e)) < 0 ||
+	    (r = link_random_macs(mac, peer_mac, e)) < 0)
+		return r;
+	link_put_veth(inside, &(struct link_veth){ .name = ifname,
+						   .peer = format_host_ifname(record->id, peer),
+						   .peer_netns = host,
+						   .mac = mac,
+						   .peer_mac = peer_mac });
+
+	return nl_commit(inside, e);
+}
+
+void placeholder_link_create(const struct docker_endpoint *record, const char *ifname)
+{
+	struct err e = { 0 };
+
+	if (create_pair(record, ifname, &e) < 0)
+		escape_print_line(stderr,
+				  "`docker stats` shows nothing for the container of endpoint "
+				  "%.12s until it restarts: %s",
+				  record->id, e.msg);
+}
+
+void placeholder_link_delete(const char *id)
+{
+	char name[IFNAMSIZ];
+	const int index = (int)if_nametoindex(format_host_ifname(id, name));
+	AUTO(nl_closep) struct nl *host = NULL;
+	struct err e = { 0 };
+
+	if (index > 0 &&
+	    (nl_open(NETLINK_ROUTE, &host, &e) < 0 || link_del_async(host, index, &e) < 0))
+		escape_print_line(stderr, "cannot delete the interface %s: %s", name, e.msg);
+}

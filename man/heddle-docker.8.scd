@@ -127,7 +127,7 @@ docker_gwbridge, and it is later recreated without IPv6. *heddle doctor* detects
 
 One *heddle-resolver* runs in each container's network namespace, confined and as the user nobody. The nftables table _inet heddle-docker_ in that
 namespace redirects 127.0.0.11:53 to the resolver's port 4. It answers from the same zone files as the host's DNS server, which need not run.
-Queries stay on the loopback interface, so a firewall in the container does not affect them. For reverse lookups, Docker's answer is used.
+Queries stay on the loopback interface. A firewall in the container sees each forwarded query twice, the second time from the user nobody. For reverse lookups, Docker's answer is used.
 
 If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
 *heddle-docker --watch* restarts it within a minute.

@@ -207,6 +207,8 @@ CAUSE(ADDRESS_FREE, NULL, ADVICE,
       "no container has {ip}; it is in the subnet {2} of the network {1}, so {client} looks for it only on that network",
       "Use the container's name, because its address can change. If {ip} is another machine, give the network another subnet.")
 CAUSE(NOTHING_THERE, NULL, ADVICE, "nothing on the network {1} answers at {ip}", "Use the container's name, because its address can change.")
+CAUSE(SPARE_ADDRESS, NULL, ADVICE, "{ip} is the address of a container's spare interface on docker_gwbridge, which carries no traffic",
+      "Use the container's name. If the container announces this address, create its network with -o ports=heddle, where it has no spare.")
 CAUSE(SUBNET_OF_LAN, NULL, COMMAND, "the network {1} has the subnet {2}, so this host looks for {ip} among its containers, and none has it",
       "ip route add {ip} via ROUTER")
 CAUSE(SUBNET_HIDES_LAN, NULL, ADVICE,

@@ -16,6 +16,8 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/docker/dockerd-client.h"
+#include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -36,6 +38,26 @@ static bool open_simulated_client(struct why *w)
 	if (simulated_host_create(w, &w->outside.ip, &e) < 0)
 		return why_set_cause_unknown(w, e.msg);
 	w->client.netns = fcntl(w->outside.netns, F_DUPFD_CLOEXEC, 3);
+
+	return false;
+}
+
+/* The target may be the address of a Docker container's spare interface (drivers/docker/sandbox.h). */
+static bool diagnose_spare_address(struct why *w)
+{
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	AUTO(nl_closep) struct nl *inside = NULL;
+	struct link link;
+
+	/* The container itself reaches it, as any of its addresses. */
+	if (!netns_same(w->client.netns, w->server.netns) &&
+	    netns_nl_open(w->server.netns, NETLINK_ROUTE, &inside, NULL) == 0)
+		(void)addr_list_all(inside, 0, &addrs, NULL);
+	for (size_t i = 0; i < addrs.n; i++)
+		if (ip_equal(&addrs.list[i].net.addr, &w->ip) &&
+		    link_get_by_index(inside, addrs.list[i].index, &link, NULL) == 0 &&
+		    strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0)
+			return why_blame(w, CAUSE_SPARE_ADDRESS);
 
 	return false;
 }
@@ -69,7 +91,7 @@ bool diagnose_target_address(struct why *w)
 				: diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
 					  diagnose_host_port(w) || diagnose_macvlan_to_port(w);
 	if (find_container_by_ip(w, &w->ip, &w->server))
-		return diagnose_host_to_macvlan(w);
+		return diagnose_spare_address(w) || diagnose_host_to_macvlan(w);
 	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->host);
 	if (!w->port)
 		return why_blame(w, CAUSE_NO_PORT);

@@ -275,3 +275,25 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	done
 	[[ $(spares up) == 0 ]]
 }
+
+# last_address CONTAINER: the one that Java lists first
+last_address() { at "$1" ip -4 -j address | jq -r '[.[].addr_info[].local][-1]'; }
+
+@test "why recognises a spare's address, and with ports=heddle a server's last address is reachable" {
+	docker_host a
+	network_new a shop
+	network_new a direct -o ports=heddle
+	run_tracked broker shop -p 8080:80
+	run_tracked client shop
+	listen broker 80
+	wait_for has_unused_spares 1
+	wait_for routes_via broker "$(docker_ip a client shop Gateway)"
+	run heddle a why client "$(last_address broker):80"
+	[[ $status -eq 1 && $output == *"spare interface on docker_gwbridge"*"-o ports=heddle"* ]]
+	heddle a why client broker:80
+
+	run_tracked second direct -p 8081:80
+	listen second 80
+	docker a network connect direct client
+	connects client "$(last_address second)" 80
+}

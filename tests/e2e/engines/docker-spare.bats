@@ -75,10 +75,14 @@ driver_is_silent() { diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"; }
 	driver_is_silent
 }
 
-@test "the last Leave deletes the spare, unless another interface is up" {
-	local sandbox endpoint
+@test "a stopped container's last Leave deletes the spare, unless another interface is up" {
+	local sandbox endpoint state
 	leave() {
 		read -r sandbox endpoint < <(docker a inspect -f '{{with .NetworkSettings}}{{.SandboxKey}} {{.Networks.web.EndpointID}}{{end}}' "$1")
+		# A real stop would bring dockerd's own Leave.  So the container's PID seems to belong to another process by now.
+		state=/run/heddle/docker-sandboxes/${sandbox##*/}
+		wait_for on_host a jq -e '.init and (has("pending") | not)' "$state"
+		on_host a sh -ec 'jq ".init = 1" "$0" >/run/state; cat /run/state >"$0"' "$state"
 		[[ -n $sandbox && $(driver_call a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}") == '{}' ]]
 	}
 	docker_host a

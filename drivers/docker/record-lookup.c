@@ -6,12 +6,9 @@
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 #include "ipam/address-reservation.h"
-#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/kernel/netns.h"
 #include "lib/names/zone-file.h"
 
 int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,
@@ -60,16 +57,4 @@ char *sandbox_get_state_file(const char *path)
 	const char *slash = strrchr(path, '/');
 
 	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
-}
-
-bool sandbox_is_running(const char *path)
-{
-	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
-	const json_int_t pid = json_integer_value(json_object_get(state, "init"));
-	AUTO_FREE char *of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
-	AUTO_FD int process = pid > 0 ? netns_open(of_process, NULL) : -1;
-	AUTO_FD int sandbox = process >= 0 ? netns_open(path, NULL) : -1;
-
-	return sandbox >= 0 && netns_same(process, sandbox);
 }

@@ -349,14 +349,6 @@ static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 	return r < 0 ? r : traffic;
 }
 
-static void record_init_process(struct sandbox *s)
-{
-	json_t *pid = json_object_get(json_object_get(s->container, "State"), "Pid");
-
-	if (json_integer_value(pid) > 0)
-		json_object_set(s->state, "init", pid);
-}
-
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
 		      const json_t *container, struct err *e)
 {
@@ -398,7 +390,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	list_endpoints_in_state(&s, "");
 	if (lost_spare)
 		json_object_del(s.state, "spare");
-	record_init_process(&s);
+	sandbox_record_init_process(&s);
 	sandbox_record_foreign_networks(&s);
 	r = run_steps(&s, stage, &why);
 	if (r < 0 && e)

@@ -105,14 +105,19 @@ void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
 /* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
 char *sandbox_get_state_file(const char *path);
 
-/* Whether the first process of the container with the sandbox @path is known and alive.  dockerd is not asked. */
-bool sandbox_is_running(const char *path);
-
 /* Whether the endpoint is a macvlan whose gateway dockerd uses only until another network has the ports. */
 bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint);
 
 /* Whether the endpoint may carry the container's default route, as one on an internal network may not. */
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
+
+/* ---- sandbox-process.c --------------------------------------------------------- */
+
+/* Note the PID that @s->container has in the state's "init". */
+void sandbox_record_init_process(struct sandbox *s);
+
+/* Whether the first process of the container with the sandbox @path is known and alive.  dockerd is not asked. */
+bool sandbox_is_running(const char *path);
 
 /* ---- sandbox-interfaces.c ------------------------------------------------------ */
 

@@ -3,7 +3,7 @@
 #
 # docker-disconnect - a running container that leaves networks keeps its statistics and its interfaces' names
 #
-# covers: drivers/docker/placeholder-link.*
+# covers: drivers/docker/{placeholder-link,sandbox-process}.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; set by the library
 load ../../lib/cluster

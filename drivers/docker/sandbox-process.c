@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* sandbox-process - tell a running container from a stopped one by its first process; see sandbox.h */
+#include "drivers/docker/sandbox.h"
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/kernel/netns.h"
+
+void sandbox_record_init_process(struct sandbox *s)
+{
+	json_t *pid = json_object_get(json_object_get(s->container, "State"), "Pid");
+
+	if (json_integer_value(pid) > 0)
+		json_object_set(s->state, "init", pid);
+}
+
+bool sandbox_is_running(const char *path)
+{
+	AUTO_FREE char *file = sandbox_get_state_file(path);
+	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
+	const json_int_t pid = json_integer_value(json_object_get(state, "init"));
+	AUTO_FREE char *of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
+	AUTO_FD int process = pid > 0 ? netns_open(of_process, NULL) : -1;
+	AUTO_FD int sandbox = process >= 0 ? netns_open(path, NULL) : -1;
+
+	return sandbox >= 0 && netns_same(process, sandbox);
+}

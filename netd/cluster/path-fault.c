@@ -161,6 +161,10 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 	const struct route_view route = look_up_route(c, nl, p, (int)if_nametoindex(usual));
 	const bool is_heard = p->heard_before_probe &&
 			      cluster_now_ms(c) - p->heard_before_probe < HEARD_MS;
+	/* A routing daemon withdraws the route to a host that is off. */
+	const char *unless_down = !is_heard && does_any_member_answer_by(c, usual)
+					  ? ", unless that host is down"
+					  : "";
 	AUTO_FREE char *where = NULL;
 	char ip[IP_STRLEN];
 
@@ -176,13 +180,14 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 	if (is_heard && !*p->left_by)
 		return describe_one_way_path(p, to, &route, where);
 	if (!*route.ifname)
-		return xasprintf("%s: add one%s%s", where, *usual ? " by " : "", usual);
+		return xasprintf("%s: add one%s%s%s", where, *usual ? " by " : "", usual,
+				 unless_down);
 	/* Without an earlier answer, a specific route by another interface may be intended. */
 	if (!route.has_wanted && *usual && (*p->left_by || route.first.dst.len == 0) &&
 	    !does_any_member_answer_by(c, route.ifname))
 		return xasprintf("%s, and no member answers by %s: restore the route by the "
-				 "cluster's interface %s",
-				 where, route.ifname, usual);
+				 "cluster's interface %s%s",
+				 where, route.ifname, usual, unless_down);
 
 	return is_heard ? describe_one_way_path(p, to, &route, where) : NULL;
 }

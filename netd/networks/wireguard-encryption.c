@@ -47,7 +47,7 @@ static const struct desired_entry *translate_vtep_to_wireguard(const struct desi
 
 /*
  * A member's address change is reported as one peer added and one removed. Inside WireGuard both
- * have the same address, so the removal must be ignored.
+ * have the same address, so the removal must be ignored, also if another member takes its place.
  */
 static bool member_address_changed(const struct networks *nets, const struct desired_entry *was)
 {
@@ -69,9 +69,9 @@ void encrypted_apply_desired_fdb(const struct networks *nets, const struct desir
 		plane_update_desired_fdb(nets->p, was, now);
 		return;
 	}
-	if (!now && was->kind == DESIRED_PEER && member_address_changed(nets, was))
-		return;
-	for (unsigned int role = 0; role < roles; role++)
+	if (was && was->kind == DESIRED_PEER && member_address_changed(nets, was))
+		was = NULL;
+	for (unsigned int role = 0; (was || now) && role < roles; role++)
 		plane_update_desired_fdb(nets->p, translate_vtep_to_wireguard(was, role, &a),
 					 translate_vtep_to_wireguard(now, role, &b));
 }

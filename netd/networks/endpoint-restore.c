@@ -139,10 +139,33 @@ static bool row_awaits_address_range(struct cluster_network *n, const struct row
 	return false;
 }
 
+/*
+ * Copy this node's endpoint rows among @rows, into a list that ends with NULL.  The caller frees it
+ * and each row.  Restoring one endpoint replaces its row, and may replace the node's.
+ */
+static struct row **copy_own_endpoint_rows(const struct owned_row *rows, const struct node_id *self)
+{
+	struct row **copies;
+	size_t n = 0;
+
+	while (rows[n].row)
+		n++;
+	copies = xcalloc(n + 1, sizeof(struct row *));
+	for (n = 0; rows->row; rows++) {
+		const struct row_content text = row_content(rows->row);
+
+		if (node_id_equal(rows->owner, self) && text.kind == ROW_ENDPOINT)
+			copies[n++] = row_create(&text, rows->row->version, false);
+	}
+
+	return copies;
+}
+
 void endpoints_restore_from_peers(struct cluster_network *n, bool wait_for_ranges)
 {
 	const struct node_id *self = engine_id(cluster_gossip_engine(n->nets->c));
 	AUTO_FREE struct owned_row *rows = NULL;
+	AUTO_FREE struct row **own = NULL;
 
 	network_recover_node_addresses(n);
 	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
@@ -153,21 +176,17 @@ void endpoints_restore_from_peers(struct cluster_network *n, bool wait_for_range
 				    row_awaits_address_range(n, at->row);
 	if (n->awaits_ranges)
 		return;
-	for (const struct owned_row *at = rows; at->row; at++) {
-		const struct row_content text = row_content(at->row);
-		struct row *row;
+	own = copy_own_endpoint_rows(rows, self);
+	for (struct row **at = own; *at; at++) {
+		AUTO_FREE struct row *row = *at;
 
-		if (!node_id_equal(at->owner, self) || text.kind != ROW_ENDPOINT ||
-		    own_endpoint_row_is_current(n, at->row))
+		if (own_endpoint_row_is_current(n, row))
 			continue;
-		/* Copy the row, because restoring its endpoint replaces it. */
-		row = row_create(&text, at->row->version, false);
-		if ((text.key_len == OWNER_KEY_LEN && endpoints_find_by_key(n->nets, row->bytes)) ||
+		if ((row->key_len == OWNER_KEY_LEN && endpoints_find_by_key(n->nets, row->bytes)) ||
 		    !restore_endpoint_from_row(n, row)) {
 			networks_withdraw_own_gossip_row(n->nets, &n->id, row);
 			n->nets->counters.withdrawn++;
 		}
-		free(row);
 	}
 	if (n->n_unknown_ports > 0)
 		endpoints_count_unknown_ports(n->nets, true);

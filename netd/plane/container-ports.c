@@ -360,13 +360,19 @@ static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
 			plane_schedule_endpoint_check(p, l);
 		}
 	}
+	if (!l->check_port)
+		return;
+	l->check_port = false;
 	changed = 0;
 	/* A missing port is not an error: the container's engine detaches it. */
-	if (l->check_port && ensure_locked_bridge_port(p, net, &l->ep, &changed, NULL) == 0) {
+	r = ensure_locked_bridge_port(p, net, &l->ep, &changed, NULL);
+	if (r == 0) {
 		p->counters.repaired_ports += l->port_settled ? changed : 0;
 		l->port_settled = true;
 	}
-	l->check_port = false;
+	/* The link event may have been lost in an overrun. */
+	if (p->events.port && (r == 0 || r == -ENODEV))
+		p->events.port(p->events.ctx, &l->ep.owner, r < 0);
 }
 
 bool plane_run_endpoint_checks(struct plane *p, struct plane_net *net, size_t *budget)

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "netd/loop/metrics.h"
@@ -238,10 +239,15 @@ static void load_services_on_cluster_up(void *ctx)
 {
 	struct services *svcs = ctx;
 	const struct members *all = engine_members(cluster_gossip_engine(svcs->c));
+	AUTO_FREE struct node_id *peers = NULL;
+	const size_t n_peers = lb_list_mesh_peers(svcs->to, &peers);
 
 	svcs->up = true;
 	svcs->complete = false;
 	svcs->n_encrypting = 0;
+	/* Remove the members of a previous cluster: every cluster's mesh has the same VNI. */
+	for (size_t i = 0; i < n_peers; i++)
+		(void)update_node_vtep(svcs, &peers[i], false);
 	for (uint32_t i = 0; i < members_slot_count(all); i++)
 		if (members_at(all, i)->profile) {
 			(void)update_node_vtep(svcs, &members_at(all, i)->profile->id, false);

@@ -132,6 +132,8 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
  */
 int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const struct ip_addr *vtep,
 		     struct err *e);
+/* List the peers in the routing mesh.  The caller frees *@ret.  Return: their number. */
+size_t lb_list_mesh_peers(const struct load_balancer *lb, struct node_id **ret);
 
 /*
  * Return why this host cannot use the routing mesh, borrowed, or NULL if it can.  Its published ports

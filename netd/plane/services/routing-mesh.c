@@ -255,6 +255,17 @@ int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const s
 	return 1;
 }
 
+size_t lb_list_mesh_peers(const struct load_balancer *lb, struct node_id **ret)
+{
+	size_t count = 0;
+
+	*ret = xcalloc(lb->mesh.nodes.n + 1, sizeof(**ret));
+	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
+		(*ret)[count++] = n->id;
+
+	return count;
+}
+
 uint32_t mesh_get_node_fwmark(struct load_balancer *lb, const struct node_id *id,
 			      const struct ip_addr *vtep)
 {

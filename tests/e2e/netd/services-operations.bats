@@ -159,6 +159,49 @@ is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]
 	wait_for is_gone
 }
 
+@test "a task that ends while netd loses its notifications leaves its service" {
+	local i
+	services_start a b
+	heddle a service create --network web hello
+	task a t1 hello
+	task b t2 hello
+	asks_all a/t1 b/t2 <<<"a - $(vip a hello) 80"
+	netd_signal b STOP
+	on_host b ip link add name busy type bridge
+	for ((i = 0; i < 10000; i++)); do
+		echo "neigh add 10.77.$((i / 250)).$((i % 250)) lladdr 02:00:00:00:00:77 dev busy extern_learn"
+	done | on_host b ip -batch -
+	in_container b t2 ip link delete eth0
+	netd_signal b CONT
+	wait_for netd_counted b heddle_netd_plane_overruns_total 1
+	wait_for 20 endpoints_are a web 't1 a'
+	[[ $(asked a - "$(vip a hello)" 80 tcp 20) == a/t1 ]]
+}
+
+# admits_vxlan HOST NODE: for any network, or the routing mesh
+admits_vxlan() { on_host "$1" nft list set inet heddle_overlay members4 | grep -qF "$(host_ip "$2") ."; }
+
+@test "a host that has left a cluster admits none of its members afterwards" {
+	services_start b a c
+	heddle b service create --network web -p 8080:80 hello
+	container_attach c c1 --network web
+	container_attach a c1 --network web
+	settle a b c
+	admits_vxlan a c
+	heddle a detach c1
+	netd_ask a leave
+	wait_for sees b a left
+	netd_ask c leave '{"force": true}'
+	wait_for sees b c left
+
+	# The same network and mesh, of which a has missed that c left.
+	cluster_join a b
+	network_everywhere web a
+	container_attach a c2 --network web
+	wait_for admits_vxlan a b
+	not admits_vxlan a c
+}
+
 @test "when a host reboots, its tasks get no connections until they are back, and its clients reach the service" {
 	services_start a b
 	heddle a service create --network web -p 8080:80 hello

@@ -117,7 +117,8 @@ static bool needs_wireguard(const struct networks *nets)
 	while (n && !network_is_served_with_wireguard(n))
 		n = n->next;
 
-	return n || nets->ports.is_wanted || !nets->ports.is_known;
+	return n || nets->ports.is_wanted || !nets->ports.is_known ||
+	       plane_has_kept_encrypted_network(nets->p);
 }
 
 void encrypted_stop_wg_if_unused(struct networks *nets)

@@ -90,7 +90,7 @@ void plane_free_unused_networks(struct plane *p)
 	while (*at) {
 		struct plane_net *n = *at;
 
-		if (n->served || n->has_leftovers || n->entries.all.n > 0) {
+		if (n->served || n->is_kept || n->has_leftovers || n->entries.all.n > 0) {
 			at = &n->next;
 			continue;
 		}

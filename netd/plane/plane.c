@@ -102,6 +102,7 @@ static int start_serving_network(struct plane *p, struct plane_net *net, struct 
 	net->served = true;
 	r = bring_up_network(p, net, existed, e);
 	if (r == 0) {
+		net->is_kept = false;
 		p->counters.networks++;
 		if (sweep)
 			plane_schedule_network_cleanup(p, net);
@@ -185,6 +186,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	if (!net) {
 		r = plane_remove_bridge_and_vxlan(p, id, e);
 		(void)allow_bridge_prune(p->nft, NULL);
+		plane_find_or_create_network(p, id)->is_kept &= r < 0;
 		return r;
 	}
 	while (net->locals) {
@@ -252,6 +254,29 @@ static const struct link *find_network_link(const struct link_list *l, const str
 	return NULL;
 }
 
+/* Keep the filter's elements for the device @vxlan, which may be NULL, of the network @id. */
+static void keep_network(struct plane *p, const struct network_id *id, const struct link *vxlan)
+{
+	struct plane_net *net = plane_find_or_create_network(p, id);
+
+	if (!vxlan)
+		return;
+	net->is_kept = true;
+	net->conf.vni = vxlan->vxlan.vni;
+	net->conf.port = vxlan->vxlan.port;
+	/* Only an encrypted network's device leaves its source address to the route. */
+	net->conf.encrypted = !ip_is_set(&vxlan->vxlan.local);
+}
+
+bool plane_has_kept_encrypted_network(const struct plane *p)
+{
+	for (const struct plane_net *n = p->nets; n; n = n->next)
+		if (n->is_kept && n->conf.encrypted)
+			return true;
+
+	return false;
+}
+
 /*
  * A bridge with containers is kept even if its network is unknown: a restored disk can predate the
  * network, whose definition then arrives from other nodes. Return: the number of such bridges, or
@@ -266,7 +291,8 @@ static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 	char bridge[IFNAMSIZ];
 	struct err next;
 
-	for (size_t i = 0; r == 0 && i < links.n; i++) {
+	p->swept = r == 0;
+	for (size_t i = 0; p->swept && i < links.n; i++) {
 		bool used = false;
 
 		/* Handle each network once, although it has two devices. */
@@ -283,6 +309,7 @@ static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 			log_warning("bridge %s has containers but belongs to an unknown network: "
 				    "keeping it until the definition arrives from another node",
 				    bridge);
+			keep_network(p, &id, find_network_link(&links, &id, "vxlan"));
 			unknown++;
 			continue;
 		}
@@ -301,7 +328,7 @@ int plane_gc_stale_networks(struct plane *p, struct err *e)
 	for (const struct plane_net *n = p->nets; n; n = n->next)
 		if (n->served)
 			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &next), &next);
-	p->swept = p->check_filter = p->unflushed = true;
+	p->check_filter = p->unflushed = true;
 
 	return r;
 }

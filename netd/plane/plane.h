@@ -173,9 +173,11 @@ int plane_check_host_firewall(const struct plane *p, struct err *e);
 /*
  * Remove devices and nftables elements that no served network needs. Call it once at startup, after
  * plane_configure_network() for all networks. Return: the number of bridges kept because they have containers
- * although their network is unknown; or an errno.
+ * although their network is not served; or an errno.  Such a network stays in the VXLAN filter.
  */
 int plane_gc_stale_networks(struct plane *p, struct err *e);
+/* Whether one of those networks is encrypted, and has been neither configured nor removed since. */
+bool plane_has_kept_encrypted_network(const struct plane *p);
 
 /**
  * plane_update_desired_fdb() - update the desired state; the callback of struct desired_fdb_callback, @p as ctx
@@ -253,7 +255,7 @@ int plane_flush_to_kernel(struct plane *p, struct err *e);
 struct plane_events {
 	/* The kernel has all changes made so far. */
 	void (*flushed)(void *ctx);
-	/* An attached container's port changed or was deleted. Must not attach or detach. */
+	/* An attached container's port may have changed or been deleted. Must not attach or detach. */
 	void (*port)(void *ctx, const struct owner *owner, bool gone);
 	/* Any other interface changed, or its addresses or routes did. */
 	void (*interface)(void *ctx, int index);

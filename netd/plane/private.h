@@ -141,6 +141,8 @@ struct plane_net {
 	struct network_id id;
 	struct fdb_table entries;
 	bool served;
+	/* Not served, but an earlier process has left containers on it.  @conf has the filter's keys. */
+	bool is_kept;
 	/* Valid while it is served: */
 	struct plane_network conf; /* its name is owned */
 	char bridge[IFNAMSIZ], vxlan[IFNAMSIZ];

@@ -520,7 +520,8 @@ static bool match_filter_element_to_network(struct plane_net *net, const struct 
 	member = nft_build_key(set, &is.ip, net->conf.vni);
 	if (!nft_value_equal(key, &member))
 		return false;
-	fdb_state_mark_seen_in_dump(&net->entries, &is, ENTRY_IN_VXLAN, true);
+	if (net->served)
+		fdb_state_mark_seen_in_dump(&net->entries, &is, ENTRY_IN_VXLAN, true);
 
 	return true;
 }
@@ -531,6 +532,10 @@ static int mark_filter_element_if_stale(const struct nft_elem *elem, void *data)
 
 	for (struct plane_net *n = look->p->nets; n; n = n->next)
 		if (n->served && match_filter_element_to_network(n, look->set, &elem->key))
+			return 0;
+	/* Second, because a served network may have the same VNI. */
+	for (struct plane_net *n = look->p->nets; n; n = n->next)
+		if (n->is_kept && match_filter_element_to_network(n, look->set, &elem->key))
 			return 0;
 	look->orphans = array_grow(look->orphans, look->n, &look->capacity, sizeof(*look->orphans));
 	look->orphans[look->n++] = (struct filter_orphan){ look->set, elem->key };

@@ -413,6 +413,29 @@ needs_smaller() {
 	will_reach a c1 "$at_b"
 }
 
+# renumber HOST ADDRESS: and wait until a knows it
+renumber() {
+	on_host "$1" sh -ec "ip -4 address flush dev eth0; ip address add $2/24 dev eth0"
+	on_host a ip neighbour flush dev eth0
+	wait_for knows_at a "$1" "$2"
+}
+knows_at() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg ip "$3" 'any(.nodes[]; .name == $n and .ip == $ip)' >/dev/null; }
+
+# While the two share an address, the one with the lower ID has its entry, and passes it on when it moves.
+@test "containers stay reachable after two hosts swap their addresses" {
+	local low=b high=c
+	cluster_start a b c
+	secret_everywhere a b c
+	[[ $(node_id b) < $(node_id c) ]] || low=c high=b
+	pair_says a b
+	pair_says a c
+	on_host "$low" ip -4 address flush dev eth0
+	renumber "$high" "$(host_ip "$low")"
+	renumber "$low" "$(host_ip "$high")"
+	pair_says a b
+	pair_says a c
+}
+
 @test "a node that leaves or is forgotten is removed as a WireGuard peer immediately" {
 	command -v wg wireguard-go >/dev/null || skip "nothing lists peers: apt-get install wireguard-tools"
 	cluster_start a b c d
@@ -440,6 +463,45 @@ needs_smaller() {
 	peers_are a 1
 	wait_for peers_are b 1
 	pair_says a b
+}
+
+has_no_port() { ! on_host "$1" nft list set inet heddle_overlay networks | grep -q "$2"; }
+
+# The row of the container c16 sorts before the node's own, which restoring it replaces.
+@test "networks that a restored disk lacks stay encrypted and filtered until their definitions arrive" {
+	local network link
+	cluster_start a b
+	on_host a ip -6 route add default via "$(host_ip6 b)"
+	disk_save a "$BATS_TEST_TMPDIR/backup"
+	heddle a network create --scope swarm -o encrypted vault
+	heddle a network create --scope swarm open
+	for network in vault open; do
+		network_everywhere "$network" a b
+		container_attach b "$network" --network "$network"
+	done
+	container_attach a c16 --network vault
+	container_attach a open --network open
+	will_reach a c16 "$(container_address b vault 4)"
+	will_reach a open "$(container_address b open 4)"
+	capture_start
+
+	netd_stop a
+	netd_stop b
+	disk_restore a "$BATS_TEST_TMPDIR/backup"
+	on_host a nft add element inet heddle_overlay networks '{ 4999 . 0x42 }'
+	netd_start a
+	wait_for has_no_port a 4999
+	says a c16 "$(container_address b vault 4)"
+	container_reaches a open "$(container_address b open 4)"
+	# b poses as a stranger.
+	link=$(on_host b ip -d -j link show type vxlan | jq -r '.[] | select(.linkinfo.info_data.local).ifname')
+	on_host b sh -ec "ip address add 10.99.0.66/24 dev eth0; ip link set $link type vxlan local 10.99.0.66"
+	container_misses b open "$(container_address a open 4)"
+
+	netd_start b
+	wait_for netd_counted a heddle_netd_endpoints_taken_back_total 2
+	wait_for says a c16 "$(container_address b vault 4)"
+	not captured marked
 }
 
 @test "encrypted networks recover after an nftables flush, a reboot and a restore of an older disk" {

@@ -63,7 +63,9 @@ struct sockets {
 void sockets_inherit_fds(struct sockets *ret);
 
 /**
- * sockets_open_dns_listeners() - open the sockets, unless they were inherited
+ * sockets_open_dns_listeners() - open each descriptor that was not inherited
+ *
+ * systemd may hand back only some: under SELinux it cannot receive raw and packet sockets.
  *
  * Without BPF there are no raw sockets, and the IPv6 sockets are bound to port 53 itself, if it is
  * free.

@@ -36,6 +36,11 @@ Without a target, *repair* also has *heddle-docker*(8) look up the names of each
 Each heddle plugin repairs its own part, using the cached result. Third-party plugins have no repair operation. If a third-party
 plugin finds something missing, *repair* reports it, and you have to restart the container with its engine.
 
+## A DNS server that does not answer
+
+Without a target, *repair* queries *heddle-names* from up to three containers. If the queries arrive and none gets an answer, *repair* stops the
+server and starts another with new sockets. It does so once, and prints a line "left ..." if that has not helped. The watcher sends no queries.
+
 ## Deleted cached results
 
 *repair* rebuilds a deleted cached result from the kernel's state and from the tags that heddle's plugins put on kernel objects (see

@@ -726,14 +726,10 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 	AUTO_FD int netns = netns_open(ep->netns, NULL);
 	AUTO(why_release_namespaces)
 	struct why w = { .self = -1, .client.netns = -1, .server.netns = -1 };
-	int family = AF_INET6, r;
-	struct ip_addr server;
+	struct ip_addr server = { 0 };
+	const int r = netns < 0 ? DNS_OK : why_query_own_name(netns, entry, &server);
+	const int family = server.family;
 
-	for (size_t i = 0; i < entry->n_addrs; i++)
-		if (entry->addrs[i].family == AF_INET)
-			family = AF_INET;
-	(void)ip_parse(family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6, &server);
-	r = netns < 0 ? DNS_OK : why_query_dns_server(netns, &server, entry->names[0], family);
 	if (r == DNS_OK)
 		return;
 	if (r < 0 && dns_server_check(family, NULL) >= 0 &&

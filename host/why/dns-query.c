@@ -15,6 +15,7 @@
 #include "lib/base/err.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/zone-file.h"
 
 #define QUERY_ATTEMPTS	 2
 #define QUERY_TIMEOUT_MS 1000 /* ms */
@@ -82,4 +83,16 @@ int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, c
 	q.len = (size_t)(at + 4 - q.packet);
 
 	return netns_run_inside(netns, send_dns_query, &q, NULL);
+}
+
+int why_query_own_name(int netns, const struct zone_entry *entry, struct ip_addr *ret_server)
+{
+	int family = AF_INET6;
+
+	for (size_t i = 0; i < entry->n_addrs; i++)
+		if (entry->addrs[i].family == AF_INET)
+			family = AF_INET;
+	(void)ip_parse(family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6, ret_server);
+
+	return why_query_dns_server(netns, ret_server, entry->names[0], family);
 }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 struct ip_addr;
+struct zone_entry;
 
 /*
  * Sends one DNS query from @netns. Return: DNS_OK if it has an answer, another RCODE, or
@@ -15,5 +16,11 @@ int why_query_dns_server(int netns, const struct ip_addr *server, const char *na
 /* The same, to another port than 53. */
 int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
 		       int family);
+
+/*
+ * Queries heddle-names from a container for the first name of its @entry.  @ret_server: the address
+ * queried.  Return: as why_query_dns_server().
+ */
+int why_query_own_name(int netns, const struct zone_entry *entry, struct ip_addr *ret_server);
 
 #endif

@@ -27,7 +27,7 @@ CAUSE(NAMES_INCOMPLETE, NULL, REPAIR,
       "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer: the DNS server's setup is incomplete",
       "heddle repair")
 CAUSE(NAMES_DROPPED, NULL, COMMAND, "container {2} of network {3} queries {4} port 53 for its own name, and gets no answer: {5}", "{1}")
-CAUSE(NAMES_SILENT, NULL, COMMAND, "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer", "nft list ruleset")
+CAUSE(NAMES_SILENT, NULL, REPAIR, "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer", "heddle repair")
 
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 

@@ -60,10 +60,15 @@ static bool is_same_inode(const char *a, const char *b)
 	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
-/*
- * Whether a systemd service would share this process's network and user namespaces, and see the
- * same files.
- */
+/* Whether systemd's services share this process's network and user namespaces. */
+static bool has_own_systemd(void)
+{
+	return access(SYSTEMD_BOOTED_DIR, F_OK) == 0 &&
+	       is_same_inode("/proc/1/ns/net", "/proc/self/ns/net") &&
+	       is_same_inode("/proc/1/ns/user", "/proc/self/ns/user");
+}
+
+/* Whether such a service would also see the same files. */
 static bool can_start_via_systemd(const struct helper *h, const char *program)
 {
 	char file[PATH_MAX + 16], dir[PATH_MAX];
@@ -71,10 +76,7 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
 	snprintf(file, sizeof(file), "/proc/1/root%s", program);
 	snprintf(dir, sizeof(dir), "/proc/1/root%s", h->dir);
 
-	return access(SYSTEMD_BOOTED_DIR, F_OK) == 0 &&
-	       is_same_inode("/proc/1/ns/net", "/proc/self/ns/net") &&
-	       is_same_inode("/proc/1/ns/user", "/proc/self/ns/user") &&
-	       is_same_inode(file, program) && is_same_inode(dir, h->dir);
+	return has_own_systemd() && is_same_inode(file, program) && is_same_inode(dir, h->dir);
 }
 
 /*
@@ -126,6 +128,15 @@ int helper_start(const struct helper *h, struct err *e)
 		return r;
 
 	return err_cni(e, CNI_E_IO, "%.500s", end.errors);
+}
+
+void helper_begin_stopping_unit(const char *name)
+{
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	const char *const argv[] = { "systemctl", "stop", "--no-block", name, NULL };
+
+	if (has_own_systemd())
+		(void)subprocess_run(argv, "", &end, NULL);
 }
 
 /* ---- called by the daemon itself ------------------------------------------- */

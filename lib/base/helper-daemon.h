@@ -37,6 +37,12 @@ int helper_check_installed(const struct helper *h, struct err *e);
  */
 int helper_start(const struct helper *h, struct err *e);
 
+/*
+ * Have systemd stop the unit @name, if there is one, and do not wait.  Unlike a restart, that also
+ * closes the descriptors that systemd has stored for it.
+ */
+void helper_begin_stopping_unit(const char *name);
+
 /* ---- called by the daemon itself ------------------------------------------- */
 
 /*

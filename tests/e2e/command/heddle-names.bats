@@ -6,6 +6,7 @@
 # web and db are namespaces of `ip netns`, on the network back; other is on another one.
 #
 # covers: cli/names.c host/attachments/resolv-conf.* lib/names/{register-names,server-setup}.* lib/firewall/coexist/firewall-coexist.*
+# covers: host/repair/silent-name-server.* tests/lib/py/fd_store.py
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 
@@ -329,4 +330,77 @@ is_free() { ! has_server tcp 5300 in_ns host; }
 		web web A: NOERROR 10.81.0.9
 		db db AAAA: NOERROR fd00:81::9
 	END
+}
+
+attach_web_and_db() {
+	heddle_ok network create --subnet 10.81.0.0/24 back
+	heddle_ok attach --network back --name web "$(netns_path web)"
+	heddle_ok attach --network back --name db "$(netns_path db)"
+	wait_for 30 names_started
+}
+
+# Under Fedora's SELinux policy, systemd cannot receive the raw and packet sockets.
+@test "the server reopens whichever descriptors the service manager does not hand back" {
+	local dir=$BATS_TEST_TMPDIR all lost pid stored
+	attach_web_and_db
+	heddle_ok network create --ipv4=false --ipv6 --subnet fd00:81::/64 six
+	heddle_ok attach --network six --name other "$(netns_path other)"
+	names_teardown
+	: >"$dir/lose"
+	background host "${PLUGIN_IN[@]}" "$PY_DIR/fd_store.py" "$PLUGINS/heddle-names" "$dir"
+	wait_for 30 test -s "$dir/ready"
+	read -r pid all <"$dir/ready"
+	[[ $all == *udp6* ]] || fail "stored: $all"
+	for lost in '' 'raw4 raw6 packet' $all "$all"; do
+		echo "$lost" | tee "$dir/lose"
+		rm "$dir/ready"
+		kill_and_wait "$pid"
+		wait_for 30 test -s "$dir/ready"
+		read -r pid stored <"$dir/ready"
+		[[ $stored == "$all" ]] || fail "stored: $stored"
+		assert_dns_answers <<-END
+			web db A: NOERROR 10.81.0.3
+			web db A tcp: NOERROR 10.81.0.3
+			other other AAAA: NOERROR fd00:81::2
+			other other AAAA tcp: NOERROR fd00:81::2
+		END
+		heddle_ok check web
+	done
+	rm "$dir/lose" # ends the supervision
+}
+
+@test "repair replaces a server that runs and does not answer" {
+	local old
+	attach_web_and_db
+	old=$(names_pids)
+	kill -STOP "$old"
+	run_heddle doctor --json
+	assert_json 'map(select(.check == "names") | .mend) == ["heddle repair"]'
+	heddle_ok repair --dry-run
+	[[ $out == 'would repair db eth0 of back: heddle-names was running, but'* && $(names_pids) == "$old" ]] || fail "it should only report"
+	heddle_ok repair
+	[[ $out == 'repaired db eth0 of back: heddle-names was running, but did not answer its queries' ]] || fail "it should be repaired"
+	assert_dns_answers <<<'web db A: NOERROR 10.81.0.3'
+	is_dead "$old"
+}
+
+# drop_in NETNS HOOK MATCH
+drop_in() { in_ns "$1" nft "add table inet own; add chain inet own $2 { type filter hook $2 priority -300; }; add rule inet own $2 $3 drop"; }
+
+@test "repair keeps a server that one container reaches or that a firewall hides, and gives up after one restart" {
+	local old
+	attach_web_and_db
+	old=$(names_pids)
+	drop_in db input 'udp sport 53'
+	heddle_ok repair
+	[[ $out == 'nothing to repair'* && $(names_pids) == "$old" ]] || fail "web gets its answers"
+	heddle_ok detach web
+	drop_in host prerouting 'udp dport 53'
+	heddle_ok repair
+	[[ $out == 'nothing to repair'* && $(names_pids) == "$old" ]] || fail "the queries do not arrive"
+	in_ns host nft delete table inet own
+	heddle_ok repair
+	[[ $out == 'left db eth0 of back: its DNS queries get no answer, even from a new heddle-names'* ]] || fail "it should give up"
+	wait_for 30 names_started
+	is_dead "$old"
 }

@@ -77,6 +77,13 @@ asks() {
 	[[ $(on_machine a heddle attach --network back late 2>&1) != *"cannot register container"* ]]
 	[[ $(property MainPID) == "$(on_machine a pgrep -x heddle-names)" ]]
 
+	# The replacement of a server that does not answer is a service again.
+	old=$(property MainPID)
+	on_machine a kill -STOP "$old"
+	[[ $(on_machine a heddle repair) == 'repaired '*'did not answer its queries' ]]
+	is_other "$old"
+	asks 1
+
 	on_machine a heddle detach web
 	on_machine a heddle detach db
 	on_machine a heddle detach late

@@ -17,6 +17,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/container-attach.h"
+#include "host/attachments/cross-network-sources.h"
 #include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "host/base/paths.h"
@@ -758,7 +759,8 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		record_allocated_ports(d, j.record);
 	if (r < 0 || (r = docker_endpoint_save(j.record, e)) < 0 ||
 	    (r = address_reuse_finish_flush(j.record, e)) < 0 ||
-	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0)
+	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0 ||
+	    (r = cross_network_sources_sync(d->env, NULL, j.record, e)) < 0)
 		return r;
 	if (j.record->gateway == DOCKER_GATEWAY_RETURNED && !ip_is_set(&j.record->ipv4.addr) &&
 	    j.siblings.n > 0)
@@ -805,6 +807,8 @@ static int release_endpoint(const struct driver *d, const json_t *rq, bool may_j
 		return r;
 	if (needs_placeholder)
 		placeholder_link_create(record, ifname);
+	if ((r = cross_network_sources_sync(d->env, NULL, record, e)) < 0)
+		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;
 	if (!may_join_again) {
 		if (net)

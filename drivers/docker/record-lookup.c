@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* record-lookup - what follows from an endpoint's record or a sandbox's path; see driver.h and sandbox.h */
-#include <dirent.h>
-#include <string.h>
-
+/* record-lookup - what follows from an endpoint's record; see driver.h and sandbox.h */
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 #include "ipam/address-reservation.h"
 #include "lib/base/err.h"
-#include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/names/zone-file.h"
 
@@ -50,11 +46,4 @@ bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
 {
 	return endpoint->gateway == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
 	       endpoint->port_allocator == DOCKER_PORTS_NONE;
-}
-
-char *sandbox_get_state_file(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
 }

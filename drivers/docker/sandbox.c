@@ -35,38 +35,6 @@
 
 static const char *const steps[] = { STEP_RESOLVER, STEP_ROUTES, STEP_PORTS, STEP_REPLIES };
 
-/* Append @endpoint, which is consumed and may be NULL, if it belongs to the sandbox @path. */
-static void add_if_in_sandbox(const char *path, struct docker_endpoint *endpoint,
-			      struct docker_endpoint_list *list)
-{
-	if (endpoint && strcmp(endpoint->sandbox, path) == 0)
-		docker_endpoint_list_add(list, endpoint);
-	else
-		docker_endpoint_freep(&endpoint);
-}
-
-static void load_all_endpoints(const char *path, struct docker_endpoint_list *list)
-{
-	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-
-	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		add_if_in_sandbox(path, MOVE_PTR(all.v[i]), list);
-}
-
-/* @state: NULL before the first Join.  That of an earlier release does not list the endpoints. */
-static void load_listed_endpoints(const char *path, const json_t *state,
-				  struct docker_endpoint_list *list)
-{
-	const json_t *ids = json_object_get(state, "endpoints"), *id;
-	size_t i;
-
-	if (state && !ids)
-		load_all_endpoints(path, list);
-	json_array_foreach(ids, i, id)
-		add_if_in_sandbox(path, docker_endpoint_load(json_string_value(id) ?: ""), list);
-}
-
 /* Store the IDs of @s->endpoints in its state, apart from @except. */
 static void list_endpoints_in_state(struct sandbox *s, const char *except)
 {
@@ -76,14 +44,6 @@ static void list_endpoints_in_state(struct sandbox *s, const char *except)
 		if (strcmp(s->endpoints.v[i]->id, except) != 0)
 			json_array_append_new(ids, json_string(s->endpoints.v[i]->id));
 	json_object_set_new(s->state, "endpoints", ids);
-}
-
-void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
-{
-	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
-
-	load_listed_endpoints(path, state, list);
 }
 
 static void sandbox_clear(struct sandbox *s)
@@ -188,7 +148,7 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 	if (lock < 0)
 		return *path ? lock : 0;
 	s.state = json_load_file(s.state_file, 0, NULL);
-	load_listed_endpoints(path, s.state, &s.endpoints);
+	sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
 	if (!s.state)
 		s.state = json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
 	list_endpoints_in_state(&s, id);
@@ -369,9 +329,9 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	s.state = json_load_file(s.state_file, 0, NULL);
 	/* Another release may have added endpoints. */
 	if (stage == SANDBOX_RESTORED)
-		load_all_endpoints(path, &s.endpoints);
+		sandbox_search_endpoints(path, &s.endpoints);
 	else
-		load_listed_endpoints(path, s.state, &s.endpoints);
+		sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
 	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
 	if (s.endpoints.n == 0) {
 		resolver_stop(&s);

@@ -36,6 +36,7 @@
 #include <sys/types.h>
 
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/sandbox-endpoints.h"
 #include "lib/names/docker-dns.h" /* SANDBOX_DIR */
 
 struct driver;
@@ -97,13 +98,7 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e);
 /* Restart the resolvers that have died. */
 void sandbox_restart_resolvers(const struct driver *d);
 
-/* Append the records of a sandbox's endpoints to @list. */
-void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list);
-
 /* ---- record-lookup.c ----------------------------------------------------------- */
-
-/* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
-char *sandbox_get_state_file(const char *path);
 
 /* Whether the endpoint is a macvlan whose gateway dockerd uses only until another network has the ports. */
 bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint);
@@ -116,7 +111,7 @@ bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
 /* Note the PID that @s->container has in the state's "init". */
 void sandbox_record_init_process(struct sandbox *s);
 
-/* Whether the first process of the container with the sandbox @path is known and alive.  dockerd is not asked. */
+/* Whether the container with the sandbox @path has a process.  dockerd is not asked. */
 bool sandbox_is_running(const char *path);
 
 /* ---- sandbox-interfaces.c ------------------------------------------------------ */

@@ -13,6 +13,7 @@
 #include "host/attachments/container-attach.h"
 #include "host/attachments/attachment-origin.h"
 #include "host/attachments/applied-config.h"
+#include "host/attachments/cross-network-sources.h"
 #include "host/attachments/fastpath-repair.h"
 #include "host/attachments/live-settings.h"
 #include "host/networks/bridge.h"
@@ -33,6 +34,7 @@
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/firewall/ruleset/damaged-rules.h"
@@ -204,6 +206,15 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 			(void)json_object_set(pass->bridges, entry->network, bridge);
 		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
 			break;
+	}
+	/* Also after an error: the restriction that ends them may be in place. */
+	if (how != REPAIR_DRY_RUN) {
+		AUTO(docker_endpoint_freep)
+		struct docker_endpoint *endpoint = docker_endpoint_load(entry->container_id);
+		const int synced = cross_network_sources_sync(env, &pass->networks, endpoint,
+							      r < 0 ? NULL : e);
+
+		r = r < 0 ? r : synced;
 	}
 
 	return r < 0 ? r : 1;

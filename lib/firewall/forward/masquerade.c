@@ -107,8 +107,7 @@ static bool address_repeats_subnet(const struct masq *m, size_t i)
 	return false;
 }
 
-static void list_floating_address_elements(struct owned_elements *ret, const struct masq *m,
-					   bool all)
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all)
 {
 	for (size_t i = 0; (all || m->floating) && m->has_mac && i < m->n_addrs; i++) {
 		const struct ip_addr ends[] = { ip_net_first(&m->addrs[i]),
@@ -139,7 +138,7 @@ static void list_floating_address_elements(struct owned_elements *ret, const str
 void masq_list_elements(struct owned_elements *ret, const struct masq *m)
 {
 	list_assigned_address_elements(ret, m, false);
-	list_floating_address_elements(ret, m, false);
+	masq_list_floating_elements(ret, m, false);
 }
 
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
@@ -182,7 +181,7 @@ static int delete_masq_elements(struct nl *nl, const void *what, struct err *e)
 		return owned_elements_delete_matching(nl, sets, element_filter_by_owner(m->owner),
 						      e);
 	list_assigned_address_elements(&owned, m, true);
-	list_floating_address_elements(&owned, m, true);
+	masq_list_floating_elements(&owned, m, true);
 	r = owned_elements_release(nl, &owned, element_filter_by_owner(m->owner), e);
 	for (size_t i = 0; i < owned.n; i++)
 		found |= owned.list[i].set->ranges && owned.list[i].state == OWNERSHIP_OURS;
@@ -209,7 +208,7 @@ static int check_floating_masq_elements(struct nl *nl, const struct masq *m, str
 	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 }, own = { 0 };
 	int r;
 
-	list_floating_address_elements(&wanted, m, false);
+	masq_list_floating_elements(&wanted, m, false);
 	r = owned_elements_match(nl, &wanted,
 				 (struct element_filter){ .match = match_any_owner_tag }, e);
 	if (r < 0 || (size_t)r == wanted.n)
@@ -241,7 +240,7 @@ static void list_surplus_masq_elements(struct owned_elements *ret, const struct 
 	if (!all->ifname)
 		return;
 	list_assigned_address_elements(ret, all, true);
-	list_floating_address_elements(ret, all, true);
+	masq_list_floating_elements(ret, all, true);
 	if (wanted)
 		masq_list_elements(&keep, wanted);
 	surplus_elements_subtract(ret, &keep);

@@ -96,6 +96,9 @@ int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 /* Append the nftables elements of masq_add(), for a combined transaction (forward-policy.h). */
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
+/* Append only those of floating addresses.  @all: every key that it may have, whatever its config is now */
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all);
+
 /*
  * Delete the floating elements of an earlier ADD with another MAC.  Call it after
  * owned_elements_acquire() of @taken, which includes the elements of masq_list_elements().  Sends

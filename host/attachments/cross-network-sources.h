@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * cross-network-sources - a Docker container sends from its address on one network through the bridge of another
+ *
+ * Docker routes by destination only.  So a connection keeps its source when `docker network connect` moves
+ * the default route, and a socket that is bound to any address follows that route.  heddle forwards and
+ * masquerades an address only on its own bridge, so each such pair of networks needs an element.  It is that of a
+ * floating address (masquerade.h): the one address . the container's MAC on the other bridge . that bridge.
+ * Its owner is the attachment with the address.
+ *
+ * A pair has it only while heddle masquerades the address, and neither network enforces a list or is
+ * internal.
+ */
+#ifndef ATTACHMENTS_CROSS_NETWORK_SOURCES_H
+#define ATTACHMENTS_CROSS_NETWORK_SOURCES_H
+
+struct docker_endpoint;
+struct err;
+struct host_paths;
+struct store_snapshot;
+
+/**
+ * cross_network_sources_sync() - add or delete the elements between an endpoint and the others of its container
+ * @networks:	is refreshed as needed; NULL: the caller has none
+ * @endpoint:	after its ADD, REPAIR or DEL, while it still names its sandbox; NULL: nothing to do
+ *
+ * Return: 0; -EAGAIN if nftables kept changing; or another negative errno.
+ */
+int cross_network_sources_sync(const struct host_paths *env, struct store_snapshot *networks,
+			       const struct docker_endpoint *endpoint, struct err *e);
+
+#endif

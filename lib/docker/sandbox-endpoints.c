@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* sandbox-endpoints - see sandbox-endpoints.h */
+#include "lib/docker/sandbox-endpoints.h"
+
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/names/docker-dns.h"
+
+char *sandbox_get_state_file(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
+}
+
+/* Append @endpoint, which is consumed and may be NULL, if it belongs to the sandbox @path. */
+static void add_if_in_sandbox(const char *path, struct docker_endpoint *endpoint,
+			      struct docker_endpoint_list *list)
+{
+	if (endpoint && strcmp(endpoint->sandbox, path) == 0)
+		docker_endpoint_list_add(list, endpoint);
+	else
+		docker_endpoint_freep(&endpoint);
+}
+
+void sandbox_search_endpoints(const char *path, struct docker_endpoint_list *list)
+{
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.n; i++)
+		add_if_in_sandbox(path, MOVE_PTR(all.v[i]), list);
+}
+
+void sandbox_load_listed_endpoints(const char *path, const json_t *state,
+				   struct docker_endpoint_list *list)
+{
+	const json_t *ids = json_object_get(state, "endpoints"), *id;
+	size_t i;
+
+	if (state && !ids)
+		sandbox_search_endpoints(path, list);
+	json_array_foreach(ids, i, id)
+		add_if_in_sandbox(path, docker_endpoint_load(json_string_value(id) ?: ""), list);
+}
+
+void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
+{
+	AUTO_FREE char *file = sandbox_get_state_file(path);
+	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
+
+	sandbox_load_listed_endpoints(path, state, list);
+}

@@ -1,0 +1,96 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# docker-connect - a container sends from its address on one network through the bridge of another
+#
+# covers: host/attachments/cross-network-sources.* lib/docker/sandbox-endpoints.*
+
+# shellcheck disable=SC2016,SC2154 # jq programs; set by the library
+load ../../lib/cluster
+load ../../lib/engine
+
+MAIN=10.61.0.2 MAIN6=fd00:61::2
+
+# `app` gets the default route by its name.
+setup() {
+	need_dockerd
+	hosts_setup
+	host_start a b
+	docker_host a
+	on_host a iptables -P FORWARD DROP
+	on_host a ip6tables -P FORWARD DROP
+	listen b 80
+	heddle a network create --subnet 10.61.0.0/24 --ipv6 --subnet fd00:61::/64 main
+	heddle a network create --subnet 10.62.0.0/24 --ipv6 --subnet fd00:62::/64 app
+	run_tracked proxy main --ip $MAIN --ip6 $MAIN6
+	docker a network connect app proxy
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+# seen_from SOURCE: the client's address that host b sees, or nothing
+seen_from() {
+	local to
+	if [[ $1 == *:* ]]; then to="TCP6:[$(host_ip6 b)]:80,bind=[$1]"; else to="TCP4:$(host_ip b):80,bind=$1"; fi
+	at proxy socat -u "$to,connect-timeout=${2:-20}" - 2>/dev/null | cut -d' ' -f1
+}
+is_masqueraded() { [[ $(seen_from $MAIN) == "$(host_ip a)" && $(seen_from $MAIN6) == "$(host_ip6 a)" ]]; }
+is_dropped() { [[ -z $(seen_from "$1" 0.5) ]]; }
+
+# The elements of floating addresses that have no subnet.
+count_elements() {
+	on_host a nft -j list table inet heddle | jq '[.nftables[] | (.set // .map) | select(.name // "" | test("^floating(_snat)?[46]$")) |
+		.elem[]? | .. | .concat? // empty | select(.[0] | type == "string")] | length'
+}
+
+@test "a socket that is bound to the other network's address is masqueraded, until a disconnect" {
+	routes_via proxy 10.62.0.1
+	is_masqueraded
+	# No other address of that subnet, and not from another container.
+	at proxy ip address add 10.61.0.99/32 dev lo
+	is_dropped 10.61.0.99
+	run_tracked other app
+	at other ip address add $MAIN/32 dev lo
+	not at other socat -u "TCP4:$(host_ip b):80,bind=$MAIN,connect-timeout=0.5" -
+
+	flush_all_but_docker a
+	heddle a repair
+	is_masqueraded
+	heddle a check proxy
+
+	[[ $(count_elements) == 4 ]]
+	docker a network disconnect main proxy
+	[[ $(count_elements) == 0 ]]
+	at proxy ip address add $MAIN/32 dev lo
+	is_dropped $MAIN
+	docker a network connect main proxy
+	docker a rm --force proxy other
+	wait_for has_no_owned_floating_element
+}
+has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floating4) != *elements* && $(count_elements) == 0 ]]; }
+
+@test "a restriction of either network ends that, and its removal brings it back" {
+	local network
+	for network in main app; do
+		heddle a network update --allow-egress 203.0.113.9 $network
+		is_dropped $MAIN
+		[[ $(count_elements) == 0 ]]
+		heddle a network update --opt-rm allow-egress $network
+		is_masqueraded
+	done
+	heddle a network update --allow-ingress 203.0.113.9 main
+	[[ $(count_elements) == 0 ]]
+	heddle a network update --opt-rm allow-ingress --internal main
+	is_dropped $MAIN
+	is_dropped $MAIN6
+	[[ $(count_elements) == 0 ]]
+}
+
+@test "the address gets the source that its own network gives it" {
+	on_host a ip address add 10.99.0.12/24 dev eth0
+	heddle a network update -o com.docker.network.host_ipv4=10.99.0.12 main
+	[[ $(seen_from $MAIN) == 10.99.0.12 ]]
+	heddle a network update --opt-rm com.docker.network.host_ipv4 -o com.docker.network.bridge.enable_ip_masquerade=false main
+	on_host b ip route add 10.61.0.0/24 via "$(host_ip a)"
+	is_dropped $MAIN
+	[[ $(count_elements) == 2 ]] # of app's addresses
+}

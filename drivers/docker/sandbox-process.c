@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* sandbox-process - tell a running container from a stopped one by its first process; see sandbox.h */
+/* sandbox-process - tell a running container from a stopped one by its processes; see sandbox.h */
 #include "drivers/docker/sandbox.h"
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
+#include "lib/kernel/proc-walk.h"
 
 void sandbox_record_init_process(struct sandbox *s)
 {
@@ -22,7 +23,12 @@ bool sandbox_is_running(const char *path)
 	const json_int_t pid = json_integer_value(json_object_get(state, "init"));
 	AUTO_FREE char *of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
 	AUTO_FD int process = pid > 0 ? netns_open(of_process, NULL) : -1;
-	AUTO_FD int sandbox = process >= 0 ? netns_open(path, NULL) : -1;
+	AUTO_FD int sandbox = state && (process >= 0 || pid <= 0) ? netns_open(path, NULL) : -1;
+	AUTO_FREE pid_t *all = NULL;
 
-	return sandbox >= 0 && netns_same(process, sandbox);
+	if (sandbox < 0)
+		return false;
+
+	/* Only just after the start must all of /proc be searched. */
+	return pid > 0 ? netns_same(process, sandbox) : proc_list_netns_pids(sandbox, &all) > 0;
 }

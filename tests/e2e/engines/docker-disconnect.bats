@@ -59,6 +59,19 @@ has_no_placeholder() { [[ $(on_host a ip -o link) != *': h'[dl]* ]]; }
 	wait_for connects b "$(host_ip a)" 8080
 }
 
+@test "statistics also survive a disconnect before the driver has learnt the container's PID" {
+	local state
+	run_on a web main
+	wait_for is_known web
+	state=/run/heddle/docker-sandboxes/$(basename "$(sandbox_of web)")
+	driver_end a
+	on_host a sh -c 'jq "del(.init)" "$0" >/run/state && mv /run/state "$0"' "$state"
+	host_background a env CNI_PATH="$PLUGINS" "$PLUGINS/heddle-docker"
+	wait_for socket_listens a /run/docker/plugins/heddle.sock
+	docker a network disconnect main web
+	has_interfaces web ''
+}
+
 # marks_events WORD: cause an event, and see whether the monitor has printed it
 marks_events() { on_host a ip link add "$1$RANDOM" type bridge && grep -q ": $1" "$BATS_TEST_TMPDIR/links-a.log"; }
 

@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "host/engines/engine.h"
 #include "host/networks/create.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/ip-json.h"
@@ -20,7 +22,7 @@
 
 /* Together they stay below the 30 s for which dockerd waits for a driver. */
 #define PROBE_MS  3000
-#define CREATE_MS 10000
+#define CREATE_MS 22000 /* with the wait for another creator */
 
 #define BRIDGE_OPTION "com.docker.network.bridge."
 
@@ -83,6 +85,7 @@ static bool is_gwbridge_reported_missing(void)
 /* dockerd accepts two networks of one name if they are created at the same time. */
 static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 {
+	const int64_t deadline = clock_ms() + CREATE_MS;
 	AUTO_FD int lock = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_JSON json_t *request = NULL;
 	AUTO_FREE char *why = NULL;
@@ -92,7 +95,8 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
 	if (has_gwbridge_device() || (r = docker_gwbridge_make_request(env, &request, e)) < 0)
 		return r;
-	r = engine_call_docker("POST", "/networks/create", request, CREATE_MS, &why);
+	r = engine_call_docker("POST", "/networks/create", request,
+			       (int)MAX(deadline - clock_ms(), 1), &why);
 	docker_gwbridge_release_subnet(env, request);
 
 	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;

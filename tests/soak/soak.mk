@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging days pairs cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging days pairs docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -22,6 +22,9 @@ soak-pairs: deps-test
 	$(AGAIN) all
 	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
+soak-docker-twins: deps-test
+	$(AGAIN) all
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)
 # The clusters with the numbers CLUSTERS of SEED's twelve, JOBS at a time.  All of them run, also after a failure.
 soak-cluster-pairs: deps-test
 	$(AGAIN) all

@@ -1,0 +1,25 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# docker-twins - the shortest sequences in which heddle has differed from Docker's bridge; see tests/README.md
+# covers: drivers/docker/{endpoint,inspect-after-join}.c
+
+load ../../lib/base
+load ../../lib/engine
+
+setup() { need_dockerd; }
+
+# What dockerd logs depends on the machine's load.
+replay() { "$TOP_DIR/tests/docker-twins/run.py" --ignore '^log' --replay "$1"; }
+
+@test "open connections go on when a connect moves the default route" {
+	replay 'create n1; create n2; run c1 web n2 publish; connect c1 n1'
+}
+
+@test "statistics and interface names after a disconnect and a connect" {
+	replay 'create n1; create n2; run c1 web n1; disconnect c1 n1; connect c1 n2'
+}
+
+@test "a renamed container does not get its old name back at a live restore" {
+	replay 'create n1; run c1 web n1; rename c1 app; engine; look'
+}

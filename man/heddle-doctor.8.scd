@@ -278,7 +278,8 @@ Each entry describes the state in which the check passes.
 	if not, the next is tried. The findings are notes.
 
 *fixed-addresses*
-	No Docker container has a fixed address inside the range from which its heddle network assigns addresses. The findings are notes.
+	No Docker container has a fixed address inside the range from which its heddle network assigns addresses, and no two containers of a
+	bridge network have one MAC address. The findings are notes.
 
 *host-access*
 	No network's host access is withdrawn (*heddle-macvlan*(8)); that is a warning. A note names an address that Docker's own IPAM may give
@@ -314,7 +315,8 @@ prefers containers on several networks, then takes some from each network. The f
 	The container's _/etc/resolv.conf_ lists a name server that responds. *doctor* queries only heddle's DNS server and Docker's resolver, and
 	asks only for the container's own name or ID, so no query leaves the host. For a name server at a loopback address, *doctor* checks that a
 	process listens there. Any other server is assumed to work. A note names a Docker container whose queries go only to servers that the host
-	no longer lists.
+	no longer lists; one whose own firewall rejects or redirects what heddle's resolver forwards; and a node of kind or k3d whose queries its
+	network rejects. For that node, *doctor* queries the gateway.
 
 *host-name*
 	The address of _host.containers.internal_ in a Podman container's _/etc/hosts_ belongs to this host, and the container has a route to it.

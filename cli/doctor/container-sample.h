@@ -7,6 +7,7 @@
  *
  *	container-sample.c	the sample, the default route, and what the engine has copied from the host
  *	resolv-conf.c	a name server that responds
+ *	own-dns-rules.c	a firewall in the container that stops heddle's resolver
  *	published-port-path.c	published ports that lead to the container
  */
 #ifndef DOCTOR_CONTAINER_SAMPLE_H
@@ -37,5 +38,9 @@ struct sample {
 /* Both add their findings to @d.  Return: 0, or a negative errno if the check could not be made. */
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e);
 int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e);
+
+/* Adds its finding to @d.  @named: an endpoint of @c whose network has DNS names */
+void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
+			 const struct inventory_endpoint *named);
 
 #endif

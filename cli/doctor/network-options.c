@@ -183,6 +183,17 @@ static void list_fixed_addresses_at_risk(const struct doctor *d, const json_t *c
 		}
 }
 
+static void check_duplicate_macs(struct doctor *d, const struct network *net)
+{
+	AUTO_JSON json_t *duplicates = inventory_find_duplicate_macs(&d->inventory, net->name);
+	const json_t *names;
+	const char *mac;
+
+	json_object_foreach(duplicates, mac, names)
+		doctor_report(d, CAUSE_MAC_TWICE, json_string_value(json_array_get(names, 0)),
+			      json_string_value(json_array_get(names, 1)), mac, net->name);
+}
+
 int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *containers = doctor_list_docker_containers(d, ENGINE_ALL);
@@ -198,6 +209,8 @@ int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 						     sizeof(addresses));
 		if (*addresses)
 			doctor_report(d, CAUSE_FIXED_IN_RANGE, net->name, addresses);
+		if (net->link)
+			check_duplicate_macs(d, net);
 	}
 
 	return 0;

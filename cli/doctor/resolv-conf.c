@@ -3,7 +3,8 @@
  * resolv-conf - whether a container's resolv.conf names a server that responds; see container-sample.h
  *
  * Only heddle's server and Docker's resolver are queried, for a name that they answer themselves, so
- * that no query leaves the host.  Any other server counts as working.
+ * that no query leaves the host; and the gateway, where it may stand for Docker's resolver.  Any other
+ * server counts as working.
  *
  * Source: resolv.conf(5).
  */
@@ -171,7 +172,26 @@ static bool is_dns_server_dead(const struct sample_container *c, const struct ip
 	       !ports.any;
 }
 
-/* Return: whether there was a finding. */
+/* A node of kind or k3d moves Docker's resolver to its gateway's address, where the guard rejects its queries. */
+static void check_moved_resolver(struct doctor *d, const struct sample_container *c,
+				 const struct ip_addr *server)
+{
+	for (size_t i = 0; c->engine == SAMPLE_DOCKER && i < c->n_endpoints; i++) {
+		const struct inventory_endpoint *ep = c->endpoints[i];
+		const struct network *net = store_network_by_name(&d->store, ep->network);
+		const struct network_subnet *subnet = net ? network_find_subnet(net, server) : NULL;
+		enum docker_dns_mode mode;
+
+		if (!subnet || !ip_equal(&subnet->gateway, server))
+			continue;
+		mode = docker_dns_get_mode(ep->netns);
+		if ((mode == DOCKER_DNS_CLOSED || mode == DOCKER_DNS_OWN_SERVERS) &&
+		    dns_query_fails(c, ep, server, "localhost"))
+			doctor_report(d, CAUSE_RESOLVER_MOVED, ep->name, cause_arg_ip(server));
+	}
+}
+
+/* Return: whether there was a finding that has cost a timeout. */
 static bool check_container_nameservers(struct doctor *d, const struct sample_container *c,
 					const struct resolv_conf *conf)
 {
@@ -184,6 +204,10 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 	for (size_t i = 0; i < c->n_endpoints && !name; i++) {
 		named = c->endpoints[i];
 		name = find_container_dns_name(named);
+	}
+	if (name) {
+		own_dns_rules_check(d, c, named);
+		check_moved_resolver(d, c, first);
 	}
 	/* Without a server libc queries 127.0.0.1.  On networks without names that may be intended. */
 	if (conf->n_servers == 0 && (!name || !is_dns_server_dead(c, &localhost, NULL, NULL)))

@@ -67,6 +67,28 @@ size_t inventory_count_endpoints(const struct attachment_inventory *inv, const c
 	return n;
 }
 
+json_t *inventory_find_duplicate_macs(const struct attachment_inventory *inv, const char *network)
+{
+	size_t n;
+	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, network, &n);
+	json_t *by_mac = json_object(), *names;
+	const char *mac;
+	void *next;
+
+	for (size_t i = 0; i < n; i++) {
+		if (v[i]->state != INVENTORY_ALIVE || !*v[i]->mac || !*v[i]->host_ifname)
+			continue;
+		if (!json_object_get(by_mac, v[i]->mac))
+			json_object_set_new(by_mac, v[i]->mac, json_array());
+		json_array_append_new(json_object_get(by_mac, v[i]->mac), json_string(v[i]->name));
+	}
+	json_object_foreach_safe(by_mac, next, mac, names)
+		if (json_array_size(names) < 2)
+			json_object_del(by_mac, mac);
+
+	return by_mac;
+}
+
 /* Returns the first endpoint in state @wanted or, with @other, the first in any other state. */
 static const struct inventory_endpoint *
 find_endpoint_by_state(const struct attachment_inventory *inv, const char *network,

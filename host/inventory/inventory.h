@@ -175,6 +175,12 @@ bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const c
 /* The number of endpoints of a network, including those that are gone. */
 size_t inventory_count_endpoints(const struct attachment_inventory *inv, const char *network);
 
+/*
+ * Return: for each MAC address that several living endpoints of @network have on a veth, an array of their
+ * names; owned by the caller.
+ */
+json_t *inventory_find_duplicate_macs(const struct attachment_inventory *inv, const char *network);
+
 /* An endpoint of @network that is not gone; @network may be NULL for any.  NULL: there is none. */
 const struct inventory_endpoint *
 inventory_find_endpoint_in_use(const struct attachment_inventory *inv, const char *network);

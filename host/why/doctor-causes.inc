@@ -47,6 +47,13 @@ CAUSE(RESOLV_CONF_UNREACHED, "resolv-conf", ADVICE,
       "container {1} cannot resolve names: its name server {2} does not answer a query for the container's own name",
       "If the container has a firewall, such as a VPN's kill switch, allow UDP and TCP port 53 to {2} in it. To find what drops the "
       "query, run heddle why {1} NAME, with a name that it needs.")
+NOTE(OWN_DNS_RULES, "resolv-conf", ADVICE,
+     "container {1} may resolve no outside name: its own firewall {2} the queries that heddle's resolver forwards to 127.0.0.11 as the user nobody",
+     "Exempt packets with the source 127.0.0.11 in that firewall, or create the network {3} again with heddle network create --disable-dns.")
+NOTE(RESOLVER_MOVED, "resolv-conf", ADVICE,
+     "container {1} cannot resolve names: its name server is its gateway {2}, as in a node of kind or k3d, and with dns-servers or an egress "
+     "list only 127.0.0.11 answers",
+     "Put the container on networks without these options, or list 127.0.0.11 in its /etc/resolv.conf.")
 CAUSE(PORT_TAKEN_UNTRACED, "port-path", ADVICE, "port {1} is published for {2}, but a rule of this host sends its traffic to port {3} of {4} first",
       "Find the rule with nft list ruleset or iptables-legacy -t nat -S, and remove it or publish another port.")
 WARN(PORT_TO_LOOPBACK, "port-path", ADVICE, "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",

@@ -111,6 +111,16 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 	return why_blame(w, CAUSE_DISCOVERY_DROPPED, ip_net_str(&subnet, text));
 }
 
+static bool blame_duplicate_mac(struct why *w, const struct inventory_endpoint *ep)
+{
+	AUTO_JSON json_t *duplicates = inventory_find_duplicate_macs(&w->inventory, ep->network);
+	const json_t *names = json_object_get(duplicates, ep->mac);
+
+	return names &&
+	       why_blame(w, CAUSE_MAC_TWICE, json_string_value(json_array_get(names, 0)),
+			 json_string_value(json_array_get(names, 1)), ep->mac, ep->network);
+}
+
 bool diagnose_neighbour_failure(struct why *w)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
@@ -119,6 +129,8 @@ bool diagnose_neighbour_failure(struct why *w)
 	const struct network *net;
 	struct link link;
 
+	if (ep && blame_duplicate_mac(w, ep))
+		return true;
 	if (!ep || !w->client.is_container || w->server.netns < 0)
 		return false;
 	if (netns_nl_open(w->server.netns, NETLINK_ROUTE, &nl, NULL) == 0 &&

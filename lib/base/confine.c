@@ -13,7 +13,6 @@
 
 #include "lib/base/err.h"
 
-#define NOBODY 65534
 /* A directory that every host has, and in which nothing can be created or run. */
 #define EMPTY_ROOT "/proc/self/fdinfo"
 
@@ -55,8 +54,10 @@ static bool become_nobody(void)
 {
 	return prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) == 0 &&
 	       (setgroups(0, NULL) == 0 || errno == EPERM) &&
-	       (setresgid(NOBODY, NOBODY, NOBODY) == 0 || errno == EPERM || errno == EINVAL) &&
-	       (setresuid(NOBODY, NOBODY, NOBODY) == 0 || errno == EPERM || errno == EINVAL);
+	       (setresgid(CONFINE_NOBODY, CONFINE_NOBODY, CONFINE_NOBODY) == 0 || errno == EPERM ||
+		errno == EINVAL) &&
+	       (setresuid(CONFINE_NOBODY, CONFINE_NOBODY, CONFINE_NOBODY) == 0 || errno == EPERM ||
+		errno == EINVAL);
 }
 
 int confine_process(const struct confinement *c, struct err *e)

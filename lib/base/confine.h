@@ -17,6 +17,8 @@
 
 #include "lib/base/syscall-filter.h"
 
+#define CONFINE_NOBODY 65534 /* the UID and GID */
+
 struct err;
 
 struct confinement {

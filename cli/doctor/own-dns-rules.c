@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * own-dns-rules - whether a Docker container's own firewall stops what heddle's resolver forwards; see container-sample.h
+ *
+ * The resolver passes a query on to Docker's as the user nobody, from 127.0.0.11 (drivers/docker/resolver.h).
+ * An empty datagram is sent in the same way, and stays in the container.
+ */
+#include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/netlink.h>
+#include <sys/fsuid.h>
+#include <unistd.h>
+
+#include "cli/doctor/container-sample.h"
+#include "cli/doctor/doctor.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/confine.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/docker-dns.h"
+
+#define DNS_PORT 53
+
+struct forwarded_query {
+	uint16_t source_port;
+	const char *fate; /* "rejects", "redirects"; NULL: it reaches Docker's resolver */
+};
+
+static int detect_redirect(const struct nlmsghdr *nlh, void *data)
+{
+	struct forwarded_query *q = data;
+	struct conntrack_entry c;
+
+	conntrack_parse_entry(nlh, &c);
+	/* Docker's own DNAT changes only the port. */
+	if (c.orig.proto == IPPROTO_UDP && c.orig.sport == q->source_port &&
+	    c.orig.dport == DNS_PORT && ip_equal(&c.orig.src, &c.orig.dst) &&
+	    !ip_equal(&c.reply.src, &c.orig.dst))
+		q->fate = "redirects";
+
+	return 0;
+}
+
+/* An owner match sees the file system UID that a socket was created with. */
+static int open_socket_of_nobody(void)
+{
+	const int uid = setfsuid(CONFINE_NOBODY), gid = setfsgid(CONFINE_NOBODY);
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	(void)setfsuid((uid_t)uid);
+	(void)setfsgid((gid_t)gid);
+
+	return fd;
+}
+
+static int send_as_resolver(void *data, struct err *)
+{
+	struct forwarded_query *q = data;
+	struct sockaddr_in at = { .sin_family = AF_INET,
+				  .sin_addr.s_addr = inet_addr(RESOLVER_ADDRESS) };
+	AUTO_FD int fd = open_socket_of_nobody();
+	AUTO(nl_closep) struct nl *nl = NULL;
+	socklen_t len = sizeof(at);
+
+	if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) < 0 ||
+	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
+		return 0;
+	q->source_port = ntohs(at.sin_port);
+	at.sin_port = htons(DNS_PORT);
+	if (sendto(fd, "", 0, 0, (struct sockaddr *)&at, len) < 0) {
+		q->fate = errno == EPERM ? "rejects" : NULL;
+	} else if (nl_open(NETLINK_NETFILTER, &nl, NULL) == 0) {
+		conntrack_put_dump(nl);
+		(void)nl_query(nl, detect_redirect, q, NULL);
+	}
+
+	return 0;
+}
+
+void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
+			 const struct inventory_endpoint *named)
+{
+	struct forwarded_query q = { 0 };
+
+	if (c->engine != SAMPLE_DOCKER || docker_dns_get_mode(named->netns) != DOCKER_DNS_UNCHANGED)
+		return;
+	(void)netns_run_inside(c->netns, send_as_resolver, &q, NULL);
+	if (q.fate)
+		doctor_report(d, CAUSE_OWN_DNS_RULES, named->name, q.fate, named->network);
+}

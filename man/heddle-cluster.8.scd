@@ -92,7 +92,7 @@ standard output is a terminal.
 	from listings. Packets are still forwarded to a dead node's containers, because often only netd is down and the containers still run.
 
 	TUNNEL shows whether container traffic passes between this node and the listed one. The value is *ok*, or says which packets are lost
-	in which direction. *-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted networks is
+	in which direction; it is the worst of plain networks, encrypted networks and their published ports. *-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted networks is
 	being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay in use, and *over TCP* means that UDP is blocked. With
 	*--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
 

@@ -217,7 +217,8 @@ Each entry describes the state in which the check passes.
 
 *tunnels*
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
-	but that no packet of this host reaches, is reported as such.
+	but that no packet of this host reaches, is reported as such. netd's probes are reported separately for plain networks, encrypted
+	networks and their published ports, with the UDP port and the route.
 
 *paths*
 	With a cluster tunnel (*netd init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names

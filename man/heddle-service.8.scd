@@ -47,8 +47,8 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 	*published=*_8080_*,target=*_80_*,protocol=*_tcp_*,mode=*_ingress_. With *mode=host* the port is published only on hosts that run a
 	task. Repeatable, up to 64 ports.
 
-	On an encrypted network, WireGuard carries the port's traffic between two hosts once they have had a session; from then on it is
-	dropped without one. The command waits up to 7 seconds for the sessions, and warns of each node to which the hop is unencrypted.
+	On an encrypted network, WireGuard carries the port's traffic between two hosts once a probe has crossed that hop; from then on it is
+	never unencrypted. The command waits up to 7 seconds for the probes, and warns of each node to which the hop is unencrypted.
 
 	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
 	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs

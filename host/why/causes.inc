@@ -481,6 +481,8 @@ CAUSE(RPFILTER, "reverse-path", ADVICE, "the strict reverse path filter in chain
       "but relaxes the test for the whole host.")
 CAUSE(REMOTE_TASK_SILENT, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and no reply returns",
       "On {1}: heddle doctor")
+CAUSE(REMOTE_TASK_UNREACHABLE, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and netd's probes to that node are lost in {3}",
+      "On {1}: heddle doctor")
 CAUSE(UFW, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
 CAUSE(UFW_FORWARD, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})",
       "ufw route allow proto {proto} from {6} to {2} port {3}")
@@ -530,7 +532,7 @@ CAUSE(LINK_FORWARDS_NOTHING, "forwarding", COMMAND, "this host does not forward 
 
 CAUSE(TUNNEL_DROPPED, NULL, COMMAND, "this host drops the tunnel's packets{2}{3}, udp port {vxlan}: chain {5} of table {6}{4}", "{1}")
 CAUSE(DROPPED_THERE, NULL, ADVICE, "the other host, {2}, drops {3}: chain {4} of table {5}{6}", "On {2}: {=1}")
-CAUSE(TUNNEL_LOST, NULL, ADVICE, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there",
+CAUSE(TUNNEL_LOST, NULL, ADVICE, "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are lost on the way there{8}",
       "Open UDP port {vxlan} between the two hosts.")
 CAUSE(TUNNEL_OFFLOAD, NULL, COMMAND,
       "{host} is on node {1} ({2}) and answers ping through the tunnel, so UDP port {vxlan} is open, but this packet is lost: the checksum "
@@ -549,7 +551,7 @@ CAUSE(VXLAN_FILTER_OTHER, NULL, ADVICE, "heddle's own VXLAN filter drops the pac
 CAUSE(WIREGUARD_DROPPED, NULL, COMMAND,
       "the network {2} is encrypted, and this host drops WireGuard's packets {3} {4}, UDP port {5}: chain {6} of table {7}{8}", "{1}")
 CAUSE(WIREGUARD_LOST, NULL, ADVICE,
-      "{host} is on node {1} ({2}), and the WireGuard packets of the encrypted network {3} do not reach that node: UDP ports {6} and {7}",
+      "{host} is on node {1} ({2}), and the WireGuard packets of the encrypted network {3} do not reach that node: UDP ports {6} and {7}{8}",
       "On {1}: heddle why {4} {5}:{6}/udp")
 CAUSE(NETD_SILENT_THERE, NULL, ADVICE,
       "{host} is on node {1} ({2}), which answers ping, but its netd does not answer: netd is stopped, or a firewall closes its port",

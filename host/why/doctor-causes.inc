@@ -516,16 +516,20 @@ CAUSE(NODE_MTU, NULL, COMMAND,
       "MTU between the hosts, or create the network with -o com.docker.network.driver.mtu={6}",
       "ip route get {7}")
 CAUSE(TUNNEL_SILENT, NULL, COMMAND,
-      "no packet from containers {1} arrives {2}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
+      "no packet from containers {1} arrives {2} by {3}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
       "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "
       "program uses that port, heddle doctor on that host names the program",
       "nft list ruleset")
 CAUSE(PATH_FAULT, NULL, COMMAND, "{1}", "ip route get {2}")
 NOTE(PATH_FAULT_NOTE, NULL, COMMAND, "{1}", "ip route get {2}")
 CAUSE(TUNNEL_SMALL, NULL, COMMAND,
-      "packets of {3} bytes from containers {1} do not arrive {2}, but small packets do: raise the MTU between the two hosts, or let "
+      "packets of {3} bytes from containers {1} do not arrive {2} by {4}, but small packets do: raise the MTU between the two hosts, or let "
       "fragments pass",
       "ip link show")
+CAUSE(ENCRYPTED_SILENT, NULL, COMMAND,
+      "no packet from containers {1} arrives {2} by {3}: open that port and the next one between the two hosts, and let both hosts' firewalls "
+      "accept the UDP port of VXLAN (4789, or vxlan-port in netd.conf) on heddle-wg0 and heddle-wg1",
+      "nft list ruleset")
 CAUSE(NO_SESSION, NULL, COMMAND,
       "containers of encrypted networks do not reach node {1}: WireGuard has no session with it; open UDP ports 51840 and 51841 "
       "(wireguard-port in netd.conf, and the next one) between the two hosts", "wg show")

@@ -185,6 +185,26 @@ static bool diagnose_path_fault(struct why *w, const char *name)
 			 json_text(node, "ip"));
 }
 
+/* The same for a network.  That the filter holds back plain VXLAN does not stop an encrypted one. */
+static bool diagnose_network_path_fault(struct why *w, const struct tunnel_host *host)
+{
+	AUTO_JSON json_t *check = host->encrypted ? check_path(w, host->node) : NULL;
+
+	return !json_is_true(json_object_get(check, "onlyHeldBack")) &&
+	       diagnose_path_fault(w, host->node);
+}
+
+/* Return the container with the target's address if its node is dead, or NULL. */
+static const struct inventory_item *find_target_on_dead_node(const struct why *w)
+{
+	const struct inventory_item *c;
+
+	inventory_add_remote_containers(w);
+	c = inventory_get_container_by_ip(w, &w->dnat_ip);
+
+	return c && c->node_is_dead ? c : NULL;
+}
+
 bool is_dropped_by_vxlan_filter(const struct trace_drop *d)
 {
 	return d->family == NFPROTO_INET && strcmp(d->table, FILTER_TABLE) == 0;
@@ -197,8 +217,12 @@ static bool diagnose_vxlan_filter(struct why *w)
 	AUTO_FREE char *ways = NULL;
 	struct tunnel_host host;
 
-	if (!d->tunnel || !find_target_node(w, &host))
-		return why_blame(w, CAUSE_VXLAN_FILTER_OTHER, d->chain);
+	if (!d->tunnel || !find_target_node(w, &host)) {
+		const struct inventory_item *c = d->tunnel ? find_target_on_dead_node(w) : NULL;
+
+		return (c && diagnose_path_fault(w, c->node)) ||
+		       why_blame(w, CAUSE_VXLAN_FILTER_OTHER, d->chain);
+	}
 	if (diagnose_path_fault(w, host.node))
 		return true;
 	check = check_path(w, host.node);
@@ -484,6 +508,20 @@ static bool diagnose_checksum_offload(struct why *w, const struct tunnel_host *h
 	       why_blame(w, CAUSE_TUNNEL_OFFLOAD, host->node, cause_arg_ip(&host->ip), uplink);
 }
 
+/* The packet has left this host, and has not arrived on the other. */
+static bool blame_underlay(struct why *w, const struct tunnel_host *host)
+{
+	const uint16_t wireguard = get_wireguard_port(w);
+	AUTO_JSON json_t *check = check_path(w, host->node);
+	const char *route = json_text(check, "route");
+	AUTO_FREE char *by = *route ? xasprintf(" (%s)", route) : NULL;
+
+	return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST, host->node,
+			 cause_arg_ip(&host->ip), host->network, cause_arg_ip(&host->own),
+			 cause_arg_target(&host->ip), cause_arg_int(wireguard),
+			 cause_arg_int(wireguard + 1), by ?: "");
+}
+
 /* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 				  const json_t *response)
@@ -508,18 +546,11 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	}
 	if (explain_local_wireguard_loss(w, host))
 		return true;
-	if (!*seen || strcmp(seen, "nowhere") == 0) {
-		const uint16_t wireguard = get_wireguard_port(w);
-
-		if (!w->packet.tunneled)
-			return diagnose_path_fault(w, host->node) || report_probe_progress(w);
-		if (diagnose_path_fault(w, host->node) || diagnose_checksum_offload(w, host))
-			return true;
-		return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST,
-				 host->node, ip, host->network, cause_arg_ip(&host->own),
-				 cause_arg_target(&host->ip), cause_arg_int(wireguard),
-				 cause_arg_int(wireguard + 1));
-	}
+	if (!*seen || strcmp(seen, "nowhere") == 0)
+		return diagnose_network_path_fault(w, host) ||
+		       (w->packet.tunneled
+				? diagnose_checksum_offload(w, host) || blame_underlay(w, host)
+				: report_probe_progress(w));
 	if (strcmp(seen, "tunnel") == 0)
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
@@ -560,7 +591,7 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 			    .n_namespaces = 1 };
 	const char *const ip = cause_arg_ip(&host->ip);
 
-	if (explain_local_wireguard_loss(w, host) || diagnose_path_fault(w, host->node))
+	if (explain_local_wireguard_loss(w, host) || diagnose_network_path_fault(w, host))
 		return true;
 	if (!host->encrypted && why_send_probe(&p, NULL) == 0 &&
 	    (p.reply == PACKET_ACCEPTED || p.reply == PACKET_REFUSED))
@@ -580,23 +611,20 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host *host)
 {
 	AUTO_JSON json_t *response = NULL;
-	const struct inventory_item *c;
+	const struct inventory_item *c = find_target_on_dead_node(w);
 	const char *dead, *ip;
 	struct why path;
 
-	inventory_add_remote_containers(w);
-	c = inventory_get_container_by_ip(w, &w->dnat_ip);
 	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
 				NULL);
-	dead = c && c->node_is_dead
-		       ? c->node
-		       : json_text(find_json_object_by_member(json_object_get(response, "nodes"),
-							      "state", "dead"),
-				   "name");
+	dead = c ? c->node
+		 : json_text(find_json_object_by_member(json_object_get(response, "nodes"), "state",
+							"dead"),
+			     "name");
 	if (*dead && diagnose_path_to_node(w, dead, true, &path))
 		return why_blame_as(w, path.fix_kind, CAUSE_NODE_CUT_OFF, path.fix,
 				    cause_arg_ip(&w->dnat_ip), path.cause);
-	if (c && c->node_is_dead)
+	if (c)
 		return diagnose_dead_node(w, dead);
 	ip = cause_arg_ip(&w->dnat_ip);
 

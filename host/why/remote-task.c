@@ -26,8 +26,12 @@ bool diagnose_silent_remote_task(struct why *w)
 	json_array_foreach(json_object_get(whole, "tasks"), i, task)
 		json_array_foreach(json_object_get(task, "ips"), k, ip)
 			if (json_is_string(ip) && strcmp(json_string_value(ip), to) == 0)
-				return why_blame(w, CAUSE_REMOTE_TASK_SILENT,
-						 json_text(task, "node"), to);
+				return why_blame(w,
+						 json_object_get(task, "path")
+							 ? CAUSE_REMOTE_TASK_UNREACHABLE
+							 : CAUSE_REMOTE_TASK_SILENT,
+						 json_text(task, "node"), to,
+						 json_text(task, "path"));
 
 	return false;
 }

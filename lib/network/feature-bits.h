@@ -23,6 +23,8 @@ enum member_feature {
 	FEATURE_PORT_ENCRYPTION = 1 << 4,
 	/* Holds more than 4,096 address spaces, and accepts a digest in place of many grants. */
 	FEATURE_LARGE_LEDGER = 1 << 5,
+	/* Probes plain VXLAN, encrypted networks and the hop of their published ports separately. */
+	FEATURE_WAY_PROBES = 1 << 6,
 };
 
 #endif

@@ -142,6 +142,8 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c);
 
 /* Append to @e, which may be NULL, the cause of a dead path to a member, if one is known.  Only while up. */
 void cluster_append_path_fault(const struct cluster *c, struct err *e);
+/* Return 'route "…"' to node @id, or "no route", owned by the caller; NULL in a cluster with a tunnel. */
+char *cluster_describe_path_route(struct cluster *c, const struct node_id *id);
 /* Report whether probes through VXLAN from node @id are lost.  Only while up. */
 void cluster_set_path_vxlan_lost(struct cluster *c, const struct node_id *id, bool is_lost);
 

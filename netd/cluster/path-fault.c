@@ -3,8 +3,8 @@
  * path-fault - name the cause of a dead path to a member, with the interface and the route
  *
  * A path is checked when there is a reason to doubt it: the member is new or suspect, the underlay
- * has changed, VXLAN is lost, or a user asks.  The member is then probed at its advertised address
- * until it answers, so a healthy cluster sends nothing.
+ * has changed, VXLAN is lost or held back, or a user asks.  The member is then probed at its
+ * advertised address until it answers, so a healthy cluster sends nothing.
  *
  * Silence alone is no fault, because the member may be off.  describe_fault() has the cases in which
  * this host has evidence.  Its sentence goes to the log, to errors, and as "fault" of node.list to
@@ -34,6 +34,7 @@
 #define SILENT_AFTER	 5     /* probes; all but the last have had a round's time */
 #define SILENT_RETRY_MS	 3000  /* between the probes after that */
 #define HEARD_MS	 20000 /* how long a message shows that its sender runs */
+#define HELD_BACK_MS	 2000  /* an answer may take a second to admit an interface */
 #define ROUTE_TEXT	 192
 
 struct member_path {
@@ -44,6 +45,7 @@ struct member_path {
 	ms_t probed_at, probe_at; /* the last probe, and the next */
 	ms_t heard_at;		  /* its last message while probes went unanswered; 0: none */
 	ms_t heard_before_probe; /* @heard_at as of the last probe: a node that has just started will answer the next */
+	ms_t held_back_at; /* since when the VXLAN filter has dropped its packets; 0: it does not */
 	char left_by[IFNAMSIZ];	 /* the route's interface at the last answer; "": no answer yet */
 	char other_in[IFNAMSIZ]; /* where that answer arrived, unless on the route */
 	char *fault;		 /* NULL: none */
@@ -192,27 +194,29 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 	return is_heard ? describe_one_way_path(p, to, &route, where) : NULL;
 }
 
-/* As describe_silence(), and say so if the VXLAN filter holds back the member's traffic. */
-static char *describe_silence_and_filter(const struct cluster *c, struct nl *nl,
-					 const struct member_path *p, const struct profile *to)
+/* Say that the VXLAN filter holds back the member's traffic.  @silence: its cause or NULL; taken over */
+static char *describe_held_back_path(const struct cluster *c, struct nl *nl,
+				     const struct member_path *p, const struct profile *to,
+				     char *silence)
 {
-	const char *closed = cluster_find_held_back_interface(c, &p->id);
-	AUTO_FREE char *cause = describe_silence(c, nl, p, to);
+	const struct route_view route = look_up_route(c, nl, p, 0);
+	AUTO_FREE char *cause = silence;
 	char ip[IP_STRLEN];
 
-	if (!closed)
-		return MOVE_PTR(cause);
-	if (!cause) {
-		const struct route_view route = look_up_route(c, nl, p, 0);
-
+	(void)ip_str(&p->remote, ip);
+	if (!cause && p->probes < SILENT_AFTER && *p->other_in)
+		cause = xasprintf("the route to node %s (%s) is \"%s\", but its packets arrive on "
+				  "%s: make both directions use one interface",
+				  to->name, ip, route.text, p->other_in);
+	else if (!cause)
 		cause = xasprintf("the route to node %s (%s) is \"%s\": restore the previous "
-				  "route, or start netd on that node",
-				  to->name, ip_str(&p->remote, ip), route.text);
-	}
+				  "route%s",
+				  to->name, ip, route.text,
+				  p->probes < SILENT_AFTER ? "" : ", or start netd on that node");
 
 	return xasprintf("%s. Unencrypted container traffic is held back until that node answers "
 			 "by %s",
-			 cause, closed);
+			 cause, cluster_find_held_back_interface(c, &p->id));
 }
 
 /* Return the cause and what to do, as one sentence owned by the caller; NULL: none is known. */
@@ -233,8 +237,13 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 	/* This node is about to move to an address that members answer. */
 	if (s->move_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)
 		return NULL;
-	if (p->probes >= SILENT_AFTER)
-		return describe_silence_and_filter(c, nl, p, to);
+	if (p->probes >= SILENT_AFTER) {
+		char *cause = describe_silence(c, nl, p, to);
+
+		return p->held_back_at ? describe_held_back_path(c, nl, p, to, cause) : cause;
+	}
+	if (p->held_back_at && cluster_now_ms(c) - p->held_back_at >= HELD_BACK_MS)
+		return describe_held_back_path(c, nl, p, to, NULL);
 	if (p->is_vxlan_lost && *p->other_in &&
 	    !cluster_is_interface_admitted(c, &p->id, p->other_in))
 		return xasprintf(
@@ -246,9 +255,17 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 	return NULL;
 }
 
-/* Replace the fault by @fault, which may be NULL and is taken over, and log a change. */
-static void set_fault(struct member_path *p, const struct profile *to, char *fault)
+/* Find the fault again, and log a change. */
+static void update_fault(const struct cluster *c, struct nl *nl, struct member_path *p,
+			 const struct profile *to)
 {
+	char *fault;
+
+	if (!cluster_find_held_back_interface(c, &p->id))
+		p->held_back_at = 0;
+	else if (!p->held_back_at)
+		p->held_back_at = cluster_now_ms(c);
+	fault = describe_fault(c, nl, p, to);
 	if (fault && (!p->fault || strcmp(fault, p->fault) != 0))
 		log_warning("%s", fault);
 	else if (!fault && p->fault && !p->is_in_doubt)
@@ -312,6 +329,19 @@ const char *cluster_get_path_fault(const struct cluster *c, const struct member 
 			       is_record_of(c, &c->paths.list[slot], m->profile)
 		       ? c->paths.list[slot].fault
 		       : NULL;
+}
+
+char *cluster_describe_path_route(struct cluster *c, const struct node_id *id)
+{
+	const struct member_path *p = get_path_by_id(c, id);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct route_view route;
+
+	if (!p || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return NULL;
+	route = look_up_route(c, nl, p, 0);
+
+	return *route.ifname ? xasprintf("route \"%s\"", route.text) : xstrdup("no route");
 }
 
 void cluster_append_path_fault(const struct cluster *c, struct err *e)
@@ -390,7 +420,7 @@ static void probe_path(struct cluster *c, struct nl *nl, struct member_path *p,
 	p->probes += p->probes < SILENT_AFTER;
 	p->probe_at = now + (p->probes < SILENT_AFTER ? ROUND_MS : SILENT_RETRY_MS);
 	if (nl)
-		set_fault(p, to, describe_fault(c, nl, p, to));
+		update_fault(c, nl, p, to);
 	p->probed_at = now;
 	p->heard_before_probe = p->heard_at;
 }
@@ -445,7 +475,6 @@ void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
 	const struct members *t = engine_members(c->engine);
 	struct member_path *p = get_path_by_id(c, id);
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const struct profile *to;
 	struct route_view route;
 
 	if (!p || !p->is_in_doubt)
@@ -463,10 +492,9 @@ void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
 	p->probes = 0;
 	p->heard_at = p->heard_before_probe = 0;
 	/* The way in can change without an event on this host, as after an ARP request. */
-	p->is_in_doubt = p->is_vxlan_lost;
-	p->probe_at = now + SILENT_RETRY_MS;
-	to = members_at(t, members_find(t, id))->profile;
-	set_fault(p, to, describe_fault(c, nl, p, to));
+	p->is_in_doubt = p->is_vxlan_lost || cluster_find_held_back_interface(c, id);
+	update_fault(c, nl, p, members_at(t, members_find(t, id))->profile);
+	p->probe_at = now + (p->held_back_at && !p->fault ? ROUND_MS : SILENT_RETRY_MS);
 }
 
 /* ---- path.check ------------------------------------------------------------ */
@@ -475,19 +503,25 @@ json_t *cluster_path_check_json(struct cluster *c, const struct member *m)
 {
 	const struct members *t = engine_members(c->engine);
 	const struct member_path *one = m ? get_path_by_id(c, &m->profile->id) : NULL;
+	AUTO_FREE char *route = m ? cluster_describe_path_route(c, &m->profile->id) : NULL;
 	json_t *o = json_object();
 	bool is_pending = false;
 
 	if (one && *one->left_by)
 		json_object_update_new(o, json_pack("{s:s, s:s}", "out", one->left_by, "in",
 						    *one->other_in ? one->other_in : one->left_by));
+	if (one)
+		json_object_update_new(o,
+				       json_pack("{s:s*, s:b}", "route", route, "onlyHeldBack",
+						 one->held_back_at && one->probes < SILENT_AFTER));
 	for (uint32_t i = 0; i < members_slot_count(t); i++) {
 		const struct member *other = members_at(t, i);
 		const struct member_path *p = get_path(c, i);
 
 		if (p && (m ? other == m : other->state <= MEMBER_SUSPECT))
 			is_pending |= p->is_in_doubt && p->probes < SILENT_AFTER &&
-				      (p->probes > 0 || !p->is_vxlan_lost);
+				      (p->probes > 0 ||
+				       (p->held_back_at ? !p->fault : !p->is_vxlan_lost));
 	}
 	json_object_set_new(o, "pending", json_boolean(is_pending));
 

@@ -174,7 +174,8 @@ static void print_remote_endpoint_dns(struct zone_output *text, const struct nod
 		 cluster_node_name(nets->c, owner, node));
 	if (rows_row_is_current(cluster_gossip_rows(nets->c), &text->n->id, owner, row))
 		print_endpoint_dns_records(text, &info, entry,
-					   networks_is_node_unreachable(nets, owner)
+					   networks_find_dead_way(nets, owner, &text->n->id,
+								  false) >= 0
 						   ? HOST_UNREACHABLE
 						   : HOST_REACHABLE);
 	else if (!is_node_given_up(nets->c, owner))

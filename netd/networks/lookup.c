@@ -7,6 +7,7 @@
 
 #include "lib/kernel/nl.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 #include "lib/kernel/link.h"
 #include "netd/cluster/member-features.h"
 #include "netd/model/network-change.h"
@@ -228,13 +229,29 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 
 /* ---- members and containers ---------------------------------------------------------- */
 
-bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node)
+int networks_find_dead_way(const struct networks *nets, const struct node_id *node,
+			   const struct network_id *network, bool by_port)
 {
-	for (size_t i = 0; i < nets->n_unreachable; i++)
-		if (node_id_equal(&nets->unreachable[i], node))
-			return true;
+	const uint8_t dead = unreachable_get_ways(&nets->unreachable, node);
+	const struct cluster_network *n = dead ? networks_find_by_id(nets, network) : NULL;
 
-	return false;
+	if (n && dead & 1 << network_get_way(n))
+		return (int)network_get_way(n);
+
+	return n && by_port && network_has_wireguard(n) && dead & 1 << WAY_PORTS ? WAY_PORTS : -1;
+}
+
+char *networks_describe_way(const struct networks *nets, const struct node_id *node,
+			    enum tunnel_way way)
+{
+	static const char *const names[WAYS] = { "VXLAN", "WireGuard of encrypted networks",
+						 "WireGuard of published ports" };
+	const struct config *config = &nets->d->config;
+	AUTO_FREE char *route = cluster_describe_path_route(nets->c, node);
+
+	return xasprintf("%s (UDP port %u%s%s)", names[way],
+			 way == WAY_VXLAN ? config->vxlan_port : config->wireguard_port,
+			 route ? ", " : "", route ?: "");
 }
 
 bool row_marks_node_in_network(const struct cluster_network *n, const struct row *row)

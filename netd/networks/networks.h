@@ -150,8 +150,26 @@ bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *ke
 /* Whether a local container got no default route, as its network was internal.  @key: its row key */
 bool networks_is_endpoint_routeless(const struct networks *nets, const uint8_t *key);
 
-/* Whether even small probes fail in the tunnel to or from a live node.  Survives a restart of netd. */
-bool networks_is_node_unreachable(const struct networks *nets, const struct node_id *node);
+/* The ways between two nodes that are probed separately.  Their bits are stored. */
+enum tunnel_way {
+	WAY_VXLAN,     /* plain networks; in a cluster with a tunnel, all networks */
+	WAY_ENCRYPTED, /* encrypted networks */
+	WAY_PORTS,     /* the routing mesh inside WireGuard */
+	WAYS
+};
+
+/**
+ * networks_find_dead_way() - find a way to a live node's containers on which even small probes fail
+ * @by_port:	a port that is published on all hosts also leads to them
+ *
+ * The verdict survives a restart of netd.  Return: an enum tunnel_way; -1 if there is none.
+ */
+int networks_find_dead_way(const struct networks *nets, const struct node_id *node,
+			   const struct network_id *network, bool by_port);
+
+/* Name a way to @node with its UDP port, route and interface, for messages.  The caller frees it. */
+char *networks_describe_way(const struct networks *nets, const struct node_id *node,
+			    enum tunnel_way way);
 
 /**
  * networks_set_port_encryption() - set whether published ports need WireGuard sessions with all nodes
@@ -169,7 +187,7 @@ struct networks_watcher {
 	void (*local_state)(void *ctx,
 			    const struct network_id *id); /* networks_local_state() has changed */
 	void (*vtep)(void *ctx); /* this node's address on the underlay is set */
-	/* networks_is_node_unreachable() has changed. */
+	/* networks_find_dead_way() has changed. */
 	void (*reachability)(void *ctx, const struct node_id *node);
 	/* The nodes for lb_set_encrypted_peers() were loaded, or have changed. */
 	void (*encrypted_peers)(void *ctx, const struct node_id *ids, size_t n);

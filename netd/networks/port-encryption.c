@@ -7,11 +7,15 @@
  * publishes its keys, or why it has none, in a row of the cluster-wide network:
  *
  *	key: "wireguard"	value: the number of keys, in one byte; then each as struct
- *				published_key, the newest first, or without keys the error as text
+ *				published_key, the newest first, and the byte ROW_ENCRYPT_ALL if
+ *				that is set; or without keys the error as text
  *
- * A node switches to WireGuard towards a peer once it has that row and a session has worked, so an
- * upgrade takes no port down.  It switches back only if the peer's signed profile shows a downgrade:
- * whoever can block WireGuard must not get plain text by that.  The peers are stored first:
+ * A node switches to WireGuard towards a peer once probes have crossed that hop in both directions
+ * (tunnel-probe.c), so a firewall takes no working port down.  A session is enough if the peer sends
+ * no such probes, or either node has "encrypt = all".
+ *
+ * It switches back only if the peer's signed profile shows a downgrade: whoever can block WireGuard
+ * must not get plain text by that.  The peers are stored first:
  *
  *	STORE_CLUSTER, "encrypted-port-peers": their IDs, concatenated
  */
@@ -24,6 +28,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/network/feature-bits.h"
+#include "netd/loop/timer.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/networks/private.h"
 #include "netd/node/lmdb-store.h"
@@ -32,8 +37,9 @@
 #define LOG_AREA "networks"
 #include "netd/loop/log.h"
 
-#define ROW_KEY	    "wireguard"
-#define ROW_KEY_LEN (sizeof(ROW_KEY) - 1)
+#define ROW_KEY		"wireguard"
+#define ROW_KEY_LEN	(sizeof(ROW_KEY) - 1)
+#define ROW_ENCRYPT_ALL 1
 
 static const char key_peers[] = "encrypted-port-peers";
 static const struct network_id cluster_wide;
@@ -65,6 +71,7 @@ static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALU
 	struct published_key *to = (struct published_key *)(ret + 1);
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
 	const size_t n = error_len > 0 ? 0 : wireguard_get_public_keys(nets->wireguard, keys);
+	size_t len;
 
 	ret[0] = (uint8_t)n;
 	memcpy(ret + 1, nets->ports.error.msg, error_len);
@@ -74,8 +81,11 @@ static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALU
 						.slot = keys[i].slot };
 		memcpy(to[i].key, keys[i].key, WG_KEY_LEN);
 	}
+	len = 1 + error_len + n * sizeof(*to);
+	if (n > 0 && nets->d->config.encrypt_all)
+		ret[len++] = ROW_ENCRYPT_ALL;
 
-	return (uint16_t)(1 + error_len + n * sizeof(*to));
+	return (uint16_t)len;
 }
 
 void port_encryption_publish_keys(struct networks *nets)
@@ -143,13 +153,24 @@ size_t port_encryption_get_peer_keys(const struct networks *nets, const struct m
 
 /* ---- the peers that have switched ---------------------------------------------- */
 
-static bool has_switched(const struct port_encryption *p, const struct node_id *id)
+bool port_encryption_has_switched(const struct networks *nets, const struct node_id *id)
 {
-	for (size_t i = 0; i < p->n_peers; i++)
-		if (node_id_equal(&p->peers[i], id))
+	for (size_t i = 0; i < nets->ports.n_peers; i++)
+		if (node_id_equal(&nets->ports.peers[i], id))
 			return true;
 
 	return false;
+}
+
+/* Whether the pair switches without a probe.  @m must have keys. */
+static bool is_session_enough(const struct networks *nets, const struct member *m)
+{
+	const struct row *row = find_key_row(nets, &m->profile->id);
+	const uint8_t *value = row_content(row).value;
+	const size_t end = 1 + value[0] * sizeof(struct published_key);
+
+	return nets->d->config.encrypt_all || !(m->profile->features & FEATURE_WAY_PROBES) ||
+	       (row->value_len > end && value[end] & ROW_ENCRYPT_ALL);
 }
 
 static bool has_session(const struct networks *nets, const struct member *m)
@@ -208,36 +229,61 @@ static bool remove_stale_peers(struct networks *nets)
 	return p->n_peers < before;
 }
 
-void port_encryption_update_peers(void *ctx)
+void port_encryption_switch_peer(struct networks *nets, const struct node_id *id)
 {
-	struct networks *nets = ctx;
 	struct port_encryption *p = &nets->ports;
-	const struct members *all;
-	bool has_changed;
+	char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
-	if (!nets->up)
+	if (port_encryption_has_switched(nets, id))
 		return;
-	has_changed = remove_stale_peers(nets);
-	all = engine_members(cluster_gossip_engine(nets->c));
-	for (uint32_t i = 0; p->has_device && i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	p->peers = xreallocarray(p->peers, p->n_peers + 1, sizeof(*p->peers));
+	p->peers[p->n_peers++] = *id;
+	p->is_unsaved = true;
+	log_info("published ports of encrypted networks now use WireGuard with node %s",
+		 cluster_node_name(nets->c, id, name));
+}
 
-		if (!m->profile || has_switched(p, &m->profile->id) || !has_session(nets, m))
-			continue;
-		p->peers = xreallocarray(p->peers, p->n_peers + 1, sizeof(*p->peers));
-		p->peers[p->n_peers++] = m->profile->id;
-		has_changed = true;
-		log_info("published ports of encrypted networks now use WireGuard with node %s",
-			 m->profile->name);
-	}
-	if (!has_changed)
+void port_encryption_save_peers(struct networks *nets)
+{
+	struct port_encryption *p = &nets->ports;
+
+	if (!p->is_unsaved)
 		return;
+	p->is_unsaved = false;
 	/* A full disk must not prevent the switch, and gets the change later. */
 	(void)store_put(nets->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers),
 			p->n_peers > 0 ? p->peers : NULL, p->n_peers * sizeof(*p->peers),
 			STORE_LAZY, NULL);
 	(void)store_flush(nets->d->store, NULL);
 	notify_watcher_peers_changed(nets);
+}
+
+void port_encryption_update_peers(void *ctx)
+{
+	struct networks *nets = ctx;
+	struct port_encryption *p = &nets->ports;
+	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
+	const struct members *all;
+
+	if (!nets->up)
+		return;
+	p->is_unsaved |= remove_stale_peers(nets);
+	all = engine_members(cluster_gossip_engine(nets->c));
+	for (uint32_t i = 0; p->has_device && i < members_slot_count(all); i++) {
+		const struct member *m = members_at(all, i);
+
+		if (!m->profile || cluster_is_local_node(nets->c, &m->profile->id) ||
+		    port_encryption_has_switched(nets, &m->profile->id) ||
+		    port_encryption_get_peer_keys(nets, m, keys) == 0)
+			continue;
+		if (is_session_enough(nets, m) && has_session(nets, m))
+			port_encryption_switch_peer(nets, &m->profile->id);
+		else if (m->state <= MEMBER_SUSPECT && !ev_is_active(&p->probe))
+			timer_restart(nets->d->loop, &p->probe, 0);
+	}
+	port_encryption_save_peers(nets);
+	/* A reload may have changed "encrypt". */
+	port_encryption_publish_keys(nets);
 }
 
 /* ---- status -------------------------------------------------------------------- */
@@ -256,11 +302,14 @@ static bool is_vxlan_output_blocked(const struct networks *nets, const struct me
 	return fd >= 0 && sendto(fd, "", 0, 0, (struct sockaddr *)&to, len) < 0 && errno == EPERM;
 }
 
+#define ACCEPT_VXLAN "accept UDP port %u on " TUNNEL_DEVICE_PREFIX "0 and " TUNNEL_DEVICE_PREFIX "1"
+
 /* Say what @m or this node lacks; the caller frees it.  @ret_pending: a moment may be enough */
 static char *describe_fault(const struct networks *nets, const struct member *m, bool *ret_pending)
 {
 	const struct row *row = find_key_row(nets, &m->profile->id);
-	const unsigned int port = nets->d->config.wireguard_port;
+	const unsigned int port = nets->d->config.wireguard_port,
+			   vxlan = nets->d->config.vxlan_port;
 
 	*ret_pending = false;
 	if (!can_encrypt_ports(m))
@@ -271,12 +320,19 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 	if (row && row->value_len > 1 && row_content(row).value[0] == 0)
 		return xasprintf("that node reports \"%.*s\"", row->value_len - 1,
 				 row_content(row).value + 1);
-	if (has_switched(&nets->ports, &m->profile->id) && has_session(nets, m))
+	if (has_session(nets, m) && is_vxlan_output_blocked(nets, m))
 		return xasprintf(
-			"this host's firewall drops outgoing IPv6 inside WireGuard: accept "
-			"UDP port %u on " TUNNEL_DEVICE_PREFIX "0 and " TUNNEL_DEVICE_PREFIX
-			"1 in its output chain",
-			(unsigned int)nets->d->config.vxlan_port);
+			"this host's firewall drops outgoing IPv6 inside WireGuard: " ACCEPT_VXLAN
+			" in its output chain",
+			vxlan);
+	if (has_session(nets, m)) {
+		AUTO_FREE char *way = networks_describe_way(nets, &m->profile->id, WAY_PORTS);
+
+		*ret_pending = !port_encryption_has_switched(nets, &m->profile->id);
+		return xasprintf("probes do not cross %s after its handshake: " ACCEPT_VXLAN
+				 " in both hosts' firewalls, and keep UDP ports %u and %u open",
+				 way, vxlan, port, port + 1);
+	}
 	*ret_pending = true;
 	if (!row)
 		return xstrdup("that node has not published a WireGuard key yet: run heddle doctor "
@@ -288,34 +344,22 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 		port, port + 1);
 }
 
-json_t *port_encryption_faults_json(const struct networks *nets)
+json_t *port_encryption_fault_json(const struct networks *nets, const struct member *m,
+				   bool is_lost)
 {
-	const struct members *all = engine_members(cluster_gossip_engine(nets->c));
-	json_t *list = nets->ports.is_wanted ? json_array() : NULL;
+	const bool dropped = port_encryption_has_switched(nets, &m->profile->id);
+	AUTO_FREE char *why = NULL, *message = NULL;
+	char id[NODE_ID_TEXT];
+	bool pending;
 
-	for (uint32_t i = 0; list && i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
-		AUTO_FREE char *why = NULL, *message = NULL;
-		char id[NODE_ID_TEXT];
-		bool dropped, pending;
+	if (dropped && !is_lost && has_session(nets, m) && !is_vxlan_output_blocked(nets, m))
+		return NULL;
+	why = describe_fault(nets, m, &pending);
+	message = xasprintf("traffic for published ports of encrypted networks is %s between this "
+			    "host and node %s: %s",
+			    dropped ? "dropped" : "unencrypted", m->profile->name, why);
 
-		if (!m->profile || m->state > MEMBER_SUSPECT ||
-		    cluster_is_local_node(nets->c, &m->profile->id))
-			continue;
-		dropped = has_switched(&nets->ports, &m->profile->id);
-		if (dropped && has_session(nets, m) && !is_vxlan_output_blocked(nets, m))
-			continue;
-		why = describe_fault(nets, m, &pending);
-		message =
-			xasprintf("traffic for published ports of encrypted networks is %s between "
-				  "this host and node %s: %s",
-				  dropped ? "dropped" : "unencrypted", m->profile->name, why);
-		(void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:b, s:o}", "id",
-							    node_id_text(&m->profile->id, id),
-							    "name", m->profile->name, "dropped",
-							    dropped, "pending", pending, "message",
-							    escape_to_json_string(message)));
-	}
-
-	return list;
+	return json_pack("{s:s, s:s, s:b, s:b, s:o}", "id", node_id_text(&m->profile->id, id),
+			 "name", m->profile->name, "dropped", dropped, "pending", pending,
+			 "message", escape_to_json_string(message));
 }

@@ -228,6 +228,22 @@ uint32_t plane_network_mtu(const struct plane *p, const struct network_id *id)
 	return net ? net->mtu : 0;
 }
 
+int plane_get_vxlan_index(const struct plane *p, const struct network_id *id)
+{
+	const struct plane_net *net = plane_find_served_network(p, id);
+
+	return net ? net->dev.vxlan : 0;
+}
+
+const struct network_id *plane_find_network_by_bridge(const struct plane *p, int index)
+{
+	for (const struct plane_net *n = p->nets; n; n = n->next)
+		if (n->served && n->dev.bridge == index)
+			return &n->conf.id;
+
+	return NULL;
+}
+
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)

@@ -242,6 +242,10 @@ const char *plane_get_encrypted_bridge(const struct plane *p, size_t i);
 
 /* The MTU towards other nodes, or 0 if the network is not served. */
 uint32_t plane_network_mtu(const struct plane *p, const struct network_id *id);
+/* The ifindex of the network's VXLAN device, or 0 if the network is not served. */
+int plane_get_vxlan_index(const struct plane *p, const struct network_id *id);
+/* The ID of the served network whose bridge has the ifindex @index, borrowed; or NULL. */
+const struct network_id *plane_find_network_by_bridge(const struct plane *p, int index);
 
 /**
  * plane_flush_to_kernel() - send pending changes to the kernel now

@@ -415,6 +415,14 @@ static void count_encrypting_service(struct service *s, bool encrypts)
 	s->encrypts = encrypts;
 }
 
+int task_find_dead_way(const struct task *t)
+{
+	const struct service *s = t->service;
+
+	return networks_find_dead_way(s->svcs->nets, &t->node, &s->def.network,
+				      service_has_mesh_port(s));
+}
+
 static struct lb_task make_ranked_backend(const struct task *t)
 {
 	const struct cluster *c = t->service->svcs->c;
@@ -423,7 +431,7 @@ static struct lb_task make_ranked_backend(const struct task *t)
 		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
 		.suspect = is_node_held_down(t->service->svcs, &t->node) ||
-			   networks_is_node_unreachable(t->service->svcs->nets, &t->node),
+			   task_find_dead_way(t) >= 0,
 		.dead = !task_node_is_live(t),
 	};
 	struct lb_task ret = { .node = t->node };

@@ -26,6 +26,8 @@ static json_t *service_task_to_json(const struct task *t)
 	const struct endpoint_info *own = NULL;
 	struct endpoint_info info = { .n_names = 0 };
 	const struct row *row;
+	const int dead = task_find_dead_way(t);
+	AUTO_FREE char *path = NULL;
 
 	/* A local container has no row yet right after netd has started. */
 	if (cluster_is_local_node(c, &t->node))
@@ -37,13 +39,16 @@ static json_t *service_task_to_json(const struct task *t)
 		info = *own;
 	else if (row)
 		(void)endpoint_decode_row(row, &info);
+	if (dead >= 0)
+		path = networks_describe_way(t->service->svcs->nets, &t->node,
+					     (enum tunnel_way)dead);
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b}", "container",
+	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b, s:s*}", "container",
 			 endpoint_get_id(&info), "name", info.names[0], "ifname", info.ifname,
 			 "node", cluster_find_member(c, &t->node)->profile->name, "ips",
 			 ip_list_json(t->ips, NETWORK_DEF_SUBNETS), "draining", t->draining,
-			 "health", task_health_status_name(t), "unreachable",
-			 networks_is_node_unreachable(t->service->svcs->nets, &t->node));
+			 "health", task_health_status_name(t), "unreachable", dead >= 0, "path",
+			 path);
 }
 
 /* Describe the service's name and ports that another service, container or process has. */

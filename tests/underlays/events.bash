@@ -122,6 +122,15 @@ event_wg_quick_for_a_while() {
 	on_host b ip link delete wg0
 }
 
+why_names_vpn() { [[ $(heddle b why c1 "$(container_address a c1 4):80") == *'node a'*'dev wg0 table 51820"'*'held back'* ]]; }
+
+event_wg_quick_until_named() {
+	event_wg_quick
+	wait_for sees b a dead
+	check filter why_names_vpn
+	on_host b ip link delete wg0
+}
+
 # ---- laptops, and other hosts with two ways to a member -------------------------
 
 wifi_connects() { does b 'ip address add 10.99.0.22/24 dev wlan0 metric 600; ip route add default via 10.99.0.254 dev wlan0 metric 600'; }
@@ -131,6 +140,18 @@ event_undock() {
 	on_underlay ip link set b-eth0 down
 	on_host b ip address flush dev eth0
 	OWN[b]=10.99.0.22
+}
+
+status_names_cable() {
+	[[ $(heddle b cluster status) == *'"2001:db8::/64 dev eth0", but its packets arrive on wlan0'*'held back until that node answers by eth0'* ]]
+}
+
+# b sends by the cable, and a's answers still arrive by Wi-Fi.  So gossip works, while the filter holds back b's VXLAN.
+event_cable_beside_wifi() {
+	wait_for admits b a wlan0
+	cable b eth0 lan '2001:db8::22/64 metric 100'
+	check filter status_names_cable
+	on_host b ip link delete eth0
 }
 
 event_undock_and_dock() {

@@ -196,6 +196,14 @@ ipv6_lan() {
 hosts_v6() { ipv6_lan 0; }
 hosts_v6_privacy() { ipv6_lan 2; }
 
+# A LAN with global addresses, to which b is connected by Wi-Fi.
+hosts_v6_public() {
+	machines a b
+	OWN=([a]=2001:db8::1 [b]=2001:db8::2)
+	cable a eth0 lan "${OWN[a]}/64"
+	cable b wlan0 lan "${OWN[b]}/64 metric 600"
+}
+
 # a and c share a LAN.  b is elsewhere, and has a VPN to a only.
 hosts_hub() {
 	machines a b c

@@ -100,7 +100,7 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 
 /* The routing mesh's bridge. */
 #define MESH_BRIDGE RULESET_MESH
-/* Its VXLAN devices, named after the IDs in routing-mesh.c. */
+/* Its VXLAN devices, named after the IDs in netd/model/mesh-devices.h. */
 #define MESH_VXLAN	     "hv-6d6573680000"
 #define MESH_ENCRYPTED_VXLAN "hv-6d6573682d77"
 /* An SNAT source that no host owns (ruleset.c). */

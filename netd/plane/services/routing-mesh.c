@@ -30,6 +30,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
+#include "netd/model/mesh-devices.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/plane/services/private.h"
 #include "netd/plane/plane.h"
@@ -45,11 +46,6 @@
 /* Of both tables' routes.  strongSwan takes its source address from the best route of any table. */
 #define MESH_METRIC 0x7fffffff
 
-/* Its bridge is MESH_BRIDGE. */
-static const struct network_id mesh_id = { .b = "mesh" };
-/* The second VXLAN device, whose VNI is MESH_VNI + 1. */
-static const struct network_id encrypted_mesh_id = { .b = "mesh-wg" };
-
 /* The same on every node. The next hop's MAC is rewritten at egress (ruleset.c). */
 static const struct ip_addr mesh_own[] = {
 	{ AF_INET, { 169, 254, 77, 2 } },
@@ -60,19 +56,6 @@ static const struct ip_addr mesh_hop[] = {
 	{ AF_INET6, { 0xfd, 0x53, 0x68, 0x65, 0x64, 0x64, 0x6c, 0x65, 0, 0x77, [15] = 1 } },
 };
 static const uint8_t mesh_hop_mac[6] = { 0x02, 0, 0, 0, 0, 0x77 };
-
-/* The bridge's MAC. The VXLAN device's differs only in the first byte. */
-static void derive_mesh_mac(const struct node_id *id, uint8_t ret[6])
-{
-	ret[0] = 0x06;
-	memcpy(ret + 1, id->b, 5);
-}
-
-static void derive_encrypted_mesh_mac(const struct node_id *id, uint8_t ret[6])
-{
-	derive_mesh_mac(id, ret);
-	ret[0] = 0x0e;
-}
 
 /* ---- nodes ------------------------------------------------------------------------------ */
 

@@ -14,6 +14,9 @@ teardown() { hosts_teardown; }
 tunnel() { netd_ask "$1" tunnel.list | jq -r --arg n "$2" '.tunnels[] | select(.name == $n) | "\(.to) \(.from)"'; }
 tunnel_is() { [[ $(tunnel "$1" "$2") == "$3 $4" ]]; }
 
+# have_passed SECONDS SINCE: alarms are held back until a tunnel has been known for 17.5 s
+have_passed() { ((SECONDS - $2 > $1)); }
+
 # shut HOST [MATCH]: drop incoming VXLAN
 shut() {
 	on_host "$1" nft -f - <<-END
@@ -50,6 +53,73 @@ shut() {
 	netd_log a | grep -q 'node b carry packets again'
 }
 
+# ways HOST: a line "WAY TO FROM" for each way to the only other node
+ways() { netd_ask "$1" tunnel.list | jq -r '.tunnels[].ways[] | "\(.way) \(.to) \(.from)"'; }
+avoided() { netd_ask a service.inspect "{\"name\": \"$1\"}" | jq -r '.tasks[] | select(.unreachable).node'; }
+task_count() { in_container a "$1" getent ahostsv4 "tasks.$1" | grep -c STREAM; }
+prints() { [[ $("${@:2}") == "$1" ]]; }
+
+# both_kinds: the networks open and vault, each with a service of its name, and a task of that name on a and b
+both_kinds() {
+	local network host
+	heddle a network create --scope swarm open
+	heddle a network create --scope swarm -o encrypted vault
+	for network in open vault; do
+		network_everywhere "$network" a b
+		heddle a service create --network "$network" "$network"
+		for host in a b; do container_attach "$host" "$network" --resolv-conf --network "$network" --alias "$network"; done
+	done
+}
+
+@test "plain and encrypted networks each have their own verdict, also after a restart of netd" {
+	local route='route "10.99.0.0/24 dev eth0"'
+	cluster_start a b
+	both_kinds
+	wait_for prints $'vxlan ok ok\nencrypted ok ok' ways a
+
+	shut a 'iifname eth0'
+	wait_for prints b avoided open
+	prints $'vxlan unknown none\nencrypted ok ok' ways a
+	prints '' avoided vault
+	wait_for prints 1 task_count open
+	prints 2 task_count vault
+	tunnel_is a b unknown none
+	[[ $(netd_metric a heddle_netd_tunnels) == 1 && $(netd_metric a heddle_netd_tunnels_broken) == 1 ]]
+	run heddle a cluster status
+	[[ $output == *"at node b arrives here by VXLAN (UDP port 4789, $route)"* && $output != *WireGuard* ]]
+	netd_stop a
+	netd_start a
+	wait_for prints b avoided open
+	prints '' avoided vault
+
+	on_host a nft 'flush chain inet shut input; add rule inet shut input udp dport 51840-51841 drop'
+	wait_for prints b avoided vault
+	wait_for prints $'vxlan ok ok\nencrypted unknown none' ways a
+	prints '' avoided open
+	run heddle a doctor
+	[[ $status -ne 0 && $output == *"arrives here by WireGuard of encrypted networks (UDP port 51840, $route)"* && $output != *'by VXLAN'* ]]
+	on_host a nft delete table inet shut
+	wait_for prints '' avoided vault
+}
+
+# bats test_tags=slow
+@test "a node of 2.3.0 probes one kind of network, and its silence on the other is no fault" {
+	local BEFORE
+	build_before 2.3.0
+	host_start a b
+	cluster_found a
+	NETD=$BEFORE cluster_join b a
+	settle a b
+	both_kinds
+	wait_for have_passed 25 "$SECONDS"
+	tunnel_is a b ok ok
+	tunnel_is b a ok ok
+	[[ $(ways a | wc -l) == 1 && $(netd_log a; netd_log b) != *'is faulty'* ]]
+	shut a
+	wait_for tunnel_is a b unknown none
+	wait_for tunnel_is b a none ok
+}
+
 @test "a path that passes only small packets is reported, with their size" {
 	cluster_start a b
 	shut b 'udp length > 1000'
@@ -72,10 +142,7 @@ shut() {
 	container_attach a one --network web
 	container_attach b two --network web
 	wait_for tunnel_is a b ok ok
-	# Alarms are held back until a tunnel has been known for 17.5 s.
-	local known=$SECONDS
-	is_known_long_enough() { ((SECONDS - known > 18)); }
-	wait_for is_known_long_enough
+	wait_for have_passed 18 "$SECONDS"
 	netd_stop b
 	netd_start b
 	# b knows that its probes arrive only after a has received one of them and has sent its own.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Hosts with several interfaces, VPNs and changing addresses: seven rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
+# Hosts with several interfaces, VPNs and changing addresses: some rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
 #
 # covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
 # covers: netd/plane/admitted-paths.c netd/model/admitted-path.h
@@ -21,6 +21,10 @@ teardown() { hosts_teardown; }
 
 @test "a link that has never answered carries the overlay only where trusted-interfaces names it" {
 	scenario links-unanswered
+}
+
+@test "status names an interface that the filter holds back, although the member answers" {
+	scenario two-interfaces-public-lan
 }
 
 # bats test_tags=slow

@@ -3,9 +3,9 @@
 #
 # The published ports of services on encrypted networks: what crosses the wire between the client's host and the task's.
 #
-# covers: netd/networks/port-encryption.c netd/plane/services/routing-mesh.c
+# covers: netd/networks/port-encryption.c netd/plane/services/routing-mesh.c netd/model/mesh-devices.h netd/plane/port-hop-echo.*
 
-# shellcheck disable=SC2154 # bats and tests/lib set variables
+# shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 load ../../lib/cluster
 
 setup() { hosts_setup; }
@@ -42,7 +42,6 @@ has_sent_or_failed() { [[ $("${@:3}" ss -Htn state established "$1" = "$2" | awk
 # task NETWORK SERVICE: a container on host b
 task() {
 	container_attach b "$2-task" --network "$1" --alias "$2"
-	# shellcheck disable=SC2016 # for socat's shell
 	container_serve b "$2-task" 'SYSTEM:echo $SOCAT_PEERADDR; exec cat' 6
 }
 
@@ -111,6 +110,97 @@ task() {
 	echoes last TCP:127.0.0.1:8081 on_host a
 	wait_for captured last
 	not captured secret
+}
+
+# hop_blocked HOST: an ordinary input chain, which opens VXLAN's port on the LAN only
+hop_blocked() {
+	on_host "$1" nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+		flush chain inet wall in; add rule inet wall in iifname != eth0 udp dport 4789 drop'
+}
+
+# hop_opened HOST: as the messages say
+hop_opened() { on_host "$1" nft 'insert rule inet wall in iifname { heddle-wg0, heddle-wg1 } udp dport 4789 accept'; }
+
+# hop_finding HOST SEVERITY TEXT
+hop_finding() {
+	heddle "$1" doctor --json | jq_true --arg severity "$2" --arg text "$3" 'any(.severity == $severity and (.finding | contains($text)))'
+}
+HOP_LOST='probes do not cross WireGuard of published ports (UDP port 51840, route "10.99.0.0/24 dev eth0") after its handshake: accept UDP port 4789 on heddle-wg0 and heddle-wg1'
+
+# publish_vault: port 8080 leads to a task on b, and a has no container in its network
+publish_vault() {
+	heddle a network create --scope swarm -o encrypted vault
+	network_everywhere vault a b
+	task vault shop
+	heddle a service create --network vault -p 8080:80 shop
+}
+
+@test "a pair switches only after a probe has crossed the hop, and never switches back" {
+	local port=TCP:127.0.0.1:8080
+	cluster_start a b
+	hop_blocked b
+	publish_vault
+	wait_for hop_finding a note "unencrypted between this host and node b: $HOP_LOST"
+	wait_for hop_finding b note "unencrypted between this host and node a: $HOP_LOST"
+	wait_for echoes early "$port" on_host a
+
+	hop_opened b
+	wait_for has_switched a
+	wait_for has_switched b
+	capture_start
+	echoes secret "$port" on_host a
+
+	hop_blocked b
+	wait_for hop_finding a error "dropped between this host and node b: $HOP_LOST"
+	status_says 'none arrive there'
+	not echoes secret "$port" on_host a
+	why_names_hop() { [[ $(heddle a why "$(host_ip a):8080") == *'lost in WireGuard of published ports (UDP port 51840'*'On b: heddle doctor'* ]]; }
+	wait_for why_names_hop
+	hop_finding b error "dropped between this host and node a: $HOP_LOST"
+	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
+	wait_for captured last
+	not captured secret
+}
+
+@test "with encrypt = all on one node, both switch after the handshake, and a dead hop is an error" {
+	host_start a b
+	cluster_found a
+	netd_configure b 'encrypt = all'
+	cluster_join b a
+	settle a b
+	hop_blocked b
+	publish_vault
+	wait_for hop_finding a error "dropped between this host and node b: $HOP_LOST"
+	wait_for hop_finding b error "dropped between this host and node a: $HOP_LOST"
+	not echoes secret TCP:127.0.0.1:8080 on_host a
+	hop_opened b
+	wait_for echoes secret TCP:127.0.0.1:8080 on_host a
+	wait_for has_switched a
+}
+
+# bats test_tags=slow
+@test "towards a node of 2.3.0 the handshake is enough, and a dead hop is an error" {
+	local BEFORE
+	hop_is() { netd_ask a tunnel.list | jq_true --arg state "$1" '.tunnels[0].ways[0] | .way == "ports" and .from == $state'; }
+	build_before 2.3.0
+	host_start a b
+	cluster_found a
+	NETD=$BEFORE cluster_join b a
+	settle a b
+	hop_blocked b
+	publish_vault
+	wait_for hop_finding a error "dropped between this host and node b: $HOP_LOST"
+	not echoes secret TCP:127.0.0.1:8080 on_host a
+	hop_opened b
+	wait_for hop_is ok
+	has_switched a
+	echoes secret TCP:127.0.0.1:8080 on_host a
+
+	# A host that answers no solicitation proves nothing.
+	on_host b nft 'add rule inet wall in iifname "hb-*" meta l4proto icmpv6 drop'
+	wait_for hop_is unknown
+	has_switched a
+	echoes secret TCP:127.0.0.1:8080 on_host a
 }
 
 @test "an open connection sends no plain text after its service is removed" {

@@ -6,7 +6,7 @@
 # The old release creates a plain and an encrypted network, a service with a published port and a health check, a valid and a revoked
 # token, and rotates the key.  After each switch of a node, every node must list what was stored, and every container reach the others.
 # Nodes of both releases create networks and services, rotate keys and admit new nodes.  No ping, request or open connection may
-# be lost.
+# be lost, and no node may report a faulty path.
 
 # shellcheck disable=SC2034 # installation.bash prints $stage
 
@@ -229,6 +229,7 @@ check_traffic() {
 		run ! grep '^000' "$BATS_TEST_TMPDIR/curl-$node-client.log"
 		# Just after a restart a node may not have probed its VXLAN paths yet.
 		wait_for prints '' list_errors "$node"
+		run ! grep -E 'is faulty|is held back' "$BATS_TEST_TMPDIR/$node.log"
 		run ! prints '[1-9]*' netd_metric "$node" heddle_netd_liars
 	done
 }

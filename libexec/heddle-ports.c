@@ -25,7 +25,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sysexits.h>
@@ -98,7 +97,7 @@ static int open_port_relay(struct ports_keeper *k, struct sockets *s, bool repla
 	k->monitor = nl_subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
 	if (k->monitor < 0)
 		return err_sys(e, -k->monitor, "subscribe to changes of nftables");
-	k->rules.inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	(void)file_watch_open(&k->rules.sysctls, NULL);
 	(void)relay_rules_are_needed(&k->rules);
 	r = ruleset_ensure(k->rules.nft, &ruleset_relay_source, e);
 	if (r < 0)
@@ -120,27 +119,14 @@ static int open_port_relay(struct ports_keeper *k, struct sockets *s, bool repla
  */
 static int daemonize_port_relay(struct ports_keeper *k, struct sockets *s, struct err *e)
 {
-	int ready[2];
-	pid_t child;
-	char byte;
+	int ready, r = helper_fork_daemon(&ready, e);
 
-	if (pipe2(ready, O_CLOEXEC) < 0 || (child = fork()) < 0)
-		return err_sys(e, errno, "start a child");
-	if (child > 0) {
-		close(ready[1]);
-		return read(ready[0], &byte, 1) == 1
-			       ? 0
-			       : err_msg(e, ECHILD, "cannot start the worker: see the system log");
-	}
-	close(ready[0]);
-	helper_daemonize();
-	if (keeper_start_worker(k, s, ready[1], e) < 0) {
-		syslog(LOG_ERR, "%s", e->msg);
+	if (r <= 0)
+		return r;
+	r = keeper_start_worker(k, s, ready, e);
+	helper_report_start(&ready, r < 0 ? e->msg : NULL);
+	if (r < 0)
 		_exit(1);
-	}
-	if (write(ready[1], "", 1) < 0)
-		syslog(LOG_INFO, "cannot tell the caller that the relay is ready: %m");
-	close(ready[1]);
 	keeper_run_event_loop(k);
 }
 

@@ -298,7 +298,8 @@ Each entry describes the state in which the check passes.
 	been replaced. A finding is a note.
 
 *limits*
-	The kernel's neighbour tables and its conntrack table are less than 90% full. See *KERNEL LIMITS*.
+	The kernel's neighbour tables and its conntrack table are less than 90% full, and root has inotify instances and watches left.
+	See *KERNEL LIMITS*.
 
 *names*
 	A container on each network with DNS can resolve its own name. This check runs only if no other error was found. See
@@ -348,6 +349,10 @@ _net.ipv4.neigh.default.gc_thresh3_, and the same for _ipv6_
 _net.netfilter.nf_conntrack_max_
 	Each tracked connection takes one entry, and keeps it for two minutes after closing. The default limit depends on the amount of memory, and
 	is at most 262,144. When the table is full, the kernel logs "nf_conntrack: table full" and drops new connections.
+
+_fs.inotify.max_user_instances_, _fs.inotify.max_user_watches_
+	Root has 128 instances by default, and shares them with the engines and with containers. Without an instance or a watch, heddle's programs
+	poll their files every second until they get one, and the DNS server also before queries, at most every 10 ms. The finding is a note.
 
 # OPTIONS
 

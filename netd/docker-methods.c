@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -16,6 +15,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
@@ -47,7 +47,8 @@ struct docker_methods {
 	struct control_call *joined_call; /* NULL: none waits */
 	json_t *reported;		  /* {endpoint ID: sandbox} */
 	ev_timer joined_timer;
-	ev_io changes; /* inotify on the driver's records; -1 until docker.joined is called */
+	struct file_watch records; /* the driver's; closed until docker.joined is called */
+	ev_io changes;
 };
 
 /* ---- docker.records, docker.list and docker.remove ------------------------------ */
@@ -303,24 +304,23 @@ static void reply_if_sandboxes_joined(struct docker_methods *m)
 
 static void on_docker_endpoint_dir_change(struct ev_loop *, ev_io *io, int)
 {
-	char events[4096];
+	struct docker_methods *m = io->data;
 
-	if (read(io->fd, events, sizeof(events)) > 0)
-		reply_if_sandboxes_joined(io->data);
+	if (file_watch_drain(&m->records))
+		reply_if_sandboxes_joined(m);
 }
 
-/* The directory exists only after the driver's first endpoint, so this repeats until it is watched. */
+/* The directory exists only after the driver's first endpoint, so this repeats until inotify watches it. */
 static void watch_docker_endpoint_dir(struct ev_loop *loop, ev_timer *timer, int)
 {
 	struct docker_methods *m = timer->data;
 
-	if (m->changes.fd < 0)
-		ev_io_set(&m->changes, inotify_init1(IN_NONBLOCK | IN_CLOEXEC), EV_READ);
-	if (m->changes.fd >= 0 &&
-	    inotify_add_watch(m->changes.fd, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) >= 0) {
-		ev_timer_stop(loop, timer);
+	if (m->records.fd < 0 && file_watch_open(&m->records, NULL) == 0)
+		ev_io_set(&m->changes, m->records.fd, EV_READ);
+	if (m->records.fd >= 0)
 		ev_io_start(loop, &m->changes);
-	}
+	if (file_watch_add(&m->records, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) == 0)
+		ev_timer_stop(loop, timer);
 	reply_if_sandboxes_joined(m);
 }
 
@@ -413,6 +413,7 @@ struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks
 
 	m->d = d;
 	m->nets = nets;
+	m->records = (struct file_watch)FILE_WATCH_CLOSED;
 	ev_init(&m->joined_timer, watch_docker_endpoint_dir);
 	ev_io_init(&m->changes, on_docker_endpoint_dir_change, -1, EV_READ);
 	m->joined_timer.data = m->changes.data = m;
@@ -429,8 +430,7 @@ void docker_rpc_handlers_free(struct docker_methods *m)
 {
 	if (!m)
 		return;
-	if (m->changes.fd >= 0)
-		close(m->changes.fd);
+	file_watch_close(&m->records);
 	json_decref(m->reported);
 	free(m);
 }

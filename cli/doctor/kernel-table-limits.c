@@ -4,11 +4,15 @@
  *
  * Source: the kernel's ip-sysctl.rst (neigh/default/gc_thresh3) and nf_conntrack-sysctl.rst.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 
 #include "cli/doctor/doctor.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 #include "lib/kernel/sysctl.h"
 
 /* The host's entry for the container, and the container's for its gateway.  Peers come on top. */
@@ -93,6 +97,29 @@ static void check_neighbour_table_limit(struct doctor *d, uint8_t family)
 			      cause_arg_int(attachments), cause_arg_int(needed));
 }
 
+/* A user namespace has limits of its own, and the lower one applies.  @what: "instances" or "watches" */
+static void report_inotify_limit(struct doctor *d, const char *what)
+{
+	AUTO_FREE char *host_path = xasprintf("fs/inotify/max_user_%s", what);
+	AUTO_FREE char *own_path = xasprintf("user/max_inotify_%s", what);
+	const long long host = read_sysctl_number(host_path), own = read_sysctl_number(own_path);
+	const long long limit = own < host ? own : host;
+
+	doctor_report(d, CAUSE_INOTIFY_EXHAUSTED,
+		      own < host ? "user.max_inotify_" : "fs.inotify.max_user_", what,
+		      cause_arg_int(limit), cause_arg_int(limit < 512 ? 1024 : 2 * limit));
+}
+
+static void check_inotify_limits(struct doctor *d)
+{
+	AUTO_FD int fd = inotify_init1(IN_CLOEXEC);
+
+	if (fd < 0 && errno == EMFILE)
+		report_inotify_limit(d, "instances");
+	else if (fd >= 0 && inotify_add_watch(fd, "/", IN_DELETE_SELF) < 0 && errno == ENOSPC)
+		report_inotify_limit(d, "watches");
+}
+
 int doctor_check_kernel_table_limits(struct doctor *d, struct err *)
 {
 	const long long count = read_sysctl_number("net/netfilter/nf_conntrack_count");
@@ -100,6 +127,7 @@ int doctor_check_kernel_table_limits(struct doctor *d, struct err *)
 
 	check_neighbour_table_limit(d, AF_INET);
 	check_neighbour_table_limit(d, AF_INET6);
+	check_inotify_limits(d);
 	if (is_nearly_full(count, max))
 		doctor_report(d, CAUSE_CONNTRACK_TIGHT, cause_arg_int(count), cause_arg_int(max),
 			      cause_arg_int(2 * (count > max ? count : max)));

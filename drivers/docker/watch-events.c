@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -28,6 +27,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
@@ -158,10 +158,11 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 }
 
 /* Returns when dockerd closes the event stream. */
-static void follow_docker_events(const struct driver *d, struct health_reporter *health, int files)
+static void follow_docker_events(const struct driver *d, struct health_reporter *health,
+				 struct file_watch *files)
 {
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
-	struct pollfd fds[] = { { .fd = files, .events = POLLIN }, { .events = POLLIN } };
+	struct pollfd fds[] = { { .fd = files->fd, .events = POLLIN }, { .events = POLLIN } };
 	AUTO(retry_clear) struct retry retry = { clock_ms() + FIRST_PAUSE_MS, FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
 	bool networks = true, adopted = false, reports_health = false;
@@ -210,14 +211,15 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 
 void driver_watch_docker_events(const struct driver *d)
 {
-	const int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	struct health_reporter health = { .engine = "docker",
 					  .inspect = inspect_containers,
 					  .ctx = d };
+	struct file_watch files;
 
+	(void)file_watch_open(&files, NULL);
 	for (;;) {
 		if (dockerd_is_running() && !docker_mirror_is_disabled())
-			follow_docker_events(d, &health, files);
+			follow_docker_events(d, &health, &files);
 		(void)poll(NULL, 0, RETRY_MS);
 	}
 }

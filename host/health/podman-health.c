@@ -11,7 +11,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,6 +20,7 @@
 #include "host/engines/engine.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
@@ -45,17 +45,17 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 					    .inspect = inspect_with_podman,
 					    .gets_foreign_ids = true };
 	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
-	AUTO_FD int files = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	char events[sizeof(struct inotify_event) + NAME_MAX + 1];
+	struct file_watch files;
 
+	(void)file_watch_open(&files, NULL);
 	while (getppid() == parent) {
-		struct pollfd wait = { .fd = files, .events = POLLIN };
+		struct pollfd wait = { .fd = files.fd, .events = POLLIN };
 
-		(void)inotify_add_watch(files, results, IN_CLOSE_WRITE | IN_MOVED_TO);
+		(void)file_watch_add(&files, results, IN_CLOSE_WRITE | IN_MOVED_TO);
 		(void)poll(&wait, 1, health_reporter_run(&reporter, NULL));
-		while (read(files, events, sizeof(events)) > 0)
-			;
+		(void)file_watch_drain(&files);
 	}
+	file_watch_close(&files);
 	json_decref(reporter.containers);
 }
 

@@ -9,7 +9,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -24,6 +23,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
 #include "lib/base/json.h"
@@ -293,15 +293,19 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 
 static void run_podman_mirror_sync_loop(const struct host_paths *env)
 {
-	struct pollfd changes = { .fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK), .events = POLLIN };
+	struct pollfd changes = { .events = POLLIN };
+	struct file_watch files;
 	struct err e;
 
+	if (file_watch_open(&files, &e) < 0)
+		notice_warn("%s", e.msg);
+	changes.fd = files.fd;
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
-		store_watch_conf_dirs(env, changes.fd);
+		store_watch_conf_dirs(env, &files);
 		if (podman_mirror_sync_networks(env, &e) < 0)
 			notice_warn("cannot update Podman's networks: %s", e.msg);
-		while (poll(&changes, 1, RESYNC_MS) > 0 && !store_has_changed(changes.fd))
+		while (poll(&changes, 1, RESYNC_MS) > 0 && !store_has_changed(&files))
 			;
 	}
 }

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 
 #include "host/networks/conf-file.h"
 #include "host/networks/netavark.h"
 #include "host/networks/ownership.h"
 #include "host/base/paths.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/json-file.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
@@ -632,14 +632,14 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
 	return net;
 }
 
-void store_watch_conf_dirs(const struct host_paths *env, int inotify)
+void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *files)
 {
 	const uint32_t mask = IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_DELETE | IN_CLOSE_WRITE;
 
 	(void)file_make_dirs(env->conf_dir, 0755);
-	(void)inotify_add_watch(inotify, env->conf_dir, mask);
+	(void)file_watch_add(files, env->conf_dir, mask);
 	if (env->podman_dir)
-		(void)inotify_add_watch(inotify, env->podman_dir, mask);
+		(void)file_watch_add(files, env->podman_dir, mask);
 }
 
 static bool has_config_symlink(const char *path)
@@ -661,22 +661,14 @@ bool store_has_symlinks(const struct host_paths *env)
 	return has_config_symlink(env->conf_dir) || has_config_symlink(env->podman_dir);
 }
 
-bool store_has_changed(int inotify)
+bool store_has_changed(struct file_watch *files)
 {
-	char events[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
+	const struct inotify_event *event;
 	bool changed = false;
-	ssize_t len;
 
-	while ((len = read(inotify, events, sizeof(events))) > 0) {
-		const struct inotify_event *event;
-
-		/* An event without a name is a queue overflow, or the directory was removed. */
-		for (const char *at = events; at < events + len;
-		     at += sizeof(*event) + event->len) {
-			event = (const void *)at;
-			changed |= event->len == 0 || is_cni_config_name(event->name);
-		}
-	}
+	/* An event without a name is a queue overflow, or the directory was removed. */
+	while ((event = file_watch_next_event(files)))
+		changed |= event->len == 0 || is_cni_config_name(event->name);
 
 	return changed;
 }

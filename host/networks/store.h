@@ -27,6 +27,7 @@
 
 struct host_paths;
 struct err;
+struct file_watch;
 struct network;
 
 /*
@@ -119,8 +120,8 @@ struct network *store_network_by_name(const struct store *s, const char *name);
 /* The same, or else the network with that alias (ownership.h). */
 struct network *store_network_by_name_or_alias(const struct store *s, const char *name);
 
-/* Add the config directories to an inotify descriptor. Repeat it if one may have been replaced. */
-void store_watch_conf_dirs(const struct host_paths *env, int inotify);
+/* Add the config directories to @files. Repeat it if one may have been replaced. */
+void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *files);
 
 /*
  * Whether a network's file is a symlink.  Such files must be polled: the directories' watches miss
@@ -128,8 +129,8 @@ void store_watch_conf_dirs(const struct host_paths *env, int inotify);
  */
 bool store_has_symlinks(const struct host_paths *env);
 
-/* Drain the non-blocking descriptor @inotify. Return: whether an event concerned a network. */
-bool store_has_changed(int inotify);
+/* Drain @files. Return: whether an event concerned a network. */
+bool store_has_changed(struct file_watch *files);
 
 /*
  * Reload @s for up to 2 s until it contains @name: netd writes a cluster network's file shortly

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -36,6 +35,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
@@ -57,7 +57,7 @@
 
 /* The config files are read again after a change, for ADDs that had read the former one. */
 #define RESCAN_MS     3000
-#define POLL_FILES_MS 5000 /* for symlinks, or if the host has run out of inotify instances */
+#define POLL_FILES_MS 5000 /* for symlinks */
 
 struct worker {
 	struct work_item *item;
@@ -77,8 +77,8 @@ struct watcher {
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
 	struct attach_record_keys uncached;
 	int64_t uncached_at;
-	int files;	  /* inotify on the config directories */
-	int64_t files_at; /* when to look for changed files */
+	struct file_watch files; /* the config directories */
+	int64_t files_at;	 /* when to look for changed files */
 	bool files_changed;
 	int64_t names_at; /* when to save the addresses of listed names, and check the logger */
 	pid_t health_reporter;
@@ -346,7 +346,7 @@ static void enqueue_changed_networks(struct watcher *w)
 	const int64_t now = clock_ms();
 	bool has_lists = false, has_update = false;
 
-	store_watch_conf_dirs(w->env, w->files);
+	store_watch_conf_dirs(w->env, &w->files);
 	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0) {
 		health_reporter_run_for_podman(w->env, store_has_service_network(&s),
 					       &w->health_reporter);
@@ -374,7 +374,7 @@ static void enqueue_changed_networks(struct watcher *w)
 		work_queue_forget_repairs(&w->queue);
 	if (w->files_changed)
 		w->files_at = now + RESCAN_MS;
-	else if (w->files < 0 || store_has_symlinks(w->env))
+	else if (store_has_symlinks(w->env))
 		w->files_at = now + POLL_FILES_MS;
 	else
 		w->files_at = w->names_at;
@@ -444,7 +444,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	for (size_t i = 0; i < w->n_workers; i++)
 		fds[DRIFT_WATCH_N_FDS + i] =
 			(struct pollfd){ .fd = w->workers[i].exited, .events = POLLIN };
-	*files = (struct pollfd){ .fd = w->files, .events = POLLIN };
+	*files = (struct pollfd){ .fd = w->files.fd, .events = POLLIN };
 	if (poll(fds, DRIFT_WATCH_N_FDS + w->n_workers + 1, poll_timeout_ms(w)) < 0 &&
 	    errno != EINTR)
 		return err_sys(e, errno, "wait for the kernel's notifications");
@@ -454,7 +454,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 			reap_repair_worker(w, i);
 	if (drift_watch_read_events(w->drift) && w->enqueue_at == WORK_NEVER)
 		w->enqueue_at = clock_ms() + DEBOUNCE_MS;
-	if (files->revents && store_has_changed(w->files) && !w->files_changed) {
+	if (files->revents && store_has_changed(&w->files) && !w->files_changed) {
 		w->files_changed = true;
 		w->files_at = clock_ms() + DEBOUNCE_MS;
 	}
@@ -472,7 +472,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 static void repair_watcher_clear(struct watcher *w)
 {
 	drift_watch_closep(&w->drift);
-	cleanup_fd(&w->files);
+	file_watch_close(&w->files);
 	attach_record_keys_clear(&w->uncached);
 	work_queue_clear(&w->queue);
 }
@@ -483,14 +483,15 @@ int repair_watcher_run(const struct host_paths *env, struct err *e)
 	struct watcher w = { .env = env,
 			     .enqueue_at = clock_ms(),
 			     .uncached_at = WORK_NEVER,
-			     .files = -1,
+			     .files = FILE_WATCH_CLOSED,
 			     .files_at = clock_ms() };
 	int r;
 
 	forward_guard_start_process(env);
 	podman_mirror_start_watch(env);
-	w.files = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	r = drift_watch_open(&w.drift, e);
+	r = file_watch_open(&w.files, e);
+	if (r == 0)
+		r = drift_watch_open(&w.drift, e);
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	while (r == 0)
 		r = poll_drift_and_workers(&w, e);

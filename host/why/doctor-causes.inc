@@ -111,6 +111,10 @@ WARN(CONNTRACK_TIGHT, NULL, COMMAND,
      "the conntrack table has {1} entries, and nf_conntrack_max is {2}: new connections are dropped when the table is full; raise the "
      "limit, also in /etc/sysctl.d",
      "sysctl -w net.netfilter.nf_conntrack_max={3}")
+NOTE(INOTIFY_EXHAUSTED, NULL, COMMAND,
+     "root has no inotify {2} left: {1}{2} is {3}, so heddle polls its files every second, and other programs may fail to start; raise "
+     "the limit, also in /etc/sysctl.d",
+     "sysctl -w {1}{2}={4}")
 
 /* ---- this-host.c: the kernel -------------------------------------------------------------------------------------- */
 

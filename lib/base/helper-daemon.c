@@ -239,6 +239,42 @@ void helper_daemonize(void)
 	enter_private_mount_namespace();
 }
 
+int helper_fork_daemon(int *ready, struct err *e)
+{
+	AUTO_FD int parent_end = -1, child_end = -1;
+	char failure[512] = "";
+	int ends[2];
+	pid_t child;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+		return err_sys(e, errno, "start a child");
+	parent_end = ends[0];
+	child_end = ends[1];
+	if ((child = fork()) < 0)
+		return err_sys(e, errno, "start a child");
+	if (child == 0) {
+		helper_daemonize();
+		*ready = MOVE_FD(child_end);
+		return 1;
+	}
+	close(MOVE_FD(child_end));
+	if (read(parent_end, failure, sizeof(failure) - 1) <= 0)
+		return err_msg(e, ECHILD, "the daemon ended during its start: see the system log");
+
+	return *failure ? err_msg(e, ECHILD, "%s", failure) : 0;
+}
+
+void helper_report_start(int *ready, const char *failure)
+{
+	const char *text = failure ?: "";
+	AUTO_FD int fd = MOVE_FD(*ready);
+
+	if (failure)
+		syslog(LOG_ERR, "%s", failure);
+	if (fd >= 0)
+		(void)send(fd, text, strlen(text) + 1, MSG_NOSIGNAL);
+}
+
 void helper_sd_notify(const char *text, int fd)
 {
 	const char *path = getenv("NOTIFY_SOCKET");

@@ -65,6 +65,20 @@ bool helper_is_started_implicitly(void);
 /* Daemonize: start a new session, and drop the parent's stdio and unneeded mounts. */
 void helper_daemonize(void);
 
+/**
+ * helper_fork_daemon() - fork a daemonized child, and wait until it calls helper_report_start()
+ * @ready: in the child, the descriptor for that call; no other process may keep it
+ *
+ * Return: 1 in the child.  In the parent 0 if the child is ready, or a negative errno with its reason.
+ */
+int helper_fork_daemon(int *ready, struct err *e);
+
+/*
+ * Tell the waiting parent that the daemon serves, or the reason for its @failure, which is also logged.
+ * @ready: is closed and set to -1; -1 if no parent waits
+ */
+void helper_report_start(int *ready, const char *failure);
+
 /* Send an sd_notify(3) message if systemd started this process.  @fd: passed along; -1 for none. */
 void helper_sd_notify(const char *text, int fd);
 

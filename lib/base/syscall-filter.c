@@ -142,6 +142,7 @@ static const struct syscall_rule rules[] = {
 	CALL(ALWAYS, send), CALL(ALWAYS, recv), CALL(ALWAYS, _llseek), CALL(ALWAYS, sigreturn),
 	CALL(ALWAYS, fstat64), CALL(ALWAYS, fstatat64), CALL(SYSCALLS_WATCH, statfs64),
 	CALL(SYSCALLS_WATCH, stat64), CALL(SYSCALLS_WATCH, lstat64),
+	CALL(SYSCALLS_WATCH, timerfd_settime64),
 	CALL(ALWAYS, clock_gettime64), CALL(ALWAYS, clock_nanosleep_time64),
 	CALL(ALWAYS, ppoll_time64), CALL(ALWAYS, recvmmsg_time64), CALL(ALWAYS, futex_time64),
 #else
@@ -195,7 +196,7 @@ static const struct syscall_rule rules[] = {
 
 	CALL(SYSCALLS_WATCH, inotify_init1), CALL(SYSCALLS_WATCH, inotify_add_watch),
 	CALL(SYSCALLS_WATCH, inotify_rm_watch), CALL(SYSCALLS_WATCH, faccessat),
-	CALL(SYSCALLS_WATCH, statfs),
+	CALL(SYSCALLS_WATCH, statfs), CALL(SYSCALLS_WATCH, timerfd_settime),
 	CALL(SYSCALLS_WATCH, eventfd2), CALL(SYSCALLS_WATCH, dup3),
 };
 /* clang-format on */

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <syslog.h>
 #include <unistd.h>
 
@@ -86,39 +85,43 @@ static void reload_aardvark_zones(struct aardvark *a)
 static void on_aardvark_dir_change(struct ev_loop *, ev_io *io, int)
 {
 	struct aardvark *a = io->data;
-	_Alignas(struct inotify_event) char events[4096];
 
-	while (read(io->fd, events, sizeof(events)) > 0)
-		;
+	if (!file_watch_drain(&a->files))
+		return;
 	/* The directory itself may be gone; adding a watch that exists does no harm. */
 	a->is_watched = false;
 	a->is_stale = true;
 }
 
-void aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop)
+int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct err *e)
 {
 	const char *user = getenv("_CONTAINERS_ROOTLESS_UID"), *run = getenv("XDG_RUNTIME_DIR");
 	const bool is_rootless = user && strcmp(user, "0") != 0 && run;
+	int r;
 
 	*a = (struct aardvark){ .loop = loop, .iteration = ev_iteration(loop) - 1 };
 	snprintf(a->dir, sizeof(a->dir), "%s" SUBDIR, is_rootless ? run : "/run");
-	ev_io_init(&a->inotify, on_aardvark_dir_change, inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
-		   EV_READ);
+	if ((r = file_watch_open(&a->files, e)) < 0)
+		return r;
+	ev_io_init(&a->watch, on_aardvark_dir_change, a->files.fd, EV_READ);
 	ev_init(&a->retry, on_aardvark_retry_timer);
-	a->inotify.data = a->retry.data = a;
-	ev_set_priority(&a->inotify, EV_MAXPRI);
-	if (a->inotify.fd >= 0)
-		ev_io_start(loop, &a->inotify);
+	a->watch.data = a->retry.data = a;
+	ev_set_priority(&a->watch, EV_MAXPRI);
+	ev_io_start(loop, &a->watch);
+
+	return 0;
 }
 
 void aardvark_refresh_zones(struct aardvark *a)
 {
-	if (a->inotify.fd < 0 || a->iteration == ev_iteration(a->loop))
+	if (a->iteration == ev_iteration(a->loop))
 		return;
 	a->iteration = ev_iteration(a->loop);
+	if (file_watch_poll_now(&a->files))
+		on_aardvark_dir_change(a->loop, &a->watch, 0);
 	if (!a->is_watched &&
-	    inotify_add_watch(a->inotify.fd, a->dir,
-			      IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_ONLYDIR) >= 0)
+	    file_watch_add(&a->files, a->dir,
+			   IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_ONLYDIR) >= 0)
 		a->is_watched = a->is_stale = true;
 	if (a->is_stale)
 		reload_aardvark_zones(a);

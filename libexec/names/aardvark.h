@@ -15,12 +15,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/base/file-watch.h"
+
 struct dns_zone;
 
 struct aardvark {
 	char dir[PATH_MAX];
 	struct ev_loop *loop;
-	ev_io inotify;
+	struct file_watch files;
+	ev_io watch;
 	ev_timer retry;
 	bool has_failed;	/* a file could not be read the last time */
 	bool is_watched;	/* the directory exists only after Podman has needed it */
@@ -30,8 +33,8 @@ struct aardvark {
 	size_t n;
 };
 
-/* Start to follow Podman's files.  Without an inotify descriptor there are never any networks. */
-void aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop);
+/* Start to follow Podman's files.  Return: 0 or an errno. */
+int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct err *e);
 
 /* Bring @a->nets up to date, at most once per iteration of the loop. */
 void aardvark_refresh_zones(struct aardvark *a);

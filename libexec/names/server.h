@@ -24,6 +24,7 @@
 #include <sys/types.h>
 
 #include "lib/base/file-broker.h"
+#include "lib/base/file-watch.h"
 #include "lib/names/responder.h"
 #include "libexec/names/aardvark.h"
 #include "libexec/names/forwarder.h"
@@ -74,7 +75,7 @@ void sockets_inherit_fds(struct sockets *ret);
  */
 int sockets_open_dns_listeners(struct sockets *s, struct err *e);
 
-/* Under systemd: put all descriptors into its fd store, and report readiness. */
+/* Under systemd: put the listeners and locks into its fd store, and report readiness. */
 void sockets_store_in_systemd(const struct sockets *s);
 
 /* Close this process's lock descriptors.  A duplicate in the supervisor keeps its lock. */
@@ -129,12 +130,13 @@ bool supervisor_is_binary_replaced(void);
 /**
  * supervisor_run() - start the server, and restart it whenever it dies
  * @server: PID of a child that is already the server; 0: none yet
+ * @ready: of helper_fork_daemon(); only the first server keeps it
  *
  * Returns in each new server. The supervisor itself exits when a server exits with 0.
  *
  * Return: the supervisor's PID.
  */
-pid_t supervisor_run(struct sockets *s, pid_t server);
+pid_t supervisor_run(struct sockets *s, pid_t server, int *ready);
 
 /*
  * Execute the binary as a supervisor without a server.  @fds: those of struct sockets.
@@ -161,15 +163,17 @@ struct link_cache {
 };
 
 /*
- * The zone files are watched with inotify, and a change is applied before any later query. A file
- * that cannot be read keeps its old entries and is retried every second.
+ * A change of a zone file is applied before any later query; without inotify, before any that is 10 ms
+ * later. A file that cannot be read keeps its old entries and is retried every second.
  */
 struct dns_zones {
 	const char *dir;
 	struct ev_loop *loop;
 	struct dns_zone *nets;
 	size_t n;
+	struct file_watch files;
 	ev_io watch;
+	ev_check poll;
 	ev_timer reload_timer;	       /* reloads all files */
 	bool is_incomplete;	       /* the last reload failed for some file */
 	void (*on_change)(void *data); /* called before any later query; or NULL */

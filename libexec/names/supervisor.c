@@ -15,6 +15,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/subprocess.h"
 
@@ -98,7 +99,7 @@ static bool wait_for_server_exit(pid_t server)
 	return WIFEXITED(status) && WEXITSTATUS(status) == EXIT_RESTART;
 }
 
-pid_t supervisor_run(struct sockets *s, pid_t server)
+pid_t supervisor_run(struct sockets *s, pid_t server, int *ready)
 {
 	bool is_first = server == 0, again = false;
 	unsigned int backoff_ms = BACKOFF_MS;
@@ -114,6 +115,8 @@ pid_t supervisor_run(struct sockets *s, pid_t server)
 		if (server == 0)
 			return supervisor;
 		is_first = false;
+		if (*ready >= 0)
+			close(MOVE_FD(*ready));
 		if (again && server > 0 && stat(binary_path, &now) == 0 &&
 		    !is_same_file_version(&now, &binary_at_start))
 			reexec_server_binary(s, server);

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <syslog.h>
@@ -200,33 +199,38 @@ void zones_delete_files(const struct dns_zones *zones)
 static void on_zone_dir_change(struct ev_loop *, ev_io *io, int)
 {
 	struct dns_zones *zones = io->data;
-	_Alignas(struct inotify_event) char buf[16384];
-	ssize_t len;
+	const struct inotify_event *change;
 
-	while ((len = read(io->fd, buf, sizeof(buf))) > 0) {
-		const struct inotify_event *change;
-
-		for (char *at = buf; at < buf + len; at += sizeof(*change) + change->len) {
-			change = (const void *)at;
-			if (change->mask & IN_Q_OVERFLOW)
-				(void)zones_reload_files(zones);
-			else if (change->len > 0 && change->mask & IN_MODIFY)
-				load_dns_zone_changes(zones, change->name);
-			else if (change->len > 0)
-				load_dns_zone(zones, change->name);
-		}
+	while ((change = file_watch_next_event(&zones->files))) {
+		if (change->mask & IN_Q_OVERFLOW)
+			(void)zones_reload_files(zones);
+		else if (change->len > 0 && change->mask & IN_MODIFY)
+			load_dns_zone_changes(zones, change->name);
+		else if (change->len > 0)
+			load_dns_zone(zones, change->name);
 	}
 	if (zones->on_change)
 		zones->on_change(zones->data);
 }
 
+/* Without inotify, a container that has just started must not wait for the next regular poll. */
+static void poll_zone_dir_before_queries(struct ev_loop *loop, ev_check *check, int)
+{
+	struct dns_zones *zones = check->data;
+
+	if (file_watch_poll_now(&zones->files))
+		on_zone_dir_change(loop, &zones->watch, 0);
+}
+
 int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct err *e)
 {
-	int fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC), r;
+	int r = file_watch_open(&zones->files, e);
 
-	if (fd < 0 ||
-	    inotify_add_watch(fd, zones->dir, IN_MOVE | IN_DELETE | IN_MODIFY | IN_ONLYDIR) < 0)
-		return err_sys(e, errno, "watch %s", zones->dir);
+	if (r < 0)
+		return r;
+	if (file_watch_add(&zones->files, zones->dir,
+			   IN_MOVE | IN_DELETE | IN_MODIFY | IN_ONLYDIR) > 0)
+		syslog(LOG_NOTICE, "cannot watch %s with inotify: polling it", zones->dir);
 	zones->loop = loop;
 	ev_init(&zones->reload_timer, on_zone_reload_timer);
 	zones->reload_timer.data = zones;
@@ -236,13 +240,15 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 	r = open_link_cache(&zones->links, loop, e);
 	if (r < 0)
 		return r;
-	ev_io_init(&zones->watch, on_zone_dir_change, fd, EV_READ);
-	zones->watch.data = zones;
+	ev_io_init(&zones->watch, on_zone_dir_change, zones->files.fd, EV_READ);
+	ev_check_init(&zones->poll, poll_zone_dir_before_queries);
+	zones->watch.data = zones->poll.data = zones;
 	ev_set_priority(&zones->watch, EV_MAXPRI);
+	ev_set_priority(&zones->poll, EV_MAXPRI);
 	ev_io_start(loop, &zones->watch);
-	aardvark_watch_config_dir(&zones->aardvark, loop);
+	ev_check_start(loop, &zones->poll);
 
-	return 0;
+	return aardvark_watch_config_dir(&zones->aardvark, loop, e);
 }
 
 /* The host's interface disappears with the container's namespace. */

@@ -33,6 +33,7 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
+#include "lib/base/file-watch.h"
 #include "lib/firewall/coexist/forward-drop-search.h"
 #include "libexec/ports/steering.h"
 
@@ -116,7 +117,7 @@ void relay_sockets_close(struct sockets *s);
 
 struct rules {
 	struct nl *nft;
-	int inotify; /* watches route_localnet */
+	struct file_watch sysctls; /* route_localnet */
 	struct published_link {
 		char name[IFNAMSIZ];
 		bool routed; /* its route_localnet has been on */

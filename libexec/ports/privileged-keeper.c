@@ -339,11 +339,10 @@ static void on_port_relay_reconcile_timer(struct ev_loop *, ev_timer *timer, int
 
 static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 {
-	char events[4096];
+	struct ports_keeper *k = io->data;
 
-	while (read(io->fd, events, sizeof(events)) > 0)
-		;
-	reconcile_port_relay(io->data);
+	if (file_watch_drain(&k->rules.sysctls))
+		reconcile_port_relay(k);
 }
 
 /* ---- the process --------------------------------------------------------------------------- */
@@ -364,7 +363,7 @@ int keeper_start_worker(struct ports_keeper *k, struct sockets *s, int private_f
 		nl_close(k->rules.nft);
 		nl_close(k->route);
 		closelog();
-		close(k->rules.inotify);
+		file_watch_close(&k->rules.sysctls);
 		close(k->monitor);
 		if (k->sync >= 0)
 			close(k->sync);
@@ -418,7 +417,7 @@ void keeper_run_event_loop(struct ports_keeper *k)
 	/* Reap the previous program's worker; libev reaps only children that exit from now on. */
 	(void)waitpid(-1, NULL, WNOHANG);
 	start_read_watcher(k, &k->request, on_worker_request, k->channel);
-	start_read_watcher(k, &k->setting, on_route_localnet_change, k->rules.inotify);
+	start_read_watcher(k, &k->setting, on_route_localnet_change, k->rules.sysctls.fd);
 	start_read_watcher(k, &k->notification, on_nftables_event, k->monitor);
 	start_read_watcher(k, &k->address, on_address_change, k->rules.steering.route_events);
 	start_read_watcher(k, &k->plugin, on_plugin_waiting, k->sync);

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <syslog.h>
 #include <unistd.h>
@@ -129,7 +128,7 @@ static bool lacks_route_localnet(struct rules *r)
 		struct published_link *link = &r->links[i];
 
 		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, link->name);
-		(void)inotify_add_watch(r->inotify, path, IN_MODIFY);
+		(void)file_watch_add(&r->sysctls, path, IN_MODIFY);
 		if (sysctl_equals("1", LOCALNET, link->name))
 			link->routed = true;
 		else if (sysctl_equals("0", LOCALNET, link->name) &&

@@ -2,7 +2,7 @@
 /*
  * conflist-writer - writes the cluster's networks as CNI conflists; see private.h
  *
- * Each sync compares all files, because the directory is small and rarely changes. inotify triggers
+ * Each sync compares all files, because the directory is small and rarely changes. A change triggers
  * it, and a timer notices a deleted directory.
  */
 #include <dirent.h>
@@ -15,11 +15,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file-watch.h"
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
 #include "lib/base/json-reader.h"
@@ -44,7 +44,7 @@ struct conflists {
 	json_t *(*wanted)(void *ctx);
 	void *ctx;
 	char *dir;
-	int inotify, watch;
+	struct file_watch files;
 	struct ev_io io;
 	struct ev_timer timer;
 	json_t *known; /* {FILE: conflist}: written by this process, or found correct */
@@ -199,9 +199,9 @@ static int open_and_watch_conf_dir(struct conflists *c)
 	if (fd < 0)
 		return -errno;
 	/* Idempotent; adds a new watch only if the directory was replaced. */
-	c->watch = inotify_add_watch(c->inotify, c->dir,
-				     IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE |
-					     IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR);
+	(void)file_watch_add(&c->files, c->dir,
+			     IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE | IN_DELETE_SELF |
+				     IN_MOVE_SELF | IN_ONLYDIR);
 
 	return fd;
 }
@@ -246,34 +246,31 @@ static void on_conflist_sync_timer(struct ev_loop *, struct ev_timer *t, int)
 /* netd's own writes trigger this too, but that sync changes nothing, so it does not loop. */
 static void on_conf_dir_change(struct ev_loop *, struct ev_io *io, int)
 {
-	char buf[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
+	struct conflists *c = io->data;
 
-	while (read(io->fd, buf, sizeof(buf)) > 0)
-		;
-	conflists_sync_to_disk(io->data);
+	if (file_watch_drain(&c->files))
+		conflists_sync_to_disk(c);
 }
 
 int conflist_writer_new(struct ev_loop *loop, const char *dir, json_t *(*wanted)(void *ctx),
 			void *ctx, struct conflists **ret, struct err *e)
 {
-	int inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	struct conflists *c;
+	AUTO_FREE struct conflists *c = xcalloc(1, sizeof(*c));
+	const int r = file_watch_open(&c->files, e);
 
-	if (inotify < 0)
-		return err_sys(e, errno, "watch %s", dir);
-	c = xcalloc(1, sizeof(*c));
+	if (r < 0)
+		return r;
 	c->dir = xstrdup(dir);
 	c->loop = loop;
 	c->wanted = wanted;
 	c->ctx = ctx;
-	c->inotify = inotify;
 	c->known = json_object();
 	ev_init(&c->timer, on_conflist_sync_timer);
 	c->timer.data = c;
-	ev_io_init(&c->io, on_conf_dir_change, inotify, EV_READ);
+	ev_io_init(&c->io, on_conf_dir_change, c->files.fd, EV_READ);
 	c->io.data = c;
 	ev_io_start(loop, &c->io);
-	*ret = c;
+	*ret = MOVE_PTR(c);
 
 	return 0;
 }
@@ -284,7 +281,7 @@ void conflist_writer_free(struct conflists *c)
 		return;
 	ev_io_stop(c->loop, &c->io);
 	ev_timer_stop(c->loop, &c->timer);
-	close(c->inotify);
+	file_watch_close(&c->files);
 	json_decref(c->known);
 	json_decref(c->local);
 	free(c->dir);

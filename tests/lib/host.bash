@@ -39,6 +39,20 @@ hosts_setup() {
 	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")
 }
 
+# unprivileged_host_start NAME: as host_start, for the first host, in a user namespace with the IDs up to 65535
+unprivileged_host_start() {
+	local pid map
+	read -r pid < <(exec unshare --user --net --mount sh -c "echo \$\$; exec sleep $HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
+	for map in uid_map gid_map; do echo '0 0 65536' >"/proc/$pid/$map"; done
+	HOST_PIDS[$1]=$pid HOST_ENTER[$1]='--user --' HOSTS_MADE=1
+	on_host "$1" sh -ec 'ip link set lo up
+		for dir in /run /var/lib /etc/cni /etc/netns; do mkdir -p $dir && mount -t tmpfs tmpfs $dir; done
+		echo 10.99.0.1 >/run/ip'
+	on_underlay ip link add "$1-eth0" master u0 up type veth peer name eth0 netns "$pid"
+	on_host "$1" ip link set eth0 up
+	on_host "$1" ip address add 10.99.0.1/24 dev eth0
+}
+
 # hosts_share: at the end of setup_file, or before a script runs another, which then has the same hosts
 hosts_share() {
 	SHARED_HOSTS=$(declare -p HOST_PIDS NETD_PIDS HOST_ENTER DAEMON_PIDS HOSTS_MADE UNDERLAY_PID | sed 's/^declare/& -g/')

@@ -68,7 +68,7 @@ names_pids() {
 	return 0
 }
 
-# names_started: heddle-names returns before its child has become the supervisor and started the server and its file broker
+# names_started: the supervisor, the server and its file broker run
 names_started() { [[ $(names_pids names-files) && $(names_pids names-keeper) =~ ^[0-9]+$ && $(names_pids) =~ ^[0-9]+$ ]]; }
 
 no_names_server() { [[ -z $(names_pids) ]]; }

@@ -11,20 +11,6 @@ load ../../lib/cluster
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
-# unprivileged_host_start NAME: as host_start, for the first host, in a user namespace with the IDs up to 65535
-unprivileged_host_start() {
-	local pid map
-	read -r pid < <(exec unshare --user --net --mount sh -c "echo \$\$; exec sleep $HOLD_SECONDS >/dev/null 2>&1" 3>&- 4>&-)
-	for map in uid_map gid_map; do echo '0 0 65536' >"/proc/$pid/$map"; done
-	HOST_PIDS[$1]=$pid HOST_ENTER[$1]='--user --' HOSTS_MADE=1
-	on_host "$1" sh -ec 'ip link set lo up
-		for dir in /run /var/lib /etc/cni /etc/netns; do mkdir -p $dir && mount -t tmpfs tmpfs $dir; done
-		echo 10.99.0.1 >/run/ip'
-	on_underlay ip link add "$1-eth0" master u0 up type veth peer name eth0 netns "$pid"
-	on_host "$1" ip link set eth0 up
-	on_host "$1" ip address add 10.99.0.1/24 dev eth0
-}
-
 says_hello() { [[ $("${@:2}" socat -u "TCP:$1:8080,connect-timeout=2" -) == hello ]]; }
 
 @test "without payload writes a service's port serves the host's own tasks, and service create and doctor name the limit" {

@@ -84,6 +84,16 @@ is_watching() { [[ $(ls -l "/proc/$1/fd") == *inotify* ]]; }
 	wait_for 30 driver_responds /run/heddle/docker.sock
 }
 
+@test "the DNS server is ready only when it can answer, and a start that fails says why and leaves nothing" {
+	# strace returns when the last of the processes has ended.
+	capture on_host a env ASAN_OPTIONS=detect_leaks=0 timeout 60 strace -f -o /dev/null -e inject=timerfd_create:error=ENOMEM "$PLUGINS/heddle-names" --daemon
+	((status == 1)) && [[ $errout == *'heddle-names: prepare to watch files: Cannot allocate memory'* ]] || fail "it should say why"
+	wait_for 30 host_runs_only
+
+	on_host a "$PLUGINS/heddle-names" --daemon
+	grep -q '^NoNewPrivs:.1' "/proc/$(names_pids)/status"
+}
+
 # bats test_tags=slow
 @test "the plugins of the last release start this release's DNS server and relay" {
 	local bin=$BATS_TEST_TMPDIR/plugins

@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* file-watch - see file-watch.h */
+#include "lib/base/file-watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/stat.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/file-broker.h"
+#include "lib/base/file.h"
+#include "lib/base/hash-table.h"
+#include "lib/base/memory.h"
+
+#define POLL_S	       1
+#define POLL_MIN_MS    10
+#define SETTLE_MS      20 /* file times advance only with the kernel's tick */
+#define DIGEST_UNKNOWN 0  /* differs from every digest, and from itself */
+
+struct polled_path {
+	char *path;
+	uint32_t mask;
+	uint64_t digest;
+};
+
+/* ---- polling --------------------------------------------------------------- */
+
+/* Hash the start of a file.  A sysctl's times do not change with its value. */
+static uint64_t digest_file(const char *path)
+{
+	AUTO_FD int fd = file_broker_open(path, O_RDONLY | O_NONBLOCK);
+	char text[256];
+	const ssize_t len = fd < 0 ? -1 : read(fd, text, sizeof(text));
+
+	return len < 0 ? DIGEST_UNKNOWN : 1ULL + hash_table_fnv1a(text, (size_t)len);
+}
+
+/* Hash the entries of a directory.  A file that has just changed may do so again with the same time. */
+static uint64_t digest_path(const char *path)
+{
+	AUTO_DIR DIR *dir = file_broker_opendir(path);
+	const struct dirent *item;
+	struct timespec now;
+	uint64_t sum = 1;
+	struct stat st;
+
+	if (!dir)
+		return digest_file(path);
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	while ((item = readdir(dir))) {
+		if (*item->d_name == '.' || fstatat(dirfd(dir), item->d_name, &st, 0) < 0)
+			continue;
+		const int64_t version[] = { hash_table_fnv1a(item->d_name, strlen(item->d_name)),
+					    (int64_t)st.st_ino, st.st_size, st.st_ctim.tv_sec,
+					    st.st_ctim.tv_nsec };
+
+		if (llabs((now.tv_sec - st.st_ctim.tv_sec) * 1000LL +
+			  (now.tv_nsec - st.st_ctim.tv_nsec) / 1000000) < SETTLE_MS)
+			return DIGEST_UNKNOWN;
+		sum += hash_table_fnv1a(version, sizeof(version));
+	}
+
+	return sum;
+}
+
+static void compare_polled_paths(struct file_watch *w)
+{
+	for (struct polled_path *p = w->polled; p < w->polled + w->n_polled; p++) {
+		const uint64_t digest = digest_path(p->path);
+
+		w->has_polled_change |= digest != p->digest || digest == DIGEST_UNKNOWN;
+		p->digest = digest;
+	}
+}
+
+/* @seconds: 0 stops the timer */
+static void set_poll_interval(const struct file_watch *w, time_t seconds)
+{
+	const struct itimerspec every = { .it_interval.tv_sec = seconds,
+					  .it_value.tv_sec = seconds };
+
+	(void)timerfd_settime(w->timer, 0, &every, NULL);
+}
+
+bool file_watch_poll_now(struct file_watch *w)
+{
+	if (w->n_polled == 0 || clock_ms() - w->polled_at < POLL_MIN_MS)
+		return false;
+	w->polled_at = clock_ms();
+	compare_polled_paths(w);
+
+	return w->has_polled_change;
+}
+
+/* ---- inotify --------------------------------------------------------------- */
+
+static int add_to_epoll(const struct file_watch *w, int fd)
+{
+	return epoll_ctl(w->fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){ .events = EPOLLIN });
+}
+
+static void open_inotify(struct file_watch *w)
+{
+	w->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (w->inotify >= 0 && add_to_epoll(w, w->inotify) < 0)
+		close(MOVE_FD(w->inotify));
+}
+
+/* Return: as file_watch_add(), where 1 means that the path has to be polled. */
+static int add_inotify_watch(struct file_watch *w, const char *path, uint32_t mask)
+{
+	if (w->inotify < 0 && access(path, F_OK) == 0)
+		open_inotify(w);
+	if (w->inotify >= 0 && inotify_add_watch(w->inotify, path, mask) >= 0)
+		return 0;
+
+	return errno == ENOENT || errno == ENOTDIR ? -ENOENT : 1;
+}
+
+/* Stop polling the paths that inotify accepts by now, or that are gone. */
+static void return_to_inotify(struct file_watch *w)
+{
+	for (size_t i = w->n_polled; i-- > 0;) {
+		if (add_inotify_watch(w, w->polled[i].path, w->polled[i].mask) > 0)
+			continue;
+		free(w->polled[i].path);
+		w->polled[i] = w->polled[--w->n_polled];
+		w->has_polled_change = true;
+	}
+	if (w->n_polled == 0)
+		set_poll_interval(w, 0);
+}
+
+/* ---- the watch ------------------------------------------------------------- */
+
+int file_watch_open(struct file_watch *w, struct err *e)
+{
+	*w = (struct file_watch)FILE_WATCH_CLOSED;
+	if ((w->fd = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+	    (w->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) < 0 ||
+	    add_to_epoll(w, w->timer) < 0) {
+		const int r = err_sys(e, errno, "prepare to watch files");
+
+		file_watch_close(w);
+		return r;
+	}
+	open_inotify(w);
+
+	return 0;
+}
+
+void file_watch_close(struct file_watch *w)
+{
+	cleanup_fd(&w->fd);
+	cleanup_fd(&w->inotify);
+	cleanup_fd(&w->timer);
+	while (w->n_polled > 0)
+		free(w->polled[--w->n_polled].path);
+	free(w->polled);
+	*w = (struct file_watch)FILE_WATCH_CLOSED;
+}
+
+int file_watch_add(struct file_watch *w, const char *path, uint32_t mask)
+{
+	int r;
+
+	for (size_t i = 0; i < w->n_polled; i++)
+		if (strcmp(w->polled[i].path, path) == 0)
+			return 1;
+	r = add_inotify_watch(w, path, mask);
+	if (r <= 0)
+		return r;
+	if (w->n_polled == 0)
+		set_poll_interval(w, POLL_S);
+	w->polled = xreallocarray(w->polled, w->n_polled + 1, sizeof(*w->polled));
+	w->polled[w->n_polled++] = (struct polled_path){ xstrdup(path), mask, digest_path(path) };
+
+	return 1;
+}
+
+const struct inotify_event *file_watch_next_event(struct file_watch *w)
+{
+	static const struct inotify_event any_change = { .wd = -1, .mask = IN_Q_OVERFLOW };
+	const struct inotify_event *event;
+	uint64_t ticks;
+
+	if (w->n_polled > 0 && read(w->timer, &ticks, sizeof(ticks)) > 0) {
+		return_to_inotify(w);
+		compare_polled_paths(w);
+	}
+	if (w->has_polled_change) {
+		w->has_polled_change = false;
+		return &any_change;
+	}
+	if (w->at == w->len) {
+		const ssize_t len = w->inotify < 0 ? 0
+						   : read(w->inotify, w->events, sizeof(w->events));
+
+		if (len <= 0)
+			return NULL;
+		w->at = 0;
+		w->len = (size_t)len;
+	}
+	event = (const void *)(w->events + w->at);
+	w->at += sizeof(*event) + event->len;
+
+	return event;
+}
+
+bool file_watch_drain(struct file_watch *w)
+{
+	bool has_changed = false;
+
+	while (file_watch_next_event(w))
+		has_changed = true;
+
+	return has_changed;
+}

@@ -302,15 +302,17 @@ struct listener_search {
 };
 
 static bool port_mapping_shadows_socket(const struct listener_search *s,
-					const struct publish_port *port,
-					const struct inet_diag_msg *msg,
+					const struct publish_port *port, const struct nlmsghdr *nlh,
 					const struct ip_addr *bound)
 {
+	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
+
 	if (port->proto != s->proto || port->host_port != ntohs(msg->id.idiag_sport))
 		return false;
-	/* A socket bound to :: usually accepts IPv4, too. */
+	/* A socket bound to :: accepts IPv4 too, unless it has IPV6_V6ONLY. */
 	if (port->host_ip.family != bound->family)
-		return bound->family == AF_INET6 && ip_is_unspecified(bound);
+		return bound->family == AF_INET6 && ip_is_unspecified(bound) &&
+		       !sock_diag_is_v6_only(nlh);
 
 	return ip_is_unspecified(&port->host_ip) || ip_is_unspecified(bound) ||
 	       ip_equal(&port->host_ip, bound);
@@ -368,7 +370,7 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 				      .uid = msg->idiag_uid,
 				      .is_local = ip_is_loopback(&bound) };
 
-		if (!port_mapping_shadows_socket(s, port, msg, &bound) || *reported & bit)
+		if (!port_mapping_shadows_socket(s, port, nlh, &bound) || *reported & bit)
 			continue;
 		/* Scan /proc only when the first listener is found, which is rare. */
 		if (!s->has_owners) {

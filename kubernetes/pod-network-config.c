@@ -22,6 +22,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
 #include "lib/cni/config-keys.h"
+#include "lib/kernel/kernel-options.h"
 #include "lib/kernel/sysctl.h"
 
 #define LOG_AREA "pods"
@@ -306,9 +307,7 @@ int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *do
 	AUTO_JSON json_t *owned = doc;
 
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
-		return err_msg(e, EOPNOTSUPP,
-			       "Services need the kernel module br_netfilter: load it (modprobe "
-			       "br_netfilter, and list it in /etc/modules-load.d)");
+		return err_msg(e, EOPNOTSUPP, "Services need " KERNEL_OPTION_LOAD_BR_NETFILTER);
 	if (if_nametoindex(bridge) == 0)
 		return err_msg(e, EAGAIN, "netd is not in the pods' network yet");
 	log_forwarding(bridge);

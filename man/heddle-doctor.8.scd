@@ -40,13 +40,15 @@ static archive of the same release on the node, and run its *bin/heddle doctor* 
 Each entry describes the state in which the check passes.
 
 *features*
-	The kernel can create bridges, veth pairs and heddle's nftables tables, and macvlan interfaces if a network uses them.
+	The kernel can create bridges, veth pairs and heddle's nftables tables, and VXLAN, macvlan, ipvlan and VLAN interfaces if a network uses
+	them. The error names a missing kernel option.
 
 *kernel*
 	The kernel supports comments on nftables chains (Linux 5.10), which heddle requires. Three other kernel features cause only a warning if
 	they are missing. The checks that trace packets need nftables tables with an owner (5.13), and are skipped without them. Overlay networks
 	use the netdev egress hook (5.16) and locked bridge ports (5.18). A note says if the host is an unprivileged container where nftables
-	may not rewrite packets, so that services' published ports reach only its own tasks.
+	may not rewrite packets, so that services' published ports reach only its own tasks. Other notes name missing options of nftables that only
+	some features need.
 
 *storage*
 	The file systems for leases and cached results are neither full nor read-only.

@@ -60,7 +60,9 @@ static int create_tap_by_ioctl(void *data, struct err *e)
 	AUTO_FD int fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
 
 	if (fd < 0 && (errno == ENOENT || errno == ENODEV || errno == ENXIO))
-		return link_report_missing_driver(-EOPNOTSUPP, "tun", e);
+		return err_msg(e, EOPNOTSUPP,
+			       "cannot open /dev/net/tun, which needs CONFIG_TUN: modprobe tun, or "
+			       "boot a kernel that has it");
 	if (fd < 0)
 		return err_sys(e, errno, "open /dev/net/tun");
 	if (conf->multi_queue)

@@ -81,7 +81,7 @@ static int vrf_create(struct nl *nl, const struct vrf_conf *conf, struct link *r
 			i = SIZE_MAX;
 		}
 	link_put_create_by_kind(nl, &vrf);
-	r = link_report_missing_driver(nl_commit(nl, e), "vrf", e);
+	r = nl_commit(nl, e);
 	if (r == 0)
 		r = link_get(nl, conf->name, ret, e);
 	if (r < 0)

@@ -2,24 +2,155 @@
 /*
  * kernel-features - report the kernel features that this host lacks (lib/kernel/missing-features.h)
  *
- * The probes run in a temporary network namespace.  A probe that fails for another reason, such
- * as a missing module, is left to the check "features".
+ * The probes run in a temporary network namespace.  The check "features" creates what this host's
+ * networks need.  The check "kernel" looks for features that are recent or optional, and ignores a
+ * probe that fails for another reason.
  */
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/netlink.h>
+#include <string.h>
 
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/firewall/nft/nft-probe.h"
+#include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/kernel-options.h"
 #include "lib/kernel/missing-features.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/network/conflist.h"
+
+/* ---- what the networks need ------------------------------------------------ */
+
+static bool has_overlay_network(const struct doctor *d)
+{
+	for (size_t i = 0; i < d->store.n; i++)
+		if (d->store.networks[i].scope == NETWORK_SWARM)
+			return true;
+
+	return false;
+}
+
+static bool is_plugin_used(const struct doctor *d, const char *type)
+{
+	for (size_t i = 0; i < d->store.n; i++)
+		if (conflist_find_plugin(d->store.networks[i].conf, type))
+			return true;
+
+	return false;
+}
+
+/* @module: suggested unless the error @why names an option. */
+static void report_cannot_create(struct doctor *d, const char *what, const char *module,
+				 const struct err *why)
+{
+	if (strstr(why->msg, KERNEL_OPTION_LACKS))
+		doctor_report(d, CAUSE_NO_KERNEL_OPTION, what, why->msg);
+	else
+		doctor_report(d, CAUSE_NO_FEATURE, what, why->msg, module);
+}
+
+/* The kernel looks for the driver before it misses the attributes that the kind requires. */
+static void check_link_drivers(struct doctor *d, struct nl *route)
+{
+	const struct {
+		const char *kind, *module, *what;
+		bool is_needed;
+	} drivers[] = {
+		{ "bridge", "bridge", "a bridge", true },
+		{ "veth", "veth", "a veth pair", true },
+		{ "vxlan", "vxlan", "a VXLAN device", has_overlay_network(d) },
+		{ "macvlan", "macvlan", "a macvlan interface", is_plugin_used(d, "macvlan") },
+		{ "ipvlan", "ipvlan", "an ipvlan interface", is_plugin_used(d, "ipvlan") },
+		{ "vlan", "8021q", "a VLAN interface", is_plugin_used(d, "vlan") },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(drivers); i++) {
+		const char *kind = drivers[i].kind;
+		struct err why;
+		int r;
+
+		if (!drivers[i].is_needed)
+			continue;
+		link_put_create_by_kind(route, &(struct link_child){
+						       .kind = kind, .name = kind, .netns = -1 });
+		r = nl_commit(route, &why);
+		if (r < 0 && r != -EINVAL)
+			report_cannot_create(d, drivers[i].what, drivers[i].module, &why);
+	}
+}
+
+static void check_ruleset(struct doctor *d, struct nl *nft, const struct ruleset *rs,
+			  const char *what)
+{
+	struct ruleset_state view;
+	struct nft_batch batch;
+	struct err why;
+	int r = ruleset_probe_installed(nft, rs, &view, &why);
+
+	if (r >= 0) {
+		nft_begin_batch(&batch, nft, 0);
+		ruleset_build(&batch, rs, &view);
+		r = nft_commit(&batch, &why);
+	}
+	if (r < 0)
+		report_cannot_create(d, what, "nf_tables", &why);
+}
+
+int doctor_check_kernel_features(struct doctor *d, struct err *e)
+{
+	AUTO_FD int scratch = netns_create_anonymous(e);
+	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *nft = NULL;
+	int r = scratch < 0 ? scratch : netns_nl_open(scratch, NETLINK_ROUTE, &route, e);
+
+	if (r < 0 || (r = netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e)) < 0)
+		return r;
+	check_link_drivers(d, route);
+	check_ruleset(d, nft, &ruleset_inet, "table inet heddle");
+	check_ruleset(d, nft, &ruleset_bridge, "table bridge heddle");
+
+	return 0;
+}
+
+/* ---- recent and optional features ------------------------------------------ */
+
+static void note_missing_nft_options(struct doctor *d, struct nl *nft)
+{
+	static const struct {
+		uint8_t family;
+		const char *rule, *users;
+	} probes[] = {
+		{ NFPROTO_INET, "reject", "allow-lists and services" },
+		{ NFPROTO_INET, "socket transparent 0", "relayed ports and services" },
+		{ NFPROTO_INET, "meta l4proto udp tproxy ip to 127.0.0.1 : 1", "relayed ports" },
+		{ NFPROTO_INET, "jhash ip saddr mod 2 0", "services" },
+		{ NFPROTO_NETDEV, "accept", "services and heddle-users" },
+		{ NFPROTO_INET, "limit rate over 1/second", "rootless containers" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(probes); i++) {
+		const struct nft_table table = { probes[i].family, PROBE_TABLE };
+		const struct nft_chain chain = { &table, "options" };
+		struct nft_batch b;
+		struct err why;
+
+		nft_begin_batch(&b, nft, 0);
+		nft_add_table(&b, &table, "probe");
+		nft_ensure_chain(&b, &chain, NULL);
+		nft_add_rule(&b, &chain, NULL, "%s", probes[i].rule);
+		if (nft_commit(&b, &why) < 0 && strstr(why.msg, KERNEL_OPTION_LACKS))
+			doctor_report(d, CAUSE_NO_OPTIONAL_KERNEL_OPTION, probes[i].users,
+				      strstr(why.msg, KERNEL_OPTION_LACKS));
+	}
+}
 
 /* Return: 0, -ENOSYS if the kernel ignores a chain's comment, or another negative errno. */
 static int probe_nft_chain_comments(struct nl *nft, struct err *e)
@@ -71,15 +202,6 @@ static int probe_locked_bridge_ports(int netns, struct err *e)
 		       : 0;
 }
 
-static bool has_overlay_network(const struct doctor *d)
-{
-	for (size_t i = 0; i < d->store.n; i++)
-		if (d->store.networks[i].scope == NETWORK_SWARM)
-			return true;
-
-	return false;
-}
-
 int doctor_check_kernel(struct doctor *d, struct err *e)
 {
 	AUTO_FD int scratch = netns_create_anonymous(e);
@@ -93,6 +215,7 @@ int doctor_check_kernel(struct doctor *d, struct err *e)
 		doctor_report(d, CAUSE_UNSUPPORTED_KERNEL, missing.msg);
 	if (nft_probe_feature(nft, FEATURE_TABLE_OWNER, &missing) == -ENOSYS)
 		doctor_report(d, CAUSE_OLD_KERNEL, missing.msg);
+	note_missing_nft_options(d, nft);
 	if (!has_overlay_network(d))
 		return 0;
 	if (nft_probe_feature(nft, FEATURE_EGRESS_HOOK, &missing) == -ENOSYS)

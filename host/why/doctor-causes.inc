@@ -138,6 +138,8 @@ WARN(STRICT_TWO_NETWORKS, NULL, COMMAND,
      "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
 WARN(STRICT_UPLINK, NULL, COMMAND, "strict reverse path filter on {1}: published ports at {2} do not answer", "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
 CAUSE(NO_FEATURE, NULL, COMMAND, "the kernel cannot create {1}: {2}", "modprobe {3}")
+CAUSE(NO_KERNEL_OPTION, NULL, ADVICE, "the kernel cannot create {1}: {2}", "The section Kernel of install.md lists the options that each feature needs.")
+NOTE(NO_OPTIONAL_KERNEL_OPTION, NULL, ADVICE, "{1} cannot work: {2}", "Nothing, unless you need them.")
 CAUSE(UNSUPPORTED_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel. Until then, findings about tables and containers may be wrong.")
 WARN(OLD_KERNEL, NULL, ADVICE, "{1}", "Boot a newer kernel if you need that feature.")
 NOTE(NO_PAYLOAD_WRITE, NULL, ADVICE, "{1}", "Publish ports with mode=host, or use a privileged container or a virtual machine as this host.")

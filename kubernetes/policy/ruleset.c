@@ -21,6 +21,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/bridge.h"
+#include "lib/kernel/kernel-options.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -521,9 +522,8 @@ static int enable_br_netfilter(struct nl *nl, int index, struct err *e)
 		return r == -ENODEV ? 0 : r;
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_msg(e, EOPNOTSUPP,
-			       "NetworkPolicies between pods on bridge %s need the kernel module "
-			       "br_netfilter: load it (modprobe br_netfilter, and list it in "
-			       "/etc/modules-load.d)",
+			       "NetworkPolicies between pods on bridge %s "
+			       "need " KERNEL_OPTION_LOAD_BR_NETFILTER,
 			       link.name);
 
 	return bridge_enable_netfilter(nl, link.name, e);

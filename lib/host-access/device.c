@@ -186,7 +186,7 @@ static int create_macvlan(struct nl *nl, const char *name, const struct link *pa
 	if (r < 0)
 		return r;
 	link_put_macvlan(nl, &wanted);
-	r = link_report_missing_driver(nl_commit(nl, e), "macvlan", e);
+	r = nl_commit(nl, e);
 	if (r == -EBUSY || r == -EINVAL)
 		return err_msg(e, ENOTSUP,
 			       "the parent %s accepts no further macvlan: an ipvlan, or a macvlan "

@@ -48,8 +48,8 @@ int vlan_create_subinterface(struct nl *nl, const char *name, const struct link 
 	link_put_create_by_kind(nl, &vlan);
 	create_result = nl_commit(nl, e);
 	if (create_result < 0 && create_result != -EEXIST)
-		return err_wrap(e, link_report_missing_driver(create_result, "vlan", e),
-				"make %s for VLAN %d of %s", name, id, trunk->name);
+		return err_wrap(e, create_result, "make %s for VLAN %d of %s", name, id,
+				trunk->name);
 	r = link_get(nl, name, &link, e);
 	if (r == -ENODEV && create_result < 0)
 		return err_msg(e, -create_result,

@@ -16,6 +16,7 @@
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/kernel/kernel-options.h"
 
 #define REPLY_TIMEOUT_S	    10
 #define RECV_SIZE	    (64 * 1024) /* dump datagrams are at most 32 KiB by default */
@@ -173,29 +174,31 @@ struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char
 	return nlh;
 }
 
-/* Return: the extended ACK text, whose attributes start at payload offset @offset; NULL if none. */
-static const char *get_ext_ack_message(const struct nlmsghdr *nlh, size_t offset)
+/*
+ * @request: the copy of the refused message in @nlh, or NULL.  @at: the payload offset of the
+ * extended ACK's attributes.
+ */
+static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh, int sys,
+				const struct nlmsghdr *request, size_t at, struct err *e)
 {
+	const uint32_t i = nlh->nlmsg_seq - nl->first_seq;
+	const char *what = i < nl->n_what && nl->what[i].text[0] ? nl->what[i].text : "netlink";
+	struct kernel_refusal refusal = { .request = request, .sys = sys };
 	const struct nlattr *attr;
 
 	if (nlh->nlmsg_flags & NLM_F_ACK_TLVS)
-		mnl_attr_for_each(attr, nlh, (unsigned int)offset)
-			if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_MSG &&
-			    mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
-				return mnl_attr_get_str(attr);
-
-	return NULL;
-}
-
-static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh, int sys,
-				const char *ext_ack, struct err *e)
-{
-	uint32_t at = nlh->nlmsg_seq - nl->first_seq;
-	const char *what = at < nl->n_what ? nl->what[at].text : "";
-
-	err_sys(e, sys, "%s", *what ? what : "netlink");
-	if (ext_ack && e)
-		text_append(e->msg, sizeof(e->msg), " ", "(%s)", ext_ack);
+		mnl_attr_for_each(attr, nlh, (unsigned int)at) {
+			if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_OFFS)
+				refusal.offset = nl_attr_u32(attr);
+			else if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_MSG &&
+				 mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
+				refusal.ext_ack = mnl_attr_get_str(attr);
+		}
+	if (request && kernel_option_report_missing(&refusal, what, e))
+		return -sys;
+	err_sys(e, sys, "%s", what);
+	if (refusal.ext_ack && e)
+		text_append(e->msg, sizeof(e->msg), " ", "(%s)", refusal.ext_ack);
 
 	return -sys;
 }
@@ -226,14 +229,17 @@ struct reply_state {
 static void handle_nlmsg_error(struct reply_state *o, const struct nlmsghdr *nlh)
 {
 	const struct nlmsgerr *err = mnl_nlmsg_get_payload(nlh);
+	const struct nlmsghdr *request = NULL;
 	size_t size = sizeof(*err);
 
 	if (nlh->nlmsg_len < mnl_nlmsg_size(size) || err->error == 0 || o->r != 0)
 		return;
 	/* Without NLM_F_CAPPED, a copy of the whole request precedes the attributes. */
-	if (!(nlh->nlmsg_flags & NLM_F_CAPPED))
+	if (!(nlh->nlmsg_flags & NLM_F_CAPPED)) {
 		size += err->msg.nlmsg_len - sizeof(err->msg);
-	o->r = report_netlink_error(o->nl, nlh, -err->error, get_ext_ack_message(nlh, size), o->e);
+		request = size <= mnl_nlmsg_get_payload_len(nlh) ? &err->msg : NULL;
+	}
+	o->r = report_netlink_error(o->nl, nlh, -err->error, request, size, o->e);
 	o->failed = nlh->nlmsg_seq - o->nl->first_seq;
 }
 
@@ -242,8 +248,7 @@ static void handle_nlmsg_done(struct reply_state *o, const struct nlmsghdr *nlh)
 	const int *status = mnl_nlmsg_get_payload(nlh);
 
 	if (nlh->nlmsg_len >= mnl_nlmsg_size(sizeof(*status)) && *status < 0 && o->r == 0)
-		o->r = report_netlink_error(o->nl, nlh, -*status,
-					    get_ext_ack_message(nlh, sizeof(*status)), o->e);
+		o->r = report_netlink_error(o->nl, nlh, -*status, NULL, sizeof(*status), o->e);
 	o->done = true;
 }
 

@@ -57,21 +57,17 @@ struct host_server {
 static int create_link(struct nl *nl, struct err *e)
 {
 	struct link_child link = { .kind = "dummy", .name = HOST_NAMES_LINK, .netns = -1 };
-	struct err first = { 0 };
 	int r;
 
 	link_put_create_by_kind(nl, &link);
-	r = nl_commit(nl, &first);
+	r = nl_commit(nl, e);
 	if (r == -EOPNOTSUPP) {
 		link.kind = "ifb";
 		link_put_create_by_kind(nl, &link);
-		r = nl_commit(nl, &first);
+		r = nl_commit(nl, e);
 	}
-	if (r == 0 || r == -EEXIST)
-		return 0;
 
-	return link_report_missing_driver(err_sys(e, -r, "create the interface " HOST_NAMES_LINK),
-					  "dummy", e);
+	return r == -EEXIST ? 0 : r;
 }
 
 /*

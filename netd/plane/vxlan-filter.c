@@ -632,11 +632,8 @@ int vxlan_filter_install(struct nl *nl, struct err *e)
 
 	if (r == -EOPNOTSUPP && active_ruleset == &ruleset)
 		r = install_fallback_vxlan_filter(nl, e);
-	/* ENOENT is the kernel's response to an expression that it does not have. */
 	if (r == -EOPNOTSUPP || r == -ENOENT)
-		return err_wrap(e, r,
-				"the VXLAN filter needs nftables of Linux 5.10 or later, with the "
-				"modules nft_fib_inet and nft_ct");
+		return err_wrap(e, r, "the VXLAN filter needs nftables of Linux 5.10 or later");
 
 	return r;
 }

@@ -123,7 +123,7 @@ int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 
 	link_put_create_by_kind(nl, &child);
 
-	return link_report_missing_driver(nl_commit(nl, e), a->kind, e);
+	return nl_commit(nl, e);
 }
 
 int container_link_create(struct plugin_call *call, struct err *e)

@@ -29,6 +29,7 @@
 #include "lib/firewall/ruleset/surplus-nft-elements.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
+#include "lib/kernel/kernel-options.h"
 #include "lib/kernel/nl.h"
 
 /* Another DEL can remove an ACL chain between its creation and the first jump to it. */
@@ -572,9 +573,8 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 		return 0;
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_cni(e, CNI_E_CONFIG,
-			       "%s: filtering between containers of one bridge needs the kernel "
-			       "module br_netfilter: load it (modprobe br_netfilter, and add it to "
-			       "/etc/modules-load.d)",
+			       "%s: filtering between containers of one bridge "
+			       "needs " KERNEL_OPTION_LOAD_BR_NETFILTER,
 			       acl_is_set(&policy->ingress) ? "ingress" : "egress");
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 

@@ -250,7 +250,7 @@ tap_of() { link_json "$1" eth0 '.linkinfo.info_data | "\(.type) \(.multi_queue) 
 		driver=${kind#*:} kind=${kind%:*}
 		! in_ns host ip link add probe0 link wire0 type "$kind" 2>/dev/null || skip "kernel: it has them"
 		cni ADD "$kind" "$(conf "$kind")" id1 c1 eth0
-		assert_fails "driver $driver" "modprobe $driver"
+		assert_fails "lacks CONFIG_${kind^^}" "modprobe $driver"
 		[[ -z $(leases) ]]
 	done
 }

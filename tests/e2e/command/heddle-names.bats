@@ -6,7 +6,7 @@
 # web and db are namespaces of `ip netns`, on the network back; other is on another one.
 #
 # covers: cli/names.c host/attachments/resolv-conf.* lib/names/{register-names,server-setup}.* lib/firewall/coexist/firewall-coexist.*
-# covers: host/repair/silent-name-server.* tests/lib/py/fd_store.py
+# covers: cli/silent-name-server.* tests/lib/py/fd_store.py
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; capture sets out
 

@@ -6,8 +6,8 @@
  * query it for their own names, and one answer proves that it works.  A query that a firewall drops
  * proves nothing.
  */
-#ifndef REPAIR_SILENT_NAME_SERVER_H
-#define REPAIR_SILENT_NAME_SERVER_H
+#ifndef CLI_SILENT_NAME_SERVER_H
+#define CLI_SILENT_NAME_SERVER_H
 
 struct err;
 struct host_paths;

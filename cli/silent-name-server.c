@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* silent-name-server - see silent-name-server.h */
-#include "host/repair/silent-name-server.h"
+#include "cli/silent-name-server.h"
 
 #include <errno.h>
 #include <fcntl.h>

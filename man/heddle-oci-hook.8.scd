@@ -42,6 +42,7 @@ a default network for them.
 
 If a network has DNS enabled, the hook mounts a file with the network's DNS server and search domain over the container's
 _/etc/resolv.conf_. The root filesystem is not modified. A resolv.conf that already lists a server is left alone.
+The mounted file gets the SELinux label of the one that it covers.
 
 # ANNOTATIONS
 

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
@@ -365,13 +366,23 @@ int open_in_container_root(int root, const char *path, int flags)
 	return fd < 0 ? -errno : (int)fd;
 }
 
+/* Copies a file's SELinux label, if it has one.  A confined container may not read files of /run. */
+static void copy_selinux_label(int from, int to)
+{
+	char label[PATH_MAX];
+	const ssize_t len = fgetxattr(from, "security.selinux", label, sizeof(label));
+
+	if (len > 0)
+		(void)fsetxattr(to, "security.selinux", label, (size_t)len, 0);
+}
+
 /*
- * Mounts @tree over the container's resolv.conf, unless that names a server.  Refuses the host's
- * mount namespace, where the mount would persist.
+ * Mounts @tree, a detached mount of @file, over the container's resolv.conf, unless that names a
+ * server.  Refuses the host's mount namespace, where the mount would persist.
  *
  * Return: 0 or a negative errno.  Leaves the process in the container's mount namespace.
  */
-static int mount_over_resolv_conf(int tree, pid_t pid, const char *path)
+static int mount_over_resolv_conf(int file, int tree, pid_t pid, const char *path)
 {
 	AUTO_FD int mounts = -1, above = -1, root = -1, fd = -1;
 	AUTO_FREE char *text = NULL;
@@ -403,6 +414,7 @@ static int mount_over_resolv_conf(int tree, pid_t pid, const char *path)
 	if (file_read(fd, MAX_FILE_SIZE, &text, NULL) < 0 || strncmp(text, "nameserver", 10) == 0 ||
 	    strstr(text, "\nnameserver"))
 		return 0;
+	copy_selinux_label(fd, file);
 
 	return move_mount(tree, "", fd, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0
 		       ? -errno
@@ -410,13 +422,13 @@ static int mount_over_resolv_conf(int tree, pid_t pid, const char *path)
 }
 
 /* Mounts in a child process, as this one must stay in its own mount namespace. */
-static int mount_resolv_conf_in_child(int tree, pid_t pid, const char *root)
+static int mount_resolv_conf_in_child(int file, int tree, pid_t pid, const char *root)
 {
 	pid_t child = fork();
 	int status = 0;
 
 	if (child == 0)
-		_exit(-mount_over_resolv_conf(tree, pid, root));
+		_exit(-mount_over_resolv_conf(file, tree, pid, root));
 	while (child > 0 && waitpid(child, &status, 0) < 0)
 		if (errno != EINTR)
 			return -errno;
@@ -437,7 +449,7 @@ static int mount_generated_resolv_conf(const char *text, size_t len, pid_t pid, 
 		r = -errno;
 	if (r == 0) {
 		tree = open_tree(fd, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
-		r = tree < 0 ? -errno : mount_resolv_conf_in_child(tree, pid, root);
+		r = tree < 0 ? -errno : mount_resolv_conf_in_child(fd, tree, pid, root);
 	}
 	/* The file needs its name until it is mounted. */
 	if (fd >= 0)

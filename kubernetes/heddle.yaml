@@ -129,6 +129,9 @@ spec:
       labels: {app: heddle}
     spec:
       hostNetwork: true
+      # Under SELinux, container_t may not write to the host paths below.  Other hosts ignore this.
+      securityContext:
+        seLinuxOptions: {type: spc_t}
       priorityClassName: system-node-critical
       serviceAccountName: heddle
       terminationGracePeriodSeconds: 10

@@ -6,7 +6,7 @@
 SYSTEMD_cni  := $(wildcard init/heddle-dhcp.*)
 SYSTEMD_netd := $(wildcard init/heddle-netd.*)
 SYSTEMD_cli  := $(filter-out $(SYSTEMD_cni) $(SYSTEMD_netd),$(wildcard init/*.service init/*.socket))
-# Create the unit's user and reload systemd, as a package's maintainer scripts would.
+# Create the unit's user, load the SELinux module and reload systemd, as a package's maintainer scripts would.
 of_this_system = $(and $(wildcard /run/systemd/system),$(filter /usr /usr/local,$(DESTDIR)$(PREFIX)))
 # The installed files and their checksums.  A package manager has its own list: MANIFEST= writes none.
 MANIFEST ?= $(dir $(PLUGINLINK))manifest
@@ -44,6 +44,8 @@ stage-cni: cni
 	$(call stage_page_links,portmap,ports)
 	$(call stage_files,0644,$(NETWORKDDIR),init/networkd/00-heddle.network)
 	$(call stage_units,$(SYSTEMD_cni))
+	$(call stage_files,0755,$(dir $(PLUGINLINK)),init/selinux-module)
+	$(call stage_files,0644,$(dir $(PLUGINLINK)),init/heddle-contexts.cil)
 stage-helpers: helpers
 	$(begin_stage)
 	$(call stage_files,0755,$(CNIBINDIR),$(PLUGIN_HELPERS))
@@ -90,6 +92,7 @@ $(sort $(INSTALL_GOALS)): install-staged ; @:
 $(filter-out $(INSTALL_GOALS),$(INSTALLS)): ; $(error Cannot make $@ as a prerequisite: name it on make's command line)
 install-staged: $(if $(call asked_for,cni helpers cli),install-place) $(patsubst install%,stage%,$(call asked_for,$(COMPONENTS)))
 	@$(REMOVE_STAGE); $(INSTALL_TREE) install '$(STAGE)'
+	@$(if $(and $(of_this_system),$(call asked_for,cni helpers cli)),init/selinux-module load '$(CNIBINDIR)')
 	@$(if $(and $(of_this_system),$(call asked_for,netd)),systemd-sysusers '$(SYSUSERSDIR)/heddle.conf')
 	@$(if $(of_this_system),systemctl daemon-reload)
 	@[ -z '$(call asked_for,cni)' ] || [ '$(CNIBINDIR)' != '$(OWNDIR)' ] || [ -z '$(call owners,$(ENGINESDIR))' ] || \
@@ -112,4 +115,6 @@ else
 uninstall: undo-host-names
 	@$(INSTALL_TREE) uninstall $(OLD_PLUGINS) $(OLD_PAGES)
 endif
+	@# If that script is left, the module is a package's.
+	@$(if $(of_this_system),[ -e /usr/lib/heddle/selinux-module ] || init/selinux-module remove)
 	@$(if $(of_this_system),systemctl daemon-reload)

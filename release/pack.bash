@@ -43,7 +43,7 @@ strip_programs() {
 			exit 1
 		fi
 		"${TOOL_PREFIX:-}strip" "$program"
-	done < <(find "$@" -type f -perm -u+x)
+	done < <(find "$@" -type f -perm -u+x ! -name selinux-module)
 }
 
 # pack FILE TAR-ARGUMENT…: writes a reproducible archive, and its checksum beside it

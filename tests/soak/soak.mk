@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging days pairs docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging days pairs docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -60,6 +60,11 @@ soak-kernel: deps-kernel
 	TOP_DIR='$(CURDIR)' bash -c '. tests/lib/release.bash && { ! has_release 2.0.0-5 || old_release 2.0.0-5; }'
 	$(SUBMAKE) test-kernel
 soak-kubernetes: test-kubernetes
+soak-selinux:
+	@$(call need,$(DEPS) $(DEPS_ARCHIVE) qemu-system-x86 busybox-static xz-utils attr crun iproute2 jq socat)
+	tests/lib/bin/fetch selinux
+	$(AGAIN) archive
+	tests/soak/selinux $(ARCHIVE_DIR)/heddle-$(VERSION)-linux-$(HOST_ARCH).tar.gz
 soak-docs: test-docs
 soak-platforms:
 	tests/system/portability/toolchains forky

@@ -3,7 +3,7 @@
 #
 # The static archive, as `make archive` packs it, in a root that has only busybox; and its install script there.
 #
-# covers: release/* lib/static/* init/install-tree tests/lib/main-job
+# covers: release/* lib/static/* init/{install-tree,selinux-module} tests/lib/main-job
 
 # shellcheck disable=SC2016 # the scripts are for the shell in that root
 load ../../lib/base
@@ -167,6 +167,24 @@ in_root() {
 		grep -q 'disable --now heddle-repair.service' /tmp/calls
 		if grep heddle-backup /tmp/calls; then exit 1; fi
 		[ "$(find /opt /usr ! -type d)" = /usr/local/lib/systemd/system/heddle-backup.service ]
+	END
+}
+
+@test "install: under SELinux the module is loaded before the units start, and removed, but not for another prefix" {
+	in_root <<-'END'
+		mkdir -p /run/systemd/system /mock
+		printf '#!/bin/sh\necho "${0##*/} $*" >>/tmp/calls\n[ "$1" != -l ] || echo heddle-contexts\n' >/mock/systemctl
+		chmod +x /mock/systemctl
+		for name in systemd-sysusers selinuxenabled semodule restorecon; do cp /mock/systemctl /mock/$name; done
+		PATH=/mock:$PATH
+		/some/where/install --prefix /opt/heddle
+		/some/where/install --prefix /opt/heddle --uninstall
+		if grep semodule /tmp/calls; then exit 1; fi
+
+		/some/where/install
+		sed -n '/^semodule .* -i /,$p' /tmp/calls | sed -n '/^restorecon .*users.sock/,$p' | grep -q 'enable --now heddle-repair'
+		/some/where/install --uninstall
+		grep -q '^semodule .* -r heddle-contexts' /tmp/calls
 	END
 }
 

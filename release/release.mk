@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# make release: two static archives for each architecture in build/dist, one of all of heddle and one of the plugins alone;
-# ARCH=arm64 builds only those for that architecture.
+# make release: two static archives for each architecture in build/dist, one of all of heddle and one of the plugins alone,
+# and an RPM of the first.  ARCH=arm64 builds only those for that architecture.
 # make archive, make archive-cni: the same for this machine, in build/static, from the objects of the normal build and so with its flags.
+# make rpm: the RPM of that archive, in build/dist.
 
 ARCHS          := amd64 arm64 armhf
 TRIPLET_amd64  := x86_64-linux-gnu
@@ -43,8 +44,10 @@ $(ARCHS:%=toolchain-%): toolchain-%:
 	@$(if $(call is_cross,$*),[ -d '$(call sysroot_of,$*)' ] || release/debian-fetch root '$(call sysroot_of,$*)' $* $(SYSROOT_PACKAGES))
 
 $(ARCHS:%=release-%): release-%: toolchain-%
+	@$(call need,rpm)
 	@rm -rf build/$*/man
 	@SOURCE_DATE_EPOCH=$(RELEASE_TIME) $(call make_for,$*) archive archive-cni ARCHIVE_DIR=build/dist
+	@$(call pack_rpm,build/dist,$*)
 
 # One after the other, as they share generated sources.
 release:
@@ -111,6 +114,14 @@ archive-cni: NEEDS += libev $(HELPER_PKGS)
 archive-cni: $(PLUGINS) $(addprefix $(BUILD)/plugins/heddle-,names ports log) $(STATIC_DIR)/heddle-firewalld
 	@$(PACK) release/archive-cni '$(ARCHIVE_DIR)/cni-plugins-heddle-$(VERSION)-linux-$(BUILD_ARCH).tgz' $^
 
+# $(call pack_rpm,DIRECTORY,ARCH): the RPM of the archive in DIRECTORY
+pack_rpm = SOURCE_DATE_EPOCH=$(RELEASE_TIME) release/rpm '$(1)/heddle-$(VERSION)-linux-$(2).tar.gz' '$(VERSION)' $(2) build/dist
+.PHONY: rpm
+rpm:
+	@$(call need,$(DEPS) $(DEPS_ARCHIVE) rpm)
+	@$(AGAIN) archive
+	@$(call pack_rpm,$(ARCHIVE_DIR),$(HOST_ARCH))
+
 # ---- tests ---------------------------------------------------------------------
 
 built: $(if $(filter-out %/archive-cni.bats,$(filter $(ARCHIVE_TESTS),$(BATS))),archive) $(if $(filter %/archive-cni.bats,$(BATS)),archive-cni)
@@ -130,3 +141,9 @@ test-clone:
 	@$(call need,git busybox-static bats iproute2)
 	@$(MAKE) --no-print-directory release-$(HOST_ARCH)
 	@VERSION=$(VERSION) HOST_ARCH=$(HOST_ARCH) $(RUN_SYSTEM) tests/system/packages/clone.bats
+
+# The RPM under systemd, on an overlay of this machine's disk.  BEFORE=FILE is an RPM to upgrade from.
+.PHONY: test-rpm
+test-rpm: rpm
+	@$(call need,$(DEPS_QUICK) systemd busybox-static)
+	@VERSION=$(VERSION) HOST_ARCH=$(HOST_ARCH) BEFORE='$(BEFORE)' $(RUN_SYSTEM) tests/system/packages/rpm.bats

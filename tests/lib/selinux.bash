@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=bash disable=SC2154 # base.bash sets variables
+# shellcheck shell=bash disable=SC2034,SC2154 # variables for the tests, and of base.bash
 #
 # selinux - Debian's SELinux policy and its tools, from `tests/lib/bin/fetch selinux`
 #

@@ -12,6 +12,7 @@ load ../../lib/selinux
 
 setup() {
 	assert_apart
+	[[ ! -e /sys/fs/selinux/enforce ]] || skip "semodule would load the test's policy into this machine's kernel"
 	[[ -e $SELINUX_DIR/complete ]] || skip "no SELinux policy: run tests/lib/bin/fetch selinux"
 	selinux_overlay_usr "$BATS_TEST_TMPDIR/usr"
 	mock selinuxenabled true

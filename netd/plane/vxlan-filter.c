@@ -90,6 +90,11 @@ static const struct nft_set *const sets[] = {
 	{ "VXLAN from a member, by an admitted interface", ADMITTED4 FROM_MEMBER4 verdict }, \
 	{ "VXLAN from a member, by an admitted interface", ADMITTED6 FROM_MEMBER6 verdict }
 
+/* In a VRF, iifname is the VRF's device, and sdifname the interface on which the packet arrived. */
+#define BY_ADMITTED_VRF_PORT \
+	{ "VXLAN from a member, by an admitted port of a VRF", "ip saddr . meta sdifname @paths4 " FROM_MEMBER4 "return" }, \
+	{ "VXLAN from a member, by an admitted port of a VRF", "ip6 saddr . meta sdifname @paths6 " FROM_MEMBER6 "return" }
+
 #define UNANSWERED(check) \
 	{ "VXLAN from a member that has not answered", FROM_MEMBER4 "ip saddr != @answered4 " check "return" }, \
 	{ "VXLAN from a member that has not answered", FROM_MEMBER6 "ip6 saddr != @answered6 " check "return" }
@@ -102,6 +107,7 @@ static const struct nft_set *const sets[] = {
 static const struct nft_rule received[] = {
 	/* WireGuard has checked the source address. */
 	{ "VXLAN from a member, by the tunnel", BY FROM_MEMBER6 "return" },
+	BY_ADMITTED_VRF_PORT,
 	UNANSWERED("fib saddr . iif oif != 0 "),
 	{ "VXLAN from a stranger", "counter drop" },
 	{ 0 },
@@ -109,6 +115,7 @@ static const struct nft_rule received[] = {
 
 static const struct nft_rule forwarded[] = {
 	BY_ADMITTED_PATH("return"),
+	BY_ADMITTED_VRF_PORT,
 	UNANSWERED("fib saddr . iif oif != 0 "),
 	DROP_TO_MEMBERS,
 	{ 0 },
@@ -182,16 +189,14 @@ static const struct nft_rule compat_prerouting[] = {
 };
 
 static const struct nft_rule compat_received[] = {
+	BY_ADMITTED_VRF_PORT,
 	UNANSWERED(""),
 	{ "VXLAN from a stranger", "counter drop" },
 	{ 0 },
 };
 
 static const struct nft_rule compat_forwarded[] = {
-	BY_ADMITTED_PATH("return"),
-	UNANSWERED(""),
-	DROP_TO_MEMBERS,
-	{ 0 },
+	BY_ADMITTED_PATH("return"), BY_ADMITTED_VRF_PORT, UNANSWERED(""), DROP_TO_MEMBERS, { 0 },
 };
 
 static const struct ruleset_chain compat_chains[] = {

@@ -49,6 +49,7 @@ static const struct field fields[] = {
 	{ "oifname", META, NFT_META_OIFNAME, 16 },
 	{ "iifgroup", META, NFT_META_IIFGROUP, 4 },
 	{ "oifgroup", META, NFT_META_OIFGROUP, 4 },
+	{ "meta sdifname", META, NFT_META_SDIFNAME, 16 },
 	{ "meta iifkind", META, NFT_META_IIFKIND, 16 },
 	{ "meta oifkind", META, NFT_META_OIFKIND, 16 },
 	{ "meta iiftype", META, NFT_META_IIFTYPE, 2 },

@@ -8,12 +8,15 @@
  * back, and the interfaces are stored: containers keep working while the member's netd is stopped,
  * also after a reboot of this host.  Only a bridge of containers is closed when the route leaves it.
  *
+ * Interfaces are admitted for a pair of addresses, this node's and the member's.  When either one
+ * changes they stay, so that the member is never unguarded, until the first answer replaces them.
+ *
  * A member that has never answered is not listed, and the filter follows the routing table for it.
  * It may run containers all the same: its netd has been stopped since this node was upgraded, or a
  * firewall lets it gossip only through other members.
  *
- * A member is probed until it has answered, and again when its route or one of its datagrams takes
- * an interface that is not admitted.
+ * A member is probed until it has answered between the current addresses, and again when its route
+ * or one of its datagrams takes an interface that is not admitted.
  */
 #define LOG_AREA "cluster"
 
@@ -34,8 +37,9 @@
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 
+#define LOOPBACK_IFINDEX 1
 #define HOPS_MAX	 16		/* of one route */
-#define LINKS_MAX	 (HOPS_MAX + 8) /* of one member; the oldest answer makes room */
+#define LINKS_MAX	 (HOPS_MAX + 8) /* stored for one member; 2.3.0 loads no more */
 #define FIRST_RETRY_MS	 125		/* doubles with each probe */
 #define DOUBLINGS	 5
 #define DOUBLINGS_DEAD	 8
@@ -43,7 +47,12 @@
 #define ROUND_MS	 10
 #define SETTLE_MS	 1000 /* an answer may belong to a probe that left this long ago */
 
-/* An interface on which a member has answered.  The store has an array of these for each member. */
+/*
+ * An interface on which a member has answered.  The store has an array of these for each member.
+ *
+ * Its last element has no name, and holds the pair of addresses in @own and @at.  2.3.0 admits nothing
+ * for that element, and appends its own after it: the pair is then unknown again.
+ */
 struct answered_link {
 	char ifname[IFNAMSIZ];
 	struct ip_addr own; /* this node's address at the time */
@@ -57,7 +66,8 @@ struct member_links {
 	struct node_addr addr;
 	struct answered_link *links; /* the latest answer last */
 	size_t n_links;
-	struct underlay_hop *hops; /* the route to @addr */
+	struct ip_addr own, remote; /* the pair for which @links are admitted; unset: unknown */
+	struct underlay_hop *hops;  /* the route to @addr */
 	size_t n_hops;
 	ms_t routed_at; /* when the route's interfaces last changed */
 	ms_t probed_at, probe_at;
@@ -86,19 +96,32 @@ static void load_links(const struct cluster *c, struct member_links *m)
 	    len % sizeof(*m->links) != 0 || len > LINKS_MAX * sizeof(*m->links))
 		return;
 	m->links = MOVE_PTR(value);
-	m->n_links = len / sizeof(*m->links);
-	for (size_t i = 0; i < m->n_links; i++)
-		m->links[i].ifname[IFNAMSIZ - 1] = '\0';
+	for (size_t i = 0, n = len / sizeof(*m->links); i < n; i++) {
+		struct answered_link link = m->links[i];
+
+		link.ifname[IFNAMSIZ - 1] = '\0';
+		if (*link.ifname) {
+			m->links[m->n_links++] = link;
+		} else if (i == n - 1) {
+			m->own = link.own;
+			m->remote = link.at;
+		}
+	}
 }
 
 /* Store the member's interfaces, or remove its key if it has none. */
 static void save_links(struct cluster *c, const struct member_links *m)
 {
 	const struct links_key key = build_links_key(m);
+	struct answered_link all[LINKS_MAX];
 	struct err e = { 0 };
 
-	if (store_put(c->d->store, STORE_CLUSTER, &key, sizeof(key), m->n_links ? m->links : NULL,
-		      m->n_links * sizeof(*m->links), STORE_LAZY, &e) < 0)
+	assert(m->n_links < LINKS_MAX);
+	for (size_t i = 0; i < m->n_links; i++)
+		all[i] = m->links[i];
+	all[m->n_links] = (struct answered_link){ .own = m->own, .at = m->remote };
+	if (store_put(c->d->store, STORE_CLUSTER, &key, sizeof(key), m->n_links ? all : NULL,
+		      (m->n_links + 1) * sizeof(*all), STORE_LAZY, &e) < 0)
 		log_warning("cannot save the interfaces on which a member has answered: %s", e.msg);
 }
 
@@ -113,6 +136,13 @@ static bool is_next_hop(const struct member_links *m, const char *ifname)
 	return false;
 }
 
+/* Whether the interface of @link is in another subnet, and another has its address: names can swap. */
+static bool has_lost_name(const struct cluster *c, const struct answered_link *link)
+{
+	return underlay_find_ifindex(c->underlay, &link->at) > LOOPBACK_IFINDEX &&
+	       underlay_has_left_subnet(c->underlay, link->ifname, &link->at);
+}
+
 /*
  * Return the name of the interface of @link; NULL if it is on another network now, as Wi-Fi may be.
  * A bridge of containers counts only while the route takes it, because they can all pose as @m.
@@ -120,7 +150,8 @@ static bool is_next_hop(const struct member_links *m, const char *ifname)
 static const char *find_link_name(const struct cluster *c, const struct member_links *m,
 				  const struct answered_link *link)
 {
-	if (config_is_container_bridge_name(link->ifname) && !is_next_hop(m, link->ifname))
+	if ((config_is_container_bridge_name(link->ifname) && !is_next_hop(m, link->ifname)) ||
+	    has_lost_name(c, link))
 		return NULL;
 
 	return !underlay_find_ifindex(c->underlay, &link->own) &&
@@ -130,14 +161,14 @@ static const char *find_link_name(const struct cluster *c, const struct member_l
 }
 
 /*
- * If the interface of @link had this node's address, return the name of the one that has it now; or
- * NULL.  It stands for the same link: the interface may have been renamed, or put into a bridge.
+ * If the interface of @link had this node's address or has lost its name, return the name of the one
+ * that has its address now; or NULL.  It stands for the same link, renamed or put into a bridge.
  */
 static const char *find_successor_name(const struct cluster *c, const struct answered_link *link)
 {
-	return ip_equal(&link->at, &link->own)
+	return ip_equal(&link->at, &link->own) || has_lost_name(c, link)
 		       ? underlay_get_ifname(c->underlay,
-					     underlay_find_ifindex(c->underlay, &link->own))
+					     underlay_find_ifindex(c->underlay, &link->at))
 		       : NULL;
 }
 
@@ -174,28 +205,67 @@ static const struct underlay_hop *find_closed_hop(const struct cluster *c,
 	return NULL;
 }
 
-/* Record an answer on the interface @ifindex, in place of an earlier one there. */
-static void admit_link(struct cluster *c, struct member_links *m, int ifindex)
+/* Whether the member's interfaces are admitted for this node's and its current address. */
+static bool has_current_pair(const struct cluster *c, const struct member_links *m)
+{
+	return m->n_links > 0 && ip_equal(&m->own, &c->addr.ip) &&
+	       ip_equal(&m->remote, &m->addr.ip);
+}
+
+/*
+ * Record an answer on the interface @ifindex, in place of an earlier one there; the oldest answer
+ * makes room.  Return: whether it is new.
+ */
+static bool admit_link(struct cluster *c, struct member_links *m, int ifindex)
 {
 	const char *ifname = underlay_get_ifname(c->underlay, ifindex);
 	struct answered_link link = { .own = c->addr.ip }, *links;
 	size_t n = 0;
 
 	if (!ifname)
-		return;
+		return false;
 	snprintf(link.ifname, sizeof(link.ifname), "%s", ifname);
 	link.at = underlay_find_link_address(c->underlay, ifindex, &link.own);
 	for (size_t i = 0; i < m->n_links; i++)
 		if (memcmp(&m->links[i], &link, sizeof(link)) == 0)
-			return;
+			return false;
 	links = xcalloc(m->n_links + 1, sizeof(*links));
-	for (size_t i = m->n_links == LINKS_MAX; i < m->n_links; i++)
+	for (size_t i = m->n_links == LINKS_MAX - 1; i < m->n_links; i++)
 		if (strcmp(m->links[i].ifname, link.ifname) != 0)
 			links[n++] = m->links[i];
 	links[n++] = link;
 	free(m->links);
 	m->links = links;
 	m->n_links = n;
+
+	return true;
+}
+
+/* Admit the next hops and @ifindex.  The first answer of a pair withdraws all other interfaces. */
+static void record_answer(struct cluster *c, struct member_links *m, int ifindex)
+{
+	const size_t n_before = m->n_links;
+	bool changed = false;
+	const char *name;
+
+	if (!has_current_pair(c, m))
+		m->n_links = 0;
+	for (size_t i = 0; i < m->n_hops; i++)
+		changed |= admit_link(c, m, m->hops[i].index);
+	/* A first answer closes all other interfaces, so it must open the route's. */
+	if (m->n_links == 0) {
+		m->n_links = n_before;
+		return;
+	}
+	changed |= admit_link(c, m, ifindex);
+	if (!changed)
+		return;
+	/* The old name would count again once its interface has no address. */
+	for (struct answered_link *link = m->links; link < m->links + m->n_links; link++)
+		if (has_lost_name(c, link) && (name = find_successor_name(c, link)))
+			memcpy(link->ifname, name, IFNAMSIZ);
+	m->own = c->addr.ip;
+	m->remote = m->addr.ip;
 	save_links(c, m);
 	c->admitted.changed = true;
 }
@@ -297,7 +367,7 @@ json_t *cluster_held_back_path_json(const struct cluster *c, const struct node_i
 
 static bool needs_answer(const struct cluster *c, const struct member_links *m)
 {
-	return m->n_hops > 0 && (m->n_links == 0 || find_closed_hop(c, m));
+	return m->n_hops > 0 && (!has_current_pair(c, m) || find_closed_hop(c, m));
 }
 
 /* Have the member probed at @at, unless that is planned sooner. */
@@ -379,12 +449,9 @@ void cluster_admit_member_path(struct cluster *c, const struct member_answer *an
 		schedule_probe(c, m, m->routed_at + SETTLE_MS);
 		return;
 	}
-	/* A first answer closes all other interfaces, so it must open the route's. */
-	if (m->n_hops == 0 && m->n_links == 0)
+	record_answer(c, m, answer->ifindex);
+	if (!has_current_pair(c, m))
 		return;
-	for (size_t i = 0; i < m->n_hops; i++)
-		admit_link(c, m, m->hops[i].index);
-	admit_link(c, m, answer->ifindex);
 	m->probes = 0;
 	m->probe_at = MS_NEVER;
 }

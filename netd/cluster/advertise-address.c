@@ -15,6 +15,8 @@
  *  - no member has answered at it, and no route to a member has it as its source; or
  *  - the routes to the members lead by an interface again that the node had to leave, its "home".
  *
+ * From a private address to a public one it moves only for a member that has a public one.
+ *
  * The answer changes the profile, the stored address and the source address of VXLAN together.
  */
 #define LOG_AREA "cluster"
@@ -196,6 +198,15 @@ static int set_no_address_error(uint8_t family, struct err *e)
 		       family ? ip_family_name(family) : "", family ? " " : "");
 }
 
+/* Whether the node starts with @ip although the host lacks it: its VPN may be late. */
+static bool may_start_without_address(const struct cluster *c, const struct ip_addr *ip)
+{
+	struct ip_addr stored;
+
+	return !c->engine && is_listen_address(c, ip) &&
+	       cluster_load_advertise_address(c, &stored) && ip_equal(&stored, ip);
+}
+
 static int select_advertise_address(const struct cluster *c, struct ip_addr *ret, struct err *e)
 {
 	const struct ip_addr *configured = &c->d->config.advertise;
@@ -203,12 +214,19 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 	char text[IP_STRLEN];
 
 	if (ip_is_set(configured)) {
-		if (!can_advertise_address(c, configured))
+		const bool is_usable = can_advertise_address(c, configured);
+
+		if (!is_usable && !may_start_without_address(c, configured))
 			return err_msg(e, EADDRNOTAVAIL,
-				       "advertise: no interface of this host has the address %s, "
-				       "or the listen setting excludes it: the address must be "
-				       "local, because NAT is not supported without a tunnel",
+				       "advertise: no interface of this host has the address %s "
+				       "outside a VRF, or the listen setting excludes it: the "
+				       "address must be local, because NAT is not supported "
+				       "without a tunnel",
 				       ip_str(configured, text));
+		if (!is_usable)
+			log_warning("advertise: this host does not have the address %s yet: this "
+				    "node reaches no member until it does",
+				    ip_str(configured, text));
 		*ret = *configured;
 		return 0;
 	}
@@ -364,11 +382,16 @@ static void reselect_advertise_address(struct cluster *c)
 	}
 }
 
-/* Whether @ip is public, while the advertised address is private and was on another interface. */
+/* Whether @ip is public, while the advertised address is private. */
+static bool leaves_private_address(const struct cluster *c, const struct ip_addr *ip)
+{
+	return underlay_is_public_address(ip) && !underlay_is_public_address(&c->addr.ip);
+}
+
+/* The same, if the advertised address was on another interface. */
 static bool leaves_private_network(const struct cluster *c, const struct ip_addr *ip)
 {
-	return underlay_is_public_address(ip) && !underlay_is_public_address(&c->addr.ip) &&
-	       find_ifindex(c, ip) != c->search.ifindex;
+	return leaves_private_address(c, ip) && find_ifindex(c, ip) != c->search.ifindex;
 }
 
 void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *here)
@@ -444,8 +467,12 @@ static void log_search_state(struct cluster *c, bool present)
 		log_info("this host has this node's address %s again", ip_str(&c->addr.ip, own));
 	} else if (s->state == ADDRESS_LOST) {
 		log_warning("this host no longer has this node's address %s: trying %s, which "
-			    "replaces it once a member answers there",
-			    ip_str(&c->addr.ip, own), ip_str(&s->candidate, other));
+			    "replaces it once a member %s",
+			    ip_str(&c->addr.ip, own), ip_str(&s->candidate, other),
+			    leaves_private_address(c, &s->candidate)
+				    ? "with a public address answers there. To move without "
+				      "one, set advertise in netd.conf"
+				    : "answers there");
 	} else {
 		(void)set_no_address_error(c->addr.ip.family, &e);
 		log_address_kept(c, e.msg);
@@ -518,21 +545,22 @@ static bool record_candidate_answer(struct address_search *s, ms_t now)
 /* Whether @answer, which arrived at the candidate, is a reason to move there. */
 static bool should_move(struct cluster *c, const struct member_answer *answer, ms_t now)
 {
-	const bool exposes = leaves_private_network(c, &answer->local);
-
+	/* A router may join the two networks, and containers' packets would cross the public one. */
+	if (leaves_private_address(c, &answer->local) &&
+	    !underlay_is_public_address(&answer->remote))
+		return false;
 	/*
 	 * A seed's answer reconnects a cluster that was renumbered as a whole.  But a seed may also
 	 * be the public address of a member whose containers are reached at a private one.
 	 */
 	if (!is_lasting_address(c, &c->addr.ip))
-		return answer->member || !exposes;
+		return answer->member || !leaves_private_network(c, &answer->local);
 	if (!answer->member)
 		return false;
 	if (is_home_address(c, &answer->local))
 		return true;
 
-	return !c->search.answered && (!exposes || underlay_is_public_address(&answer->remote)) &&
-	       record_candidate_answer(&c->search, now);
+	return !c->search.answered && record_candidate_answer(&c->search, now);
 }
 
 void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now)

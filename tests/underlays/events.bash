@@ -22,6 +22,12 @@ lease() {
 	OWN[$1]=$2
 }
 
+# swap_names HOST DEVICE OTHER: the routes by the two are lost
+swap_names() {
+	does "$1" "ip link set $2 down name swapped; ip link set $3 down name $2; ip link set swapped name $3
+		ip link set $2 up; ip link set $3 up"
+}
+
 event_nothing() { :; }
 
 # ---- a private NIC --------------------------------------------------------------
@@ -59,6 +65,72 @@ event_private_link_down() {
 # For good: only a cluster with a tunnel then finds a path.
 event_private_link_lost() { on_host b ip link set priv0 down; }
 
+has_public_answers() { (($(on_underlay nft -j list counter bridge wires answers | jq '.nftables[1].counter.packets') > 5)); }
+
+# a answers the probes that b sends from its public address.
+event_lease_lost_behind_router() {
+	on_underlay nft "add counter bridge wires answers
+		add rule bridge wires out oifname b-pub0 ip saddr ${OWN[a]} udp sport $NETD_PORT counter name answers"
+	on_host b ip address flush dev priv0
+	wait_for has_public_answers
+	check_now moved announces b "${OWN[b]}"
+	check_now moved log_has b 'set advertise in netd.conf'
+	private_lease b
+}
+
+advertise_private_addresses() {
+	local host
+	wait_for admits b a pub0
+	for host in a b; do
+		netd_stop "$host"
+		OWN[$host]=10.0.0.${NUMBER[$host]}
+		netd_configure "$host" "advertise = ${OWN[$host]}"
+		node_start "$host"
+		wait_for all_know_addresses
+	done
+	wait_for admits a b priv0
+	wait_for admits b a priv0
+}
+
+# pub0_is_withdrawn: on both hosts, so that nothing leaves by it while b's private link is down
+pub0_is_withdrawn() {
+	check filter not admits a b pub0
+	check filter not admits b a pub0
+	count_plain_packets pub0
+	link_down_until_dropped
+}
+
+event_move_to_private() {
+	advertise_private_addresses
+	pub0_is_withdrawn
+	netd_stop a
+	netd_stop b
+	boots b 'nft flush ruleset'
+	check filter admits b a priv0
+	check_now filter not admits b a pub0
+	node_start a
+}
+
+# As eth0 and eth1 can at a boot.  a's netd is stopped, so no answer helps.
+event_names_swapped() {
+	wait_for admits b a priv0
+	netd_stop a
+	netd_stop b
+	swap_names b priv0 pub0
+	boots b :
+	check filter overlay_works
+	check_now filter not admits b a priv0
+
+	# After an answer the old name stays closed also without an address.
+	node_start a
+	settle a b
+	on_host b ip address flush dev priv0
+	check filter not admits b a priv0
+	netd_stop b
+	swap_names b priv0 pub0
+	node_start b
+}
+
 event_into_bridge() {
 	local device
 	device=$(on_host b ip -brief address show to "${OWN[b]}" | cut -d@ -f1)
@@ -73,6 +145,16 @@ event_tailscale_restart() {
 	on_host b ip address flush dev ts0
 	outage
 	tailscale_up b
+}
+
+# b starts a container before its VPN is up.
+event_tailscale_late() {
+	netd_stop b
+	boots b 'ip address flush dev ts0'
+	wait_for log_has b 'continues alone'
+	container_attach b c2 --network web
+	tailscale_up b
+	will_reach a c1 "$(container_address b c2 4)"
 }
 
 event_tailscale_recreated() {
@@ -348,8 +430,52 @@ event_no_default_at_all() {
 	on_host b ip route delete default
 }
 
+# The VRF's other ports are not admitted with it.
+event_second_vrf_port() {
+	local host
+	wait_for admits b a eth0
+	check_now filter overlay_works
+	for host in a b; do netd_stop "$host"; done
+	cable b eth1 lan
+	does b 'sysctl -qw net.ipv4.conf.eth1.arp_ignore=8 net.ipv4.conf.all.rp_filter=0; ip link set eth1 master blue'
+	on_host a ip neighbour replace "${OWN[b]}" dev eth0 lladdr "$(on_host b ip -j link show eth1 | jq -r '.[0].address')"
+	check filter filter_dropped b received
+	check_now filter not overlay_works
+	on_host a ip neighbour delete "${OWN[b]}" dev eth0
+	for host in a b; do node_start "$host"; done
+}
+
 event_other_link() { routes_by a 2; routes_by b 2; }
 event_other_link_back() { routes_by b 2; }
+
+# A link that has answered between the same addresses outlasts a restart and answers on the other, and takes over without netd.
+event_backup_link_kept() {
+	local host
+	event_other_link
+	wait_for admits a b eth2
+	wait_for admits b a eth2
+	for host in a b; do
+		netd_stop "$host"
+		routes_by "$host" 1
+	done
+	for host in a b; do node_start "$host"; done
+	settle a b
+	for host in a b; do netd_stop "$host"; done
+	event_other_link
+	check filter overlay_works
+	for host in a b; do node_start "$host"; done
+}
+
+# The link on which a has answered keeps working under the other's name, while a's netd is stopped.
+event_link_names_swapped() {
+	wait_for admits b a eth1
+	netd_stop a
+	swap_names b eth1 eth2
+	on_host b ip route add "${OWN[a]}" via 10.1.0.1 src "${OWN[b]}"
+	check filter overlay_works
+	check filter not admits b a eth1
+	node_start a
+}
 
 # A container on a bridge of heddle takes over b's second link, as a VPN router does, and the routes move there for a while.
 event_container_routes() {
@@ -473,14 +599,16 @@ upgrade_each_node() {
 	done
 }
 
-# With the command of docs/upgrade.md.
+# To 2.2.0 with the command of docs/upgrade.md.
 downgrade_each_node() {
 	local host
 	for host in a b; do
 		netd_stop "$host"
 		node_start "$host"
-		does "$host" "$(grep '^nft .*heddle_overlay postrouting' "$TOP_DIR/docs/upgrade.md")"
-		check_now filter not on_host "$host" nft list chain inet heddle_overlay postrouting
+		if has_option 2.2.0; then
+			does "$host" "$(grep '^nft .*heddle_overlay postrouting' "$TOP_DIR/docs/upgrade.md")"
+			check_now filter not on_host "$host" nft list chain inet heddle_overlay postrouting
+		fi
 		settle a b
 	done
 }
@@ -494,6 +622,20 @@ event_upgrade_without_peer() {
 	check_now filter not admits b a priv0
 	without_loss node_start a
 	check filter admits b a priv0
+}
+
+# 2.3.0 leaves pub0 admitted.  After a downgrade it reads what this release has stored.
+event_upgrade_after_move() {
+	advertise_private_addresses
+	without_loss upgrade_each_node
+	pub0_is_withdrawn
+	netd_stop a
+	netd_stop b
+	boots b 'nft flush ruleset'
+	check filter admits b a priv0
+	check filter overlay_works
+	pub0_is_withdrawn
+	node_start a
 }
 
 event_upgrade() {

@@ -73,6 +73,14 @@ hosts_dual_stack() {
 	on_host b ip address add fd00:1::2/64 dev eth0
 }
 
+# b's uplink is in a VRF.  Its address is also on lo, and the main table leads to the LAN by that uplink.
+hosts_lan_vrf() {
+	hosts_lan
+	on_host b ip link add blue up type vrf table 10 || skip "kernel: no link of type vrf"
+	does b "sysctl -qw net.ipv4.udp_l3mdev_accept=1 net.ipv4.tcp_l3mdev_accept=1; ip link set eth0 master blue
+		ip address add ${OWN[b]}/32 dev lo; ip route add 10.99.0.0/24 dev eth0"
+}
+
 # The others join a at an address that later fails over.
 hosts_floating() {
 	hosts_lan3
@@ -135,6 +143,12 @@ hosts_cloud() {
 		cable "$host" priv0 vpc "${OWN[$host]}/24" 1450
 	done
 }
+
+# The cluster begins on the public addresses.
+hosts_cloud_public() { hosts_cloud; OWN=([a]=198.18.1.2 [b]=198.18.2.2); }
+
+# The router of the public networks also has a leg in the private one.
+hosts_campus() { hosts_cloud; on_underlay ip address add 10.0.0.254/24 dev vpc; }
 
 hosts_cloud3() {
 	hosts_cloud

@@ -27,6 +27,38 @@ teardown() { hosts_teardown; }
 	scenario two-interfaces-public-lan
 }
 
+@test "the public interface is withdrawn once a cluster has moved to private addresses" {
+	scenario cloud-to-private
+}
+
+@test "a node does not leave its private address for a private member's answer through a router" {
+	scenario campus-lease-lost
+}
+
+@test "a backup link stays admitted while the addresses stay" {
+	scenario links-backup-kept
+}
+
+# bats test_tags=slow
+@test "two interfaces that swap their names do not swap their admission" {
+	scenario cloud-names-swapped
+}
+
+# bats test_tags=slow
+@test "an upgrade withdraws what the last release left admitted, and a downgrade keeps the member guarded" {
+	scenario upgrade-after-move
+}
+
+# bats test_tags=slow
+@test "a node with advertise starts containers before its VPN is up" {
+	scenario tailnet-late-fixed
+}
+
+# bats test_tags=kernel
+@test "an uplink in a VRF carries the overlay, and the VRF's other ports do not" {
+	scenario lan-vrf
+}
+
 # bats test_tags=slow
 @test "an IPv6 cluster follows a new prefix while the old one is deprecated" {
 	scenario v6-new-prefix

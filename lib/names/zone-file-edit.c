@@ -19,13 +19,18 @@
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file-private.h"
 
-#define WAIT_MS 10000
+#define WAIT_MS	       10000
+#define ZONE_FILE_MODE 0644
 
+/* Return: as read_zone_text_from_offset(). */
 static int read_zone_text(const char *path, char **ret)
 {
-	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	return read_zone_text_from_offset(path, 0, &(ino_t){ 0 }, ret);
+}
 
-	return fd < 0 ? -errno : file_read(fd, ZONE_FILE_MAX, ret, NULL);
+static bool is_out_of_space(int r)
+{
+	return r == -ENOSPC || r == -EDQUOT;
 }
 
 static int create_zone_dir(const char *dir)
@@ -48,6 +53,11 @@ static int create_zone_dir(const char *dir)
  *	- OFFSET - CONTAINER-ID
  *
  * Releases that predate tombstones skip them, because they have too few fields.
+ *
+ * A removal needs no free space: if the tombstone does not fit, the line is only overwritten, and the
+ * file gets ZONE_MODE_UNLOGGED.  The server then reads all of the file at each change.  A server of
+ * 2.3.0 does not, and only ignores the entry while its link is gone.  So the next change replaces
+ * the file if it can, which every server notices.
  */
 struct edit {
 	const char *text; /* the file's complete lines; borrowed */
@@ -103,7 +113,7 @@ static bool zone_needs_compaction(const struct edit *edit)
 	return len > COMPACT_MIN && lost > len / 2;
 }
 
-static void blank_out_zone_line(int fd, struct edit_line line)
+static int blank_out_zone_line(int fd, struct edit_line line)
 {
 	char ends[512];
 
@@ -112,19 +122,21 @@ static void blank_out_zone_line(int fd, struct edit_line line)
 		size_t len = line.len < sizeof(ends) ? line.len : sizeof(ends);
 		ssize_t n = pwrite(fd, ends, len, (off_t)line.at);
 
-		/* Best effort: this release needs only the tombstone. */
 		if (n <= 0)
-			return;
+			return n < 0 ? -errno : -EIO;
 		line.at += (size_t)n;
 		line.len -= (size_t)n;
 	}
+
+	return 0;
 }
 
-/* Return: 0; or an errno, with the file unchanged. */
+/* Return: 0; or an errno, with no line added. */
 static int zone_edit_commit(struct edit *edit, const char *path)
 {
 	AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	const bool only_removes = ftell(edit->end) == 0;
 	int r;
 
 	if (size < 0)
@@ -141,10 +153,14 @@ static int zone_edit_commit(struct edit *edit, const char *path)
 	r = file_write(fd, edit->added, edit->n_added);
 	if (r < 0) {
 		(void)!ftruncate(fd, size);
-		return r;
+		if (!only_removes || !is_out_of_space(r) ||
+		    fchmod(fd, ZONE_FILE_MODE | ZONE_MODE_UNLOGGED) < 0)
+			return r;
 	}
+	/* Best effort after a tombstone, which is all that this release needs. */
 	for (size_t i = 0; i < edit->n_gone; i++)
-		blank_out_zone_line(fd, edit->gone[i]);
+		if (blank_out_zone_line(fd, edit->gone[i]) < 0 && r < 0)
+			return r;
 
 	return 0;
 }
@@ -177,7 +193,7 @@ static int replace_zone_file(const char *dir, const char *path, const char *text
 							  .temp = temp,
 							  .bytes = text,
 							  .len = len,
-							  .mode = 0644 });
+							  .mode = ZONE_FILE_MODE });
 }
 
 /* Whether the file has only complete lines and the given domain. @domain: NULL for any. */
@@ -191,8 +207,12 @@ static bool is_zone_editable(const char *text, const char *domain)
 	       text[strlen(text) - 1] == '\n';
 }
 
-/* @text: of the file; restored on return. Return: 0; -ESTALE to rewrite the file; or an errno. */
-static int edit_zone_in_place(const char *path, char *text, const struct zone_change *c)
+/*
+ * @text: of the file; restored on return
+ * Return: 0; -ESTALE to rewrite the file, only with @may_compact; or an errno.
+ */
+static int edit_zone_in_place(const char *path, char *text, const struct zone_change *c,
+			      bool may_compact)
 {
 	AUTO(zone_edit_clear) struct edit edit = { 0 };
 	char *line = strchr(text, '\n') + 1, *end;
@@ -217,7 +237,7 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 		return unlink(path) < 0 ? -errno : 0;
 	if (edit.n_gone == 0 && !c->entry)
 		return 0;
-	if (edit.n_gone > 0 && zone_needs_compaction(&edit))
+	if (may_compact && edit.n_gone > 0 && zone_needs_compaction(&edit))
 		return -ESTALE;
 	if (c->entry)
 		zone_print_entry(edit.end, c->entry);
@@ -225,27 +245,16 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 	return zone_edit_commit(&edit, path);
 }
 
-static int apply_zone_change_locked(const char *dir, const char *path, const struct zone_change *c)
+/* Replace the file with a compacted copy that has the change.  @old: its text, "" if there is none */
+static int rewrite_zone(const char *dir, const char *path, const char *old,
+			const struct zone_change *c)
 {
-	AUTO_FREE char *old = NULL, *new = NULL;
-	char *rest = (char[]){ "" }, *line;
+	AUTO_FREE char *lines = xstrdup(old), *new = NULL;
+	char *rest = lines, *line = strsep(&rest, "\n");
 	bool has_local = c->entry; /* a local container's line remains */
-	int r = read_zone_text(path, &old);
 	size_t len = 0;
-	FILE *f;
+	FILE *f = xcheck_alloc(open_memstream(&new, &len));
 
-	if (r == -ENOENT && !c->entry)
-		return 0;
-	if (r < 0 && r != -ENOENT)
-		return r;
-	r = old && is_zone_editable(old, c->domain) ? edit_zone_in_place(path, old, c) : -ESTALE;
-	if (r != -ESTALE)
-		return r;
-
-	f = xcheck_alloc(open_memstream(&new, &len));
-	if (old)
-		rest = old;
-	line = strsep(&rest, "\n");
 	if (c->domain)
 		zone_print_header(f, c->domain);
 	else
@@ -263,6 +272,24 @@ static int apply_zone_change_locked(const char *dir, const char *path, const str
 		return replace_zone_file(dir, path, new, len);
 
 	return unlink(path) < 0 ? -errno : 0;
+}
+
+static int apply_zone_change_locked(const char *dir, const char *path, const struct zone_change *c)
+{
+	AUTO_FREE char *old = NULL;
+	int r = read_zone_text(path, &old);
+	const bool is_editable = old && is_zone_editable(old, c->domain);
+
+	if (r == -ENOENT && !c->entry)
+		return 0;
+	if (r < 0 && r != -ENOENT)
+		return r;
+	r = is_editable && r == 0 ? edit_zone_in_place(path, old, c, true) : -ESTALE;
+	if (r != -ESTALE)
+		return r;
+	r = rewrite_zone(dir, path, old ?: "", c);
+
+	return is_editable && is_out_of_space(r) ? edit_zone_in_place(path, old, c, false) : r;
 }
 
 static int apply_zone_change(const char *dir, const char *network, const struct zone_change *c,
@@ -446,7 +473,8 @@ static int update_zone_line_locked(const char *path, ino_t ino, const char *line
 			return 0;
 		zone_edit_remove_line(&edit, found);
 	}
-	if (zone_needs_compaction(&edit))
+	/* Compaction needs space, so it waits for an addition. */
+	if (!gone && (r > 0 || zone_needs_compaction(&edit)))
 		return -ESTALE;
 	if (!gone)
 		fputs(line, edit.end);

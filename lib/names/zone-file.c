@@ -388,7 +388,8 @@ int read_zone_text_from_offset(const char *path, size_t from, ino_t *ino, char *
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	if ((*ino && *ino != st.st_ino) || (size_t)st.st_size < from)
+	if ((*ino && *ino != st.st_ino) || (size_t)st.st_size < from ||
+	    (from > 0 && (st.st_mode & ZONE_MODE_UNLOGGED)))
 		return -ESTALE;
 	if (st.st_size > ZONE_FILE_MAX)
 		return -EFBIG;
@@ -400,7 +401,7 @@ int read_zone_text_from_offset(const char *path, size_t from, ino_t *ino, char *
 	*ino = st.st_ino;
 	*ret = MOVE_PTR(text);
 
-	return 0;
+	return !!(st.st_mode & ZONE_MODE_UNLOGGED);
 }
 
 /* A line without a newline is still being written. Return: the length without it. */

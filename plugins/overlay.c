@@ -403,6 +403,8 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 		return o->committed
 			       ? netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e)
 			       : 0;
+	if (call->keeps_address)
+		return 0;
 	r = netd_call_idempotent(configured_netd_socket(call->rq), "endpoint.release", params,
 				 REQUEST_MS, NULL, e);
 

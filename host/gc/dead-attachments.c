@@ -62,7 +62,7 @@ static int release_stale_lease(const struct inventory_endpoint *ep, const json_t
 
 /*
  * Removes the objects with an attachment's owner tag, and then its leases: an address must not be
- * reused while rules refer to it.
+ * reused while an interface has it or rules refer to it.
  */
 static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 {
@@ -75,7 +75,8 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 	const json_t *trace;
 	struct link link;
 	struct err next;
-	int r, gone = 0;
+	bool is_unused;
+	int r, gone;
 	size_t i;
 
 	/* With a truncated tag, only the key is known. */
@@ -95,12 +96,13 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 						      element_filter_by_owner(&owner), &next);
 		r = err_keep_first(r, e, gone < 0 ? gone : 0, &next);
 	}
+	is_unused = r >= 0;
 	if (*ep->container_id && *ep->ifname) {
 		owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 		r = err_keep_first(r, e, tuning_backup_remove(&at, &next), &next);
 	}
 	json_array_foreach(ep->traces, i, trace)
-		if (gone >= 0 && strcmp(json_text(trace, "kind"), "lease") == 0)
+		if (is_unused && strcmp(json_text(trace, "kind"), "lease") == 0)
 			r = err_keep_first(r, e, release_stale_lease(ep, trace, &next), &next);
 
 	return r;

@@ -138,31 +138,36 @@ static int enable_former_chained_plugins(struct parts *p, struct nl *nft,
 	p->list[TUNING].plugin = plugins[TUNING];
 	p->list[BANDWIDTH].plugin = may_have_ifb(&p->list[MAIN_PLUGIN].rq) ? plugins[BANDWIDTH]
 									   : NULL;
-	for (size_t i = PORTMAP; n > 0 && i <= FIREWALL; i++)
+	for (size_t i = PORTMAP; n != 0 && i <= FIREWALL; i++)
 		p->list[i].plugin = plugins[i];
 
 	return n < 0 ? n : 0;
 }
 
 /*
- * Run DEL in reverse order and stop at the first failure: earlier parts hold resources that must
- * not be reused yet, such as the address behind a published port.
+ * Run DEL of all parts in reverse order, also after a failure.  The main plugin then keeps the address
+ * if a rule or a name may still refer to it, such as a published port.
  */
 static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *prev, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
+	bool keeps_address = false;
 	int r;
 
 	/* If this fails, each part opens its own socket and reports the error. */
 	(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
 	r = enable_former_chained_plugins(p, nft, prev, e);
-	for (size_t i = N_PARTS; r >= 0 && i-- > 0;) {
+	for (size_t i = N_PARTS; i-- > 0;) {
 		struct part *part = &p->list[i];
+		struct err next = { 0 };
+		int done;
 
 		part->rq.prev = prev;
 		part->rq.nft = nft;
-		if (part->plugin)
-			r = part->plugin->del(&part->rq, e);
+		part->rq.keeps_address = keeps_address;
+		done = part->plugin ? part->plugin->del(&part->rq, &next) : 0;
+		keeps_address |= done < 0 && i != TUNING && i != BANDWIDTH;
+		r = err_keep_first(r, e, done, &next);
 	}
 
 	return r;

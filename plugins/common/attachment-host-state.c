@@ -168,7 +168,8 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 	const char *kind = call->plugin->kind ?: "veth";
 	AUTO(nl_closep) struct nl *host = NULL;
 	struct link link = { 0 };
-	int r;
+	struct err next = { 0 };
+	int r, found;
 
 	if (call->new_result && !call->plugin->kind) {
 		if (!call->userspace_driver)
@@ -178,30 +179,33 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 	if (call->new_result)
 		return container_link_delete(call, kind, e);
 	r = nl_open(NETLINK_ROUTE, &host, e);
-	if (r == 0)
-		r = delete_ifb_of_update(host, call->rq, e);
-	if (r == 0)
-		r = link_find(host, call->rq->owner.host_ifname, &link, e);
-	if (r > 0 && *link.alias)
-		return link_del_async(host, link.index, e);
+	if (r < 0)
+		return r;
+	r = delete_ifb_of_update(host, call->rq, e);
+	found = link_find(host, call->rq->owner.host_ifname, &link, &next);
+	if (found < 0)
+		return err_keep_first(r, e, found, &next);
+	if (found > 0 && *link.alias)
+		return err_keep_first(r, e, link_del_async(host, link.index, &next), &next);
 	/* A pinned macvlan must go too, or the container could still send from its address. */
-	if (r >= 0)
-		r = macvlan_relay_delete(call->rq, e);
+	r = err_keep_first(r, e, macvlan_relay_delete(call->rq, &next), &next);
 
-	return r < 0 ? r : container_link_delete(call, kind, e);
+	return err_keep_first(r, e, container_link_delete(call, kind, &next), &next);
 }
 
 static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 {
-	const bool rules = call->new_result ? call->nft != NULL
-					    : iface_plugin_may_have_host_state(call);
+	bool rules = call->new_result ? call->nft != NULL : iface_plugin_may_have_host_state(call);
 	int r = call->new_result ? 0 : dns_unregister(call->rq, e);
 	struct err next = { 0 };
 
 	if (rules && !call->new_result) {
-		if ((r = err_keep_first(r, e, iface_plugin_open_nft(call, &next), &next)) < 0)
-			return r;
-		async_close_prepare(call->nft);
+		const int opened = iface_plugin_open_nft(call, &next);
+
+		r = err_keep_first(r, e, opened, &next);
+		rules = opened >= 0;
+		if (rules)
+			async_close_prepare(call->nft);
 	}
 	if (rules)
 		r = err_keep_first(r, e, delete_masquerade(call, &next), &next);

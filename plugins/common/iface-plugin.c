@@ -224,12 +224,14 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	struct err next = { 0 };
 	int r = 0;
 
+	leased = leased && !call->rq->keeps_address;
 	if (leased && call->ipam_needs_link)
 		r = ipam_del(call->rq, e);
 	if (plugin->host)
 		r = err_keep_first(r, e, plugin->host->end(call, &next), &next);
 	else
 		r = err_keep_first(r, e, delete_container_link(call, &next), &next);
+	call->keeps_address = r < 0 || call->rq->keeps_address;
 	if (plugin->release)
 		r = err_keep_first(r, e, plugin->release(call, &next), &next);
 

@@ -50,7 +50,8 @@ struct plugin_call {
 	struct iface_conf iface;  /* the settings of the container's interface */
 	int index;		  /* its ifindex in the container */
 	struct masq masq;
-	bool seals_port; /* see bridge-lists.h */
+	bool seals_port;    /* see bridge-lists.h */
+	bool keeps_address; /* for release(): the interface, a rule or a name may still have it */
 };
 
 typedef int plugin_step_fn(struct plugin_call *call, struct err *e);

@@ -101,6 +101,39 @@ nothing_left() {
 	nothing_left
 }
 
+@test "DEL goes on after a part has failed, and keeps the address only if a rule may refer to it" {
+	local config broken=$BATS_TEST_TMPDIR/broken
+	mkdir "$broken"
+	printf '#!/bin/sh\nexit 4\n' | tee "$broken"/{iptables,ip6tables}{,-save,-restore} >/dev/null
+	chmod +x "$broken"/*
+	config=$(whole 8080 '.portmap.backend = "iptables"')
+	cni ADD bridge "$config" c1 c1 eth0
+	assert_ok
+	config=$(with_prev "$config")
+	PATH=$broken:$PATH cni DEL bridge "$config" c1 c1 eth0
+	assert_fails iptables
+	not link_exists c1 eth0
+	[[ -z $(ls -A "$BATS_TEST_TMPDIR/saved") ]] || fail "saved sysctls are left"
+	[[ -n $(leases) ]] || fail "the address of a published port is free"
+	cni DEL bridge "$config" c1 c1 eth0
+	assert_silent
+	assert_no_leases
+
+	config=$(whole 8080)
+	cni ADD bridge "$config" c1 c1 eth0
+	assert_ok
+	config=$(with_prev "$config")
+	PLUGIN_IN=(unshare --mount sh -ec 'mount --bind -o ro "$0" "$0"; exec "$@"' "$BATS_TEST_TMPDIR/saved")
+	cni DEL bridge "$config" c1 c1 eth0
+	assert_fails 'Read-only file system'
+	not link_exists c1 eth0
+	assert_no_leases
+	PLUGIN_IN=()
+	cni DEL bridge "$config" c1 c1 eth0
+	assert_silent
+	[[ -z $(ls -A "$BATS_TEST_TMPDIR/saved") ]] || fail "saved sysctls are left"
+}
+
 @test "if a built-in plugin fails, the whole ADD is rolled back, and other attachments are untouched" {
 	local before
 	cni ADD bridge "$(whole 8080)" c1 c1 eth0

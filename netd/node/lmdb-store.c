@@ -194,6 +194,34 @@ static int store_open_lmdb_env(struct store *s)
 	return rc;
 }
 
+/*
+ * Create the file under a temporary name if there is none, so that a full disk leaves none that counts
+ * as damaged.  Return: 0, or LMDB's error.
+ */
+static int create_store_file(const struct store *s, const char *dir_path)
+{
+	AUTO_FREE char *temp = xasprintf("%s.new", s->path);
+	AUTO_FD int dir = -1;
+	struct stat st;
+	MDB_env *env;
+	int rc;
+
+	if (lstat(s->path, &st) == 0 || errno != ENOENT)
+		return 0;
+	(void)unlink(temp);
+	if ((rc = mdb_env_create(&env)))
+		return rc;
+	rc = mdb_env_open(env, temp, MDB_NOSUBDIR | MDB_NOLOCK, FILE_MODE) ?: mdb_env_sync(env, 1);
+	mdb_env_close(env);
+	if (!rc && ((dir = open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0 ||
+		    rename(temp, s->path) < 0 || fsync(dir) < 0))
+		rc = errno;
+	if (rc)
+		(void)unlink(temp);
+
+	return rc;
+}
+
 static int grow_lmdb_map(struct store *s)
 {
 	MDB_envinfo info;
@@ -758,6 +786,8 @@ int store_open(struct ev_loop *loop, const char *dir, struct store **ret, struct
 	r = store_take_lock(s, dir, e);
 	if (r < 0)
 		return r;
+	if ((rc = create_store_file(s, dir)))
+		return set_lmdb_error(s, rc, "create", e);
 	rc = store_open_lmdb_env(s);
 	if (rc == MDB_CORRUPTED)
 		return err_msg(

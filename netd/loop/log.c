@@ -2,7 +2,9 @@
 /* log - see log.h.  A line is one write(), so that lines of several processes do not mix. */
 #include "netd/loop/log.h"
 
+#include <errno.h>
 #include <jansson.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,8 +13,9 @@
 
 #include "lib/base/clock.h"
 
-#define TEXT_MAX 1024
-#define LINE_MAX (TEXT_MAX + 128)
+#define TEXT_MAX       1024
+#define LINE_MAX       (TEXT_MAX + 128)
+#define READER_WAIT_MS 100 /* for a reader that is only behind a burst */
 
 const char *const log_level_names[LOG_LEVELS] = {
 	[LOG_ERROR] = "error",
@@ -31,6 +34,7 @@ static const int priority[LOG_LEVELS] = {
 
 static enum log_level max_level = LOG_INFO;
 static enum log_format format = LOG_TEXT;
+static unsigned long long n_dropped; /* lines since the last one that was written */
 
 void log_set_level_and_format(enum log_level level, enum log_format how)
 {
@@ -79,6 +83,24 @@ static void log_write_json(enum log_level level, const char *area, const char *t
 	json_decref(line);
 }
 
+/*
+ * Write a line, unless that would block.  O_NONBLOCK is not used, because other processes share the
+ * open file.  Return: whether it was written.
+ */
+static bool log_try_write(enum log_level level, const char *area, const char *text)
+{
+	struct pollfd out = { .fd = STDERR_FILENO, .events = POLLOUT };
+
+	if (TEMP_FAILURE_RETRY(poll(&out, 1, n_dropped > 0 ? 0 : READER_WAIT_MS)) == 0)
+		return false;
+	if (format == LOG_JSON)
+		log_write_json(level, area, text);
+	else
+		log_write_text(level, area, text);
+
+	return true;
+}
+
 static void log_write_line(enum log_level level, const char *area, const char *fmt, va_list ap)
 {
 	char text[TEXT_MAX], plain[TEXT_MAX];
@@ -92,10 +114,14 @@ static void log_write_line(enum log_level level, const char *area, const char *f
 		else
 			plain[n++] = *c;
 	plain[n] = '\0';
-	if (format == LOG_JSON)
-		log_write_json(level, area, plain);
-	else
-		log_write_text(level, area, plain);
+	if (n_dropped > 0) {
+		snprintf(text, sizeof(text), "dropped %llu lines, because the log was not read",
+			 n_dropped);
+		if (log_try_write(LOG_WARNING, "log", text))
+			n_dropped = 0;
+	}
+	if (n_dropped > 0 || !log_try_write(level, area, plain))
+		n_dropped++;
 }
 
 void log_write(enum log_level level, const char *area, const char *fmt, ...)

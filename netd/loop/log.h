@@ -9,6 +9,8 @@
  * once, in the function that handles it, not in those that return it.  Use a log_ratelimit for events
  * that unauthenticated hosts can trigger at a high rate.
  *
+ * While stderr is blocked, lines are dropped.  Their number is logged before the next line.
+ *
  * A file of netd/ defines its area before it includes this, or in its first lines:
  *
  *	#define LOG_AREA "cluster"

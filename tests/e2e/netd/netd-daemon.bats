@@ -236,6 +236,37 @@ refused() {
 	[[ $status -eq 0 ]]
 }
 
+@test "a first start on a full disk leaves no damaged store" {
+	local blocks
+	host_start a
+	for blocks in 0 1 2 3; do
+		on_host a sh -ec 'rm -rf /var/lib/heddle; mount -o remount,size=64k /var/lib
+			head -c $((65536 - $1 * 4096)) /dev/zero >/var/lib/filler' sh $blocks
+		fails_with "store.mdb" netd_run a init
+		on_host a mount -o remount,size=16m /var/lib
+		netd_run a init
+	done
+}
+
+@test "netd drops lines while its log is blocked, and then says how many" {
+	local log=$BATS_TEST_TMPDIR/a.log pipe
+	host_start a
+	netd_run a init
+	mkfifo "$log"
+	exec {pipe}<>"$log"
+	netd_start a
+	wait_for is_ready a
+	not dd if=/dev/zero of="$log" bs=1 count=2M oflag=nonblock
+	network_create a blau '{"subnets": [{"subnet": "10.77.0.0/24"}]}'
+	network_everywhere blau a
+	overlay_attach a blau c1
+	overlay_detach a blau c1
+
+	dd if="$log" of=/dev/null iflag=nonblock || :
+	network_create a schwarz
+	timeout 60 grep -aqE '^<4>log: dropped [1-9][0-9]* lines, because the log was not read$' <&"$pipe"
+}
+
 @test "netd restarts with its identity after being killed at any time" {
 	host_start a
 	cluster_found a

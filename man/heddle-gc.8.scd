@@ -73,7 +73,7 @@ attachment as unknown in these cases:
 - The directory of cached results does not exist, which suggests that *--cache-dir* is wrong.
 
 *gc* also keeps a live attachment that has no cached result, until its namespace is gone. An address reserved by *heddle lxc-config* is kept
-until you release it.
+until you release it. While a network's file cannot be read, *gc* removes no bridge or host access device.
 
 An owner tag is truncated if the attachment's name is too long. If a live attachment's full name is recorded nowhere else, *gc* cannot build
 the list of valid attachments for CNI GC. *gc* then skips CNI GC for that network and exits with status 1.

@@ -460,6 +460,9 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 							    "inet heddle_policy"));
 	if (r >= 0)
 		r = find_stale_firewall_rules(env, store, gone, e);
+	/* A device does not say which network it belongs to. */
+	if (store_may_have_unreadable(store, NULL))
+		return r < 0 ? r : 0;
 	if (r >= 0 && !is_draft_conf_dir(env))
 		r = find_orphaned_host_access_devices(store, gone, e);
 

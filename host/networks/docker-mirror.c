@@ -371,7 +371,8 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 
 	if (net)
 		follow_ports_option(p, entry, net);
-	if (!mirrored || (net && is_docker_mirror_current(p, entry, net)))
+	if (!mirrored || (net ? is_docker_mirror_current(p, entry, net)
+			      : store_may_have_unreadable(&p->store, mirrored)))
 		return false;
 	if (references_check_docker_network(&p->refs, entry, &why) == 0)
 		return delete_docker_network(p, entry);

@@ -159,23 +159,13 @@ void podman_mirror_remove_network(const struct host_paths *env, const char *name
 		delete_podman_network(env->podman_dir, name);
 }
 
-/* A network whose file is temporarily unreadable must not count as removed. */
-static bool network_file_may_be_unreadable(const struct store *s, const char *name)
-{
-	for (size_t i = 0; i < s->n_unused; i++)
-		if (!s->unused[i].name || strcmp(s->unused[i].name, name) == 0)
-			return true;
-
-	return false;
-}
-
 /* The network may have been removed on another host. */
 static void delete_stale_podman_mirror(const struct host_paths *env, const struct store *s,
 				       const char *name, const char *joins)
 {
 	AUTO_JSON json_t *doc = NULL;
 
-	if (store_network_by_name_or_alias(s, joins) || network_file_may_be_unreadable(s, joins))
+	if (store_network_by_name_or_alias(s, joins) || store_may_have_unreadable(s, joins))
 		return;
 	doc = load_podman_network(env->podman_dir, name);
 	if (is_podman_mirror(doc))

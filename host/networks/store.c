@@ -393,6 +393,24 @@ static bool warn_if_name_taken(const struct store_load *load, const struct netwo
 	return other;
 }
 
+/* @name: of its network, or NULL.  @r, @why: the error */
+static void skip_unusable_file(struct store_load *load, const char *path, const char *name, int r,
+			       const struct err *why)
+{
+	struct store *s = &load->store;
+
+	store_warn(load, "%s: not used: %s", path, why->msg);
+	if (load->warn)
+		return;
+	s->unused = xreallocarray(s->unused, s->n_unused + 1, sizeof(*s->unused));
+	s->unused[s->n_unused++] = (struct store_unused){
+		.name = name ? xstrdup(name) : NULL,
+		.why = xasprintf("%s: not used: %s", path, why->msg),
+		.may_be_ours = strstr(path, "/" NETWORK_FILE_PREFIX) ||
+			       (r != -EINVAL && r != -EISDIR && r != -EFBIG),
+	};
+}
+
 /* An invalid file is reported and skipped, and is not an error. */
 static int load_network_file(struct store_load *load, const char *path, bool config_only,
 			     struct err *)
@@ -405,15 +423,8 @@ static int load_network_file(struct store_load *load, const char *path, bool con
 
 	if (r == -ENOENT) /* removed since the directory was read */
 		return 0;
-	if (r < 0 && !load->warn) {
-		s->unused = xreallocarray(s->unused, s->n_unused + 1, sizeof(*s->unused));
-		s->unused[s->n_unused++] = (struct store_unused){
-			.name = MOVE_PTR(name),
-			.why = xasprintf("%s: not used: %s", path, why.msg),
-		};
-	}
 	if (r < 0)
-		store_warn(load, "%s: not used: %s", path, why.msg);
+		skip_unusable_file(load, path, name, r, &why);
 	else if (net.config_only != config_only)
 		store_warn(load, "%s: not used: a config-only network belongs in %s/networks", path,
 			   load->env->state_dir);
@@ -480,8 +491,12 @@ static int load_podman_network(struct store_load *load, const char *path, struct
 	struct err why;
 	int r = read_podman_network(load, path, &why);
 
-	if (r < 0 && r != -ENOENT)
-		store_warn(load, "%s: not used: %s", path, why.msg);
+	if (r < 0 && r != -ENOENT) {
+		const char *file = strrchr(path, '/') + 1;
+		AUTO_FREE char *name = xstrndup(file, strlen(file) - strlen(".json"));
+
+		skip_unusable_file(load, path, name, r, &why);
+	}
 
 	return 0;
 }
@@ -674,6 +689,15 @@ bool store_has_changed(struct file_watch *files)
 }
 
 /* ---- lookup ---------------------------------------------------------------- */
+
+bool store_may_have_unreadable(const struct store *s, const char *name)
+{
+	for (const struct store_unused *file = s->unused; file < s->unused + s->n_unused; file++)
+		if (name ? !file->name || strcmp(file->name, name) == 0 : file->may_be_ours)
+			return true;
+
+	return false;
+}
 
 static int network_not_found_error(const struct store *s, const char *ref, struct err *e)
 {

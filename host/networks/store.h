@@ -63,8 +63,9 @@ int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lea
 
 /* A config file that could not be loaded. */
 struct store_unused {
-	char *name; /* the network's name; NULL if unreadable */
-	char *why;  /* "PATH: not used: ..." */
+	char *name;	  /* the network's name; NULL if unreadable */
+	char *why;	  /* "PATH: not used: ..." */
+	bool may_be_ours; /* by the file's name, or because it could not be read at all */
 };
 
 struct store {
@@ -99,6 +100,12 @@ int store_load(const struct host_paths *env, void (*warn)(const char *text), str
  */
 int store_load_skip_bridge_subnet(const struct host_paths *env, struct store *ret, struct err *e);
 void store_clear(struct store *s);
+
+/*
+ * Whether a file that could not be loaded may define the network @name, which then must not count as
+ * removed.  @name: NULL for any of heddle's networks.  @s: loaded without a warn() callback
+ */
+bool store_may_have_unreadable(const struct store *s, const char *name);
 
 /**
  * store_find_network() - find a network by name or ID

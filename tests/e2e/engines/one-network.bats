@@ -187,6 +187,20 @@ has_subnet() { [[ $(subnet_of a "$1" 2>/dev/null) == "$2 " ]]; }
 	nothing_is_left a
 }
 
+@test "dockerd: a network whose file cannot be read keeps its entry" {
+	local id
+	need_dockerd
+	docker_host a
+	heddle a network create --subnet 10.48.0.0/24 web
+	id=$(docker a network inspect -f '{{.Id}}' web)
+	on_host a truncate -s 10 "$(conflist_path web)"
+	on_host a "$PLUGINS/heddle-docker" --sync
+	docker a network inspect "$id"
+	on_host a rm "$(conflist_path web)"
+	on_host a "$PLUGINS/heddle-docker" --sync
+	not docker a network inspect "$id"
+}
+
 @test "dockerd: a network created during a reconciliation keeps its entry" {
 	local lock=/var/lib/heddle/docker.lock holder sync create id
 	need_dockerd

@@ -51,7 +51,8 @@ Each entry describes the state in which the check passes.
 	some features need.
 
 *storage*
-	The file systems for leases and cached results are neither full nor read-only.
+	The file systems for leases and cached results are neither full nor read-only, and _/run_ is not full. A note reports a read-only _/run_,
+	and a config directory that is full or read-only.
 
 *forwarding*
 	IP forwarding is enabled, globally and on each uplink and bridge. ADD enables forwarding, but another program may disable it later. If the
@@ -154,7 +155,7 @@ Each entry describes the state in which the check passes.
 	are checked singly. *heddle repair --dry-run* checks every attachment.
 
 *held-networks*
-	A note names each network whose containers have kept settings from before an upgrade that differ from the network's file (see EDITED
+	A note names each network whose containers have kept settings that differ from the network's file, as after an upgrade (see EDITED
 	NETWORKS in *heddle-repair*(8)).
 
 *mtu*

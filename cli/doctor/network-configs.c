@@ -396,19 +396,18 @@ int doctor_check_leases(struct doctor *d, struct err *)
 	return 0;
 }
 
-/* ---- whether leases and cached results can be written --------------------------------------------------------- */
+/* ---- whether the directories can be written ------------------------------- */
 
-static void check_directory_writable(struct doctor *d, const char *wanted, json_t *seen)
+/*
+ * Try to write a file.  @path: a directory; it is cut to its nearest parent that exists.
+ * Return: 0, also if that cannot be tested; or a negative errno.
+ */
+static int probe_directory(char *path)
 {
 	static const char zeros[CONFIG_BYTES];
-	AUTO_FREE char *path = xstrdup(wanted);
 	AUTO_FD int dir = -1, file = -1;
 	int r;
 
-	if (json_object_get(seen, wanted))
-		return;
-	(void)json_object_set_new(seen, wanted, json_true());
-	/* The directory, or its nearest parent that exists: the path is cut to that. */
 	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	while (dir < 0 && errno == ENOENT && strrchr(path, '/') > path) {
 		*strrchr(path, '/') = '\0';
@@ -418,23 +417,58 @@ static void check_directory_writable(struct doctor *d, const char *wanted, json_
 	if (dir >= 0)
 		file = openat(dir, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	r = file < 0 ? -errno : file_write(file, zeros, sizeof(zeros));
-	if (r == 0 || (dir >= 0 && (r == -EOPNOTSUPP || r == -EISDIR)) ||
+	if ((dir >= 0 && (r == -EOPNOTSUPP || r == -EISDIR)) ||
 	    ((r == -EACCES || r == -EPERM) && geteuid() != 0))
+		return 0;
+
+	return r;
+}
+
+static void check_directory_writable(struct doctor *d, const char *wanted, json_t *seen)
+{
+	AUTO_FREE char *path = xstrdup(wanted);
+	const int r = json_object_get(seen, wanted) ? 0 : probe_directory(path);
+
+	(void)json_object_set_new(seen, wanted, json_true());
+	if (r == 0)
 		return;
 	d->is_full = true;
 	doctor_report(d, r == -EROFS ? CAUSE_READ_ONLY : CAUSE_NO_ROOM, wanted, strerror(-r), path);
+}
+
+/* The directories are usually on one file system, so only the first is reported. */
+static void check_run_dirs_writable(struct doctor *d)
+{
+	static const char *const dirs[] = { CNI_RUN_DIR, HEDDLE_RUN_DIR };
+	int r = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(dirs) && r == 0; i++) {
+		AUTO_FREE char *path = xstrdup(dirs[i]);
+
+		r = probe_directory(path);
+		if (r < 0)
+			doctor_report(d,
+				      r == -ENOSPC || r == -EDQUOT ? CAUSE_RUN_FULL
+								   : CAUSE_RUN_UNWRITABLE,
+				      dirs[i], strerror(-r), path);
+	}
 }
 
 int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
 	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, d->env->cache_dir);
+	AUTO_FREE char *conf_dir = xstrdup(d->env->conf_dir);
+	int r;
 
+	check_run_dirs_writable(d);
 	check_directory_writable(d, results, seen);
 	for (size_t i = 0; i < d->store.n && !d->is_full; i++)
 		if (d->store.networks[i].conf && d->store.networks[i].file)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
 						 seen);
+	if (!d->is_full && (r = probe_directory(conf_dir)) < 0)
+		doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r), conf_dir);
 
 	return 0;
 }

@@ -557,14 +557,20 @@ static int open_network_run(struct network_run *run, struct store_snapshot *netw
 json_t *network_list_held_changes(const struct host_paths *env, const struct network *net)
 {
 	AUTO(network_run_clear) struct network_run run = { .env = env, .net = net };
+	bool differs = false;
 
 	if (!has_conflist_file(net))
 		return NULL;
 	applied_config_read(env, net->name, &run.record);
-	if (!run.record.exists)
+	if (!run.record.exists || run.record.is_held)
 		(void)cache_load_attachments(env, net->name, NULL, &run.attachments, NULL);
+	if (!is_network_held(&run))
+		return NULL;
+	/* A full /run or a failed DEL also leaves an attachment without the record of its ADD. */
+	for (size_t i = 0; i < run.attachments.n && !differs; i++)
+		differs = differs_from_add(net, &run.attachments.entries[i]);
 
-	return is_network_held(&run) ? list_held_changes(env, net->name) : NULL;
+	return differs ? list_held_changes(env, net->name) : NULL;
 }
 
 static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,

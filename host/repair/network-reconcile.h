@@ -60,7 +60,8 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
 
 /*
  * What a repair by a person would change in a network that an upgrade has held.
- * Return: rows as in struct reconcile_report, owned by the caller; NULL if it is not held.
+ * Return: rows as in struct reconcile_report, owned by the caller; NULL if it is not held, or if
+ * its attachments started with the settings of its file.
  */
 json_t *network_list_held_changes(const struct host_paths *env, const struct network *net);
 

@@ -175,6 +175,11 @@ NOTE(NO_MACHINE_ID, NULL, COMMAND,
      "tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id")
 CAUSE(READ_ONLY, NULL, COMMAND, "nothing can be written to {1}: {2}; no container can be attached", "mount -o remount,rw \"$(findmnt -nT {3} -o TARGET)\"")
 CAUSE(NO_ROOM, NULL, COMMAND, "nothing can be written to {1}: {2}; no container can be attached", "df -h {3}; df -i {3}")
+CAUSE(RUN_FULL, NULL, COMMAND, "nothing can be written to {1}: {2}; new containers may get no DNS, and network updates fail", "df -h {3}; df -i {3}")
+NOTE(RUN_UNWRITABLE, NULL, ADVICE, "nothing can be written to {1}: {2}; new containers may get no DNS, and network updates fail",
+     "Make {3} writable.")
+NOTE(CONFIG_UNWRITABLE, NULL, ADVICE, "nothing can be written to {1}: {2}; containers work, but no network can be created or changed",
+     "Unless that is intended, free some space in {3}, or make it writable.")
 WARN(CONFIG_FILE, NULL, COMMAND, "{1}", "cat {2}")
 WARN(CONFIG_DIR, NULL, COMMAND, "{1}", "ls -l {2}")
 WARN(PODS_ON_OURS, NULL, COMMAND,

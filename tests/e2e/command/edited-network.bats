@@ -242,14 +242,14 @@ assert_held_until() {
 	cannot_reach a $B
 	has_mtus 1500
 	run_heddle doctor
-	[[ $out == *"network web"*"before the upgrade"*"heddle repair"* ]] || fail "$out"
+	[[ $out == *"network web"*"that they started with"*"heddle repair"* ]] || fail "$out"
 	"$@"
 	not_in_set internal "$BRIDGE"
 	has_mtus 1400
 	in_ns a ip neigh flush dev eth0
 	reaches a $B
 	run_heddle doctor
-	[[ $out != *"before the upgrade"* ]] || fail "$out"
+	[[ $out != *"that they started with"* ]] || fail "$out"
 }
 
 loosen() { edit 'del(.firewall.internal, .firewall.hairpin) | .firewall.ingressPolicy = "same-bridge" | .mtu = 1400'; }

@@ -120,5 +120,5 @@ kill_waiter() { waiters | xargs kill -KILL && wait_for has_no_waiter; }
 	on_host a nft flush ruleset
 	[[ $(heddle a repair) == 'repaired site '* ]]
 	on_host a sh -c 'cat /run/cni/heddle.attached/*' | jq_true '.inode > 0 and .follows'
-	[[ $(heddle a doctor) != *'before the upgrade'* ]]
+	[[ $(heddle a doctor) != *'that they started with'* ]]
 }

@@ -139,7 +139,7 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		"Remove the stale state of deleted containers and networks: cached results, "
 		"leases, nftables elements, interfaces, bridges and files.  Attachments that "
 		"may be in use are kept, with the reason.");
-	if (!dry_run && (lock = store_lock(env, e)) < 0)
+	if (!dry_run && (lock = store_lock_for_reading(env, e)) < 0)
 		return lock;
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||

@@ -145,7 +145,8 @@ _/var/lib/cni/results/NETWORK-ID-INTERFACE_
 	it. *heddle* adds a _heddle_ object to its own entries, with the container's name and the inode of its namespace.
 
 _/var/lib/cni/results/.heddle.lock_
-	The lock file. A command locks one byte per container while it changes that container's attachments.
+	The lock file. A command locks one byte per container while it changes that container's attachments. After waiting three
+	seconds for this or another lock, a command names the process that holds it.
 
 _/etc/netns/NAME/resolv.conf_
 	Written by *--resolv-conf*. The first line marks the file as generated. *heddle* does not touch a file that lacks this mark.

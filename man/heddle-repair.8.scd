@@ -41,6 +41,12 @@ plugin finds something missing, *repair* reports it, and you have to restart the
 Without a target, *repair* queries *heddle-names* from up to three containers. If the queries arrive and none gets an answer, *repair* stops the
 server and starts another with new sockets. It does so once, and prints a line "left ..." if that has not helped. The watcher sends no queries.
 
+## Read-only disks
+
+If _/var/lib_ or the config directory is read-only, *repair*, *heddle detach* and *heddle gc* still change the kernel's state. They fail if
+a lease or a cached result must be written or removed; run them again once the disk is writable. No repair attaches a container again that
+was detached in this way.
+
 ## Deleted cached results
 
 *repair* rebuilds a deleted cached result from the kernel's state and from the tags that heddle's plugins put on kernel objects (see

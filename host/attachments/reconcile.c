@@ -374,7 +374,7 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 	/* Taking the lock would create the directory. */
 	if (access(env->conf_dir, F_OK) < 0 || is_draft_conf_dir(env))
 		return 0;
-	lock = store_lock(env, e);
+	lock = store_lock_for_reading(env, e);
 	r = lock < 0 ? lock : store_load(env, NULL, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.n; i++) {
 		const struct network *net = &s.networks[i];

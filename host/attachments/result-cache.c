@@ -16,6 +16,7 @@
 #include "host/attachments/base64.h"
 #include "host/attachments/cri-dockerd-cache.h"
 #include "host/attachments/plugin-chain.h"
+#include "host/base/disk-lock.h"
 #include "host/base/paths.h"
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
@@ -744,14 +745,16 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 static int cache_open_lock(const struct host_paths *env, struct err *e)
 {
 	AUTO_FREE char *path = NULL;
-	int r = cache_make_dirs(env, e), fd;
+	int r = cache_make_dirs(env, NULL), fd;
 
-	if (r < 0)
-		return r;
 	path = xasprintf("%s/" CNI_RESULTS_SUBDIR "/.heddle.lock", env->cache_dir);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0 && (errno == EROFS || r == -EROFS))
+		fd = disk_lock_open_read_only(path);
+	else if (fd < 0)
+		fd = r < 0 ? r : -errno;
 
-	return fd < 0 ? err_sys(e, errno, "lock %s", path) : fd;
+	return fd < 0 ? err_sys(e, -fd, "lock %s", path) : fd;
 }
 
 /*
@@ -761,22 +764,10 @@ static int cache_open_lock(const struct host_paths *env, struct err *e)
 static struct flock container_lock_range(const char *container)
 {
 	return (struct flock){
-		.l_type = F_WRLCK,
 		.l_whence = SEEK_SET,
 		.l_start = (off_t)(lease_hash_owner(container, strlen(container)) >> 2),
 		.l_len = 1,
 	};
-}
-
-/* Return: 0; -EAGAIN if @command does not wait, and another process has the lock; another errno. */
-static int cache_take_lock(int fd, int command, struct flock lock)
-{
-	while (fcntl(fd, command, &lock) < 0) {
-		if (errno != EINTR)
-			return errno == EACCES ? -EAGAIN : -errno;
-	}
-
-	return 0;
 }
 
 int cache_lock_container(const struct host_paths *env, const char *container, struct err *e)
@@ -784,7 +775,7 @@ int cache_lock_container(const struct host_paths *env, const char *container, st
 	AUTO_FD int fd = cache_open_lock(env, e);
 	int r = fd < 0 ? fd : 0;
 
-	if (r == 0 && (r = cache_take_lock(fd, F_OFD_SETLKW, container_lock_range(container))) < 0)
+	if (r == 0 && (r = disk_lock_range(fd, container_lock_range(container), true)) < 0)
 		(void)err_sys(e, -r, "lock the container %s", container);
 
 	return r < 0 ? r : MOVE_FD(fd);
@@ -792,11 +783,11 @@ int cache_lock_container(const struct host_paths *env, const char *container, st
 
 int cache_lock_all_containers(const struct host_paths *env, struct err *e)
 {
-	const struct flock everything = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+	const struct flock everything = { .l_whence = SEEK_SET };
 	AUTO_FD int fd = cache_open_lock(env, e);
 	int r = fd < 0 ? fd : 0;
 
-	if (r == 0 && (r = cache_take_lock(fd, F_OFD_SETLKW, everything)) < 0)
+	if (r == 0 && (r = disk_lock_range(fd, everything, true)) < 0)
 		(void)err_sys(e, -r, "lock the attachments");
 
 	return r < 0 ? r : MOVE_FD(fd);
@@ -811,8 +802,8 @@ int cache_try_lock_container(const struct host_paths *env, int *fd, const char *
 		*fd = cache_open_lock(env, e);
 	if (*fd < 0)
 		return *fd;
-	r = cache_take_lock(*fd, F_OFD_SETLK, container_lock_range(container));
-	if (r == -EAGAIN)
+	r = disk_lock_range(*fd, container_lock_range(container), false);
+	if (r == -ETIMEDOUT)
 		return 0;
 
 	return r < 0 ? err_sys(e, -r, "lock the container %s", container) : 1;

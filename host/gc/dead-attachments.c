@@ -282,7 +282,7 @@ static int report_cni_adds_in_progress(int waited_ms, struct err *e)
 		       waited_ms / 1000);
 }
 
-/* Neither lock is held while waiting for the other: an ADD may wait minutes for a DHCP server. */
+/* Neither lock is held for long while waiting for the other: an ADD may wait minutes for a DHCP server. */
 int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct err *e)
 {
 	const int64_t deadline = clock_ms() + ADDS_WAIT_MS;
@@ -291,7 +291,7 @@ int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct 
 		p->containers = cache_lock_all_containers(env, e);
 		if (p->containers < 0)
 			return p->containers;
-		p->adds = lock_acquire(CNI_GC_LOCK, 0);
+		p->adds = lock_acquire(CNI_GC_LOCK, 1);
 		if (p->adds != -ETIMEDOUT)
 			return 0;
 		gc_resume_cni_adds(p);

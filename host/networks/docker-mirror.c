@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "host/engines/engine.h"
@@ -23,6 +22,7 @@
 #include "lib/base/file.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
+#include "lib/base/lock-wait.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
@@ -92,8 +92,10 @@ static int lock_docker_networks(const struct host_paths *env)
 
 	(void)file_make_dirs(env->state_dir, 0755);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	while (fd >= 0 && flock(fd, LOCK_EX) < 0 && errno == EINTR)
-		;
+	if (fd < 0 && errno == EROFS)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0)
+		(void)lock_wait_acquire(fd, NULL, LOCK_WAIT_FOREVER);
 
 	return MOVE_FD(fd);
 }
@@ -398,7 +400,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 			break;
 		usleep(POLL_MS * 1000);
 	}
-	lock = store_lock(env, NULL);
+	lock = store_lock_for_reading(env, NULL);
 
 	return access(net->file, F_OK) == 0;
 }

@@ -265,7 +265,7 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 
 	if (!is_netavark_driver_installed(env) || is_draft_conf_dir(env))
 		return 0;
-	lock = store_lock(env, e);
+	lock = store_lock_for_reading(env, e);
 	r = lock < 0 ? lock : store_load_skip_bridge_subnet(env, &s, e);
 	if (r < 0)
 		return r;

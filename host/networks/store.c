@@ -14,6 +14,7 @@
 #include "host/networks/conf-file.h"
 #include "host/networks/netavark.h"
 #include "host/networks/ownership.h"
+#include "host/base/disk-lock.h"
 #include "host/base/paths.h"
 #include "lib/base/file-watch.h"
 #include "lib/base/json-file.h"
@@ -72,18 +73,23 @@ static void remove_temp_files(const char *path)
 			(void)unlinkat(dirfd(dir), d->d_name, 0);
 }
 
-int store_lock(const struct host_paths *env, struct err *e)
+static int open_store_lock(const struct host_paths *env, struct err *e)
+{
+	AUTO_FD int dir = open_or_create_dir(env->conf_dir, e);
+	const int fd = dir < 0 ? dir : openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	return fd < 0 && dir >= 0 ? err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir) : fd;
+}
+
+/* @opened: the lock file, which this takes over; or an errno, which it returns */
+static int take_store_lock(const struct host_paths *env, int opened, struct err *e)
 {
 	AUTO_FREE char *templates = NULL;
-	AUTO_FD int dir = open_or_create_dir(env->conf_dir, e);
-	AUTO_FD int fd = -1;
+	AUTO_FD int fd = opened;
 	int r;
 
-	if (dir < 0)
-		return dir;
-	fd = openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir);
+		return fd;
 	r = file_lock(fd, LOCK_MS);
 	if (r == -ETIMEDOUT)
 		return err_msg(e, EAGAIN,
@@ -97,6 +103,22 @@ int store_lock(const struct host_paths *env, struct err *e)
 	remove_temp_files(templates);
 
 	return MOVE_FD(fd);
+}
+
+int store_lock(const struct host_paths *env, struct err *e)
+{
+	return take_store_lock(env, open_store_lock(env, e), e);
+}
+
+int store_lock_for_reading(const struct host_paths *env, struct err *e)
+{
+	AUTO_FREE char *path = xasprintf("%s/" LOCK_NAME, env->conf_dir);
+	int fd = open_store_lock(env, e);
+
+	if (fd == -EROFS && (fd = disk_lock_open_read_only(path)) < 0)
+		return err_sys(e, -fd, "lock %s", path);
+
+	return take_store_lock(env, fd, e);
 }
 
 #define NETWORK_LOCK	"holders of network %s"

@@ -156,6 +156,8 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
  * the directory or the lock file.
  */
 int store_lock(const struct host_paths *env, struct err *e);
+/* The same lock, for a caller that changes no network's file: the directory may be read-only. */
+int store_lock_for_reading(const struct host_paths *env, struct err *e);
 
 /**
  * store_hold_network() - keep a network from being removed while a container is attached to it

@@ -5,16 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <sys/time.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/clock.h"
+#include "lib/base/lock-wait.h"
 #include "lib/base/memory.h"
 
 #define FIRST_READ 65536 /* bytes; most files are smaller, and the buffer grows for others */
@@ -271,46 +268,7 @@ int file_make_dirs(const char *path, mode_t mode)
 	return mkdir(part, mode) < 0 && errno != EEXIST ? -errno : 0;
 }
 
-static void noop_signal_handler(int)
-{
-}
-
 int file_lock(int fd, int wait_ms)
 {
-	/* Periodic, in case the first signal arrives before flock() blocks. */
-	const struct itimerval timer = {
-		.it_value = { .tv_sec = wait_ms / 1000, .tv_usec = wait_ms % 1000 * 1000 },
-		.it_interval = { .tv_usec = 10 * 1000 },
-	};
-	/* Without SA_RESTART the signal makes flock() fail with EINTR. */
-	const struct sigaction action = { .sa_handler = noop_signal_handler };
-	struct sigaction old_action;
-	struct itimerval old_timer;
-	sigset_t alarm_only, old_mask;
-	int64_t deadline;
-	int r;
-
-	if (flock(fd, LOCK_EX | LOCK_NB) == 0)
-		return 0;
-	if (errno != EWOULDBLOCK)
-		return -errno;
-	if (wait_ms <= 0)
-		return -ETIMEDOUT;
-
-	sigemptyset(&alarm_only);
-	sigaddset(&alarm_only, SIGALRM);
-	sigaction(SIGALRM, &action, &old_action);
-	sigprocmask(SIG_UNBLOCK, &alarm_only, &old_mask);
-	setitimer(ITIMER_REAL, &timer, &old_timer);
-
-	deadline = clock_ms() + wait_ms;
-	do {
-		r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
-	} while (r == -EINTR && clock_ms() < deadline);
-
-	setitimer(ITIMER_REAL, &old_timer, NULL);
-	sigprocmask(SIG_SETMASK, &old_mask, NULL);
-	sigaction(SIGALRM, &old_action, NULL);
-
-	return r == -EINTR ? -ETIMEDOUT : r;
+	return lock_wait_acquire(fd, NULL, wait_ms);
 }

@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/file.h"
+#include "lib/base/lock-wait.h"
 #include "lib/base/well-known-paths.h"
 
 #define POLL_INTERVAL_NS 2000000L
@@ -76,6 +77,7 @@ static int acquire_named_lock(int fd, const char *what, short type, int wait_ms)
 			deadline = clock_ms() + wait_ms;
 		if (clock_ms() >= deadline)
 			return -ETIMEDOUT;
+		lock_wait_notify(fd, &lock);
 		nanosleep(&pause, NULL);
 	}
 

@@ -48,10 +48,10 @@ static bool read_del_marker(int fd, const char *host_ifname, struct del_marker *
 	       ret->netns == own_netns();
 }
 
-void del_marker_write(const char *host_ifname)
+static void write_del_marker(const char *host_ifname, int64_t at)
 {
 	AUTO_FD int fd = open_del_markers(O_WRONLY | O_CREAT);
-	struct del_marker entry = { .netns = own_netns(), .at = clock_ms() };
+	struct del_marker entry = { .netns = own_netns(), .at = at };
 
 	if (fd < 0 && file_make_dirs(CNI_RUN_DIR, 0755) == 0)
 		fd = open_del_markers(O_WRONLY | O_CREAT);
@@ -59,6 +59,16 @@ void del_marker_write(const char *host_ifname)
 	/* Best effort: without the marker, a concurrent repair only leaves garbage for gc. */
 	if (fd >= 0 && pwrite(fd, &entry, sizeof(entry), del_marker_offset(host_ifname)) < 0)
 		return;
+}
+
+void del_marker_write(const char *host_ifname)
+{
+	write_del_marker(host_ifname, clock_ms());
+}
+
+void del_marker_write_lasting(const char *host_ifname)
+{
+	write_del_marker(host_ifname, INT64_MAX);
 }
 
 void del_marker_clear(const char *host_ifname)

@@ -17,6 +17,8 @@
 #define DEL_MARKER_TTL_S 60 /* seconds until a marker expires: the DEL may have failed */
 
 void del_marker_write(const char *host_ifname);
+/* A marker that does not expire, for a DEL that has removed all but the records on a disk. */
+void del_marker_write_lasting(const char *host_ifname);
 void del_marker_clear(const char *host_ifname);
 bool del_marker_exists(const char *host_ifname);
 /* Whether a DEL of any attachment has begun in the last two seconds. */

@@ -113,6 +113,21 @@ storage_finding() {
 	[[ $(heddle a ps --format '{{.Name}}') == client ]]
 }
 
+@test "a failed DEL on a cluster network keeps the address in netd" {
+	local dir
+	cluster_found a
+	heddle a network create -d overlay --subnet 10.60.0.0/24 ov
+	container_attach a one --network ov --ip 10.60.0.9
+	container_new a two
+	dir=$(on_host a sh -c 'echo /run/heddle/names/*')
+	fails_with "write $dir/ov: Read-only" on_host a unshare --mount sh -ec 'mount --bind -o ro "$0" "$0"; exec "$@"' "$dir" \
+		"$HEDDLE" --cni-plugin-path "$PLUGINS" detach one
+	not has_link one
+	fails_with 10.60.0.9 heddle a attach --network ov --ip 10.60.0.9 two
+	heddle a detach one
+	heddle a attach --network ov --ip 10.60.0.9 two
+}
+
 @test "doctor names a full /run and blames no upgrade, repair restores ports, and DNS comes with the space" {
 	container_new a one
 	heddle a network create --subnet 10.51.0.0/24 other

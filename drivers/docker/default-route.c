@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
+#include <netinet/icmp6.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
@@ -524,6 +525,27 @@ static void remove_interim_default_routes(struct sandbox *s, uint8_t family)
 	}
 }
 
+/*
+ * Make the container resolve an IPv6 gateway now, by a packet to it that every list allows.  For a packet
+ * with another interface's source, the kernel solicits from the link-local address, which is tentative for
+ * up to two seconds.
+ */
+static int solicit_gateway(void *gateway, struct err *)
+{
+	struct nd_neighbor_solicit request = { .nd_ns_type = ND_NEIGHBOR_SOLICIT };
+	AUTO_FD int fd = socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6);
+	struct sockaddr_storage to;
+	const socklen_t len = ip_to_sockaddr(gateway, 0, &to);
+	const int hop_limit = 255; /* RFC 4861, section 7.1.1 */
+
+	request.nd_ns_target = ((struct sockaddr_in6 *)&to)->sin6_addr;
+	if (fd >= 0 &&
+	    setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &hop_limit, sizeof(hop_limit)) == 0)
+		(void)sendto(fd, &request, sizeof(request), 0, (struct sockaddr *)&to, len);
+
+	return 0;
+}
+
 static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, uint8_t family,
 				   struct err *e)
 {
@@ -555,6 +577,8 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 	if (!endpoint)
 		return 0;
 	route.gw = docker_endpoint_find_gateway(endpoint, family);
+	if (family == AF_INET6 && s->endpoints.n > 1)
+		(void)netns_run_inside(s->netns, solicit_gateway, &route.gw, NULL);
 	r = route_ensure(s->route, &route, e);
 	if (r == 0)
 		json_object_set_new(s->state, key,

@@ -15,6 +15,9 @@ def generate(seed: int, length: int) -> list[str]:
     state: dict[str, str] = {}
     names: dict[str, str] = {}
     steps: list[str] = []
+    # Docker 28.5 ignores the priority of an IPv4-only network beside a dual-stack one (docs/docker.md).
+    has_ipv6 = rng.random() < 0.7
+    dual_stack: set[str] = set()
 
     def some(**odds: float) -> list[str]:
         return [word.replace("_", "-") for word, p in odds.items() if rng.random() < p]
@@ -24,7 +27,8 @@ def generate(seed: int, length: int) -> list[str]:
         c, n, name = f"c{rng.randint(1, 4)}", f"n{rng.randint(1, 4)}", rng.choice(sorted(set(NAMES) - set(names.values())))
         if verb == "create" and n not in networks:
             networks.add(n)
-            words = [n, *some(internal=0.2, ipv6=0.35, no_icc=0.15, ipam=0.25)]
+            words = [n, *some(internal=0.2, ipv6=0.5 * has_ipv6, no_icc=0.15, ipam=0.25)]
+            dual_stack = dual_stack | {n} if "ipv6" in words else dual_stack - {n}
         elif verb == "rm" and n in networks and not any(n in joined[s] for s in state if state[s] != "exited"):
             networks.remove(n)
             words = [n]
@@ -37,7 +41,8 @@ def generate(seed: int, length: int) -> list[str]:
             state[c], names[c] = "running", name
         elif verb in ("connect", "disconnect") and c in state and n in networks and (n in joined[c]) == (verb == "disconnect"):
             joined[c] ^= {n}
-            words = [c, n, *(some(alias=0.3, fixed=0.2, priority=0.15) if verb == "connect" else [])]
+            priority = 0.15 * (n in dual_stack or not has_ipv6)
+            words = [c, n, *(some(alias=0.3, fixed=0.2, priority=priority) if verb == "connect" else [])]
         elif verb == "rename" and c in state:
             names[c], words = name, [c, name]
         elif verb == "remove" and c in state:

@@ -16,6 +16,11 @@ replay() { "$TOP_DIR/tests/docker-twins/run.py" --ignore '^log' --replay "$1"; }
 	replay 'create n1; create n2; run c1 web n2 publish; connect c1 n1'
 }
 
+# bats test_tags=slow
+@test "those over IPv6 go on at once, while the new interface's link-local address is tentative" {
+	replay 'create n1 ipv6; create n2 ipv6; run c1 web n2 publish; connect c1 n1'
+}
+
 @test "statistics and interface names after a disconnect and a connect" {
 	replay 'create n1; create n2; run c1 web n1; disconnect c1 n1; connect c1 n2'
 }

@@ -36,7 +36,7 @@
 #include <sys/types.h>
 
 #include "lib/docker/endpoint-record.h"
-#include "lib/docker/sandbox-endpoints.h"
+#include "host/attachments/sandbox-endpoints.h"
 #include "lib/names/docker-dns.h" /* SANDBOX_DIR */
 
 struct driver;

@@ -11,7 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/docker/sandbox-endpoints.h"
+#include "host/attachments/sandbox-endpoints.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/ruleset/surplus-nft-elements.h"
 #include "lib/kernel/nl.h"

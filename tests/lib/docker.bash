@@ -63,13 +63,17 @@ dockerd_answers() {
 	docker_get "$1" /_ping >/dev/null
 }
 
-# dockerd_run HOST [ARGUMENT…]: the host's daemon `dockerd` (see daemon_start); does not wait for it
+# dockerd_command: prints the words that start it
 # With HEDDLE_DOCKERD_APART=1 it has a mount namespace of its own, as Docker's snap does.  DOCKERD_PIDFILE: another PID file.
-dockerd_run() {
-	daemon_start "$1" dockerd ${HEDDLE_DOCKERD_APART:+unshare --mount} \
+dockerd_command() {
+	echo ${HEDDLE_DOCKERD_APART:+unshare --mount} \
 		dockerd --data-root /var/lib/docker --exec-root /run/docker/exec --pidfile "${DOCKERD_PIDFILE:-/run/docker.pid}" \
-		-H unix:///run/docker.sock --storage-driver vfs "${@:2}"
+		-H unix:///run/docker.sock --storage-driver vfs
 }
+
+# dockerd_run HOST [ARGUMENT…]: the host's daemon `dockerd` (see daemon_start); does not wait for it
+# shellcheck disable=SC2046 # words
+dockerd_run() { daemon_start "$1" dockerd $(dockerd_command) "${@:2}"; }
 
 # dockerd_start HOST [ARGUMENT…]: without heddle's driver or an image.  Containers need host_mount_sys before it.
 dockerd_start() {

@@ -3,7 +3,7 @@
 #
 # docker-connect - a container sends from its address on one network through the bridge of another
 #
-# covers: host/attachments/cross-network-sources.* lib/docker/sandbox-endpoints.*
+# covers: host/attachments/cross-network-sources.* host/attachments/sandbox-endpoints.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; set by the library
 load ../../lib/cluster

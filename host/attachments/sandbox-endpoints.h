@@ -5,8 +5,8 @@
  * A sandbox is dockerd's name for a container's network namespace, and @path below is its SandboxKey.
  * drivers/docker/sandbox.h describes the state.
  */
-#ifndef DOCKER_SANDBOX_ENDPOINTS_H
-#define DOCKER_SANDBOX_ENDPOINTS_H
+#ifndef ATTACHMENTS_SANDBOX_ENDPOINTS_H
+#define ATTACHMENTS_SANDBOX_ENDPOINTS_H
 
 #include <jansson.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* sandbox-endpoints - see sandbox-endpoints.h */
-#include "lib/docker/sandbox-endpoints.h"
+#include "host/attachments/sandbox-endpoints.h"
 
 #include <string.h>
 

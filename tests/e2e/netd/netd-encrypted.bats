@@ -419,6 +419,7 @@ renumber() {
 	on_host a ip neighbour flush dev eth0
 	wait_for knows_at a "$1" "$2"
 }
+# shellcheck disable=SC2016 # a jq program
 knows_at() { netd_ask "$1" node.list | jq_true --arg n "$2" --arg ip "$3" 'any(.nodes[]; .name == $n and .ip == $ip)' >/dev/null; }
 
 # While the two share an address, the one with the lower ID has its entry, and passes it on when it moves.

@@ -74,9 +74,9 @@ static pid_t find_holder(const char *path, ino_t ino, const struct flock *range)
 
 static void print_holder(int fd, ino_t ino, const struct flock *range)
 {
-	AUTO_FREE char *link = xasprintf("/proc/self/fd/%d", fd);
+	AUTO_FREE char *self = xasprintf("/proc/self/fd/%d", fd);
 	char path[PATH_MAX] = "", status[128], *end;
-	const pid_t pid = readlink(link, path, sizeof(path) - 1) > 0 ? find_holder(path, ino, range)
+	const pid_t pid = readlink(self, path, sizeof(path) - 1) > 0 ? find_holder(path, ino, range)
 								     : 0;
 
 	/* 123 (heddle) T … */

@@ -36,6 +36,8 @@ has_bridge() { [[ $(on_host a ip -brief address show type bridge) == *" $1/"* ]]
 zone_file() { on_host a sh -c 'echo /run/heddle/names/*/web'; }
 # pad_zone BYTES: append newlines, which are what removed lines leave, until the file has that size
 pad_zone() { on_host a sh -c 'yes "" | head -c $(($2 - $(stat -c %s "$1"))) >>"$1"' sh "$(zone_file)" "$1"; }
+# drop_add_records: or DEL would free a block and an inode by removing its own
+drop_add_records() { on_host a find /run/cni/heddle.attached -type f -delete; }
 # storage_finding: sets $out to doctor's only finding about storage
 storage_finding() {
 	capture heddle a doctor --json
@@ -55,8 +57,10 @@ storage_finding() {
 		heddle a attach --network name=web,alias=former --ip 10.50.0.9 -p 8080:80 old
 		answers client former 'NOERROR 10.50.0.9'
 		pad_zone "$size"
+		drop_add_records
 		fill /run
 		heddle a detach old
+		on_host a test -k "$(zone_file)"
 		not has_link old
 		not has_port 8080
 		not has_lease 10.50.0.9
@@ -80,6 +84,7 @@ storage_finding() {
 	container_attach a client --network web
 	container_attach a old --network web --ip 10.50.0.9 -p 8080:80
 	pad_zone 12288
+	drop_add_records
 	fill_inodes /run
 	not on_host a touch /run/one-more
 	heddle a detach old
@@ -205,7 +210,7 @@ storage_finding() {
 	[[ $(heddle a gc) == 'removed bridge hb-0123456789ab' ]]
 }
 
-@test "doctor notes a config directory that is full or read-only" {
+@test "doctor notes a config directory that is full or read-only, and a read-only /run" {
 	fill /etc/cni
 	storage_finding
 	[[ $out == "note: nothing can be written to $CONF_DIR: No space left on device"* ]]
@@ -214,6 +219,10 @@ storage_finding() {
 	storage_finding
 	[[ $out == "note: nothing can be written to $CONF_DIR: Read-only file system"* ]]
 	heddle a doctor
+	mount_as rw /etc/cni
+	mount_as ro /run
+	storage_finding
+	[[ $out == "note: nothing can be written to /run/cni: Read-only file system"* ]]
 }
 
 @test "gc keeps the bridge of a network whose file cannot be read" {

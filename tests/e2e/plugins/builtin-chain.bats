@@ -128,6 +128,7 @@ nothing_left() {
 	assert_fails 'Read-only file system'
 	not link_exists c1 eth0
 	assert_no_leases
+	# shellcheck disable=SC2034 # run_plugin reads it
 	PLUGIN_IN=()
 	cni DEL bridge "$config" c1 c1 eth0
 	assert_silent

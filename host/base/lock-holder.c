@@ -75,20 +75,20 @@ static pid_t find_holder(const char *path, ino_t ino, const struct flock *range)
 static void print_holder(int fd, ino_t ino, const struct flock *range)
 {
 	AUTO_FREE char *self = xasprintf("/proc/self/fd/%d", fd);
-	char path[PATH_MAX] = "", status[128], *end;
-	const pid_t pid = readlink(self, path, sizeof(path) - 1) > 0 ? find_holder(path, ino, range)
+	char file[PATH_MAX] = "", status[128], *end;
+	const pid_t pid = readlink(self, file, sizeof(file) - 1) > 0 ? find_holder(file, ino, range)
 								     : 0;
 
 	/* 123 (heddle) T … */
 	if (file_read_proc(pid, "stat", status, sizeof(status)) > 0 && (end = strrchr(status, ')')))
 		escape_print_line(stderr,
-				  "heddle: waiting for a lock on %s: process %.*s holds it%s", path,
+				  "heddle: waiting for a lock on %s: process %.*s holds it%s", file,
 				  (int)(end + 1 - status), status,
 				  strncmp(end, ") T", 3) == 0 ? ", and is stopped" : "");
 	else
 		escape_print_line(stderr,
 				  "heddle: waiting for a lock on %s: cannot see who holds it",
-				  path);
+				  file);
 }
 
 void lock_holder_report_long_wait(int fd, const struct flock *range)

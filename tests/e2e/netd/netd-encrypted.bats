@@ -336,13 +336,15 @@ has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 key_is_new() { on_host "$1" ip -j link show "$2" | jq_true '.[0].ifalias | split(" ")[2] | tonumber | now - . | fabs < 60' >/dev/null; }
 
 @test "peers learn a new key despite failures, offline hosts and a clock that ran ahead" {
-	local tracer
+	local tracer call=recvfrom
 	cluster_start a b c
 	secret_everywhere a b c
 	pair_says a b
 	host_stop c
 
-	strace -qq -p "${NETD_PIDS[a]}" -o /dev/null -e trace=recvfrom -e inject=recvfrom:error=ECONNRESET:when=2+2 3>&- &
+	# The kernel's WireGuard is read through libnl.
+	on_host a test -S /run/wireguard/heddle-wg0.sock || call=recvmsg
+	strace -qq -p "${NETD_PIDS[a]}" -o /dev/null -e "trace=$call" -e "inject=$call:error=ECONNRESET:when=2+2" 3>&- &
 	tracer=$!
 	wait_for is_traced "${NETD_PIDS[a]}"
 	on_host a ip link delete heddle-wg0

@@ -45,6 +45,7 @@ task() {
 	container_serve b "$2-task" 'SYSTEM:echo $SOCAT_PEERADDR; exec cat' 6
 }
 
+# bats test_tags=kernel
 @test "a published port is encrypted between hosts once WireGuard has worked, and then fails closed" {
 	local port open
 	cluster_start a b
@@ -135,6 +136,7 @@ publish_vault() {
 	heddle a service create --network vault -p 8080:80 shop
 }
 
+# bats test_tags=kernel
 @test "a pair switches only after a probe has crossed the hop, and never switches back" {
 	local port=TCP:127.0.0.1:8080
 	cluster_start a b
@@ -203,6 +205,7 @@ publish_vault() {
 	echoes secret TCP:127.0.0.1:8080 on_host a
 }
 
+# bats test_tags=kernel
 @test "an open connection sends no plain text after its service is removed" {
 	local client task
 	cluster_start a b
@@ -240,6 +243,7 @@ publish_vault() {
 }
 
 # The task's host does not know the smaller MTU of a host that has no container in the network.
+# bats test_tags=kernel
 @test "a program's first large request and reply pass at a host with a smaller MTU" {
 	local at large
 	large=$(printf 'large%.0s' {1..4000})

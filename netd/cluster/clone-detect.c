@@ -114,7 +114,8 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 	if (!slot->at || !ip_equal(&slot->copy, &copy->ip) || now - slot->at > REPORT_MS)
 		log_warning(
 			"another host, at %s, runs with the key of node %s at %s, which was there "
-			"first and stays a member: the other host has a copy of the node's disk",
+			"first and stays a member: the other host has a copy of the node's disk, "
+			"unless the node has just moved there",
 			ip_str(&copy->ip, other), name, ip_str(&first->ip, at));
 	*slot = (struct clone_report){ .at = now, .first = first->ip, .copy = copy->ip };
 	snprintf(slot->name, sizeof(slot->name), "%s", name);

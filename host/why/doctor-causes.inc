@@ -119,8 +119,8 @@ NOTE(INOTIFY_EXHAUSTED, NULL, COMMAND,
 /* ---- this-host.c: the kernel -------------------------------------------------------------------------------------- */
 
 WARN(TRANSIT, NULL, COMMAND,
-     "{1} packets between networks of this host were dropped by the rule of table {2} heddle_transit: this host forwards only "
-     "container traffic until you enable forwarding yourself",
+     "{1} packets between networks of this host were dropped by the rule of table {2} heddle_transit, the last about a minute ago "
+     "or less: this host forwards only container traffic. If it should be a router, enable forwarding yourself",
      "sysctl -w {3}=1")
 WARN(TRANSIT_UNFILTERED, NULL, WATCHER_START,
      "this host routes between {1} and {2}: heddle has enabled forwarding for containers, and heddle-repair, which drops other traffic, "

@@ -25,7 +25,8 @@
 
 #define ELEMENT_TIMEOUT_S 60
 #define RENEW_MS	  20000
-#define PRIORITY	  10 /* after the chain that marks containers' packets */
+#define QUIET_MS	  35000 /* without a drop; then the counter starts again at 0 */
+#define PRIORITY	  10	/* after the chain that marks containers' packets */
 
 /* The tables, sets and chains of one family. */
 struct guard_rules {
@@ -82,6 +83,10 @@ struct transit_filter {
 	bool changed[ARRAY_SIZE(rules)];		/* since the interfaces were listed */
 	struct guarded_links closed[ARRAY_SIZE(rules)]; /* as of the last sync */
 	int64_t renewed_ms[ARRAY_SIZE(rules)];
+	struct drop_count {
+		uint64_t packets;
+		int64_t since_ms; /* when the counter was first read with that value */
+	} drops[ARRAY_SIZE(rules)];
 };
 
 /* ---- interfaces ------------------------------------------------------------------------ */
@@ -181,19 +186,38 @@ static void put_transit_filter_table(struct nft_batch *b, const struct guard_rul
 	nft_add_rules(b, &r->forward, forward_rules, mark);
 }
 
+/* Reset the counter once drops have ceased, such as the strays to an address that has moved away. */
+static void put_counter_reset(struct transit_filter *guard, struct nft_batch *b,
+			      const struct guard_rules *r, uint64_t packets, uint32_t mark)
+{
+	struct drop_count *drops = &guard->drops[r - rules];
+
+	if (packets != drops->packets) {
+		*drops = (struct drop_count){ packets, clock_ms() };
+	} else if (packets > 0 && clock_ms() - drops->since_ms >= QUIET_MS) {
+		nft_flush_chain(b, &r->forward);
+		nft_add_rules(b, &r->forward, forward_rules, mark);
+		drops->packets = 0;
+	}
+}
+
 static int refresh_transit_filter_sets(struct transit_filter *guard, const struct guard_rules *r,
 				       const struct guarded_links *now, bool is_installed,
 				       struct err *e)
 {
 	struct nft_batch b;
+	uint64_t packets = 0;
 	uint32_t mark;
 	int ret = ruleset_get_mark(guard->nft, 0, &mark, e);
 
 	if (ret < 0)
 		return ret;
+	if (is_installed)
+		(void)transit_filter_count_drops(guard->nft, r->family, &packets, NULL);
 	nft_begin_batch(&b, guard->nft, 0);
 	if (!is_installed)
 		put_transit_filter_table(&b, r, mark);
+	put_counter_reset(guard, &b, r, packets, mark);
 	nft_flush_set(&b, &r->closed);
 	nft_flush_set(&b, &r->bridges);
 	nft_flush_set(&b, &r->sources);

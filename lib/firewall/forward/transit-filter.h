@@ -48,6 +48,8 @@ int transit_filter_sync(struct transit_filter *guard, struct err *e);
  * @nft:	open NETLINK_NETFILTER socket
  * @family:	AF_INET or AF_INET6
  *
+ * transit_filter_sync() resets the count about a minute after the last drop.
+ *
  * Return: 0, or a negative errno.
  */
 int transit_filter_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, struct err *e);

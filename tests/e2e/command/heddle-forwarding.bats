@@ -76,6 +76,19 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	heddle_ok doctor
 }
 
+@test "doctor forgets dropped packets once they have ceased, and the filter stays" {
+	watch
+	attach
+	wait_for is_closed
+	cannot_reach vm1 203.0.113.2
+	run_heddle doctor
+	[[ $out == *heddle_transit* ]]
+	has_no_count() { in_ns host nft list chain ip heddle_transit forward | grep -q 'packets 0 ' || { sleep 1; false; }; }
+	wait_for has_no_count
+	heddle_ok doctor
+	cannot_reach vm1 203.0.113.2
+}
+
 @test "the transit filter survives a flush and a ruleset restore, and machines on one bridge reach each other" {
 	watch
 	attach

@@ -57,7 +57,7 @@ Each entry describes the state in which the check passes.
 *forwarding*
 	IP forwarding is enabled, globally and on each uplink and bridge. ADD enables forwarding, but another program may disable it later. If the
 	host forwards only container traffic (*heddle-repair*(8)), the check also warns when packets between the host's other networks have been
-	dropped.
+	dropped, until about a minute after the last one.
 
 *transit*
 	The host does not route between its other networks by accident. If only heddle has enabled forwarding, *heddle-repair*(8) must be filtering
@@ -220,8 +220,9 @@ Each entry describes the state in which the check passes.
 
 *tunnels*
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
-	but that no packet of this host reaches, is reported as such. netd's probes are reported separately for plain networks, encrypted
-	networks and their published ports, with the UDP port and the route.
+	but that no packet of this host reaches, is reported as such. These checks use this node's address as their source. A path MTU that only
+	IPsec or an ICMP error has lowered gets a note. netd's probes are reported separately for plain networks, encrypted networks and their
+	published ports, with the UDP port and the route.
 
 *paths*
 	With a cluster tunnel (*netd init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names

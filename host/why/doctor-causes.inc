@@ -526,6 +526,10 @@ CAUSE(NODE_MTU, NULL, COMMAND,
       "network {1} has MTU {2} plus {3} bytes of encapsulation, but the path MTU to node {4} is {5}: large packets are lost; raise the "
       "MTU between the hosts, or create the network with -o com.docker.network.driver.mtu={6}",
       "ip route get {7}")
+NOTE(NODE_LEARNED_MTU, NULL, ADVICE,
+     "network {1} has MTU {2} plus {3} bytes of encapsulation, but IPsec or an ICMP error has lowered the path MTU to node {4} to {5}: "
+     "containers and services adapt, but large UDP datagrams and open connections to a VIP can be lost",
+     "Raise the MTU between the hosts, or run `heddle network update -o mtu={6} {1}`.")
 CAUSE(TUNNEL_SILENT, NULL, COMMAND,
       "no packet from containers {1} arrives {2} by {3}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
       "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "

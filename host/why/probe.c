@@ -60,6 +60,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/tc.h"
+#include "lib/kernel/udp-path.h"
 
 #define VXLAN_PORT 4789 /* netd.conf's default */
 #define MSS	   1460
@@ -97,19 +98,14 @@ static double monotonic_ms(void)
 int why_find_source_address(const struct ip_addr *to, uint16_t port, struct ip_addr *ret,
 			    unsigned int *ret_mtu)
 {
-	const bool v4 = to->family == AF_INET;
-	struct sockaddr_storage addr;
-	socklen_t len = ip_to_sockaddr(to, port, &addr);
-	AUTO_FD int fd = socket(to->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct udp_path path;
+	const int r = udp_path_find(NULL, to, port, &path);
 
-	if (fd < 0 || connect(fd, (struct sockaddr *)&addr, len) < 0 ||
-	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
-		return -errno;
-	*ret = ip_from_sockaddr(&addr, NULL);
-	len = sizeof(*ret_mtu);
-	if (ret_mtu && getsockopt(fd, v4 ? IPPROTO_IP : IPPROTO_IPV6, v4 ? IP_MTU : IPV6_MTU,
-				  ret_mtu, &len) < 0)
-		*ret_mtu = 0;
+	if (r < 0)
+		return r;
+	*ret = path.source;
+	if (ret_mtu)
+		*ret_mtu = path.mtu;
 
 	return 0;
 }

@@ -309,23 +309,28 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 
 void cluster_update_underlay_members(struct cluster *c)
 {
-	const bool is_plain = c->engine && !c->d->self.tunnel;
-	AUTO_FREE struct ip_addr *members = NULL;
-	struct probe_targets to = { 0 };
+	const struct members *t = c->engine && !c->d->self.tunnel ? engine_members(c->engine)
+								  : NULL;
+	AUTO_FREE struct underlay_member *members = NULL;
 	const struct ip_addr none = { 0 };
 	size_t n = 0;
 
 	if (!c->underlay)
 		return;
-	if (is_plain)
-		to = cluster_list_probe_targets(c);
-	members = xcalloc(to.n_members + 1, sizeof(*members));
-	for (size_t i = 0; i < to.n_members; i++)
-		if (to.list[i].ip.family == c->addr.ip.family)
-			members[n++] = to.list[i].ip;
-	free(to.list);
-	underlay_set_members(c->underlay, is_plain ? &c->addr.ip : &none, members, n);
 	cluster_sync_member_paths(c);
+	members = xcalloc((t ? members_slot_count(t) : 0) + 1, sizeof(*members));
+	for (uint32_t i = 0; t && i < members_slot_count(t); i++) {
+		const struct member *m = members_at(t, i);
+		const struct profile *p = m->profile;
+
+		if (p && m->state != MEMBER_LEFT && p->addr.ip.family == c->addr.ip.family &&
+		    !node_id_equal(&p->id, engine_id(c->engine)))
+			members[n++] = (struct underlay_member){
+				p->addr.ip, m->state == MEMBER_DEAD ||
+						    cluster_find_held_back_interface(c, &p->id)
+			};
+	}
+	underlay_set_members(c->underlay, t ? &c->addr.ip : &none, members, n);
 }
 
 /* ---- moving ---------------------------------------------------------------- */
@@ -615,7 +620,8 @@ static void check_paths_on_route_change(void *ctx)
 {
 	struct cluster *c = ctx;
 
-	if (c->engine && cluster_refresh_member_paths(c))
+	if (c->engine &&
+	    (cluster_refresh_member_paths(c) || underlay_has_unconfirmed_routes(c->underlay)))
 		cluster_check_all_paths(c);
 }
 

@@ -16,6 +16,7 @@
 #include "netd/loop/sockaddr.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
+#include "netd/node/underlay.h"
 #include "netd/node/lmdb-store.h"
 #include "overlay/secure/certificate.h"
 #include "overlay/members/members.h"
@@ -340,6 +341,9 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 		if (cluster_read_member_answer(c, &in, path, &answer)) {
 			cluster_handle_member_answer(c, &answer, now);
 			cluster_admit_member_path(c, &answer, now);
+			if (c->underlay)
+				underlay_confirm_member_route(c->underlay, &answer.local,
+							      &answer.remote);
 		}
 		return;
 	}

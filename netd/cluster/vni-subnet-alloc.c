@@ -26,7 +26,8 @@
 #define SUBNETS	 "subnets"
 #define SUBNETS6 "subnets6"
 
-#define SUBNET6_LEN 64
+#define SUBNET6_LEN    64
+#define EXCHANGE_TRIES (1u << 20) /* subnets that are considered */
 
 /* A pool that is divided into subnets of prefix length @size. */
 struct subnet_pool {
@@ -413,6 +414,49 @@ static bool lookup_subnet_pool_index(struct cluster *c, const struct ip_net *net
 	*ret = (uint64_t)number;
 
 	return number >= 0;
+}
+
+int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
+			    bool (*is_wanted)(void *ctx, const struct ip_net *net), void *ctx)
+{
+	struct blocks *b = cluster_block_allocator(c);
+	uint64_t held, count = 0;
+	struct space_def s;
+
+	if (!lookup_subnet_pool_index(c, net, &s, &held))
+		return -ENOSPC;
+	for (size_t i = 0; i < s.n_pools; i++)
+		count += pool_subnet_count(&s.pools[i]);
+	/* The subnets that follow are the likeliest to be this node's. */
+	for (uint64_t i = 1; i < count && i < EXCHANGE_TRIES; i++) {
+		const uint64_t number = (held + i) % count;
+		struct ip_net other;
+		int r;
+
+		if (pool_subnet_at_index(&s, number, &other) < 0 || (len && len < other.len) ||
+		    !is_wanted(ctx, &other))
+			continue;
+		r = blocks_alloc_exact_address(b, &s.id, number, cluster_now_ms(c), NULL);
+		if (r == 0) {
+			(void)blocks_release_address(b, &s.id, held, cluster_now_ms(c));
+			*net = other;
+		}
+		if (r == 0 || r == -EAGAIN)
+			return r;
+	}
+
+	return -ENOSPC;
+}
+
+size_t cluster_list_subnet_pools(struct cluster *c, struct ip_net *ret)
+{
+	struct space_def s = { 0 };
+
+	(void)load_allocation_space(c, SUBNETS, &s, NULL);
+	for (size_t i = 0; i < s.n_pools; i++)
+		ret[i] = s.pools[i].net;
+
+	return s.n_pools;
 }
 
 void cluster_mark_subnet_used(struct cluster *c, const struct ip_net *net)

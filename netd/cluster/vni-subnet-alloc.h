@@ -40,6 +40,18 @@ int cluster_alloc_vni(struct cluster *c, uint32_t *ret, struct err *e);
 int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct ip_net *ret,
 			 struct err *e);
 
+/**
+ * cluster_exchange_subnet() - release the allocated subnet @net for the next one that @is_wanted()
+ * @len:	as for cluster_alloc_subnet()
+ *
+ * Return: 0; -ENOSPC if there is none; -EAGAIN while its owner is being asked for it.
+ */
+int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
+			    bool (*is_wanted)(void *ctx, const struct ip_net *net), void *ctx);
+
+/* List the IPv4 pools, CONFIG_POOLS_MAX at most.  Return: their number; 0: not known yet. */
+size_t cluster_list_subnet_pools(struct cluster *c, struct ip_net *ret);
+
 /*
  * Find the owner of a range of @space that is in @state, such as MEMBER_LEFT; of several, the one
  * with the largest range.  Return: NULL if there is none.

@@ -21,62 +21,13 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/tunnel-ifname.h"
+#include "lib/kernel/udp-path.h"
 #include "lib/kernel/link.h"
+#include "netd/node/underlay-private.h"
 
-#define LISTENERS  4
-#define DUMP_TRIES 16	/* attempts at the first dump */
-#define DEBOUNCE_S 0.05 /* seconds; a reconfiguration causes a burst of events */
-
-struct listener {
-	void (*fn)(void *ctx);
-	void *ctx;
-};
-
-struct underlay_link {
-	int index;
-	char name[IFNAMSIZ];
-	unsigned int flags; /* IFF_UP, IFF_LOOPBACK */
-	uint32_t mtu;
-	bool for_containers; /* made for containers by heddle, Docker or similar tools */
-	bool is_vpn;	     /* a tunnel */
-	bool is_overlay;     /* a device of the data plane */
-};
-
-/* A growable array. */
-struct list {
-	void *items;
-	size_t n, capacity;
-};
-
-/* The results of the last netlink dump. */
-struct tables {
-	struct list links;  /* struct underlay_link: those with addresses or routes */
-	struct list addrs;  /* struct addr, in the kernel's order; no link-local ones */
-	struct list routes; /* struct route: default ones, and those with an MTU */
-};
-
-struct member_route {
-	struct ip_addr to;
-	uint32_t mtu; /* the smallest of the route and its interfaces; 0: no route */
-};
-
-struct underlay {
-	struct ev_loop *loop;
-	struct nl *nl; /* for dumps */
-	struct tables t;
-	ev_io io;
-	ev_timer refresh_timer;
-	ev_timer routes_timer; /* for changes that can affect only the routes to members */
-	struct ip_addr own;    /* of underlay_set_members() */
-	struct list members;   /* struct member_route */
-	uint32_t own_mtu;
-	struct listener listeners[LISTENERS];
-	size_t n_listeners;
-	struct listener routes_listener;
-};
-
-#define EACH(type, var, list)                                                                      \
-	for (const type *var = (list).items, *end_ = var + (list).n; var < end_; var++)
+#define DISCARD_PORT 9
+#define DUMP_TRIES   16	  /* attempts at the first dump */
+#define DEBOUNCE_S   0.05 /* seconds; a reconfiguration causes a burst of events */
 
 static void underlay_cache_append(struct list *l, const void *item, size_t size)
 {
@@ -93,15 +44,6 @@ static void underlay_cache_clear(struct tables *t)
 }
 
 /* ---- links ----------------------------------------------------------------------------- */
-
-static const struct underlay_link *underlay_find_link(const struct tables *t, int index)
-{
-	EACH(struct underlay_link, link, t->links)
-	if (link->index == index)
-		return link;
-
-	return NULL;
-}
 
 static bool link_is_usable(const struct underlay_link *link)
 {
@@ -375,82 +317,6 @@ uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
 	return ip_equal(ip, &u->own) ? u->own_mtu : find_default_mtu(u, ip);
 }
 
-/* ---- LANs ----------------------------------------------------------------------------------- */
-
-#define LAN_SHORTEST 12 /* shortest IPv4 prefix that is treated as a LAN */
-
-struct underlay_lans_found {
-	struct underlay_lan *list;
-	size_t n, max;
-};
-
-/* Add @net unless it is covered already.  @at: the address of this host or of a gateway. */
-static void underlay_add_lan(struct underlay_lans_found *f, const struct ip_net *net,
-			     const struct ip_addr *at, const struct underlay_link *link)
-{
-	struct underlay_lan lan = { .net = { ip_net_first(net), net->len }, .at = *at };
-
-	for (size_t i = 0; i < f->n; i++)
-		if (f->list[i].net.len <= lan.net.len &&
-		    ip_net_contains(&f->list[i].net, &lan.net.addr))
-			return;
-	if (f->n == f->max)
-		return;
-	memcpy(lan.ifname, link->name, sizeof(lan.ifname));
-	f->list[f->n++] = lan;
-}
-
-static bool is_underlay_link(const struct underlay_link *link)
-{
-	return link && !(link->flags & IFF_LOOPBACK) && !is_heddle_ifname(link->name) &&
-	       !is_heddle_tunnel_ifname(link->name);
-}
-
-/* Interfaces that are down count too, since they may come up later. */
-size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret)
-{
-	struct underlay_lans_found found = { .list = ret, .max = max };
-
-	EACH(struct addr, addr, u->t.addrs)
-	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
-		const bool is_wide = addr->net.addr.family == AF_INET &&
-				     addr->net.len < LAN_SHORTEST;
-		const struct ip_net own = ip_host_net(&addr->net.addr);
-
-		if (is_underlay_link(link) && addr->net.len < ip_bits(addr->net.addr.family))
-			underlay_add_lan(&found, is_wide ? &own : &addr->net, &addr->net.addr,
-					 link);
-	}
-	EACH(struct route, route, u->t.routes)
-	{
-		const struct underlay_link *link = underlay_find_link(&u->t, route->index);
-		const struct ip_net router = ip_host_net(&route->gw);
-
-		if (route->dst.len == 0 && ip_is_set(&route->gw) && is_underlay_link(link) &&
-		    !ip_is_link_local(&route->gw))
-			underlay_add_lan(&found, &router, &route->gw, link);
-	}
-
-	return found.n;
-}
-
-size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret)
-{
-	struct underlay_lans_found found = { .list = ret, .max = max };
-
-	EACH(struct addr, addr, u->t.addrs)
-	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
-
-		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
-		    is_heddle_ifname(link->name))
-			underlay_add_lan(&found, &addr->net, &addr->net.addr, link);
-	}
-
-	return found.n;
-}
-
 bool underlay_address_is_on_vpn(const struct underlay *u, const struct ip_addr *ip)
 {
 	EACH(struct addr, addr, u->t.addrs)
@@ -619,11 +485,12 @@ size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
 
 /* ---- the routes to members ------------------------------------------------------------------- */
 
-/* Return the smallest MTU of the route from the own address to @to and of its interfaces, or 0. */
-static uint32_t find_route_mtu(struct underlay *u, const struct ip_addr *to)
+/* Look up the route from the own address to @to. */
+static struct member_route find_member_route(struct underlay *u, const struct ip_addr *to)
 {
 	const struct list hops = list_next_hops(u, &u->own, to);
-	uint32_t mtu = 0;
+	struct member_route route = { .to = *to };
+	struct udp_path path;
 
 	EACH(struct route, hop, hops)
 	{
@@ -633,11 +500,26 @@ static uint32_t find_route_mtu(struct underlay *u, const struct ip_addr *to)
 		link = underlay_find_link(&u->t, hop->index);
 		/* An overlay's MTU derives from this result, and would lower it again and again. */
 		if (link && !link->is_overlay)
-			mtu = min_mtu(mtu, min_mtu(link->mtu, hop->mtu));
+			route.mtu = min_mtu(route.mtu, min_mtu(link->mtu, hop->mtu));
+		route.index = route.index ?: hop->index;
+		route.prefix_len = hop->dst.len;
+		route.is_indirect |= hop->index != underlay_find_ifindex(u, &u->own);
 	}
 	free(hops.items);
+	route.is_indirect |= udp_path_find(NULL, to, DISCARD_PORT, &path) == 0 &&
+			     !ip_equal(&path.source, &u->own);
 
-	return mtu;
+	return route;
+}
+
+/* Adopt the present route to the member if it counts.  @is_up: the member is known to be there */
+static void update_member_route(struct underlay *u, struct member_route *m, bool is_up)
+{
+	const struct member_route now = find_member_route(u, &m->to);
+
+	m->is_unconfirmed = now.mtu > 0;
+	if (now.mtu > 0 && (is_up || (now.index == m->index && now.prefix_len >= m->prefix_len)))
+		*m = now;
 }
 
 /* Derive the own address's MTU from the members' routes.  Return: whether it has changed. */
@@ -649,8 +531,12 @@ static bool update_own_mtu(struct underlay *u)
 	struct ip_addr other;
 	uint32_t mtu = 0;
 
+	u->has_indirect_routes = false;
 	EACH(struct member_route, member, u->members)
-	mtu = min_mtu(mtu, member->mtu);
+	{
+		mtu = min_mtu(mtu, member->mtu);
+		u->has_indirect_routes |= link && member->is_indirect;
+	}
 	/* An outage must not raise the MTU: all containers of the cluster would follow twice. */
 	if (!mtu && u->members.n > 0)
 		mtu = was;
@@ -669,13 +555,13 @@ static bool refresh_member_routes(struct underlay *u)
 	struct member_route *members = u->members.items;
 
 	for (size_t i = 0; i < u->members.n; i++)
-		members[i].mtu = find_route_mtu(u, &members[i].to);
+		update_member_route(u, &members[i], false);
 
 	return update_own_mtu(u);
 }
 
 void underlay_set_members(struct underlay *u, const struct ip_addr *own,
-			  const struct ip_addr *members, size_t n)
+			  const struct underlay_member *members, size_t n)
 {
 	AUTO_FREE struct member_route *known = u->members.items;
 	const size_t n_known = ip_equal(own, &u->own) ? u->members.n : 0;
@@ -684,17 +570,64 @@ void underlay_set_members(struct underlay *u, const struct ip_addr *own,
 	u->own = *own;
 	u->members = (struct list){ 0 };
 	for (size_t i = 0; i < n; i++) {
-		struct member_route one = { .to = members[i] };
+		struct member_route one = { .to = members[i].ip };
+		size_t k = 0;
 
-		one.mtu = i < n_known && ip_equal(&known[i].to, &one.to)
-				  ? known[i].mtu
-				  : find_route_mtu(u, &one.to);
+		/* Most members keep their position. */
+		while (k < n_known && !ip_equal(&known[(i + k) % n_known].to, &one.to))
+			k++;
+		if (k < n_known)
+			one = known[(i + k) % n_known];
+		else
+			update_member_route(u, &one, !members[i].may_be_off);
 		underlay_cache_append(&u->members, &one, sizeof(one));
 	}
 	if (!ip_is_set(own))
 		u->own_mtu = 0;
 	else if (update_own_mtu(u) && was)
 		underlay_force_change_callbacks(u);
+}
+
+void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *from,
+				   const struct ip_addr *to)
+{
+	struct member_route *members = u->members.items;
+
+	for (size_t i = 0; ip_equal(from, &u->own) && i < u->members.n; i++) {
+		if (!members[i].is_unconfirmed || !ip_equal(&members[i].to, to))
+			continue;
+		update_member_route(u, &members[i], true);
+		if (update_own_mtu(u))
+			underlay_force_change_callbacks(u);
+	}
+}
+
+bool underlay_has_unconfirmed_routes(const struct underlay *u)
+{
+	EACH(struct member_route, member, u->members)
+	if (member->is_unconfirmed)
+		return true;
+
+	return false;
+}
+
+bool underlay_has_indirect_routes(const struct underlay *u)
+{
+	return u->members.n > 0 && u->has_indirect_routes;
+}
+
+uint32_t underlay_find_path_mtu(struct underlay *u, uint16_t port)
+{
+	struct udp_path path;
+	uint32_t mtu = 0;
+
+	/* Compare with the present route, whose change may still be unread. */
+	EACH(struct member_route, member, u->members)
+	if (udp_path_find(&u->own, &member->to, port, &path) == 0 && !member->is_unconfirmed &&
+	    path.mtu < (mtu ?: u->own_mtu) && path.mtu < find_member_route(u, &member->to).mtu)
+		mtu = path.mtu;
+
+	return mtu;
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */

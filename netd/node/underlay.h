@@ -117,15 +117,37 @@ size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
  */
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip);
 
+struct underlay_member {
+	struct ip_addr ip;
+	bool may_be_off; /* it is dead, or has not answered by its present route */
+};
+
 /**
  * underlay_set_members() - name the destinations whose routes limit the MTU
  * @own:	the node's advertised address; unset: it has none
- * @members:	@n addresses; copied
+ * @members:	@n of them; copied
  *
  * underlay_mtu() follows at once.  If its result changes, the change callbacks are scheduled.
+ *
+ * A routing daemon withdraws the route to a host that is off, and the default route takes its place.
+ * So a wider route, one by another interface, and the first one of a member that may be off count
+ * only after underlay_confirm_member_route().  Until then the member keeps its last MTU, if any.
  */
 void underlay_set_members(struct underlay *u, const struct ip_addr *own,
-			  const struct ip_addr *members, size_t n);
+			  const struct underlay_member *members, size_t n);
+/* The member at @to has answered a probe from the local address @from. */
+void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *from,
+				   const struct ip_addr *to);
+bool underlay_has_unconfirmed_routes(const struct underlay *u);
+
+/* Whether a route to a member prefers another source than the own address, or avoids its interface. */
+bool underlay_has_indirect_routes(const struct underlay *u);
+
+/*
+ * Ask the kernel for the smallest path MTU to UDP port @port of a member, which IPsec or an ICMP error
+ * may have lowered.  Return: bytes; 0 unless it is below underlay_mtu().
+ */
+uint32_t underlay_find_path_mtu(struct underlay *u, uint16_t port);
 
 /* A directly connected subnet, or a single address on it. */
 struct underlay_lan {

@@ -240,6 +240,12 @@ uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted);
 /* The name of the @i-th bridge of the served encrypted networks, borrowed; NULL at the end. */
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i);
 
+/* What fits into VXLAN to @port of all members, by underlay_find_path_mtu(); 0: no limit is known. */
+uint32_t plane_find_path_mtu(const struct plane *p, uint16_t port);
+
+/* Send from the VTEP address what WireGuard sends to members from @port and the next; 0: don't. */
+void plane_set_wireguard_source(struct plane *p, uint16_t port);
+
 /* The MTU towards other nodes, or 0 if the network is not served. */
 uint32_t plane_network_mtu(const struct plane *p, const struct network_id *id);
 /* The ifindex of the network's VXLAN device, or 0 if the network is not served. */

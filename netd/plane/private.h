@@ -6,6 +6,7 @@
  *	reconcile.c		reconciliation with the kernel
  *	vxlan-filter.c		the nftables filter for VXLAN packets
  *	admitted-paths.c	its sets of members and their interfaces
+ *	wireguard-source.c	the source address of WireGuard's packets
  *	bridge-and-vxlan.c		bridge, VXLAN device, addresses, routes
  *	container-ports.c		ports and nftables elements of local containers
  *	network-table.c		the network table, desired state, metrics
@@ -172,6 +173,13 @@ struct fdb_dump {
 	bool is_second_pass;   /* this is the second pass */
 };
 
+/* As of plane_set_wireguard_source(). */
+struct wireguard_source {
+	struct ip_addr from; /* unset: not called yet, and an earlier process's chains stay */
+	uint16_t port;
+	bool is_written, has_failed;
+};
+
 struct plane {
 	struct ev_loop *loop;
 	struct underlay *underlay;
@@ -192,8 +200,9 @@ struct plane {
 	bool leak_guard_installed; /* this process has installed the WireGuard leak guard */
 	bool leak_guard_failed;	   /* in plane_set_tunnel_udp_ports(): reconciliation retries */
 	struct plane_ports tunnel; /* from plane_set_tunnel_udp_ports() */
-	bool unflushed;		   /* there are changes since the last flush */
-	bool held;		   /* the kernel refused a change: wait for the retry timer */
+	struct wireguard_source wireguard_source;
+	bool unflushed; /* there are changes since the last flush */
+	bool held;	/* the kernel refused a change: wait for the retry timer */
 	ev_prepare prepare;
 	ev_idle more; /* runs while changes wait to be sent */
 	ev_timer reconcile_timer, full;
@@ -280,6 +289,11 @@ int vxlan_filter_install(struct nl *nl, struct err *e);
 int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, bool renew,
 				struct err *e);
 int filter_ensure_arp_guard(struct nl *nl, struct err *e);
+/* Create the chains of wireguard-source.c, or delete them if @port is 0.  Return: 0 or an errno. */
+int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, uint16_t port,
+				   bool renew, struct err *e);
+/* Restore those chains, once the filter's sets exist.  Logs a failure. */
+void wireguard_source_reconcile(struct plane *p);
 /* Read the chains' packet and byte counters. */
 void plane_read_drop_counters(struct plane *p);
 /* Compare the filter with the kernel, and queue the differences. */

@@ -714,6 +714,7 @@ int vxlan_filter_reconcile(struct plane *p, struct err *e)
 	int r = repair_leak_guard(p, e);
 
 	r = err_keep_first(r, e, repair_vxlan_filter(p, &next), &next);
+	wireguard_source_reconcile(p);
 	p->check_filter = r < 0;
 
 	return r;

@@ -208,11 +208,15 @@ static void flush_load_balancer(void *ctx)
 {
 	static struct log_ratelimit ratelimit;
 	struct services *svcs = ctx;
-	const bool has_work = svcs->dirty || !svcs->complete;
 	struct err e = { 0 };
+	bool has_work;
 
 	if (!svcs->up)
 		return;
+	if (svcs->services && lb_update_path_mtu(svcs->to))
+		for (struct service *s = svcs->services; s; s = s->next)
+			service_mark_dirty(s);
+	has_work = svcs->dirty || !svcs->complete;
 	services_flush_dirty_to_lb(svcs);
 	lb_set_mesh_encryption(svcs->to, svcs->n_encrypting > 0);
 	if (has_work && lb_flush_to_kernel(svcs->to, &e) < 0)

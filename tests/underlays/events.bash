@@ -28,6 +28,9 @@ swap_names() {
 		ip link set $2 up; ip link set $3 up"
 }
 
+# tunnels_are_fine HOST: doctor's check of that name has at most notes
+tunnels_are_fine() { heddle "$1" doctor --json | jq_true 'all(.check != "tunnels" or .severity == "note")' >/dev/null; }
+
 event_nothing() { :; }
 
 # ---- a private NIC --------------------------------------------------------------
@@ -211,6 +214,13 @@ event_wg_quick_until_named() {
 	wait_for sees b a dead
 	check filter why_names_vpn
 	on_host b ip link delete wg0
+}
+
+# The rule that keeps a server reachable beside a full tunnel.
+event_wg_quick_with_rule() {
+	on_host b ip rule add priority 10 from "${OWN[b]}" lookup main
+	event_wg_quick
+	check doctor tunnels_are_fine b
 }
 
 # ---- laptops, and other hosts with two ways to a member -------------------------
@@ -477,6 +487,19 @@ event_link_names_swapped() {
 	node_start a
 }
 
+# The fabric delivers b's packets by a second link, which has no route back.
+event_second_leaf() {
+	cable b eth2 leaf2-b 10.2.2.2/30 9000
+	on_underlay sh -ec "ip address add 10.2.2.1/30 dev leaf2-b; ip route replace ${OWN[b]} via 10.2.2.2"
+}
+
+event_ruleset_flushed() {
+	local host
+	for host in a b; do on_host "$host" nft flush ruleset; done
+	for host in a b; do check filter on_host "$host" nft list chain inet heddle_overlay wireguard_source; done
+	check doctor tunnels_are_fine a
+}
+
 # A container on a bridge of heddle takes over b's second link, as a VPN router does, and the routes move there for a while.
 event_container_routes() {
 	local router bridge
@@ -674,4 +697,57 @@ event_mtu_of_routes() {
 	check mtu containers_have_mtu 1350
 	on_host b ip route delete "${OWN[a]}"
 	check mtu containers_have_mtu 1450
+}
+
+# c is off, so the routes to it are withdrawn, and the default routes take over.  a's netd restarts meanwhile.
+event_host_off() {
+	local host
+	repair_watch a b
+	check mtu containers_have_mtu 8950
+	netd_kill c
+	unset 'OWN[c]'
+	for host in a b; do on_host "$host" ip route delete 10.9.9.3; done
+	check warning log_has a 'interface eth1, unless that host is down'
+	check_now mtu networks_have_mtu 8950
+	netd_stop a
+	node_start a
+	wait_for phase_is a up
+	wait_for sees a c dead
+	check_now mtu networks_have_mtu 8950
+}
+
+networks_have_mtu() {
+	local host
+	for host in a b; do netd_ask "$host" network.list | jq_true ".networks[0].mtu == $1" >/dev/null || return; done
+}
+
+# echoes_large ADDRESS:PORT COMMAND…: 20 KB pass in each direction
+echoes_large() { [[ $(head -c 20000 /dev/zero | "${@:2}" socat -t 5 -T 5 - "TCP:$1,connect-timeout=2" | wc -c) == 20000 ]]; }
+
+# A service on b is reached by its VIP and its port, and the containers keep their MTU.
+event_large_transfers() {
+	local vip
+	repair_watch a b
+	machines x
+	cable x eth0 outside 198.18.7.2/24
+	gateway x outside 198.18.7.1/24
+	container_attach b task --network web --alias shop
+	container_serve b task PIPE
+	heddle a service create --network web --ip 10.20.0.100 -p 8080:80 shop >/dev/null
+	vip=10.20.0.100:80
+	check transfer echoes_large "$vip" in_container a c1
+	check transfer echoes_large "$vip" on_host a
+	check transfer echoes_large "${OWN[a]}:8080" on_host x
+	check transfer echoes_large "${OWN[a]}:8080" on_host a
+	check_now mtu containers_have_mtu 1450
+	check doctor tunnels_are_fine a
+	check_now doctor doctor_matches a 'has lowered the path MTU to node b'
+}
+
+# The router's MTU is smaller, and a packet with DF teaches both hosts so.
+event_narrow_path() {
+	local host
+	for host in a b; do on_underlay ip route add "${OWN[$host]}" dev "lan-$host" mtu lock 1400; done
+	for host in a b; do not on_host "$host" ping -q -c 1 -W 1 -M 'do' -s 1472 "${OWN[$(tr ab ba <<<"$host")]}"; done
+	event_large_transfers
 }

@@ -127,6 +127,39 @@ hosts_two_links() {
 hosts_multipath() { hosts_two_links; routes_by a 1 2; routes_by b 1 2; }
 hosts_two_links_trusted() { hosts_two_links; SETTING[b]='trusted-interfaces = eth2'; }
 
+# on_fabric HOST [SOURCE]: its address is on lo, with a route from each other host over links of MTU 9000, as BGP makes them
+on_fabric() {
+	local n=${NUMBER[$1]} other
+	OWN[$1]=10.9.9.$n
+	on_internet "$1"
+	cable "$1" eth1 "leaf-$1" "10.1.$n.2/30" 9000
+	on_underlay sh -ec "ip address add 10.1.$n.1/30 dev leaf-$1; ip route add ${OWN[$1]} via 10.1.$n.2"
+	switch_drops "$1-pub0" 'ip daddr 10.0.0.0/8'
+	on_host "$1" ip address add "${OWN[$1]}/32" dev lo
+	for other in 1 2 3; do
+		((other == n)) || on_host "$1" ip route add "10.9.9.$other" via "10.1.$n.1" ${2:+src "${OWN[$1]}"}
+	done
+}
+hosts_fabric() { machines a b; on_fabric a source; on_fabric b source; }
+hosts_fabric3() { hosts_fabric; machines c; on_fabric c source; }
+# The routes have no preferred source, and the links' addresses are not routed.
+hosts_fabric_no_source() { machines a b; on_fabric a; on_fabric b; }
+
+# Policy-based IPsec in transport mode, for VXLAN only.
+hosts_ipsec() {
+	local host way from to aead="aead 'rfc4106(gcm(aes))' 0x0102030405060708090a0b0c0d0e0f1011121314 128"
+	hosts_lan
+	for host in a b; do
+		for from in a b; do
+			to=$(tr ab ba <<<"$from") way=in
+			[[ $from != "$host" ]] || way=out
+			does "$host" "ip xfrm state add src ${OWN[$from]} dst ${OWN[$to]} proto esp spi 0x10${NUMBER[$from]} $aead" ||
+				skip "this kernel has no ESP"
+			on_host "$host" ip xfrm policy add src "${OWN[$from]}" dst "${OWN[$to]}" proto udp dport 4789 dir "$way" tmpl proto esp
+		done
+	done
+}
+
 hosts_routed_lte() {
 	hosts_routed
 	cable b wwan0 lte 198.18.9.2/24

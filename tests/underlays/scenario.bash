@@ -14,7 +14,9 @@
 #	filter		the VXLAN filter passes or drops what the event expects
 #	loss		no packet is lost during the event
 #	mtu		the containers have the MTU that the event expects
-#	warning		in a row without an event, b cannot reach a's advertised address, and its join, status, doctor and attach say so
+#	transfer	20 KB pass to and from a service, by its VIP and its published port
+#	doctor		doctor reports no fault of a path that works
+#	warning		a dead path is named: in a row without an event by b's join, status, doctor and attach, as b cannot reach a
 
 SCENARIOS=${BASH_SOURCE[0]%/*}
 # shellcheck source=tests/lib/cluster.bash

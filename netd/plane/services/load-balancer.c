@@ -7,11 +7,20 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
 #include "netd/loop/metrics.h"
+#include "netd/plane/plane.h"
 #include "netd/plane/services/private.h"
+
+#define TCP4_HEADERS 40 /* bytes */
+#define TCP6_HEADERS 60
+
+#define PATH_MTU_POLL_MS 2000 /* the kernel has no event for it */
+#define PATH_MTU_NODE_MS 100  /* the interval is at least this for each node */
+#define PATH_MTU_HOLD_MS 3600000
 
 /* A service's next state, built completely before the current one is released. */
 struct service_build {
@@ -84,6 +93,9 @@ static void add_vip_nft_elements(struct service_build *w, int f)
 	WANT(w, MAP_VIP + f, "lo", vip, choice);
 	if (ip_is_set(own))
 		WANT(w, MAP_OWN + f, vip, own);
+	/* WireGuard fragments its own packets. */
+	if (!w->s->encrypted && w->b->path_mtu > TCP6_HEADERS && w->b->path_mtu < w->s->mtu)
+		WANT(w, MAP_MSS + f, vip, w->b->path_mtu - (f ? TCP6_HEADERS : TCP4_HEADERS));
 	lb_add_desired_vip(w->b, &w->now.vips, w->s->bridge, vip);
 }
 
@@ -117,8 +129,6 @@ static void add_published_port_nft_elements(struct service_build *w, const struc
 		WANT(w, MAP_PORT + f, port->proto, port->published, choice);
 }
 
-#define TCP4_HEADERS 40 /* bytes */
-
 /*
  * Map remote tasks to their node's fwmark and their MSS. Every packet needs the mark, so tasks that
  * get no new connections are included. If a container has taken over an address from a dead node,
@@ -135,7 +145,8 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 		if (w->s->encrypted)
 			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
 		if (family == 0 && w->s->mtu > TCP4_HEADERS)
-			WANT(w, MAP_MSS, &task->ips[0], w->s->mtu - TCP4_HEADERS);
+			WANT(w, MAP_MSS, &task->ips[0],
+			     lb_limit_to_path_mtu(w->b, w->s->mtu) - TCP4_HEADERS);
 		WANT(w, MAP_AWAY + family, &task->ips[family],
 		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}
@@ -294,6 +305,27 @@ void lb_remove_service(struct load_balancer *lb, const struct definition_id *id)
 
 	if (s)
 		delete_lb_service(lb, s);
+}
+
+/* The kernel forgets a learned MTU after ten minutes, but an open connection keeps its MSS. */
+bool lb_update_path_mtu(struct load_balancer *lb)
+{
+	const int64_t now = clock_ms(), wait = (int64_t)lb->mesh.nodes.n * PATH_MTU_NODE_MS;
+	const uint32_t was = lb->path_mtu;
+	uint32_t mtu;
+
+	if (now < lb->path_mtu_poll_at || !lb->mesh.port || lb->mesh.nodes.n == 0)
+		return false;
+	lb->path_mtu_poll_at = now + (wait > PATH_MTU_POLL_MS ? wait : PATH_MTU_POLL_MS);
+	mtu = plane_find_path_mtu(lb->plane, lb->mesh.port);
+	if (was && (!mtu || mtu > was) && now < lb->path_mtu_until)
+		return false;
+	lb->path_mtu = mtu;
+	lb->path_mtu_until = now + PATH_MTU_HOLD_MS;
+	if (mtu != was)
+		lb->check_elements = lb->mesh.check = lb->changed = true;
+
+	return mtu != was;
 }
 
 void lb_end_startup_resync(struct load_balancer *lb)

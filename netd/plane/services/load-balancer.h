@@ -141,6 +141,12 @@ size_t lb_list_mesh_peers(const struct load_balancer *lb, struct node_id **ret);
  */
 const char *lb_get_mesh_limit(struct load_balancer *lb);
 
+/*
+ * Poll the path MTU to the other nodes, if that is due.  It limits the mesh's routes and the MSS of
+ * connections to VIPs.  Return: whether it has changed; all services must then be set again.
+ */
+bool lb_update_path_mtu(struct load_balancer *lb);
+
 /* Set whether the routing mesh needs its VXLAN device for WireGuard. */
 void lb_set_mesh_encryption(struct load_balancer *lb, bool on);
 /* Return: NULL if that device works; "" if it is not set up yet; otherwise the error, borrowed. */

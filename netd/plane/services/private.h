@@ -67,8 +67,8 @@ enum lb_map {
 	MAP_TAKEN_LOCAL,		   /* the same, listening only on 127.0.0.0/8 */
 	MAP_INTERNAL,			   /* bridge of an internal network */
 	MAP_ENCRYPTED_BRIDGE,		   /* bridge of an encrypted network */
-	MAP_MSS,			   /* remote task's IPv4 address : TCP MSS */
-	MAP_TARGET,			   /* protocol . published port : port of the tasks */
+	MAP_MSS,			   /* remote IPv4 task, or VIP : TCP MSS; both families */
+	MAP_TARGET = MAP_MSS + 2,	   /* protocol . published port : port of the tasks */
 	MAP_ZONE,			   /* MAC of a node : its conntrack zone */
 	MAP_BACK,			   /* zone : fwmark of that node */
 	MAP_NODE,			   /* fwmark : MAC of that node */
@@ -111,6 +111,8 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 int lb_ensure_vip_chains(struct nl *nl, struct err *e);
 /* Likewise for the chains of published ports.  @local_only: for lb_get_mesh_limit() */
 int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e);
+/* Create or delete the chain that clamps the MSS of connections to VIPs. Return: 0 or an errno. */
+int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e);
 /* Create the netdev egress chains of the mesh's devices that exist. Return: 0 or an errno. */
 int lb_ensure_egress_chains(struct nl *nl, struct err *e);
 /* Delete the chains of published ports. Return: 0, even if they are missing, or an errno. */
@@ -229,10 +231,12 @@ struct load_balancer {
 	struct watch *watch;
 	struct hash_table services;
 	struct mesh mesh;
-	struct element_list taken;	   /* ports with a local listener */
-	struct nft_element_table elements; /* of lb_maps */
-	struct nft_element_table vips;	   /* interface . address, see reconcile.c */
-	bool vips_are_addresses;	   /* IPv4 VIPs are addresses too, not local routes */
+	uint32_t path_mtu; /* inside VXLAN, by lb_update_path_mtu(); 0: no limit is known */
+	int64_t path_mtu_until, path_mtu_poll_at; /* ms, of clock.h */
+	struct element_list taken;		  /* ports with a local listener */
+	struct nft_element_table elements;	  /* of lb_maps */
+	struct nft_element_table vips;		  /* interface . address, see reconcile.c */
+	bool vips_are_addresses; /* IPv4 VIPs are addresses too, not local routes */
 	struct selector_chains choices;
 	struct conntrack_flush forget;
 	bool check_elements, check_vips;
@@ -248,6 +252,12 @@ struct load_balancer {
 	ev_tstamp repaired_at;
 	struct lb_counters counters;
 };
+
+/* Return @mtu, or the path MTU if that is lower.  0 stays 0. */
+static inline uint32_t lb_limit_to_path_mtu(const struct load_balancer *lb, uint32_t mtu)
+{
+	return lb->path_mtu && lb->path_mtu < mtu ? lb->path_mtu : mtu;
+}
 
 int lb_start_reconciler(struct load_balancer *lb, struct err *e);
 void lb_stop_reconciler(struct load_balancer *lb);

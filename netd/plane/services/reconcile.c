@@ -145,8 +145,9 @@ static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 	uint32_t drifted;
 	int made = lb_ensure_vip_chains(lb->nft, e), repaired, r;
 
-	if (made < 0)
-		return made;
+	r = made < 0 ? made : lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
+	if (r < 0)
+		return r;
 	if (made)
 		lb_queue_pre_dnat_flow_flush(lb);
 	repaired = lb_reconcile_backend_chains(&lb->choices, lb->nft, e);

@@ -523,8 +523,9 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int f,
 				     uint32_t table, struct route_list *ret)
 {
-	const uint32_t mtu =
-		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id);
+	const uint32_t mtu = lb_limit_to_path_mtu(
+		lb,
+		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id));
 	struct route route = { .dst.addr.family = mesh_hop[f].family,
 			       .gw = mesh_hop[f],
 			       .index = bridge,

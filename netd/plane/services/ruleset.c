@@ -71,7 +71,8 @@ MAP(set_internal, "internal", "bridges whose containers have no way to their cli
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
 MAP(set_encrypted_bridges, "encrypted_bridges", "bridges of encrypted networks",
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
-MAP(map_mss, "mss4", "remote task : TCP segment size that fits the mesh", IP4, NFT_TYPE_RAW_MSS);
+MAPS(map_mss, "mss", "remote task or VIP : TCP segment size that fits", IP4, NFT_TYPE_RAW_MSS, IP6,
+     NFT_TYPE_RAW_MSS);
 MAP(map_target, "port_target", "published port : port of the tasks", TYPES(PORT), NFT_TYPE_PORT);
 MAP(map_zone, "zone", "MAC of a node : zone of its connections", NFT_TYPE_MAC, NFT_TYPE_RAW_ZONE);
 MAP(map_back, "back", "zone : mark of the node", NFT_TYPE_RAW_ZONE, NFT_TYPE_MARK);
@@ -89,7 +90,8 @@ static const struct nft_set map_node = {
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
 		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
 		BOTH(set_routeless), BOTH(set_encrypted), &set_taken, &set_taken_local,            \
-		&set_internal, &set_encrypted_bridges, &map_mss, &map_target, &map_zone, &map_back
+		&set_internal, &set_encrypted_bridges, BOTH(map_mss), &map_target, &map_zone,      \
+		&map_back
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -205,6 +207,16 @@ static_assert((MESH_MARK | MESH_MARK_NODE_MASK) == 0x04000fff, "BY_MESH");
  */
 #define HOST_ALIAS4 MESH4("5")
 #define HOST_ALIAS6 MESH6("5")
+
+/*
+ * If the path MTU to a node is too small, the VXLAN device turns the packet into an ICMP error.  That
+ * keeps the packet's conntrack entry, so DNAT sends it to the task instead of the client.
+ */
+static const struct nft_rule vip_segments[] = {
+	{ "segments that fit the path", "tcp flags syn " CLAMP "ct original ip daddr map @mss4" },
+	{ "segments that fit the path", "tcp flags syn " CLAMP "ct original ip6 daddr map @mss6" },
+	{ 0 },
+};
 
 static const struct nft_rule mesh_arrive[] = {
 	/* Clients at 127.0.0.1 need route_localnet. */
@@ -527,6 +539,16 @@ int lb_ensure_vip_chains(struct nl *nl, struct err *e)
 	r = nft_commit(&b, e);
 
 	return r < 0 ? r : ensure_nft_ruleset(nl, &vips, e);
+}
+
+int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e)
+{
+	static const struct ruleset_chain chain[] = {
+		{ HOOK("vip-segments", "filter", PRE_ROUTING, PRIORITY_WAY), vip_segments },
+	};
+	static const struct ruleset rs = RULESET(table, LB_TABLE_COMMENT, inet_maps, chain);
+
+	return wanted ? ruleset_ensure(nl, &rs, e) : ruleset_remove_chains(nl, &rs, e);
 }
 
 /* Return a copy of @rules without those that rewrite an address, which the caller frees. */

@@ -4,7 +4,7 @@
 # Hosts with several interfaces, VPNs and changing addresses: some rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
 #
 # covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
-# covers: netd/plane/admitted-paths.c netd/model/admitted-path.h
+# covers: netd/plane/admitted-paths.c netd/model/admitted-path.h netd/plane/wireguard-source.c lib/kernel/udp-path.*
 
 load ../../underlays/scenario
 
@@ -77,4 +77,23 @@ teardown() { hosts_teardown; }
 # bats test_tags=slow
 @test "a node that boots alone with a new lease starts containers, and moves when a member is back" {
 	scenario dhcp-new-lease-alone
+}
+
+@test "VIPs and published ports carry large transfers after the hosts have learned a smaller path MTU" {
+	scenario mtu-narrow-path
+}
+
+# bats test_tags=kernel
+@test "VIPs and published ports carry large transfers over IPsec" {
+	scenario mtu-ipsec
+}
+
+# bats test_tags=kernel
+@test "an encrypted network works between loopback addresses whose routes prefer another source" {
+	scenario fabric-no-source
+}
+
+# bats test_tags=slow
+@test "a host that is off lowers no MTU" {
+	scenario fabric-host-off
 }

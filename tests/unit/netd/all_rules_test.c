@@ -135,10 +135,14 @@ static void make_node(struct nl *nl)
 	assert_done(vxlan_filter_install(nl, &lab_err));
 	assert_done(filter_ensure_wg_leak_guard(nl, &ports, true, &lab_err));
 	assert_done(filter_ensure_arp_guard(nl, &lab_err));
+	assert_done(wireguard_source_ensure_chains(nl,
+						   &(struct ip_addr){ AF_INET, { 192, 0, 2, 1 } },
+						   51840, true, &lab_err));
 	free(lab_run("ip link add " MESH_BRIDGE " type bridge"));
 	free(lab_run("ip link add " MESH_VXLAN " type veth peer name " MESH_ENCRYPTED_VXLAN));
 	assert_done(lb_ensure_vip_chains(nl, &lab_err));
 	assert_done(lb_ensure_routing_mesh_chains(nl, false, &lab_err));
+	assert_done(lb_set_segments_chain(nl, true, &lab_err));
 	assert_done(lb_ensure_egress_chains(nl, &lab_err));
 	nft_begin_batch(&b, nl, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(choices); i++)

@@ -106,21 +106,31 @@ static void an_answer_counts_by_its_route_or_between_private_interfaces(void **)
 	ev_loop_destroy(loop);
 }
 
-/* Run @command, and handle its events until the MTU of @ip is @mtu. */
-static void expect_mtu_after(struct ev_loop *loop, const struct underlay *u, const char *command,
+static void answer_probes(struct underlay *u, const struct ip_addr *own)
+{
+	const struct ip_addr near = ipv4(10, 0, 0, 1), far = ipv4(10, 0, 8, 1);
+
+	underlay_confirm_member_route(u, own, &near);
+	underlay_confirm_member_route(u, own, &far);
+}
+
+/* Run @command, and handle its events until the MTU of @ip is @mtu.  All members answer. */
+static void expect_mtu_after(struct ev_loop *loop, struct underlay *u, const char *command,
 			     const struct ip_addr *ip, uint32_t mtu)
 {
 	assert_int_equal(system(command), 0);
 	alarm(60);
-	while (underlay_mtu(u, ip) != mtu)
+	while (underlay_mtu(u, ip) != mtu) {
 		ev_run(loop, EVRUN_ONCE);
+		answer_probes(u, ip);
+	}
 	alarm(0);
 }
 
 static void the_mtu_follows_the_routes_to_members(void **)
 {
 	const struct ip_addr own = ipv4(10, 0, 0, 2);
-	const struct ip_addr members[] = { ipv4(10, 0, 0, 1), ipv4(10, 0, 8, 1) };
+	const struct underlay_member members[] = { { ipv4(10, 0, 0, 1) }, { ipv4(10, 0, 8, 1) } };
 	struct ev_loop *loop = ev_loop_new(EVFLAG_NOENV);
 	struct underlay *u = watch_three_interfaces(loop);
 
@@ -143,6 +153,39 @@ static void the_mtu_follows_the_routes_to_members(void **)
 	ev_loop_destroy(loop);
 }
 
+static void a_member_that_may_be_off_lowers_no_mtu(void **)
+{
+	const struct ip_addr own = ipv4(10, 0, 0, 2);
+	struct underlay_member members[] = { { ipv4(10, 0, 0, 1) }, { ipv4(10, 0, 8, 1) } };
+	struct ev_loop *loop = ev_loop_new(EVFLAG_NOENV);
+	struct underlay *u = watch_three_interfaces(loop);
+
+	assert_int_equal(system("ip route add 10.0.8.0/24 via 10.0.0.9 mtu 1300 && ip route add "
+				"10.0.8.1 via 10.0.0.9"),
+			 0);
+	underlay_set_members(u, &own, members, 2);
+	assert_int_equal(system("ip route delete 10.0.8.1"), 0);
+	alarm(60);
+	while (!underlay_has_unconfirmed_routes(u))
+		ev_run(loop, EVRUN_ONCE);
+	alarm(0);
+	assert_int_equal(underlay_mtu(u, &own), 1500);
+	assert_int_equal(underlay_find_path_mtu(u, 4789), 0);
+
+	/* At another position in the list, and as after a restart. */
+	underlay_set_members(u, &own, members + 1, 1);
+	assert_int_equal(underlay_mtu(u, &own), 1500);
+	underlay_set_members(u, &own, members, 1);
+	members[1].may_be_off = true;
+	underlay_set_members(u, &own, members, 2);
+	assert_int_equal(underlay_mtu(u, &own), 1500);
+
+	answer_probes(u, &own);
+	assert_int_equal(underlay_mtu(u, &own), 1300);
+	underlay_monitor_free(u);
+	ev_loop_destroy(loop);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -150,6 +193,7 @@ int main(void)
 		cmocka_unit_test(a_link_is_netds_tunnel_only_by_its_whole_name),
 		cmocka_unit_test(an_answer_counts_by_its_route_or_between_private_interfaces),
 		cmocka_unit_test(the_mtu_follows_the_routes_to_members),
+		cmocka_unit_test(a_member_that_may_be_off_lowers_no_mtu),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * avoided-prefixes - what the hosts reach inside the cluster's subnet pools; see private.h
+ *
+ * An overlay's route would hide a name server or a VPN's subnet.  Unlike a LAN (lan-overlap.c), such a
+ * prefix only steers the choice of a subnet.  Each node publishes its own as cluster-wide rows of the
+ * kind ROW_SERVICE, with a key length that earlier releases ignore.
+ */
+#include <errno.h>
+#include <net/if.h>
+
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/cni/result.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "netd/cluster/vni-subnet-alloc.h"
+#include "netd/networks/private.h"
+
+#define PREFIXES_MAX 64
+#define ROUTES_MAX   10000 /* that are read: a BGP table has a million */
+#define SHORTEST     8	   /* shorter prefixes are a VPN's default routes */
+#define SCAN_MS	     60000
+#define KEY_TYPE     'a'
+
+#define RESOLVED_UPLINK_CONF "/run/systemd/resolve/resolv.conf"
+
+static const struct network_id cluster_wide;
+
+struct prefix_key {
+	uint8_t type, len, addr[4];
+};
+
+struct prefix_scan {
+	struct ip_net pools[CONFIG_POOLS_MAX];
+	struct prefix_key found[PREFIXES_MAX];
+	size_t n_pools, n, n_routes;
+};
+
+static bool has_key(const struct prefix_scan *s, const void *key)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (memcmp(&s->found[i], key, sizeof(*s->found)) == 0)
+			return true;
+
+	return false;
+}
+
+/* Add @net if it overlaps a pool.  @index: its interface, or 0 */
+static void add_prefix(struct prefix_scan *s, struct ip_net net, int index)
+{
+	struct prefix_key key = { KEY_TYPE, net.len };
+	char name[IFNAMSIZ];
+
+	memcpy(key.addr, net.addr.b, sizeof(key.addr));
+	for (size_t i = 0; i < s->n_pools && s->n < PREFIXES_MAX; i++)
+		if (ip_net_overlaps(&s->pools[i], &net) && !has_key(s, &key) &&
+		    !(index && if_indextoname((unsigned int)index, name) && is_heddle_ifname(name)))
+			s->found[s->n++] = key;
+}
+
+static void add_name_servers(struct prefix_scan *s, const char *path)
+{
+	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
+	struct ip_addr ip;
+
+	(void)resolv_conf_read(path, &dns, NULL);
+	for (char **server = dns.nameservers; server && *server; server++)
+		if (ip_parse(*server, &ip) == 0)
+			add_prefix(s, ip_host_net(&ip), 0);
+}
+
+static int add_single_address(const struct addr *addr, void *data)
+{
+	if (addr->net.len == 32)
+		add_prefix(data, addr->net, addr->index);
+
+	return 0;
+}
+
+/* The kernel's own routes lead to LANs, except that to the peer of a point-to-point link. */
+static int add_route(const struct route *route, void *data)
+{
+	struct prefix_scan *s = data;
+
+	if (route->dst.len >= (route->protocol == RTPROT_KERNEL ? 32 : SHORTEST))
+		add_prefix(s, route->dst, route->index);
+
+	return ++s->n_routes < ROUTES_MAX ? 0 : -E2BIG;
+}
+
+static bool is_prefix_row(const struct row *row)
+{
+	return row->kind == ROW_SERVICE && row->key_len == sizeof(struct prefix_key) &&
+	       row->bytes[0] == KEY_TYPE && row->bytes[1] <= 32;
+}
+
+void avoided_prefixes_publish(struct networks *nets)
+{
+	struct rows *all = cluster_gossip_rows(nets->c);
+	AUTO_FREE struct owned_row *rows = NULL;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct prefix_scan s = { 0 };
+
+	nets->prefixes_at = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
+	s.n_pools = cluster_list_subnet_pools(nets->c, s.pools);
+	if (s.n_pools == 0 || !rows_own_are_recovered(all, &cluster_wide) ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return;
+	nets->prefixes_at = clock_ms() + SCAN_MS;
+	add_name_servers(&s, HOST_RESOLV_CONF);
+	add_name_servers(&s, RESOLVED_UPLINK_CONF);
+	(void)addr_each(nl, 0, add_single_address, &s, NULL);
+	(void)route_each(nl, AF_INET, add_route, &s, NULL);
+	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
+	for (const struct owned_row *at = rows; at->row; at++)
+		if (is_prefix_row(at->row) && cluster_is_local_node(nets->c, at->owner) &&
+		    !has_key(&s, at->row->bytes))
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, at->row);
+	for (size_t i = 0; i < s.n; i++)
+		(void)rows_put_own(all, &cluster_wide,
+				   &(struct row_content){ .kind = ROW_SERVICE,
+							  .key = &s.found[i].type,
+							  .key_len = sizeof(*s.found),
+							  .value = (const uint8_t *)"" },
+				   cluster_now_ms(nets->c), NULL);
+}
+
+struct avoided_prefix *avoided_prefixes_list(const struct networks *nets, size_t *ret_n)
+{
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster_wide, ROWS_ALL);
+	struct avoided_prefix *list = NULL;
+	size_t n = 0, capacity = 0;
+
+	for (const struct owned_row *at = rows; at->row; at++) {
+		if (!is_prefix_row(at->row))
+			continue;
+		list = array_grow(list, n, &capacity, sizeof(*list));
+		list[n] = (struct avoided_prefix){ .net.addr.family = AF_INET, .node = *at->owner };
+		list[n].net.len = at->row->bytes[1];
+		memcpy(list[n++].net.addr.b, at->row->bytes + 2, 4);
+	}
+	*ret_n = n;
+
+	return list;
+}

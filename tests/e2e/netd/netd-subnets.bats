@@ -49,7 +49,7 @@ creates() {
 	cluster_found a
 	cluster_join b a
 	settle a b
-	on_host b sh -ec 'for net in 10.64.0.0/24 10.64.2.0/23 10.64.4.0/22; do ip route add $net dev eth0; done'
+	for net in 10.64.0.0/24 10.64.2.0/23 10.64.4.0/22; do on_host b ip route add "$net" dev eth0; done
 	creates b web 10.64.1.0/24
 	[[ $output != *warning* ]]
 }

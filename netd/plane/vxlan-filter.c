@@ -133,6 +133,7 @@ static const struct nft_rule postrouting[] = {
 	{ "no VXLAN", "meta l4proto != udp accept" },
 	{ "to a member, by an admitted interface", "ip daddr . oifname @paths4 accept" },
 	{ "to a member, by an admitted interface", "ip6 daddr . oifname @paths6 accept" },
+	{ "by a VRF: checked again at its port", "meta oifkind vrf accept" },
 	{ "VXLAN to a member, by another interface",
 	  "ip daddr @answered4 " OF_NETWORK "ip daddr . @th,96,24 @members4 counter drop" },
 	{ "VXLAN to a member, by another interface",

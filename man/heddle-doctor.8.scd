@@ -148,6 +148,10 @@ Each entry describes the state in which the check passes.
 	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
 	that are wider than the subnet, such as a VPN's, are not a conflict.
 
+*changed-settings*
+	No bridge, port or table has one of the CHANGED SETTINGS of *heddle-repair*(8); a change that hurts no container is a note. No container
+	of a bridge network is cut off by a blackhole, unreachable or prohibit route, or by a permanent neighbour entry with another MAC address.
+
 *bridges*
 	Each bridge with attachments exists and is up, has the gateway address and no other address of the subnet, and has the host's route
 	to the subnet. Each attachment passes CNI CHECK. On a bridge with more than 16 attachments, *doctor* groups attachments that have the same

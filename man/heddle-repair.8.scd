@@ -105,7 +105,8 @@ and VXLAN device are lowered once no container has a larger MTU. Senders get a s
 and through it loses no packet. Two containers differ for the moment between their two changes, and may then lose a packet that only fits the
 larger MTU.
 
-*repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor an MTU that was set by hand or by *tuning*.
+*repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor one that was set in a container by
+hand or by *tuning*.
 
 ## After an upgrade
 
@@ -143,6 +144,19 @@ a namespace of *ip-netns*(8) without an engine does not have it.
 
 The kernel forgets an interface's sysctls with the interface. A recreated interface therefore keeps IPv6 off only if the container has disabled
 it with *net.ipv6.conf.all.disable_ipv6*, not if it has done so for that interface alone.
+
+# CHANGED SETTINGS
+
+The following changes may be deliberate, as a quarantine or for a VPN. *heddle repair* undoes them, but *--watch* and *--automatic* do not, and
+*heddle check* ignores them. With a _TARGET_, other containers' ports stay as they are.
+
+- The bridge of a bridge network has ARP off, or an MTU that is neither the network's nor within those of its ports.
+- A container's port on it is disabled or locked, or has other settings for flooding, learning or neighbour suppression.
+- Such a port has another MTU than the network, and the container's end has the network's.
+- One of heddle's nftables tables is dormant.
+
+On a bridge that heddle did not create, *repair* only prints a line "left ..." for a changed port. It never removes another program's route,
+neighbour entry or qdisc.
 
 # WHAT IS LEFT ALONE
 

@@ -29,6 +29,7 @@ CHECK("routes", doctor_check_route_conflicts)
 CHECK("allow-lists", doctor_check_allow_lists)
 CHECK("foreign-rules", doctor_check_foreign_rules)
 CHECK("unmasqueraded-overlays", doctor_check_unmasqueraded_overlays)
+CHECK("changed-settings", doctor_check_changed_settings)
 CHECK("bridges", doctor_check_bridges) /* also reports missing tables, forwarding and leases */
 CHECK("held-networks", doctor_check_held_networks)
 CHECK("localnet", doctor_check_route_localnet)

@@ -39,6 +39,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/forward/transit-filter.h"
@@ -179,7 +180,9 @@ static void check_uplink_rp_filter(struct doctor *d, int uplink, const struct ip
 	for (size_t i = 0; i < all.n && !own; i++)
 		if (all.list[i].net.addr.family == AF_INET)
 			own = &all.list[i].net.addr;
+	/* A blackhole route to the container gives the same error as the filter. */
 	if (own && if_indextoname((unsigned int)uplink, name) &&
+	    route_lookup_oif(d->route, NULL, container, NULL) > 0 &&
 	    route_lookup_input(d->route, uplink, &outside, own, NULL) == 0 &&
 	    route_lookup_input(d->route, uplink, &outside, container, NULL) == -EXDEV)
 		doctor_report(d, CAUSE_STRICT_UPLINK, name, cause_arg_ip(own));
@@ -331,6 +334,10 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 	AUTO(attachment_gaps_clear) struct attachment_gaps gaps;
 
 	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
+	/* CHECK takes a blackhole route to the subnet's first container for a missing route. */
+	if (gaps.part && strstr(gaps.part, PHRASE_NO_HOST_ROUTE) &&
+	    doctor_has_error(d, (const char *const[]){ "changed-settings", NULL }))
+		return true;
 	if (gaps.part)
 		doctor_report_as(d, difference_get_check_name(gaps.part, ep->network), gaps.cause,
 				 ep->name, gaps.part, ep->network, gaps.caution);
@@ -586,8 +593,10 @@ bool doctor_network_has_egress(const struct network *net)
 int doctor_check_egress(struct doctor *d, struct err *e)
 {
 	/* An error of these checks already explains a failure here. */
-	static const char *const others[] = { "forwarding",	"firewalld",   "tables", "bridges",
-					      "forward-chains", "allow-lists", NULL };
+	static const char *const others[] = { "forwarding",	  "firewalld",
+					      "tables",		  "bridges",
+					      "forward-chains",	  "allow-lists",
+					      "changed-settings", NULL };
 	int r = 0;
 
 	if (doctor_has_error(d, others))

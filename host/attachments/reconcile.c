@@ -89,8 +89,8 @@ void reconcile_report_clear(struct reconcile_report *report)
 	reconcile_pass_freep(&report->pass);
 }
 
-static json_t *make_repair_report_row(const char *network, const char *container, const char *id,
-				      const char *interface, const char *why)
+json_t *reconcile_make_report_row(const char *network, const char *container, const char *id,
+				  const char *interface, const char *why)
 {
 	return json_pack("{s:s, s:s, s:s, s:s, s:s}", "network", network, "container", container,
 			 "id", id, "interface", interface, "why", why);
@@ -99,9 +99,9 @@ static json_t *make_repair_report_row(const char *network, const char *container
 int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, const char *why,
 			     struct err *e)
 {
-	json_t *row = make_repair_report_row(entry->network, container_name(entry),
-					     entry->container_id,
-					     cache_entry_container_ifname(entry), why);
+	json_t *row = reconcile_make_report_row(entry->network, container_name(entry),
+						entry->container_id,
+						cache_entry_container_ifname(entry), why);
 
 	if (strcmp(container_engine_id(entry), entry->container_id) != 0)
 		json_object_set_new(row, "engineID", json_string(container_engine_id(entry)));
@@ -116,8 +116,8 @@ int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, cons
 void reconcile_add_network_row(json_t *rows, const struct network *net, const char *what,
 			       const char *why)
 {
-	(void)json_array_append_new(rows, make_repair_report_row(net->name, what, "",
-								 net->link ?: "-", why));
+	(void)json_array_append_new(rows, reconcile_make_report_row(net->name, what, "",
+								    net->link ?: "-", why));
 }
 
 void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
@@ -406,10 +406,10 @@ static void reconcile_localnet_guard(struct reconcile_report *report)
 		r = ruleset_ensure(nft, &ruleset_localnet, &why);
 	(void)json_array_append_new(
 		r < 0 ? report->failed : report->repaired,
-		make_repair_report_row("this host", "guard", "", ifname,
-				       r < 0 ? why.msg
-					     : "route_localnet was on without the chains "
-					       "that protect 127.0.0.0/8"));
+		reconcile_make_report_row("this host", "guard", "", ifname,
+					  r < 0 ? why.msg
+						: "route_localnet was on without the chains "
+						  "that protect 127.0.0.0/8"));
 }
 
 static void remove_damaged_rules(struct reconcile_report *report)
@@ -424,8 +424,9 @@ static void remove_damaged_rules(struct reconcile_report *report)
 	if (report->how != REPAIR_DRY_RUN)
 		r = damaged_rules_remove(nft, false, &why);
 	(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
-				    make_repair_report_row("this host", "chain", "", "mesh-way",
-							   r < 0 ? why.msg : DAMAGED_RULES_REASON));
+				    reconcile_make_report_row("this host", "chain", "", "mesh-way",
+							      r < 0 ? why.msg
+								    : DAMAGED_RULES_REASON));
 }
 
 /* For the watcher it is no repair that the fast path follows other tools' rules. */
@@ -437,9 +438,10 @@ static void reconcile_fastpath(const struct host_paths *env, struct reconcile_re
 
 	if (r < 0 || (*req.change && report->how != REPAIR_OURS))
 		(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
-					    make_repair_report_row("this host", "fastpath", "",
-								   "state",
-								   r < 0 ? why.msg : req.change));
+					    reconcile_make_report_row("this host", "fastpath", "",
+								      "state",
+								      r < 0 ? why.msg
+									    : req.change));
 }
 
 /* Docker containers that netd attached up to release 2.0.0-3 are in a separate cache. */

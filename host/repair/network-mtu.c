@@ -164,8 +164,10 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 		set_fallback_mtu(p, parent.mtu);
 	if (c.inside_mtu == p->want && !must_change_port(p, &c.port))
 		return 0;
+	/* A port of another program's bridge keeps the largest MTU that it was ever given. */
 	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
-	    (c.port.index && !p->is_foreign_bridge && !is_configured_mtu(p, entry, c.port.mtu))) {
+	    (c.port.index && (!p->is_foreign_bridge || c.port.mtu < c.inside_mtu) &&
+	     !is_configured_mtu(p, entry, c.port.mtu))) {
 		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
 				 c.inside_mtu, p->want);
 		/* That is news only when the network's MTU changes. */
@@ -201,6 +203,17 @@ static int set_container_ends(struct mtu_plan *p, struct err *e)
 	return r;
 }
 
+int network_mtu_set_port(struct nl *nl, const struct link *port, uint32_t mtu, struct err *e)
+{
+	const int r = set_link_mtu(nl, port->index, mtu, e);
+
+	/* The kernel gives the port IPv6 again, with default settings. */
+	if (port->mtu < IPV6_MIN_MTU && mtu >= IPV6_MIN_MTU)
+		(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", port->name);
+
+	return r;
+}
+
 static int set_host_ends(const struct mtu_plan *p, bool raises, struct err *e)
 {
 	int r = 0;
@@ -212,10 +225,7 @@ static int set_host_ends(const struct mtu_plan *p, bool raises, struct err *e)
 		if (c->ifb.index)
 			r = set_link_mtu(p->host, c->ifb.index, p->want, e);
 		if (r == 0)
-			r = set_link_mtu(p->host, c->port.index, p->want, e);
-		/* The kernel gives the port IPv6 again, with default settings. */
-		if (c->port.mtu < IPV6_MIN_MTU && p->want >= IPV6_MIN_MTU)
-			(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", c->port.name);
+			r = network_mtu_set_port(p->host, &c->port, p->want, e);
 	}
 
 	return r;
@@ -240,7 +250,7 @@ static int report_changed_containers(const struct mtu_plan *p, struct err *e)
 /* ---- the bridge -------------------------------------------------------------- */
 
 /* Before an interface's MTU rises to IPv6's minimum, it has no IPv6 settings to keep. */
-static int set_gateway_mtu(struct nl *nl, const struct link *link, uint32_t mtu, struct err *e)
+int network_mtu_set_gateway(struct nl *nl, const struct link *link, uint32_t mtu, struct err *e)
 {
 	const int r = link->mtu == mtu ? 0 : set_link_mtu(nl, link->index, mtu, e);
 
@@ -263,11 +273,11 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	    link_find(p->host, network_gateway_ifname(p->net, name), &gateway, NULL) <= 0)
 		return 0;
 	if (strcmp(gateway.kind, "veth") != 0)
-		return set_gateway_mtu(p->host, &gateway,
-				       p->want < bridge_mtu ? p->want : bridge_mtu, e);
+		return network_mtu_set_gateway(p->host, &gateway,
+					       p->want < bridge_mtu ? p->want : bridge_mtu, e);
 	r = set_link_mtu(p->host, gateway.peer, p->want, e);
 
-	return r < 0 ? r : set_gateway_mtu(p->host, &gateway, p->want, e);
+	return r < 0 ? r : network_mtu_set_gateway(p->host, &gateway, p->want, e);
 }
 
 /* A bridge that only a hand edit of the plugin's key names is not heddle's either. */
@@ -346,7 +356,7 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 	}
 	if (p->report->how == REPAIR_DRY_RUN || (mtu == bridge.mtu && p->n == 0))
 		return 0;
-	r = mtu < bridge.mtu   ? set_gateway_mtu(p->host, &bridge, mtu, e)
+	r = mtu < bridge.mtu   ? network_mtu_set_gateway(p->host, &bridge, mtu, e)
 	    : mtu > bridge.mtu ? pin_bridge_mtu(p->host, &bridge, e)
 			       : 0;
 	if (r < 0 || (mtu < bridge.mtu && (r = set_vlan_gateway_mtu(p, mtu, e)) < 0) ||
@@ -355,7 +365,7 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 	    (r = link_get_by_index(p->host, bridge.index, &after, e)) < 0)
 		return r;
 	/* This also puts back another program's bridge, if the kernel has raised it with its ports. */
-	r = set_gateway_mtu(p->host, &after, mtu, e);
+	r = network_mtu_set_gateway(p->host, &after, mtu, e);
 
 	return r < 0 ? r : set_vlan_gateway_mtu(p, mtu, e);
 }

@@ -18,14 +18,24 @@
 #define REPAIR_NETWORK_MTU_H
 
 #include <jansson.h>
+#include <stdint.h>
 
 struct cache;
 struct err;
+struct link;
 struct network;
+struct nl;
 struct reconcile_report;
 
 /* The key mtu of a conflist's interface plugin; 0: the default. */
 json_int_t network_mtu_of_conflist(json_t *conf);
+
+/*
+ * Set the MTU of a bridge port, or of the interface with the gateway.  @port, @link: as read before; one
+ * that was too small for IPv6 gets heddle's IPv6 settings again.  Return: 0 or a negative errno.
+ */
+int network_mtu_set_port(struct nl *nl, const struct link *port, uint32_t mtu, struct err *e);
+int network_mtu_set_gateway(struct nl *nl, const struct link *link, uint32_t mtu, struct err *e);
 
 /**
  * network_mtu_reconcile() - set the MTU of a network's links

@@ -29,6 +29,21 @@ CAUSE(NAMES_INCOMPLETE, NULL, REPAIR,
 CAUSE(NAMES_DROPPED, NULL, COMMAND, "container {2} of network {3} queries {4} port 53 for its own name, and gets no answer: {5}", "{1}")
 CAUSE(NAMES_SILENT, NULL, REPAIR, "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer", "heddle repair")
 
+/* ---- changed-settings.c ------------------------------------------------------------------------------------------------------- */
+
+CAUSE(SETTING_CHANGED, NULL, REPAIR, "{1} {2} of {3}: {4}; if that is not deliberate, restore it", "heddle repair")
+NOTE(SETTING_HARMLESS, NULL, REPAIR, "{1} {2} of {3}: {4}; containers still work, and a repair by hand restores it", "heddle repair")
+CAUSE(FOREIGN_PORT_CHANGED, NULL, ADVICE, "{1} {2} of {3}: {4}; heddle did not create the bridge, so a repair leaves that",
+      "If that is not deliberate, restart the container, which gets a new port.")
+CAUSE(ROUTE_REJECTS, NULL, COMMAND,
+      "container {1} of network {2} is cut off by this host's {3} route to {4}, as fail2ban or a routing daemon may add; if that is not "
+      "deliberate, delete it",
+      "ip route del {3} {4}")
+CAUSE(NEIGHBOUR_PINNED, NULL, COMMAND,
+      "container {1} of network {2} has the MAC address {6}, but a permanent neighbour entry of this host sends its packets to {5}; if "
+      "that is not deliberate, delete it",
+      "ip neigh del {3} dev {4}")
+
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * changed-settings - changed settings of heddle's links and tables, and others' routes and neighbour
+ * entries that cut off a container; see doctor.h
+ */
+#include "host/repair/changed-settings.h"
+
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/attachments/reconcile.h"
+#include "host/networks/bridge.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/conflist.h"
+
+static void report_rows(struct doctor *d, const json_t *rows, const json_t *harmless, bool is_left)
+{
+	const json_t *row, *other;
+	size_t i, k;
+
+	json_array_foreach(rows, i, row) {
+		bool hurts = true;
+
+		json_array_foreach(harmless, k, other)
+			hurts &= other != row;
+		if (hurts || !is_left)
+			doctor_report(d,
+				      is_left ? CAUSE_FOREIGN_PORT_CHANGED
+				      : hurts ? CAUSE_SETTING_CHANGED
+					      : CAUSE_SETTING_HARMLESS,
+				      json_text(row, "container"), json_text(row, "interface"),
+				      json_text(row, "network"), json_text(row, "why"));
+	}
+}
+
+/*
+ * Find a running container of a bridge network in @dst, which must be narrower than the subnet.
+ * @net: receives its network.  Return: NULL if there is none.
+ */
+static const struct inventory_endpoint *
+find_container_in(const struct doctor *d, const struct ip_net *dst, const struct network **net)
+{
+	for (*net = d->store.networks; *net < d->store.networks + d->store.n; ++*net) {
+		struct inventory_endpoint *const *v;
+		size_t n;
+
+		if (!network_find_subnet(*net, &dst->addr) || !(*net)->link ||
+		    !conflist_find_plugin((*net)->conf, "bridge"))
+			continue;
+		v = inventory_network_endpoints(&d->inventory, (*net)->name, &n);
+		for (size_t i = 0; i < n; i++)
+			for (size_t k = 0; k < v[i]->n_ips && v[i]->state == INVENTORY_ALIVE; k++)
+				if (dst->len > v[i]->ips[k].len &&
+				    ip_net_contains(dst, &v[i]->ips[k].addr))
+					return v[i];
+	}
+
+	return NULL;
+}
+
+/* The check "bridges" finds routes of other tables, against which a repair adds a rule. */
+static int check_route(const struct nlmsghdr *nlh, void *data)
+{
+	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
+	const char *type = rtm->rtm_type == RTN_BLACKHOLE     ? "blackhole"
+			   : rtm->rtm_type == RTN_UNREACHABLE ? "unreachable"
+			   : rtm->rtm_type == RTN_PROHIBIT    ? "prohibit"
+							      : NULL;
+	struct ip_net dst = { .len = rtm->rtm_dst_len };
+	const struct inventory_endpoint *ep;
+	const struct network *net;
+	const struct nlattr *attr;
+	char text[IP_NET_STRLEN];
+
+	if (!type || rtm->rtm_table != RT_TABLE_MAIN)
+		return 0;
+	mnl_attr_for_each(attr, nlh, sizeof(*rtm))
+		if (mnl_attr_get_type(attr) == RTA_DST)
+			nl_attr_ip(attr, rtm->rtm_family, &dst.addr);
+	if (ip_is_set(&dst.addr) && (ep = find_container_in(data, &dst, &net)))
+		doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
+			      ip_net_str(&dst, text));
+
+	return 0;
+}
+
+static int check_neighbour(const struct nlmsghdr *nlh, void *data)
+{
+	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
+	struct ip_net dst = { .len = ip_bits(ndm->ndm_family) };
+	char mac[MAC_STRLEN] = "", name[IFNAMSIZ];
+	const struct inventory_endpoint *ep;
+	const struct network *net;
+	const struct nlattr *attr;
+	const char *gateway;
+
+	if (!(ndm->ndm_state & NUD_PERMANENT))
+		return 0;
+	mnl_attr_for_each(attr, nlh, sizeof(*ndm))
+		if (mnl_attr_get_type(attr) == NDA_DST)
+			nl_attr_ip(attr, ndm->ndm_family, &dst.addr);
+		else if (mnl_attr_get_type(attr) == NDA_LLADDR &&
+			 mnl_attr_get_payload_len(attr) == MAC_LEN)
+			(void)mac_str(mnl_attr_get_payload(attr), mac);
+	if (!*mac || !ip_is_set(&dst.addr) || !(ep = find_container_in(data, &dst, &net)) ||
+	    !*ep->mac || strcasecmp(mac, ep->mac) == 0)
+		return 0;
+	gateway = network_gateway_ifname(net, name);
+	if ((int)if_nametoindex(gateway) == ndm->ndm_ifindex)
+		doctor_report(data, CAUSE_NEIGHBOUR_PINNED, ep->name, net->name,
+			      cause_arg_ip(&dst.addr), gateway, mac, ep->mac);
+
+	return 0;
+}
+
+int doctor_check_changed_settings(struct doctor *d, struct err *e)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report;
+	AUTO_JSON json_t *harmless = json_array();
+	int r;
+
+	reconcile_report_init(&report, REPAIR_DRY_RUN);
+	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, harmless, e);
+	report_rows(d, report.repaired, harmless, false);
+	report_rows(d, report.left, harmless, true);
+	if (r < 0)
+		return r;
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETROUTE, NLM_F_DUMP,
+						"list the routes"),
+					 sizeof(struct rtmsg));
+	if ((r = nl_query(d->route, check_route, d, e)) < 0)
+		return r;
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETNEIGH, NLM_F_DUMP,
+						"list the neighbours"),
+					 sizeof(struct ndmsg));
+
+	return nl_query(d->route, check_neighbour, d, e);
+}

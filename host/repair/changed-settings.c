@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* changed-settings - see changed-settings.h */
+#include "host/repair/changed-settings.h"
+
+#include <linux/if_bridge.h>
+#include <linux/if_ether.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "host/attachments/attachment-origin.h"
+#include "host/attachments/live-settings.h"
+#include "host/attachments/reconcile.h"
+#include "host/attachments/result-cache.h"
+#include "host/networks/store.h"
+#include "host/repair/network-mtu.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/firewall/nft/nft-message.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/lan-bridge.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/network/network.h"
+
+/* The forwarding flags of a new port, which the plugin bridge keeps. */
+#define PORT_DEFAULTS                                                                              \
+	(LINK_PORT_LEARNING | LINK_PORT_FLOOD | LINK_PORT_MCAST_FLOOD | LINK_PORT_BCAST_FLOOD)
+#define PORT_DISABLED (1u << 31) /* in link.port: it has a carrier, but the STP state "disabled" */
+
+struct settings_run {
+	const struct cache *attachments;
+	struct reconcile_report *report;
+	json_t *harmless;
+	struct nl *nl;
+	struct link_list links;
+	/* Of the network that is being examined: */
+	const struct network *net;
+	struct link bridge;
+	uint32_t mtu;
+	bool is_foreign, restores;
+};
+
+static void settings_run_clear(struct settings_run *run)
+{
+	nl_close(run->nl);
+	link_list_clear(&run->links);
+}
+
+/* @entry: the container of the port @link; NULL for the bridge.  @text: is freed */
+static void add_link_row(const struct settings_run *run, const struct cache_entry *entry,
+			 bool hurts, char *text)
+{
+	json_t *rows = run->is_foreign ? run->report->left : run->report->repaired;
+
+	if (entry)
+		(void)reconcile_add_report_row(rows, entry, text, NULL);
+	else
+		reconcile_add_network_row(rows, run->net, "bridge", text);
+	if (!hurts)
+		(void)json_array_append(run->harmless,
+					json_array_get(rows, json_array_size(rows) - 1));
+	free(text);
+}
+
+/* ---- ports ----------------------------------------------------------------- */
+
+/* Marks a disabled port in the link list @data. */
+static int read_port_state(const struct nlmsghdr *nlh, void *data)
+{
+	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
+	const struct link_list *links = data;
+	const struct nlattr *attr, *setting;
+	bool is_disabled = false;
+
+	mnl_attr_for_each(attr, nlh, sizeof(*ifi))
+		if (mnl_attr_get_type(attr) == IFLA_PROTINFO)
+			mnl_attr_for_each_nested(setting, attr)
+				is_disabled |= mnl_attr_get_type(setting) == IFLA_BRPORT_STATE &&
+					       nl_attr_u8(setting) == BR_STATE_DISABLED;
+	for (size_t i = 0; is_disabled && ifi->ifi_flags & IFF_RUNNING && i < links->n; i++)
+		if (links->list[i].index == ifi->ifi_index)
+			links->list[i].port |= PORT_DISABLED;
+
+	return 0;
+}
+
+static void put_bridge_header(struct nlmsghdr *req, int index)
+{
+	*(struct ifinfomsg *)mnl_nlmsg_put_extra_header(req, sizeof(struct ifinfomsg)) =
+		(struct ifinfomsg){ .ifi_family = AF_BRIDGE, .ifi_index = index };
+}
+
+static void put_forwarding_state(struct nl *nl, const struct link *port)
+{
+	struct nlmsghdr *req = nl_put(nl, RTM_SETLINK, 0, "enable the bridge port %s", port->name);
+
+	put_bridge_header(req, port->index);
+	mnl_attr_put_u8(req, IFLA_PROTINFO, BR_STATE_FORWARDING);
+}
+
+/* Return: NULL unless @port belongs to one of the attachments, and that is alive. */
+static const struct cache_entry *find_port_attachment(const struct settings_run *run,
+						      const struct link *port)
+{
+	for (size_t i = 0; i < run->attachments->n; i++) {
+		const struct cache_entry *entry = &run->attachments->entries[i];
+		struct owner owner;
+
+		if (strcmp(entry->network, run->net->name) != 0)
+			continue;
+		owner_init_attachment_tags(&owner, entry->network, entry->container_id,
+					   entry->ifname);
+		if (strcmp(owner.host_ifname, port->name) == 0)
+			return reconcile_can_repair_attachment(entry) ? entry : NULL;
+	}
+
+	return NULL;
+}
+
+/* Return: 0 if it cannot be read. */
+static uint32_t read_container_mtu(const struct cache_entry *entry, const struct link *port)
+{
+	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link inside;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_get_by_index(nl, port->peer, &inside, NULL) < 0)
+		return 0;
+
+	return inside.mtu;
+}
+
+/*
+ * Sets @port->mtu to the MTU that it should have.  If the container's end differs from the network too,
+ * both have an earlier config's MTU or the owner's, and restoring one end would lose packets.
+ */
+static int reconcile_port(const struct settings_run *run, struct link *port, struct err *e)
+{
+	const unsigned int changed = (port->port ^ PORT_DEFAULTS) & LINK_PORT_FORWARDING &
+				     ~port->port_unsupported;
+	const bool is_disabled = port->port & PORT_DISABLED && run->bridge.flags & IFF_UP;
+	const bool has_other_mtu = port->mtu < run->mtu ||
+				   (port->mtu > run->mtu && !run->is_foreign);
+	const struct cache_entry *entry =
+		changed || is_disabled || has_other_mtu ? find_port_attachment(run, port) : NULL;
+	const unsigned int vital = LINK_PORT_LOCKED | LINK_PORT_BCAST_FLOOD |
+				   (run->net->ipv6 ? LINK_PORT_MCAST_FLOOD : 0);
+	int r = 0;
+
+	if (!entry)
+		return 0;
+	if (has_other_mtu && read_container_mtu(entry, port) == run->mtu) {
+		add_link_row(run, entry, port->mtu < run->mtu,
+			     xasprintf("its bridge port %s has the MTU %u instead of %u",
+				       port->name, port->mtu, run->mtu));
+		if (run->restores)
+			r = network_mtu_set_port(run->nl, port, run->mtu, e);
+		port->mtu = run->mtu;
+	}
+	if (changed)
+		add_link_row(run, entry, changed & vital,
+			     xasprintf("its bridge port %s %s", port->name,
+				       changed & LINK_PORT_LOCKED
+					       ? "is locked"
+					       : "has changed settings for flooding or learning"));
+	if (is_disabled)
+		add_link_row(run, entry, true,
+			     xasprintf("its bridge port %s is in the state disabled", port->name));
+	if (r < 0 || !run->restores || (!changed && !is_disabled))
+		return r;
+	link_put_bridge_port_flags(run->nl, port->name, NULL, PORT_DEFAULTS, changed);
+	if (is_disabled)
+		put_forwarding_state(run->nl, port);
+
+	return nl_commit(run->nl, e);
+}
+
+/* ---- bridges --------------------------------------------------------------- */
+
+/* The kernel gives a bridge the MTU of its smallest port, so any MTU within those of its ports is right. */
+static int reconcile_bridge(const struct settings_run *run, struct err *e)
+{
+	const struct link *bridge = &run->bridge;
+	uint32_t least = run->mtu, most = least;
+	struct owner network;
+	int r = 0;
+
+	owner_init_attachment_tags(&network, run->net->name, "", "");
+	for (struct link *port = run->links.list; r == 0 && port < run->links.list + run->links.n;
+	     port++) {
+		if (port->master != bridge->index)
+			continue;
+		if (port->group == network.group)
+			r = reconcile_port(run, port, e);
+		least = MIN(least, port->mtu);
+		most = MAX(most, port->mtu);
+	}
+	if (r < 0 || run->is_foreign)
+		return r;
+	/* A smaller MTU makes the host fragment, or report it to the sender. */
+	if (bridge->mtu < least || bridge->mtu > most) {
+		add_link_row(run, NULL,
+			     bridge->mtu > most || (run->net->ipv6 && bridge->mtu < IPV6_MIN_MTU),
+			     xasprintf("it has the MTU %u instead of %u", bridge->mtu, least));
+		if (run->restores && (r = network_mtu_set_gateway(run->nl, bridge, least, e)) < 0)
+			return r;
+	}
+	if (!(bridge->flags & IFF_NOARP))
+		return 0;
+	add_link_row(run, NULL, true, xstrdup("it has ARP off"));
+	if (!run->restores)
+		return 0;
+	link_put_flags(run->nl, bridge->index, 0, IFF_NOARP);
+
+	return nl_commit(run->nl, e);
+}
+
+/* netd reconciles the bridges of overlay networks. */
+static void reconcile_network(struct settings_run *run, const struct network *net)
+{
+	bool is_used = false;
+	struct err why = { 0 };
+
+	for (size_t i = 0; i < run->attachments->n && !is_used; i++)
+		is_used = strcmp(run->attachments->entries[i].network, net->name) == 0 &&
+			  attachment_find_origin(&run->attachments->entries[i]) != ORIGIN_OTHER;
+	if (!is_used || !net->link ||
+	    strcmp(json_text(live_settings_get_interface_plugin(net->conf), "type"), "bridge") !=
+		    0 ||
+	    link_find(run->nl, net->link, &run->bridge, NULL) <= 0)
+		return;
+	run->net = net;
+	run->mtu = (uint32_t)network_mtu_of_conflist(net->conf) ?: ETH_DATA_LEN;
+	run->is_foreign = net->adopted || lan_bridge_is_foreign(&run->bridge);
+	run->restores = !run->is_foreign && run->report->how != REPAIR_DRY_RUN;
+	if (reconcile_bridge(run, &why) < 0)
+		reconcile_add_network_row(run->report->failed, net, "bridge", why.msg);
+}
+
+/* ---- tables ---------------------------------------------------------------- */
+
+/* Appends [FAMILY, NAME] to the array @data. */
+static int collect_dormant_table(const struct nlmsghdr *nlh, void *data)
+{
+	const struct nfgenmsg *header = mnl_nlmsg_get_payload(nlh);
+	const struct nlattr *attr;
+	const char *name = "";
+	uint32_t flags = 0;
+
+	mnl_attr_for_each(attr, nlh, sizeof(*header))
+		if (mnl_attr_get_type(attr) == NFTA_TABLE_NAME)
+			name = mnl_attr_get_str(attr);
+		else if (mnl_attr_get_type(attr) == NFTA_TABLE_FLAGS)
+			flags = ntohl(nl_attr_u32(attr));
+	if (flags & NFT_TABLE_F_DORMANT && is_permanent_host_table(name))
+		(void)json_array_append_new(data, json_pack("[i, s]", header->nfgen_family, name));
+
+	return 0;
+}
+
+/* Without nftables there is nothing to find. */
+static void reconcile_tables(const struct settings_run *run)
+{
+	AUTO_JSON json_t *dormant = json_array();
+	AUTO(nl_closep) struct nl *nft = NULL;
+	const json_t *item;
+	size_t i;
+
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
+		return;
+	nft_put_nfgenmsg(nl_put(nft, NFT_MESSAGE(NFT_MSG_GETTABLE), NLM_F_DUMP,
+				"list the nftables tables"),
+			 AF_UNSPEC, 0);
+	(void)nl_query(nft, collect_dormant_table, dormant, NULL);
+	json_array_foreach(dormant, i, item) {
+		const struct nft_table table = { (uint8_t)json_integer_value(
+							 json_array_get(item, 0)),
+						 json_string_value(json_array_get(item, 1)) };
+		AUTO_FREE char *name =
+			xasprintf("%s %s", nft_family_name(table.family), table.name);
+		struct err why = { 0 };
+		struct nft_batch b;
+		json_t *row;
+		int r = 0;
+
+		if (run->report->how != REPAIR_DRY_RUN) {
+			nft_begin_batch(&b, nft, 0);
+			nft_add_table(&b, &table, NULL); /* clears its flags */
+			r = nft_commit(&b, &why);
+		}
+		row = reconcile_make_report_row(
+			"this host", "table", "", name,
+			r < 0 ? why.msg : "it is dormant, so its rules have no effect");
+		if (strcmp(table.name, FASTPATH_TABLE) == 0)
+			(void)json_array_append(run->harmless, row);
+		(void)json_array_append_new(r < 0 ? run->report->failed : run->report->repaired,
+					    row);
+	}
+}
+
+int changed_settings_reconcile(const struct store *s, const struct cache *attachments,
+			       struct reconcile_report *report, json_t *harmless, struct err *e)
+{
+	AUTO(settings_run_clear)
+	struct settings_run run = { .attachments = attachments,
+				    .report = report,
+				    .harmless = harmless };
+	int r;
+
+	if ((r = nl_open(NETLINK_ROUTE, &run.nl, e)) < 0 ||
+	    (r = link_list_all(run.nl, &run.links, e)) < 0)
+		return r;
+	put_bridge_header(nl_put(run.nl, RTM_GETLINK, NLM_F_DUMP, "list the bridge ports"), 0);
+	if ((r = nl_query(run.nl, read_port_state, &run.links, e)) < 0)
+		return r;
+	for (size_t i = 0; i < s->n; i++)
+		reconcile_network(&run, &s->networks[i]);
+	reconcile_tables(&run);
+
+	return 0;
+}

@@ -308,6 +308,8 @@ static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 	struct err next;
 
 	p->swept = r == 0;
+	for (struct plane_net *n = p->nets; p->swept && n; n = n->next)
+		n->is_kept = false;
 	for (size_t i = 0; p->swept && i < links.n; i++) {
 		bool used = false;
 

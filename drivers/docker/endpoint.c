@@ -807,9 +807,9 @@ static int release_endpoint(const struct driver *d, const json_t *rq, bool may_j
 		return r;
 	if (needs_placeholder)
 		placeholder_link_create(record, ifname);
-	if ((r = cross_network_sources_sync(d->env, NULL, record, e)) < 0)
-		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;
+	if (record && (r = cross_network_sources_remove(record, net ? net->link : NULL, e)) < 0)
+		return r;
 	if (!may_join_again) {
 		if (net)
 			release_addresses(net, record);

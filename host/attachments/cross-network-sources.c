@@ -14,6 +14,7 @@
 #include "host/attachments/sandbox-endpoints.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
@@ -149,5 +150,67 @@ int cross_network_sources_sync(const struct host_paths *env, struct store_snapsh
 	nl_closep(&s.nft);
 
 	return r < 0 ? err_wrap(e, r, "forward the container's addresses on its other networks")
+		     : 0;
+}
+
+/* ---- after a DEL ------------------------------------------------------------ */
+
+static bool is_heddle_tag(const char *tag, size_t len, const void *)
+{
+	char link[IFNAMSIZ];
+
+	return owner_tag_to_ifname(tag, len, link);
+}
+
+/* Whether @key admits one address from @mac on @bridge (NULL: on any).  Its halves are the ends of a range. */
+static bool is_key_via(const struct nft_value *key, const uint8_t mac[6], const char *bridge)
+{
+	const size_t half = key->len / 2U;
+	const uint8_t *ifname = key->b + half - IFNAMSIZ;
+
+	return memcmp(key->b, key->b + half, half) == 0 &&
+	       memcmp(ifname - NLA_ALIGN(6), mac, 6) == 0 &&
+	       (!bridge || strncmp((const char *)ifname, bridge, IFNAMSIZ) == 0);
+}
+
+/* A job for run_in_child(), since the driver does not exit soon. */
+static int close_without_blocking(const void *nft)
+{
+	async_close_netlink((struct nl *)nft);
+
+	return 0;
+}
+
+int cross_network_sources_remove(const struct docker_endpoint *endpoint, const char *bridge,
+				 struct err *e)
+{
+	static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(floating),
+						      RULESET_BOTH_FAMILIES(floating_snat), NULL };
+	const struct element_filter any = { .match = is_heddle_tag };
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
+	AUTO(nl_closep) struct nl *nft = NULL;
+	struct owner owner;
+	uint8_t mac[6];
+	size_t n = 0;
+	int r;
+
+	sandbox_load_endpoints(endpoint->sandbox, &all);
+	if (all.n < 2 || mac_parse(endpoint->mac, mac) < 0)
+		return 0;
+	owner_init_attachment_tags(&owner, endpoint->network, endpoint->id, endpoint->ifname);
+	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) == 0)
+		r = owned_elements_find(nft, sets, any, &found, e);
+	for (const struct owned_element *one = found.list; one < found.list + found.n; one++)
+		if (owner_tag_matches(&owner, one->tag, strlen(one->tag)) ||
+		    is_key_via(&one->key, mac, bridge))
+			found.list[n++] = *one;
+	found.n = n;
+	if (r == 0)
+		r = owned_elements_release(nft, &found, any, e);
+	if (nft)
+		(void)run_in_child(close_without_blocking, nft);
+
+	return r < 0 ? err_wrap(e, r, "withdraw the container's addresses from its other networks")
 		     : 0;
 }

@@ -22,11 +22,21 @@ struct store_snapshot;
 /**
  * cross_network_sources_sync() - add or delete the elements between an endpoint and the others of its container
  * @networks:	is refreshed as needed; NULL: the caller has none
- * @endpoint:	after its ADD, REPAIR or DEL, while it still names its sandbox; NULL: nothing to do
+ * @endpoint:	after its ADD or REPAIR; NULL: nothing to do
  *
  * Return: 0; -EAGAIN if nftables kept changing; or another negative errno.
  */
 int cross_network_sources_sync(const struct host_paths *env, struct store_snapshot *networks,
 			       const struct docker_endpoint *endpoint, struct err *e);
+
+/**
+ * cross_network_sources_remove() - delete those elements, without reading a network's file
+ * @endpoint:	after its DEL, while it still names its sandbox
+ * @bridge:	its network's; NULL if that is unknown, as with an invalid file
+ *
+ * Return: as cross_network_sources_sync().
+ */
+int cross_network_sources_remove(const struct docker_endpoint *endpoint, const char *bridge,
+				 struct err *e);
 
 #endif

@@ -69,6 +69,28 @@ count_elements() {
 }
 has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floating4) != *elements* && $(count_elements) == 0 ]]; }
 
+@test "a disconnect withdraws both networks' addresses even while a network's file is invalid" {
+	local network
+	for network in main app; do
+		on_host a sh -c 'cp "$0" /run/valid && echo , >>"$0"' "/etc/cni/net.d/zz-heddle-$network.conflist"
+		docker a network disconnect main proxy
+		[[ $(count_elements) == 0 ]]
+		on_host a cp /run/valid "/etc/cni/net.d/zz-heddle-$network.conflist"
+		docker a network connect main proxy
+		[[ $(count_elements) == 4 ]]
+	done
+}
+
+@test "a disconnect leaves the elements between the other networks, also if all have one MAC" {
+	local mac=mac-address=02:00:00:00:00:01
+	heddle a network create --subnet 10.63.0.0/24 third
+	docker a rm --force proxy
+	run_on a proxy "name=main,$mac" --network "name=app,$mac" --network "name=third,$mac"
+	[[ $(count_elements) == 10 ]]
+	docker a network disconnect third proxy
+	[[ $(count_elements) == 4 ]]
+}
+
 @test "a restriction of either network ends that, and its removal brings it back" {
 	local network
 	for network in main app; do

@@ -803,10 +803,13 @@ static int release_endpoint(const struct driver *d, const json_t *rq, bool may_j
 
 	if (!may_join_again)
 		address_reuse_abandon_flush(id);
-	if (r < 0 || (r = detach_endpoint(d, id, record, &store, e)) < 0)
-		return r;
+	if (r >= 0)
+		r = detach_endpoint(d, id, record, &store, e);
+	/* Also after an error: once on the host, it shows the watcher that the teardown is pending. */
 	if (needs_placeholder)
 		placeholder_link_create(record, ifname);
+	if (r < 0)
+		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;
 	if (record && (r = cross_network_sources_remove(record, net ? net->link : NULL, e)) < 0)
 		return r;

@@ -2,6 +2,7 @@
 /* placeholder-link - see placeholder-link.h */
 #include "drivers/docker/placeholder-link.h"
 
+#include <errno.h>
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,8 +85,10 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 void placeholder_link_create(const struct docker_endpoint *record, const char *ifname)
 {
 	struct err e = { 0 };
+	const int r = create_pair(record, ifname, &e);
 
-	if (create_pair(record, ifname, &e) < 0)
+	/* -EEXIST: the DEL has failed, and left the interface. */
+	if (r < 0 && r != -EEXIST)
 		escape_print_line(stderr,
 				  "`docker stats` shows nothing for the container of endpoint "
 				  "%.12s until it restarts: %s",

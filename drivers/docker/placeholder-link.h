@@ -25,7 +25,7 @@ struct docker_endpoint;
  */
 bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFNAMSIZ]);
 
-/* Create it with the name @ifname, after the DEL.  A failure is logged. */
+/* Create it with the name @ifname, after the DEL, unless that has left the interface.  A failure is logged. */
 void placeholder_link_create(const struct docker_endpoint *record, const char *ifname);
 
 /* Delete that of the endpoint @id, if it has one.  A failure is logged. */

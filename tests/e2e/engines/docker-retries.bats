@@ -39,6 +39,22 @@ cache_is() { on_host a mount -o "remount,bind,$1" /var/lib/cni; }
 	wait_for connects b "$(host_ip a)" 8082
 }
 
+@test "so is a disconnect that has failed after its interface was deleted, while the container keeps running" {
+	docker_host a
+	network_new a web --subnet 10.50.0.0/24
+	network_new a other
+	run_on a app web --ip 10.50.0.11
+	docker a network connect other app
+	on_host a mount --bind -o ro /var/lib/cni/networks /var/lib/cni/networks
+	docker a network disconnect web app
+	docker_get a '/containers/app/stats?stream=false&one-shot=true' | jq_true '.networks | keys == ["eth1"]'
+	wait_for doctor_says 'on the network web, but the driver has not: it keeps 10.50.0.11'
+	on_host a umount /var/lib/cni/networks
+	wait_for not doctor_says 'but the driver has not'
+	[[ $(on_host a ip -o link) != *': h'[dl]* && $(on_host a nft list table inet heddle) != *10.50.0.11* ]]
+	run_on a new web --ip 10.50.0.11
+}
+
 state_of() { echo "/run/heddle/docker-sandboxes/$(basename "$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' "$1")")"; }
 is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/null; }
 

@@ -43,6 +43,31 @@ resolvers_run() { [[ -n $(resolvers_of a) ]]; }
 	wait_for not resolvers_run
 }
 
+# As under systemd, the process that has created the socket is not dockerd, and has the host's mounts.
+@test "a socket-activated dockerd's containers obey an egress list, and gc leaves them alone while it is stopped" {
+	local command
+	command -v systemd-socket-activate >/dev/null || skip "no systemd-socket-activate"
+	docker_prepare a
+	command=$(dockerd_command)
+	daemon_start a dockerd systemd-socket-activate --listen /run/docker.sock --setenv PATH \
+		timeout --foreground 600 sh -c "LISTEN_PID=\$\$ exec ${command/unix:\/\/\/run\/docker.sock/fd://} --live-restore"
+	wait_for 60 dockerd_answers a
+	busybox_import docker a import
+	network_new a jail -o "allow-egress=$(host_ip b):7000"
+	run_on a jailed jail -p 8081:80
+	track jailed
+	listen b 7000
+	listen b 7001
+	wait_for is_listed jailed
+	wait_for connects jailed "$(host_ip b)" 7000
+	not connects jailed "$(host_ip b)" 7001
+	heddle a doctor
+	dockerd_stop a
+	heddle a gc
+	connects jailed "$(host_ip b)" 7000
+	not connects jailed "$(host_ip b)" 7001
+}
+
 @test "without a PID file that names dockerd, the driver stops waiting and doctor fails; with one, the watcher's restart heals it" {
 	DOCKERD_PIDFILE=/run/elsewhere.pid docker_host a
 	network_new a web

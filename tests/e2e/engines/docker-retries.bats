@@ -94,6 +94,25 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	wait_for is_complete app
 }
 
+@test "a container whose state is locked does not hold up another's events" {
+	local lock
+	docker_host a
+	network_new a web
+	run_on a slow web
+	run_on a quick web
+	track quick
+	wait_for is_complete slow
+	lock=$(state_of slow).lock
+	daemon_start a holder flock --no-fork "$lock" sleep 600
+	wait_for not on_host a flock --nonblock "$lock" true
+	docker a rename slow slower
+	docker a rename quick quicker
+	wait_for resolves quick quicker.heddle.internal "$(docker_ip a quicker web)"
+	heddle a ps --format '{{.Name}}' | grep -qx slow
+	daemon_stop a holder
+	wait_for resolves quick slower.heddle.internal "$(docker_ip a slower web)"
+}
+
 @test "a renamed container does not get its old name back at a live restore" {
 	local old
 	docker_host a --live-restore

@@ -125,6 +125,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	listen web 80
 	wait_for connects b "$(host_ip a)" 8080
 	driver_end a
+	# shellcheck disable=SC2034 # read by the library
 	PLUGINS=$OLD_BUILD/plugins HEDDLE=$OLD_BUILD/heddle
 	driver_start a
 	sed -n '/^for set in floating4/,/^heddle repair/p' "$TOP_DIR/docs/upgrade.md" |

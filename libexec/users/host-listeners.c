@@ -7,7 +7,6 @@
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -25,7 +24,7 @@ struct listener_search {
 struct listener {
 	struct ip_addr at;
 	uid_t uid;
-	bool v6_only;
+	const struct nlmsghdr *nlh;
 	bool on_device; /* bound with SO_BINDTODEVICE */
 };
 
@@ -36,7 +35,7 @@ static void match_listener_to_port(struct listened_port *p, const struct listene
 	const bool wildcard = ip_is_unspecified(&l->at);
 
 	if (l->at.family != published->family
-		    ? !wildcard || l->at.family == AF_INET || l->v6_only
+		    ? !wildcard || l->at.family == AF_INET || sock_diag_is_v6_only(l->nlh)
 		    : !wildcard && !ip_is_unspecified(published) && !ip_equal(&l->at, published))
 		return;
 	if (l->uid != p->uid)
@@ -48,20 +47,14 @@ static void match_listener_to_port(struct listened_port *p, const struct listene
 static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
-	const struct in6_addr *v6 = (const void *)msg->id.idiag_src;
 	struct listener_search *s = data;
-	struct listener l = { .v6_only = false };
-	bool mapped;
+	struct listener l = { .nlh = nlh };
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*msg))
 		return 0;
 	l.uid = msg->idiag_uid;
 	l.on_device = msg->id.idiag_if != 0;
-	/* Treat an IPv4-mapped address (::ffff:192.0.2.1) as IPv4. */
-	mapped = msg->idiag_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(v6);
-	l.at.family = mapped ? AF_INET : msg->idiag_family;
-	memcpy(l.at.b, (const uint8_t *)v6 + (mapped ? 12 : 0), ip_size(l.at.family));
-	l.v6_only = sock_diag_is_v6_only(nlh);
+	l.at = sock_diag_parse_ip(msg, msg->id.idiag_src);
 	for (uint32_t i = s->first[ntohs(msg->id.idiag_sport)]; i > 0; i = s->ports[i - 1].next)
 		if (s->ports[i - 1].port->proto == s->proto)
 			match_listener_to_port(&s->ports[i - 1], &l);

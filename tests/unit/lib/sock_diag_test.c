@@ -14,6 +14,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 
 #include <cmocka.h>
 
@@ -33,6 +34,15 @@ ssize_t mnl_socket_sendto(const struct mnl_socket *nl, const void *request, size
 	errno = ENOENT;
 
 	return has_modules ? send(mnl_socket_get_fd(nl), request, len, 0) : -1;
+}
+
+static int ipv4_binds;
+
+int bind(int fd, __CONST_SOCKADDR_ARG at, socklen_t len)
+{
+	ipv4_binds += at.__sockaddr__->sa_family == AF_INET;
+
+	return (int)syscall(SYS_bind, fd, at.__sockaddr__, len);
 }
 
 /* The socket stays open until the program exits.  @peer: a port of @address to connect to, or 0. */
@@ -155,12 +165,27 @@ static void a_listener_has_the_ipv4_port_unless_it_is_ipv6_only(void **state)
 	}
 }
 
+/* During a trial bind, the listener's program could not bind its IPv4 port. */
+static void only_the_port_in_question_is_bound_on_trial(void **state)
+{
+	(void)lab_nl(state);
+	(void)open_sockets(NULL, NULL);
+	has_modules = false;
+	ipv4_binds = 0;
+	assert_true(is_ipv4_port_taken(IPPROTO_UDP, 1001));
+	assert_int_equal(ipv4_binds, 0);
+	assert_false(is_ipv4_port_taken(IPPROTO_UDP, 1003));
+	assert_int_equal(ipv4_binds, 1);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(lists_the_same_sockets_of_another_namespace,
 						lab_setup_route, lab_teardown),
 		cmocka_unit_test_setup_teardown(a_listener_has_the_ipv4_port_unless_it_is_ipv6_only,
+						lab_setup_route, lab_teardown),
+		cmocka_unit_test_setup_teardown(only_the_port_in_question_is_bound_on_trial,
 						lab_setup_route, lab_teardown),
 	};
 

@@ -195,6 +195,7 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 
 struct port_search {
 	const struct host_ports *p;
+	const struct publish *all;
 	struct err found;
 };
 
@@ -210,6 +211,14 @@ static bool is_port_reservation_socket(const struct host_ports *p, uint32_t inod
 	return false;
 }
 
+static bool has_ipv6_wildcard(const struct publish *all, struct publish_port port)
+{
+	port.host_ip = (struct ip_addr){ .family = AF_INET6 };
+
+	return bsearch(&port, all->ports, all->n_ports, sizeof(port),
+		       portmappings_compare_host_side);
+}
+
 static bool note_conflicting_listener(const struct publish_port *port, const struct listener *l,
 				      void *data)
 {
@@ -218,6 +227,9 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 
 	if (l->proxy_pid || l->is_local || *s->found.msg ||
 	    is_port_reservation_socket(s->p, l->inode))
+		return false;
+	/* Earlier releases accept such a mapping, so only portmap warns of it. */
+	if (l->is_mapped && !has_ipv6_wildcard(s->all, *port))
 		return false;
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
 	if (!socket_owner_is_program(socket_owner_describe(l->inode, who), "heddle-names"))
@@ -237,7 +249,7 @@ int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 	AUTO_FREE struct publish_port *ports = NULL;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct publish all = { 0 };
-	struct port_search search = { .p = p };
+	struct port_search search = { .p = p, .all = &all };
 	char text[IP_STRLEN];
 	int r = portmappings_parse(&list, &every, &ports, &all.n_ports, e);
 

@@ -34,14 +34,13 @@ static int match_listening_socket(const struct nlmsghdr *nlh, void *data)
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
 	struct listener_search *s = data;
 	struct port_listeners *ports = s->ret;
-	struct ip_addr ip = { 0 };
+	struct ip_addr ip;
 	const uint16_t port = ntohs(m->id.idiag_sport);
 	bool here;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*m))
 		return 0;
-	ip.family = m->idiag_family;
-	memcpy(ip.b, m->id.idiag_src, ip_size(ip.family));
+	ip = sock_diag_parse_ip(m, m->id.idiag_src);
 	here = ip_is_unspecified(&ip) ? ip.family == s->at->family || (ip.family == AF_INET6 &&
 								       !sock_diag_is_v6_only(nlh))
 				      : ip_equal(&ip, s->at);

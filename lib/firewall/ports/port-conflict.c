@@ -353,12 +353,12 @@ static bool is_port_in_use(const struct listener_search *s, const struct listene
 static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
-	struct ip_addr bound = { .family = msg->idiag_family };
 	struct listener_search *s = data;
+	struct ip_addr bound;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*msg))
 		return 0;
-	memcpy(bound.b, msg->id.idiag_src, ip_size(bound.family));
+	bound = sock_diag_parse_ip(msg, msg->id.idiag_src);
 	if (is_relay_socket(&bound, ntohs(msg->id.idiag_sport)) || is_name_server_socket(&bound))
 		return 0;
 	for (size_t i = 0; i < s->p->n_ports; i++) {
@@ -368,7 +368,8 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 
 		struct listener l = { .inode = msg->idiag_inode,
 				      .uid = msg->idiag_uid,
-				      .is_local = ip_is_loopback(&bound) };
+				      .is_local = ip_is_loopback(&bound),
+				      .is_mapped = bound.family != msg->idiag_family };
 
 		if (!port_mapping_shadows_socket(s, port, nlh, &bound) || *reported & bit)
 			continue;

@@ -25,6 +25,7 @@ struct listener {
 	uint32_t inode;	    /* of its socket */
 	uid_t uid;	    /* the socket's owner */
 	bool is_local;	    /* bound to a loopback address */
+	bool is_mapped;	    /* bound to an IPv4-mapped IPv6 address */
 	bool is_only_bound; /* a TCP socket that does not listen */
 };
 
@@ -38,8 +39,8 @@ typedef bool listener_fn(const struct publish_port *port, const struct listener 
  * @data: for @fn
  *
  * A TCP socket that is only bound counts if it is a port proxy's, as with Podman 6.
- * Sockets of the engine that runs this plugin are skipped.  Nothing is found on a kernel without
- * sock_diag, or if dockerd has reserved the attachment's ports (lib/cni/plugin-env.h).
+ * Sockets of the engine that runs this plugin are skipped.  Nothing is found if dockerd has
+ * reserved the attachment's ports (lib/cni/plugin-env.h).
  *
  * Return: 0, or a negative errno.
  */

@@ -335,6 +335,20 @@ serve() {
 	answers 22
 }
 
+# Java binds its IPv4 listeners in this way.
+@test "a listener at an IPv4-mapped address conflicts by its IPv4 address, and an IPv6-only one leaves IPv4 free" {
+	outside_add
+	background host socat 'TCP6-LISTEN:81,ipv6only=0,bind=[::ffff:203.0.113.1]' SYSTEM:true
+	background host socat 'TCP6-LISTEN:82,ipv6only=0,bind=[::ffff:127.0.0.1]' SYSTEM:true
+	background host socat TCP6-LISTEN:83,fork,ipv6only=1 SYSTEM:'echo six'
+	wait_for 30 eval '[[ $(in_ns host ss -Hltn | wc -l) == 3 ]]'
+	refused 'listens on tcp port 81' -- attach -p 81:80 "$WEB"
+	refused 'listens on tcp port 83' -- attach -p 83:80 "$WEB"
+	run_heddle attach -p 203.0.113.1:81:80 -p 82:80 -p 0.0.0.0:83:80 "$WEB"
+	[[ $status -eq 0 && $errout == *'listens on tcp port 81'* && $errout != *'port 83'* ]] || fail "it should only warn"
+	[[ $(read_from host 'TCP6:[::1]:83') == six ]]
+}
+
 @test "ports without a host address bind to the network's default address" {
 	outside_add
 	in_ns host ip addr add 203.0.113.9/24 dev wan0

@@ -220,6 +220,8 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	assert_connects host 10.2.0.2:82
 	serve b TCP6-LISTEN:83,fork,ipv6only=1
 	fails a 10.1.0.3:83 "b refuses: its program on port 83 listens on another address"
+	serve c 'TCP6-LISTEN:84,fork,ipv6only=0,bind=[::ffff:127.0.0.1]'
+	fails host 10.2.0.2:84 "listens on 127.0.0.1 only"
 	fails c "[fd00:1::3]:80" "c has no IPv6 address"
 	fails host 10.1.0.2:80 "no program of a listens on port 80"
 	[[ $out == *"Or use the name b: that container listens on the port, and 10.1.0.2 may be its old address." ]] || fail "another fix"

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "host/attachments/container-attach.h"
 #include "host/attachments/reconcile.h"
 #include "host/why/dns-query.h"
 #include "host/why/probes-for-doctor-and-users.h"
@@ -111,26 +110,14 @@ static bool stop_server(void)
 	return false;
 }
 
-/* The plugins start the server, so repair @client.  Only its failures become rows of @report. */
-static int start_server(const struct host_paths *env, const struct inventory_endpoint *client,
-			const struct reconcile_report *report, struct err *e)
-{
-	AUTO(cache_clear) struct cache c = { 0 };
-	AUTO_FD int lock = container_find_locked(env, inventory_get_engine_id(client), &c, e);
-	AUTO_JSON json_t *unreported = json_array();
-	struct reconcile_report own = *report;
-
-	own.repaired = own.left = unreported;
-
-	return lock < 0 ? lock : reconcile_cached_attachments(env, &c, &own, e);
-}
-
 int silent_name_server_restart(const struct host_paths *env, struct reconcile_report *report,
-			       struct err *e)
+			       repair_all_fn *repair_all, struct err *e)
 {
 	static const char silent[] = SERVER " was running, but did not answer its queries";
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
+	AUTO_JSON json_t *unreported = json_array();
+	struct reconcile_report again = *report;
 	const struct inventory_endpoint *client;
 	int r;
 
@@ -146,7 +133,9 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 			SERVER " does not answer, and cannot be stopped from here: run heddle "
 			       "repair on the host",
 			e);
-	r = start_server(env, client, report, e);
+	/* The plugins start the server, for any container that is left.  Only failures are reported. */
+	again.repaired = again.left = unreported;
+	r = repair_all(env, &again, e);
 	if (r < 0)
 		return err_wrap(e, r, "start " SERVER " again");
 	if (find_unanswered_client(env, &store, &inventory))

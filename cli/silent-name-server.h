@@ -13,11 +13,15 @@ struct err;
 struct host_paths;
 struct reconcile_report;
 
+/* Repairs all containers.  Return: 0 or a negative errno. */
+typedef int repair_all_fn(const struct host_paths *env, struct reconcile_report *report,
+			  struct err *e);
+
 /*
  * Stops a silent server and starts another with new sockets, at most once, and adds a row to @report.
  * Call it after the containers' repair.  Return: 0, also if that has not helped; or a negative errno.
  */
 int silent_name_server_restart(const struct host_paths *env, struct reconcile_report *report,
-			       struct err *e);
+			       repair_all_fn *repair_all, struct err *e);
 
 #endif

@@ -404,3 +404,18 @@ drop_in() { in_ns "$1" nft "add table inet own; add chain inet own $2 { type fil
 	wait_for 30 names_started
 	is_dead "$old"
 }
+
+has_queried() { [[ $(in_ns "$1" nft list chain inet own output) != *'packets 0 '* ]]; }
+
+@test "repair starts the new server also if the container that queried first has ended meanwhile" {
+	local repair
+	attach_web_and_db
+	in_ns web nft 'add table inet own; add chain inet own output { type filter hook output priority 0; }; add rule inet own output udp dport 53 counter'
+	kill -STOP "$(names_pids)"
+	in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair 3>&- &
+	repair=$!
+	wait_for has_queried web
+	heddle_ok detach db
+	wait "$repair"
+	assert_dns_answers <<<'web web A: NOERROR 10.81.0.2'
+}

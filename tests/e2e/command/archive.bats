@@ -185,6 +185,14 @@ in_root() {
 		sed -n '/^semodule .* -i /,$p' /tmp/calls | sed -n '/^restorecon .*users.sock/,$p' | grep -q 'enable --now heddle-repair'
 		/some/where/install --uninstall
 		grep -q '^semodule .* -r heddle-contexts' /tmp/calls
+
+		# A package that was installed afterwards needs the module too.
+		/some/where/install
+		mkdir -p /usr/lib/heddle
+		cp /some/where/lib/heddle/selinux-module /usr/lib/heddle/
+		: >/tmp/calls
+		/some/where/install --uninstall
+		if grep semodule /tmp/calls; then exit 1; fi
 	END
 }
 

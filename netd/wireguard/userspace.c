@@ -55,7 +55,7 @@ static int set_no_wireguard_error(struct err *e)
 	return err_cni(e, CNI_E_CONFIG,
 		       "this host cannot encrypt: its kernel has no WireGuard (modprobe "
 		       "wireguard), and there is no program wireguard-go (%s)",
-		       access("/usr/bin/apt-get", F_OK) == 0 ? "apt-get install wireguard-go"
+		       access("/usr/bin/apt-get", X_OK) == 0 ? "apt-get install wireguard-go"
 							     : "install it in PATH");
 }
 

@@ -353,6 +353,8 @@ lacks() {
 	NETD=$without netd_start b
 	lacks "$both" netd_run b init --tunnel
 	lacks "$both" cluster_join b a
+	on_host b mount --bind /dev/null /usr/bin/apt-get
+	NETD=$without lacks 'no program wireguard-go (install it in PATH)' netd_run b init --tunnel
 	[[ $(netd_ask b status | jq -r .cluster.phase) == none ]]
 	[[ $(netd_log a) != *'admitted node'* ]]
 

@@ -21,7 +21,7 @@ Summary: Container networks on one host and across hosts
 License: GPL-2.0-or-later
 AutoReqProv: no
 Requires: systemd
-Recommends: iproute, nftables
+Recommends: iproute, iproute-tc, nftables
 
 %description
 CNI plugins, network drivers for Docker and Podman, a command like

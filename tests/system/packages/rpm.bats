@@ -18,7 +18,7 @@ RPM_PLUGINS=/usr/libexec/heddle/cni
 COMPLAINT='heddle:|scriptlet|Failed|not found'
 
 setup_file() {
-	export HOME=$BATS_FILE_TMPDIR # rpm creates a database there
+	export HEDDLE_ENGINES=$ENGINES_DIR HOME=$BATS_FILE_TMPDIR # rpm creates a database in HOME
 	RPM=$TOP_DIR/build/dist/heddle-${VERSION:?run make test-rpm}-1.$(rpm --eval '%{_target_cpu}').rpm
 	export RPM ARCHIVE=$TOP_DIR/build/static/heddle-$VERSION-linux-$HOST_ARCH.tar.gz
 	[[ -n ${BEFORE:-} ]] || BEFORE=$(pack 1 "$HOST_ARCH" "$BATS_FILE_TMPDIR/before")
@@ -183,4 +183,30 @@ print(*tomllib.load(open(sys.argv[1], "rb"))["crio"]["network"]["plugin_dirs"], 
 	serves 127.0.0.1:8080
 	machine_rpm -i /rpms/new.rpm
 	finds
+}
+
+has_docker_network() { machine_docker a network inspect "$1" >/dev/null 2>&1; }
+
+@test "a running Docker gets the networks, keeps its plugin heddle:swarm in an upgrade, and loses it with the package" {
+	need_unpacked_docker
+	machine_install_docker "$BATS_TEST_TMPDIR/a"
+	power_on
+	on_machine a systemctl start docker
+	capture machine_rpm -i /rpms/old.rpm
+	[[ $status -eq 0 && $errout != *@($COMPLAINT)* ]] || fail "the installation has complained"
+	on_machine a systemctl is-active heddle-docker-sync
+	on_machine a heddle network create web
+	wait_for has_docker_network web
+	on_machine a systemctl start heddle-netd
+	on_machine a heddle install --engine docker --swarm --write
+
+	capture machine_rpm -U /rpms/new.rpm
+	[[ $status -eq 0 && $errout != *@($COMPLAINT)* ]] || fail "the upgrade has complained"
+	[[ $(machine_docker a plugin inspect --format '{{.Enabled}}' heddle:swarm) == true ]]
+	on_machine a heddle network create later
+	wait_for has_docker_network later
+
+	capture machine_rpm -e heddle
+	[[ $status -eq 0 && $errout == *'Docker has networks of the driver heddle: later web'*'"dnf install heddle"'* ]] || fail "no advice"
+	[[ -z $(machine_docker a plugin ls --quiet) ]]
 }

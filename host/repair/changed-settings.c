@@ -185,11 +185,15 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 
 /* ---- bridges --------------------------------------------------------------- */
 
-/* The kernel gives a bridge the MTU of its smallest port, so any MTU within those of its ports is right. */
+/*
+ * The kernel gives a bridge the MTU of its smallest port, so any MTU within those of its ports is right.
+ * It resets the MTU of a bridge that loses its last port.
+ */
 static int reconcile_bridge(const struct settings_run *run, struct err *e)
 {
 	const struct link *bridge = &run->bridge;
 	uint32_t least = run->mtu, most = least;
+	bool has_ports = false;
 	struct owner network;
 	int r = 0;
 
@@ -198,12 +202,13 @@ static int reconcile_bridge(const struct settings_run *run, struct err *e)
 	     port++) {
 		if (port->master != bridge->index)
 			continue;
+		has_ports = true;
 		if (port->group == network.group)
 			r = reconcile_port(run, port, e);
 		least = MIN(least, port->mtu);
 		most = MAX(most, port->mtu);
 	}
-	if (r < 0 || run->is_foreign)
+	if (r < 0 || run->is_foreign || !has_ports)
 		return r;
 	/* A smaller MTU makes the host fragment, or report it to the sender. */
 	if (bridge->mtu < least || bridge->mtu > most) {

@@ -109,6 +109,15 @@ restores() {
 	[[ $out == 'nothing to repair'* ]] || fail "$out"
 }
 
+@test "the MTU that the kernel gives an empty bridge is no change" {
+	web
+	heddle_ok detach b
+	in_ns host ip link delete "$PORT"
+	[[ $(link_json host "$BRIDGE" .mtu) == 1500 ]]
+	run_heddle doctor --json
+	assert_json 'all(.check != "changed-settings")'
+}
+
 @test "another program's bridge and its ports are left alone" {
 	in_ns host ip link add lan0 up type bridge
 	web -o com.docker.network.bridge.name=lan0

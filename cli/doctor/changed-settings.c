@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
 
 static void report_rows(struct doctor *d, const json_t *rows, const json_t *harmless, bool is_left)
@@ -38,10 +39,13 @@ static void report_rows(struct doctor *d, const json_t *rows, const json_t *harm
 
 /*
  * Find a running container of a bridge network in @dst, which must be narrower than the subnet.
- * @net: receives its network.  Return: NULL if there is none.
+ * @route: if not NULL, skip those that the host has a route to.  @net: receives its network.
+ * Return: NULL if there is none.
  */
-static const struct inventory_endpoint *
-find_container_in(const struct doctor *d, const struct ip_net *dst, const struct network **net)
+static const struct inventory_endpoint *find_container_in(const struct doctor *d,
+							  const struct ip_net *dst,
+							  struct nl *route,
+							  const struct network **net)
 {
 	for (*net = d->store.networks; *net < d->store.networks + d->store.n; ++*net) {
 		struct inventory_endpoint *const *v;
@@ -54,7 +58,9 @@ find_container_in(const struct doctor *d, const struct ip_net *dst, const struct
 		for (size_t i = 0; i < n; i++)
 			for (size_t k = 0; k < v[i]->n_ips && v[i]->state == INVENTORY_ALIVE; k++)
 				if (dst->len > v[i]->ips[k].len &&
-				    ip_net_contains(dst, &v[i]->ips[k].addr))
+				    ip_net_contains(dst, &v[i]->ips[k].addr) &&
+				    (!route ||
+				     route_lookup_oif(route, NULL, &v[i]->ips[k].addr, NULL) <= 0))
 					return v[i];
 	}
 
@@ -70,6 +76,7 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 			   : rtm->rtm_type == RTN_PROHIBIT    ? "prohibit"
 							      : NULL;
 	struct ip_net dst = { .len = rtm->rtm_dst_len };
+	AUTO(nl_closep) struct nl *route = NULL; /* doctor's socket is busy with the dump */
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	const struct nlattr *attr;
@@ -80,7 +87,10 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 	mnl_attr_for_each(attr, nlh, sizeof(*rtm))
 		if (mnl_attr_get_type(attr) == RTA_DST)
 			nl_attr_ip(attr, rtm->rtm_family, &dst.addr);
-	if (ip_is_set(&dst.addr) && (ep = find_container_in(data, &dst, &net)))
+	/* A longer prefix, a lower metric or a rule may take precedence over the route. */
+	if (ip_is_set(&dst.addr) && find_container_in(data, &dst, NULL, &net) &&
+	    nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
+	    (ep = find_container_in(data, &dst, route, &net)))
 		doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
 			      ip_net_str(&dst, text));
 
@@ -105,7 +115,7 @@ static int check_neighbour(const struct nlmsghdr *nlh, void *data)
 		else if (mnl_attr_get_type(attr) == NDA_LLADDR &&
 			 mnl_attr_get_payload_len(attr) == MAC_LEN)
 			(void)mac_str(mnl_attr_get_payload(attr), mac);
-	if (!*mac || !ip_is_set(&dst.addr) || !(ep = find_container_in(data, &dst, &net)) ||
+	if (!*mac || !ip_is_set(&dst.addr) || !(ep = find_container_in(data, &dst, NULL, &net)) ||
 	    !*ep->mac || strcasecmp(mac, ep->mac) == 0)
 		return 0;
 	gateway = network_gateway_ifname(net, name);

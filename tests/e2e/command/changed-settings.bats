@@ -153,5 +153,7 @@ is_kept() {
 	in_ns host ip neigh replace 10.60.0.2 dev "$BRIDGE" lladdr "$(link_json a eth0 .address)"
 	in_ns host ip route add blackhole 10.60.0.99
 	in_ns host ip route add blackhole 10.60.0.0/24 metric 1000
+	in_ns host ip route add blackhole 10.60.0.0/25
+	in_ns host ip route add 10.60.0.0/26 dev "$BRIDGE"
 	finds_nothing
 }

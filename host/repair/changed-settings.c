@@ -138,6 +138,33 @@ static uint32_t read_container_mtu(const struct cache_entry *entry, const struct
 	return inside.mtu;
 }
 
+/* Sets the bool @data for a static entry. */
+static int read_fdb_entry(const struct nlmsghdr *nlh, void *data)
+{
+	*(bool *)data |= ((const struct ndmsg *)mnl_nlmsg_get_payload(nlh))->ndm_state == NUD_NOARP;
+
+	return 0;
+}
+
+/* A port that is locked, or neither learns nor floods, still works with a static FDB entry. */
+static bool is_cut_off_by_flags(const struct settings_run *run, const struct link *port,
+				unsigned int changed)
+{
+	bool has_static_entry = false;
+	struct nlmsghdr *req;
+
+	if (changed & (LINK_PORT_BCAST_FLOOD | (run->net->ipv6 ? LINK_PORT_MCAST_FLOOD : 0)))
+		return true;
+	if (!(changed & LINK_PORT_LOCKED) && port->port & (LINK_PORT_LEARNING | LINK_PORT_FLOOD))
+		return false;
+	req = nl_put(run->nl, RTM_GETNEIGH, NLM_F_DUMP, "list the FDB of %s", port->name);
+	*(struct ndmsg *)mnl_nlmsg_put_extra_header(req, sizeof(struct ndmsg)) =
+		(struct ndmsg){ .ndm_family = AF_BRIDGE, .ndm_ifindex = port->index };
+	(void)nl_query(run->nl, read_fdb_entry, &has_static_entry, NULL);
+
+	return !has_static_entry;
+}
+
 /*
  * Sets @port->mtu to the MTU that it should have.  If the container's end differs from the network too,
  * both have an earlier config's MTU or the owner's, and restoring one end would lose packets.
@@ -151,8 +178,6 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 				   (port->mtu > run->mtu && !run->is_foreign);
 	const struct cache_entry *entry =
 		changed || is_disabled || has_other_mtu ? find_port_attachment(run, port) : NULL;
-	const unsigned int vital = LINK_PORT_LOCKED | LINK_PORT_BCAST_FLOOD |
-				   (run->net->ipv6 ? LINK_PORT_MCAST_FLOOD : 0);
 	int r = 0;
 
 	if (!entry)
@@ -166,7 +191,7 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 		port->mtu = run->mtu;
 	}
 	if (changed)
-		add_link_row(run, entry, changed & vital,
+		add_link_row(run, entry, is_cut_off_by_flags(run, port, changed),
 			     xasprintf("its bridge port %s %s", port->name,
 				       changed & LINK_PORT_LOCKED
 					       ? "is locked"

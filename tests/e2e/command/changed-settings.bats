@@ -72,11 +72,21 @@ restores() {
 	web
 	restores 'is in the state disabled' b 10.60.0.2 bridge link set dev "$PORT" state 0
 	restores 'settings for flooding' b 10.60.0.2 ip link set "$PORT" type bridge_slave flood off mcast_flood off bcast_flood off
+	restores 'settings for flooding' b 10.60.0.2 ip link set "$PORT" type bridge_slave flood off learning off fdb_flush
 	restores 'it has ARP off' a 10.60.0.1 ip link set "$BRIDGE" arp off
 	restores 'it is dormant' a 203.0.113.2 nft 'add table inet heddle { flags dormant; }'
 	in_ns host bridge -d link show dev "$PORT" | grep -q 'locked off' || skip 'kernel: no locked bridge ports'
 	restores 'is locked' b 10.60.0.2 sh -ec "bridge link set dev $PORT locked on learning off
 		ip link set $PORT type bridge_slave fdb_flush"
+
+	# With its container's static FDB entry, a locked port only prevents MAC spoofing.
+	in_ns host bridge link set dev "$PORT" locked on learning off
+	in_ns host bridge fdb replace "$(link_json b eth0 .address)" dev "$(port_of b)" master static
+	finds error 'is locked'
+	in_ns host bridge fdb replace "$(link_json a eth0 .address)" dev "$PORT" master static
+	pings b 10.60.0.2
+	finds note 'is locked'
+	((status == 0))
 }
 
 @test "CHECK and the watcher leave a quarantine, and so does the repair of another container" {

@@ -323,7 +323,7 @@ static void reconcile_tables(const struct settings_run *run)
 
 		if (run->report->how != REPAIR_DRY_RUN) {
 			nft_begin_batch(&b, nft, 0);
-			nft_add_table(&b, &table, NULL); /* clears its flags */
+			nft_wake_table(&b, &table);
 			r = nft_commit(&b, &why);
 		}
 		row = reconcile_make_report_row(

@@ -14,6 +14,9 @@
 /* The netlink type of an enum nf_tables_msg_types. */
 #define NFT_MESSAGE(type) (NFNL_SUBSYS_NFTABLES << 8 | (type))
 
+/* Clear the flag dormant, which nft_add_table() keeps.  The batch cannot also add a base chain. */
+void nft_wake_table(struct nft_batch *b, const struct nft_table *table);
+
 static inline void nft_put_nfgenmsg(struct nlmsghdr *nlh, uint8_t family, uint16_t resource)
 {
 	struct nfgenmsg *nfg = mnl_nlmsg_put_extra_header(nlh, sizeof(*nfg));

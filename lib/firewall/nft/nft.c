@@ -168,8 +168,15 @@ void nft_add_table(struct nft_batch *b, const struct nft_table *table, const cha
 		put_nft_object_message(b, NFT_MSG_NEWTABLE, NLM_F_CREATE, table, "add", "");
 
 	mnl_attr_put_strz(nlh, NFTA_TABLE_NAME, table->name);
-	mnl_attr_put_u32(nlh, NFTA_TABLE_FLAGS, 0);
 	nft_put_comment(nlh, NFTA_TABLE_USERDATA, NFTNL_UDATA_TABLE_COMMENT, comment);
+}
+
+void nft_wake_table(struct nft_batch *b, const struct nft_table *table)
+{
+	struct nlmsghdr *nlh = put_nft_object_message(b, NFT_MSG_NEWTABLE, 0, table, "wake", "");
+
+	mnl_attr_put_strz(nlh, NFTA_TABLE_NAME, table->name);
+	mnl_attr_put_u32(nlh, NFTA_TABLE_FLAGS, 0);
 }
 
 void nft_add_owned_table(struct nft_batch *b, const struct nft_table *table)

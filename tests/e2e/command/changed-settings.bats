@@ -104,6 +104,15 @@ restores() {
 	wait_for pings b 10.60.0.2
 }
 
+@test "an automatic repair restores the rules of a dormant table, and does not wake it" {
+	web
+	in_ns host nft 'add table inet heddle { flags dormant; }'
+	in_ns host nft flush chain inet heddle postrouting
+	heddle_ok repair --automatic
+	[[ $(in_ns host nft list table inet heddle) == *'flags dormant'* ]]
+	heddle_ok check a
+}
+
 @test "a change that hurts no container is a note, and one MTU at both ends is no change" {
 	web
 	in_ns host ip link set "$BRIDGE" mtu 1300

@@ -715,7 +715,7 @@ bool store_has_changed(struct file_watch *files)
 bool store_may_have_unreadable(const struct store *s, const char *name)
 {
 	for (const struct store_unused *file = s->unused; file < s->unused + s->n_unused; file++)
-		if (name ? !file->name || strcmp(file->name, name) == 0 : file->may_be_ours)
+		if (name && file->name ? strcmp(file->name, name) == 0 : file->may_be_ours)
 			return true;
 
 	return false;

@@ -197,6 +197,7 @@ has_subnet() { [[ $(subnet_of a "$1" 2>/dev/null) == "$2 " ]]; }
 	on_host a "$PLUGINS/heddle-docker" --sync
 	docker a network inspect "$id"
 	on_host a rm "$(conflist_path web)"
+	on_host a touch /etc/cni/net.d/10-other.conf # invalid, and not heddle's
 	on_host a "$PLUGINS/heddle-docker" --sync
 	not docker a network inspect "$id"
 }

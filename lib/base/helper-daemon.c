@@ -275,21 +275,34 @@ void helper_report_start(int *ready, const char *failure)
 		(void)send(fd, text, strlen(text) + 1, MSG_NOSIGNAL);
 }
 
-void helper_sd_notify(const char *text, int fd)
+int helper_sd_connect(void)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un to = { .sun_family = AF_UNIX };
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = { 0 };
-	struct iovec iov = { (void *)(uintptr_t)text, strlen(text) };
-	struct msghdr msg = { .msg_name = &to, .msg_iov = &iov, .msg_iovlen = 1 };
 	AUTO_FD int s = -1;
 
 	if (!path || strlen(path) >= sizeof(to.sun_path))
-		return;
+		return -1;
 	memcpy(to.sun_path, path, strlen(path));
-	msg.msg_namelen = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
 	if (*path == '@')
 		to.sun_path[0] = '\0';
+	s = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (s >= 0 &&
+	    connect(s, (const struct sockaddr *)&to,
+		    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) == 0)
+		return MOVE_FD(s);
+	syslog(LOG_WARNING, "cannot connect to systemd: %m");
+
+	return -1;
+}
+
+void helper_sd_notify(const char *text, int fd)
+{
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = { 0 };
+	struct iovec iov = { (void *)(uintptr_t)text, strlen(text) };
+	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
+	AUTO_FD int s = helper_sd_connect();
+
 	if (fd >= 0) {
 		struct cmsghdr *c = (void *)control;
 
@@ -298,7 +311,6 @@ void helper_sd_notify(const char *text, int fd)
 		msg.msg_control = control;
 		msg.msg_controllen = sizeof(control);
 	}
-	s = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (s < 0 || sendmsg(s, &msg, MSG_NOSIGNAL) < 0)
+	if (s >= 0 && sendmsg(s, &msg, MSG_NOSIGNAL) < 0)
 		syslog(LOG_WARNING, "cannot notify systemd: %m");
 }

@@ -79,6 +79,9 @@ int helper_fork_daemon(int *ready, struct err *e);
  */
 void helper_report_start(int *ready, const char *failure);
 
+/* Return: a socket for sd_notify(3) messages, which still works after confinement; -1 without systemd. */
+int helper_sd_connect(void);
+
 /* Send an sd_notify(3) message if systemd started this process.  @fd: passed along; -1 for none. */
 void helper_sd_notify(const char *text, int fd);
 

@@ -345,14 +345,19 @@ int host_server_run(struct err *e)
 					   { 0 } };
 	const struct file_broker broker = { .name = "host-files", .rules = rules };
 	static struct host_server s;
+	AUTO_FD int systemd = -1;
 	int r;
 
 	(void)prctl(PR_SET_NAME, PROCESS_NAME);
 	(void)ip_net_parse(HOST_NAMES_ADDRESS "/32", &s.address);
 	if ((r = open_sockets(&s, e)) < 0 || (r = file_broker_start(&broker, e)) < 0)
 		return r;
-	helper_sd_notify("READY=1", -1);
-	r = confine_process(&confinement, e);
+	systemd = helper_sd_connect();
+	if ((r = confine_process(&confinement, e)) < 0)
+		return r;
+	if (systemd >= 0)
+		(void)send(systemd, "READY=1", strlen("READY=1"), MSG_NOSIGNAL);
+	cleanup_fd(&systemd);
 
-	return r < 0 ? r : serve(&s, e);
+	return serve(&s, e);
 }

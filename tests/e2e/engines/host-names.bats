@@ -119,6 +119,19 @@ start_dnsmasq() {
 	fails_with 'the network lan has no DNS' heddle a why pihole.lan.heddle.internal:80
 }
 
+@test "the server tells systemd that it is ready only after its confinement" {
+	local said=$BATS_TEST_TMPDIR/said
+	daemon_start a systemd socat -u UNIX-RECV:/run/notify "CREATE:$said"
+	wait_for on_host a test -S /run/notify
+	not on_host a env NOTIFY_SOCKET=/run/notify ASAN_OPTIONS=detect_leaks=0 \
+		strace -o /dev/null -e inject=capset:error=EIO "$PLUGINS/heddle-names" --host
+	echo end | on_host a socat -u - UNIX-SENDTO:/run/notify
+	wait_for grep -q end "$said"
+	daemon_start a host-names env NOTIFY_SOCKET=/run/notify "$PLUGINS/heddle-names" --host
+	wait_for 30 grep -q READY "$said"
+	[[ $(<"$said") == $'end\nREADY=1' ]]
+}
+
 @test "the server leaves its port to a program that has it" {
 	listen a 16
 	fails_with "$SERVER UDP port 16: Address already in use" on_host a "$PLUGINS/heddle-names" --host

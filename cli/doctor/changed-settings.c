@@ -17,16 +17,14 @@
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
 
-static void report_rows(struct doctor *d, const json_t *rows, const json_t *harmless, bool is_left)
+static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
 {
-	const json_t *row, *other;
-	size_t i, k;
+	const json_t *row;
+	size_t i;
 
 	json_array_foreach(rows, i, row) {
-		bool hurts = true;
+		const bool hurts = !json_object_get(row, "harmless");
 
-		json_array_foreach(harmless, k, other)
-			hurts &= other != row;
 		if (hurts || !is_left)
 			doctor_report(d,
 				      is_left ? CAUSE_FOREIGN_PORT_CHANGED
@@ -129,13 +127,12 @@ static int check_neighbour(const struct nlmsghdr *nlh, void *data)
 int doctor_check_changed_settings(struct doctor *d, struct err *e)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report;
-	AUTO_JSON json_t *harmless = json_array();
 	int r;
 
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
-	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, harmless, e);
-	report_rows(d, report.repaired, harmless, false);
-	report_rows(d, report.left, harmless, true);
+	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, true, e);
+	report_rows(d, report.repaired, false);
+	report_rows(d, report.left, true);
 	if (r < 0)
 		return r;
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETROUTE, NLM_F_DUMP,

@@ -37,7 +37,7 @@
 struct settings_run {
 	const struct cache *attachments;
 	struct reconcile_report *report;
-	json_t *harmless;
+	bool marks_harmless;
 	struct nl *nl;
 	struct link_list links;
 	/* Of the network that is being examined: */
@@ -63,9 +63,9 @@ static void add_link_row(const struct settings_run *run, const struct cache_entr
 		(void)reconcile_add_report_row(rows, entry, text, NULL);
 	else
 		reconcile_add_network_row(rows, run->net, "bridge", text);
-	if (!hurts)
-		(void)json_array_append(run->harmless,
-					json_array_get(rows, json_array_size(rows) - 1));
+	if (!hurts && run->marks_harmless)
+		(void)json_object_set_new(json_array_get(rows, json_array_size(rows) - 1),
+					  "harmless", json_true());
 	free(text);
 }
 
@@ -329,20 +329,20 @@ static void reconcile_tables(const struct settings_run *run)
 		row = reconcile_make_report_row(
 			"this host", "table", "", name,
 			r < 0 ? why.msg : "it is dormant, so its rules have no effect");
-		if (strcmp(table.name, FASTPATH_TABLE) == 0)
-			(void)json_array_append(run->harmless, row);
+		if (run->marks_harmless && strcmp(table.name, FASTPATH_TABLE) == 0)
+			(void)json_object_set_new(row, "harmless", json_true());
 		(void)json_array_append_new(r < 0 ? run->report->failed : run->report->repaired,
 					    row);
 	}
 }
 
 int changed_settings_reconcile(const struct store *s, const struct cache *attachments,
-			       struct reconcile_report *report, json_t *harmless, struct err *e)
+			       struct reconcile_report *report, bool marks_harmless, struct err *e)
 {
 	AUTO(settings_run_clear)
 	struct settings_run run = { .attachments = attachments,
 				    .report = report,
-				    .harmless = harmless };
+				    .marks_harmless = marks_harmless };
 	int r;
 
 	if ((r = nl_open(NETLINK_ROUTE, &run.nl, e)) < 0 ||

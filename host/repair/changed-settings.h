@@ -9,7 +9,7 @@
 #ifndef REPAIR_CHANGED_SETTINGS_H
 #define REPAIR_CHANGED_SETTINGS_H
 
-#include <jansson.h>
+#include <stdbool.h>
 
 struct cache;
 struct err;
@@ -20,11 +20,11 @@ struct store;
  * changed_settings_reconcile() - find and restore them, or only find them in a dry run
  * @attachments: their ports and bridges are examined, and all of heddle's tables
  * @report: gets a row for each; a port of another program's bridge is left
- * @harmless: an array that also gets the rows of changes that hurt no container; may be NULL
+ * @marks_harmless: the row of a change that hurts no container gets the key "harmless"
  *
  * Return: 0 or a negative errno.
  */
 int changed_settings_reconcile(const struct store *s, const struct cache *attachments,
-			       struct reconcile_report *report, json_t *harmless, struct err *e);
+			       struct reconcile_report *report, bool marks_harmless, struct err *e);
 
 #endif

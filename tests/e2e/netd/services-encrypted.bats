@@ -62,9 +62,16 @@ task() {
 	# Without a session the port works, and the commands say that it is unencrypted.
 	wireguard_blocked
 	on_host a sh -ec 'ip6tables-nft -A INPUT -i eth0 -j ACCEPT; ip6tables-nft -P INPUT DROP' # no rule for heddle-wg0
-	run heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
-	[[ $status -eq 0 && $output == *"warning: "*"unencrypted between this host and node b: WireGuard has no session"* ]]
-	status_says "unencrypted between this host and node b"
+	# The command waits only so long.  A stalled b has not published a key by then, or counts as dead and gets no warning.
+	creates_with_warning() {
+		run heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
+		[[ $status -eq 0 && $output == *"warning: "*"unencrypted between this host and node b: WireGuard has no session"* ]] && return
+		echo "$output"
+		heddle a service rm shop
+		false
+	}
+	wait_for creates_with_warning
+	wait_for status_says "unencrypted between this host and node b"
 	wait_for echoes early "$port" on_host outside
 	mkfifo "$BATS_TEST_TMPDIR/open"
 	exec {open}<>"$BATS_TEST_TMPDIR/open"

@@ -234,11 +234,19 @@ int networks_find_dead_way(const struct networks *nets, const struct node_id *no
 {
 	const uint8_t dead = unreachable_get_ways(&nets->unreachable, node);
 	const struct cluster_network *n = dead ? networks_find_by_id(nets, network) : NULL;
+	enum tunnel_way way, hop;
 
-	if (n && dead & 1 << network_get_way(n))
-		return (int)network_get_way(n);
+	if (!n)
+		return -1;
+	way = network_get_way(n);
+	if (by_port && way == WAY_ENCRYPTED) {
+		hop = port_encryption_has_switched(nets, node) ? WAY_PORTS : WAY_VXLAN;
+		/* The hop to an earlier release may have no verdict of its own. */
+		if (dead & 1 << hop || member_probes_each_way(cluster_find_member(nets->c, node)))
+			way = hop;
+	}
 
-	return n && by_port && network_has_wireguard(n) && dead & 1 << WAY_PORTS ? WAY_PORTS : -1;
+	return (dead & 1 << way) ? (int)way : -1;
 }
 
 char *networks_describe_way(const struct networks *nets, const struct node_id *node,

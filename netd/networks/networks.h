@@ -159,8 +159,8 @@ enum tunnel_way {
 };
 
 /**
- * networks_find_dead_way() - find a way to a live node's containers on which even small probes fail
- * @by_port:	a port that is published on all hosts also leads to them
+ * networks_find_dead_way() - get the way to a member's containers if even small probes fail on it
+ * @by_port:	the way of ports that are published on all hosts, instead of that of @network itself
  *
  * The verdict survives a restart of netd.  Return: an enum tunnel_way; -1 if there is none.
  */

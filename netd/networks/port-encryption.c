@@ -153,15 +153,6 @@ size_t port_encryption_get_peer_keys(const struct networks *nets, const struct m
 
 /* ---- the peers that have switched ---------------------------------------------- */
 
-bool port_encryption_has_switched(const struct networks *nets, const struct node_id *id)
-{
-	for (size_t i = 0; i < nets->ports.n_peers; i++)
-		if (node_id_equal(&nets->ports.peers[i], id))
-			return true;
-
-	return false;
-}
-
 /* Whether the pair switches without a probe.  @m must have keys. */
 static bool is_session_enough(const struct networks *nets, const struct member *m)
 {
@@ -169,7 +160,7 @@ static bool is_session_enough(const struct networks *nets, const struct member *
 	const uint8_t *value = row_content(row).value;
 	const size_t end = 1 + value[0] * sizeof(struct published_key);
 
-	return nets->d->config.encrypt_all || !(m->profile->features & FEATURE_WAY_PROBES) ||
+	return nets->d->config.encrypt_all || !member_probes_each_way(m) ||
 	       (row->value_len > end && value[end] & ROW_ENCRYPT_ALL);
 }
 
@@ -190,6 +181,9 @@ static void notify_watcher_peers_changed(const struct networks *nets)
 	if (nets->watcher.encrypted_peers)
 		nets->watcher.encrypted_peers(nets->watcher.ctx, nets->ports.peers,
 					      nets->ports.n_peers);
+	/* Another way now decides about these nodes' tasks. */
+	for (size_t i = 0; nets->watcher.reachability && i < nets->unreachable.n; i++)
+		nets->watcher.reachability(nets->watcher.ctx, &nets->unreachable.ids[i]);
 }
 
 void port_encryption_load(struct networks *nets)

@@ -28,7 +28,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
-#include "lib/network/feature-bits.h"
 #include "netd/loop/metrics.h"
 #include "netd/loop/timer.h"
 #include "netd/model/mesh-devices.h"
@@ -328,11 +327,6 @@ static void load_unreachable_nodes(struct tunnels *t)
 
 /* ---- list of tunnels -------------------------------------------------------------- */
 
-static bool probes_each_way(const struct member *m)
-{
-	return m->profile->features & FEATURE_WAY_PROBES;
-}
-
 /* Return: whether @m is in the network, which may be NULL, and sends probes. */
 static bool peer_sends_tunnel_probes(const struct cluster_network *n, const struct member *m)
 {
@@ -344,7 +338,8 @@ static bool peer_sends_tunnel_probes(const struct cluster_network *n, const stru
 					: NULL;
 	struct endpoint_info info;
 
-	return row && (probes_each_way(m) || (endpoint_decode_row(row, &info) && info.probes));
+	return row &&
+	       (member_probes_each_way(m) || (endpoint_decode_row(row, &info) && info.probes));
 }
 
 /* Return the first network of @way that this node shares with @m, or NULL.  WAYS: of any way */
@@ -405,7 +400,7 @@ static struct peer_tunnel *append_tunnel(struct tunnel_list *all, const struct m
 	if (tunnel->generation != m->generation && !tunnel_is_broken(tunnel))
 		tunnel->since = clock_ms();
 	tunnel->generation = m->generation;
-	tunnel->is_old = !probes_each_way(m);
+	tunnel->is_old = !member_probes_each_way(m);
 	tunnel->seen = false;
 	if (n && network_id_equal(&tunnel->network, &n->id))
 		return tunnel;
@@ -422,7 +417,7 @@ static void append_member_tunnels(const struct networks *nets, struct tunnel_lis
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
 	const struct cluster_network *n;
 
-	if (probes_each_way(m)) {
+	if (member_probes_each_way(m)) {
 		for (enum tunnel_way way = WAY_VXLAN; way < WAY_PORTS; way++)
 			if ((n = find_shared_network(nets, m, way)))
 				(void)append_tunnel(all, m, n, was);

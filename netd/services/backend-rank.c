@@ -2,15 +2,24 @@
 /* backend-rank - see backend-rank.h */
 #include "netd/services/backend-rank.h"
 
+static uint8_t compute_rank(const struct rank_task *t, bool is_way_dead)
+{
+	if (t->starting || t->dead)
+		return LB_RANK_NONE;
+
+	return (uint8_t)(4 * t->failing + 2 * (t->suspect || is_way_dead) + t->draining);
+}
+
 void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 {
-	const bool none = t->starting || t->dead;
-
-	ret->rank = none ? LB_RANK_NONE : (uint8_t)(4 * t->failing + 2 * t->suspect + t->draining);
-	if (none || t->failing)
+	ret->rank = compute_rank(t, t->vip_way_dead);
+	ret->port_rank = compute_rank(t, t->port_way_dead);
+	if (ret->rank == LB_RANK_NONE || t->failing)
 		ret->keeps = LB_KEEPS_TCP;
+	else if (t->suspect || t->vip_way_dead || t->port_way_dead)
+		ret->keeps = LB_KEEPS_ANSWERED;
 	else
-		ret->keeps = t->suspect ? LB_KEEPS_ANSWERED : LB_KEEPS_ALL;
+		ret->keeps = LB_KEEPS_ALL;
 }
 
 /* ---- hold-down of suspect nodes -------------------------------------------- */

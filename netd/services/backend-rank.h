@@ -22,10 +22,11 @@
 struct rank_task {
 	bool starting, failing; /* health check state; neither: healthy, or unchecked */
 	bool draining;
-	bool suspect, dead; /* state of its node */
+	bool suspect, dead;		  /* state of its node */
+	bool vip_way_dead, port_way_dead; /* probes to its node fail on that way */
 };
 
-/* Set the task's rank, and which of its existing connections it keeps. */
+/* Set the task's ranks, and which of its existing connections it keeps. */
 void backend_rank_compute(const struct rank_task *t, struct lb_task *ret);
 
 /*

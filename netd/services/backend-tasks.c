@@ -415,12 +415,12 @@ static void count_encrypting_service(struct service *s, bool encrypts)
 	s->encrypts = encrypts;
 }
 
-int task_find_dead_way(const struct task *t)
+int task_find_dead_way(const struct task *t, bool by_port)
 {
 	const struct service *s = t->service;
 
 	return networks_find_dead_way(s->svcs->nets, &t->node, &s->def.network,
-				      service_has_mesh_port(s));
+				      by_port && service_has_mesh_port(s));
 }
 
 static struct lb_task make_ranked_backend(const struct task *t)
@@ -430,8 +430,9 @@ static struct lb_task make_ranked_backend(const struct task *t)
 		.starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
 		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
-		.suspect = is_node_held_down(t->service->svcs, &t->node) ||
-			   task_find_dead_way(t) >= 0,
+		.suspect = is_node_held_down(t->service->svcs, &t->node),
+		.vip_way_dead = task_find_dead_way(t, false) >= 0,
+		.port_way_dead = task_find_dead_way(t, true) >= 0,
 		.dead = !task_node_is_live(t),
 	};
 	struct lb_task ret = { .node = t->node };

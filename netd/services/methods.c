@@ -26,7 +26,8 @@ static json_t *service_task_to_json(const struct task *t)
 	const struct endpoint_info *own = NULL;
 	struct endpoint_info info = { .n_names = 0 };
 	const struct row *row;
-	const int dead = task_find_dead_way(t);
+	const int by_port = task_find_dead_way(t, true);
+	const int dead = by_port >= 0 ? by_port : task_find_dead_way(t, false);
 	AUTO_FREE char *path = NULL;
 
 	/* A local container has no row yet right after netd has started. */

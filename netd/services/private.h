@@ -208,8 +208,8 @@ void holddowns_clear(struct services *svcs);
 bool service_has_mesh_port(const struct service *s);
 /* Whether the routing mesh carries a port of the service into a network with WireGuard of its own. */
 bool service_has_encrypted_port(const struct service *s);
-/* As networks_find_dead_way(), for the ways of the service to this task. */
-int task_find_dead_way(const struct task *t);
+/* As networks_find_dead_way(), for this task. */
+int task_find_dead_way(const struct task *t, bool by_port);
 /* Send all dirty services to the load balancer. */
 void services_flush_dirty_to_lb(struct services *svcs);
 /* Remove a service from the load balancer, as it was deleted or this node leaves the cluster. */

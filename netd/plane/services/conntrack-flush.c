@@ -224,19 +224,22 @@ static int compare_retention_by_ip(const void *a, const void *b)
 	return r ? r : (int)x->keeps - (int)y->keeps;
 }
 
-/* A task that gets new connections keeps all its existing ones. */
+/* A task that gets new connections of both the VIP and the ports keeps all its existing ones. */
 void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_service *s)
 {
-	uint8_t lowest = LB_RANK_NONE;
+	uint8_t lowest = LB_RANK_NONE, for_ports = LB_RANK_NONE;
 	size_t n = 0;
 
 	now->n_tasks = 0;
 	now->tasks = xcalloc(2 * s->n_tasks, sizeof(*now->tasks));
-	for (size_t i = 0; i < s->n_tasks; i++)
+	for (size_t i = 0; i < s->n_tasks; i++) {
 		lowest = s->tasks[i].rank < lowest ? s->tasks[i].rank : lowest;
+		for_ports = s->tasks[i].port_rank < for_ports ? s->tasks[i].port_rank : for_ports;
+	}
 	for (size_t i = 0; i < s->n_tasks; i++) {
 		const struct lb_task *t = &s->tasks[i];
-		const bool used = t->rank == lowest && lowest != LB_RANK_NONE;
+		const bool used = t->rank == lowest && t->port_rank == for_ports &&
+				  lowest != LB_RANK_NONE;
 
 		for (int f = 0; f < 2; f++)
 			if (ip_is_set(&t->ips[f]))

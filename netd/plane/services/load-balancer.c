@@ -42,6 +42,11 @@ static bool backend_is_eligible(const struct lb_task *task, const struct lb_port
 	return ip_is_set(&task->ips[f]) && (task->local || !port || !port->host_mode);
 }
 
+static uint8_t get_backend_rank(const struct lb_task *task, const struct lb_port *port)
+{
+	return port ? task->port_rank : task->rank;
+}
+
 /* Give each task of the lowest rank a slot. @choice gets the selector chain. Return: count. */
 static uint32_t add_backend_map_slots(struct service_build *w, const struct lb_port *port, int f,
 				      char choice[IFNAMSIZ])
@@ -52,15 +57,17 @@ static uint32_t add_backend_map_slots(struct service_build *w, const struct lb_p
 	uint32_t n = 0;
 
 	for (size_t i = 0; i < s->n_tasks; i++)
-		if (backend_is_eligible(&s->tasks[i], port, f) && s->tasks[i].rank < rank)
-			rank = s->tasks[i].rank;
+		if (backend_is_eligible(&s->tasks[i], port, f) &&
+		    get_backend_rank(&s->tasks[i], port) < rank)
+			rank = get_backend_rank(&s->tasks[i], port);
 	for (size_t i = 0; s->prefer_local && i < s->n_tasks; i++)
-		only_local |= s->tasks[i].local && s->tasks[i].rank == rank &&
+		only_local |= s->tasks[i].local && get_backend_rank(&s->tasks[i], port) == rank &&
 			      backend_is_eligible(&s->tasks[i], port, f);
 	for (size_t i = 0; rank < LB_RANK_NONE && i < s->n_tasks && n < LB_TASKS; i++) {
 		const struct ip_addr *ip = &s->tasks[i].ips[f];
 
-		if (s->tasks[i].rank != rank || !backend_is_eligible(&s->tasks[i], port, f) ||
+		if (get_backend_rank(&s->tasks[i], port) != rank ||
+		    !backend_is_eligible(&s->tasks[i], port, f) ||
 		    (only_local && !s->tasks[i].local))
 			continue;
 		if (port)

@@ -61,7 +61,8 @@ struct lb_task {
 	bool local;		     /* on this node */
 	bool routeless;		     /* it is local, and has no default route to reply by */
 	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
-	uint8_t rank; /* the lowest rank gets new connections; LB_RANK_NONE never does */
+	uint8_t rank;	   /* the lowest rank gets new connections; LB_RANK_NONE never does */
+	uint8_t port_rank; /* the same for published ports; LB_RANK_NONE only together with @rank */
 	enum lb_keeps keeps;
 };
 

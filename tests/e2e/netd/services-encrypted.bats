@@ -171,6 +171,41 @@ publish_vault() {
 	not captured secret
 }
 
+# answered_by HOSTS ADDRESS: 16 connections from host a all succeed, and the tasks of exactly these hosts answer
+answered_by() {
+	local all
+	all=$(on_host a bash -c 'for _ in {1..16}; do timeout 1 cat <"/dev/tcp/$0" || exit; done' "$2") &&
+		[[ $(sort -u <<<"$all" | xargs) == "$1" ]]
+}
+
+@test "a VIP and a published port each avoid a task only if their own way is dead" {
+	local host vip port=127.0.0.1/8080
+	is_dead_way() { netd_ask a tunnel.list | jq_true --arg way "$1" '[.tunnels[].ways[] | select(.unreachable).way] == [$way]'; }
+	cluster_start a b
+	hop_blocked a
+	heddle a network create --scope swarm -o encrypted vault
+	network_everywhere vault a b
+	for host in a b; do
+		container_attach "$host" task --network vault --alias shop
+		container_serve "$host" task "SYSTEM:echo $host"
+	done
+	heddle a service create --network vault -p 8080:80 shop
+	vip=$(netd_ask a service.inspect '{"name": "shop"}' | jq -r '.vips[0] | sub("/.*"; "")')/80
+
+	# The pair has not switched, so its ports take plain VXLAN.
+	wait_for is_dead_way encrypted
+	wait_for answered_by a "$vip"
+	wait_for answered_by 'a b' "$port"
+
+	hop_opened a
+	wait_for has_switched a
+	wait_for has_switched b
+	on_host a nft 'insert rule inet wall in udp dport 4789 @th,96,24 16777105 drop' # the hop's VNI
+	wait_for is_dead_way ports
+	wait_for answered_by a "$port"
+	wait_for answered_by 'a b' "$vip"
+}
+
 @test "with encrypt = all on one node, both switch after the handshake, and a dead hop is an error" {
 	host_start a b
 	cluster_found a

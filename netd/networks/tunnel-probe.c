@@ -69,8 +69,9 @@ struct peer_tunnel {
 	int64_t since;		   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
 	int64_t plain_echo_at; /* see port-hop-echo.h */
-	uint8_t peer_flags;    /* of the node's last probe */
-	uint8_t loss_reports;  /* consecutive probes without PROBE_RECEIVED_SMALL */
+	int64_t both_kinds_at; /* since when an earlier release could probe on either way; 0: it cannot */
+	uint8_t peer_flags;   /* of the node's last probe */
+	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
 	uint16_t period_s;
 	uint32_t sent;
 	enum tunnel_state to, from;
@@ -165,8 +166,22 @@ static void log_tunnel_state_change(const struct tunnels *t, const struct peer_t
 			    "containers is "
 			    "lost; heddle doctor on both hosts looks for the cause",
 			    name, describe_tunnel_failure(tunnel->from), way);
-	if (!tunnel_is_broken(tunnel))
+	if (!tunnel_is_broken(tunnel) && tunnel->from == TUNNEL_OK)
 		log_info("the tunnels to and from node %s carry packets again by %s", name, way);
+}
+
+/* Whether the peer's silence may have another cause than a fault of this way. */
+static bool is_silence_ambiguous(const struct peer_tunnel *tunnel, int64_t timeout_ms)
+{
+	if (!tunnel->is_old)
+		return false;
+	/* The answers by plain VXLAN stop at the same time if the node filters the requests. */
+	if (tunnel->way == WAY_PORTS)
+		return !timestamp_is_within_ms(tunnel->plain_echo_at, timeout_ms / 2);
+
+	/* Only a probe shows which kind the peer has chosen, and it may choose a round later. */
+	return tunnel->both_kinds_at &&
+	       tunnel->small_received_at < tunnel->both_kinds_at + (int64_t)1000 * ROUND_S;
 }
 
 /* Report "ok" at once, other results only after enough time for a probe to arrive. */
@@ -174,10 +189,8 @@ static void evaluate_tunnel_health(const struct tunnels *t, struct peer_tunnel *
 {
 	const struct peer_tunnel was = *tunnel;
 	const int64_t timeout = tunnel_probe_timeout_ms(t, tunnel);
-	/* The answers by plain VXLAN stop at the same time if the node filters the requests. */
-	const bool lacks_proof = tunnel->is_old && tunnel->way == WAY_PORTS &&
-				 !timestamp_is_within_ms(tunnel->plain_echo_at, timeout / 2);
-	const bool is_early = lacks_proof || timestamp_is_within_ms(tunnel->since, timeout);
+	const bool is_early = is_silence_ambiguous(tunnel, timeout) ||
+			      timestamp_is_within_ms(tunnel->since, timeout);
 	const enum tunnel_state from = tunnel_health_from_probe_flags(
 					received_probe_flags(t, tunnel)),
 				to = tunnel_health_from_probe_flags(tunnel->peer_flags);
@@ -342,13 +355,13 @@ static bool peer_sends_tunnel_probes(const struct cluster_network *n, const stru
 	       (member_probes_each_way(m) || (endpoint_decode_row(row, &info) && info.probes));
 }
 
-/* Return the first network of @way that this node shares with @m, or NULL.  WAYS: of any way */
+/* Return the first network of @way that this node shares with @m, or NULL. */
 static const struct cluster_network *
 find_shared_network(const struct networks *nets, const struct member *m, enum tunnel_way way)
 {
 	const struct cluster_network *n = nets->networks;
 
-	while (n && !((way == WAYS || network_get_way(n) == way) && peer_sends_tunnel_probes(n, m)))
+	while (n && !(network_get_way(n) == way && peer_sends_tunnel_probes(n, m)))
 		n = n->next;
 
 	return n;
@@ -415,16 +428,26 @@ static void append_member_tunnels(const struct networks *nets, struct tunnel_lis
 				  const struct member *m, const struct tunnel_list *was)
 {
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
-	const struct cluster_network *n;
+	const struct cluster_network *plain = find_shared_network(nets, m, WAY_VXLAN),
+				     *encrypted = find_shared_network(nets, m, WAY_ENCRYPTED);
 
-	if (member_probes_each_way(m)) {
-		for (enum tunnel_way way = WAY_VXLAN; way < WAY_PORTS; way++)
-			if ((n = find_shared_network(nets, m, way)))
-				(void)append_tunnel(all, m, n, was);
+	if (plain && encrypted && !member_probes_each_way(m)) {
+		const struct cluster_network *n =
+			was->n > 0 ? networks_find_by_id(nets, &was->v[0].network) : NULL;
+		struct peer_tunnel *tunnel;
+
+		/* After a restart, a stored verdict shows which way the peer has chosen. */
+		if (!peer_sends_tunnel_probes(n, m))
+			n = networks_find_dead_way(nets, &m->profile->id, &encrypted->id, false) < 0
+				    ? plain
+				    : encrypted;
+		tunnel = append_tunnel(all, m, n, was);
+		tunnel->both_kinds_at = tunnel->both_kinds_at ?: clock_ms();
 	} else {
-		n = was->n > 0 ? networks_find_by_id(nets, &was->v[0].network) : NULL;
-		if (peer_sends_tunnel_probes(n, m) || (n = find_shared_network(nets, m, WAYS)))
-			(void)append_tunnel(all, m, n, was);
+		if (plain)
+			append_tunnel(all, m, plain, was)->both_kinds_at = 0;
+		if (encrypted)
+			append_tunnel(all, m, encrypted, was)->both_kinds_at = 0;
 	}
 	if (port_encryption_get_peer_keys(nets, m, keys) > 0)
 		append_tunnel(all, m, NULL, was)->is_waiting =

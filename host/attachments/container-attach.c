@@ -31,6 +31,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/del-marker.h"
 #include "lib/interface/loopback-link.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -53,18 +54,36 @@ static struct chain_attachment attachment_from_cache_entry(const struct cache_en
 	};
 }
 
+/* Only heddle's plugins tag their interfaces, and clear the marker at the next ADD. */
+void container_mark_if_half_detached(const struct cache_entry *entry)
+{
+	struct owner owner;
+	struct liveness l;
+
+	if (!entry->result || attachment_find_recorded_origin(entry) != ORIGIN_HEDDLE)
+		return;
+	(void)cache_entry_check_liveness(entry, NULL, &l);
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	if (!l.has_interface)
+		del_marker_write_lasting(owner.host_ifname);
+}
+
 static int run_cni_del_for_cache_entry(const struct host_paths *env, const struct store *store,
 				       const struct cache_entry *entry, bool force, struct err *e)
 {
 	struct chain_attachment a = attachment_from_cache_entry(entry);
 	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	int r;
 
 	a.force = force;
 	if (netns < 0)
 		a.netns = "";
+	r = plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
+	if (r < 0)
+		container_mark_if_half_detached(entry);
 
-	return plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
+	return r;
 }
 
 int container_detach(const struct host_paths *env, const struct store *store,

@@ -124,4 +124,10 @@ int container_not_found_error(const char *ref, struct err *e);
 int container_find_locked(const struct host_paths *env, const char *ref, struct cache *ret,
 			  struct err *e);
 
+/*
+ * Call it after a failed DEL.  If that has removed the interface, the attachment counts as dead from now
+ * on: gc finishes the DEL, and no repair attaches the container again.
+ */
+void container_mark_if_half_detached(const struct cache_entry *entry);
+
 #endif

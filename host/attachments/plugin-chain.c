@@ -13,7 +13,6 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/cni/del-marker.h"
 #include "lib/cni/exec.h"
 #include "lib/network/network.h"
 
@@ -423,13 +422,6 @@ int plugin_chain_run_del(const struct host_paths *env, const struct network *net
 	}
 	if (r == 0)
 		r = cache_remove_attachment(env, &entry, e);
-	/* Otherwise a repair would attach the container again, from the result that is left. */
-	if (r < 0 && access(env->cache_dir, W_OK) < 0 && errno == EROFS) {
-		struct owner owner;
-
-		owner_init_attachment_tags(&owner, network, a->container_id, a->ifname);
-		del_marker_write_lasting(owner.host_ifname);
-	}
 
 	return r < 0 ? err_wrap(e, r, "network %s", network) : 0;
 }

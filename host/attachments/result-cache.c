@@ -31,6 +31,7 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/config-keys.h"
 #include "lib/cni/container-name.h"
+#include "lib/cni/del-marker.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -308,6 +309,7 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	const struct jnode root = jn_root(entry->result);
 	const char *path = cache_entry_netns(entry);
 	enum cni_version version;
+	struct liveness details;
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
@@ -327,7 +329,14 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 					? "no process is in its namespace now"
 					: NULL;
 
-	return liveness_check(&q, ret);
+	ret = ret ?: &details;
+	if (liveness_check(&q, ret) == LIVENESS_ALIVE && !ret->has_interface &&
+	    del_marker_is_lasting(owner.host_ifname)) {
+		ret->state = LIVENESS_DEAD;
+		snprintf(ret->why, sizeof(ret->why), "its detach has failed halfway");
+	}
+
+	return ret->state;
 }
 
 bool cache_entry_has_unreachable_netns(const struct cache_entry *entry)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "host/attachments/container-attach.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/networks/store.h"
@@ -156,6 +157,8 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		r = plugin_chain_run_del(&call_env, net, &a, e);
 	else if ((r = remove_tagged_resources(ep, e)) == 0 && ep->entry)
 		r = cache_remove_attachment(c->env, ep->entry, e);
+	if (r < 0 && ep->entry)
+		container_mark_if_half_detached(ep->entry);
 
 	return r < 0 ? r : 1;
 }

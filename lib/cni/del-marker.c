@@ -92,6 +92,14 @@ bool del_marker_exists(const char *host_ifname)
 	       clock_ms() - entry.at < DEL_MARKER_TTL_S * 1000;
 }
 
+bool del_marker_is_lasting(const char *host_ifname)
+{
+	AUTO_FD int fd = open_del_markers(O_RDONLY);
+	struct del_marker entry;
+
+	return fd >= 0 && read_del_marker(fd, host_ifname, &entry) && entry.at == INT64_MAX;
+}
+
 bool del_ran_recently(void)
 {
 	struct stat st;

@@ -110,8 +110,10 @@ storage_finding() {
 	on_host a umount "$dir"
 
 	heddle a detach one
-	on_host a ip netns delete two
-	heddle a gc
+	# An hour later, no repair attaches the other container again.
+	on_host a unshare --time --monotonic 3600 --boottime 3600 "$HEDDLE" --cni-plugin-path "$PLUGINS" repair
+	not has_link two
+	apply_fix a 'failed halfway'
 	not has_lease 10.50.0.8
 	not has_lease 10.50.0.9
 	not on_host a grep -q '10.50.0.[89]' "$(zone_file)"
@@ -175,7 +177,7 @@ storage_finding() {
 	not has_port 8083
 
 	# An hour later, no repair attaches the container again.
-	fails_with 'is being detached' on_host a unshare --time --monotonic 3600 --boottime 3600 \
+	fails_with 'heddle gc finishes it' on_host a unshare --time --monotonic 3600 --boottime 3600 \
 		"$HEDDLE" --cni-plugin-path "$PLUGINS" repair two
 	not has_link two
 	repair_watch a

@@ -41,7 +41,7 @@ Each entry describes the state in which the check passes.
 
 *features*
 	The kernel can create bridges, veth pairs and heddle's nftables tables, and VXLAN, macvlan, ipvlan and VLAN interfaces if a network uses
-	them. The error names a missing kernel option.
+	them. The error names a missing kernel option. For ipvlan and VLAN interfaces the finding is a note.
 
 *kernel*
 	The kernel supports comments on nftables chains (Linux 5.10), which heddle requires. Three other kernel features cause only a warning if

@@ -63,13 +63,14 @@ static void check_link_drivers(struct doctor *d, struct nl *route)
 	const struct {
 		const char *kind, *module, *what;
 		bool is_needed;
+		bool is_note; /* such a config may be another program's, and unused */
 	} drivers[] = {
 		{ "bridge", "bridge", "a bridge", true },
 		{ "veth", "veth", "a veth pair", true },
 		{ "vxlan", "vxlan", "a VXLAN device", has_overlay_network(d) },
 		{ "macvlan", "macvlan", "a macvlan interface", is_plugin_used(d, "macvlan") },
-		{ "ipvlan", "ipvlan", "an ipvlan interface", is_plugin_used(d, "ipvlan") },
-		{ "vlan", "8021q", "a VLAN interface", is_plugin_used(d, "vlan") },
+		{ "ipvlan", "ipvlan", "an ipvlan interface", is_plugin_used(d, "ipvlan"), true },
+		{ "vlan", "8021q", "a VLAN interface", is_plugin_used(d, "vlan"), true },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(drivers); i++) {
@@ -82,7 +83,11 @@ static void check_link_drivers(struct doctor *d, struct nl *route)
 		link_put_create_by_kind(route, &(struct link_child){
 						       .kind = kind, .name = kind, .netns = -1 });
 		r = nl_commit(route, &why);
-		if (r < 0 && r != -EINVAL)
+		if (r == 0 || r == -EINVAL)
+			continue;
+		if (drivers[i].is_note)
+			doctor_report(d, CAUSE_NO_OPTIONAL_KERNEL_OPTION, drivers[i].what, why.msg);
+		else
 			report_cannot_create(d, drivers[i].what, drivers[i].module, &why);
 	}
 }

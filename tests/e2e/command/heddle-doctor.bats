@@ -114,6 +114,17 @@ traced() {
 	assert_json '.[0].finding | startswith("the kernel cannot create a bridge")'
 }
 
+@test "another program's ipvlan config on a kernel without that driver is only a note" {
+	in_ns host ip link add wire0 up type bridge
+	! in_ns host ip link add probe0 link wire0 type ipvlan 2>/dev/null || skip "kernel: it has ipvlan"
+	mkdir -p "$CNI_CONF_DIR"
+	echo '{"cniVersion": "1.0.0", "name": "lan", "plugins": [{"type": "ipvlan", "master": "wire0", "ipam": {"type": "static"}}]}' \
+		>"$CNI_CONF_DIR/lan.conflist"
+	capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json
+	[[ $status -eq 0 ]]
+	assert_json 'any(.severity == "note" and (.finding | contains("CONFIG_IPVLAN")))'
+}
+
 @test "a check that cannot run is a finding, and the other checks continue" {
 	create n
 	attach --network n

@@ -309,7 +309,7 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	const struct jnode root = jn_root(entry->result);
 	const char *path = cache_entry_netns(entry);
 	enum cni_version version;
-	struct liveness details;
+	struct liveness details = { 0 };
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);

@@ -270,7 +270,10 @@ static const struct link *find_network_link(const struct link_list *l, const str
 	return NULL;
 }
 
-/* Keep the filter's elements for the device @vxlan, which may be NULL, of the network @id. */
+/*
+ * Keep the device @vxlan, which may be NULL, of the network @id in the filter.  If a flush has removed
+ * its members, it admits nobody.
+ */
 static void keep_network(struct plane *p, const struct network_id *id, const struct link *vxlan)
 {
 	struct plane_net *net = plane_find_or_create_network(p, id);
@@ -278,19 +281,11 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 	if (!vxlan)
 		return;
 	net->is_kept = true;
+	plane_bridge_name(id, net->bridge);
 	net->conf.vni = vxlan->vxlan.vni;
 	net->conf.port = vxlan->vxlan.port;
 	/* Only an encrypted network's device leaves its source address to the route. */
 	net->conf.encrypted = !ip_is_set(&vxlan->vxlan.local);
-}
-
-bool plane_has_kept_encrypted_network(const struct plane *p)
-{
-	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->is_kept && n->conf.encrypted)
-			return true;
-
-	return false;
 }
 
 /*

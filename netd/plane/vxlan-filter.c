@@ -594,9 +594,9 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 		const struct nft_value port = make_port_vni_nft_key(n),
 				       bridge = make_bridge_pair_nft_key(n);
 
-		if (!n->served || (n->seen && n->bridge_seen))
+		if (!(n->served || n->is_kept) || (n->seen && n->bridge_seen))
 			continue;
-		while (!n->seen && (m = fdb_state_next_entry(&n->entries, m)))
+		while (n->served && !n->seen && (m = fdb_state_next_entry(&n->entries, m)))
 			if (peer_is_missing_from_filter(m))
 				vxlan_filter_put_peer_vtep(&b, n, &m->tuple.ip, true);
 		if (!n->seen)
@@ -604,7 +604,7 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 		if (!n->bridge_seen)
 			nft_add_elem(&b, &bridges, &bridge, NULL, NULL);
 		*drifted += n->in_filter;
-		n->in_filter = true;
+		n->in_filter = n->served;
 	}
 	for (size_t i = 0; p->swept && i < look->n; i++)
 		nft_del_elem(&b, look->orphans[i].set, &look->orphans[i].key);
@@ -648,7 +648,8 @@ static int repair_leak_guard(struct plane *p, struct err *e)
 {
 	int r;
 
-	if (!p->leak_guard_installed && !p->leak_guard_failed)
+	if (!p->leak_guard_installed && !p->leak_guard_failed &&
+	    !plane_has_kept_encrypted_network(p))
 		return 0;
 	r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel, p->leak_guard_failed, e);
 	p->leak_guard_installed |= r == 0;

@@ -507,6 +507,42 @@ has_no_port() { ! on_host "$1" nft list set inet heddle_overlay networks | grep 
 	not captured marked
 }
 
+@test "networks that a restored disk lacks admit no stranger after an nftables flush" {
+	local network link
+	cluster_start a b
+	disk_save a "$BATS_TEST_TMPDIR/backup"
+	heddle a network create --scope swarm -o encrypted vault
+	heddle a network create --scope swarm open
+	for network in vault open; do
+		network_everywhere "$network" a b
+		container_attach a "$network" --network "$network"
+		container_attach b "$network" --network "$network"
+		will_reach a "$network" "$(container_address b "$network" 4)"
+	done
+	netd_stop a
+	netd_stop b
+	disk_restore a "$BATS_TEST_TMPDIR/backup"
+	on_host a nft flush ruleset
+	netd_start a
+	wait_for netd_is_up a
+
+	# b poses as a stranger.
+	link=$(on_host b ip -d -j link show type vxlan | jq -r '.[] | select(.linkinfo.info_data.local).ifname')
+	on_host b sh -ec "ip address add 10.99.0.66/24 dev eth0; ip link set $link type vxlan local 10.99.0.66"
+	container_misses b open "$(container_address a open 4)"
+	on_host a nft list chain inet heddle_overlay received | grep -q 'packets [1-9]'
+	on_host a nft list set inet heddle_overlay encrypted | grep -q 'elements = { 4789 \. '
+	on_host a nft list chain inet heddle_overlay encrypted_input | grep -q @encrypted
+
+	on_host b ip link set "$link" type vxlan local "$(host_ip b)"
+	netd_start b
+	for network in vault open; do
+		network_everywhere "$network" a
+		container_attach a "$network-new" --network "$network"
+		will_reach a "$network-new" "$(container_address b "$network" 4)"
+	done
+}
+
 @test "encrypted networks recover after an nftables flush, a reboot and a restore of an older disk" {
 	cluster_start a b
 	capture_start

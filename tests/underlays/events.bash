@@ -343,6 +343,19 @@ event_lease_to_member() {
 	OWN[c]=10.99.0.2
 }
 
+# Doctor's probe of b's last address would reach a's own netd.
+event_lease_from_dead_member() {
+	netd_kill b
+	on_host b ip address flush dev eth0
+	lease a 10.99.0.2
+	wait_for announces a 10.99.0.2
+	wait_for sees a b dead
+	check_now doctor doctor_matches a 'node b'
+	check_now doctor not doctor_matches a 'a firewall on either host'
+	lease b 10.99.0.1
+	node_start b
+}
+
 event_lease_to_stranger() {
 	machines x
 	cable x guest0 lan
@@ -498,6 +511,17 @@ event_ruleset_flushed() {
 	for host in a b; do on_host "$host" nft flush ruleset; done
 	for host in a b; do check filter on_host "$host" nft list chain inet heddle_overlay wireguard_source; done
 	check doctor tunnels_are_fine a
+	check_now saved on_host a "$TOP_DIR/tests/lib/bin/compare-saved-rules"
+	check filter others_keep_their_source
+}
+
+# WireGuard binds its second port only for a key rotation, so another program may get it as its source port.
+others_keep_their_source() {
+	local family=ip link=10.1.1.2 to=UDP4:${OWN[b]}
+	[[ ${OWN[b]} != *:* ]] || family=ip6 link=fd00:1:1::2 to=UDP6:[${OWN[b]}]
+	on_underlay nft "add counter bridge wires other; add rule bridge wires in $family saddr $link udp dport 9 counter name other"
+	on_host a socat -u - "$to:9,sourceport=51841" <<<hello
+	on_underlay nft list counter bridge wires other | grep -q 'packets [1-9]'
 }
 
 # A container on a bridge of heddle takes over b's second link, as a VPN router does, and the routes move there for a while.
@@ -661,6 +685,32 @@ event_upgrade_after_move() {
 	node_start a
 }
 
+# a has every chain that 2.3.0 does not know, and a route that automatic subnets avoid.  b stays at that release.
+event_downgrade_steps() {
+	on_host a ip route add 10.64.0.0/22 dev eth1
+	netd_stop a
+	netd_start a
+	container_attach b task --network web --alias shop
+	container_serve b task PIPE
+	heddle a service create --network web -p 8080:80 shop >/dev/null
+	heddle a network create --scope swarm by-new >/dev/null
+	check_now filter grep -qF '"10.64.4.0/24"' <<<"$(heddle a network inspect by-new)"
+	learns_mtu a b 1600
+	wait_for has_chain a heddle_services vip-segments
+	wait_for has_chain a heddle_overlay wireguard_source
+	network_everywhere by-new b
+	settle a b
+	netd_stop a
+	node_start a
+	wait_for phase_is a up
+	does a "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/upgrade.md")"
+	check_now filter not grep -E 'vip-segments|wireguard_(mark|source)|0x84000000' <<<"$(on_host a nft list ruleset)"
+	heddle a network create --scope swarm by-old >/dev/null
+	network_everywhere by-old b
+	check transfer echoes "${OWN[a]}:8080"
+}
+echoes() { [[ $(on_host a socat -t 2 - "TCP:$1,connect-timeout=2" <<<hello) == hello ]]; }
+
 event_upgrade() {
 	without_loss upgrade_each_node
 	without_loss downgrade_each_node
@@ -740,14 +790,69 @@ event_large_transfers() {
 	check transfer echoes_large "${OWN[a]}:8080" on_host x
 	check transfer echoes_large "${OWN[a]}:8080" on_host a
 	check_now mtu containers_have_mtu 1450
+	check_now saved on_host a "$TOP_DIR/tests/lib/bin/compare-saved-rules"
 	check doctor tunnels_are_fine a
 	check_now doctor doctor_matches a 'has lowered the path MTU to node b'
 }
 
-# The router's MTU is smaller, and a packet with DF teaches both hosts so.
+# learns_mtu HOST NODE BYTES: the router's MTU towards that node is smaller, and a packet with DF teaches the host so
+learns_mtu() {
+	local route
+	route=$(on_underlay ip route get "${OWN[$2]}" | grep -oE '(via \S+ )?dev \S+')
+	# shellcheck disable=SC2086 # words
+	on_underlay ip route replace "${OWN[$2]}" $route mtu lock "$3"
+	not on_host "$1" ping -q -c 1 -W 1 -M 'do' -s "$(($3 + 10))" "${OWN[$2]}"
+}
+
 event_narrow_path() {
-	local host
-	for host in a b; do on_underlay ip route add "${OWN[$host]}" dev "lan-$host" mtu lock 1400; done
-	for host in a b; do not on_host "$host" ping -q -c 1 -W 1 -M 'do' -s 1472 "${OWN[$(tr ab ba <<<"$host")]}"; done
+	learns_mtu a b "${1:-1400}"
+	learns_mtu b a "${1:-1400}"
 	event_large_transfers
+}
+event_tiny_path() { event_narrow_path 1000; }
+
+# The hosts, the service and its clients use IPv6.
+event_narrow_path6() {
+	local host vip
+	machines x
+	cable x eth0 outside fd00:7::2/64
+	gateway x outside fd00:7::1/64
+	on_host a ip route add fd00:7::/64 via fd00:1:1::1
+	heddle a network create --scope swarm --ipv6 --subnet fd20::/64 dual >/dev/null
+	network_everywhere dual a b
+	container_attach a client --network dual
+	container_attach b task --network dual --alias shop
+	daemon_start b echo ip netns exec task socat TCP6-LISTEN:80,fork,reuseaddr PIPE
+	learns_mtu a b 1400
+	learns_mtu b a 1400
+	heddle a service create --network dual -p 8080:80 shop >/dev/null
+	vip=[$(heddle a service inspect shop | grep -om1 'fd20:[0-9a-f:]*')]:80
+	check transfer echoes_large "$vip" in_container a client
+	check transfer echoes_large "$vip" on_host a
+	check transfer echoes_large "[${OWN[a]}]:8080" on_host x
+	check transfer echoes_large "[${OWN[a]}]:8080" on_host a
+	check_now transfer has_chain a heddle_services vip-segments
+	# The kernel does not fragment VXLAN over IPv6, so the last check needs the wide path.
+	for host in a b; do on_underlay ip route replace "${OWN[$host]}" via "fd00:1:${NUMBER[$host]}::2"; done
+	for host in a b; do on_host "$host" ip -6 route flush cache; done
+}
+
+has_chain() { on_host "$1" nft list chain inet "$2" "$3" &>/dev/null; }
+
+# echoes_datagram HOST ADDRESS:PORT: QUIC's smallest, which must not be fragmented
+echoes_datagram() { [[ $(head -c 1200 /dev/zero | on_host "$1" socat -t 1 - "UDP:$2,mtudiscover=2" | wc -c) == 1200 ]]; }
+
+# Anybody can forge such an error.  It must not stop the datagrams for the tasks of other nodes.
+event_tiny_path_to_other() {
+	machines x
+	cable x eth0 outside 198.18.7.2/24
+	gateway x outside 198.18.7.1/24
+	container_attach b task --network web --alias shop
+	daemon_start b echo ip netns exec task socat UDP-RECVFROM:443,fork PIPE
+	heddle a service create --network web -p 8443:443/udp shop >/dev/null
+	wait_for echoes_datagram x "${OWN[a]}:8443"
+	learns_mtu a c 1000
+	wait_for has_chain a heddle_services vip-segments
+	settle a b c
+	check_now transfer echoes_datagram x "${OWN[a]}:8443"
 }

@@ -95,15 +95,18 @@ hosts_laptop() {
 	on_host b sysctl -qw net.ipv4.conf.all.arp_ignore=1
 }
 
-hosts_routed() {
+# on_own_subnets HOST…
+on_own_subnets() {
 	local host
-	machines a b
-	for host in a b; do
+	machines "$@"
+	for host; do
 		OWN[$host]=10.99.${NUMBER[$host]}.2
 		cable "$host" eth0 "lan-$host" "${OWN[$host]}/24"
 		gateway "$host" "lan-$host" "10.99.${NUMBER[$host]}.254/24"
 	done
 }
+hosts_routed() { on_own_subnets a b; }
+hosts_routed3() { on_own_subnets a b c; }
 
 # routes_by HOST N…: in the layout two_links, the route to the other host has a next hop on each of these links
 routes_by() {
@@ -144,6 +147,19 @@ hosts_fabric() { machines a b; on_fabric a source; on_fabric b source; }
 hosts_fabric3() { hosts_fabric; machines c; on_fabric c source; }
 # The routes have no preferred source, and the links' addresses are not routed.
 hosts_fabric_no_source() { machines a b; on_fabric a; on_fabric b; }
+
+# The same over IPv6.  The kernel prefers the address of the link, and computes checksums itself, so that wrong ones are dropped.
+hosts_fabric6_no_source() {
+	local host n
+	machines a b
+	on_underlay sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.accept_dad=0
+	for host in a b; do
+		n=${NUMBER[$host]} OWN[$host]=fd00:9::${NUMBER[$host]}
+		cable "$host" eth1 "leaf-$host" "fd00:1:$n::2/64"
+		on_underlay sh -ec "ip address add fd00:1:$n::1/64 dev leaf-$host; ip route add ${OWN[$host]} via fd00:1:$n::2"
+		does "$host" "ethtool -K eth1 tx off >/dev/null; ip address add ${OWN[$host]}/128 dev lo; ip route add fd00:9::/64 via fd00:1:$n::1"
+	done
+}
 
 # Policy-based IPsec in transport mode, for VXLAN only.
 hosts_ipsec() {

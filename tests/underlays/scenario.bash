@@ -15,6 +15,7 @@
 #	loss		no packet is lost during the event
 #	mtu		the containers have the MTU that the event expects
 #	transfer	20 KB pass to and from a service, by its VIP and its published port
+#	saved		a saved ruleset loads with the same meaning
 #	doctor		doctor reports no fault of a path that works
 #	warning		a dead path is named: in a row without an event by b's join, status, doctor and attach, as b cannot reach a
 

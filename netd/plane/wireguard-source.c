@@ -24,6 +24,8 @@
 #include "netd/loop/log.h"
 
 #define RULE_TEXT 192
+/* Type and reserved bytes.  Other programs get the spare port as a source port, and so does VXLAN. */
+#define IS_WIREGUARD "@th,64,32 & 0xf8ffffff == 0"
 
 static const struct nft_table table = { .family = NFPROTO_INET, .name = FILTER_TABLE };
 
@@ -49,7 +51,7 @@ int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, ui
 
 	if (!port)
 		return ruleset_remove_chains(nl, &rs, e);
-	snprintf(match, sizeof(match), "%s udp sport %d-%d",
+	snprintf(match, sizeof(match), "%s udp sport %d-%d " IS_WIREGUARD,
 		 v4 ? "ip daddr @answered4" : "ip6 daddr @answered6", port, port + 1);
 	snprintf(add, sizeof(add), "%s " SOURCE_MARK_ADD, match);
 	snprintf(remove, sizeof(remove), "%s " SOURCE_MARK_REMOVE, match);

@@ -153,7 +153,7 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
 		if (family == 0 && w->s->mtu > TCP4_HEADERS)
 			WANT(w, MAP_MSS, &task->ips[0],
-			     lb_limit_to_path_mtu(w->b, w->s->mtu) - TCP4_HEADERS);
+			     lb_limit_to_path_mtu(w->b, w->s->mtu, 0) - TCP4_HEADERS);
 		WANT(w, MAP_AWAY + family, &task->ips[family],
 		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}

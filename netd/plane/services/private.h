@@ -253,10 +253,13 @@ struct load_balancer {
 	struct lb_counters counters;
 };
 
-/* Return @mtu, or the path MTU if that is lower.  0 stays 0. */
-static inline uint32_t lb_limit_to_path_mtu(const struct load_balancer *lb, uint32_t mtu)
+/* Lower @mtu to the path MTU, but not below @floor.  0 stays 0. */
+static inline uint32_t lb_limit_to_path_mtu(const struct load_balancer *lb, uint32_t mtu,
+					    uint32_t floor)
 {
-	return lb->path_mtu && lb->path_mtu < mtu ? lb->path_mtu : mtu;
+	const uint32_t limit = lb->path_mtu > floor ? lb->path_mtu : floor;
+
+	return lb->path_mtu && limit < mtu ? limit : mtu;
 }
 
 int lb_start_reconciler(struct load_balancer *lb, struct err *e);

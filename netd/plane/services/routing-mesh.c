@@ -514,6 +514,9 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 	wanted->list[i] = route;
 }
 
+/* For a learned path MTU, which anybody can forge: QUIC's datagrams must still fit. */
+#define ROUTE_MTU_FLOOR 1280
+
 /*
  * List a table's default route of family @f, and one for each service network with a smaller MTU.
  *
@@ -525,7 +528,8 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 {
 	const uint32_t mtu = lb_limit_to_path_mtu(
 		lb,
-		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id));
+		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id),
+		ROUTE_MTU_FLOOR);
 	struct route route = { .dst.addr.family = mesh_hop[f].family,
 			       .gw = mesh_hop[f],
 			       .index = bridge,

@@ -83,6 +83,15 @@ teardown() { hosts_teardown; }
 	scenario mtu-narrow-path
 }
 
+@test "a tiny path MTU to one node stops no datagram of QUIC's size to another" {
+	scenario mtu-tiny-other-path
+}
+
+# bats test_tags=slow
+@test "the manual's downgrade steps remove all chains that 2.3.0 does not know" {
+	scenario downgrade-fabric
+}
+
 # bats test_tags=kernel
 @test "VIPs and published ports carry large transfers over IPsec" {
 	scenario mtu-ipsec

@@ -37,6 +37,7 @@
 #include "netd/node/underlay.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
+#include "overlay/rows/row-replication.h"
 
 #define ROUND_MS 1000 /* between probes */
 #define PATIENCE_MS                                                                                \
@@ -327,6 +328,7 @@ void cluster_update_underlay_members(struct cluster *c)
 		    !node_id_equal(&p->id, engine_id(c->engine)))
 			members[n++] = (struct underlay_member){
 				p->addr.ip, m->state == MEMBER_DEAD ||
+						    rows_was_dead_at_start(c->rows, &p->id) ||
 						    cluster_find_held_back_interface(c, &p->id)
 			};
 	}

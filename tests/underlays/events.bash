@@ -766,6 +766,22 @@ event_host_off() {
 	check_now mtu networks_have_mtu 8950
 }
 
+# The same on one interface, whose default route is narrow.  c returns by that route.
+event_host_off_one_link() {
+	does a "ip route add ${OWN[b]} via 10.99.1.254; ip route add ${OWN[c]} via 10.99.1.254
+		ip route replace default via 10.99.1.254 metric 100 mtu 1300"
+	netd_kill c
+	wait_for sees a c dead
+	on_host a ip route delete "${OWN[c]}"
+	netd_stop a
+	node_start a
+	wait_for phase_is a up
+	wait_for sees a c dead
+	check_now mtu networks_have_mtu 1450
+	node_start c
+	check mtu networks_have_mtu 1250
+}
+
 networks_have_mtu() {
 	local host
 	for host in a b; do netd_ask "$host" network.list | jq_true ".networks[0].mtu == $1" >/dev/null || return; done

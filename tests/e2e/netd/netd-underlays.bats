@@ -106,3 +106,7 @@ teardown() { hosts_teardown; }
 @test "a host that is off lowers no MTU" {
 	scenario fabric-host-off
 }
+
+@test "a host that is off lowers no MTU after a restart of netd, although the default route takes the same interface" {
+	scenario mtu-host-off
+}

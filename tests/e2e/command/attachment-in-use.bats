@@ -5,6 +5,7 @@
 #
 # covers: host/inventory/{inventory,endpoint-lookup,recheck-endpoint}.* host/repair/cache-rebuild.*
 # covers: host/attachments/{container-find,result-cache}.* lib/cni/{attachment-liveness,owner-tag}.*
+# covers: tests/stored/rebuilt-pod-1.json
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -130,6 +131,21 @@ own_ps() {
 	assert_ok
 	[[ $(in_ns host nft list set inet heddle pod4) == *8080* ]] || fail "the port is no longer a pod's"
 	in_ns host nft list chain inet heddle pod_prerouting >/dev/null
+}
+
+@test "a pod's result that 2.3.0 rebuilt keeps its ports behind Services" {
+	local result=$CACHE_DIR/results/n-c1-eth0
+	run_heddle network create --subnet 10.61.0.0/24 n
+	attach --network n
+	# Only the sample has the port.  The namespace, the interfaces and the lease directory are this run's.
+	jq -c --slurpfile live "$result" --arg dir "$CACHE_DIR/networks" '. + ($live[0] | {netns, result})
+		| .heddle += ($live[0].heddle | {netns, cookie, boot})
+		| .config |= (@base64d | fromjson | .plugins[0].ipam.dataDir = $dir | tojson | @base64)' \
+		"$TOP_DIR/tests/stored/rebuilt-pod-1.json" >"$BATS_TEST_TMPDIR/result"
+	cp "$BATS_TEST_TMPDIR/result" "$result"
+	run_heddle repair
+	assert_ok
+	[[ $(in_ns host nft list set inet heddle pod4) == *8080* ]] || fail "the port is not a pod's"
 }
 
 # copy_tag_to_c2 TAG: give an interface that heddle did not create an owner tag and an address

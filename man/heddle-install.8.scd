@@ -41,6 +41,9 @@ A file that heddle creates starts with a checksum of its content. If you edit th
 removes it. In an existing file, each line that heddle adds ends with *# heddle install*. A line that heddle replaces is kept as a comment
 above the new line. *--undo* removes heddle's lines, restores the replaced ones, and preserves your later edits.
 
+To see which engines you have configured, run *grep -rl '# heddle install' /etc* for the config files, *docker plugin ls* for the plugin
+*heddle:swarm*, and *incus profile list* for the profile *heddle*. Docker's *--drain* setting is in _/etc/docker/daemon.json_.
+
 # ENGINES
 
 *podman*

@@ -110,8 +110,8 @@ hand or by *tuning*.
 
 ## After an upgrade
 
-Containers that an earlier release attached may differ from the file. The watcher and *--automatic* then only restore them; see "Mixed
-releases" in _/usr/share/doc/heddle/upgrade.md_.
+Containers that 2.0.0 attached may differ from the file. The watcher and *--automatic* then only restore them; see "Beside 2.0.0" in
+_/usr/share/doc/heddle/NEWS.md_.
 
 # THE INSIDE OF A CONTAINER
 

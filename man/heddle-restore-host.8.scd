@@ -24,8 +24,30 @@ rules. The command refuses to run while heddle has attached a container. Contain
 *heddle network create*, or on a bridge where heddle has set *route_localnet*. Network definitions are kept, and the next container sets up what it needs
 again. Stop *heddle-repair* and *heddle-netd* first, because they would recreate the bridges.
 
-Removing the Debian package runs this command, and also deletes heddle's nftables tables and netd's devices and routing rules.
-If you installed with *make install*, run the command yourself before you delete the programs.
+If you installed with *make install* or from a static archive, run the command yourself before you delete the programs.
+
+# REMOVING THE PACKAGES
+
+*apt remove* and *dnf remove* stop heddle's services, and revert the engine settings that would keep containers from starting. They run
+*restore-host*, and also delete heddle's nftables tables and netd's devices and routing rules. If a container is still attached, the bridges,
+routes, tables and sysctls stay until the next boot. dnf keeps an edited drop-in as _.rpmsave_.
+
+*apt purge* also deletes:
+
+- _/etc/cni/net.d/zz-heddle-\*.conflist_, the networks. netd writes those of a cluster again, if you restore its state.
+- Their leases in _/var/lib/cni/networks_. Leases need no backup: they end with a reboot, and *heddle repair* restores lost ones.
+- heddle's entries in _/etc/containers/networks_, which *heddle repair* writes. The networks that Podman created stay.
+- _/var/lib/heddle/docker_, which says what each of Docker's network IDs means.
+- _/var/lib/heddle/netd_, the node's key and the cluster's state, and _/etc/heddle/netd.conf_.
+- The rest of _/var/lib/heddle_: config-only networks, the choice of forwarding, which networks hooks have used, the commands of scaled
+  services, and the key for rootless containers' MAC addresses.
+- The sockets, locks, DNS zones and records in _/run/heddle_ and _/run/cni/heddle.\*_, except previous values of sysctls that are not yet restored.
+
+A purge keeps the files that you wrote, such as _/etc/heddle/pools_ and _users_, the user *heddle-netd*, and the groups *heddle* and *heddle-netd*. It keeps
+the directories that heddle shares with engines, and their cache _/var/lib/cni/results_, in which *heddle repair* can rebuild heddle's entries.
+
+Docker keeps _docker_gwbridge_, and its entries for the networks that you did not remove first. Installing heddle again does not bring those
+networks back: run *docker compose down* and *up*.
 
 # WHAT HEDDLE CHANGES ON A HOST
 

@@ -65,6 +65,9 @@ The IPAM driver has one option, *--ipam-opt network=*_NAME_. It accepts and igno
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.
 
+Before a container gets an address on a bridge, heddle flushes the host's conntrack and neighbour entries for it, and announces the new MAC
+address. As with Docker 28's own drivers, that is random unless you set *--mac-address*.
+
 On a cluster network (*-o scope=swarm*) that uses Docker's own IPAM, only the dockerd that created the network honours *--ip-range*, because
 dockerd does not pass the range to network drivers. Other hosts and engines allocate from the upper half of the IPv4 subnet. Add
 *--ipam-driver heddle*, which applies the range everywhere, or keep the range in the lower half.

@@ -6,7 +6,7 @@
 #	web, next ---- host 198.51.100.10 ---- 198.51.100.1 far, which also has all of 203.0.113.0/24
 #
 # covers: cli/network-log.* libexec/heddle-log.c libexec/log/* lib/firewall/lists/allow-{log,logger}.* lib/firewall/nft/nflog.*
-# covers: host/inventory/{allow-history,allow-refusals,search-twins}.* cli/map/connections.c tests/stored/log-*
+# covers: host/inventory/{allow-history,allow-refusals,search-twins}.* cli/map/connections.c tests/stored/log-* docs/allow-lists.md
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts for other shells; bats runs each test in a subshell; capture sets out
 
@@ -61,6 +61,13 @@ lists_have() {
 	assert_json ".[0].AllowLists | $1"
 }
 suggested() { heddle_ok network inspect -f '{{.AllowLists.SuggestedEgress}}' agents && tr , '\n' <<<"$out" | LC_ALL=C sort | xargs; }
+# type_audit_step TEXT [LIST]: runs the one command of the manual's "Audit a list" that contains TEXT
+type_audit_step() {
+	local command
+	command=$(sed -n '/^## Audit a list/,/^## /s/^\theddle //p' "$TOP_DIR/docs/allow-lists.md" | grep -F -e "$1")
+	[[ $command != *$'\n'* ]] || fail "several commands contain $1"
+	eval "heddle_ok ${command/LIST/"${2-}"}"
+}
 # Until the parser has named itself, two processes are called heddle-log.
 has_parser() { [[ $(names_pids log-parser) =~ ^[0-9]+$ && $(names_pids heddle-log) =~ ^[0-9]+$ ]]; }
 logger_pid() { wait_for has_parser && names_pids heddle-log; }
@@ -71,7 +78,7 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	attach_with --allow-egress none
 	not can_connect web 203.0.113.66 80
 	not in_web getent hosts before.example
-	heddle_ok network update -o allow-mode=audit agents
+	type_audit_step allow-mode=audit
 	background far socat TCP-LISTEN:7000,reuseaddr PIPE
 	wait_for_server tcp 7000 in_ns far
 	coproc HELD { in_web socat - TCP4:bucket.example:7000 3>&-; }
@@ -84,7 +91,8 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	line=$(suggested)
 	[[ $line == '_http._tcp.deb.example bucket.example:443 bucket.example:7000 files.example:443 git.corp.example:80 index.example:443 mirror.cdn.example:80' ]] ||
 		fail "$line"
-	heddle_ok network update --allow-egress "$line" --opt-rm allow-mode agents
+	type_audit_step SuggestedEgress
+	type_audit_step LIST "$out"
 	in_web "$JOB" run
 	echo after >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
 	[[ $line == after ]] || fail "the download should continue"

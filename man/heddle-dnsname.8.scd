@@ -76,6 +76,8 @@ _/usr/share/doc/heddle/internals/processes.md_.
 ## Responses
 
 The upstream servers in this table are the _dnsServers_ of the client's networks, or else the name servers in the host's _/etc/resolv.conf_.
+If a container is one of those servers, its own queries go to the others, or to the host's if it is the only one. Two such containers must not both
+forward to their _resolv.conf_.
 
 [[ *Query*
 :[ *Response*
@@ -107,6 +109,10 @@ The upstream servers in this table are the _dnsServers_ of the client's networks
 :  NXDOMAIN
 |  anything else, including single-label names such as *nas*
 :  forwarded upstream
+
+A service's name precedes a container's. Its responses omit a task that is draining, fails its health probe or is unreachable from this host,
+unless no other is left. A name that heddle derives for Nomad or nerdctl never makes a container a task. A container called host.docker.internal
+or host.containers.internal overrides that name. The names of a dead host's containers get NXDOMAIN without an upstream query.
 
 A response contains at most 1,024 addresses. The server's own negative responses have no SOA record, so that no resolver caches them: a
 container's name resolves as soon as it has started.
@@ -174,6 +180,23 @@ redirects their port 53 to the server with DNAT.
 
 With *podman run --dns*, Podman 4 ignores the servers in the result. Pass 169.254.53.53 as the first server, or container names will not
 resolve.
+
+# DOCKER'S RESOLVER
+
+heddle's resolver in a Docker container (*heddle-docker*(8)) answers from the first network that has the name. The order is Docker's, across all
+drivers: Swarm's networks first, then by _gw-priority_, internal networks last, dual-stack networks first, and then by name. The alias of a link
+precedes all networks. A query for a container's address never goes upstream.
+
+Other queries go to Docker's resolver, and leave the container as on Docker's bridge, also through its VPN. heddle's redirection precedes the
+container's own. They go to heddle-names instead, so that *docker run --dns* has no effect, in these cases:
+
+- One of the container's networks has _dnsServers_. Nothing then resolves while heddle's resolver is down.
+- One has a list in audit mode, without *internet* and *dns*.
+- All forward only listed names or nothing, unless the container joined while its network was internal. The table _inet heddle-dns-guard_ then
+  blocks Docker's resolver, so *--link* and the names on Docker's own internal networks do not work either.
+
+A node of kind or k3d moves Docker's resolver to its gateway's address, and so bypasses heddle's. On a network without DNS, only Docker's
+resolver answers.
 
 # LIMITS
 

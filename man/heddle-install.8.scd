@@ -156,7 +156,14 @@ of heddle.
 Without systemd-resolved, the command prints the lines for dnsmasq and unbound. Without systemd it changes nothing, and prints the command for
 your init system.
 
-Containers and other machines may learn these names and addresses. _/usr/share/doc/heddle/names.md_ says how, and describes the service.
+The service runs *heddle-names --host* from the plugin directory. It answers only this host, at 169.254.53.51, UDP and TCP port 16, on the dummy
+or ifb interface _hv-host-names_. It refuses other domains, and answers unknown names with NXDOMAIN, also while no container runs. It registers
+_~heddle.internal_ with systemd-resolved on that interface, and edits none of the resolver's files.
+
+Internal networks are covered; macvlan networks and the engines' own are not. In _NETWORK_, *-* also stands for an underscore. An exact name
+comes first, and a form that fits several networks does not resolve.
+
+Containers and other machines may learn these names and addresses; see _/usr/share/doc/heddle/names.md_.
 
 # DRAINING ON STOP
 

@@ -58,8 +58,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 "same-bridge": block traffic between this bridge and other bridges whose policy is not "open", except to published ports.++
 "isolated": in addition, block traffic between the containers on this bridge. This works with or without _br_netfilter_.
 
-	On a bridge that heddle did not create and that has other machines, this key, _internal_ and _blockRoutedExcept_ restrict only the
-	containers, except with the iptables backend. A router on that bridge defeats "isolated" and _internal_.
+	See also BRIDGES WITH OTHER MACHINES.
 
 *unpublished* (string, default "")
 	Who may connect to ports that are not published. Containers on heddle's networks may always connect, unless _ingressPolicy_ blocks them. Not
@@ -137,6 +136,9 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	with this key selects the bit, and a different value in another network is an error. Allow-lists use bit 31 between a bridge and its tc
 	filter. They still hold if it is chosen here, but on a kernel without that filter other tools' rules would accept the marked packets.
 
+	To change a host's bit, run *nft delete chain inet heddle forward*, start a container on a network with the new value, and then delete the
+	iptables rule for the old mark by hand.
+
 *firewalldZone* (string, default "trusted")
 	The firewalld zone to which the container's addresses are added as sources.
 
@@ -185,10 +187,30 @@ _firewall_ of those two plugins, and no other network can use the bridge.
 "egress": [ { "to": "network" }, { "to": "internet", "protocol": "tcp", "port": 443 } ]
 ```
 
+# BRIDGES WITH OTHER MACHINES
+
+If heddle did not create a bridge, and it has a port such as a NIC or a VM's tap device, _ingressPolicy_, _internal_ and _blockRoutedExcept_
+restrict only the containers. They apply to the whole bridge with the iptables backend, and on a kernel without nftables' bridge family, where ADD warns.
+
+- "same-bridge" isolates the containers, their floating addresses and the subnets behind them from other networks, but not from the bridge's machines.
+- With "isolated", the containers reach each other neither across the bridge nor through the host.
+- With _internal_, the host routes nothing between the containers and its other interfaces.
+
+A router on the bridge defeats the last two. Where the host is the only router, both hold even if a container changes its address. With another
+MAC address, the container no longer reaches the host.
+
+A rule of yours that sets a packet's priority after heddle's forward chains, such as CLASSIFY, removes heddle's tag. Packets then reach
+the containers' floating addresses in spite of these keys, although no reply returns.
+
+With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
+not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
+
+heddle's own host-local skips the addresses of the host and of its routers on the bridge. A requested address is not checked.
+
 # YOUR OWN RULES
 
-Forwarded packets traverse the chain _admin_ in the table _inet heddle_ before any of heddle's own rules. heddle creates the chain empty and
-never changes it:
+Forwarded packets traverse the chain _admin_ in the table _inet heddle_ before any of heddle's own rules. Packets from or to a bridge with other
+machines traverse it twice. heddle creates the chain empty and never changes it:
 
 ```
 nft add rule inet heddle admin ip saddr 10.74.0.0/24 ip daddr 192.0.2.0/24 drop
@@ -214,6 +236,10 @@ warns on standard error and the container still starts.
 
 The plugin cannot see the chains of iptables-legacy. On a host with iptables-legacy, add the accept rule by hand, with both *iptables* and
 *ip6tables*.
+
+NetBird's accept rule in heddle's chains lets its peers bypass the protection of unpublished ports, _internal_, ACLs, the chain _admin_,
+NetworkPolicies and the overlay's VXLAN filter. Audit mode does not record them, and a peer that an ingress list refuses may get a timeout.
+*heddle doctor* warns about that rule only if it lifts _internal_, "isolated", a list or a NetworkPolicy.
 
 # FIREWALLD
 

@@ -54,9 +54,6 @@ networks back: run *docker compose down* and *up*.
 Besides its own devices (hb-..., hv..., heddle-wg...) and nftables tables, heddle changes the following, each only when a network needs it.
 _IFACE_ is the interface that leads to containers, usually a bridge. In the entry *accept_ra* = 2, _IFACE_ is an uplink.
 
-heddle marks IP forwarding as its own by the value 2. If another program overwrites that with 1, heddle never turns forwarding off.
-_/usr/share/doc/heddle/nftables.md_ says when heddle enables it, and how it keeps the host from routing between its other networks.
-
 A sysctl is restored only if it still has heddle's value and its previous value was recorded during this boot.
 
 ; generated from lib/kernel/host-settings.inc
@@ -146,6 +143,21 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 If a network used a bridge that already existed, only the bridge's sysctls are restored. The bridge keeps the gateway address and the options that
 the network requested (promiscuous mode, *no_linklocal_learn*, *nf_call_iptables*). The bridge's MAC address stays fixed, instead of following the
 lowest MAC address among its ports.
+
+# IP FORWARDING
+
+heddle enables forwarding for an address family when a container joins a network that is not internal, or when a service publishes a port.
+Creating a network or booting does not enable it. Three rarer cases do:
+
+- A cluster node is a member of a network that is _unguarded_ (*netd.conf*(5)) or not masqueraded, even without containers.
+- A cluster node relays for the tunnel on Linux before 6.17. That enables only IPv6 forwarding.
+- A container joins an internal network whose conflist has a separate *firewall* plugin.
+
+heddle marks forwarding as its own by the value 2. If another program overwrites that with 1, heddle never turns forwarding off. dockerd does
+so whenever it starts, and sets the policy of FORWARD to DROP. With its nftables backend it does neither, and starts only if the value is 1.
+
+_/usr/share/doc/heddle/nftables.md_ describes the transit filter. For IPv6, an interface's _force_forwarding_ exempts it from the filter. On a Docker
+host, the filter blocks until dockerd has started, even if _/var/lib/heddle/forwarding_ contains *all*.
 
 # FILES
 

@@ -57,10 +57,24 @@ _SOCKET_
 	answers for container names and forwards other queries to Docker's resolver. The process is called *heddle-resolver*, and exits when the
 	container leaves its last network that has DNS enabled.
 
+# NETWORKS
+
+With *-o network=*_NAME_ of an existing network, the other options, *--internal*, subnets and gateways must agree with that network. Only
+_ports=heddle_ may differ. *heddle network* does not find the networks of Docker's own drivers.
+
+With *-o scope=swarm*, *-o network* sets the name in the cluster, by default _docker-_ plus twelve digits of Docker's network ID. Labels stay in
+Docker's entry. A Compose file can create a cluster network only once, because the network outlives *down*, and dockerd chooses a new subnet
+before it passes the name. Declare the network _external_ afterwards.
+
+For Swarm services, each host lists the config-only network _heddle-NAME_ in place of its local entry for _NAME_; dockerd reads the subnets
+there. heddle creates and removes it with the network. A port with _mode=host_ needs a _published_ number, and *docker service ps* does not show
+it. Docker shows *--internal* for a swarm's network, but it has no effect. The package heddle-netd replaces the plugin *heddle:swarm* at an upgrade, and removes it with itself.
+
 # ADDRESSES
 
 On networks created with *--ipam-driver heddle* or by *heddle network create*, a container gets the lowest free address of the network's range.
 A restarted container therefore usually keeps its address. On a cluster network, a released address is not reused for a minute.
+With *--ipam-driver heddle* and *--ip-range*, the default gateway is the subnet's first address, where Docker takes the range's.
 The IPAM driver has one option, *--ipam-opt network=*_NAME_. It accepts and ignores all others, as Docker's does; *heddle doctor* notes them.
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.
@@ -83,6 +97,25 @@ If docker_gwbridge does not exist, heddle creates it with a free subnet from its
 existing one is not changed. If it is missing at boot, when dockerd's API is not up yet, dockerd creates it from its own pools. Docker 28
 then logs "Failed to send unsolicited ARP" for each spare, which is harmless.
 
+Interface names
+	The spare is _eth1_, so a second network is _eth2_. If a program needs a name, set _container_iface_prefix_; Docker ignores _interface_name_
+	for all but its own drivers. On the host, extend filters for _veth.\*_ to heddle's names, which begin with _hv_.
+
+The gateway
+	*docker inspect* shows no _Gateway_ for a container with a spare, and a template of Docker 29 prints "invalid IP". Read it from *docker network
+	inspect*, or else from *heddle network inspect*.
+
+Several networks
+	heddle chooses the network of the default route and the ports as Docker does: by _gw-priority_, then dual-stack networks first, then by name.
+	Without a spare dockerd chooses, and 28.5 prefers a dual-stack network to a higher priority.
+
+Exposed ports
+	Docker lists those of _expose:_ and of the image's EXPOSE only for a container with a spare, which takes longer to start.
+	_list_exposed=false_ gives a spare only to containers that
+	publish a port. _auto_ also does while a container on the network, running or not, has _traefik._ labels, but neither _traefik.enable=false_ nor
+	a label _loadbalancer.server.port_ or _.url_. The option is evaluated at a container's start, for the first non-internal network that dockerd
+	joins, in any order. Nothing is listed for a container that is only on internal networks, or if docker_gwbridge's device has another name.
+
 Port ranges
 	With *-p 8100-8110:80*, each container gets one host port from the range.
 
@@ -93,7 +126,7 @@ macvlan
 
 Docker's own macvlan and ipvlan
 	They give dockerd a gateway, so it reserves no ports for a container on one. heddle finds such a network in dockerd's data root, and allocates the
-	ports as with _ports=heddle_. If the network is connected to a running container, the container keeps its ports, but Docker no longer shows or
+	ports as with _ports=heddle_, so only *heddle ps* shows them. If the network is connected to a running container, the container keeps its ports, but Docker no longer shows or
 	reserves them. Exposed ports are not listed. Beside another plugin's network that has a gateway, set _ports=heddle_.
 
 IPv6-only networks
@@ -107,6 +140,7 @@ A default host address
 	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
 
 Relayed clients
+	While the relay is off (*heddle-portmap*(8)), its clients are refused at once, and fall back to IPv4.
 	A container that an allow-list or isolation bars from the relay is accepted first, and then reset. If docker_gwbridge has IPv6, only TCP is
 	relayed.
 
@@ -143,7 +177,8 @@ for Docker's containers, and a client that has a spare and is also on one of Doc
 For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
 container's names total more than about 300 characters.
 
-Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks.
+Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks. Scripts that
+read the subnet or the interface from *ip route* must skip that route.
 
 # OTHER VERSIONS OF DOCKER
 
@@ -153,6 +188,8 @@ Docker 29
 	After a live restore, dockerd has forgotten which endpoints of a plugin's driver are joined. *docker network connect* then fails with
 	"endpoint not found" if the new network would take over the gateway of a container without published ports. Restart the container,
 	or connect it with *--gw-priority -1*.
+
+	From 29.3, a live restore waits 200 ms for each spare, and logs "Bridge port not forwarding", which is harmless.
 
 Docker 27 and earlier
 	dockerd does not call the driver between creating the network namespace and starting the container's process. The default route, ports

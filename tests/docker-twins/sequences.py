@@ -15,7 +15,7 @@ def generate(seed: int, length: int) -> list[str]:
     state: dict[str, str] = {}
     names: dict[str, str] = {}
     steps: list[str] = []
-    # Docker 28.5 ignores the priority of an IPv4-only network beside a dual-stack one (docs/docker.md).
+    # Docker 28.5 ignores the priority of an IPv4-only network beside a dual-stack one (heddle-docker(8)).
     has_ipv6 = rng.random() < 0.7
     dual_stack: set[str] = set()
 

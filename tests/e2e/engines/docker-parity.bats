@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The same observations on networks of Docker's driver "bridge" and on heddle's, with the same names and subnets.  Each
-# difference is listed here, and explained in docs/docker.md.  Host a runs dockerd; host b is a machine outside.
+# difference is listed here, and explained in docs/docker.md or heddle-docker(8).  Host a runs dockerd; host b is a
+# machine outside.
 #
 # covers: drivers/docker/{default-route,dns-lookup,endpoint,host-binding,network-order,published-ports,sandbox}.*
 # covers: lib/firewall/coexist/docker-bridges.c

@@ -57,6 +57,33 @@ CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 	Fails with CNI error 50 (plugin not available) if the agent is unreachable and has not responded to any STATUS since boot. A restart of
 	the agent therefore does not make STATUS fail. See *heddle-overlay*(8).
 
+# LIMITS
+
+All NetworkPolicies of a namespace together may have:
+
+50,000 peers
+	Each selector of each rule counts. A rule's _ipBlock_ entries count as one, and so does a rule without peers. A rule with both numbered and named
+	ports counts twice.
+
+5,000 distinct selectors and lists
+	These are the peers' selectors, and each rule's lists of blocks, of numbered ports and of named ports.
+
+250,000 prefixes, ports and label values
+	These are the contents of those selectors and lists. A port range counts as one, and a block with _except_ as the prefixes that remain.
+
+The agent takes the policies in the order of their names, and skips each rule that does not fit into what is left. A rule needs room for all
+its selectors and lists, even those that an earlier rule has too. A skipped rule allows nothing, and applies again as soon as it fits.
+
+A large policy is written in steps, with other changes between them. Its pods keep their previous rules until the last step, and a new pod waits. Only after the agent's start or
+the loss of its table are all policies written at once. Near the limits, the agent can pause for some seconds when it deletes rules, and when it
+compares its table with the kernel's: every 30 seconds, or less often if that would take over 1% of a CPU.
+
+Two costs are not limited: a selector's element for each matching pod, and a copy of a policy's rules for each combination of policies among a
+node's pods.
+
+If the agent logs "cannot parse _NAMESPACE_/_NAME_", no selector matches that pod as a peer. The pod is isolated in each direction for which its
+namespace has a policy, and only policies with an empty _podSelector_ apply to it.
+
 # KEYS
 
 *socket* (string)
@@ -70,4 +97,4 @@ _/run/heddle/pods/_
 
 # SEE ALSO
 
-*heddle*(8), *heddle-bridge*(8), *heddle-overlay*(8)
+*heddle*(8), *heddle-kubernetes*(8), *heddle-bridge*(8), *heddle-overlay*(8)

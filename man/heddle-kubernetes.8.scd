@@ -1,0 +1,47 @@
+heddle-kubernetes(8)
+
+# NAME
+
+heddle-kubernetes - node agent of the Kubernetes pod network
+
+# DESCRIPTION
+
+The agent runs in heddle's DaemonSet; _/usr/share/doc/heddle/kubernetes.md_ has the setup. _build/dist/heddle.yaml_ names the image of one
+build, such as _heddle:2.3.0_5.g1b3e46a_. _kubernetes/heddle.yaml_ names the release, which is the image's second tag.
+
+With _network: routes_, each node has a bridge for its _podCIDR_ and a route to every other node's. While a route is missing, heddle's pod is
+not ready and names the Node, but other pods still start.
+
+# NODES
+
+- A deleted node's addresses go to the others once it has been down for 30 seconds.
+- A node that is reinstalled under its old name rejoins, even with another _podCIDR_.
+- A rebooted node keeps its addresses, and becomes Ready when pods can start. With containerd 1.x and without systemd it is Ready at once,
+  and new pods wait.
+- If the Secret _heddle-cluster_, which holds the join key, is deleted or corrupted, a node restores it.
+
+The agent sets the Node's condition _NetworkUnavailable_ when it stops. If another program sets it, the agent logs the reason and clears it, at
+intervals that double from 5 seconds to 5 minutes.
+
+# THE API SERVER
+
+A watch is reopened on a new connection after at most 70 seconds without data. _Retry-After_ delays lists, watches, the Node's conditions and new
+pods.
+
+The agent notices a restored etcd when a pod starts or a watch is reopened, and lists all objects again. It cannot if _resourceVersion_ has
+passed its old value by then.
+
+The agent obeys HTTPS_PROXY, and NO_PROXY with ranges of both families. Unlike Go programs, it also obeys ALL_PROXY.
+
+# THE CONFLIST
+
+In _10-heddle.conflist_, the agent restores _cniVersion_, _cniVersions_, _name_, _disableGC_ and the first plugin within about 10 seconds, and
+writes the file only if they differ. It keeps other keys, and other plugins in their order, also through a restart or an upgrade. After a boot
+it writes its part when pods can start.
+
+_disableGC_ is set because CRI-O's GC does not list the pods behind Multus. Addresses are released by DEL and after a reboot. On networks
+without that key, heddle's plugins still spare running pods.
+
+# SEE ALSO
+
+*heddle-policy*(8), *netd*(8)

@@ -55,7 +55,8 @@ To see which engines you have configured, run *grep -rl '# heddle install' /etc*
 	if a container is running on a network, or uses a network that the other backend would not have. The error names the container.
 
 	Podman 5 and later are built without CNI. For these versions, the file sets the directory of heddle's netavark plugin, which enables
-	*podman network create --driver heddle*.
+	*podman network create --driver heddle*. For Podman 6, this command and *heddle doctor* also read _containers.conf.d_, and
+	_containers.rootful.conf.d_ or _containers.rootless.conf.d_, in _/usr/share/containers_ and _/etc/containers_.
 
 	A Podman that is installed under its own prefix, such as conda-forge's, does not read _50-heddle.conf_, and stores its networks under that
 	prefix. The command prints the directory of those networks, which you can pass to *heddle --podman-conf-dir*.

@@ -223,5 +223,5 @@ _/var/lib/cni/networks/NETWORK/_
 
 # SEE ALSO
 
-*heddle-network*(8), *heddle-attach*(8), *heddle-ps*(8), *heddle-names*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-graph*(8), *heddle-links*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-users*(8),
-*heddle-lxc*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)
+*heddle-network*(8), *heddle-attach*(8), *heddle-ps*(8), *heddle-names*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-graph*(8), *heddle-links*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-podman*(8), *heddle-users*(8),
+*heddle-lxc*(8), *heddle-kubernetes*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)

@@ -5,10 +5,11 @@
 #
 #	host "bridge" 10.99.0.1     host "heddle" 10.99.0.2     "outside" 10.99.0.3: name server, web server, client
 #
-# A scenario has one expected result for both drivers, or one for each and a row in the table of docs/podman.md.
+# A scenario has one expected result for both drivers, or one for each.  A comment "scenario: ID" then marks the text
+# that documents the difference, in docs/podman.md or heddle-podman(8).
 #
 # covers: drivers/podman/* host/networks/netavark.* libexec/names/aardvark.* lib/interface/default-route-order.*
-# covers: lib/firewall/ports/udp-reply-source.* docs/podman.md
+# covers: lib/firewall/ports/udp-reply-source.* docs/podman.md man/heddle-podman.8.scd
 
 # shellcheck disable=SC2154 # the libraries set them
 
@@ -62,11 +63,17 @@ compare() {
 @test "isolation between networks" { compare isolation; }
 @test "beside a network of Podman's own driver" { compare beside_bridge; }
 
-@test "the list has at least 40 scenarios, and docs/podman.md has exactly those that differ" {
+# documented_scenarios: the IDs in the comments that mark some text: on the page in the same line, in the manual in the next
+documented_scenarios() {
+	{
+		sed -n 's/.*[[:alpha:]].*<!-- scenario: \(.*\) -->.*/\1/p' "$TOP_DIR/docs/podman.md"
+		sed -n '/^; scenario: /{N; s/^; scenario: \(.*\)\n[^;#].*/\1/p}' "$TOP_DIR/man/heddle-podman.8.scd"
+	} | tr ' ' '\n'
+}
+
+@test "the list has at least 40 scenarios, and the manual documents exactly those that differ" {
 	local list=$BATS_TEST_DIRNAME/podman-scenarios.bash
 	(($(grep -cE '^\s+(same|differs) ' "$list") >= 40))
 	[[ -z $(awk '$1 == "same" || $1 == "differs" { print $2 }' "$list" | sort | uniq -d) ]]
-	# shellcheck disable=SC2016 # Markdown
-	diff <(awk '$1 == "differs" { print $2 }' "$list" | sort) \
-		<(sed -n '/^### Differences/,/^## /s/^| `\([a-z0-9-]*\)` |.*/\1/p' "$TOP_DIR/docs/podman.md" | sort)
+	diff <(awk '$1 == "differs" { print $2 }' "$list" | sort) <(documented_scenarios | sort)
 }

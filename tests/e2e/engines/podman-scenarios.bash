@@ -4,7 +4,7 @@
 # podman-scenarios - what a container sees and reaches, by the options of podman-network-create(1) and podman-run(1)
 #
 #	same ID EXPECTED COMMAND…		the command prints EXPECTED, a glob, with both drivers
-#	differs ID BRIDGE HEDDLE COMMAND…	it prints one result for each; docs/podman.md gives the reason under ID
+#	differs ID BRIDGE HEDDLE COMMAND…	it prints one result for each; a comment with ID marks it in the manual
 #
 # DRIVER is the driver under test, and the name of the host on which its Podman runs.
 

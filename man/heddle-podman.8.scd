@@ -1,0 +1,98 @@
+heddle-podman(8)
+
+# NAME
+
+heddle-podman - Podman's network driver heddle
+
+# SYNOPSIS
+
+*podman network create --driver heddle* [_OPTIONS_] _NETWORK_
+
+# DESCRIPTION
+
+The driver is a netavark plugin for Podman 5 and later. _/usr/share/doc/heddle/podman.md_ has the setup, and the differences that can open or cut
+traffic.
+
+heddle reads the network from Podman's file, _/etc/containers/networks/NETWORK.json_. *podman network rm* does not call the driver, so heddle
+deletes the bridge when the last container leaves. *heddle-repair*(8) registers other networks with Podman.
+
+With conda-forge's Podman, pass *--podman-conf-dir* to each heddle command (*heddle-install*(8)).
+
+# OPTIONS
+
+*--subnet*, *--ip-range*, *--gateway*, *--ipv6*
+	A container's *--ip* may be outside *--ip-range*, unless the range is written as _FIRST_-_LAST_.
+
+*--internal*, *--route*, *--label*, *--interface-name*, *--disable-dns*
+	As with Podman's own driver.
+
+*--dns*, or _DNS=_ in a Quadlet's _.network_ file
+	Sets the option _dns-servers_, so remove the servers with *heddle network update --dns-servers-rm*. *podman network update --dns-add* and
+	*--dns-drop* edit Podman's own list, which heddle never changes. It applies to containers that start later, and is queried first. On a
+	network that heddle or Docker created, only Podman's containers use it.
+
+*-o metric=*_N_, *-o no_default_route=true*
+	Control the containers' default routes. The default metric is 100. Among equal metrics, the network that was connected last is preferred.
+
+*-o network=*_NAME_
+	Refer to the existing heddle network _NAME_. Labels are the only other setting allowed. Podman's entry stays if _NAME_ is removed.
+
+*--label heddle.opt.*_OPTION_=_VALUE_
+	The same as *-o*, and refused if it contradicts one. Podman's Docker-compatible API asks for no DNS, so its clients need _heddle.opt.dns=true_.
+	Networks with Compose's label _com.docker.compose.network_ get DNS unless they have _heddle.opt.dns=false_.
+
+# DIFFERENCES FROM THE DRIVER BRIDGE
+
+; tests/e2e/engines/podman-parity.bats reads the comments that name a scenario.
+; scenario: resolv-server resolv-search name-reverse
+The name server is 169.254.53.53 instead of the gateway, which leaves the host's port 53 free. The search domain is _heddle.internal_, and a PTR
+query returns only _NAME.heddle.internal_, without aliases, because other engines share the network. A *--hostname* or alias that is not a valid
+DNS name is skipped with a warning.
+
+Each network also has a server address of its own (*heddle-dnsname*(8)), chosen by a hash of its name. If two of a container's networks have
+the same hash, the second takes the next address.
+
+; scenario: default-subnet
+The default subnet is a /20 from 10.48.0.0 upwards. Set the pools in _/etc/heddle/pools_, not with _default_subnet_pools_.
+
+; scenario: two-udp-port
+A container on two networks replies to a published UDP port's client through the network of the request. With Podman's driver, the
+reply may come from the wrong address, and the client drops it.
+
+These are refused:
+
+; scenario: ipam-none
+*--ipam-driver*
+	heddle keeps the leases of all engines, and its rules and names depend on them. Podman shows the IPAM driver as _none_.
+
+; scenario: two-subnets vrf unmanaged
+Several subnets of one family, *-o vrf*, *-o mode=unmanaged*
+	They are not implemented. For a bridge without an address, use _com.docker.network.bridge.inhibit_ipv4=true_.
+
+; scenario: route-by-other-network
+A *--route* whose gateway is outside the network's subnet
+	heddle checks, repairs and removes a network's routes with its interface. Put the route on the gateway's network.
+
+; scenario: host-interface-name
+*host_interface_name*
+	heddle derives that name from a hash, and uses it to find the attachment.
+
+*-o parent*, *-o vni*
+	The driver creates only bridge networks.
+
+Several *ip=* of one subnet (Podman 6)
+	A container has one address per family on a network.
+
+# PODMAN 4
+
+Podman 4 runs the CNI plugins instead of this driver.
+
+- On a network from *podman network create*, *--ip* must be inside *--ip-range*.
+- Podman 4.3.1 accepts a _cniVersion_ up to 1.0.0, and does not list networks whose plugin is missing.
+- Podman never calls CHECK or GC; *heddle check* and *heddle gc* do.
+- Rootless Podman runs the plugins in the user's own network namespace, and reads _~/.config/cni/net.d_. It needs *slirp4netns*, *newuidmap*
+  and _/dev/net/tun_.
+
+# SEE ALSO
+
+*heddle-network*(8), *heddle-users*(8), *podman-network-create*(1)

@@ -61,7 +61,8 @@ The rule relies on owner tags: labels that heddle's plugins put on interfaces an
 
 # WHAT IS KEPT
 
-Podman, nerdctl, containerd and CRI-O write their results to the same cache as heddle, so *gc* also sees their attachments. *gc* treats an
+Podman, nerdctl, containerd and CRI-O write their results to the same cache as heddle, so *gc* also sees their attachments. cri-dockerd's
+results, in _/var/lib/cni/cache/results_, are only read. *gc* treats an
 attachment as unknown in these cases:
 
 - The cached result names no namespace.

@@ -79,6 +79,30 @@ until you release it. While a network's file cannot be read, *gc* removes no bri
 An owner tag is truncated if the attachment's name is too long. If a live attachment's full name is recorded nowhere else, *gc* cannot build
 the list of valid attachments for CNI GC. *gc* then skips CNI GC for that network and exits with status 1.
 
+# AFTER A CRASH
+
+An engine that is killed during a CNI ADD does not call DEL for that container. Clean up as follows:
+
+*Podman*
+	Run *podman rm*, which may complain about mounts once. The namespace stays mounted in _/run/netns_, and *gc* treats it as in use until you
+	*umount* it or reboot.
+
+*containerd's CRI*
+	Start the container again; a kubelet stops and removes the pod. Nothing remains.
+
+*CRI-O*
+	Run *heddle detach* _ID_, with the ID from *heddle ps* that *crictl pods* lacks. CRI-O forgets the pod and leaves its namespace mounted.
+	Until you detach it or reboot, *gc* keeps its addresses and name, and *heddle doctor* says that its cached result was deleted.
+
+*ctr run --cni*
+	Run *ctr task rm --force*, *ctr container rm* and *gc*. Any container that was run with *--detach* needs *gc*, too.
+
+*runc*, *crun*
+	Run *delete --force*. The poststop hook detaches the container.
+
+*LXC*
+	Run *lxc-stop -k* and then *gc*, because a killed monitor runs no hooks.
+
 # CONCURRENCY
 
 You and the engines can attach and detach containers while *gc* runs. Before it removes anything, *gc* takes the same per-container lock as

@@ -67,7 +67,8 @@ standard output is a terminal.
 	The name of a _FILE_ must contain a slash, such as _./token_. The command
 	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0. It does so too
 	if a member does not answer at the address that it advertises, and names the route. Add that route; hosts behind NAT need a new
-	cluster, made with *cluster init --tunnel*. *--name* overrides the node name of *netd.conf*(5).
+	cluster, made with *cluster init --tunnel*. *--name* overrides the node name of *netd.conf*(5). In a cluster with a tunnel, the
+	command returns once another node has responded through it.
 
 	If netd is not running, *cluster init* and *cluster join* run *systemctl enable --now heddle-netd*. Without systemd, start netd first.
 
@@ -133,7 +134,11 @@ standard output is a terminal.
 
 	The host keeps the gossip key, and becomes a member again if it starts before the next rotation. It gets no new key, so that rotation
 	locks it out. *node ls*, *cluster status* and *heddle doctor* report such a node on all nodes, and *key rotate* names it. A node that
-	is locked out refuses new containers; *cluster leave -f* and *cluster join* with a new token make its host a new node.
+	is locked out refuses new containers; *cluster leave -f* and *cluster join* with a new token make its host a new node. In a cluster with
+	a tunnel, forgetting removes the host's WireGuard peer, which locks it out at once.
+
+	Nodes exchange no container traffic with a forgotten node that is dead, even if only its netd is down. If a replacement has taken its
+	name, messages give its ID.
 
 *node readmit*
 	Let a forgotten node that has returned get new keys again, even if it is locked out already. Run this on a node that holds the cluster
@@ -170,7 +175,7 @@ All nodes encrypt their messages with one shared key. Rotate it in three steps:
 	Start encrypting with the new key. Each node also rotates its WireGuard key for encrypted networks.
 
 *key rotate remove*
-	Invalidate the old keys.
+	Invalidate the oldest key that is not in use.
 
 A node that missed the whole rotation authenticates with its own identity and requests the new key, unless it was forgotten.
 

@@ -69,11 +69,36 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 *mac*, *ips*, *aliases* in *runtimeConfig*; *mac*, *ips* in *args.cni*; *MAC*, *IP* in CNI_ARGS
 	Values that the runtime requests. The runtime may request one IP address per family. The address must be in one of the network's subnets and must
 	not be a gateway or an auxiliary address, but it may be outside _--ip-range_. If the address is in use, the error names the container that
-	has it, and that container's node. A container may have up to 15 aliases of at most 63 characters each.
+	has it, and that container's node. A container may have up to 15 aliases of at most 63 characters each, and about 380 in total.
 
 *K8S_POD_NAME* in CNI_ARGS
 	The container's name. If the config has *dnsname*, containers on all hosts can resolve this name, the aliases and the short container ID.
-	*heddle network create* adds *dnsname* unless you pass *--disable-dns*.
+	*heddle network create* adds *dnsname* unless you pass *--disable-dns*. A name longer than 63 characters resolves only on its own host.
+
+# MTU
+
+A host's MTU is the smallest of its cluster interface and its routes to the members. Where the hosts of an encrypted network differ in MTU,
+up to 15 more bytes go to WireGuard's padding. *heddle-repair*(8) updates running containers within a second of a change. *heddle doctor*
+reports a host whose MTU is too small for IPv6.
+
+A smaller path MTU from IPsec or an ICMP error does not change the containers' MTU. It limits new TCP connections to services for an hour,
+and doctor has a note. An open connection to a VIP can hang. Large UDP datagrams to a VIP are lost, and where the hosts use IPv6, so are
+fragmented ones between containers. *-o mtu=* avoids all of that.
+
+With _net.bridge.bridge-nf-call-ip6tables_ = 1, the kernel reassembles a container's IPv6 fragments, and forwards the datagram whole if it
+fits the uplink. A smaller MTU further on then drops it. With MTUs of 1450 and 1500, UDP payloads of 1,403 to 1,452 bytes to and from
+another host's published port are lost. Use the VIP or the container's address, or set that sysctl to 0 on both hosts.
+
+# SUBNETS
+
+Automatic subnets avoid the LANs and local networks of all hosts, as do those that heddle's IPAM driver gives to Docker. A host refuses new
+containers if the subnet contains its address or gateway, or overlaps one of its local networks. Running containers stay.
+*heddle network create*, *heddle doctor* and *heddle node ls* name such hosts.
+
+Without masquerading, a reply may enter by a node that has not seen the request, so that node cannot tell it from a new connection.
+*-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. *masquerade = false* and
+*unguarded* in *netd.conf*(5) open the same ports through that one node. heddle does not override a _FORWARD_ policy of _DROP_ there,
+because that would open all UDP ports.
 
 # WHEN NETD IS NOT RUNNING
 

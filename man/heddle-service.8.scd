@@ -212,7 +212,8 @@ digest. Stopped tasks are replaced too, and are kept until a new one is ready. h
 
 *service drain* stops sending new connections to a local container. The command returns when the container's TCP connections have closed and
 the container has received no UDP packet for 3 seconds. You can then stop the container without affecting clients. If a service has no other
-task left, the drained container still gets the service's new connections.
+task left, the drained container still gets the service's new connections. A UDP client that sends continuously stays with the container
+until it exits, and then moves to another task.
 
 After *heddle install --drain*, Podman, Docker and containerd drain a container automatically before they stop it; see
 *heddle-install*(8). *heddle detach --drain* drains a network namespace before detaching it, and *heddle node drain* all tasks of a host.
@@ -223,6 +224,20 @@ After *heddle install --drain*, Podman, Docker and containerd drain a container 
 
 *--off*
 	Resume sending new connections to the container.
+
+# FAILURES
+
+A failed host is _suspect_ after 1 to 4 seconds, and its tasks are excluded half a second later. A connection that was being set up goes to
+another task when the client retransmits its SYN. If all tasks are on suspect hosts, they stay in use until those are dead.
+
+A host counts another as unreachable after about 20 seconds without a probe, or up to 40 if only its own packets are lost. Open connections
+stay, and _tasks.NAME_ omits that host's tasks while another is healthy and not draining. Plain networks are probed only between hosts that
+share one.
+
+If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
+
+A task on two networks replies on the one that the request came from. After *--internal=false*, a task sees its host's address instead of the
+client's, and has no outbound access, until it is restarted.
 
 # EXIT STATUS
 

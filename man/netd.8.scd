@@ -82,7 +82,8 @@ state, releases the addresses of containers that exited in the meantime, and rep
 
 Under systemd, *heddle-netd.socket* keeps the control socket open during a restart, so callers wait instead of failing. The socket
 starts and stops with the service. If netd cannot start, systemd retries every second and callers time out; *journalctl -u heddle-netd*
-shows the cause. Docker, *podman-restart*, containerd and CRI-O start after netd and stop before it.
+shows the cause. Docker, *podman-restart*, containerd and CRI-O start after netd and stop before it. After a reboot, netd reports readiness
+once it may allocate addresses (see *--alone*). Until then, an ADD waits 8 seconds and fails with the reason.
 
 The unit *heddle-repair* starts together with netd. That unit restores containers' interfaces, addresses and rules when another program
 deletes them; see *heddle-repair*(8).
@@ -126,7 +127,8 @@ _/etc/heddle/netd.conf_
 
 _/var/lib/heddle/netd/store.mdb_
 	The node's state, including its private key. To back the state up, stop netd and copy the file. After a restore, the node fetches newer
-	state from the other nodes.
+	state from the other nodes, including the records of containers that started after the backup, where it can. While it waits for all
+	nodes, new containers get addresses from other nodes' ranges, and _unmet_ in *heddle netd status* counts those that have not responded.
 
 _/run/heddle/netd.sock_
 	The control socket.

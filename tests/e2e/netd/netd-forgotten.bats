@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A forgotten host that returns: every node says so, a key rotation locks it out, and an operator can readmit it.
+# The recipes for a lost and a stolen host are typed from docs/cluster.md.
 #
-# covers: netd/cluster/{forgotten-member,key-methods,key-rotation,node-forget}.* overlay/blocks/forget-record.*
+# covers: netd/cluster/{forgotten-member,key-methods,key-rotation,node-forget}.* overlay/blocks/forget-record.* docs/cluster.md
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
@@ -35,6 +36,50 @@ forget_while_off() {
 	wait_for sees "$1" "$2" dead
 	run heddle "$1" node forget --force --without-key "$2"
 	[[ $status -eq 0 && $output == *"Only a rotation revokes"* ]]
+}
+
+# type_recipe HEADING: type that section of docs/cluster.md on the hosts first and second, and compare the output
+type_recipe() {
+	sed '/^<!-- test: not typed, netd-forgotten/d' "$TOP_DIR/docs/cluster.md" >"$BATS_TEST_TMPDIR/cluster.md"
+	TYPIST_PATH=${PLUGINS%/*}:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" -s "$1" \
+		"$BATS_TEST_TMPDIR/cluster.md" "first=${HOST_PIDS[first]}" "second=${HOST_PIDS[second]}"
+}
+
+@test "the recipe for a lost host in docs/cluster.md removes it, and passes its ranges on" {
+	local range
+	cluster_start first second third
+	# That leaves third a range of VNIs, but no container addresses, for which forget would wait three minutes.
+	heddle third network create --scope swarm old
+	heddle third network rm old
+	settle first second third
+	range=$(heddle first node inspect third | jq -ce '[.owns[] | select(.first | type == "number")][0]')
+	host_off third
+	wait_for sees first third dead
+	type_recipe 'A host is lost'
+	[[ $(nodes first) != *third* && $(nodes second) != *third* ]]
+	has_inherited() {
+		heddle second node inspect first |
+			jq_true --argjson r "$range" 'any(.owns[]; .space == $r.space and .first <= $r.first and .last >= $r.last)'
+	}
+	wait_for has_inherited
+}
+
+@test "the recipe for a stolen host in docs/cluster.md locks it out, and the other hosts go on" {
+	cluster_start first second third
+	heddle first network create --scope swarm web
+	network_everywhere web second third
+	container_attach first one --network web
+	container_attach third loot --network web
+	will_reach third loot "$(container_address first one 4)"
+	host_off third
+	type_recipe 'A host is stolen'
+	has_keys_of second first
+	host_on third
+	wait_for is_locked_out third
+	run ! has_keys_of third first
+	[[ $(nodes first) != *third* && $(nodes second) != *third* ]]
+	container_attach second two --network web
+	will_reach second two "$(container_address first one 4)"
 }
 
 @test "every node reports a forgotten host that has returned, and once readmitted it survives a rotation" {

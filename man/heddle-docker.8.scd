@@ -68,13 +68,14 @@ before it passes the name. Declare the network _external_ afterwards.
 
 For Swarm services, each host lists the config-only network _heddle-NAME_ in place of its local entry for _NAME_; dockerd reads the subnets
 there. heddle creates and removes it with the network. A port with _mode=host_ needs a _published_ number, and *docker service ps* does not show
-it. Docker shows *--internal* for a swarm's network, but it has no effect. The package heddle-netd replaces the plugin *heddle:swarm* at an upgrade, and removes it with itself.
+it. *--internal* on Swarm's entry does not make heddle's network internal; *heddle doctor* notes that. Upgrading the package heddle-netd replaces
+the plugin *heddle:swarm*, and removing the package removes it.
 
 # ADDRESSES
 
 On networks created with *--ipam-driver heddle* or by *heddle network create*, a container gets the lowest free address of the network's range.
 A restarted container therefore usually keeps its address. On a cluster network, a released address is not reused for a minute.
-With *--ipam-driver heddle* and *--ip-range*, the default gateway is the subnet's first address, where Docker takes the range's.
+With *--ipam-driver heddle* and *--ip-range*, the default gateway is the subnet's first address. Docker would take the range's first.
 The IPAM driver has one option, *--ipam-opt network=*_NAME_. It accepts and ignores all others, as Docker's does; *heddle doctor* notes them.
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.

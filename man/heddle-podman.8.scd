@@ -32,7 +32,7 @@ With conda-forge's Podman, pass *--podman-conf-dir* to each heddle command (*hed
 	network that heddle or Docker created, only Podman's containers use it.
 
 *-o metric=*_N_, *-o no_default_route=true*
-	Control the containers' default routes. The default metric is 100. Among equal metrics, the network that was connected last is preferred.
+	Control the containers' default routes. The default metric is 100 in both families. Among equal metrics, the network that was connected last is preferred.
 
 *-o network=*_NAME_
 	Refer to the existing heddle network _NAME_. Labels are the only other setting allowed. Podman's entry stays if _NAME_ is removed.
@@ -89,6 +89,7 @@ Podman 4 runs the CNI plugins instead of this driver.
 
 - On a network from *podman network create*, *--ip* must be inside *--ip-range*.
 - Podman 4.3.1 accepts a _cniVersion_ up to 1.0.0, and does not list networks whose plugin is missing.
+- A container on two networks uses the default route of the one that was connected last. Its ports are published on a non-internal one.
 - Podman never calls CHECK or GC; *heddle check* and *heddle gc* do.
 - Rootless Podman runs the plugins in the user's own network namespace, and reads _~/.config/cni/net.d_. It needs *slirp4netns*, *newuidmap*
   and _/dev/net/tun_.

@@ -77,7 +77,8 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 # MTU
 
-A host's MTU is the smallest of its cluster interface and its routes to the members. Where the hosts of an encrypted network differ in MTU,
+A host's MTU is the smallest of its cluster interface and its routes to the members. Other routes do not count, nor does the default
+route to a host that is off. Where the hosts of an encrypted network differ in MTU,
 up to 15 more bytes go to WireGuard's padding. *heddle-repair*(8) updates running containers within a second of a change. *heddle doctor*
 reports a host whose MTU is too small for IPv6.
 
@@ -86,8 +87,9 @@ and doctor has a note. An open connection to a VIP can hang. Large UDP datagrams
 fragmented ones between containers. *-o mtu=* avoids all of that.
 
 With _net.bridge.bridge-nf-call-ip6tables_ = 1, the kernel reassembles a container's IPv6 fragments, and forwards the datagram whole if it
-fits the uplink. A smaller MTU further on then drops it. With MTUs of 1450 and 1500, UDP payloads of 1,403 to 1,452 bytes to and from
-another host's published port are lost. Use the VIP or the container's address, or set that sysctl to 0 on both hosts.
+fits the uplink. A smaller MTU further on then drops it for good, because "packet too big" goes to the container, which already fragments.
+With MTUs of 1450 and 1500, UDP payloads of 1,403 to 1,452 bytes to and from another host's published port are lost. TCP and IPv4 are not
+affected. Use the VIP or the container's address, or set that sysctl to 0 on both hosts.
 
 # SUBNETS
 
@@ -95,10 +97,12 @@ Automatic subnets avoid the LANs and local networks of all hosts, as do those th
 containers if the subnet contains its address or gateway, or overlaps one of its local networks. Running containers stay.
 *heddle network create*, *heddle doctor* and *heddle node ls* name such hosts.
 
+# WITHOUT MASQUERADING
+
 Without masquerading, a reply may enter by a node that has not seen the request, so that node cannot tell it from a new connection.
-*-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. *masquerade = false* and
-*unguarded* in *netd.conf*(5) open the same ports through that one node. heddle does not override a _FORWARD_ policy of _DROP_ there,
-because that would open all UDP ports.
+*-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. heddle does not override a
+_FORWARD_ policy of _DROP_ on the routing node, because that would open all UDP ports. See "Overlays without masquerading" in
+_/usr/share/doc/heddle/cluster.md_.
 
 # WHEN NETD IS NOT RUNNING
 

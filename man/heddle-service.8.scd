@@ -236,8 +236,8 @@ share one.
 
 If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
 
-A task on two networks replies on the one that the request came from. After *--internal=false*, a task sees its host's address instead of the
-client's, and has no outbound access, until it is restarted.
+A task on two networks replies on the one that the request came from. On an internal network, a task sees its host's address instead
+of the client's, and has no outbound access. After *--internal=false*, that remains so until the task is restarted.
 
 # EXIT STATUS
 

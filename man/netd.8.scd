@@ -127,8 +127,9 @@ _/etc/heddle/netd.conf_
 
 _/var/lib/heddle/netd/store.mdb_
 	The node's state, including its private key. To back the state up, stop netd and copy the file. After a restore, the node fetches newer
-	state from the other nodes, including the records of containers that started after the backup, where it can. While it waits for all
-	nodes, new containers get addresses from other nodes' ranges, and _unmet_ in *heddle netd status* counts those that have not responded.
+	state from the other nodes, including the records of containers that started after the backup, where it can. If another node knows of
+	address transfers that the backup lacks, the node does not allocate from its old ranges until all members have responded.
+	Meanwhile new containers get addresses from other nodes' ranges, and _unmet_ in *heddle netd status* counts those that have not responded.
 
 _/run/heddle/netd.sock_
 	The control socket.

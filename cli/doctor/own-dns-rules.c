@@ -89,5 +89,5 @@ void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
 		return;
 	(void)netns_run_inside(c->netns, send_as_resolver, &q, NULL);
 	if (q.fate)
-		doctor_report(d, CAUSE_OWN_DNS_RULES, named->name, q.fate, named->network);
+		doctor_report(d, CAUSE_OWN_DNS_RULES, named->name, q.fate);
 }

@@ -191,24 +191,17 @@ static void check_moved_resolver(struct doctor *d, const struct sample_container
 	}
 }
 
-/* Return: whether there was a finding that has cost a timeout. */
+/* Return: whether there was a finding.  @named: an endpoint with the DNS name @name; that may be NULL */
 static bool check_container_nameservers(struct doctor *d, const struct sample_container *c,
-					const struct resolv_conf *conf)
+					const struct resolv_conf *conf,
+					const struct inventory_endpoint *named, const char *name)
 {
 	const struct ip_addr localhost = { .family = AF_INET, .b = { 127, 0, 0, 1 } };
 	const struct ip_addr *first = &conf->servers[0];
-	const struct inventory_endpoint *ep = c->endpoints[0], *named = NULL;
-	AUTO_FREE char *name = NULL, *restart = why_format_restart_command(c->endpoints[0]);
+	const struct inventory_endpoint *ep = c->endpoints[0];
+	AUTO_FREE char *restart = why_format_restart_command(c->endpoints[0]);
 	AUTO_FD int still_there = -1;
 
-	for (size_t i = 0; i < c->n_endpoints && !name; i++) {
-		named = c->endpoints[i];
-		name = find_container_dns_name(named);
-	}
-	if (name) {
-		own_dns_rules_check(d, c, named);
-		check_moved_resolver(d, c, first);
-	}
 	/* Without a server libc queries 127.0.0.1.  On networks without names that may be intended. */
 	if (conf->n_servers == 0 && (!name || !is_dns_server_dead(c, &localhost, NULL, NULL)))
 		return false;
@@ -235,6 +228,27 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 	return true;
 }
 
+/* Return: whether no name server responds. */
+static bool check_container_dns(struct doctor *d, const struct sample_container *c,
+				const struct resolv_conf *conf)
+{
+	const struct inventory_endpoint *named = NULL;
+	AUTO_FREE char *name = NULL;
+	bool is_dead;
+
+	for (size_t i = 0; i < c->n_endpoints && !name; i++) {
+		named = c->endpoints[i];
+		name = find_container_dns_name(named);
+	}
+	is_dead = check_container_nameservers(d, c, conf, named, name);
+	if (name) {
+		own_dns_rules_check(d, c, named);
+		check_moved_resolver(d, c, &conf->servers[0]);
+	}
+
+	return is_dead;
+}
+
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e)
 {
 	struct resolv_conf confs[ARRAY_SIZE(s->v)] = { 0 };
@@ -243,8 +257,7 @@ int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e)
 
 	/* Each dead server costs a timeout, and more findings would most likely have the same cause. */
 	for (size_t i = 0; r == 0 && i < s->n && findings < 3; i++)
-		findings += confs[i].was_read &&
-			    check_container_nameservers(d, &s->v[i], &confs[i]);
+		findings += confs[i].was_read && check_container_dns(d, &s->v[i], &confs[i]);
 
 	return r;
 }

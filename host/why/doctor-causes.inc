@@ -64,7 +64,7 @@ CAUSE(RESOLV_CONF_UNREACHED, "resolv-conf", ADVICE,
       "query, run heddle why {1} NAME, with a name that it needs.")
 NOTE(OWN_DNS_RULES, "resolv-conf", ADVICE,
      "container {1} may resolve no outside name: its own firewall {2} the queries that heddle's resolver forwards to 127.0.0.11 as the user nobody",
-     "Exempt packets with the source 127.0.0.11 in that firewall, or create the network {3} again with heddle network create --disable-dns.")
+     "Exempt packets with the source 127.0.0.11 in that firewall, or create its networks again with heddle network create --disable-dns.")
 NOTE(RESOLVER_MOVED, "resolv-conf", ADVICE,
      "container {1} cannot resolve names: its name server is its gateway {2}, as in a node of kind or k3d, and with dns-servers or an egress "
      "list only 127.0.0.11 answers",

@@ -44,7 +44,8 @@ inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox
 	wait_for says ''
 
 	at web nft 'table ip own { chain out { type filter hook output priority -300; udp dport 53 ip daddr 127.0.0.11 drop; }; }'
-	says 'resolv-conf: container web cannot resolve names: its name server 127.0.0.11 does not answer a query for the container'\''s own name'
+	says "resolv-conf: container web cannot resolve names: its name server 127.0.0.11 does not answer a query for the container's own name
+resolv-conf: container web may resolve no outside name: its own firewall rejects the queries that heddle's resolver forwards to 127.0.0.11 as the user nobody"
 	[[ $FIX == 'docker restart web' ]]
 	assert_fixed
 	track web

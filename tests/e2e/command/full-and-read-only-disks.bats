@@ -155,10 +155,13 @@ storage_finding() {
 
 # ---- read-only disks --------------------------------------------------------
 
+# The kernel deletes the interfaces of a namespace some time after the namespace.
+is_garbage() { [[ $(heddle a gc --dry-run) == *"would remove lease $1 "* ]]; }
+
 @test "with /var/lib read-only, the watcher, repair, update, detach and gc change the kernel's state" {
 	container_attach a one --network web -p 8081:80
 	container_attach a two --network web --ip 10.50.0.9 -p 8082:80
-	container_attach a three --network web -p 8083:80
+	container_attach a three --network web --ip 10.50.0.3 -p 8083:80
 	container_attach a uncached --network web
 	on_host a sh -c 'rm /var/lib/cni/results/web-*uncached*; touch -d "1 hour ago" /var/lib/cni/networks/web/10.*'
 	mount_as ro /var/lib
@@ -173,6 +176,7 @@ storage_finding() {
 	not has_port 8082
 	has_lease 10.50.0.9
 	on_host a ip netns delete three
+	wait_for is_garbage 10.50.0.3
 	fails_with 'Read-only file system' heddle a gc
 	not has_port 8083
 
@@ -195,6 +199,7 @@ storage_finding() {
 	for _ in with without; do
 		container_attach a one --network web --ip 10.50.0.9
 		on_host a ip netns delete one
+		wait_for is_garbage 10.50.0.9
 		mount_as ro /etc/cni
 		heddle a gc
 		not has_lease 10.50.0.9

@@ -653,7 +653,7 @@ static int cmd_key_rotate(const struct host_paths *env, struct command_line *lin
 	command_parse_args(
 		line, NULL, "add|use|remove",
 		"Change the key that encrypts messages between nodes, in three steps: add a "
-		"new one, use it once all nodes hold it, remove the old ones.  Between use "
+		"new one, use it once all nodes hold it, remove the old one.  Between use "
 		"and remove, wait as long as any node may be offline.");
 
 	r = netd_request_send(env, "key.rotate", json_pack("{s:s}", "step", line->argv[0]),

@@ -87,7 +87,7 @@ and doctor has a note. An open connection to a VIP can hang. Large UDP datagrams
 fragmented ones between containers. *-o mtu=* avoids all of that.
 
 With _net.bridge.bridge-nf-call-ip6tables_ = 1, the kernel reassembles a container's IPv6 fragments, and forwards the datagram whole if it
-fits the uplink. A smaller MTU further on then drops it for good, because "packet too big" goes to the container, which already fragments.
+fits the uplink. A smaller MTU further on then always drops it, because "packet too big" goes to the container, which already fragments.
 With MTUs of 1450 and 1500, UDP payloads of 1,403 to 1,452 bytes to and from another host's published port are lost. TCP and IPv4 are not
 affected. Use the VIP or the container's address, or set that sysctl to 0 on both hosts.
 

@@ -43,11 +43,11 @@ struct reconcile_report {
 void reconcile_report_init(struct reconcile_report *report, enum repair_mode how);
 void reconcile_report_clear(struct reconcile_report *report);
 
-/* Return: a row, owned by the caller; NULL if a text is not UTF-8. */
+/* Return: a row, owned by the caller; NULL if a string is not UTF-8. */
 json_t *reconcile_make_report_row(const char *network, const char *container, const char *id,
 				  const char *interface, const char *why);
 
-/* Appends a row about @entry.  Return: 0, or -EINVAL if a text is not UTF-8. */
+/* Appends a row about @entry.  Return: 0, or -EINVAL if a string is not UTF-8. */
 int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, const char *why,
 			     struct err *e);
 

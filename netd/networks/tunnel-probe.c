@@ -220,7 +220,7 @@ static struct peer_tunnel merge_node_tunnels(const struct peer_tunnel *v, size_t
 	struct peer_tunnel worst = v[0];
 
 	for (const struct peer_tunnel *one = v + 1; one < v + n; one++) {
-		/* The hop to an earlier release may be unknown for good. */
+		/* The hop to an earlier release may stay unknown. */
 		if (one->way == WAY_PORTS && !tunnel_is_broken(one))
 			continue;
 		if (!tunnel_is_broken(&worst) && tunnel_is_broken(one) && one->way != WAY_PORTS)

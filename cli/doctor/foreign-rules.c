@@ -15,6 +15,7 @@
 
 #define UNPUBLISHED "the block on unpublished ports"
 #define ISOLATION   "the isolation of networks"
+#define SECOND_TEST "the second test of an allow-list"
 #define EGRESS_LIST "an egress list", "allow_own_sources", true
 
 #define NETBIRD_IFNAME "wt0"
@@ -44,8 +45,10 @@ static const struct protection {
 	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp",
 	  .is_default = true },
 	{ "inet heddle loopback", "the protection of 127.0.0.0/8", .is_default = true },
-	{ "inet heddle allow_*_recheck_*", "the second test of an allow-list" },
-	{ "inet heddle allow_*_drop_*", "the second test of an allow-list" },
+	{ "inet heddle allow_postrouting", SECOND_TEST },
+	{ "inet heddle allow_*_second_in", SECOND_TEST },
+	{ "inet heddle allow_*_recheck_*", SECOND_TEST },
+	{ "inet heddle allow_*_drop_*", SECOND_TEST },
 	{ "inet heddle allow_*_published", EGRESS_LIST },
 	{ "inet heddle allow_*_scope", EGRESS_LIST },
 	{ "inet heddle allow_*_public", EGRESS_LIST },

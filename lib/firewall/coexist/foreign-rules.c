@@ -246,7 +246,8 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 	/* An egress list refuses what returns from its inner chains. */
 	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->place.chain, 0) == 0 &&
 				 !strstr(c->place.chain, "_drop_") &&
-				 !strstr(c->place.chain, "_out");
+				 !strstr(c->place.chain, "_out") &&
+				 !strstr(c->place.chain, "_second_");
 	const int r = list_rules(nft, c, e);
 
 	for (size_t i = c->n; r >= 0 && i-- > 0;) {

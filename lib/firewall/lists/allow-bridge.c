@@ -52,6 +52,7 @@ BY_BRIDGE(allow_no_relay, "bridges that enforce an ingress list", NFT_TYPE_NONE)
 BY_BRIDGE(allow_out, "bridge : its egress list", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_host, "bridge : its egress list, for this host", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_in, "bridge : its ingress list", NFT_TYPE_VERDICT);
+BY_BRIDGE(allow_second_in, "bridge : the second test of its ingress list", NFT_TYPE_VERDICT);
 BY_BRIDGE(allow_unknown, "bridge : its egress list, for unknown sources", NFT_TYPE_VERDICT);
 
 /*
@@ -73,7 +74,8 @@ static const struct nft_set allow_ports = { &ruleset_bridge_table,
 	&allow_bridges, &allow_exclusive, &allow_own_sources, &allow_no_relay, &allow_out,         \
 		&allow_host, &allow_in, &allow_unknown
 #define BRIDGE_SETS &allow_groups, &allow_ports
-static const struct nft_set *const shared_sets[] = { INET_SETS, BRIDGE_SETS, NULL };
+static const struct nft_set *const shared_sets[] = { INET_SETS, &allow_second_in, BRIDGE_SETS,
+						     NULL };
 
 /*
  * This host's resets and ICMP errors go to a packet's source, and quote the packet.  So a forged
@@ -126,6 +128,12 @@ static const struct nft_rule input[] = {
 	{ 0 },
 };
 
+static const struct nft_rule postrouting[] = {
+	{ "a known connection", "ct state established,related accept" },
+	{ "to a network with a list", "oifname vmap @allow_second_in" },
+	{ 0 },
+};
+
 static_assert(TC_MARK_FILTER_BIT == 0x80000000, "MARK");
 
 /* Not part of a struct ruleset, whose chains are deleted for a new layout: elements jump to it. */
@@ -157,6 +165,11 @@ static const struct ruleset_chain before_forward_chain = {
 	{ &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD, BEFORE_FORWARD },
 	before_forward
 };
+/* Before every chain that changes the source address. */
+static const struct ruleset_chain postrouting_chain = { { &ruleset_inet_table, "allow_postrouting",
+							  "filter", NF_INET_POST_ROUTING,
+							  NF_IP_PRI_RAW - 1 },
+							postrouting };
 
 static const struct ruleset_chain inet_chains[] = {
 	{ { &ruleset_inet_table, "allow_forward", "filter", NF_INET_FORWARD, AFTER_FORWARD },
@@ -173,12 +186,14 @@ static const struct ruleset_chain bridge_chain = {
 static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMILIES(admitted),
 						   NULL };
 static const struct nft_set *const bridge_sets[] = { BRIDGE_SETS, NULL };
+static const struct nft_set *const postrouting_sets[] = { &allow_second_in, NULL };
 
 enum shared_ruleset {
 	SHARED_INET,
 	SHARED_BRIDGE,
 	SHARED_PREROUTING,
 	SHARED_BEFORE_FORWARD,
+	SHARED_POSTROUTING,
 	N_RULESETS
 };
 
@@ -188,12 +203,14 @@ static const struct ruleset rulesets[N_RULESETS] = {
 	{ &ruleset_bridge_table, RULESET_INET_COMMENT, bridge_sets, &bridge_chain, 1 },
 	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &prerouting_chain, 1 },
 	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &before_forward_chain, 1 },
+	{ &ruleset_inet_table, RULESET_INET_COMMENT, postrouting_sets, &postrouting_chain, 1 },
 };
 
 /* Every packet pays for a hook, so these exist only while the set of their bridges has elements. */
 static const struct nft_set *const ruleset_users[N_RULESETS] = {
 	[SHARED_PREROUTING] = &allow_own_sources,
 	[SHARED_BEFORE_FORWARD] = &allow_unknown,
+	[SHARED_POSTROUTING] = &allow_second_in,
 };
 
 /* ---- the desired state of one network ---------------------------------------------------------- */
@@ -273,6 +290,7 @@ static void list_bridge_elements(struct desired *d, const struct allow_lists *l,
 	append_jump(d, l->egress.is_set ? &allow_out : &allow_unknown, ALLOW_CHAIN_OUT);
 	append_jump(d, &allow_host, ALLOW_CHAIN_HOST);
 	append_jump(d, &allow_in, ALLOW_CHAIN_IN);
+	append_jump(d, &allow_second_in, ALLOW_CHAIN_RECHECK_IN);
 }
 
 /* The ports of a bridge that are not containers of one network. */
@@ -469,7 +487,7 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
 		const bool is_in_map = id == ALLOW_CHAIN_OUT || id == ALLOW_CHAIN_HOST ||
-				       id == ALLOW_CHAIN_IN;
+				       id == ALLOW_CHAIN_IN || id == ALLOW_CHAIN_RECHECK_IN;
 
 		if (!*rules->chains[id])
 			continue;

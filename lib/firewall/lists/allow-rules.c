@@ -294,7 +294,7 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 		      const struct strlist *links)
 {
 	static const char *const names[ALLOW_CHAINS] = {
-		"out",	"in",	      "refuse_in",   "recheck_in",   "drop_in",
+		"out",	"in",	      "refuse_in",   "second_in",    "drop_in",
 		"host", "published",  "scope",	     "public",	     "internet",
 		"lan",	"refuse_out", "recheck_out", "recheck_host", "drop_out"
 	};
@@ -629,7 +629,10 @@ static void put_in_chain(struct writer *w)
 	RULE(w, "not on the list", "%s", w->refusal);
 }
 
-/* Accepts what the list's first test never sees.  Tunnels and IPsec leave an input interface on their packets. */
+/*
+ * Accepts what the list's first test never sees.  Tunnels and IPsec leave an input interface on their packets.
+ * `second_in` needs the first two rules after the downgrade step of docs/upgrade.md, which jumps to it without a map.
+ */
 static void put_recheck_start(const struct writer *w)
 {
 	RULE(w, "a known connection", "ct state established,related accept");
@@ -721,9 +724,7 @@ struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_c
 									 : NF_INET_LOCAL_IN,
 					   NF_IP_PRI_CONNTRACK + 1 };
 
-	return (struct nft_chain){ &ruleset_inet_table, r->chains[id],
-				   id == ALLOW_CHAIN_RECHECK_IN ? "filter" : NULL,
-				   NF_INET_POST_ROUTING, NF_IP_PRI_RAW - 1 };
+	return (struct nft_chain){ &ruleset_inet_table, r->chains[id] };
 }
 
 void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
@@ -764,7 +765,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 			continue;
 		snprintf(w.refusal, sizeof(w.refusal), "goto %s",
 			 r->chains[w.drops ? drop : refuse]);
-		if (w.chain.type)
+		if (w.drops && id != drop)
 			put_recheck_start(&w);
 		put[id](&w);
 	}

@@ -3,7 +3,7 @@
  * allow-rules - the chains and sets of table inet heddle that hold one network's lists
  *
  * Their names begin with the network's prefix (allow_object_name()).  allow-bridge.h installs them,
- * and jumps to `out`, `host` and `in`, with the first packet of a connection only.
+ * and jumps to `out`, `host`, `in` and `second_in`, with the first packet of a connection only.
  *
  *	out		forwarded from the bridge: own network, except, CIDRs, dev, then `scope`
  *	host		from the bridge to this host: neighbour discovery, DNS, except, CIDRs, host
@@ -14,11 +14,13 @@
  *	lan		the ports of "lan" entries; unless it leads to containers, lan= names
  *	in		forwarded to the bridge: own network, except, clients and published ports
  *	refuse_out, refuse_in	record the connection, and reject it unless the mode is audit
- *	recheck_in, recheck_out, recheck_host	`in`, `out` and `host` again, as base chains; not in audit mode
+ *	second_in	the recheck of `in`, at postrouting; no recheck exists in audit mode
+ *	recheck_out, recheck_host	those of `out` and `host`, as NAT base chains
  *	drop_in, drop_out	their `refuse_…`, which drop: the kernel allows no reject at postrouting
  *
  * The rechecks keep a list in force when another program, such as NetBird, inserts an accept into the filter
- * chains of the hooks forward and input.  No shared map jumps to them, so that an earlier release can delete them.
+ * chains of the hooks forward and input.  Release 2.3.0 has a base chain `recheck_in` in place of `second_in`, and
+ * takes any chain of that name for it.
  *
  * A plain egress ACL (acl.h) has only `out`, with its boxes and a drop.
  */

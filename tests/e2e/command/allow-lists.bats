@@ -105,11 +105,11 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:] | select(test("_recheck_") | not)' | sort | xargs) == "$1" ]]; }
 	rechecks_are() { [[ $(on_host a nft list chains inet | grep -oP '_recheck_\K\w+' | sort | xargs) == "$1" ]]; }
 	allow_world --allow-ingress none
-	hooks_are 'forward input'
+	hooks_are 'forward input postrouting'
 	update --allow-egress internet
 	heddle a network update --allow-egress none other
-	hooks_are 'forward input prerouting'
-	rechecks_are 'host host in out out'
+	hooks_are 'forward input postrouting prerouting'
+	rechecks_are 'host host out out'
 	update -o allow-mode=audit
 	hooks_are 'forward input prerouting'
 	rechecks_are 'host out'

@@ -4,7 +4,7 @@
 #
 # other-firewalls - other programs' rules in heddle's chains, rules that compare the whole mark, and a drop policy on a LAN's bridge
 #
-# covers: {lib/firewall/coexist,cli/doctor}/foreign-rules.* lib/firewall/forward/forward-policy-config.c
+# covers: {lib/firewall/coexist,cli/doctor}/foreign-rules.* lib/firewall/forward/forward-policy-config.c lib/firewall/lists/allow-{bridge,rules}.*
 
 load ../../lib/cluster
 load ../../lib/allow
@@ -54,6 +54,73 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	before=$(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0)
 	heddle a repair
 	[[ $(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0) == "$before" ]]
+}
+
+@test "ingress lists share one hook for their second test, which repair restores and a saved ruleset keeps" {
+	local chain=allow_${WEB_BRIDGE#hb-}_second_in before damage
+	hooks() { on_host a nft list chains | grep -c ' hook '; }
+	published_world --allow-ingress 192.0.2.0/24
+	before=$(hooks)
+	heddle a network create --subnet 10.61.0.0/24 --allow-ingress 10.77.0.2 other
+	container_attach a c2 --network other -p 8081:80
+	container_serve a c2 PIPE 6
+	[[ $(hooks) == "$before" ]]
+
+	accept_in_all_chains a vpn0
+	wait_for passes far 10.77.0.1:8081
+	is_silent far 10.77.0.1:8080
+	heddle a network update --allow-ingress all other
+	is_silent far 10.77.0.1:8080
+	for damage in 'flush map inet heddle allow_second_in' 'flush chain inet heddle allow_postrouting' "flush chain inet heddle $chain"; do
+		on_host a nft "$damage"
+		passes far 10.77.0.1:8080
+		[[ $(heddle a doctor) == *'missing or outdated'* ]]
+		heddle a repair
+		is_silent far 10.77.0.1:8080
+	done
+
+	on_host a nft "add rule inet heddle $chain tcp dport 1 accept; insert rule inet heddle $chain tcp dport 2 accept"
+	on_host a nft insert rule inet heddle allow_postrouting tcp dport 3 accept
+	[[ $(findings warning | grep -oP 'second test of an allow-list: `tcp dport \K.' | sort | xargs) == '2 3' ]]
+
+	# nft 1.0.6 may not load a set of CIDRs (docs/internals/kernel.md).
+	heddle a network update --allow-ingress 192.0.2.1:8080 web
+	on_host a sh -ec 'nft list ruleset >/run/saved; nft flush ruleset; nft -f /run/saved'
+	passes far 192.0.2.10:8080
+	is_silent far 10.77.0.1:8080
+}
+
+# bats test_tags=slow
+@test "an ingress list holds against a foreign accept during an upgrade from 2.3.0, and after the documented downgrade" {
+	need_release 2.3.0 plugins build/heddle
+	old() { HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins "$@"; }
+	holds() { passes far 192.0.2.10:8080 && is_silent far 10.77.0.1:8080 && is_silent far '[fd77::1]:8080'; }
+	# A new layout replaces the chains, and the foreign rules with them.
+	holds_against_accept() { accept_in_all_chains a vpn0 && holds; }
+	old published_world --allow-ingress 192.0.2.0/24
+	holds_against_accept
+	heddle a repair --automatic
+	[[ $(on_host a nft list chains) != *_recheck_in* ]]
+	heddle a doctor
+	holds_against_accept
+	container_attach a c2 --network web
+
+	# Without the step 2.3.0 fails closed.
+	fails_with 'Device or resource busy' old container_attach a early --network web
+	holds
+	step=$(sed -n '/^for list in .*_second_in/,/^heddle repair/p' "$TOP_DIR/docs/upgrade.md")
+	on_host a sh -ec "${step%heddle repair}"
+	holds
+	old with_heddle sh -ec "$step"
+	[[ $(on_host a nft list ruleset) != *second_in* ]]
+	holds_against_accept
+	old container_attach a c3 --network web
+	old heddle a network update --allow-ingress-add 10.77.0.2 web
+	passes far 10.77.0.1:8080
+	is_silent far '[fd77::1]:8080'
+	for container in c1 c2 c3; do old heddle a detach $container; done
+	old heddle a network rm web
+	has_no_trace_of_lists
 }
 
 @test "NetBird's own rule is a note, until it lifts --internal" {

@@ -663,7 +663,12 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 		r = ensure_gateway_addrs_and_routes(p, net, e);
 	if (r < 0)
 		return r;
-	plane_mark_port_checks_due(net);
+	/*
+	 * Check all ports for a new configuration, but not after each notification about the bridge:
+	 * the kernel may send one whenever a port joins or leaves.
+	 */
+	if (!net->settled)
+		plane_mark_port_checks_due(net);
 	net->settled = true;
 	net->check_devices = false;
 

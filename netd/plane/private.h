@@ -157,7 +157,7 @@ struct plane_net {
 	bool settled;		  /* the devices were correct once since @conf last changed */
 	bool in_filter;		  /* its port, VNI and bridge were added to the filter */
 	bool seen, bridge_seen;	  /* found by the last dump of the filter */
-	bool check_devices;	  /* the devices, and so all ports, may have changed */
+	bool check_devices;	  /* the devices may have changed */
 	bool check_entries;	  /* dump entries at once, before sending changes */
 	bool list_entries;	  /* dump entries incrementally */
 	bool check_claims;	  /* anti-spoofing, masquerading and isolation */

@@ -488,8 +488,10 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 
 static void schedule_dataplane_resync(struct plane *p)
 {
-	for (struct plane_net *n = p->nets; n; n = n->next)
+	for (struct plane_net *n = p->nets; n; n = n->next) {
 		n->check_devices = n->list_entries = n->check_claims = true;
+		plane_mark_port_checks_due(n);
+	}
 	p->check_filter = p->check_others = true;
 	p->counters.comparisons++;
 	plane_schedule_reconcile(p);

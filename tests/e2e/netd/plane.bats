@@ -582,8 +582,8 @@ most_in_a_turn() {
 }
 has_member() { in_ns "$1" nft list set inet heddle_overlay members4 2>/dev/null | grep -q elements; }
 
-@test "plane: requests do not wait for the reconciliation of 50 containers" {
-	local i all most
+host_with_50_ports() {
+	local i
 	plane_hosts_add a
 	plane_network_up
 	for ((i = 1; i <= 50; i++)); do
@@ -591,6 +591,11 @@ has_member() { in_ns "$1" nft list set inet heddle_overlay members4 2>/dev/null 
 	done >"$BATS_TEST_TMPDIR/ports"
 	in_ns a ip -batch "$BATS_TEST_TMPDIR/ports"
 	for ((i = 1; i <= 50; i++)); do plane_attach a "c$i"; done
+}
+
+@test "plane: requests do not wait for the reconciliation of 50 containers" {
+	local all most
+	host_with_50_ports
 	read -r all most < <(traced a claims_come_back a | most_in_a_turn)
 	echo "# requests: $all, $most of them in one turn" >&3
 	((all > 500 && most < all / 4))
@@ -600,6 +605,24 @@ claims_come_back() {
 	wait_for 120 has_pins "$1" 50
 }
 has_pins() { (($(in_ns "$1" nft -j list set bridge heddle pinned | grep -o '"comment"' | wc -l) >= $2)); }
+
+# The least of three tries, because a full comparison may fall into one.  That comparison checks every port, so the bound also shows
+# that the changed port was repaired without it.
+@test "plane: a notification about the bridge checks none of its 50 ports, and a changed port is repaired at once" {
+	local i least
+	host_with_50_ports
+	least=$(for i in 1 2 3; do traced a change_bridge_and_port "$i" | most_in_a_turn; done | sort -n | head -n 1)
+	echo "# requests: ${least% *}" >&3
+	((${least% *} > 0 && ${least% *} < 50))
+}
+# Some kernels notify about the bridge whenever a port joins or leaves.  The flush ends all checks that have become due.
+change_bridge_and_port() {
+	in_ns a ip link set "$BRIDGE" txqueuelen "$1"
+	in_ns a bridge link set dev "$(plane_port_of a c1)" learning on
+	wait_for 60 does_not_learn c1
+	plane a flush
+}
+does_not_learn() { [[ $(in_ns a bridge -d link show dev "$(plane_port_of a "$1")") == *"learning off"* ]]; }
 
 # ---- adopting existing state ----------------------------------------------------------------
 

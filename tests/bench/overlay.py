@@ -552,6 +552,8 @@ def many(count, netd, pid, bridge):
 
 BESIDE_ROUNDS = 100
 BESIDE_PAUSE_S = 0.05  # so that neither meets the caches that the other has filled
+IDLE_ROUNDS = 20
+IDLE_PAUSE_S = 0.3  # netd handles the kernel's notifications within 0.2 s
 
 
 class Place:
@@ -572,6 +574,14 @@ class Place:
             self.samples[command, "CPU"].append(self.cpu() - before)
             self.samples[command, "time"].append(end - begin)
 
+    def netd_until_idle(self):
+        """netd's CPU time in ms for an ADD and a DEL, with the work that begins after each call has returned."""
+        before = cpu_s(self.netd)
+        for command in ("ADD", "DEL"):
+            self.host.ask(command, self.network, "beside")
+            time.sleep(IDLE_PAUSE_S)
+        return 1000 * (cpu_s(self.netd) - before)
+
     def least(self):
         for command, took in zip(("ADD", "DEL"), self.host.ask("least", self.bridge, "beside")):
             self.samples[command, "kernel"].append(took)
@@ -588,6 +598,7 @@ def beside(path, *named):
             time.sleep(BESIDE_PAUSE_S)
             for place in places:
                 measure(place)
+    rounds = [[place.netd_until_idle() for place in places] for _ in range(IDLE_ROUNDS)]
     for place in places:
         place.host.ask("gone", place.network, "beside")
     print(f"The two hosts were measured in turn, for {BESIDE_ROUNDS} rounds. Figures are medians in ms. *The kernel's part* is the CPU time needed to\n"
@@ -602,6 +613,8 @@ def beside(path, *named):
         if command == "ADD":
             rest = [cpu - kernel for _, cpu, kernel in medians]
             row("… the rest", [*rest, rest[-1] / rest[0]], "{:.2f}")
+    until_idle = [percentile(samples, 50) for samples in zip(*rounds)]
+    row("ADD and DEL, CPU time of netd until it is idle", [*until_idle, until_idle[-1] / until_idle[0]], "{:.2f}")
 
 
 # ---- the page ---------------------------------------------------------------------------

@@ -30,6 +30,7 @@ from stamp import stamp  # noqa: E402
 SERVER, PUBLISHED = 80, 8080
 TIMEOUT_S = 120
 BASELINE, DEFAULT, FASTPATH = "host networking", "heddle", "heddle, `fastpath`"
+DOCKERS, BESIDE_HEDDLE = "Docker 28's rules", "Docker 28's rules, beside a heddle container"
 EARLIER = "heddle overlay, earlier release"
 NEIGHBOUR, PORT, OUTSIDE, OVERLAY = "neighbour on the bridge", "published port", "to outside, masqueraded", "between two hosts"
 MEASURES = ("round trip", "new connection", "stream")
@@ -71,6 +72,13 @@ COMMIT
 """
 
 # ---- hosts --------------------------------------------------------------------------
+
+def enter_own_namespaces():
+    """Restarts the program as PID 1 of a new PID namespace, so that all that the hosts start ends with it."""
+    if os.getpid() != 1:
+        os.execvp("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, *sys.argv])
+    if not os.path.isdir("/proc/sys/net/bridge"):
+        raise SystemExit("br_netfilter is not loaded: run modprobe br_netfilter")
 
 def enter(place):
     with open(place, encoding="ascii") as netns:
@@ -129,6 +137,10 @@ def docker_rules(host):
     bridge_by_hand(host)
     host.run("iptables-restore", text=DOCKER)
 
+def docker_rules_beside_heddle(host):
+    docker_rules(host)
+    host.sh("ip netns add idle; heddle network create --subnet 10.91.0.0/24 web; heddle attach --network web idle")
+
 def attach(host, plugins, publish=True):
     for arguments in ([*["-p", f"{PUBLISHED}:{SERVER}"] * publish, "c2"], ["c3"]):
         host.run("heddle", "--cni-plugin-path", plugins, "attach", "--network", "web", *arguments)
@@ -183,7 +195,7 @@ def routed(hosts, vxlan):
                 ip address add 10.90.{i}.0/32 dev vx
                 ip route add 10.90.{3 - i}.0/24 via 10.90.{3 - i}.0 dev vx onlink""")
 
-def overlay(hosts, setting=""):
+def overlay(hosts, setting="", options=()):
     def says(host, command):
         return host.sh(f"heddle {command} 2>&1 || :")
 
@@ -198,7 +210,7 @@ def overlay(hosts, setting=""):
         wait_for("netd", lambda host=host: os.path.exists(f"/proc/{host.pid}/root/run/heddle/netd.sock"))
     wait_for("the first node", lambda: "alive" in says(a, "node ls"))
     b.sh(f"netd --config /run/netd.conf join {a.sh('heddle token create --ttl 10m 2>/dev/null').strip()} 10.99.0.1 2>&1")
-    a.run("heddle", "network", "create", "-d", "overlay", "--subnet", "10.90.0.0/24", "web")
+    a.run("heddle", "network", "create", "-d", "overlay", "--subnet", "10.90.0.0/24", *options, "web")
     wait_for("the network", lambda: "web" in says(b, "network ls"))
     a.run("heddle", "attach", "--network", "web", "c2")
     b.run("heddle", "attach", "--network", "web", "c3")
@@ -215,6 +227,11 @@ def earlier_overlay(hosts, options):
 
 # ---- measuring ----------------------------------------------------------------------
 
+def load_ends(build):
+    ends = ctypes.CDLL(f"{build}/bench/ends.so")
+    ends.round_trip.restype = ends.stream.restype = ends.connection.restype = ctypes.c_double
+    return ends
+
 class Path:
     """From one namespace to a listener in another."""
 
@@ -227,6 +244,15 @@ class Path:
             self.listeners[far].setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", TIMEOUT_S, 0))
         self.near, self.listener, self.address, self.ends = near, self.listeners[far], (address, port), ()
         self.sockaddr = struct.pack("H", socket.AF_INET) + struct.pack("!H4s8x", port, socket.inet_aton(address))
+
+    def is_reachable(self):
+        enter(self.near)
+        try:
+            socket.create_connection(self.address, 1).close()
+        except OSError:
+            return False
+        self.listener.accept()[0].close()
+        return True
 
     def connect(self, ends):
         """Reno, as other congestion controls pace by timers.  The first stream opens the window."""
@@ -256,7 +282,7 @@ def set_up(options):
     """All hosts, and paths by kind and row."""
     one = {"bridge without rules": bridge_by_hand, DEFAULT: heddle,
            "heddle, no port published": lambda host: heddle(host, publish=False), FASTPATH: lambda host: heddle(host, fastpath=True),
-           "Docker 28's rules": docker_rules}
+           DOCKERS: docker_rules, BESIDE_HEDDLE: docker_rules_beside_heddle}
     if options.netavark:
         one[subprocess.check_output([options.netavark, "--version"], text=True).strip()] = lambda host: netavark(host, options.netavark)
     for backend in ("iptables", "nftables") if options.upstream else ():
@@ -324,6 +350,8 @@ def report(paths, on, off):
     print_table("two hosts", between, remote, BASELINE)
     if EARLIER in remote:
         print_table("as a ratio to the earlier release", between, [row for row in remote if row != EARLIER], EARLIER)
+    if DOCKERS in local and BESIDE_HEDDLE in local:
+        print_table("other programs' traffic, as a ratio to the host without heddle", columns, [BESIDE_HEDDLE], DOCKERS)
     for peer in (row for row in local if row.startswith("netavark")):
         print_table(f"as a ratio to {peer}", columns, [row for row in local if row.startswith(DEFAULT)], peer)
 
@@ -338,13 +366,9 @@ def main():
     parser.add_argument("-e", type=os.path.abspath, dest="earlier")
     parser.add_argument("build", type=os.path.abspath)
     options = parser.parse_args()
-    if os.getpid() != 1:  # all that the hosts start ends with this PID namespace
-        os.execvp("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, *sys.argv])
-    if not os.path.isdir("/proc/sys/net/bridge"):
-        raise SystemExit("br_netfilter is not loaded: run modprobe br_netfilter")
+    enter_own_namespaces()
     use_build(options.build)
-    ends = ctypes.CDLL(f"{options.build}/bench/ends.so")
-    ends.round_trip.restype = ends.stream.restype = ends.connection.restype = ctypes.c_double
+    ends = load_ends(options.build)
 
     hosts, paths = set_up(options)
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})

@@ -43,6 +43,7 @@ struct field {
 
 static const struct field fields[] = {
 	{ "iif | 0x40000000", META, NFT_META_IIF, 4, 0x40000000 },
+	{ "iif | 0x60000000", META, NFT_META_IIF, 4, 0x60000000 },
 	{ "oif | 0x40000000", META, NFT_META_OIF, 4, 0x40000000 },
 	{ "iif", META, NFT_META_IIF, 4 },
 	{ "iifname", META, NFT_META_IIFNAME, 16 },

@@ -239,7 +239,7 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				      bool skip_lookup, struct err *e)
 {
 	struct ruleset_state view;
-	bool isolates = false;
+	bool flush = false;
 	struct nft_batch b;
 	uint32_t genid;
 	int r;
@@ -261,13 +261,13 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 		owner_tag_with_count(by, one->count, counted);
 		nft_add_elem(&b, one->set, &one->key, one->data.len ? &one->data : NULL,
 			     one->count ? counted : by->tag);
-		isolates |= ruleset_set_isolates(one->set);
+		flush |= ruleset_set_invalidates_cache(one->set);
 	}
-	/* Established connections must pass the rules again, since they may now be forbidden. */
-	if (isolates)
+	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
+	if (flush)
 		nft_flush_set(&b, &ruleset_established_cache);
 	r = nft_commit(&b, e);
-	if (r == 0 && isolates)
+	if (r == 0 && flush)
 		return fastpath_flush_flowtable(nl, e);
 
 	return r == -EEXIST ? -ERESTART : r;

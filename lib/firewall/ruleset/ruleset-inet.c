@@ -263,8 +263,9 @@ static const struct nft_rule postrouting[] = {
 #define NOT_ESTABLISHED "ct state ! established,related,untracked " /* neither replies nor NDP */
 /* Unless the packet comes from that bridge itself.  Only exempt destinations return from the ACL. */
 #define TO_ROUTED_ACL "iifname . oifname != @routed_blocked oifname . oifname vmap @routed_exempt"
-/* The key of ruleset_established_cache. */
+/* The two kinds of keys in ruleset_established_cache.  They share the set, which older programs flush. */
 #define IFINDEX_PAIR "iif | 0x40000000 . oif | 0x40000000"
+#define OPEN_PAIR    "iif | 0x60000000 . oif | 0x40000000"
 
 /*
  * A drop here is final, but other tables can still drop what we accept.  Accepted packets are
@@ -274,6 +275,8 @@ static const struct nft_rule forward[] = {
 	{ "the operator's rules", "jump admin" },
 	{ "a known connection, by a known way",
 	  "ct status assured " IFINDEX_PAIR " @ways_by_index" ACCEPT },
+	{ "a known connection, between unrestricted interfaces",
+	  "ct status assured " OPEN_PAIR " @ways_by_index jump other_traffic" },
 	/* With br_netfilter, which sees each copy of a multicast. */
 	{ "neighbour discovery and listeners' reports within one network",
 	  "ct state untracked iifname . oifname @shut_own iifname . oifname != @isolated" ACCEPT },
@@ -366,6 +369,37 @@ static const struct nft_rule forward[] = {
 	/* This host has not seen the request.  A segment with ACK opens no connection. */
 	{ "to another host's container: TCP replies",
 	  "tcp flags ack oifname . oifname @spanning_tcp" ACCEPT },
+
+	/*
+	 * A rule above that drops or marks established packets needs one of two things.  If it goes by
+	 * interfaces, its set must be tested here, and be in ruleset_set_invalidates_cache().  If it goes
+	 * by the sender or the receiver, other_traffic must return its packets.
+	 */
+	{ "cache a pair of unrestricted interfaces",
+	  "ct state established oifname != @shut oifname != @closed oifname != @internal "
+	  "iifname != @internal iifname . oifname != @isolated oifname . oifname != @spanning_tcp "
+	  "add @ways_by_index { " OPEN_PAIR " }" },
+	{ 0 },
+};
+
+/*
+ * Accepts other programs' established connections, without a mark.  Containers may use the same two
+ * interfaces, and come and go without a flush of the cache, so each packet is tested.  Theirs return,
+ * and so does whatever RULESET_RELAY_GUARD may drop.
+ */
+static const struct nft_rule other_traffic[] = {
+	{ "of a subnet behind a container", IS_ROUTED "return" },
+	{ "from a subnet behind a container: replies", "ct direction reply " FROM_ROUTER "return" },
+	{ "from a container", "ip saddr . iifname @admitted4 return" },
+	{ "to a container", "ip daddr . oifname @admitted4 return" },
+	{ "from a floating address", FLOATING4 "iifname @floating4 return" },
+	{ "of no container",
+	  "ip saddr != " RULESET_RELAY_SOURCE4 " ip daddr != " RULESET_RELAY_SOURCE4 " accept" },
+	{ "from a container", "ip6 saddr . iifname @admitted6 return" },
+	{ "to a container", "ip6 daddr . oifname @admitted6 return" },
+	{ "from a floating address", FLOATING6 "iifname @floating6 return" },
+	{ "of no container",
+	  "ip6 saddr != " RULESET_RELAY_SOURCE6 " ip6 daddr != " RULESET_RELAY_SOURCE6 " accept" },
 	{ 0 },
 };
 
@@ -375,13 +409,15 @@ static const struct nft_rule forward[] = {
 #define CACHE_IFINDEX_PAIR " add @ways_by_index { " IFINDEX_PAIR " }"
 
 /*
- * Fills the cache ways_by_index, so it sees about one packet per interface pair in ten seconds.
+ * Fills the cache ways_by_index, so it sees about one container packet per interface pair in ten seconds.
  * `forward` would give the same verdicts, and decides about everything that is not accepted here:
  * packets between two bridges of the set `shut` (isolated ones included), and from or to an
  * internal one.  Docker's rules accept established connections as well, so foreign4 is not
  * consulted.
  */
 static const struct nft_rule known[] = {
+	/* For connections that are not assured: first replies, pings, and short UDP exchanges. */
+	{ "between unrestricted interfaces", OPEN_PAIR " @ways_by_index jump other_traffic" },
 	{ "from a container", "oifname != @shut ip saddr . iifname @admitted4 iifname != @internal "
 			      "oifname != @internal" CACHE_IFINDEX_PAIR ACCEPT },
 	{ "from a container",
@@ -572,6 +608,7 @@ static const struct ruleset_chain inet_chains[] = {
 	{ CHAIN(ports) },
 	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .marks = true },
 	{ CHAIN(known), .marks = true },
+	{ CHAIN(other_traffic) },
 	{ CHAIN(segments) },
 	{ CHAIN(invalid_local), .marks = true },
 	{ CHAIN(unpublished), .marks = true },

@@ -237,10 +237,11 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	NULL,
 };
 
-bool ruleset_set_isolates(const struct nft_set *set)
+bool ruleset_set_invalidates_cache(const struct nft_set *set)
 {
 	return set == &ruleset_shut || set == &ruleset_isolated || set == &ruleset_internal ||
-	       set == &ruleset_strict || set == &ruleset_lan_bridges;
+	       set == &ruleset_strict || set == &ruleset_lan_bridges || set == &ruleset_shut_own ||
+	       set == &ruleset_closed || set == &ruleset_spanning_tcp;
 }
 
 /* ---- table bridge heddle ---------------------------------------------------------------------- */

@@ -23,7 +23,7 @@
 
 #include "lib/firewall/nft/nft.h"
 
-#define RULESET_LAYOUT	   28u
+#define RULESET_LAYOUT	   29u
 #define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
 #define RULESET_CHAINS	   16 /* in one table, at most */
 
@@ -236,15 +236,16 @@ extern const struct nft_set ruleset_spanning_tcp;
 extern const struct nft_set ruleset_foreign4, ruleset_foreign6;
 /*
  * A cache with a timeout of ten seconds: input . output interface, between which established
- * connections pass.  It is flushed whenever a set for which ruleset_set_isolates() is true gets an
- * element.
+ * connections pass.  With the bit 0x20000000 in the input interface, only other programs' connections
+ * do, and get no mark.  It is flushed whenever a set for which ruleset_set_invalidates_cache() is true
+ * gets an element.
  *
  * Indexes are cheaper to look up than names.  Each has the bit 0x40000000 set, so that nft lists a
  * number: it would list a plain index as the interface's name, and then refuse a saved ruleset
  * while that interface does not exist, as at boot.
  */
 extern const struct nft_set ruleset_established_cache;
-bool ruleset_set_isolates(const struct nft_set *set);
+bool ruleset_set_invalidates_cache(const struct nft_set *set);
 /* Bridge ports of containers with the policy "isolated". */
 extern const struct nft_set ruleset_isolated_ports;
 /* Those on a bridge of `isolated_hairpin`: port . the container's MAC. */

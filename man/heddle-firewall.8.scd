@@ -197,7 +197,7 @@ restrict only the containers. They apply to the whole bridge with the iptables b
 - With _internal_, the host routes nothing between the containers and its other interfaces.
 
 A router on the bridge defeats the last two. Where the host is the only router, both hold even if a container changes its address. With another
-MAC address, the container no longer reaches the host.
+MAC address, the container no longer reaches the host. The containers need distinct MAC addresses.
 
 A rule of yours that sets a packet's priority after heddle's forward chains, such as CLASSIFY, removes heddle's tag. Packets then reach
 the containers' floating addresses in spite of these keys, although no reply returns.

@@ -18,7 +18,7 @@ setup() {
 	netd_run h init
 	services_start
 	dockerd_start h "${DOCKERD_OPTIONS[@]}"
-	import_web_server
+	import_web_server h
 }
 # The shell would report each service that docker_teardown kills.
 teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
@@ -46,15 +46,6 @@ services_stop() {
 	netd_stop h
 	daemon_stop h driver
 	on_host h rm -f /run/docker/plugins/heddle.sock /run/heddle/docker.sock
-}
-
-# Here the image bb is a web server.
-import_web_server() {
-	local root=$BATS_TEST_TMPDIR/image
-	busybox_root "$root"
-	mkdir "$root/www"
-	echo hello >"$root/www/index.html"
-	tar -C "$root" -c . | docker h import -c 'CMD ["httpd", "-f", "-h", "/www"]' -c 'STOPSIGNAL KILL' - bb >/dev/null
 }
 
 sync_networks() { on_host h "$PLUGINS/heddle-docker" --sync; }

@@ -65,6 +65,15 @@ install_release() {
 		cp --remove-destination "$1/usr/bin/heddle" "$1/usr/sbin/netd" "$2/bin/"' sh "$2" "$INSTALLED"
 }
 
+# import_web_server HOST: as the image bb of its Docker
+import_web_server() {
+	local root=$BATS_TEST_TMPDIR/image
+	busybox_root "$root"
+	mkdir "$root/www"
+	echo hello >"$root/www/index.html"
+	tar -C "$root" -c . | docker "$1" import -c 'CMD ["httpd", "-f", "-h", "/www"]' -c 'STOPSIGNAL KILL' - bb >/dev/null
+}
+
 client_gets() { on_host client curl -sf -m 2 -o /dev/null "http://$1/"; }
 
 # prints PATTERN COMMAND…: its output matches, whatever its exit status

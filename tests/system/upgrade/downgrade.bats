@@ -1,0 +1,190 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The section "To 2.3.0" of docs/upgrade.md, typed as a whole on one node of a cluster under traffic, and then the upgrade again.
+#
+# The new release creates everything.  Besides the cluster's networks and services, the node n1 has
+#
+#	proxy	a Docker container on the networks main and app, with a TCP and a UDP port
+#	agent	a Docker container on the network listed, whose ingress and egress lists have only the client
+#	tv	a container of the internal network lan, on the bridge lan0, which also has the machine pc
+
+# shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
+
+load installation
+load nodes
+load ../../lib/engine
+load ../../lib/release
+
+CLIENT=10.99.0.254 N2=10.99.0.2 MAIN=10.61.0.2 PC=192.168.50.50
+
+setup() {
+	nodes_setup
+	[[ $OLD_COMMIT == "$(release_commit 2.3.0)"* ]] || skip 'the old release is not 2.3.0'
+	command -v dockerd >/dev/null || fail 'no dockerd: run tests/lib/bin/fetch docker-28'
+}
+teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
+
+# ---- the page -------------------------------------------------------------------------------
+
+print_section() { sed -n '/^### To 2\.3\.0$/,/^### /p' "$TOP_DIR/docs/upgrade.md"; }
+
+# type_blocks SED-COMMAND: on n1, the code blocks that this command leaves of the section
+type_blocks() {
+	local commands
+	# shellcheck disable=SC2016 # a fence
+	commands=$(print_section | sed "$1" | sed -n '/^ *```sh$/,/^ *```$/{/```/!p}')
+	on_host n1 sh -exc "$commands"
+}
+
+downgrade() {
+	local install='/^[0-9]\. Install 2\.3\.0/' key
+	stage='before the installation of 2.3.0'
+	# shellcheck disable=SC2016 # Markdown
+	key=$(print_section | sed -n 's/.* read `\(.*\)` in `heddle netd status --json`.*/\1/p')
+	heddle n1 netd status --json | jq -e ".$key | . > 0 and . <= 4096"
+	type_blocks "$install,\$d"
+	install_and_restart "$OLD_INSTALL"
+	stage='in the steps after the installation of 2.3.0'
+	type_blocks "1,${install}d"
+}
+
+# ---- the node -------------------------------------------------------------------------------
+
+start_driver() {
+	daemon_start n1 driver "$PLUGINS/heddle-docker"
+	daemon_start n1 watch "$PLUGINS/heddle-docker" --watch
+	wait_for socket_listens n1 /run/docker/plugins/heddle.sock
+}
+
+# install_and_restart INSTALLATION: what the packages do
+install_and_restart() {
+	install_release n1 "$1"
+	daemon_stop n1 repair watch driver
+	netd_stop n1
+	netd_start n1
+	start_driver
+	daemon_start n1 repair heddle repair --watch
+	heddle n1 repair --automatic
+}
+
+add_lan() {
+	container_new n1 pc
+	on_host n1 ip -batch - <<-END
+		link add lan0 up type bridge
+		address add 192.168.50.1/24 dev lan0
+		link add pc0 master lan0 up type veth peer name eth0 netns pc
+	END
+	in_container n1 pc ip -batch - <<-END
+		address add $PC/24 dev eth0
+		link set eth0 up
+		route add default via 192.168.50.1
+	END
+	on_host client ip route add 192.168.50.0/24 via 10.99.0.1
+	heddle n1 network create --internal -o com.docker.network.bridge.name=lan0 \
+		--subnet 192.168.50.0/24 --gateway 192.168.50.1 --ip-range 192.168.50.128/25 lan
+	container_attach n1 tv --network lan
+}
+
+add_docker() {
+	start_driver
+	dockerd_start n1 --cgroup-parent "/heddle-upgrade-$TEST_ID" --default-ulimit nofile=1024:1024
+	import_web_server n1
+	# dockerd has set the policy DROP.
+	on_host n1 iptables -I DOCKER-USER -i lan0 -j ACCEPT
+	on_host n1 iptables -I DOCKER-USER -o lan0 -j ACCEPT
+	heddle n1 network create --subnet 10.61.0.0/24 main
+	heddle n1 network create --subnet 10.62.0.0/24 app
+	heddle n1 network create --allow-ingress $CLIENT --allow-egress $CLIENT listed
+	run_on n1 proxy main --ip $MAIN -p 8083:80 -p 8083:80/udp
+	docker n1 network connect app proxy
+	run_on n1 agent listed -p 8084:80
+}
+
+# ---- checks ---------------------------------------------------------------------------------
+
+# pings CONTAINER ARGUMENT…, docker_reaches CONTAINER ARGUMENT…: within a second
+pings() { in_container n1 "$1" ping -q -c 1 -W 1 "${@:2}" >/dev/null; }
+docker_reaches() { in_docker n1 "$1" ping -q -c 1 -W 1 "${@:2}" >/dev/null; }
+n2_gets() { on_host n2 curl -sf -m 1 -o /dev/null "http://$1/"; }
+
+# lists_hold CONTAINER PORT
+lists_hold() {
+	wait_for client_gets "10.99.0.1:$2"
+	wait_for docker_reaches "$1" $CLIENT
+	not n2_gets "10.99.0.1:$2"
+	not docker_reaches "$1" $N2
+}
+
+# is_internal CONTAINER: also with a default route of its own
+is_internal() {
+	in_container n1 "$1" ip route replace default via 192.168.50.1
+	wait_for pings "$1" $PC
+	not pings "$1" $CLIENT
+	in_container n1 "$1" ip route delete default
+}
+
+check_both_releases() {
+	check_cluster
+	wait_for n2_gets 10.99.0.1:8083
+	wait_for on_host n1 curl -sf -m 2 -o /dev/null 'http://[::1]:8083/'
+	lists_hold agent 8084
+	is_internal tv
+	wait_for heddle n1 doctor
+}
+
+check_new_release() {
+	check_both_releases
+	wait_for docker_reaches proxy -I $MAIN $CLIENT
+	wait_for pings pc $CLIENT
+}
+
+check_old_release() {
+	stage='at 2.3.0'
+	check_both_releases
+	not docker_reaches proxy -I $MAIN $CLIENT
+	not pings pc $CLIENT
+	has_only_rules_of_2_3_0 n1
+}
+
+# Containers start and stop on each kind of network, and a list can be changed.
+use_old_release() {
+	local network
+	stage='with new containers at 2.3.0'
+	run_on n1 second listed -p 8085:80
+	lists_hold second 8085
+	heddle n1 network update --allow-ingress-add $N2 listed
+	wait_for n2_gets 10.99.0.1:8085
+	heddle n1 network update --allow-ingress $CLIENT listed
+	docker n1 rm --force second
+	container_attach n1 radio --network lan
+	is_internal radio
+	heddle n1 detach radio
+	for network in "${NETWORKS[@]}"; do
+		container_attach n1 "late-$network" --resolv-conf --network "$network"
+		wait_for pings "late-$network" "$network-n2"
+		heddle n1 detach "late-$network"
+	done
+	docker n1 restart agent
+	lists_hold agent 8084
+	wait_for heddle n1 doctor
+}
+
+@test "a node follows the manual's downgrade to 2.3.0 under traffic, works there, and is upgraded again" {
+	create_cluster "$NEW_INSTALL"
+	# With a rule by source address, as for a second uplink, published ports get the table heddle_answers.
+	on_host n1 ip rule add from 192.0.2.1 table 200
+	add_lan
+	add_docker
+	check_new_release
+	start_traffic
+
+	downgrade
+	check_old_release
+	use_old_release
+
+	stage='after the upgrade'
+	install_and_restart "$NEW_INSTALL"
+	check_new_release
+	check_traffic
+}

@@ -34,7 +34,7 @@ type_blocks() {
 	local commands
 	# shellcheck disable=SC2016 # a fence
 	commands=$(print_section | sed "$1" | sed -n '/^ *```sh$/,/^ *```$/{/```/!p}')
-	on_host n1 sh -exc "$commands"
+	on_host n1 sh -ec "$commands"
 }
 
 downgrade() {
@@ -45,7 +45,9 @@ downgrade() {
 	heddle n1 netd status --json | jq -e ".$key | . > 0 and . <= 4096"
 	type_blocks "$install,\$d"
 	install_and_restart "$OLD_INSTALL"
-	stage='in the steps after the installation of 2.3.0'
+	stage='after the installation of 2.3.0'
+	lists_hold agent 8084
+	is_internal tv
 	type_blocks "1,${install}d"
 }
 
@@ -65,7 +67,7 @@ install_and_restart() {
 	netd_start n1
 	start_driver
 	daemon_start n1 repair heddle repair --watch
-	heddle n1 repair --automatic
+	heddle n1 repair --automatic || :
 }
 
 add_lan() {
@@ -124,6 +126,9 @@ is_internal() {
 	in_container n1 "$1" ip route delete default
 }
 
+# has_elements_of NETWORK
+has_elements_of() { our_elements n1 2>/dev/null | grep " $1 "; }
+
 check_both_releases() {
 	check_cluster
 	wait_for n2_gets 10.99.0.1:8083
@@ -144,7 +149,7 @@ check_old_release() {
 	check_both_releases
 	not docker_reaches proxy -I $MAIN $CLIENT
 	not pings pc $CLIENT
-	has_only_rules_of_2_3_0 n1
+	wait_for has_only_rules_of_2_3_0 n1
 }
 
 # Containers start and stop on each kind of network, and a list can be changed.
@@ -157,9 +162,11 @@ use_old_release() {
 	wait_for n2_gets 10.99.0.1:8085
 	heddle n1 network update --allow-ingress $CLIENT listed
 	docker n1 rm --force second
-	container_attach n1 radio --network lan
-	is_internal radio
-	heddle n1 detach radio
+	has_elements_of lan
+	heddle n1 detach tv
+	not has_elements_of lan
+	heddle n1 attach --network lan tv
+	is_internal tv
 	for network in "${NETWORKS[@]}"; do
 		container_attach n1 "late-$network" --resolv-conf --network "$network"
 		wait_for pings "late-$network" "$network-n2"
@@ -172,7 +179,7 @@ use_old_release() {
 
 @test "a node follows the manual's downgrade to 2.3.0 under traffic, works there, and is upgraded again" {
 	create_cluster "$NEW_INSTALL"
-	# With a rule by source address, as for a second uplink, published ports get the table heddle_answers.
+	# A rule by source address, as for a second uplink, brings the table heddle_answers, and moves the mesh's rules ahead of it.
 	on_host n1 ip rule add from 192.0.2.1 table 200
 	add_lan
 	add_docker

@@ -23,8 +23,9 @@ RELEASE_TIME = $(or $(SOURCE_DATE_EPOCH),$(shell release/source-date))
 
 is_cross   = $(filter-out $(HOST_ARCH),$(1))
 sysroot_of = $(CURDIR)/build/$(1)/sysroot
-SYSROOT_PACKAGES := $(filter lib%-dev,$(DEPS)) libcurl4-openssl-dev
-DEPS_ARCHIVE := binutils dpkg-dev debian-archive-keyring xz-utils
+SYSROOT_PACKAGES := $(filter lib%-dev,$(DEPS) $(DEPS_BPF)) libcurl4-openssl-dev
+DEPS_TOOLCHAIN := binutils dpkg-dev debian-archive-keyring xz-utils
+DEPS_ARCHIVE := $(DEPS_TOOLCHAIN) $(DEPS_BPF)
 DEPS_ARCHIVE_TESTS := $(DEPS_ARCHIVE) libnss-systemd
 DEPS_TEST    += $(DEPS_ARCHIVE_TESTS)
 # CC_PREFIX=ccache runs the cross compilers through that program.  -B selects the sysroot's glibc, which has Debian's
@@ -40,11 +41,14 @@ make_for = $(AGAIN) BUILD=build/$(1) BUILD_ARCH=$(1) SAN= STATIC=1 BPF_CLANG= CF
 
 .PHONY: release $(ARCHS:%=release-%) $(ARCHS:%=toolchain-%)
 $(ARCHS:%=toolchain-%): toolchain-%:
-	@$(call need,$(DEPS) $(DEPS_ARCHIVE) $(if $(call is_cross,$*),gcc-$(subst _,-,$(TRIPLET_$*)) libc6-dev-$*-cross))
-	@$(if $(call is_cross,$*),[ -d '$(call sysroot_of,$*)' ] || release/debian-fetch root '$(call sysroot_of,$*)' $* $(SYSROOT_PACKAGES))
+	@$(call need,$(DEPS) $(DEPS_TOOLCHAIN) $(if $(call is_cross,$*),gcc-$(subst _,-,$(TRIPLET_$*)) libc6-dev-$*-cross))
+	@$(if $(call is_cross,$*),dpkg-query --admindir '$(call sysroot_of,$*)/var/lib/dpkg' -W $(SYSROOT_PACKAGES) >/dev/null 2>&1 || \
+		release/debian-fetch root '$(call sysroot_of,$*)' $* $(SYSROOT_PACKAGES))
 
+# All architectures share the BPF programs, which are compiled against this machine's headers.
 $(ARCHS:%=release-%): release-%: toolchain-%
-	@$(call need,rpm)
+	@$(call need,$(DEPS_ARCHIVE) rpm)
+	@$(AGAIN) $(GEN)/flows.bpf.o
 	@rm -rf build/$*/man
 	@SOURCE_DATE_EPOCH=$(RELEASE_TIME) $(call make_for,$*) archive archive-cni ARCHIVE_DIR=build/dist
 	@$(call pack_rpm,build/dist,$*)
@@ -57,13 +61,19 @@ release:
 
 BUILD_ARCH  = $(HOST_ARCH)
 STATIC_DIR  := $(BUILD)/static
-STATIC_PROGRAMS := $(addprefix $(STATIC_DIR)/,heddle netd heddle-docker heddle-users heddle-firewalld)
+# The BPF programs call kernel functions, which the JIT compiler of 32-bit ARM does not support.
+STATIC_FASTPATH := $(if $(filter build/armhf,$(BUILD)),,$(STATIC_DIR)/heddle-fastpath)
+STATIC_PROGRAMS := $(addprefix $(STATIC_DIR)/,heddle netd heddle-docker heddle-users heddle-firewalld) $(STATIC_FASTPATH)
 STATIC_GLUE := $(MNL_OWN) $(BUILD)/obj/lib/static/builtin-nss-only.o $(BUILD)/obj/lib/static/gnutls-systemd-stubs.o
 SMARTCOLS   := $(STATIC_DIR)/smartcols
 
 # netd serves no TLS: libmicrohttpd's references to GnuTLS resolve to abort(), except those in lib/static/gnutls-systemd-stubs.c.
 WITHOUT_TLS = $(shell $(TOOL_PREFIX)nm -u $(call has,libmicrohttpd.a) 2>/dev/null | \
                 awk '$$2 ~ /^gnutls_/ && $$2 !~ /^gnutls_global_(de)?init$$/ && !seen[$$2]++ { print "-Wl,--defsym," $$2 "=abort" }')
+
+# libelf needs zstd from Debian 13 on.
+FASTPATH_LIBS     = $(shell $(PKG_CONFIG) --static --libs-only-l libbpf)
+FASTPATH_PACKAGES = $(if $(STATIC_FASTPATH),libbpf-dev libelf-dev zlib1g-dev $(if $(filter -lzstd,$(FASTPATH_LIBS)),libzstd-dev))
 
 # The linker warns of each use of NSS in a static program, which lib/static/builtin-nss-only.c makes safe: only a failure is shown.
 define link_release
@@ -83,6 +93,8 @@ $(STATIC_DIR)/heddle-users: $(BUILD)/obj/libexec/heddle-users.o $(USERS_SRC:%.c=
 	$(call link_release)
 $(STATIC_DIR)/heddle-firewalld: $(BUILD)/obj/libexec/heddle-firewalld.o $(LIBA)
 	$(call link_release,-ldbus-1)
+$(STATIC_DIR)/heddle-fastpath: $(BUILD)/obj/libexec/fastpath/main.o $(BUILD)/obj/lib/static/eu-search-tree-stubs.o $(LIBA)
+	$(call link_release,-Wl$(comma)--build-id $(FASTPATH_LIBS))
 $(STATIC_DIR)/netd: $(BUILD)/obj/netd/main.o $(NETDA) $(OVERLAYA) $(LIBA) $(STATIC_DIR)/libnl-genl-3.a $(STATIC_DIR)/libnl-3.a
 	$(call link_release,-lev -llmdb -lmicrohttpd $(OVERLAY_LIBS) $(WITHOUT_TLS))
 
@@ -108,7 +120,7 @@ archive: all $(STATIC_PROGRAMS)
 	@$(MAKE) --no-print-directory stage STAGE='$(STAGE)' BPF_CLANG= PREFIX=/usr/local \
 		CNIBINDIR=/usr/local/libexec/heddle/cni ZSHDIR=/usr/local/share/zsh/site-functions || { rm -rf '$(STAGE)'; exit 1; }
 	@$(REMOVE_STAGE); $(PACK) release/archive '$(STAGE)/usr/local' $(STATIC_DIR) $(SMARTCOLS) \
-		'$(ARCHIVE_DIR)/heddle-$(VERSION)-linux-$(BUILD_ARCH).tar.gz'
+		'$(ARCHIVE_DIR)/heddle-$(VERSION)-linux-$(BUILD_ARCH).tar.gz' $(FASTPATH_PACKAGES)
 
 archive-cni: NEEDS += libev $(HELPER_PKGS)
 archive-cni: $(PLUGINS) $(addprefix $(BUILD)/plugins/heddle-,names ports log) $(STATIC_DIR)/heddle-firewalld

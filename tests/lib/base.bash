@@ -202,3 +202,9 @@ command_not_found_handle() {
 	[[ -z ${BATS_TEST_NAME:-} ]] || kill -TERM $$
 	return 127
 }
+
+# need_fastpath_kernel: skips the test unless this kernel can load the BPF programs of fastpath
+need_fastpath_kernel() {
+	[[ -e /sys/kernel/btf/vmlinux ]] || skip "this kernel has no BTF"
+	[[ $(printf '6.1\n%s\n' "$(uname -r)" | sort -V | head -1) == 6.1 ]] || skip "this kernel is older than 6.1"
+}

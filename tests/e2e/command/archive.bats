@@ -3,7 +3,7 @@
 #
 # The static archive, as `make archive` packs it, in a root that has only busybox; and its install script there.
 #
-# covers: release/* lib/static/* init/{install-tree,selinux-module} tests/lib/main-job
+# covers: release/* libexec/fastpath/fastpath.mk lib/static/* init/{install-tree,selinux-module} tests/lib/main-job
 
 # shellcheck disable=SC2016 # the scripts are for the shell in that root
 load ../../lib/base
@@ -42,6 +42,7 @@ in_root() {
 @test "the archive has a checksum, a licence for each source package in it, and only programs among its plugins" {
 	local licences=$ROOT/some/where/share/doc/heddle/licences source version
 	(cd "${ARCHIVE%/*}" && sha256sum -c "$ARCHIVE.sha256")
+	for source in libbpf elfutils zlib; do grep -q "^$source " "$licences/VERSIONS"; done
 	grep -q '^glibc 2\.' "$licences/VERSIONS"
 	grep -q '^util-linux 2\.' "$licences/VERSIONS"
 	while read -r source version; do
@@ -108,6 +109,34 @@ in_root() {
 		[ "$(find /opt /usr ! -type d | sort | xargs)" = '/opt/cni/bin/calico /opt/cni/bin/vlan' ]
 		[ "$(cat /opt/cni/bin/* | xargs)" = 'foreign foreign' ]
 		/some/other/bin/heddle ps | grep -q web
+	END
+}
+
+@test "install: an upgrade from an archive without heddle-fastpath puts running containers on the fast path, only with the option" {
+	need_fastpath_kernel
+	in_root <<-'END'
+		helper=libexec/heddle/cni/heddle-fastpath
+		mv /some/where/$helper /tmp/
+		/some/where/install
+		start_containers
+		heddle network update -o fastpath=force lows-network
+		heddle repair
+		[ "$(slow_mebibytes)" -ge 64 ]
+		# A helper is tried again if it is newer than this record of its failure, in whole seconds.
+		grep -q 'not installed' /run/cni/heddle.fastpath
+		touch -d 2020-01-01 /run/cni/heddle.fastpath
+
+		mv /tmp/heddle-fastpath /some/where/$helper
+		/some/where/install
+		[ "$(slow_mebibytes)" -lt 32 ]
+		heddle network update --opt-rm fastpath lows-network
+		[ "$(slow_mebibytes)" -ge 64 ]
+
+		# After a downgrade the helper is still in the manifest.
+		rm /some/where/$helper
+		/some/where/install
+		/some/where/install --uninstall
+		[ -z "$(find /usr ! -type d)" ]
 	END
 }
 

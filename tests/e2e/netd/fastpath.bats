@@ -20,8 +20,7 @@ ECHO=$PY_DIR/echo.py
 setup() {
 	hosts_setup
 	[[ -x $PLUGINS/heddle-fastpath ]] || skip "built without clang or libbpf"
-	[[ -e /sys/kernel/btf/vmlinux ]] || skip "this kernel has no BTF"
-	[[ $(printf '6.1\n%s\n' "$(uname -r)" | sort -V | head -1) == 6.1 ]] || skip "this kernel is older than 6.1"
+	need_fastpath_kernel
 }
 teardown() { hosts_teardown; }
 

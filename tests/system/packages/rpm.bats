@@ -144,6 +144,23 @@ first_network() {
 	[[ -z $(find "$BATS_TEST_TMPDIR/a/kept/layers/upper/usr" -name '*heddle*') ]]
 }
 
+# slow_mebibytes: how many of 64 MiB from www to the container two take the kernel's normal path
+slow_mebibytes() {
+	on_machine a sh -ec '. "$0"; before=$(port_bytes); ip netns exec two curl -sSf -m 60 -o /dev/null http://www/run/large
+		echo $((($(port_bytes) - before) >> 20))' "$TOP_DIR/tests/lib/main-job"
+}
+
+@test "containers take the fast path only once their network has the option" {
+	need_fastpath_kernel
+	power_on
+	machine_rpm -i /rpms/new.rpm
+	first_network
+	on_machine a truncate -s 64M /run/large
+	[ "$(slow_mebibytes)" -ge 64 ]
+	on_machine a heddle network update -o fastpath=force web
+	[ "$(slow_mebibytes)" -lt 32 ]
+}
+
 @test "with the directories of CRI-O's drop-in, heddle's plugins come first, and a plugin only in the last is found" {
 	local path
 	power_on

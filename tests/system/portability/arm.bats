@@ -32,6 +32,23 @@ boot() {
 	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
 }
 
+@test "arm64: containers take the fast path" {
+	unpack arm64
+	cp "$TOP_DIR/tests/lib/main-job" "$JOB"
+	install -m 0755 /dev/stdin "$JOB/start" <<-'END'
+		#!/bin/bash -ex
+		. ./main-job
+		PATH=/job/arm64/bin:$PATH
+		heddle network create --subnet 192.168.7.0/24 -o fastpath=force web
+		for name in one two; do ip netns add $name; heddle attach --network web $name; done
+		ip netns exec one socat -u /dev/zero,readbytes=$((16 << 20)) TCP-LISTEN:7 &
+		[ "$(ip netns exec two socat -u TCP:192.168.7.2:7,retry=60 - | wc -c)" = $((16 << 20)) ]
+		[ "$(port_bytes)" -gt 0 ]
+		[ "$(port_bytes)" -lt $((8 << 20)) ]
+	END
+	boot start
+}
+
 @test "armhf: the demo, and 50 containers with different names" {
 	unpack armhf
 	[[ $(readelf -h "$JOB/armhf/bin/heddle") == *ELF32*'hard-float ABI'* ]]

@@ -57,9 +57,10 @@ attach_a() {
 }
 # set_firewall NETWORK JSON
 set_firewall() { edit_network "$1" ".plugins[0].firewall = $2"; }
+# create_open_network [JSON]: with further settings of the firewall
 create_open_network() {
 	create web br0 60
-	set_firewall web '{ingressPolicy: "open", routedSources: true}'
+	set_firewall web "{ingressPolicy: \"open\"} + ${1:-null}"
 	attach_a
 	plug vm br0 "${VM[@]}"
 }
@@ -151,24 +152,31 @@ assert_connections() {
 	assert_connections stall
 }
 
-@test "beside a VM on an open bridge, a container, its floating address and its subnet keep their marks" {
+@test "beside a VM on an open bridge, a container and its floating address keep their marks" {
+	local family
 	create_open_network
+	drop_by_default
+	forward_rule "${FLOATING[@]}" -d # heddle does not mark these replies on an unprotected bridge
+	warm_cache
+	talks a "${FLOATING[@]}" "${OUTSIDE[@]}"
+	# A container's packet caches the pair for both families.
+	for family in 0 1; do
+		warm_cache
+		talks a "${A[family]}" "${A[family]}" "${OUTSIDE[family]}" "${OUTSIDE[family]}"
+	done
+}
+
+@test "beside a VM on an open bridge, a subnet behind a container keeps its marks" {
+	create_open_network '{routedSources: true}'
 	serve a
 	add_addresses a lo "${BEHIND[@]}"
 	in_ns host ip route add "${BEHIND[0]}" via "${A[0]}"
 	in_ns host ip route add "${BEHIND[1]}" via "${A[1]}"
 	drop_by_default
-	# heddle does not mark the packets to these addresses on an unprotected bridge.
-	forward_rule "${FLOATING[@]}" -d
 	forward_rule "${BEHIND[@]}" -d
 	warm_cache
-	talks a "${FLOATING[@]}" "${OUTSIDE[@]}"
 	talks a "${BEHIND[@]}" "${OUTSIDE[@]}"
 	talks outside "${OUTSIDE[@]}" "${BEHIND[@]}"
-	# A container's packet caches the pair for both families.
-	talks a "${A[0]}" "${A[0]}" "${OUTSIDE[0]}" "${OUTSIDE[0]}"
-	warm_cache
-	talks a "${A[1]}" "${A[1]}" "${OUTSIDE[1]}" "${OUTSIDE[1]}"
 }
 
 @test "with isolate=false and FORWARD DROP, replies reach a floating address, though the pair was cached before" {
@@ -210,7 +218,9 @@ assert_connections() {
 	open_connections vm "${VM[@]}" "${OUTSIDE[@]}"
 	assert_connections work
 	warm_cache
-	heddle_ok network update --internal web
+	# Unlike an update, an ADD deletes no conntrack entry, so this depends on the flush.
+	set_firewall web '{ingressPolicy: "open", internal: true}'
+	heddle_attach b web
 	assert_connections stall
 }
 

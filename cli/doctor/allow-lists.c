@@ -16,14 +16,17 @@
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
-/* Without a gateway every destination is its own next hop, which the rules take for the LAN. */
-static int check_default_routes(struct doctor *d, const struct network *net, struct err *e)
+/*
+ * Without a gateway every destination is its own next hop, which the rules take for the LAN.
+ * @routes: the host's, which the first call reads
+ */
+static int check_default_routes(struct doctor *d, const struct network *net,
+				struct route_list *routes, struct err *e)
 {
-	AUTO(route_list_clear) struct route_list all = { 0 };
-	const int r = route_list_all(d->route, 0, &all, e);
+	const int r = routes->n > 0 ? 0 : route_list_all(d->route, 0, routes, e);
 
-	for (size_t i = 0; i < all.n; i++) {
-		const struct route *x = &all.list[i];
+	for (size_t i = 0; i < routes->n; i++) {
+		const struct route *x = &routes->list[i];
 		struct link link;
 
 		if (x->dst.len == 0 && x->table == RT_TABLE_MAIN && x->index &&
@@ -75,7 +78,8 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND, net->name, devices);
 }
 
-static int check_network(struct doctor *d, const struct network *net, struct err *e)
+static int check_network(struct doctor *d, const struct network *net, struct route_list *routes,
+			 struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
 	char text[ALLOW_ENTRY_STRLEN];
@@ -98,7 +102,7 @@ static int check_network(struct doctor *d, const struct network *net, struct err
 	return allow_list_has_kind(&egress, ALLOW_INTERNET) ||
 			       allow_list_has_kind(&egress, ALLOW_LAN) ||
 			       allow_list_has_kind(&egress, ALLOW_NAME)
-		       ? check_default_routes(d, net, e)
+		       ? check_default_routes(d, net, routes, e)
 		       : 0;
 }
 
@@ -131,12 +135,13 @@ static void check_mark_bit(struct doctor *d, const struct network *net, const ch
 
 int doctor_check_allow_lists(struct doctor *d, struct err *e)
 {
+	AUTO(route_list_clear) struct route_list routes = { 0 };
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < d->store.n; i++) {
 		check_mark_bit(d, &d->store.networks[i], "firewall", "markBit");
 		check_mark_bit(d, &d->store.networks[i], "portmap", "markMasqBit");
-		r = check_network(d, &d->store.networks[i], e);
+		r = check_network(d, &d->store.networks[i], &routes, e);
 	}
 
 	return r;

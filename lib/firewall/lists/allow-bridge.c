@@ -376,6 +376,7 @@ struct actual {
 	struct strlist shared_sets;
 	struct owned_elements elements;
 	bool has_other_networks, has_mark_chain, has_old_mark_chain;
+	bool is_partial; /* it has only what was asked for by name */
 };
 
 static void actual_clear(struct actual *s)
@@ -475,8 +476,12 @@ static int are_sets_current(struct nl *nft, const struct allow_rules *rules, con
 	return s->sets.n == rules->n_sets;
 }
 
-/* Return: 1 if each chain has its rules and jumps, 0, or an errno.  More are left (foreign-rules.h). */
-static int are_chains_current(struct nl *nft, const struct allow_rules *rules, struct err *e)
+/*
+ * Return: 1 if each chain has its rules and jumps, 0, or an errno.  Unless @exactly, it may have more, which
+ * are left (foreign-rules.h).
+ */
+static int are_chains_current(struct nl *nft, const struct allow_rules *rules, bool exactly,
+			      struct err *e)
 {
 	struct nft_chain_lookup looks[ALLOW_CHAINS];
 	struct nft_chain chains[ALLOW_CHAINS];
@@ -499,7 +504,8 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, s
 	allow_rules_put(&b, rules);
 	r = nft_get_chains(nft, looks, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++)
-		if (!looks[i].found || looks[i].state.n_rules < uses[i].n)
+		if (!looks[i].found || looks[i].state.n_rules < uses[i].n ||
+		    (exactly && looks[i].state.n_rules > uses[i].n))
 			return 0;
 
 	return r < 0 ? r : 1;
@@ -532,7 +538,42 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 			return 0;
 	r = are_sets_current(nft, &d->rules, s, e);
 
-	return r <= 0 ? r : are_chains_current(nft, &d->rules, e);
+	return r <= 0 ? r : are_chains_current(nft, &d->rules, s->is_partial, e);
+}
+
+/*
+ * Whether is_current() holds, judged without the dumps that grow with the host's networks.  A set's name has
+ * the version of the lists.  Remains of another version would show as further rules or elements.
+ */
+static bool is_current_by_name(struct nl *nft, const struct desired *d)
+{
+	static const struct nft_set *const ports[] = { &allow_ports, NULL };
+	AUTO(actual_clear) struct actual s = { .comment = d->comment, .is_partial = true };
+	const struct element_filter ours = { comment_matches, d->comment };
+	struct owner owner;
+
+	for (size_t i = 0; i < d->rules.n_sets; i++) {
+		if (nft_has_set(nft, &d->rules.sets[i].set, NULL) <= 0)
+			return false;
+		strlist_add(&s.sets, d->rules.sets[i].name);
+	}
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
+		if (ruleset_probe_installed(nft, &rulesets[id], &s.shared[id], NULL) < 0)
+			return false;
+	owner_init_network(&owner, d->rules.lists->network);
+	for (const struct nft_set *const *set = shared_sets; *set; set++) {
+		const struct nft_value key = *set == &allow_groups
+						     ? nft_build_key(*set, owner.group)
+						     : nft_build_key(*set, d->rules.bridge);
+		struct nft_elem elem;
+
+		if (nft_get_elem(nft, *set, &key, &elem, NULL) > 0 &&
+		    is_same_network(elem.comment, d->comment))
+			owned_elements_append_value(&s.elements, *set, &key, &elem.data);
+	}
+
+	return owned_elements_find(nft, ports, ours, &s.elements, NULL) >= 0 &&
+	       is_current(nft, d, &s, NULL) > 0;
 }
 
 /* ---- changing nftables ------------------------------------------------------------------------- */
@@ -709,7 +750,7 @@ static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, stru
 {
 	int r = -ERESTART, tries = 0;
 
-	if (d->is_installed)
+	if (d->is_installed || (d->rules.lists && is_current_by_name(nft, d)))
 		return 0;
 	while (nft_should_retry(&r, &tries, e)) {
 		r = try_reconcile(nft, d, dry_run, true, e);
@@ -734,10 +775,10 @@ static bool is_still_installed(struct nl *nft, struct desired *d)
 			return false;
 
 	return owned_elements_match(nft, &d->elements, ours, NULL) == (int)d->elements.n &&
-	       are_chains_current(nft, &d->rules, NULL) > 0;
+	       are_chains_current(nft, &d->rules, false, NULL) > 0;
 }
 
-/* A full comparison dumps the bridge's ports, and all chains and sets, which grow with the host. */
+/* A full comparison dumps the bridge's ports, which grow with its containers. */
 static int desired_init(struct desired *d, const struct allow_bridge *a, struct err *e)
 {
 	AUTO(other_ports_clear) struct other_ports others = { 0 };

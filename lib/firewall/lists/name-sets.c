@@ -9,8 +9,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/strlist.h"
-#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/names/address-record.h"
 
 #define RENEW_GAIN_S 60 /* an element is replaced only if that gains more time than this */
@@ -165,25 +163,17 @@ static int refill_set(struct nl *nft, const struct allow_set *set,
 	return r == 0 || r == -ENFILE || r == -ENOENT ? 0 : err_msg(e, -r, "%s", why.msg);
 }
 
-static int note_set(const char *name, void *names)
-{
-	strlist_add(names, name);
-
-	return 0;
-}
-
 int name_sets_refill(struct nl *nft, const char *network, const struct allow_list *list,
 		     const struct address_record *record, struct err *e)
 {
-	AUTO(strlist_clear) struct strlist existing = { 0 };
-	int r = nft_each_set(nft, &ruleset_inet_table, note_set, &existing, e);
 	struct allow_set set;
+	int r = 0;
 
 	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
 		for (size_t i = 0; r == 0 && x->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
 		     i++) {
 			allow_init_name_set(&set, network, x, families[i]);
-			if (strlist_has(&existing, set.name))
+			if ((r = nft_has_set(nft, &set.set, e)) > 0)
 				r = refill_set(nft, &set, record, e);
 		}
 

@@ -215,6 +215,19 @@ int nft_each_set(struct nl *nl, const struct nft_table *table,
 	return r < 0 ? r : 0;
 }
 
+int nft_has_set(struct nl *nl, const struct nft_set *set, struct err *e)
+{
+	struct nlmsghdr *nlh =
+		nl_put(nl, NFT_MESSAGE(NFT_MSG_GETSET), 0, "read nftables set %s", set->name);
+	struct err cause;
+
+	nft_put_nfgenmsg(nlh, set->table->family, 0);
+	mnl_attr_put_strz(nlh, NFTA_SET_TABLE, set->table->name);
+	mnl_attr_put_strz(nlh, NFTA_SET_NAME, set->name);
+
+	return enoent_to_zero(nl_query(nl, NULL, NULL, &cause), &cause, e);
+}
+
 struct rule_counter {
 	uint64_t first; /* handle of the first rule, 0: none yet */
 	int n;

@@ -338,6 +338,9 @@ int nft_each_chain(struct nl *nl, const struct nft_table *table,
 int nft_each_set(struct nl *nl, const struct nft_table *table,
 		 int (*cb)(const char *name, void *data), void *data, struct err *e);
 
+/* Return: 1, 0 if there is no such set or table, or a negative errno. */
+int nft_has_set(struct nl *nl, const struct nft_set *set, struct err *e);
+
 struct nft_count {
 	uint64_t packets, bytes;
 };

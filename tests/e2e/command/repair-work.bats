@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # An update and a repair do the work that concerns a network once, and not for each container.  tests/bench/update.py has the times.
-# covers: host/attachments/reconcile.* host/networks/store-snapshot.* plugins/common/bridge-lists.*
+# covers: host/attachments/reconcile.* host/networks/store-snapshot.* plugins/common/bridge-lists.* lib/firewall/lists/allow-bridge.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell
 
@@ -86,6 +86,33 @@ stays_constant() {
 	for n in 2 3 4; do heddle_ok network create --subnet "10.6$n.0.0/24" "net$n"; done
 	n=$(count_reads repair)
 	((n < before + 3)) || fail "with two networks: $before; with five: $n"
+}
+
+@test "doctor and repair do not read a network's chains, sets and elements for each other network with a list" {
+	local prefix few many i
+	prefix=$(in_ns host nft list sets inet | grep -om1 'allow_[0-9a-f]\{12\}_')
+	reads() { for command in doctor repair; do count recvmsg,recvmmsg "$prefix" $command; done; }
+	mapfile -t few < <(reads)
+	for i in 2 3 4 5; do
+		heddle_ok network create --subnet "10.6$i.0.0/24" --allow-egress internet,a.example --allow-ingress 192.0.2.1 "net$i"
+		attach "net$i" "n$i"
+	done
+	mapfile -t many < <(reads)
+	for i in 0 1; do
+		((few[i] > 0 && many[i] > 0 && many[i] < few[i] + 4)) || fail "with one list: ${few[*]}; with five: ${many[*]}"
+	done
+}
+
+@test "a repair removes the rules of an earlier list that were loaded on top of the present one" {
+	has_old_rule() { [[ $(in_ns host nft list table inet heddle) == *'dport 25 '* ]]; }
+	heddle_ok network update --allow-egress all other
+	heddle_ok network update --allow-egress internet:25 web
+	in_ns host nft list table inet heddle >"$BATS_TEST_TMPDIR/saved"
+	heddle_ok network update --allow-egress internet:443 web
+	in_ns host nft -f "$BATS_TEST_TMPDIR/saved"
+	has_old_rule
+	heddle_ok repair
+	if has_old_rule; then fail "port 25 is still open"; fi
 }
 
 @test "a repair still follows the ports of a bridge with a list, and a dry run names each container" {

@@ -167,5 +167,7 @@ bridge_has_filter() { [[ $(on_host "$1" tc filter show dev "$(heddle "$1" networ
 	heddle b detach c2
 	bridge_has_filter b
 	update --allow-egress all --allow-ingress all
-	if bridge_has_filter b || on_host b nft list ruleset | grep -q allow_; then fail "node b still has the lists"; fi
+	# A node without containers reports the change before its repair has run.
+	has_no_lists() { ! bridge_has_filter b && [[ $(on_host b nft list ruleset) != *allow_* ]]; }
+	wait_for has_no_lists
 }

@@ -2,14 +2,9 @@
 /* allow-bridge - see allow-bridge.h. */
 #include "lib/firewall/lists/allow-bridge.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <limits.h>
 #include <net/if.h> /* before the kernel's headers */
-#include <netinet/in.h>
 
-#include <linux/netfilter_bridge.h>
-#include <linux/netfilter_ipv4.h>
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +17,7 @@
 #include "lib/base/strlist.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-rules.h"
+#include "lib/firewall/lists/allow-shared.h"
 #include "lib/firewall/lists/name-sets.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
@@ -38,180 +34,6 @@
 /* The comment of a network's elements, and its bridge's alias: "allow_4b5e57f6eb2f_ web". */
 #define PREFIX	   "allow_"
 #define PREFIX_LEN (sizeof(PREFIX) - 1 + 12 + 1)
-
-/* ---- what all networks share ------------------------------------------------------------------- */
-
-#define BY_BRIDGE(name, comment, to)                                                               \
-	static const struct nft_set name = {                                                       \
-		&ruleset_inet_table, #name, comment, { NFT_TYPE_IFNAME }, { to }                   \
-	}
-BY_BRIDGE(allow_bridges, "bridges with an allow-list", NFT_TYPE_NONE);
-BY_BRIDGE(allow_exclusive, "bridges that no other network may use", NFT_TYPE_NONE);
-BY_BRIDGE(allow_own_sources, "bridges that enforce an egress list", NFT_TYPE_NONE);
-BY_BRIDGE(allow_no_relay, "bridges that enforce an ingress list", NFT_TYPE_NONE);
-BY_BRIDGE(allow_out, "bridge : its egress list", NFT_TYPE_VERDICT);
-BY_BRIDGE(allow_host, "bridge : its egress list, for this host", NFT_TYPE_VERDICT);
-BY_BRIDGE(allow_in, "bridge : its ingress list", NFT_TYPE_VERDICT);
-BY_BRIDGE(allow_second_in, "bridge : the second test of its ingress list", NFT_TYPE_VERDICT);
-BY_BRIDGE(allow_unknown, "bridge : its egress list, for unknown sources", NFT_TYPE_VERDICT);
-
-/*
- * These two are maps for the sake of `nft flush ruleset`.  Some kernels run a deleted base chain until
- * they unregister its hook, and may get to the lists' hooks first.  Elements of maps end at once.
- */
-static const struct nft_set allow_groups = { &ruleset_bridge_table,
-					     "allow_groups",
-					     "containers' ports of bridges that fail closed",
-					     { NFT_TYPE_GROUP },
-					     { NFT_TYPE_VERDICT } };
-static const struct nft_set allow_ports = { &ruleset_bridge_table,
-					    "allow_ports",
-					    "other ports of bridges that fail closed",
-					    { NFT_TYPE_IFNAME },
-					    { NFT_TYPE_VERDICT } };
-
-#define INET_SETS                                                                                  \
-	&allow_bridges, &allow_exclusive, &allow_own_sources, &allow_no_relay, &allow_out,         \
-		&allow_host, &allow_in, &allow_unknown
-#define BRIDGE_SETS &allow_groups, &allow_ports
-static const struct nft_set *const shared_sets[] = { INET_SETS, &allow_second_in, BRIDGE_SETS,
-						     NULL };
-
-/*
- * This host's resets and ICMP errors go to a packet's source, and quote the packet.  So a forged
- * source would carry data past the list.
- */
-static const struct nft_rule prerouting[] = {
-	{ "no egress list", "iifname != @allow_own_sources accept" },
-	{ "a source that is routed to this bridge", "fib saddr . iif oif != 0 accept" },
-	{ "has no address yet", "ip saddr 0.0.0.0 accept" },
-	{ "has no address yet", "ip6 saddr :: accept" },
-	{ "stays on the link", "ip6 saddr fe80::/10 accept" },
-	{ "a source that is not routed to this bridge", "drop" },
-	{ 0 },
-};
-
-/* A plain ACL filters neither neighbour discovery nor multicasts between containers. */
-#define UNKNOWN(ip, admitted)                                                                      \
-	{                                                                                          \
-		"from an unknown address",                                                         \
-			"ct state ! untracked meta pkttype host " ip                               \
-			" saddr . iifname != @" admitted " iifname vmap @allow_unknown"            \
-	}
-
-/*
- * An address is looked up both before and after the jumps by address in `forward`.  A packet that
- * passes while ADD or DEL commits would otherwise miss its jump there, yet count as known here.
- */
-static const struct nft_rule before_forward[] = {
-	{ "a known connection", "ct state established,related accept" },
-	UNKNOWN("ip", "admitted4"),
-	UNKNOWN("ip6", "admitted6"),
-	{ 0 },
-};
-
-/* An egress list always gives a verdict, so a packet gets past its jump only while that is being deleted. */
-static const struct nft_rule forward[] = {
-	{ "a known connection", "ct state established,related accept" },
-	{ "to a network with a list", "oifname vmap @allow_in" },
-	{ "from a network with a list", "iifname vmap @allow_out" },
-	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
-	UNKNOWN("ip", "admitted4"),
-	UNKNOWN("ip6", "admitted6"),
-	{ 0 },
-};
-
-static const struct nft_rule input[] = {
-	{ "a known connection", "ct state established,related accept" },
-	{ "from a network with a list", "iifname vmap @allow_host" },
-	{ "its jump is being deleted", "iifname @allow_own_sources drop" },
-	{ 0 },
-};
-
-static const struct nft_rule postrouting[] = {
-	{ "a known connection", "ct state established,related accept" },
-	{ "to a network with a list", "oifname vmap @allow_second_in" },
-	{ 0 },
-};
-
-static_assert(TC_MARK_FILTER_BIT == 0x80000000, "MARK");
-
-/* Not part of a struct ruleset, whose chains are deleted for a new layout: elements jump to it. */
-static const struct nft_chain mark_chain = { &ruleset_bridge_table, "allow_flag" };
-/*
- * The same of release 2.1.0, with another bit.  Each network leaves it by itself: first its elements,
- * then its filter.  In between the filter drops the network's packets.
- */
-static const struct nft_chain old_mark_chain = { &ruleset_bridge_table, "allow_mark" };
-static const struct nft_rule mark[] = {
-	{ "the lists are in place", "meta mark set meta mark | 0x80000000 accept" },
-	{ 0 },
-};
-
-static const struct nft_rule frames[] = {
-	{ "from a container with a list", "iifgroup vmap @allow_groups" },
-	{ "from another port of its bridge", "iifname vmap @allow_ports" },
-	{ 0 },
-};
-
-#define BEFORE_FORWARD (NF_IP_PRI_FILTER - 11)
-#define AFTER_FORWARD  (NF_IP_PRI_FILTER - 9)
-
-static const struct ruleset_chain prerouting_chain = {
-	{ &ruleset_inet_table, "allow_prerouting", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW },
-	prerouting
-};
-static const struct ruleset_chain before_forward_chain = {
-	{ &ruleset_inet_table, "allow_before_forward", "filter", NF_INET_FORWARD, BEFORE_FORWARD },
-	before_forward
-};
-/* Before every chain that changes the source address. */
-static const struct ruleset_chain postrouting_chain = { { &ruleset_inet_table, "allow_postrouting",
-							  "filter", NF_INET_POST_ROUTING,
-							  NF_IP_PRI_RAW - 1 },
-							postrouting };
-
-static const struct ruleset_chain inet_chains[] = {
-	{ { &ruleset_inet_table, "allow_forward", "filter", NF_INET_FORWARD, AFTER_FORWARD },
-	  forward },
-	{ { &ruleset_inet_table, "allow_input", "filter", NF_INET_LOCAL_IN, AFTER_FORWARD },
-	  input },
-};
-
-/* Last, so that no other chain overwrites the mark. */
-static const struct ruleset_chain bridge_chain = {
-	{ &ruleset_bridge_table, "allow_input", "filter", NF_BR_LOCAL_IN, NF_BR_PRI_LAST }, frames
-};
-
-static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMILIES(admitted),
-						   NULL };
-static const struct nft_set *const bridge_sets[] = { BRIDGE_SETS, NULL };
-static const struct nft_set *const postrouting_sets[] = { &allow_second_in, NULL };
-
-enum shared_ruleset {
-	SHARED_INET,
-	SHARED_BRIDGE,
-	SHARED_PREROUTING,
-	SHARED_BEFORE_FORWARD,
-	SHARED_POSTROUTING,
-	N_RULESETS
-};
-
-static const struct ruleset rulesets[N_RULESETS] = {
-	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, inet_chains,
-	  ARRAY_SIZE(inet_chains) },
-	{ &ruleset_bridge_table, RULESET_INET_COMMENT, bridge_sets, &bridge_chain, 1 },
-	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &prerouting_chain, 1 },
-	{ &ruleset_inet_table, RULESET_INET_COMMENT, inet_sets, &before_forward_chain, 1 },
-	{ &ruleset_inet_table, RULESET_INET_COMMENT, postrouting_sets, &postrouting_chain, 1 },
-};
-
-/* Every packet pays for a hook, so these exist only while the set of their bridges has elements. */
-static const struct nft_set *const ruleset_users[N_RULESETS] = {
-	[SHARED_PREROUTING] = &allow_own_sources,
-	[SHARED_BEFORE_FORWARD] = &allow_unknown,
-	[SHARED_POSTROUTING] = &allow_second_in,
-};
 
 /* ---- the desired state of one network ---------------------------------------------------------- */
 
@@ -359,10 +181,10 @@ static int desired_build(struct desired *d, const struct allow_bridge *a, uint32
 	list_bridge_elements(d, l, a->link->name);
 	d->fails_closed = !l->audit || acl_is_set(&l->plain);
 	if (d->fails_closed)
-		owned_elements_append(&d->elements, &allow_groups, group, mark_chain.name);
+		owned_elements_append(&d->elements, &allow_groups, group, allow_mark_chain.name);
 	for (size_t i = 0; d->fails_closed && i < others->names.n; i++)
 		owned_elements_append(&d->elements, &allow_ports, others->names.v[i],
-				      mark_chain.name);
+				      allow_mark_chain.name);
 
 	return 0;
 }
@@ -418,25 +240,25 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 {
 	const struct element_filter ours = { comment_matches, s->comment };
 	struct nft_chain_state state;
-	int r = nft_get_chain(nft, &mark_chain, &state, e);
+	int r = nft_get_chain(nft, &allow_mark_chain, &state, e);
 
 	s->has_mark_chain = r > 0;
 	if (r >= 0)
-		r = nft_get_chain(nft, &old_mark_chain, &state, e);
+		r = nft_get_chain(nft, &allow_old_mark_chain, &state, e);
 	s->has_old_mark_chain = r > 0;
 	if (r >= 0)
 		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
-		r = ruleset_probe_installed(nft, &rulesets[i], &s->shared[i], e);
+		r = ruleset_probe_installed(nft, &allow_rulesets[i], &s->shared[i], e);
 	if (r >= 0 && (r = nft_each_set(nft, &ruleset_inet_table, note_set, s, e)) >= 0)
 		r = nft_each_set(nft, &ruleset_bridge_table, note_set, s, e);
 
-	return r < 0 ? r : owned_elements_find(nft, shared_sets, ours, &s->elements, e);
+	return r < 0 ? r : owned_elements_find(nft, allow_shared_sets, ours, &s->elements, e);
 }
 
 static bool jumps_to_old_mark_chain(const struct owned_element *x)
 {
-	return x->data.len > 0 && strcmp((const char *)x->data.b, old_mark_chain.name) == 0;
+	return x->data.len > 0 && strcmp((const char *)x->data.b, allow_old_mark_chain.name) == 0;
 }
 
 static bool has_element(const struct owned_elements *owned, const struct owned_element *x)
@@ -514,10 +336,10 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 static bool wants_ruleset(const struct desired *d, enum shared_ruleset id)
 {
 	for (size_t i = 0; i < d->elements.n; i++)
-		if (d->elements.list[i].set == ruleset_users[id])
+		if (d->elements.list[i].set == allow_ruleset_users[id])
 			return true;
 
-	return !ruleset_users[id];
+	return !allow_ruleset_users[id];
 }
 
 /* Return: 1 if nftables has exactly the desired state, 0, or a negative errno. */
@@ -558,10 +380,10 @@ static bool is_current_by_name(struct nl *nft, const struct desired *d)
 		strlist_add(&s.sets, d->rules.sets[i].name);
 	}
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
-		if (ruleset_probe_installed(nft, &rulesets[id], &s.shared[id], NULL) < 0)
+		if (ruleset_probe_installed(nft, &allow_rulesets[id], &s.shared[id], NULL) < 0)
 			return false;
 	owner_init_network(&owner, d->rules.lists->network);
-	for (const struct nft_set *const *set = shared_sets; *set; set++) {
+	for (const struct nft_set *const *set = allow_shared_sets; *set; set++) {
 		const struct nft_value key = *set == &allow_groups
 						     ? nft_build_key(*set, owner.group)
 						     : nft_build_key(*set, d->rules.bridge);
@@ -621,10 +443,10 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id))
-			ruleset_build(b, &rulesets[id], &s->shared[id]);
-	nft_ensure_chain(b, &mark_chain, NULL);
-	nft_flush_chain(b, &mark_chain);
-	nft_add_rules(b, &mark_chain, mark, 0);
+			ruleset_build(b, &allow_rulesets[id], &s->shared[id]);
+	nft_ensure_chain(b, &allow_mark_chain, NULL);
+	nft_flush_chain(b, &allow_mark_chain);
+	nft_add_rules(b, &allow_mark_chain, allow_mark_rules, 0);
 	if (allow_list_has_lan_names(&rules->lists->egress))
 		for (size_t i = 0; allow_container_link_sets[i]; i++)
 			nft_add_set(b, allow_container_link_sets[i]);
@@ -688,7 +510,8 @@ static int find_unused_hooks(struct nl *nft, const struct desired *d, const stru
 
 		if (wants_ruleset(d, id) || !s->shared[id].chain_exists[0])
 			continue;
-		r = nft_dump_elems_complete(nft, ruleset_users[id], note_other_user, &other, e);
+		r = nft_dump_elems_complete(nft, allow_ruleset_users[id], note_other_user, &other,
+					    e);
 		if (r < 0)
 			return r;
 		ret[id] = !other.exists;
@@ -700,16 +523,16 @@ static int find_unused_hooks(struct nl *nft, const struct desired *d, const stru
 static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 {
 	for (size_t i = 0; i < N_RULESETS; i++)
-		for (size_t k = 0; k < rulesets[i].n_chains; k++)
+		for (size_t k = 0; k < allow_rulesets[i].n_chains; k++)
 			if (s->shared[i].chain_exists[k])
-				nft_del_chain(b, &rulesets[i].chains[k].chain);
-	for (size_t i = 0; shared_sets[i]; i++)
-		if (strlist_has(&s->shared_sets, shared_sets[i]->name))
-			nft_del_set(b, shared_sets[i]);
+				nft_del_chain(b, &allow_rulesets[i].chains[k].chain);
+	for (size_t i = 0; allow_shared_sets[i]; i++)
+		if (strlist_has(&s->shared_sets, allow_shared_sets[i]->name))
+			nft_del_set(b, allow_shared_sets[i]);
 	if (s->has_mark_chain)
-		nft_del_chain(b, &mark_chain);
+		nft_del_chain(b, &allow_mark_chain);
 	if (s->has_old_mark_chain)
-		nft_del_chain(b, &old_mark_chain);
+		nft_del_chain(b, &allow_old_mark_chain);
 }
 
 /* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */
@@ -734,7 +557,7 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 	put_deletions(&b, d, &s);
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (is_unused[id])
-			nft_del_chain(&b, &rulesets[id].chains->chain);
+			nft_del_chain(&b, &allow_rulesets[id].chains->chain);
 	if (d->rules.lists)
 		put_additions(&b, d, &s);
 	else if (!s.has_other_networks)
@@ -770,7 +593,7 @@ static bool is_still_installed(struct nl *nft, struct desired *d)
 
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id) &&
-		    (ruleset_probe_installed(nft, &rulesets[id], &state, NULL) < 0 ||
+		    (ruleset_probe_installed(nft, &allow_rulesets[id], &state, NULL) < 0 ||
 		     !state.installed))
 			return false;
 
@@ -951,8 +774,8 @@ int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
 	if (differs && d.rules.lists && !a->prune && !allow_lists_have_keywords(a->lists))
 		differs = has_bridge(a->nft, &allow_unknown, bridge, NULL) <= 0 ||
-			  ruleset_check(a->nft, &rulesets[SHARED_INET], NULL) < 0 ||
-			  ruleset_check(a->nft, &rulesets[SHARED_BEFORE_FORWARD], NULL) < 0 ||
+			  ruleset_check(a->nft, &allow_rulesets[SHARED_INET], NULL) < 0 ||
+			  ruleset_check(a->nft, &allow_rulesets[SHARED_BEFORE_FORWARD], NULL) < 0 ||
 			  allow_bridge_is_cut_off(a->lists->network, bridge) != 0;
 	if (differs)
 		return err_cni(e, CNI_E_CHECK,
@@ -1053,7 +876,7 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 		return r;
 	/* The chain of an earlier layout sets the mark too. */
 	if (r > 0)
-		r = nft_get_chain(nft, &bridge_chain.chain, &state, NULL);
+		r = nft_get_chain(nft, &allow_frames_chain.chain, &state, NULL);
 
 	return r < 0 ? r : r == 0 || state.n_rules == 0;
 }

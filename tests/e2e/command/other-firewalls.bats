@@ -4,7 +4,7 @@
 #
 # other-firewalls - other programs' rules in heddle's chains, rules that compare the whole mark, and a drop policy on a LAN's bridge
 #
-# covers: {lib/firewall/coexist,cli/doctor}/foreign-rules.* lib/firewall/forward/forward-policy-config.c lib/firewall/lists/allow-{bridge,rules}.*
+# covers: {lib/firewall/coexist,cli/doctor}/foreign-rules.* lib/firewall/forward/forward-policy-config.c lib/firewall/lists/allow-{bridge,rules,shared}.*
 
 load ../../lib/cluster
 load ../../lib/allow

@@ -91,13 +91,13 @@ stays_constant() {
 @test "doctor and repair do not read a network's chains, sets and elements for each other network with a list" {
 	local prefix few many i
 	prefix=$(in_ns host nft list sets inet | grep -om1 'allow_[0-9a-f]\{12\}_')
-	reads() { for command in doctor repair; do count recvmsg,recvmmsg "$prefix" $command; done; }
-	mapfile -t few < <(reads)
+	list_reads() { for command in doctor repair; do count recvmsg,recvmmsg "$prefix" $command; done; }
+	mapfile -t few < <(list_reads)
 	for i in 2 3 4 5; do
 		heddle_ok network create --subnet "10.6$i.0.0/24" --allow-egress internet,a.example --allow-ingress 192.0.2.1 "net$i"
 		attach "net$i" "n$i"
 	done
-	mapfile -t many < <(reads)
+	mapfile -t many < <(list_reads)
 	for i in 0 1; do
 		((few[i] > 0 && many[i] > 0 && many[i] < few[i] + 4)) || fail "with one list: ${few[*]}; with five: ${many[*]}"
 	done

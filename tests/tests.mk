@@ -148,7 +148,7 @@ test-release:
 # Prerequisites: a test program needs itself; bats files need the components that they run, and a few helpers.
 start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
-       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd heddle-kubernetes,$(call start,$(p))))
+       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd heddle-kubernetes bench/ends.so,$(call start,$(p))))
 # The only variables of the caller that reach the tests.
 TEST_OPTIONS := JOBS RECHECK WAIT_FACTOR ROW SEED SEEDS EVENTS $(addprefix HEDDLE_,DOCKER DOCKERD_APART EVERY_CALL FASTPATH FAULTS FULL GOLDEN SCREENSHOTS SEED SLOW SOAK)
 RUN_TESTS = tests/lib/bin/clean-env $(TEST_OPTIONS) -- HEDDLE_PLUGINS='$(CURDIR)/$(BUILD)/plugins' tests/run

@@ -1,0 +1,66 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Limits for the base chains, rules and set lookups of heddle that a packet meets, as tests/bench/packet-work.py counts them
+#
+# The limits of a round trip on one host are exact.  The others have a few per cent to spare for netd's gossip and TCP's delayed ACKs.
+# Raise a limit only for a protection that cannot be had more cheaply, and say so in the commit.
+#
+# covers: tests/bench/{packet-work.py,packets.py,ends.c} lib/firewall/ruleset/ruleset-inet.c
+
+load ../../lib/cluster
+
+setup() {
+	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
+	COUNTS=$BATS_TEST_TMPDIR/counts
+}
+
+# count_work ROWS
+count_work() {
+	local build=${PLUGINS%/*}
+	[[ -e ${build}/bench/ends.so ]] || fail "$build/bench/ends.so is missing: make it first"
+	PYTHONDONTWRITEBYTECODE=1 "$BATS_TEST_DIRNAME/../../bench/packet-work.py" -k "$1" "$build" >"$COUNTS"
+	cat "$COUNTS"
+}
+
+# counts_of 'ROW | PATH': the three of a round trip, and the three of a new connection
+counts_of() { grep -F "| $1 |" "$COUNTS" | cut -d '|' -f 4,5 | tr -d '/|'; }
+
+# is_within 'ROW | PATH' LIMIT…: a count of 0 would mean that the counters miss the packets
+is_within() {
+	local counts limits=("${@:2}") i
+	read -ra counts < <(counts_of "$1")
+	for i in {0..5}; do
+		((counts[i] > 0 && counts[i] <= limits[i])) || fail "$1: the counts are ${counts[*]}, and their limits ${limits[*]}"
+	done
+}
+
+@test "the work for containers' packets on one host is bounded" {
+	count_work 'one host'
+	is_within 'one host | neighbour'      2 4 2    15 76 29
+	is_within 'one host | outside'        2 4 2    15 82 33
+	is_within 'one host | published port' 2 4 2    15 106 40
+}
+
+@test "the work for an overlay's packets is bounded, also beside a published service" {
+	count_work '^(overlay|service)'
+	is_within 'overlay | overlay'                  20 43 16     114 375 140
+	is_within 'service | overlay beside a service' 73 245 23    400 1460 170
+	is_within 'service | routing mesh'             82 312 48    443 1850 315
+}
+
+@test "other programs' established connections meet few of heddle's rules" {
+	count_work '^beside'
+	is_within "beside Docker | Docker's neighbour"     2 18 11     13 170 78
+	is_within "beside Docker | Docker's outside"       2 18 11     12 153 71
+	is_within 'beside a foreign VXLAN | foreign VXLAN' 20 82 41    124 690 290
+}
+
+@test "50 ingress lists cost the loopback's packets no more than one" {
+	local one fifty
+	count_work 'ingress list'
+	read -ra one < <(counts_of '1 ingress list | loopback')
+	read -ra fifty < <(counts_of '50 ingress lists | loopback')
+	((one[1] > 0))
+	[[ ${fifty[*]:0:3} == "${one[*]:0:3}" ]]
+}

@@ -112,7 +112,7 @@ static void list_bridge_elements(struct desired *d, const struct allow_lists *l,
 	append_jump(d, l->egress.is_set ? &allow_out : &allow_unknown, ALLOW_CHAIN_OUT);
 	append_jump(d, &allow_host, ALLOW_CHAIN_HOST);
 	append_jump(d, &allow_in, ALLOW_CHAIN_IN);
-	append_jump(d, &allow_second_in, ALLOW_CHAIN_RECHECK_IN);
+	append_jump(d, &allow_second_in, ALLOW_CHAIN_SECOND_IN);
 }
 
 /* The ports of a bridge that are not containers of one network. */
@@ -314,7 +314,7 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
 		const bool is_in_map = id == ALLOW_CHAIN_OUT || id == ALLOW_CHAIN_HOST ||
-				       id == ALLOW_CHAIN_IN || id == ALLOW_CHAIN_RECHECK_IN;
+				       id == ALLOW_CHAIN_IN || id == ALLOW_CHAIN_SECOND_IN;
 
 		if (!*rules->chains[id])
 			continue;

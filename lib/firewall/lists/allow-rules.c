@@ -274,7 +274,7 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
 		return l->ingress.is_set;
-	case ALLOW_CHAIN_RECHECK_IN:
+	case ALLOW_CHAIN_SECOND_IN:
 	case ALLOW_CHAIN_DROP_IN:
 		return l->ingress.is_set && !l->audit;
 	case ALLOW_CHAIN_RECHECK_OUT:
@@ -733,7 +733,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 		[ALLOW_CHAIN_OUT] = put_out_chain,
 		[ALLOW_CHAIN_IN] = put_in_chain,
 		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,
-		[ALLOW_CHAIN_RECHECK_IN] = put_in_chain,
+		[ALLOW_CHAIN_SECOND_IN] = put_in_chain,
 		[ALLOW_CHAIN_DROP_IN] = put_refuse_chain,
 		[ALLOW_CHAIN_HOST] = put_host_chain,
 		[ALLOW_CHAIN_PUBLISHED] = put_published_chain,

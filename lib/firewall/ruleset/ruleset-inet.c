@@ -385,7 +385,8 @@ static const struct nft_rule forward[] = {
 /*
  * Accepts other programs' established connections, without a mark.  Containers may use the same two
  * interfaces, and come and go without a flush of the cache, so each packet is tested.  Theirs return,
- * and so does whatever RULESET_RELAY_GUARD may drop.
+ * and so does whatever RULESET_RELAY_GUARD may drop.  An address that is in direct4 or listed4 but not in
+ * admitted4 does not count: its own packets get no mark, so the host's firewall must accept its connections.
  */
 static const struct nft_rule other_traffic[] = {
 	{ "of a subnet behind a container", IS_ROUTED "return" },
@@ -397,6 +398,7 @@ static const struct nft_rule other_traffic[] = {
 	  "ip saddr != " RULESET_RELAY_SOURCE4 " ip daddr != " RULESET_RELAY_SOURCE4 " accept" },
 	{ "from a container", "ip6 saddr . iifname @admitted6 return" },
 	{ "to a container", "ip6 daddr . oifname @admitted6 return" },
+	{ "to a link-local address, which may be in listed6", "ip6 daddr fe80::/10 return" },
 	{ "from a floating address", FLOATING6 "iifname @floating6 return" },
 	{ "of no container",
 	  "ip6 saddr != " RULESET_RELAY_SOURCE6 " ip6 daddr != " RULESET_RELAY_SOURCE6 " accept" },

@@ -179,6 +179,31 @@ assert_connections() {
 	talks outside "${OUTSIDE[@]}" "${BEHIND[@]}"
 }
 
+@test "beside VMs on an open bridge, the link-local addresses of containers with an ACL keep their marks" {
+	local name
+	link_local() { in_ns "$1" ip -6 -o address show dev eth0 scope link -tentative | grep -o 'fe80[^/]*'; }
+	br_netfilter 1
+	create_open_network '{ingress: [{protocol: "tcp", port: 7000}]}'
+	heddle_attach b web
+	plug vm2 br0 10.60.0.150 fd60::150
+	serve vm2
+	serve b
+	for name in a b; do wait_for link_local "$name"; done
+	drop_by_default
+	in_ns host ip6tables -A FORWARD -p ipv6-icmp -j ACCEPT
+	warm_cache 10.60.0.150 fd60::150
+	[[ $(in_ns a socat -t30 - "TCP6:[$(link_local b)%eth0]:7000,connect-timeout=30" <<<six) == six ]]
+}
+
+@test "a further container of a network does not flush the cache" {
+	create_open_network '{unpublished: "closed"}'
+	in_ns host nft add element inet heddle ways_by_index '{ 1610613000 . 1073742000 timeout 1h }'
+	heddle_attach b web
+	heddle_ok repair
+	heddle_ok detach b
+	in_ns host nft get element inet heddle ways_by_index '{ 1610613000 . 1073742000 }'
+}
+
 @test "with isolate=false and FORWARD DROP, replies reach a floating address, though the pair was cached before" {
 	create_open_network
 	drop_by_default

@@ -96,7 +96,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's
 	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual. The same holds for TCP
 	between containers if the program heddle-fastpath is not in the plugin directory; ADD then warns. The static
-	archive and RPM for armhf, and the archive of only the plugins, lack that program.
+	archive and RPM for armhf, the archive of only the plugins, and the Kubernetes image lack that program.
 
 	With true, the fast path is off while anything else filters forwarded packets: another tool's chain, or one of your rules in the chain
 	_admin_. "force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable

@@ -4,6 +4,7 @@
 # Limits for the base chains, rules and set lookups of heddle that a packet meets, as tests/bench/packet-work.py counts them
 #
 # The limits of a round trip on one host are exact.  The others have a few per cent to spare for netd's gossip and TCP's delayed ACKs.
+# Not counted: a base chain without rules, and heddle's rules in other programs' tables.
 # Raise a limit only for a protection that cannot be had more cheaply, and say so in the commit.
 #
 # covers: tests/bench/{packet-work.py,packets.py,ends.c} lib/firewall/ruleset/ruleset-inet.c

@@ -539,6 +539,7 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, bool refills,
 			 struct err *e)
 {
+	const struct nft_set *const second_tests = allow_ruleset_users[SHARED_POSTROUTING];
 	AUTO(actual_clear) struct actual s = { .comment = d->comment };
 	bool is_unused[N_RULESETS] = { false };
 	struct nft_batch b;
@@ -558,6 +559,9 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (is_unused[id])
 			nft_del_chain(&b, &allow_rulesets[id].chains->chain);
+	/* This map exists only with its hook, because 2.3.0 would not remove it. */
+	if (is_unused[SHARED_POSTROUTING] && strlist_has(&s.shared_sets, second_tests->name))
+		nft_del_set(&b, second_tests);
 	if (d->rules.lists)
 		put_additions(&b, d, &s);
 	else if (!s.has_other_networks)

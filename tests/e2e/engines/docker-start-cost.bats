@@ -45,8 +45,14 @@ calls_per_start() {
 		kill "$tracer"
 		wait "$tracer" || :
 		docker a rm --force one >/dev/null
-		# Without the idle rounds of that polling: a few calls, and a sleep.
-		awk '/ resumed>|^[0-9]+ +(\+\+\+|---)/ { next } { n++; round[$1]++ }
+		# Without the idle rounds of that polling: a few calls, and a sleep.  Also without the watcher's search of all endpoints for
+		# unfinished work, which runs at most every two seconds, however many containers start.
+		awk '/ resumed>|^[0-9]+ +(\+\+\+|---)/ { next }
+			/inotify_add_watch/ { watcher = $1 }
+			$1 == watcher && /"\/run\/heddle\/docker", .*O_DIRECTORY/ { searching = 1 }
+			$1 == watcher && /ppoll\(/ { searching = 0 }
+			$1 == watcher && searching { next }
+			{ n++; round[$1]++ }
 			/nanosleep/ { if (round[$1] < 40) n -= round[$1]; round[$1] = 0 } END { print n }' "$log"
 	done | sort -n | head -1
 }

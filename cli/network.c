@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * heddle network: create, list, inspect and remove networks, and connect containers.
+ * heddle network: create, inspect and remove networks, and connect containers.
  *
  * Flags, messages and output follow `docker network`.
  */
@@ -12,7 +12,6 @@
 
 #include "cli/attach-options.h"
 #include "cli/disconnect-effects.h"
-#include "host/base/netd-request.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/container-attach.h"
 #include "host/attachments/endpoint-spec.h"
@@ -23,6 +22,7 @@
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
 #include "cli/network-log.h"
+#include "cli/network-ls.h"
 #include "cli/network-option-flags.h"
 #include "cli/network-update.h"
 #include "host/networks/draft-conf-dir.h"
@@ -36,14 +36,12 @@
 #include "cli/print/subcommand-args.h"
 #include "cli/print/network-filter.h"
 #include "cli/print/template.h"
-#include "cli/print/table.h"
 #include "host/inventory/lease-count.h"
 #include "host/gc/network-remove.h"
 #include "host/inventory/allow-refusals.h"
 #include "host/inventory/network-json.h"
 #include "host/repair/cache-rebuild.h"
 #include "host/inventory/inventory.h"
-#include "host/users/users-daemon-client.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
@@ -191,129 +189,6 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", new.net.id);
 
 	return COMMAND_OK;
-}
-
-/* ---- network ls --------------------------------------------------------------------- */
-
-/*
- * Marks the networks that heddle-users allows for this user. Return: whether the rows got the
- * field, which needs heddle-users.
- */
-static bool add_user_allowed_column(const struct host_paths *env, json_t *rows)
-{
-	AUTO_JSON json_t *allowed = NULL;
-	const json_t *net;
-	struct err e = { 0 };
-	json_t *row;
-	size_t i, k;
-
-	if (!users_daemon_is_needed(env) || !users_daemon_is_available())
-		return false;
-	if (users_daemon_call("networks", json_object(), -1, &allowed, &e) < 0)
-		notice_warn_text(e.msg);
-	json_array_foreach(rows, i, row) {
-		json_object_set_new(row, "Allowed", json_false());
-		json_array_foreach(allowed, k, net) {
-			if (json_equal(json_object_get(net, "Name"), json_object_get(row, "Name")))
-				json_object_set_new(row, "Allowed", json_true());
-		}
-	}
-
-	return true;
-}
-
-/* A cluster tunnel encrypts all overlay networks.  Return: whether @rows has an overlay network. */
-static bool complete_encrypted_column(const struct host_paths *env, json_t *rows)
-{
-	AUTO_JSON json_t *list = NULL;
-	bool has_overlay = false;
-	json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row) {
-		if (strcmp(json_text(row, "Scope"), network_scope_str(NETWORK_SWARM)) != 0)
-			continue;
-		if (!has_overlay)
-			(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS,
-						&list, NULL);
-		has_overlay = true;
-		/* Only with a tunnel do nodes have an outer address. */
-		if (json_object_get(json_array_get(json_object_get(list, "nodes"), 0), "outside"))
-			json_object_set_new(row, "Encrypted", json_true());
-	}
-
-	return has_overlay;
-}
-
-/* Attachments are read only for --filter dangling. */
-static int cmd_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
-{
-	struct table_column columns[] = {
-		{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN },
-		{ .heading = "NAME", .field = "Name" },
-		{ .heading = "DRIVER", .field = "Driver" },
-		{ .heading = "SCOPE", .field = "Scope", .drops = 1 },
-		{ .heading = "SUBNETS", .field = "Subnets" },
-		{ .heading = "CREATED AT", .field = "CreatedAt", .extra = true },
-		{ .heading = "IPV4", .field = "IPv4", .extra = true },
-		{ .heading = "IPV6", .field = "IPv6", .extra = true },
-		{ .heading = "INTERNAL", .field = "Internal", .extra = true },
-		{ .heading = "LABELS", .field = "Labels", .extra = true },
-		{ .heading = "ORIGIN", .field = "Origin", .extra = true },
-		/* Only for rootless users. */
-		{ .heading = "ALLOWED", .field = "Allowed" },
-		/* In the table only if it has an overlay network. */
-		{ .heading = "ENCRYPTED", .field = "Encrypted" },
-	};
-	size_t n_columns = ARRAY_SIZE(columns);
-	AUTO(filters_clear) struct filters filters = { 0 };
-	struct table_style style = { 0 };
-	const struct command_option options[] = {
-		{ "filter", 'f', "KEY=VALUE",
-		  "Filter by dangling, driver, id, label, name, scope, type",
-		  .read = filters_parse_option, .to = &filters },
-		{ "format", 0, "FORMAT", TABLE_FORMAT("{{.ID}}: {{.Name}}"),
-		  .text = &style.format },
-		{ "no-trunc", 0, NULL, "Do not truncate IDs", .flag = &style.no_trunc },
-		{ "quiet", 'q', NULL, "Print IDs only", .flag = &style.quiet },
-		{ 0 },
-	};
-	AUTO(store_clear) struct store s = { 0 };
-	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
-	AUTO_JSON json_t *rows = json_array();
-	bool is_shared = false;
-	int r;
-
-	command_parse_args(line, options, NULL,
-			   "List networks: heddle's own, and those of Podman, nerdctl and others.");
-	if ((r = filters_validate_for_ls(&filters, e)) < 0 ||
-	    (r = store_load(env, notice_warn_text, &s, e)) < 0)
-		return r;
-	if (filters_need_attachments(&filters)) {
-		heap_use_huge_pages();
-		if ((r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
-			return r;
-	}
-	for (size_t i = 0; i < s.n; i++)
-		is_shared = is_shared || s.networks[i].scope != NETWORK_LOCAL;
-	if (is_shared)
-		cluster_network_warn_conflicts(env);
-
-	for (size_t i = 0; i < s.n; i++) {
-		const struct network *net = &s.networks[i];
-
-		if (filters_match_network(&filters, net,
-					  inventory_find_endpoint_in_use(&inventory, net->name)))
-			(void)json_array_append_new(rows, network_json_ls_row(net));
-	}
-	style.json = line->json;
-	columns[n_columns - 1].extra = !complete_encrypted_column(env, rows);
-	if (!add_user_allowed_column(env, rows)) {
-		columns[n_columns - 2] = columns[n_columns - 1];
-		n_columns--;
-	}
-
-	return table_print(columns, n_columns, rows, &style, e);
 }
 
 /* ---- network inspect ---------------------------------------------------------------- */
@@ -801,7 +676,7 @@ static int cmd_network_disconnect(const struct host_paths *env, struct command_l
 /* In the order of the help. Names follow Docker. */
 const struct command network_commands[] = {
 	{ "create", "Create a network", cmd_network_create },
-	{ "ls", "List networks", cmd_network_ls, .alias = "list" },
+	{ "ls", "List networks", command_network_ls, .alias = "list" },
 	{ "inspect", "Show details of networks", cmd_network_inspect },
 	{ "log", "Show what the allow-lists of a network have refused", command_network_log },
 	{ "update", "Change a network while its containers run", command_network_update },

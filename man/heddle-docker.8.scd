@@ -223,7 +223,8 @@ watcher runs. Otherwise it prints its version, and how to start the watcher.
 # ENVIRONMENT
 
 *CNI_PATH*
-	The search path for CNI plugins.
+	The search path for CNI plugins. Default: the directory of *heddle-docker*, then the engines' directories that *heddle*(8) lists
+	under *--cni-plugin-path*.
 
 # FILES
 

@@ -46,7 +46,7 @@ ARCHIVE_TESTS := $(wildcard tests/e2e/*/archive*.bats)
 NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
 E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests/e2e/*/*.bats)))
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
-NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/components.bats %/parallel.bats)
+NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/installed-plugins.bats %/components.bats %/parallel.bats)
 # With REST=1 BASE=COMMIT these run only if their sources have changed since: with fixed seeds they would repeat their last result.
 UNCHANGED = $(if $(BASE),$(filter-out $(call tests_of,$(call files_since,$(BASE))),$(SIM) tests/e2e/command/make.bats))
 # The order in which files start.  The longest come first, and those of netd, which mostly wait, alternate with the others.

@@ -2,12 +2,16 @@
 /* paths - see paths.h */
 #include "host/base/paths.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/base/build-id.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/subprocess.h"
 #include "lib/base/text.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
@@ -34,29 +38,52 @@ bool host_is_rootless(void)
 
 /* ---- plugins ------------------------------------------------------------- */
 
-/* The target of the plugin symlink next to this executable, if any, comes first. */
-static const char *default_plugin_path(void)
+/* Whether this executable is in a directory of heddle's plugins.  iproute2 has a `bridge` too. */
+static bool is_beside_plugins(void)
+{
+	char path[PATH_MAX];
+	AUTO_FD int fd = -1;
+
+	if (sibling_program_path("bridge", path, NULL) == 0)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	return fd >= 0 && is_heddle_binary(fd);
+}
+
+/* Resolves @relative against the directory of this executable.  False if it does not exist. */
+static bool resolve_from_executable(const char *relative, char ret[PATH_MAX])
+{
+	char path[PATH_MAX];
+
+	return sibling_program_path(relative, path, NULL) == 0 && realpath(path, ret);
+}
+
+/* Finds the directory of the plugins that were installed with this executable. */
+static bool find_own_plugin_dir(char ret[PATH_MAX])
 {
 	static const char *const links[] = {
-		"../lib/heddle/plugins", /* for PREFIX/bin/heddle */
-		"../heddle/plugins",	 /* for PREFIX/lib/netavark/heddle */
+		"../lib/heddle/plugins",    /* for PREFIX/bin/heddle */
+		"../heddle/plugins",	    /* for PREFIX/lib/netavark/heddle */
+		"../../lib/heddle/plugins", /* for PREFIX/libexec/netavark/heddle */
 	};
-	static char path[PATH_MAX + sizeof(":" DEFAULT_CNI_PLUGIN_PATH)];
-	char program[PATH_MAX], link[PATH_MAX + 32], own[PATH_MAX];
-	const ssize_t n = readlink("/proc/self/exe", program, sizeof(program) - 1);
-	const char *dir = DEFAULT_CNI_PLUGIN_PATH;
-	bool found = false;
-	char *slash;
 
-	program[n > 0 ? n : 0] = '\0';
-	slash = strrchr(program, '/');
-	if (slash)
-		*slash = '\0';
-	for (size_t i = 0; slash && !found && i < sizeof(links) / sizeof(links[0]); i++) {
-		snprintf(link, sizeof(link), "%s/%s", program, links[i]);
-		found = realpath(link, own);
-	}
-	if (!found)
+	if (is_beside_plugins())
+		return resolve_from_executable(".", ret);
+	for (size_t i = 0; i < ARRAY_SIZE(links); i++)
+		if (resolve_from_executable(links[i], ret))
+			return true;
+
+	return false;
+}
+
+/* Returns the engines' directories, after that of this executable's own plugins. */
+static const char *default_plugin_path(void)
+{
+	static char path[PATH_MAX + sizeof(":" DEFAULT_CNI_PLUGIN_PATH)];
+	const char *dir = DEFAULT_CNI_PLUGIN_PATH;
+	char own[PATH_MAX];
+
+	if (!find_own_plugin_dir(own))
 		return DEFAULT_CNI_PLUGIN_PATH;
 
 	snprintf(path, sizeof(path), "%s", own);

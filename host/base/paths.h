@@ -3,8 +3,9 @@
  * Default directories and sockets of heddle's programs.
  *
  * NETCONFPATH, CNI_PATH and HEDDLE_NETD_SOCKET override the defaults. The plugin path starts with
- * the plugins that were installed with the program (`make install` links them at
- * lib/heddle/plugins), followed by the engines' directories.
+ * the plugins that were installed with the program, followed by the engines' directories.
+ * heddle-docker and heddle-users have them in their own directory; the command and the netavark
+ * plugin follow the symlink PREFIX/lib/heddle/plugins.
  */
 #ifndef HOST_PATHS_H
 #define HOST_PATHS_H

@@ -39,4 +39,4 @@ echo 'nameserver 192.0.2.1' >/etc/resolv.conf
 ip netns exec outside dnsmasq --conf-file=/dev/null --no-resolv --no-hosts --pid-file= --address=/#/ \
 	--host-record=www.example.org,192.0.2.1,2001:db8::1 >&2
 
-TWIN_DOCKERD=$(dockerd_command) CNI_PATH=$PLUGINS DOCKER_HOST=unix:///run/docker.sock exec python3 -B "$here/twin.py"
+TWIN_DOCKERD=$(dockerd_command) TWIN_PLUGINS=$PLUGINS DOCKER_HOST=unix:///run/docker.sock exec python3 -B "$here/twin.py"

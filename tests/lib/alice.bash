@@ -20,8 +20,7 @@ alice_up() {
 		mkdir -p /etc/heddle /var/lib/heddle
 		echo "alice web" >/etc/heddle/users
 		heddle network create --ipv6 --subnet 10.90.0.0/24 --subnet fd00:90::/64 web'
-	daemon_start "$1" users systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock \
-		--setenv=CNI_PATH=/usr/lib/cni /usr/lib/cni/heddle-users
+	daemon_start "$1" users systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock /usr/lib/cni/heddle-users
 	wait_for on_host "$1" chmod 666 /var/lib/heddle/users.sock
 	busybox_import alice_podman "$1" import --quiet
 	alice_podman "$1" network create --driver heddle -o network=web web

@@ -23,11 +23,11 @@ driver_has_socket() { on_host "$1" test -S /run/docker/plugins/heddle.sock; }
 # socket_listens HOST PATH: the socket file appears shortly before it accepts connections
 socket_listens() { [[ -n $(on_host "$1" ss -Hx state listening src "$2") ]]; }
 
-# driver_start HOST: start heddle-docker, which is normally started by its units
+# driver_start HOST: start the driver and the watcher, as on a host without systemd.  Releases up to 2.4.0 need CNI_PATH.
 driver_start() {
 	local word
 	for word in '' --watch; do
-		host_background "$1" env CNI_PATH="$PLUGINS" "$PLUGINS/heddle-docker" $word \
+		host_background "$1" "$PLUGINS/heddle-docker" $word \
 			>>"${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/driver-$1.log" 2>&1
 		disown
 	done

@@ -153,7 +153,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	need_release 2.0.0-5
 	local new=$PLUGINS PLUGINS=$BATS_TEST_TMPDIR/plugins program
 	cp -a "$OLD_BUILD/plugins" "$PLUGINS"
-	dns_host
+	CNI_PATH=$PLUGINS dns_host
 	HEDDLE=$OLD_BUILD/heddle network web --subnet 10.7.1.0/24
 	run_tracked app web
 	[[ $(ask_everywhere app www.example.com) == "$OPEN" ]]

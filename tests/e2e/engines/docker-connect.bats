@@ -127,7 +127,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	driver_end a
 	# shellcheck disable=SC2034 # read by the library
 	PLUGINS=$OLD_BUILD/plugins HEDDLE=$OLD_BUILD/heddle
-	driver_start a
+	CNI_PATH=$PLUGINS driver_start a
 	sed -n '/^for set in floating4/,/^heddle repair/p' "$TOP_DIR/docs/upgrade.md" |
 		on_host a env PATH="$OLD_BUILD:$PATH" CNI_PATH="$PLUGINS" sh -e
 	[[ $(count_elements) == 0 ]]

@@ -66,7 +66,7 @@ has_no_placeholder() { [[ $(on_host a ip -o link) != *': h'[dl]* ]]; }
 	state=/run/heddle/docker-sandboxes/$(basename "$(sandbox_of web)")
 	driver_end a
 	on_host a sh -c 'jq "del(.init)" "$0" >/run/state && mv /run/state "$0"' "$state"
-	host_background a env CNI_PATH="$PLUGINS" "$PLUGINS/heddle-docker"
+	host_background a "$PLUGINS/heddle-docker"
 	wait_for socket_listens a /run/docker/plugins/heddle.sock
 	docker a network disconnect main web
 	has_interfaces web ''

@@ -342,7 +342,7 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 	need_dockerd
 	need_release 2.0.0-5
 	host_start a b
-	PLUGINS=$OLD_BUILD/plugins docker_host a
+	PLUGINS=$OLD_BUILD/plugins CNI_PATH=$OLD_BUILD/plugins docker_host a
 	docker a network create -d heddle --subnet 10.82.0.0/24 -o $BRIDGE.host_binding_ipv4=0.0.0.0 base
 	wait_for has_conflist a base
 	docker a network create -d heddle --ipam-driver heddle --ipam-opt network=base --subnet 10.82.0.0/24 -o network=base -o mtu=1300 \

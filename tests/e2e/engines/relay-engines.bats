@@ -115,7 +115,7 @@ check_modes() {
 	PLUGINS=$BATS_TEST_TMPDIR/plugins
 	cp -a "$OLD_BUILD/plugins" "$PLUGINS"
 	host_start a b
-	docker_host a
+	CNI_PATH=$PLUGINS docker_host a
 	on_host a iptables -I DOCKER-USER -s 198.51.100.7 -j DROP
 	network_new a old --subnet 10.7.0.0/24
 	run_on a old old -p 8080:80

@@ -29,7 +29,7 @@ user_start() {
 		cp -r '$PLUGINS/.' /run/cni
 		cp '$HEDDLE' /run/bin/heddle"
 	host_background "$1" systemd-socket-activate --seqpacket \
-		--listen=/var/lib/heddle/users.sock --setenv=CNI_PATH=/run/cni /run/cni/heddle-users \
+		--listen=/var/lib/heddle/users.sock /run/cni/heddle-users \
 		>"$BATS_TEST_TMPDIR/users.log" 2>&1
 	wait_for on_host "$1" chmod 666 /var/lib/heddle/users.sock 2>/dev/null
 	read -r USER_PID < <(user_runs "$1" unshare --user --map-root-user --net sh -c 'echo $$; exec sleep 600 >/dev/null 2>&1')

@@ -99,7 +99,7 @@ helper_start() {
 	on_host a rm -f /var/lib/heddle/users.sock
 	on_host a sh -c 'echo $$ >"$0/helper.pid"
 		exec systemd-socket-activate --seqpacket --listen=/var/lib/heddle/users.sock \
-			--setenv=CNI_PATH="$0/cni" "$0/cni/heddle-users"' "$DIR" >>"$DIR/helper.log" 2>&1 3>&- 4>&- &
+			"$0/cni/heddle-users"' "$DIR" >>"$DIR/helper.log" 2>&1 3>&- 4>&- &
 	wait_for helper_listens
 	on_host a chmod 666 /var/lib/heddle/users.sock
 }

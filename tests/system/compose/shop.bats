@@ -125,7 +125,7 @@ reboot_host() {
 @test "the stack of an earlier release works after the upgrade, and after its next restart" {
 	old_release "${FROM:-}"
 	local old=$OLD_BUILD
-	PLUGINS=$old/plugins HEDDLE=$old/heddle NETD=$old/netd start_stack
+	PLUGINS=$old/plugins CNI_PATH=$old/plugins HEDDLE=$old/heddle NETD=$old/netd start_stack
 	has_all() { [[ $(on_host a "$old/heddle" ps | grep -c shop-) == 5 ]]; }
 	wait_for has_all
 

@@ -45,7 +45,7 @@ teardown() { hosts_teardown; }
 }
 
 # bats test_tags=slow
-@test "an upgrade withdraws what the last release left admitted, and a downgrade keeps the member guarded" {
+@test "an upgrade withdraws what 2.3.0 left admitted, and a downgrade keeps the member guarded" {
 	scenario upgrade-after-move
 }
 

@@ -20,7 +20,7 @@ CLIENT=10.99.0.254 N2=10.99.0.2 MAIN=10.61.0.2 PC=192.168.50.50
 
 setup() {
 	nodes_setup
-	[[ $OLD_COMMIT == "$(release_commit 2.3.0)"* ]] || skip 'the old release is not 2.3.0'
+	[[ $OLD_COMMIT == "$(release_commit 2.3.0)"* ]] || fail 'the old release is not 2.3.0: use tests/system/upgrade/run 2.3.0 downgrade'
 	command -v dockerd >/dev/null || fail 'no dockerd: run tests/lib/bin/fetch docker-28'
 }
 teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }

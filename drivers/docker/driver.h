@@ -77,6 +77,9 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 int driver_reserve_addresses(const struct network *net, const struct docker_endpoint *record,
 			     struct err *e);
 
+/* Undo driver_reserve_addresses(), except for an address that an ADD has taken over. */
+void driver_release_addresses(const struct network *net, const struct docker_endpoint *record);
+
 /* The destination prefix of an endpoint's route to heddle-names. */
 struct ip_net driver_get_dns_route(const struct docker_endpoint *record);
 

@@ -7,7 +7,6 @@
  * (HEDDLE_BARE).
  */
 #include <errno.h>
-#include <linux/netlink.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,26 +24,22 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/host-access-option.h"
 #include "host/repair/docker-names.h"
-#include "ipam/address-reservation.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
-#include "lib/kernel/netns.h"
-#include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "drivers/docker/flush-reused-address.h"
-#include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/driver.h"
+#include "drivers/docker/endpoint-teardown.h"
 #include "drivers/docker/exposed-ports.h"
 #include "drivers/docker/host-binding.h"
 #include "drivers/docker/placeholder-link.h"
@@ -338,14 +333,6 @@ static void record_bound_ports(const struct join *j)
 
 /* ---- methods --------------------------------------------------------------- */
 
-static void release_addresses(const struct network *net, const struct docker_endpoint *record)
-{
-	if (ip_is_set(&record->ipv4.addr))
-		reservation_release(net, &record->ipv4.addr);
-	if (ip_is_set(&record->ipv6.addr))
-		reservation_release(net, &record->ipv6.addr);
-}
-
 /* Whether the endpoint's sysctls, such as "net.ipv6.conf.IFNAME.disable_ipv6=1,…", disable IPv6. */
 static bool is_ipv6_disabled_by_sysctl(const json_t *rq)
 {
@@ -411,7 +398,7 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	if (r < 0)
 		address_holder_name_in_error(d->env, e);
 	if (r == 0 && (r = address_reuse_flush_and_announce(d, net, record, e)) < 0)
-		release_addresses(net, record);
+		driver_release_addresses(net, record);
 	if (r == 0)
 		r = docker_endpoint_save(record, e);
 	if (r < 0)
@@ -519,80 +506,13 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	}
 	/* Release the reservation: netd gives the address only to the ADD that requests it. */
 	if (record->in_cluster)
-		release_addresses(j->net, record);
+		driver_release_addresses(j->net, record);
 	call_env.plugin_env.bare = true;
 	r = container_attach(&call_env, &j->store, &c, &wish, NULL, e);
 	if (r < 0)
 		(void)driver_reserve_addresses(j->net, record, NULL);
 
 	return r;
-}
-
-/*
- * Note the name that dockerd gave the interface.  DEL would not find a macvlan or ipvlan otherwise,
- * and dockerd would move it to the host and leave it there.
- */
-static void record_container_ifname(struct cache_entry *entry)
-{
-	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
-	AUTO_FD int netns = netns_open(entry->netns, NULL);
-	struct owner owner;
-
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_list_all(nl, &all, NULL) < 0)
-		return;
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-	for (size_t i = 0; i < all.n && !entry->heddle; i++)
-		if (owner_tag_matches(&owner, all.list[i].alias, strlen(all.list[i].alias)))
-			entry->heddle = json_pack("{s:s}", "inside", all.list[i].name);
-}
-
-/* Detach an endpoint that has joined, but whose cached result somebody has deleted. */
-static int detach_uncached_endpoint(const struct driver *d, const struct docker_endpoint *record,
-				    const struct store *store, struct err *e)
-{
-	AUTO(cache_entry_clear)
-	struct cache_entry entry = {
-		.network = xstrdup(record->network),
-		.container_id = xstrdup(record->id),
-		.ifname = xstrdup(record->ifname),
-		.netns = xstrdup(record->sandbox),
-	};
-
-	if (!store_network_by_name(store, entry.network))
-		return 0;
-	record_container_ifname(&entry);
-
-	return container_detach(d->env, store, &entry, e);
-}
-
-static bool has_lost_cached_result(const struct driver *d, const struct docker_endpoint *record)
-{
-	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-
-	return *record->sandbox && cache_load_attachment(d->env, record->network, record->id,
-							 record->ifname, &entry, NULL) == 0;
-}
-
-/*
- * Detach by the cached results, which survive a reboot: dockerd then deletes its old endpoints.
- * @record: NULL in that case
- */
-static int detach_endpoint(const struct driver *d, const char *id,
-			   const struct docker_endpoint *record, const struct store *store,
-			   struct err *e)
-{
-	AUTO_FD int lock = cache_lock_container(d->env, id, e);
-
-	if (lock < 0)
-		return lock;
-	if (record && record->is_adopted)
-		return adopt_detach_endpoint(d, record, e);
-
-	return record && has_lost_cached_result(d, record)
-		       ? detach_uncached_endpoint(d, record, store, e)
-		       : container_detach_by_id(d->env, store, id, e);
 }
 
 /*
@@ -788,61 +708,15 @@ static int handle_endpoint_info(const struct driver *d, const json_t *rq, json_t
 	return 0;
 }
 
-static int release_endpoint(const struct driver *d, const json_t *rq, bool may_join_again,
-			    struct err *e)
-{
-	const char *id = json_text(rq, "EndpointID");
-	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(id);
-	const char *sandbox = record ? record->sandbox : "";
-	AUTO(store_clear) struct store store = { 0 };
-	const struct network *net;
-	char ifname[IFNAMSIZ];
-	int r = store_load(d->env, NULL, &store, e);
-	const bool needs_placeholder = may_join_again && record &&
-				       placeholder_link_prepare(record, ifname);
-
-	if (!may_join_again)
-		address_reuse_abandon_flush(id);
-	if (r >= 0)
-		r = detach_endpoint(d, id, record, &store, e);
-	/* Also after an error: once on the host, it shows the watcher that the teardown is pending. */
-	if (needs_placeholder)
-		placeholder_link_create(record, ifname);
-	if (r < 0)
-		return r;
-	net = record ? store_network_by_name(&store, record->network) : NULL;
-	if (record && (r = cross_network_sources_remove(record, net ? net->link : NULL, e)) < 0)
-		return r;
-	if (!may_join_again) {
-		if (net)
-			release_addresses(net, record);
-		placeholder_link_delete(id);
-		docker_endpoint_remove(id);
-	} else if (record) {
-		if (net)
-			(void)driver_reserve_addresses(net, record, NULL);
-		docker_endpoint_clear_join(record);
-		if ((r = docker_endpoint_save(record, e)) < 0)
-			return r;
-	}
-	/*
-	 * The container may keep running: another of its networks takes over the route and the
-	 * ports.
-	 */
-	(void)sandbox_reconcile(d, sandbox, SANDBOX_STARTING, NULL, NULL);
-
-	return 0;
-}
-
 static int handle_endpoint_leave(const struct driver *d, const json_t *rq, json_t **, struct err *e)
 {
-	return release_endpoint(d, rq, true, e);
+	return endpoint_leave(d, json_text(rq, "EndpointID"), e);
 }
 
 static int handle_delete_endpoint(const struct driver *d, const json_t *rq, json_t **,
 				  struct err *e)
 {
-	return release_endpoint(d, rq, false, e);
+	return endpoint_delete(d, json_text(rq, "EndpointID"), e);
 }
 
 static int handle_refresh_endpoint(const struct driver *d, const json_t *rq, json_t **,

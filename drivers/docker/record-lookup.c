@@ -20,6 +20,14 @@ int driver_reserve_addresses(const struct network *net, const struct docker_endp
 	return r;
 }
 
+void driver_release_addresses(const struct network *net, const struct docker_endpoint *record)
+{
+	if (ip_is_set(&record->ipv4.addr))
+		reservation_release(net, &record->ipv4.addr);
+	if (ip_is_set(&record->ipv6.addr))
+		reservation_release(net, &record->ipv6.addr);
+}
+
 struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
 {
 	const bool ipv4 = ip_is_set(&record->ipv4.addr);

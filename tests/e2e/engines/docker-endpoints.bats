@@ -3,7 +3,7 @@
 #
 # A Docker container's interfaces: their number, names and addresses.
 #
-# covers: drivers/docker/{endpoint,record-lookup,sandbox}.* lib/docker/endpoint-record.*
+# covers: drivers/docker/{endpoint,endpoint-teardown,record-lookup,sandbox}.* lib/docker/endpoint-record.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* endpoint-teardown - see endpoint-teardown.h */
+#include "drivers/docker/endpoint-teardown.h"
+
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "drivers/docker/compat/adopt.h"
+#include "drivers/docker/driver.h"
+#include "drivers/docker/flush-reused-address.h"
+#include "drivers/docker/placeholder-link.h"
+#include "drivers/docker/sandbox.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/cross-network-sources.h"
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+
+/*
+ * Note the name that dockerd gave the interface.  DEL would not find a macvlan or ipvlan otherwise,
+ * and dockerd would move it to the host and leave it there.
+ */
+static void record_container_ifname(struct cache_entry *entry)
+{
+	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FD int netns = netns_open(entry->netns, NULL);
+	struct owner owner;
+
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_list_all(nl, &all, NULL) < 0)
+		return;
+	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	for (size_t i = 0; i < all.n && !entry->heddle; i++)
+		if (owner_tag_matches(&owner, all.list[i].alias, strlen(all.list[i].alias)))
+			entry->heddle = json_pack("{s:s}", "inside", all.list[i].name);
+}
+
+/* Detach an endpoint that has joined, but whose cached result somebody has deleted. */
+static int detach_uncached_endpoint(const struct driver *d, const struct docker_endpoint *record,
+				    const struct store *store, struct err *e)
+{
+	AUTO(cache_entry_clear)
+	struct cache_entry entry = {
+		.network = xstrdup(record->network),
+		.container_id = xstrdup(record->id),
+		.ifname = xstrdup(record->ifname),
+		.netns = xstrdup(record->sandbox),
+	};
+
+	if (!store_network_by_name(store, entry.network))
+		return 0;
+	record_container_ifname(&entry);
+
+	return container_detach(d->env, store, &entry, e);
+}
+
+static bool has_lost_cached_result(const struct driver *d, const struct docker_endpoint *record)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	return *record->sandbox && cache_load_attachment(d->env, record->network, record->id,
+							 record->ifname, &entry, NULL) == 0;
+}
+
+/*
+ * Detach by the cached results, which survive a reboot: dockerd then deletes its old endpoints.
+ * @record: NULL in that case
+ */
+static int detach_endpoint(const struct driver *d, const char *id,
+			   const struct docker_endpoint *record, const struct store *store,
+			   struct err *e)
+{
+	AUTO_FD int lock = cache_lock_container(d->env, id, e);
+
+	if (lock < 0)
+		return lock;
+	if (record && record->is_adopted)
+		return adopt_detach_endpoint(d, record, e);
+
+	return record && has_lost_cached_result(d, record)
+		       ? detach_uncached_endpoint(d, record, store, e)
+		       : container_detach_by_id(d->env, store, id, e);
+}
+
+static int release_endpoint(const struct driver *d, const char *id, bool may_join_again,
+			    struct err *e)
+{
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(id);
+	const char *sandbox = record ? record->sandbox : "";
+	AUTO(store_clear) struct store store = { 0 };
+	const struct network *net;
+	char ifname[IFNAMSIZ];
+	int r = store_load(d->env, NULL, &store, e);
+	const bool needs_placeholder = may_join_again && record &&
+				       placeholder_link_prepare(record, ifname);
+
+	if (!may_join_again)
+		address_reuse_abandon_flush(id);
+	if (r >= 0)
+		r = detach_endpoint(d, id, record, &store, e);
+	/* Also after an error: once on the host, it shows the watcher that the teardown is pending. */
+	if (needs_placeholder)
+		placeholder_link_create(record, ifname);
+	if (r < 0)
+		return r;
+	net = record ? store_network_by_name(&store, record->network) : NULL;
+	if (record && (r = cross_network_sources_remove(record, net ? net->link : NULL, e)) < 0)
+		return r;
+	if (!may_join_again) {
+		if (net)
+			driver_release_addresses(net, record);
+		placeholder_link_delete(id);
+		docker_endpoint_remove(id);
+	} else if (record) {
+		if (net)
+			(void)driver_reserve_addresses(net, record, NULL);
+		docker_endpoint_clear_join(record);
+		if ((r = docker_endpoint_save(record, e)) < 0)
+			return r;
+	}
+	/*
+	 * The container may keep running: another of its networks takes over the route and the
+	 * ports.
+	 */
+	(void)sandbox_reconcile(d, sandbox, SANDBOX_STARTING, NULL, NULL);
+
+	return 0;
+}
+
+int endpoint_leave(const struct driver *d, const char *id, struct err *e)
+{
+	return release_endpoint(d, id, true, e);
+}
+
+int endpoint_delete(const struct driver *d, const char *id, struct err *e)
+{
+	return release_endpoint(d, id, false, e);
+}

@@ -30,6 +30,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/host-settings.h"
@@ -37,6 +38,7 @@
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "drivers/docker/flush-reused-address.h"
+#include "drivers/docker/dead-holders.h"
 #include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/endpoint-teardown.h"
@@ -362,6 +364,23 @@ static const char *get_usable_ipv6_address(const json_t *rq)
 		       : json_text(iface, "AddressIPv6");
 }
 
+/* With Docker's own IPAM, heddle has not reserved the addresses yet, and a dead endpoint may still have them. */
+static int reserve_new_addresses(const struct driver *d, const struct network *net,
+				 const struct docker_endpoint *record, struct err *e)
+{
+	int r = driver_reserve_addresses(net, record, e);
+
+	if (r < 0 && strstr(e->msg, PHRASE_ADDRESS_IN_USE)) {
+		dead_holders_free_addresses(d, record);
+		*e = (struct err){ 0 };
+		r = driver_reserve_addresses(net, record, e);
+	}
+	if (r < 0)
+		address_holder_name_in_error(d->env, e);
+
+	return r;
+}
+
 static int handle_create_endpoint(const struct driver *d, const json_t *rq, json_t **reply,
 				  struct err *e)
 {
@@ -393,10 +412,7 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	(void)ip_net_parse(json_text(iface, "Address"), &record->ipv4);
 	(void)ip_net_parse(get_usable_ipv6_address(rq), &record->ipv6);
 	record->needs_announcement = address_reuse_needs_container_announcement(net);
-	/* With Docker's own IPAM, heddle has not reserved the address yet. */
-	r = driver_reserve_addresses(net, record, e);
-	if (r < 0)
-		address_holder_name_in_error(d->env, e);
+	r = reserve_new_addresses(d, net, record, e);
 	if (r == 0 && (r = address_reuse_flush_and_announce(d, net, record, e)) < 0)
 		driver_release_addresses(net, record);
 	if (r == 0)
@@ -515,6 +531,22 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	return r;
 }
 
+/* Attach the endpoint that allocates its container's ports, and note these in its record. */
+static int attach_endpoint_with_ports(const struct join *j, struct err *e)
+{
+	int r = attach_endpoint(j, true, e);
+
+	if (r < 0 && strstr(e->msg, PHRASE_TAKEN_BY)) {
+		dead_holders_free_ports(j->driver);
+		*e = (struct err){ 0 };
+		r = attach_endpoint(j, true, e);
+	}
+	if (r == 0)
+		record_allocated_ports(j->driver, j->record);
+
+	return r;
+}
+
 /*
  * Each network of a container has its own route to heddle-names, for --dns 169.254.53.53, so that one
  * is left after `docker network disconnect`.  dockerd refuses a second route to one destination, so
@@ -589,7 +621,7 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 				      mode == PORTS_BOUND || mode == PORTS_UNSERVED);
 	struct docker_endpoint *record = j->record;
 
-	snprintf(j->ifname, sizeof(j->ifname), "hd%.12s", record->id);
+	snprintf(j->ifname, sizeof(j->ifname), DOCKER_ENDPOINT_IFNAME, record->id);
 	record->ifname = j->ifname;
 	record->sandbox = json_text(j->rq, "SandboxKey");
 	record->gateway = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
@@ -644,7 +676,6 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 			  .rq = rq,
 			  .awaited = docker_names_mark_awaited(json_text(rq, "EndpointID")) };
 	enum port_mode mode;
-	bool allocates;
 	int r;
 
 	sandbox_load_endpoints(json_text(rq, "SandboxKey"), &j.siblings);
@@ -673,10 +704,10 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		(void)prepare_gwbridge(d); /* a new one has no IPv6 */
 	}
 	record_endpoint_join(&j, mode);
-	allocates = j.record->port_allocator == DOCKER_PORTS_BY_HEDDLE && !j.record->port_mappings;
-	r = attach_endpoint(&j, allocates, e);
-	if (r == 0 && allocates)
-		record_allocated_ports(d, j.record);
+	if (j.record->port_allocator == DOCKER_PORTS_BY_HEDDLE && !j.record->port_mappings)
+		r = attach_endpoint_with_ports(&j, e);
+	else
+		r = attach_endpoint(&j, false, e);
 	if (r < 0 || (r = docker_endpoint_save(j.record, e)) < 0 ||
 	    (r = address_reuse_finish_flush(j.record, e)) < 0 ||
 	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0 ||

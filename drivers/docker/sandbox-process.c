@@ -16,6 +16,16 @@ void sandbox_record_init_process(struct sandbox *s)
 		json_object_set(s->state, "init", pid);
 }
 
+int sandbox_open_netns_of_init(const char *path)
+{
+	AUTO_FREE char *file = sandbox_get_state_file(path);
+	AUTO_JSON json_t *state = json_load_file(file, 0, NULL);
+	AUTO_FREE char *netns = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net",
+					  json_integer_value(json_object_get(state, "init")));
+
+	return netns_open(netns, NULL);
+}
+
 bool sandbox_is_running(const char *path)
 {
 	AUTO_FREE char *file = sandbox_get_state_file(path);

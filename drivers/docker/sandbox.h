@@ -111,6 +111,12 @@ bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
 /* Note the PID that @s->container has in the state's "init". */
 void sandbox_record_init_process(struct sandbox *s);
 
+/*
+ * Open the network namespace of the process with that PID, which may be another process by now.  Return: a descriptor; a
+ * negative errno if the sandbox @path has no "init", or no process has it.
+ */
+int sandbox_open_netns_of_init(const char *path);
+
 /* Whether the container with the sandbox @path has a process.  dockerd is not asked. */
 bool sandbox_is_running(const char *path);
 

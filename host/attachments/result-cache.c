@@ -259,7 +259,7 @@ static bool may_use_host_netns(const struct cache_entry *entry)
 	return !type || strcmp(type, "host") == 0;
 }
 
-static bool has_earlier_boot_id(const struct cache_entry *entry)
+bool cache_entry_has_earlier_boot_id(const struct cache_entry *entry)
 {
 	const char *boot = json_text(entry->heddle, "boot");
 	struct lease_host host;
@@ -282,7 +282,7 @@ static bool predates_boot(const struct cache_entry *entry)
 
 bool cache_entry_is_before_boot(const struct cache_entry *entry)
 {
-	return has_earlier_boot_id(entry) || predates_boot(entry);
+	return cache_entry_has_earlier_boot_id(entry) || predates_boot(entry);
 }
 
 /* An engine creates a rootless container's namespace before the container's first process. */
@@ -322,7 +322,7 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	q.identity = identity.inode ? &identity : NULL;
 	q.is_rebuilt = cache_entry_is_rebuilt(entry);
 	q.may_be_host = may_use_host_netns(entry);
-	q.earlier_boot |= has_earlier_boot_id(entry);
+	q.earlier_boot |= cache_entry_has_earlier_boot_id(entry);
 	q.predates_boot = predates_boot(entry);
 	q.inconclusive_reason = !*path ? "its cached result has no namespace"
 				: netns_awaits_first_process(entry)

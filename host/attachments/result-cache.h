@@ -56,6 +56,9 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 /* Whether `heddle repair` wrote the entry from the kernel's state (host/repair/cache-rebuild.h). */
 bool cache_entry_is_rebuilt(const struct cache_entry *entry);
 
+/* Whether its boot ID proves that it is from an earlier boot.  Only heddle's entries have one. */
+bool cache_entry_has_earlier_boot_id(const struct cache_entry *entry);
+
 /* Whether it was written before this boot, by its boot ID or by the clock. */
 bool cache_entry_is_before_boot(const struct cache_entry *entry);
 

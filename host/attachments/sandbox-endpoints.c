@@ -2,12 +2,15 @@
 /* sandbox-endpoints - see sandbox-endpoints.h */
 #include "host/attachments/sandbox-endpoints.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/kernel/netns.h"
 #include "lib/names/docker-dns.h"
 
 char *sandbox_get_state_file(const char *path)
@@ -15,6 +18,20 @@ char *sandbox_get_state_file(const char *path)
 	const char *slash = strrchr(path, '/');
 
 	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
+}
+
+bool sandbox_is_gone(const char *path)
+{
+	AUTO_FD int netns = netns_open(path, NULL);
+
+	/*
+	 * Docker 26 unmounts a sandbox, and removes the empty file up to a minute later.  But the host also sees an empty file
+	 * where a dockerd that heddle cannot find has mounted one in its own mount namespace.
+	 */
+	if (netns == -EINVAL)
+		return dockerd_process_exists();
+
+	return netns == -ENOENT;
 }
 
 /* Append @endpoint, which is consumed and may be NULL, if it belongs to the sandbox @path. */

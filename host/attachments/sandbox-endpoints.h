@@ -9,11 +9,18 @@
 #define ATTACHMENTS_SANDBOX_ENDPOINTS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct docker_endpoint_list;
 
 /* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
 char *sandbox_get_state_file(const char *path);
+
+/*
+ * Whether @path is a namespace neither on the host nor for dockerd; false in doubt.  Up to Docker 27 that is also so
+ * while the container starts.
+ */
+bool sandbox_is_gone(const char *path);
 
 /* Append the records of a sandbox's endpoints to @list. */
 void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list);

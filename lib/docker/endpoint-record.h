@@ -22,6 +22,9 @@ struct err;
 /* Files in it whose names have a dot are not records. */
 #define DOCKER_ENDPOINT_DIR "/run/heddle/docker"
 
+/* The format of an endpoint's @ifname, for its ID. */
+#define DOCKER_ENDPOINT_IFNAME "hd%.12s"
+
 /* Whether Join has told dockerd the network's gateway.  Without one, dockerd adds docker_gwbridge. */
 enum docker_gateway {
 	DOCKER_GATEWAY_UNKNOWN, /* before Join, or adopted by an earlier release */

@@ -172,6 +172,7 @@ Each entry describes the state in which the check passes.
 *allow-lists*
 	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
 	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
+	The check fails if a running Docker container has an *allow-* option of its own that its network lacks, because heddle ignores it.
 
 *foreign-rules*
 	heddle's nftables chains, other than _admin_, have no rule of another program, such as NetBird. A warning names a rule that lets new
@@ -270,7 +271,7 @@ Each entry describes the state in which the check passes.
 	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).
 
 *options*
-	No Docker network has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
+	No Docker network or container has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. No bridge config has *vlan* or *vlanTrunk* without
 	*preserveDefaultVlan*. The findings are notes.
 

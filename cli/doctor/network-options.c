@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/doctor/ask-engines.h"
+#include "cli/doctor/container-options.h"
 #include "cli/doctor/doctor.h"
 #include "host/networks/foreign-bridge.h"
 #include "cli/doctor/option-labels.h"
@@ -136,6 +137,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 		option_labels_check_docker_entry(d, entry,
 						 find_linked_network(d, json_text(entry, "Id")));
 	}
+	container_options_report_ignored(d);
 	option_labels_check_networks(d);
 	for (i = 0; i < d->store.n; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);

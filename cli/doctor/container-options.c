@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* container-options - see container-options.h */
+#include "cli/doctor/container-options.h"
+
+#include <string.h>
+
+#include "cli/doctor/ask-engines.h"
+#include "cli/doctor/doctor.h"
+#include "host/networks/docker-id-map.h"
+#include "host/networks/docker-options.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+/* dockerd applies these itself. */
+#define DOCKER_ENDPOINT_OPTION "com.docker.network.endpoint."
+
+static json_t *get_endpoints(const json_t *container)
+{
+	return json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+}
+
+/* Return: the network of one of a container's endpoints; NULL if that is not heddle's. */
+static const struct network *find_network(const struct doctor *d, const json_t *endpoint)
+{
+	const char *id = json_text(endpoint, "NetworkID");
+	AUTO_FREE char *name = NULL;
+
+	if (*id)
+		name = docker_ids_resolve_nowait(d->env, id);
+
+	return name ? store_network_by_name(&d->store, name) : NULL;
+}
+
+static bool is_on_heddle_network(const struct doctor *d, const json_t *container)
+{
+	const json_t *endpoint;
+	const char *name;
+
+	json_object_foreach(get_endpoints(container), name, endpoint)
+		if (find_network(d, endpoint))
+			return true;
+
+	return false;
+}
+
+static bool is_restriction(const char *key, const char *value)
+{
+	return strncmp(key, "allow-", strlen("allow-")) == 0 && strcmp(value, "all") != 0;
+}
+
+static void check_endpoint(struct doctor *d, const char *container, const json_t *endpoint)
+{
+	json_t *options = json_object_get(endpoint, "DriverOpts"), *item;
+	const struct network *net = find_network(d, endpoint);
+	const char *key;
+
+	if (!net)
+		return;
+	json_object_foreach(options, key, item) {
+		const char *value = json_text(options, key);
+
+		if (strncmp(key, DOCKER_ENDPOINT_OPTION, strlen(DOCKER_ENDPOINT_OPTION)) == 0 ||
+		    docker_option_check_applied(net, key, value, NULL) == 0)
+			continue;
+		if (is_restriction(key, value))
+			doctor_report_as(d, "allow-lists", CAUSE_CONTAINER_LIST_IGNORED, container,
+					 key, value, net->name);
+		else
+			doctor_report(d, CAUSE_CONTAINER_OPTION_IGNORED, container, key, value,
+				      net->name);
+	}
+}
+
+/* dockerd's list of containers omits the options. */
+static void inspect_and_check_container(struct doctor *d, const char *id)
+{
+	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
+	const char *name = json_text(container, "Name"), *network;
+	const json_t *endpoint;
+
+	json_object_foreach(get_endpoints(container), network, endpoint)
+		check_endpoint(d, name + (*name == '/'), endpoint);
+}
+
+void container_options_report_ignored(struct doctor *d)
+{
+	AUTO_JSON json_t *running = doctor_list_docker_containers(d, ENGINE_RUNNING);
+	const json_t *container;
+	size_t i;
+
+	json_array_foreach(running, i, container)
+		if (is_on_heddle_network(d, container))
+			inspect_and_check_container(d, json_text(container, "Id"));
+}

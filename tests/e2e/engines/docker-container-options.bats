@@ -1,0 +1,41 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# docker-container-options - doctor names the options of a network that were given to one Docker container
+#
+# covers: cli/doctor/container-options.*
+
+# shellcheck disable=SC2154 # set by the library
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() {
+	need_dockerd
+	hosts_setup
+	host_start a b
+	behind_router a b
+	docker_host a
+	network_new a jobs
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+doctor_passes() { heddle a doctor >/dev/null; }
+
+@test "an ignored list fails doctor until the network has it, and other options get a note" {
+	run_on a slow name=jobs,driver-opt=egress_rate=1mbit,driver-opt=mut=1400,driver-opt=allow-ingress=all
+	run_on a tuned name=jobs,driver-opt=com.docker.network.endpoint.sysctls=net.ipv4.conf.IFNAME.log_martians=1
+	run_on a theirs name=bridge,driver-opt=allow-egress=none
+	wait_for doctor_passes
+	run heddle a doctor
+	[[ $output == *"egress_rate=1mbit of Docker's container slow has no effect"* && $output == *mut=1400* ]] || fail "$output"
+	[[ $output != *tuned* && $output != *theirs* ]] || fail "$output"
+
+	run_tracked job name=jobs,driver-opt=allow-egress=none
+	listen b 80
+	wait_for connects job "$(host_ip b)" 80
+	fails_with "allow-egress=none of Docker's container job is not in force" heddle a doctor
+
+	heddle a network update -o allow-egress=none jobs
+	not connects job "$(host_ip b)" 80
+	wait_for doctor_passes
+}

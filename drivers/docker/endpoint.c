@@ -44,6 +44,7 @@
 #include "drivers/docker/endpoint-teardown.h"
 #include "drivers/docker/exposed-ports.h"
 #include "drivers/docker/host-binding.h"
+#include "drivers/docker/host-listeners.h"
 #include "drivers/docker/placeholder-link.h"
 #include "drivers/docker/sandbox.h"
 
@@ -534,8 +535,11 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 /* Attach the endpoint that allocates its container's ports, and note these in its record. */
 static int attach_endpoint_with_ports(const struct join *j, struct err *e)
 {
-	int r = attach_endpoint(j, true, e);
+	int r = host_listeners_check_ports(j->net, j->record, j->ports, j->n_ports, e);
 
+	if (r < 0)
+		return r;
+	r = attach_endpoint(j, true, e);
 	if (r < 0 && strstr(e->msg, PHRASE_TAKEN_BY)) {
 		dead_holders_free_ports(j->driver);
 		*e = (struct err){ 0 };

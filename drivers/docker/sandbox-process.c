@@ -2,11 +2,17 @@
 /* sandbox-process - tell a running container from a stopped one by its processes; see sandbox.h */
 #include "drivers/docker/sandbox.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "lib/base/cleanup.h"
+#include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
+
+#define PF_FORKNOEXEC 0x40 /* in the flags of /proc/PID/stat; linux/sched.h */
 
 void sandbox_record_init_process(struct sandbox *s)
 {
@@ -41,4 +47,34 @@ bool sandbox_is_running(const char *path)
 
 	/* Only just after the start must all of /proc be searched. */
 	return pid > 0 ? netns_same(process, sandbox) : proc_list_netns_pids(sandbox, &all) > 0;
+}
+
+static bool has_called_execve(pid_t pid)
+{
+	unsigned int flags;
+	const char *after_name;
+	char stat[512];
+
+	(void)file_read_proc(pid, "stat", stat, sizeof(stat));
+	after_name = strrchr(stat, ')');
+
+	return after_name && sscanf(after_name, ") %*c %*d %*d %*d %*d %*d %u", &flags) == 1 &&
+	       !(flags & PF_FORKNOEXEC);
+}
+
+/* Docker 28 joins the networks of a start while the runtime's child waits in the sandbox to execute the program. */
+bool sandbox_has_started_program(const char *path)
+{
+	AUTO_FD int sandbox = netns_open(path, NULL);
+	AUTO_FREE pid_t *pids = NULL;
+	size_t n;
+
+	if (sandbox < 0)
+		return false;
+	n = proc_list_netns_pids(sandbox, &pids);
+	for (size_t i = 0; i < n; i++)
+		if (has_called_execve(pids[i]))
+			return true;
+
+	return false;
 }

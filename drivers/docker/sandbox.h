@@ -120,6 +120,12 @@ int sandbox_open_netns_of_init(const char *path);
 /* Whether the container with the sandbox @path has a process.  dockerd is not asked. */
 bool sandbox_is_running(const char *path);
 
+/*
+ * Whether the container's own program runs in the sandbox @path, so that a Join is a connect and not a start.  Searches all
+ * of /proc, and also works for a container that has had no heddle network.
+ */
+bool sandbox_has_started_program(const char *path);
+
 /* ---- sandbox-interfaces.c ------------------------------------------------------ */
 
 /* Note the networks of other drivers that @s->container lists in the state's "foreign". */

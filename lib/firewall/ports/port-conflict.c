@@ -369,6 +369,8 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 		struct listener l = { .inode = msg->idiag_inode,
 				      .uid = msg->idiag_uid,
 				      .is_local = ip_is_loopback(&bound),
+				      .is_wildcard = ip_is_unspecified(&bound) &&
+						     msg->id.idiag_if == 0,
 				      .is_mapped = bound.family != msg->idiag_family };
 
 		if (!port_mapping_shadows_socket(s, port, nlh, &bound) || *reported & bit)

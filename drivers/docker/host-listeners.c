@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-listeners - see host-listeners.h */
+#include "drivers/docker/host-listeners.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/docker/host-binding.h"
+#include "drivers/docker/sandbox.h"
+#include "host/attachments/published-ports.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
+#include "lib/base/text.h"
+#include "lib/docker/endpoint-record.h"
+#include "lib/firewall/ports/port-conflict.h"
+#include "lib/kernel/sysctl.h"
+
+#define TAKE_PORTS_VARIABLE "HEDDLE_DOCKER_TAKE_PORTS"
+
+/* The first port that would be taken. */
+struct conflict {
+	const struct publish_port *port; /* NULL: none */
+	char program[SOCKET_OWNER_STRLEN];
+};
+
+/*
+ * Whether the container gets the port at all of the host's addresses of @family.  @host_ip: unset for both families, of
+ * which DNAT serves those that the endpoint has.
+ */
+static bool is_published_on_all_addresses(const struct docker_endpoint *record,
+					  const struct ip_addr *host_ip, uint8_t family)
+{
+	if (ip_is_set(host_ip))
+		return host_ip->family == family && ip_is_unspecified(host_ip);
+
+	return ip_is_set(family == AF_INET ? &record->ipv4.addr : &record->ipv6.addr);
+}
+
+/* List those ports with a fixed number, once for each family.  @ret: owned by the caller.  Return: their number. */
+static size_t list_wildcard_ports(const struct network *net, const struct docker_endpoint *record,
+				  const struct port_spec *ports, size_t n,
+				  struct publish_port **ret)
+{
+	static const uint8_t families[] = { AF_INET, AF_INET6 };
+	const struct ip_addr default_ip = host_binding_get_address(net);
+	size_t n_listed = 0;
+
+	*ret = xcalloc(n * ARRAY_SIZE(families) + 1, sizeof(**ret));
+	for (const struct port_spec *spec = ports; spec < ports + n; spec++) {
+		const struct ip_addr *host_ip = ip_is_set(&spec->host_ip) ? &spec->host_ip
+									  : &default_ip;
+
+		if (port_spec_needs_host_port(spec))
+			continue;
+		for (size_t i = 0; i < ARRAY_SIZE(families); i++)
+			if (is_published_on_all_addresses(record, host_ip, families[i]))
+				(*ret)[n_listed++] = (struct publish_port){
+					.proto = spec->proto,
+					.host_port = spec->host_port,
+					.host_ip.family = families[i],
+				};
+	}
+
+	return n_listed;
+}
+
+/* An unconnected UDP client looks like a server, and has such a port by chance. */
+static bool is_ephemeral_udp_port(const struct publish_port *port)
+{
+	unsigned int first, last;
+	char range[32];
+
+	if (port->proto != IPPROTO_UDP)
+		return false;
+	if (sysctl_get(range, sizeof(range), "net/ipv4/ip_local_port_range") < 0 ||
+	    sscanf(range, "%u %u", &first, &last) != 2)
+		return true;
+
+	return port->host_port >= first && port->host_port <= last;
+}
+
+static bool is_dockerd_or_heddle(pid_t pid)
+{
+	char name[32];
+
+	(void)file_read_proc(pid, "comm", name, sizeof(name));
+	name[strcspn(name, "\n")] = '\0';
+
+	return strncmp(name, "dockerd", strlen("dockerd")) == 0 ||
+	       strncmp(name, "heddle-", strlen("heddle-")) == 0 || strcmp(name, "netd") == 0;
+}
+
+/* A listener_fn.  portmap deals with the proxies of other containers' ports, and the kernel's sockets have no process. */
+static bool note_conflict(const struct publish_port *port, const struct listener *listener,
+			  void *data)
+{
+	struct conflict *conflict = data;
+	pid_t pid;
+
+	if (conflict->port || !listener->is_wildcard || listener->is_only_bound ||
+	    listener->proxy_pid || is_ephemeral_udp_port(port))
+		return false;
+	pid = socket_owner_describe(listener->inode, conflict->program);
+	if (pid == 0 || is_dockerd_or_heddle(pid))
+		return false;
+	conflict->port = port;
+
+	return true;
+}
+
+int host_listeners_check_ports(const struct network *net, const struct docker_endpoint *record,
+			       const struct port_spec *ports, size_t n, struct err *e)
+{
+	AUTO_FREE struct publish_port *wildcards = NULL;
+	struct conflict conflict = { 0 };
+	struct publish all = { 0 };
+
+	if (boolean_parse(getenv(TAKE_PORTS_VARIABLE) ?: "") > 0)
+		return 0;
+	all.n_ports = list_wildcard_ports(net, record, ports, n, &wildcards);
+	all.ports = wildcards;
+	if (all.n_ports > 0)
+		(void)for_each_shadowed_listener(&all, note_conflict, &conflict, NULL);
+	if (!conflict.port || sandbox_has_started_program(record->sandbox))
+		return 0;
+
+	return err_msg(e, EADDRINUSE,
+		       "cannot publish port %u/%s: address already in use: %s" PHRASE_LISTENS_ON
+		       "it, and would get no more connections: publish another port or stop that "
+		       "program; to let containers take such ports, set " TAKE_PORTS_VARIABLE
+		       "=1 in the environment of heddle-docker.service, and restart that unit",
+		       conflict.port->host_port, portmappings_proto_name(conflict.port->proto),
+		       conflict.program);
+}

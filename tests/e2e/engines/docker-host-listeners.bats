@@ -1,0 +1,108 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# docker-host-listeners - where heddle allocates a Docker container's ports, it takes none from a program of the host
+#
+# covers: drivers/docker/{host-listeners,sandbox-process}.*
+
+# shellcheck disable=SC2154 # set by the library
+load ../../lib/cluster
+load ../../lib/engine
+
+HOST=10.99.0.1
+
+setup() {
+	need_dockerd
+	hosts_setup
+	host_start a b
+	docker_host a
+	network_new a direct --subnet 10.61.1.0/24 -o ports=heddle
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+# start_is_refused PORT/PROTOCOL NETWORK OPTION…
+start_is_refused() { docker_refused a "cannot publish port $1: address already in use: " run --rm --detach --network "${@:2}" bb; }
+# is_served_by ADDRESS PORT: by the server at that address, for a client of the host's port
+is_served_by() { [[ $(at b "$PY_DIR/addresses.py" tcp $HOST "$2" 1) == *" to $1" ]]; }
+
+# hold_socket FAMILY TYPE ADDRESS PORT [LEVEL OPTION VALUE]: of host a, in Python's words
+hold_socket() {
+	daemon_start a "socket-$4" python3 -IS -c "
+import signal
+from socket import *
+s = socket($1, $2)
+${5:+s.setsockopt($5, $6, $7)}
+s.bind(('$3', $4))
+if s.type == SOCK_STREAM: s.listen()
+signal.pause()"
+	wait_for has_socket "$4"
+}
+has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
+
+@test "a start that would take a program's port fails and leaves nothing, also beside Docker's macvlan" {
+	listen a 22
+	start_is_refused 22/tcp direct -p 22:22
+	[[ $output == *'(process '*') listens on it'*HEDDLE_DOCKER_TAKE_PORTS=1* ]] || fail "$output"
+	start_is_refused 22/udp direct -p 0.0.0.0:22:22/udp
+	is_served_by $HOST 22
+
+	network_new a home
+	docker a network create -d macvlan -o parent=eth0 --subnet 10.99.0.0/24 --ip-range 10.99.0.192/28 lan
+	docker a create --name git --network home -p 22:22 bb
+	docker a network connect lan git
+	docker_refused a 'cannot publish port 22/tcp' start git
+	is_served_by $HOST 22
+	fails_with "port 22" heddle a why host git:22
+	[[ -z $(heddle a ps --quiet) ]]
+
+	stop_listeners
+	wait_for not has_socket 22
+	docker a start git
+}
+
+@test "other overlaps start, and doctor warns" {
+	hold_socket AF_INET SOCK_DGRAM 127.0.0.53 53
+	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 67 SOL_SOCKET SO_BINDTODEVICE "b'lo'"
+	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 81
+	hold_socket AF_INET6 SOCK_STREAM :: 82 IPPROTO_IPV6 IPV6_V6ONLY 1
+	hold_socket AF_INET SOCK_STREAM 0.0.0.0 83
+	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 40000
+	hold_socket AF_INET SOCK_STREAM 0.0.0.0 40001
+	run_on a many direct -p 53:53/udp -p 67:67/udp -p 81:81/tcp -p 82:82 -p $HOST:83:83 -p 40000:40000/udp
+	wait_for doctor_matches a 'udp port 53 of this host is published for many of direct, and python3'
+	docker a rm --force many
+
+	start_is_refused 40001/tcp direct -p 40001:80
+	network_new a dual --ipv6 --subnet fd61:2::/64 -o ports=heddle
+	start_is_refused 82/tcp dual -p 82:82
+	run_on a ipv4 dual -p 0.0.0.0:82:82
+}
+
+@test "a running container is connected all the same, and keeps the port through a repair" {
+	network_new a closed --internal
+	docker a network create --internal theirs
+	run_tracked git theirs -p 22:22 --stop-signal KILL
+	run_tracked web closed -p 80:80
+	listen a 22 80
+	listen git 22
+	listen web 80
+	docker a network connect --ip 10.61.1.22 direct git
+	docker a network connect --ip 10.61.1.80 direct web
+	wait_for is_served_by 10.61.1.22 22
+	wait_for is_served_by 10.61.1.80 80
+
+	on_host a nft delete table inet heddle
+	heddle a repair
+	wait_for is_served_by 10.61.1.22 22
+	docker_refused a 'cannot publish port 22/tcp' restart git
+	wait_for is_served_by $HOST 22
+}
+
+@test "with the variable that the error names, the container takes the port" {
+	driver_end a
+	HEDDLE_DOCKER_TAKE_PORTS=1 driver_start a
+	listen a 22
+	run_tracked git direct --ip 10.61.1.22 -p 22:22
+	listen git 22
+	wait_for is_served_by 10.61.1.22 22
+}

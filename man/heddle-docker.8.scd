@@ -62,6 +62,9 @@ _SOCKET_
 With *-o network=*_NAME_ of an existing network, the other options, *--internal*, subnets and gateways must agree with that network. Only
 _ports=heddle_ may differ. *heddle network* does not find the networks of Docker's own drivers.
 
+The options belong to a whole network. heddle ignores those that are given to one container, with *--network name=*_NAME_*,driver-opt=*_OPTION_ or
+with _driver_opts_ under a Compose service. *heddle doctor* reports them, and fails for an allow-list that is therefore not in force.
+
 With *-o scope=swarm*, *-o network* sets the name in the cluster, by default _docker-_ plus twelve digits of Docker's network ID. Labels stay in
 Docker's entry. A Compose file can create a cluster network only once, because the network outlives *down*, and dockerd chooses a new subnet
 before it passes the name. Declare the network _external_ afterwards.
@@ -80,12 +83,41 @@ The IPAM driver has one option, *--ipam-opt network=*_NAME_. It accepts and igno
 
 With Docker's own IPAM, Docker chooses addresses from the bottom of the range, and containers of other engines get theirs from the top.
 
+dockerd does not tell the driver of containers that end while it is down, as in a crash. When it gives the address of such a container to
+another one, heddle deletes the old endpoint, provided that this is on the same Docker network and its sandbox is gone, or that it is from an
+earlier boot. The same holds for a port that heddle allocates, on any network. *heddle-docker --watch* deletes the remaining endpoints once
+dockerd's API answers.
+
 Before a container gets an address on a bridge, heddle flushes the host's conntrack and neighbour entries for it, and announces the new MAC
 address. As with Docker 28's own drivers, that is random unless you set *--mac-address*.
 
 On a cluster network (*-o scope=swarm*) that uses Docker's own IPAM, only the dockerd that created the network honours *--ip-range*, because
 dockerd does not pass the range to network drivers. Other hosts and engines allocate from the upper half of the IPv4 subnet. Add
 *--ipam-driver heddle*, which applies the range everywhere, or keep the range in the lower half.
+
+# PORTS THAT A PROGRAM OF THE HOST USES
+
+dockerd refuses to publish a port that a program of the host uses. Where heddle allocates the ports, as with _ports=heddle_ or beside Docker's own
+macvlan, it refuses the container's start if both of these hold:
+
+- The port is published on all addresses, as with *-p 22:22*.
+- A program other than dockerd, docker-proxy or heddle listens on that port at 0.0.0.0 or ::, with the same protocol and address family. A socket
+  that is bound to an interface does not count, nor does a UDP socket within _net.ipv4.ip_local_port_range_.
+
+With any other overlap, such as *-p 53:53/udp* beside a stub resolver at 127.0.0.53, the container starts and gets the connections, and *heddle
+doctor* warns. *docker network connect* of a running container is never refused, and a running container keeps its ports.
+
+To let containers take all ports, set *HEDDLE_DOCKER_TAKE_PORTS* for the driver. Running containers are not affected by its restart:
+
+```
+# mkdir -p /etc/systemd/system/heddle-docker.service.d
+# cat >/etc/systemd/system/heddle-docker.service.d/take-ports.conf <<END
+[Service]
+Environment=HEDDLE_DOCKER_TAKE_PORTS=1
+END
+# systemctl daemon-reload
+# systemctl restart heddle-docker.service
+```
 
 # THE SPARE INTERFACE
 
@@ -225,6 +257,9 @@ watcher runs. Otherwise it prints its version, and how to start the watcher.
 *CNI_PATH*
 	The search path for CNI plugins. Default: the directory of *heddle-docker*, then the engines' directories that *heddle*(8) lists
 	under *--cni-plugin-path*.
+
+*HEDDLE_DOCKER_TAKE_PORTS*
+	With _1_, a container may take a port from a program of the host; see *PORTS THAT A PROGRAM OF THE HOST USES*.
 
 # FILES
 

@@ -29,6 +29,7 @@
 #include "host/why/indirect-node-path.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/docker/dockerd-gate.h"
 
 #define MAP_REQUEST	   16384 /* bytes; browsers send the cookies of all ports */
 #define MAX_CHILDREN	   16
@@ -316,6 +317,7 @@ int command_serve_live_map(const struct host_paths *env, struct command_line *li
 	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
 		return err_sys(e, errno, "serve a page at 127.0.0.1");
 	engine_cache_create();
+	dockerd_gate_set_unattended();
 	port = ntohs(at.sin_port);
 	printf(line->json ? "{\"Url\":\"http://127.0.0.1:%u/#%s\"}\n" : "http://127.0.0.1:%u/#%s\n",
 	       port, key.text);

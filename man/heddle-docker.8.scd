@@ -47,7 +47,8 @@ _SOCKET_
 *--watch*
 	Keep running: register each heddle network with dockerd, and follow Docker's container events. If dockerd is not running,
 	wait for it. Repeat a teardown that has failed, once dockerd has answered that the endpoint is gone, and those steps of a start that
-	have not completed. The pauses grow from two seconds to a minute.
+	have not completed. It looks for those in a container two seconds after its event, and in all containers once a minute. While any
+	are pending, the pauses grow from two seconds to a minute.
 
 *--sync*
 	Register all networks with dockerd once, and exit.
@@ -241,7 +242,11 @@ Docker 26 and earlier
 	The driver, started by its socket. At shutdown it stops after dockerd.
 
 *heddle-docker-sync.service*
-	Runs *heddle-docker --watch*; started with dockerd.
+	Runs *heddle-docker --watch*. If it is enabled, it starts with dockerd. It stops before dockerd, and restarts with it.
+
+After *systemctl stop docker*, any connection to _docker.socket_ starts dockerd again. The driver, the watcher, *heddle repair --watch* and
+*heddle map* therefore wait for a starting dockerd without connecting, and send nothing to one that is stopping or stopped. That is certain
+only while *heddle-docker-sync.service* runs, and only for a stop through systemd. A command that you type can still start dockerd.
 
 Without systemd, start *heddle-docker* and *heddle-docker --watch* before dockerd, and stop them after it.
 
@@ -287,6 +292,9 @@ _/etc/heddle/netd.conf_
 
 _/var/lib/heddle/docker_
 	Maps Docker's network IDs to heddle's networks.
+
+_/run/cni/heddle-dockerd.lock_
+	Locks that keep requests to dockerd from racing with its stop.
 
 _/run/heddle/adopted_
 	Cached CNI results for running containers that an earlier release of netd attached, and that this driver now manages.

@@ -408,7 +408,7 @@ static bool wait_for_container(const struct driver *d, const struct docker_endpo
 	for (int64_t ms = 0;
 	     docker_endpoint_exists(record->id) && dockerd_process_has_path(record->sandbox);
 	     ms = pause_wait(ms, 20))
-		/* A query would make systemd start a dockerd that has been stopped since. */
+		/* Cheaper than the gate, for a dockerd that has been stopped since. */
 		if ((ms < EAGER_MS || dockerd_is_running()) &&
 		    driver_find_container(d, record, container, names))
 			return true;

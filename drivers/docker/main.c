@@ -46,6 +46,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/driver-call-counters.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-gate.h"
 #include "lib/docker/endpoint-record.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
@@ -305,6 +306,7 @@ static int sync_networks(struct driver *d)
 {
 	struct err e = { 0 };
 
+	dockerd_gate_set_typed();
 	(void)adopt_all_docker_networks(d);
 	fallback_names_replace(d);
 	if (engines_sync_networks(d->env, &e) == 0)

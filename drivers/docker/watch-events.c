@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "drivers/docker/refresh-in-child.h"
@@ -33,6 +34,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-gate.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/fallback-names.h"
@@ -157,12 +159,13 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	}
 }
 
-/* Returns when dockerd closes the event stream. */
+/* Returns when dockerd closes @events or @idle. */
 static void follow_docker_events(const struct driver *d, struct health_reporter *health,
-				 struct file_watch *files)
+				 struct file_watch *files, FILE *events, int idle)
 {
-	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
-	struct pollfd fds[] = { { .fd = files->fd, .events = POLLIN }, { .events = POLLIN } };
+	struct pollfd fds[] = { { .fd = files->fd, .events = POLLIN },
+				{ .fd = fileno(events), .events = POLLIN },
+				{ .fd = idle, .events = POLLIN } };
 	AUTO(retry_clear) struct retry retry = { clock_ms() + FIRST_PAUSE_MS, FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
 	bool networks = true, adopted = false, reports_health = false;
@@ -171,10 +174,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	int wait_ms;
 	struct err e;
 
-	if (!events)
-		return;
 	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
-	fds[1].fd = fileno(events);
 	(void)stale_endpoints_remove(d, &retry.suspects);
 	network_order_prune();
 	refresh_all_containers(d);
@@ -200,6 +200,8 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		wait_ms = (int)MIN(wait_ms, MAX(retry.at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
+		if (fds[2].revents)
+			return;
 		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
 		if (!fds[1].revents)
 			continue;
@@ -209,6 +211,22 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	}
 }
 
+/* A stopping dockerd would wait 5 s for the event stream, so the idle connection tells when to close it. */
+static void watch_until_dockerd_stops(const struct driver *d, struct health_reporter *health,
+				      struct file_watch *files)
+{
+	AUTO_FD int idle = dockerd_open_idle(d->dockerd);
+	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
+
+	if (!events)
+		return;
+	dockerd_gate_vouch(idle);
+	follow_docker_events(d, health, files, events, idle);
+	dockerd_gate_stop_vouching();
+	/* Children may have a copy of the descriptor. */
+	(void)shutdown(fileno(events), SHUT_RDWR);
+}
+
 void driver_watch_docker_events(const struct driver *d)
 {
 	struct health_reporter health = { .engine = "docker",
@@ -216,10 +234,11 @@ void driver_watch_docker_events(const struct driver *d)
 					  .ctx = d };
 	struct file_watch files;
 
+	dockerd_gate_drain_on_sigterm();
 	(void)file_watch_open(&files, NULL);
 	for (;;) {
 		if (dockerd_is_running() && !docker_mirror_is_disabled())
-			follow_docker_events(d, &health, &files);
+			watch_until_dockerd_stops(d, &health, &files);
 		(void)poll(NULL, 0, RETRY_MS);
 	}
 }

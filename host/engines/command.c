@@ -8,6 +8,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/docker/dockerd-gate.h"
 
 /* Exit statuses of timeout(1).  Its SIGKILL ends itself too, which subprocess_run() reports as -1. */
 #define TIMED_OUT     124
@@ -40,10 +41,18 @@ enum engine_reply command_run_limited(const char *const argv[], int timeout_s, c
 								    : N_ENGINES;
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 	const bool is_tracked = engine != N_ENGINES;
+	AUTO_FD int pass = -1;
 	struct err e = { 0 };
 
 	if (is_tracked && silence_is_remembered(engine))
 		return ENGINE_SILENT;
+	if (engine == ENGINE_DOCKER &&
+	    dockerd_gate_enter_unless_typed(timeout_s * 1000, &pass) < 0) {
+		if (!dockerd_is_running())
+			return ENGINE_ABSENT;
+
+		return silence_record(engine, false, "dockerd is starting or stopping");
+	}
 	if (run_under_timeout(argv, timeout_s, &end, &e) < 0)
 		return is_tracked ? silence_record(engine, false, "%s", e.msg) : ENGINE_SILENT;
 	if (end.status == TIMED_OUT || end.status == KILLED || end.status < 0)

@@ -30,6 +30,8 @@ static int send_request(const char *method, const char *path, const json_t *body
 	if (r == -ETIMEDOUT)
 		(void)silence_record(ENGINE_DOCKER, !(may_block && has_responded),
 				     "dockerd does not answer within %d s", timeout_ms / 1000);
+	else if (r == -ESHUTDOWN)
+		(void)silence_record(ENGINE_DOCKER, false, "dockerd is stopping or has stopped");
 	else if (r < 0 && r != -EINVAL)
 		(void)silence_record(ENGINE_DOCKER, false,
 				     "dockerd does not answer at " DOCKERD_SOCKET ": %s",

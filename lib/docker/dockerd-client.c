@@ -6,39 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
-#include "lib/base/well-known-paths.h"
 
 #define LENGTH_HEADER  "Content-Length:"
 #define SHORT_BODY_MAX (1 << 20)
 
 static int default_timeout_ms; /* 0: none */
-
-bool dockerd_is_running(void)
-{
-	/*
-	 * systemd has these symlinks while a unit is active.  They reveal a dockerd with another
-	 * PID file.
-	 */
-	static const char *const units[] = {
-		"/run/systemd/units/invocation:docker.service",
-		"/run/systemd/units/invocation:snap.docker.dockerd.service",
-	};
-	struct stat st;
-
-	if (access(DOCKERD_PIDFILE, F_OK) == 0 || access(DOCKERD_SNAP_PIDFILE, F_OK) == 0)
-		return true;
-	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
-		return access(DOCKERD_SOCKET, F_OK) == 0;
-
-	return lstat(units[0], &st) == 0 || lstat(units[1], &st) == 0;
-}
 
 void dockerd_set_timeout(int ms)
 {
@@ -68,9 +46,16 @@ static int connect_with_timeout(const char *socket_path, int timeout_ms)
 					 .tv_usec = timeout_ms % 1000 * 1000 };
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	AUTO_FD int pass = -1;
 
 	if (fd < 0)
 		return -errno;
+	if (strcmp(socket_path, DOCKERD_SOCKET) == 0) {
+		const int r = dockerd_gate_enter_unless_typed(timeout_ms, &pass);
+
+		if (r < 0)
+			return r;
+	}
 	if (strlen(socket_path) >= sizeof(at.sun_path))
 		return -ENAMETOOLONG;
 	strcpy(at.sun_path, socket_path);
@@ -136,6 +121,31 @@ FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms)
 	return open_response(socket_path, "GET", what, NULL, timeout_ms, &f, &(long){ 0 }) == 200
 		       ? MOVE_PTR(f)
 		       : NULL;
+}
+
+int dockerd_open_idle(const char *socket_path)
+{
+	static const char ping[] = "HEAD /_ping HTTP/1.1\r\nHost: docker\r\n\r\n";
+	AUTO_FD int fd = connect_with_timeout(socket_path, 0);
+	char head[4096] = "";
+	size_t len = 0;
+
+	if (fd < 0)
+		return fd;
+	if (send(fd, ping, strlen(ping), MSG_NOSIGNAL) < 0)
+		return -errno;
+	while (!strstr(head, "\r\n\r\n")) {
+		const ssize_t n = read(fd, head + len, sizeof(head) - 1 - len);
+
+		if (n <= 0)
+			return -ECONNRESET;
+		len += (size_t)n;
+	}
+	if (strncmp(head, "HTTP/1.1 ", strlen("HTTP/1.1 ")) != 0 ||
+	    strcasestr(head, "\r\nConnection: close"))
+		return -EPROTO;
+
+	return MOVE_FD(fd);
 }
 
 /* dockerd ends a body by closing the connection, but heddle's driver does not.  @length: -1 if it is not known */

@@ -4,6 +4,9 @@
  *
  * It uses HTTP/1.0, so a response is never chunked.  Paths
  * contain others' names and IDs, so one with a space or a control character is never sent.
+ *
+ * Except in a typed command, each request to DOCKERD_SOCKET passes dockerd-gate.h: it waits for a
+ * starting dockerd, and is not sent to one that is stopping or stopped.
  */
 #ifndef DOCKERD_CLIENT_H
 #define DOCKERD_CLIENT_H
@@ -14,8 +17,7 @@
 
 #include "lib/base/dockerd-process.h" /* DOCKERD_PIDFILE */
 #include "lib/base/engine-bridges.h"  /* DOCKER_GWBRIDGE */
-
-#define DOCKERD_SOCKET "/run/docker.sock"
+#include "lib/docker/dockerd-gate.h"  /* DOCKERD_SOCKET */
 
 /* dockerd's file about a container, in that container's directory. */
 #define DOCKER_CONTAINER_FILE "config.v2.json"
@@ -39,19 +41,14 @@
 /* The cache directory of containers that netd of an earlier release attached (adopt-endpoint.c). */
 #define ADOPTED_CACHE_DIR "/run/heddle/adopted"
 
-/*
- * Whether dockerd is running.  Check it first: connecting to a stopped one's socket makes systemd
- * start it.
- */
-bool dockerd_is_running(void);
-
 /**
  * dockerd_request() - send a request, and read its response
  * @body:	borrowed; NULL: none
- * @timeout_ms:	for connecting, and for each read; 0: no limit
+ * @timeout_ms:	for the gate, for connecting, and for each read; 0: no limit
  * @ret:	the response's body, owned by the caller; NULL if it is not JSON
  *
- * Return: the HTTP status; -ETIMEDOUT; -EINVAL for an invalid path; another negative errno.
+ * Return: the HTTP status; -ETIMEDOUT; -ESHUTDOWN from the gate; -EINVAL for an invalid path; another
+ * negative errno.
  */
 int dockerd_request(const char *socket_path, const char *method, const char *what,
 		    const json_t *body, int timeout_ms, json_t **ret);
@@ -65,6 +62,13 @@ char *dockerd_describe_failure(int status, const json_t *response);
  */
 FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms);
 void dockerd_closep(FILE **f);
+
+/*
+ * Open a keep-alive connection, and leave it idle.  It becomes readable when dockerd stops accepting
+ * connections, if that dockerd then waits 5 s for open streams; with Docker 20.10, only when it exits.
+ * Return: the socket, owned by the caller; -EPROTO if the server does not keep it open; another negative errno.
+ */
+int dockerd_open_idle(const char *socket_path);
 
 /* ---- for Docker's driver; other programs use host/engines ------------------- */
 

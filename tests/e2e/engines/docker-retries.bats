@@ -113,6 +113,22 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	wait_for resolves quick slower.heddle.internal "$(docker_ip a slower web)"
 }
 
+@test "the watcher closes its event stream as soon as dockerd begins to stop, which would wait for it" {
+	local pid
+	has_clients() { [[ -n $(on_host a ss -Hx state established src /run/docker.sock) ]]; }
+	docker_host a
+	(($(docker_major a) > 20)) || skip "Docker 20 does not wait for event streams"
+	# It ignores SIGTERM, so dockerd keeps stopping.
+	run_on a slow none --stop-timeout 600
+	pid=$(docker a inspect -f '{{.State.Pid}}' slow)
+	wait_for has_clients
+	kill "${DAEMON_PIDS[a/dockerd]}"
+	wait_for not has_clients
+	not is_dead "${DAEMON_PIDS[a/dockerd]}"
+	kill -KILL "$pid"
+	dockerd_stop a
+}
+
 @test "a renamed container does not get its old name back at a live restore" {
 	local old
 	docker_host a --live-restore

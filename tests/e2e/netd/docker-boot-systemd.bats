@@ -4,7 +4,7 @@
 # A host with systemd, heddle's units and a real dockerd reboots: Docker still sets the policy of FORWARD to DROP.
 #
 # covers: init/heddle-{docker*,repair.service} lib/kernel/{forwarding,host-settings}.* cli/doctor/docker.c
-# covers: drivers/docker/fork-background.c
+# covers: drivers/docker/fork-background.c lib/docker/dockerd-gate.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # for inner shells and tests/lib; bats runs each test in a subshell
 load ../../lib/cluster
@@ -135,4 +135,49 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	[[ $(resolver) == "$pid" ]]
 	on_machine a docker rm --force app
 	wait_for eval '! resolver'
+}
+
+@test "the driver, netd, the repair watcher and the map leave no request for a stopping dockerd, and do not start a stopped one" {
+	local pid endpoint url
+	docker_is() { [[ $(on_machine a systemctl show --value -p ActiveState docker.service) == "$1" ]]; }
+	backlog() { on_machine a ss -Hxl src /run/docker.sock | awk '{ print $3 }'; }
+	has_table() { on_machine a nft list table inet heddle >/dev/null 2>&1; }
+	use_all_parts() {
+		local path
+		for path in /now /networks /doctor '/why?nobody&192.0.2.1%3A80'; do
+			on_machine a curl -sS -m 100 -o /dev/null -H "X-Heddle-Key: ${url#*#}" "${url%/#*}$path"
+		done
+		on_machine a nft delete table inet heddle
+		wait_for has_table
+	}
+	rm -r "$DISK/kept"
+	boot
+	on_machine a systemctl start heddle-docker.socket docker.service heddle-docker-sync.service heddle-repair.service heddle-netd.service
+	on_machine a netd init
+	on_machine a heddle network create web
+	on_machine a ip netns add plain
+	on_machine a heddle attach --network web -p 8080:80 plain
+	on_machine a sh -ec 'mkdir /tmp/image; cp /bin/busybox /tmp/image; tar -C /tmp/image -c . | docker import - bb'
+	on_machine a docker run --detach --network web --stop-timeout 0 bb /busybox sleep 100000
+	# It ignores SIGTERM, so dockerd keeps stopping until the test kills it.
+	on_machine a docker run --detach --name slow --network web --stop-timeout 600 bb /busybox sleep 100000
+	pid=$(on_machine a docker inspect -f '{{.State.Pid}}' slow)
+	endpoint=$(on_machine a docker inspect -f '{{.NetworkSettings.Networks.web.EndpointID}}' slow)
+	on_machine a systemd-run --quiet -p StandardOutput=file:/run/map-url heddle map
+	url=$(wait_for on_machine a grep http /run/map-url)
+
+	on_machine a systemctl stop --no-block docker.service
+	wait_for docker_is deactivating
+	use_all_parts
+	# The driver answers, and would ask dockerd for the container.
+	[[ $(on_machine a curl -sS -m 100 --unix-socket /run/docker/plugins/heddle.sock --data "{\"EndpointID\": \"$endpoint\"}" \
+		http://plugin/Heddle.RefreshEndpoint) == *'dockerd lists no container'* ]]
+	[[ $(backlog) == 0 ]]
+	on_machine a sh -c "kill -KILL $pid"
+	wait_for not docker_is deactivating
+	# That also starts both watchers.
+	on_machine a systemctl restart heddle-netd.service
+	wait_for netd_is_up a
+	use_all_parts
+	docker_is inactive
 }

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dockerd-gate - see dockerd-gate.h */
+#include "lib/docker/dockerd-gate.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/err.h"
+#include "lib/base/file.h"
+#include "lib/base/subprocess.h"
+
+/* systemd has this symlink from the start of docker.service until it has stopped. */
+#define DOCKERD_UNIT_LINK "/run/systemd/units/invocation:docker.service"
+
+#define UNATTENDED_ENV "_HEDDLE_UNATTENDED"
+#define SYSTEMCTL      "timeout", "5", "systemctl", "--no-ask-password"
+
+#define DRAIN_MS       2000
+#define DRAIN_PAUSE_MS 2
+#define START_PAUSE_MS 100 /* between two checks of a starting dockerd */
+#define REFUSAL_MS                                                                                 \
+	250 /* for so long a refusal stands, so that a loop does not keep running systemctl */
+
+/* The bytes of DOCKERD_GATE_FILE. */
+enum gate_lock {
+	LOCK_PASS,
+	LOCK_VOUCHER, /* a POSIX lock, which the watcher's children do not inherit */
+	LOCK_WAITER,  /* of all that wait for a start, only its holder asks systemd */
+};
+
+enum dockerd_state { DOCKERD_ACCEPTING, DOCKERD_STARTING, DOCKERD_DOWN };
+
+static bool is_typed;
+
+/* Forked children have a copy, which is not theirs. */
+static struct {
+	pid_t pid; /* of the process that vouches; 0: none */
+	int file, idle;
+} voucher;
+
+static pid_t draining_pid;
+
+/* Return: a descriptor; -1 for users other than root, who do without the locks. */
+static int open_gate_file(void)
+{
+	const int flags = O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC;
+	const int fd = open(DOCKERD_GATE_FILE, flags, 0600);
+
+	if (fd >= 0 || errno != ENOENT || file_make_dirs(CNI_RUN_DIR, 0755) < 0)
+		return fd;
+
+	return open(DOCKERD_GATE_FILE, flags, 0600);
+}
+
+static bool set_lock(int file, int command, enum gate_lock which, short type)
+{
+	struct flock lock = { .l_type = type, .l_start = which, .l_len = 1 };
+
+	return fcntl(file, command, &lock) == 0;
+}
+
+static bool has_voucher(int file)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_start = LOCK_VOUCHER, .l_len = 1 };
+
+	return fcntl(file, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+/* ---- dockerd's state -------------------------------------------------------- */
+
+bool dockerd_is_running(void)
+{
+	/* They reveal a dockerd with another PID file. */
+	static const char *const units[] = {
+		DOCKERD_UNIT_LINK,
+		"/run/systemd/units/invocation:snap.docker.dockerd.service",
+	};
+	struct stat st;
+
+	if (access(DOCKERD_PIDFILE, F_OK) == 0 || access(DOCKERD_SNAP_PIDFILE, F_OK) == 0)
+		return true;
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
+		return access(DOCKERD_SOCKET, F_OK) == 0;
+
+	return lstat(units[0], &st) == 0 || lstat(units[1], &st) == 0;
+}
+
+static bool is_stop_queued(void)
+{
+	static const char *const argv[] = { SYSTEMCTL, "list-jobs", "docker.service", NULL };
+	AUTO(subprocess_result_clear) struct subprocess_result jobs = { 0 };
+	struct err e = { 0 };
+
+	if (subprocess_run(argv, "", &jobs, &e) < 0)
+		return false;
+
+	/* If the job has ended meanwhile, it may have been a stop. */
+	return !strstr(jobs.output, " start ") && !strstr(jobs.output, " reload ");
+}
+
+/* @service: docker.service's properties, one on each line */
+static enum dockerd_state parse_service_state(const char *service)
+{
+	/* ExecStartPost= runs in "start-post", when dockerd serves already. */
+	const bool is_starting = strstr(service, "SubState=start\n") ||
+				 strstr(service, "SubState=start-pre\n");
+	const bool is_up = strstr(service, "SubState=running\n") ||
+			   strstr(service, "SubState=start-post\n") ||
+			   strstr(service, "SubState=reload");
+
+	if (is_starting)
+		return DOCKERD_STARTING;
+	if (!is_up || (!strstr(service, "Job=\n") && is_stop_queued()))
+		return DOCKERD_DOWN;
+
+	return DOCKERD_ACCEPTING;
+}
+
+static enum dockerd_state ask_systemd(void)
+{
+	static const char *const argv[] = {
+		SYSTEMCTL, "show", "docker.service", "docker.socket", "--property=SubState,Job",
+		NULL
+	};
+	AUTO(subprocess_result_clear) struct subprocess_result units = { 0 };
+	struct err e = { 0 };
+	char *socket = NULL;
+
+	if (subprocess_run(argv, "", &units, &e) == 0 && units.status == 0)
+		socket = strstr(units.output, "\n\n");
+	if (!socket)
+		return dockerd_is_running() ? DOCKERD_ACCEPTING : DOCKERD_DOWN;
+	socket[1] = '\0';
+	socket += 2;
+	/* Without that unit, a connection starts nothing. */
+	if (!strstr(socket, "SubState=listening\n") && !strstr(socket, "SubState=running\n"))
+		return DOCKERD_ACCEPTING;
+
+	return parse_service_state(units.output);
+}
+
+/* As the snap's dockerd does, or one that was started by hand. */
+static bool is_running_outside_unit(void)
+{
+	struct stat st;
+
+	return lstat(DOCKERD_UNIT_LINK, &st) < 0 && dockerd_process_exists();
+}
+
+/* @file: with a pass, or negative.  @is_waiting: the last result was DOCKERD_STARTING */
+static enum dockerd_state get_dockerd_state(int file, bool is_waiting)
+{
+	if (has_voucher(file) || is_running_outside_unit())
+		return DOCKERD_ACCEPTING;
+	/* At boot, a process waits for each container. */
+	if (is_waiting && file >= 0 && !set_lock(file, F_OFD_SETLK, LOCK_WAITER, F_WRLCK))
+		return DOCKERD_STARTING;
+
+	return ask_systemd();
+}
+
+/* ---- clients ---------------------------------------------------------------- */
+
+/* Return: as dockerd_gate_enter(). */
+static int wait_for_pass(int timeout_ms, int *pass)
+{
+	const int64_t deadline = timeout_ms > 0 ? clock_ms() + timeout_ms : INT64_MAX;
+	/* The watcher needs no pass, and would wait for its own. */
+	AUTO_FD int file = draining_pid == getpid() ? -1 : open_gate_file();
+
+	for (bool is_waiting = false;; is_waiting = true) {
+		enum dockerd_state state;
+
+		(void)set_lock(file, F_OFD_SETLKW, LOCK_PASS, F_RDLCK);
+		state = get_dockerd_state(file, is_waiting);
+		if (state == DOCKERD_DOWN)
+			return -ESHUTDOWN;
+		if (state == DOCKERD_ACCEPTING)
+			break;
+		(void)set_lock(file, F_OFD_SETLK, LOCK_PASS, F_UNLCK);
+		if (clock_ms() >= deadline)
+			return -ETIMEDOUT;
+		(void)poll(NULL, 0, START_PAUSE_MS);
+	}
+	*pass = MOVE_FD(file);
+
+	return 0;
+}
+
+int dockerd_gate_enter(int timeout_ms, int *pass)
+{
+	static int64_t refused_until;
+	int r;
+
+	*pass = -1;
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
+		return 0;
+	/* Closing another descriptor of the file would release the POSIX lock. */
+	if (voucher.pid == getpid()) {
+		struct pollfd idle = { .fd = voucher.idle, .events = POLLIN };
+
+		return poll(&idle, 1, 0) > 0 ? -ESHUTDOWN : 0;
+	}
+	if (clock_ms() < refused_until)
+		return -ESHUTDOWN;
+	r = wait_for_pass(timeout_ms, pass);
+	if (r == -ESHUTDOWN)
+		refused_until = clock_ms() + REFUSAL_MS;
+
+	return r;
+}
+
+int dockerd_gate_enter_unless_typed(int timeout_ms, int *pass)
+{
+	*pass = -1;
+
+	return is_typed ? 0 : dockerd_gate_enter(timeout_ms, pass);
+}
+
+void dockerd_gate_set_typed(void)
+{
+	is_typed = !getenv(UNATTENDED_ENV);
+}
+
+void dockerd_gate_set_unattended(void)
+{
+	is_typed = false;
+	(void)setenv(UNATTENDED_ENV, "1", 1);
+}
+
+/* ---- the watcher ------------------------------------------------------------ */
+
+static void drain_and_terminate(int number)
+{
+	const int file = draining_pid == getpid()
+				 ? open(DOCKERD_GATE_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC)
+				 : -1;
+
+	(void)set_lock(file, F_SETLK, LOCK_VOUCHER, F_UNLCK);
+	for (int ms = 0; file >= 0 && ms < DRAIN_MS; ms += DRAIN_PAUSE_MS) {
+		if (set_lock(file, F_SETLK, LOCK_PASS, F_WRLCK))
+			break;
+		(void)poll(NULL, 0, DRAIN_PAUSE_MS);
+	}
+	signal(number, SIG_DFL);
+	raise(number);
+}
+
+void dockerd_gate_drain_on_sigterm(void)
+{
+	draining_pid = getpid();
+	signal(SIGTERM, drain_and_terminate);
+}
+
+void dockerd_gate_vouch(int idle)
+{
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
+		return;
+	voucher.pid = getpid();
+	voucher.idle = idle;
+	voucher.file = open_gate_file();
+	(void)set_lock(voucher.file, F_SETLK, LOCK_VOUCHER, F_RDLCK);
+}
+
+void dockerd_gate_stop_vouching(void)
+{
+	if (voucher.pid == getpid())
+		cleanup_fd(&voucher.file);
+	voucher.pid = 0;
+}

@@ -35,6 +35,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-gate.h"
+#include "drivers/docker/changed-containers.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/fallback-names.h"
@@ -92,14 +93,17 @@ static bool can_have_services(const struct driver *d)
 
 /* When to look again for starts and teardowns that have not finished. */
 struct retry {
-	int64_t at;
+	int64_t at; /* in all containers */
 	int pause_ms;
 	json_t *suspects; /* of stale_endpoints_remove() */
+	struct changed_containers changed;
+	int64_t changed_at; /* in those; INT64_MAX: there are none */
 };
 
 static void retry_clear(struct retry *retry)
 {
 	json_decref(retry->suspects);
+	changed_containers_clear(&retry->changed);
 }
 
 /* @state: of a sandbox.  dockerd lists no container for an endpoint whose Join has failed. */
@@ -136,6 +140,23 @@ static void retry_pending_work(const struct driver *d, struct retry *retry)
 	retry->pause_ms = MIN(2 * retry->pause_ms, RESYNC_MS);
 }
 
+/* Search all containers on the timer, or if a changed one has pending work. */
+static void retry_when_due(const struct driver *d, struct retry *retry)
+{
+	if (clock_ms() >= retry->changed_at) {
+		const enum changed_work work = changed_containers_check(&retry->changed, d->env);
+
+		retry->changed_at = work == CHANGED_WORK_RUNNING ? clock_ms() + FIRST_PAUSE_MS
+								 : INT64_MAX;
+		if (work == CHANGED_WORK_PENDING) {
+			retry->pause_ms = FIRST_PAUSE_MS;
+			retry->at = clock_ms();
+		}
+	}
+	if (clock_ms() >= retry->at)
+		retry_pending_work(d, retry);
+}
+
 /* @health: NULL if no service can exist */
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
 				bool *networks, struct retry *retry)
@@ -154,8 +175,8 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
 	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0) {
 		refresh_in_child(d, json_text(attributes, "container"), REFRESH_NETWORKS);
-		retry->pause_ms = FIRST_PAUSE_MS;
-		retry->at = MIN(retry->at, clock_ms() + FIRST_PAUSE_MS);
+		changed_containers_add(&retry->changed, json_text(attributes, "container"));
+		retry->changed_at = MIN(retry->changed_at, clock_ms() + FIRST_PAUSE_MS);
 	}
 }
 
@@ -166,7 +187,10 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	struct pollfd fds[] = { { .fd = files->fd, .events = POLLIN },
 				{ .fd = fileno(events), .events = POLLIN },
 				{ .fd = idle, .events = POLLIN } };
-	AUTO(retry_clear) struct retry retry = { clock_ms() + FIRST_PAUSE_MS, FIRST_PAUSE_MS };
+	AUTO(retry_clear)
+	struct retry retry = { .at = clock_ms() + FIRST_PAUSE_MS,
+			       .pause_ms = FIRST_PAUSE_MS,
+			       .changed_at = clock_ms() + FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
 	bool networks = true, adopted = false, reports_health = false;
 	int64_t synced_at = 0;
@@ -194,10 +218,9 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			sandbox_restart_resolvers(d);
 			reports_health = can_have_services(d);
 		}
-		if (clock_ms() >= retry.at)
-			retry_pending_work(d, &retry);
+		retry_when_due(d, &retry);
 		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
-		wait_ms = (int)MIN(wait_ms, MAX(retry.at - clock_ms(), 0));
+		wait_ms = (int)MIN(wait_ms, MAX(MIN(retry.at, retry.changed_at) - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		if (fds[2].revents)

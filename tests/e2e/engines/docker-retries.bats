@@ -3,7 +3,7 @@
 #
 # docker-retries - the watcher finishes what has failed in or after Join and Leave
 #
-# covers: host/repair/docker-pending.* drivers/docker/{refresh-in-child,stale-endpoints,sandbox,watch-events}.* cli/doctor/docker-unfinished.*
+# covers: host/repair/docker-pending.* drivers/docker/{changed-containers,refresh-in-child,stale-endpoints,sandbox,watch-events}.* cli/doctor/docker-unfinished.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; set by the library
 load ../../lib/cluster

@@ -4,7 +4,7 @@
 # What the driver does for one start and stop of a container does not depend on the other containers, and its shortcuts
 # survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
 #
-# covers: drivers/docker/{endpoint,inspect-after-join,sandbox}.*
+# covers: drivers/docker/{changed-containers,endpoint,inspect-after-join,sandbox}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; awk programs
 
@@ -28,6 +28,10 @@ driver_is_idle() {
 	local pid
 	for pid in $(driver_pids); do [[ $(cat "/proc/$pid/wchan" 2>/dev/null) == *poll* ]] || return 1; done
 }
+# has_searched LOG: the watcher has looked for unfinished work, as it does two seconds after an event
+has_searched() {
+	awk '/inotify_add_watch/ { watcher = $1 } $1 == watcher && /"\/run\/heddle\/docker", .*O_DIRECTORY/ { found = 1 } END { exit !found }' "$1"
+}
 
 # calls_per_start OPTION…: the system calls of the driver and its children, the least of three starts: it polls while dockerd works
 calls_per_start() {
@@ -41,18 +45,13 @@ calls_per_start() {
 		for pid in "${pids[@]}"; do wait_for is_traced "$pid"; done
 		docker a start one >/dev/null
 		wait_for has_name "alias$i"
+		wait_for has_searched "$log"
 		wait_for driver_is_idle
 		kill "$tracer"
 		wait "$tracer" || :
 		docker a rm --force one >/dev/null
-		# Without the idle rounds of that polling: a few calls, and a sleep.  Also without the watcher's search of all endpoints for
-		# unfinished work, which runs at most every two seconds, however many containers start.
-		awk '/ resumed>|^[0-9]+ +(\+\+\+|---)/ { next }
-			/inotify_add_watch/ { watcher = $1 }
-			$1 == watcher && /"\/run\/heddle\/docker", .*O_DIRECTORY/ { searching = 1 }
-			$1 == watcher && /ppoll\(/ { searching = 0 }
-			$1 == watcher && searching { next }
-			{ n++; round[$1]++ }
+		# Without the idle rounds of that polling: a few calls, and a sleep.
+		awk '/ resumed>|^[0-9]+ +(\+\+\+|---)/ { next } { n++; round[$1]++ }
 			/nanosleep/ { if (round[$1] < 40) n -= round[$1]; round[$1] = 0 } END { print n }' "$log"
 	done | sort -n | head -1
 }

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* changed-containers - see changed-containers.h */
+#include "drivers/docker/changed-containers.h"
+
+#include <dirent.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/attachments/sandbox-endpoints.h"
+#include "host/repair/docker-names.h"
+#include "host/repair/docker-pending.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/base/json.h"
+#include "lib/docker/endpoint-record.h"
+
+void changed_containers_add(struct changed_containers *changed, const char *id)
+{
+	if (!changed->ids)
+		changed->ids = json_object();
+	(void)json_object_set_new(changed->ids, id, json_true());
+}
+
+/* Return: the ID of the endpoint's container, as a new string; "" if it is not known. */
+static json_t *load_owner(const struct host_paths *env, const struct docker_endpoint *record)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+
+	if (record->is_adopted)
+		return json_string(record->adopted.container_id);
+	if (*record->ifname)
+		(void)cache_load_attachment(env, record->network, record->id, record->ifname,
+					    &entry, NULL);
+
+	return json_string(json_text(entry.heddle, "container"));
+}
+
+static bool has_pending_steps(const char *sandbox)
+{
+	AUTO_FREE char *file = sandbox_get_state_file(sandbox);
+	AUTO_JSON json_t *state = json_load_file(file, 0, NULL);
+
+	return json_object_size(json_object_get(state, SANDBOX_PENDING)) > 0;
+}
+
+static enum changed_work get_endpoint_work(const struct docker_endpoint *record)
+{
+	if (docker_names_is_awaited(record->id))
+		return CHANGED_WORK_RUNNING;
+	if (docker_pending_may_need_teardown(record) ||
+	    (*record->sandbox && has_pending_steps(record->sandbox)))
+		return CHANGED_WORK_PENDING;
+
+	return CHANGED_WORK_DONE;
+}
+
+/* Check the endpoint @id, unless it is known to be another container's.  @before: what @changed was */
+static enum changed_work check_endpoint(struct changed_containers *changed,
+					const struct changed_containers *before,
+					const struct host_paths *env, const char *id)
+{
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
+	const char *owner = json_text(before->owners, id);
+	enum changed_work work;
+
+	if (*owner)
+		(void)json_object_set(changed->owners, id, json_object_get(before->owners, id));
+	if (*owner && !json_object_get(before->ids, owner))
+		return CHANGED_WORK_DONE;
+	record = docker_endpoint_load(id);
+	if (!record)
+		return CHANGED_WORK_DONE;
+	if (!*owner)
+		(void)json_object_set_new(changed->owners, id, load_owner(env, record));
+	work = get_endpoint_work(record);
+	if (work == CHANGED_WORK_RUNNING)
+		changed_containers_add(changed, json_text(changed->owners, id));
+
+	return work;
+}
+
+enum changed_work changed_containers_check(struct changed_containers *changed,
+					   const struct host_paths *env)
+{
+	AUTO(changed_containers_clear) struct changed_containers before = *changed;
+	AUTO_DIR DIR *dir = opendir(DOCKER_ENDPOINT_DIR);
+	enum changed_work most_urgent = CHANGED_WORK_DONE;
+	const struct dirent *entry;
+
+	*changed = (struct changed_containers){ .owners = json_object() };
+	while (dir && (entry = readdir(dir))) {
+		enum changed_work work;
+
+		if (strchr(entry->d_name, '.'))
+			continue;
+		work = check_endpoint(changed, &before, env, entry->d_name);
+		most_urgent = MAX(most_urgent, work);
+	}
+
+	return most_urgent;
+}
+
+void changed_containers_clear(struct changed_containers *changed)
+{
+	json_decref(changed->ids);
+	json_decref(changed->owners);
+	*changed = (struct changed_containers){ 0 };
+}

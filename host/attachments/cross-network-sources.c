@@ -4,12 +4,14 @@
 
 #include <linux/netlink.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "host/networks/store-snapshot.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
+#include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
 #include "host/attachments/sandbox-endpoints.h"
 #include "lib/firewall/forward/masquerade.h"
@@ -18,19 +20,45 @@
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
-struct sync {
-	const struct host_paths *env;
-	struct store_snapshot *networks;
-	struct nl *nft;
-};
+#define SYNC_TRIES 8
 
 struct attachment {
 	struct owner owner;
 	struct ip_addr address[2]; /* IPv4, IPv6 */
+	struct ip_addr source[2];  /* their SNAT addresses; unset: that of the outgoing interface */
+	bool is_masqueraded[2];	   /* false unless @is_open */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */
 	bool is_open; /* still attached, to a network that has no list and is not internal */
 };
+
+struct sync {
+	const struct host_paths *env;
+	struct store_snapshot *networks;
+	struct nl *nft;
+	const struct docker_endpoint **endpoints; /* the one to sync, and then the others */
+	struct attachment *attachments;		  /* of @endpoints */
+	size_t n;
+};
+
+/* Return: 1 if heddle masquerades @ip, 0, or a negative errno.  @source: gets its SNAT address, if any. */
+static int find_masquerade(struct nl *nft, const struct ip_addr *ip, const char *bridge,
+			   struct ip_addr *source, struct err *e)
+{
+	const bool ipv4 = ip->family == AF_INET;
+	const struct nft_set *masq = ipv4 ? &ruleset_masq4 : &ruleset_masq6;
+	const struct nft_value key = nft_build_key(masq, ip, bridge);
+	struct nft_lookup in[] = { { masq, &key },
+				   { ipv4 ? &ruleset_snat4 : &ruleset_snat6, &key } };
+	const int r = nft_lookup_elems(nft, in, ARRAY_SIZE(in), NULL, e);
+
+	if (r == 0 && in[1].found) {
+		source->family = ip->family;
+		memcpy(source->b, in[1].elem.data.b, ip_size(ip->family));
+	}
+
+	return r < 0 ? r : in[0].found;
+}
 
 static int read_attachment(const struct sync *s, const struct docker_endpoint *endpoint,
 			   struct attachment *ret, struct err *e)
@@ -54,76 +82,139 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 			      ret->bridge);
 	r = owned_elements_match(s->nft, &admitted, element_filter_by_owner(&ret->owner), e);
 	ret->is_open = r > 0;
+	for (size_t i = 0; ret->is_open && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
+		if (!ip_is_set(&ret->address[i]))
+			continue;
+		r = find_masquerade(s->nft, &ret->address[i], ret->bridge, &ret->source[i], e);
+		ret->is_masqueraded[i] = r > 0;
+	}
 
 	return r < 0 ? r : 0;
 }
 
-/* Return: 1 if heddle masquerades @ip, 0, or a negative errno.  @source: gets its SNAT address, if any. */
-static int find_masquerade(struct nl *nft, const struct ip_addr *ip, const char *bridge,
-			   struct ip_addr *source, struct err *e)
+/*
+ * List the elements for the addresses of @from on the bridge of @via.  @wanted: gets those that should exist.
+ * @possible: gets all that may exist
+ */
+static void list_elements(const struct attachment *from, const struct attachment *via,
+			  struct owned_elements *wanted, struct owned_elements *possible)
 {
-	const bool ipv4 = ip->family == AF_INET;
-	const struct nft_set *masq = ipv4 ? &ruleset_masq4 : &ruleset_masq6;
-	const struct nft_value key = nft_build_key(masq, ip, bridge);
-	struct nft_lookup in[] = { { masq, &key },
-				   { ipv4 ? &ruleset_snat4 : &ruleset_snat6, &key } };
-	const int r = nft_lookup_elems(nft, in, ARRAY_SIZE(in), NULL, e);
+	const size_t first = wanted->n;
 
-	if (r == 0 && in[1].found) {
-		source->family = ip->family;
-		memcpy(source->b, in[1].elem.data.b, ip_size(ip->family));
-	}
-
-	return r < 0 ? r : in[0].found;
-}
-
-/* Give the addresses of @from the elements for the bridge of @via if both are open, and delete all others. */
-static int set_elements(struct nl *nft, const struct attachment *from, const struct attachment *via,
-			struct err *e)
-{
-	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 }, surplus = { 0 };
-	int r = 0;
-
-	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(from->address); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(from->address); i++) {
 		const struct ip_net host = ip_host_net(&from->address[i]);
-		struct masq m = {
-			.ifname = via->bridge, .addrs = &host, .n_addrs = 1, .has_mac = true
-		};
+		struct masq m = { .ifname = via->bridge,
+				  .addrs = &host,
+				  .n_addrs = 1,
+				  .has_mac = true,
+				  .floating = from->is_masqueraded[i] && via->is_open };
 
 		if (!ip_is_set(&host.addr))
 			continue;
 		memcpy(m.mac, via->mac, sizeof(m.mac));
-		r = from->is_open && via->is_open
-			    ? find_masquerade(nft, &host.addr, from->bridge, &m.source[i], e)
-			    : 0;
-		m.floating = r > 0;
-		masq_list_floating_elements(&wanted, &m, false);
-		masq_list_floating_elements(&surplus, &m, true);
+		m.source[i] = from->source[i];
+		masq_list_floating_elements(wanted, &m, false);
+		masq_list_floating_elements(possible, &m, true);
 	}
-	surplus_elements_subtract(&surplus, &wanted);
-	if (r >= 0)
-		r = surplus_elements_remove(nft, &surplus, element_filter_by_owner(&from->owner),
-					    e);
-
-	return r < 0 || wanted.n == 0
-		       ? r
-		       : owned_elements_acquire(nft, &ruleset_masq, &wanted, &from->owner, e);
+	for (size_t i = first; i < wanted->n; i++)
+		wanted->list[i].owner = &from->owner;
 }
 
-/* Return: 1 if the two are allowed their elements, 0 if they have none, or a negative errno. */
-static int sync_pair(const struct sync *s, const struct docker_endpoint *one,
-		     const struct docker_endpoint *other, struct err *e)
+/*
+ * Keep the first element with each key, since the kernel refuses a transaction that has one twice.  Two networks may
+ * share a bridge, and a container may have one MAC on both.
+ */
+static void remove_repeated_keys(struct owned_elements *elements)
 {
-	struct attachment a, b;
-	int r;
+	size_t n = 0;
 
-	if ((r = read_attachment(s, one, &a, e)) < 0 ||
-	    (r = read_attachment(s, other, &b, e)) < 0 || !*a.bridge || !*b.bridge ||
-	    strcmp(a.bridge, b.bridge) == 0 || (r = set_elements(s->nft, &a, &b, e)) < 0 ||
-	    (r = set_elements(s->nft, &b, &a, e)) < 0)
-		return r;
+	for (size_t i = 0; i < elements->n; i++) {
+		const struct owned_element *one = &elements->list[i];
+		bool is_repeated = false;
 
-	return a.is_open && b.is_open;
+		for (size_t k = 0; k < n && !is_repeated; k++)
+			is_repeated = elements->list[k].set == one->set &&
+				      nft_value_equal(&elements->list[k].key, &one->key);
+		if (!is_repeated)
+			elements->list[n++] = *one;
+	}
+	elements->n = n;
+}
+
+/* Whether @tag is that of an attachment in the struct sync @data. */
+static bool is_tag_of_container(const char *tag, size_t len, const void *data)
+{
+	const struct sync *s = data;
+
+	for (size_t i = 0; i < s->n; i++)
+		if (*s->attachments[i].bridge &&
+		    owner_tag_matches(&s->attachments[i].owner, tag, len))
+			return true;
+
+	return false;
+}
+
+/* Add the missing ones of @wanted in one transaction.  Return: their number, or a negative errno. */
+static int add_elements(const struct sync *s, struct owned_elements *wanted, struct err *e)
+{
+	int r, added = 0;
+
+	if (wanted->n == 0)
+		return 0;
+	r = owned_elements_acquire(s->nft, &ruleset_masq, wanted, &s->attachments[0].owner, e);
+	for (size_t i = 0; i < wanted->n; i++)
+		added += wanted->list[i].state != OWNERSHIP_OURS;
+
+	return r < 0 ? r : added;
+}
+
+/* Read all attachments, and make the elements agree.  Return: how many have changed, or a negative errno. */
+static int sync_elements(const struct sync *s, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements wanted = { .is_mostly_present = true };
+	AUTO(owned_elements_clear) struct owned_elements surplus = { 0 };
+	const struct element_filter mine = { .match = is_tag_of_container, .data = s };
+	const struct attachment *own = &s->attachments[0];
+	int deleted, added;
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct attachment *other = &s->attachments[i];
+		const int r = read_attachment(s, s->endpoints[i], &s->attachments[i], e);
+
+		if (r < 0)
+			return r;
+		if (!*own->bridge)
+			return 0;
+		if (!*other->bridge || strcmp(own->bridge, other->bridge) == 0)
+			continue;
+		list_elements(own, other, &wanted, &surplus);
+		list_elements(other, own, &wanted, &surplus);
+	}
+	remove_repeated_keys(&wanted);
+	surplus_elements_subtract(&surplus, &wanted);
+	remove_repeated_keys(&surplus);
+	deleted = owned_elements_release(s->nft, &surplus, mine, e);
+	if (deleted < 0)
+		return deleted;
+	added = add_elements(s, &wanted, e);
+
+	return added < 0 ? added : deleted + added;
+}
+
+/*
+ * Each change is followed by another pass.  An update that adds a list, or a DEL, may have come between the reading and
+ * the transaction, and found nothing to delete.
+ */
+static int sync_until_unchanged(const struct sync *s, struct err *e)
+{
+	for (int i = 0; i < SYNC_TRIES; i++) {
+		const int changed = sync_elements(s, e);
+
+		if (changed <= 0)
+			return changed;
+	}
+
+	return nft_report_busy(e);
 }
 
 int cross_network_sources_sync(const struct host_paths *env, struct store_snapshot *networks,
@@ -137,17 +228,19 @@ int cross_network_sources_sync(const struct host_paths *env, struct store_snapsh
 	if (!endpoint)
 		return 0;
 	sandbox_load_endpoints(endpoint->sandbox, &all);
-	for (size_t i = 0; r >= 0 && i < all.n; i++) {
-		if (strcmp(all.v[i]->id, endpoint->id) == 0)
-			continue;
-		r = s.nft ? 0 : nl_open(NETLINK_NETFILTER, &s.nft, e);
-		if (r == 0)
-			r = sync_pair(&s, endpoint, all.v[i], e);
-		/* An update or a DEL in between may have found nothing to delete. */
-		if (r > 0)
-			r = sync_pair(&s, endpoint, all.v[i], e);
-	}
+	s.endpoints = xcalloc(all.n + 1, sizeof(const struct docker_endpoint *));
+	s.attachments = xcalloc(all.n + 1, sizeof(*s.attachments));
+	s.endpoints[s.n++] = endpoint;
+	for (size_t i = 0; i < all.n; i++)
+		if (strcmp(all.v[i]->id, endpoint->id) != 0)
+			s.endpoints[s.n++] = all.v[i];
+	if (s.n > 1)
+		r = nl_open(NETLINK_NETFILTER, &s.nft, e);
+	if (s.nft)
+		r = sync_until_unchanged(&s, e);
 	nl_closep(&s.nft);
+	free(s.attachments);
+	free(s.endpoints);
 
 	return r < 0 ? err_wrap(e, r, "forward the container's addresses on its other networks")
 		     : 0;

@@ -9,7 +9,7 @@
  * Its owner is the attachment with the address.
  *
  * A pair has it only while heddle masquerades the address, and neither network enforces a list or is
- * internal.
+ * internal.  Anti-spoofing on the other bridge drops such a packet regardless.
  */
 #ifndef ATTACHMENTS_CROSS_NETWORK_SOURCES_H
 #define ATTACHMENTS_CROSS_NETWORK_SOURCES_H
@@ -23,6 +23,8 @@ struct store_snapshot;
  * cross_network_sources_sync() - add or delete the elements between an endpoint and the others of its container
  * @networks:	is refreshed as needed; NULL: the caller has none
  * @endpoint:	after its ADD or REPAIR; NULL: nothing to do
+ *
+ * All missing elements are added in one transaction, however many networks the container has.
  *
  * Return: 0; -EAGAIN if nftables kept changing; or another negative errno.
  */

@@ -169,6 +169,18 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
 	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(dead), e);
 }
 
+/* Whether @tag is that of an owner of the elements in the list @data. */
+static bool tag_matches_listed_owner(const char *tag, size_t len, const void *data)
+{
+	const struct owned_elements *owned = data;
+
+	for (size_t i = 0; i < owned->n; i++)
+		if (owner_tag_matches(owned->list[i].owner, tag, len))
+			return true;
+
+	return false;
+}
+
 /*
  * Set the state of @one from its lookup.  An element of ours with other data is left from an ADD
  * without DEL, and is added to @old.
@@ -194,6 +206,7 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
 		if (!nft_value_equal(&one->data, &elem->data) ||
 		    one->count != owner_tag_count(elem->comment)) {
 			owned_elements_append_value(old, one->set, &one->key, NULL);
+			old->list[old->n - 1].owner = owner;
 			one->state = OWNERSHIP_NONE;
 		}
 		return 0;
@@ -212,20 +225,24 @@ static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owne
 				      const struct owner *owner, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements old = { 0 };
+	const struct element_filter mine = { .match = tag_matches_listed_owner, .data = &old };
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	int r = 0;
 
 	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
 		int n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, e);
 
-		for (int k = 0; r == 0 && k < n; k++)
-			r = resolve_nft_key_owner(nl, owned, &owned->list[i + (size_t)k],
-						  &lookup[k], owner, &old, e);
+		for (int k = 0; r == 0 && k < n; k++) {
+			struct owned_element *one = &owned->list[i + (size_t)k];
+
+			r = resolve_nft_key_owner(nl, owned, one, &lookup[k], one->owner ?: owner,
+						  &old, e);
+		}
 		if (n < 0 || r < 0)
 			return n < 0 ? n : r;
 	}
 	if (old.n > 0)
-		r = owned_elements_release(nl, &old, element_filter_by_owner(owner), e);
+		r = owned_elements_release(nl, &old, mine, e);
 
 	return r < 0 ? r : 0;
 }
@@ -253,7 +270,8 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	ruleset_build(&b, rs, &view);
 	for (size_t i = 0; i < owned->n; i++) {
 		const struct owned_element *one = &owned->list[i];
-		const struct owner *by = one->network ? one->network : owner;
+		const struct owner *attachment = one->owner ?: owner;
+		const struct owner *by = one->network ?: attachment;
 		char counted[OWNER_TAG_SIZE];
 
 		if (one->state == OWNERSHIP_OURS)
@@ -277,6 +295,7 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				  struct owned_elements *owned, const struct owner *owner,
 				  struct err *e)
 {
+	const bool skip_lookup = owned->n > MAX_KEYS_LOOKED_UP && !owned->is_mostly_present;
 	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
 	int r = owned->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
 
@@ -287,8 +306,7 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	r = -ERESTART;
 	/* -ENOENT: the table, or a chain that an element refers to, was deleted meanwhile. */
 	for (int i = 0; r == -ERESTART ? i < TAKE_TRIES : r == -ENOENT && i < 2; i++)
-		r = try_add_owned_nft_elements(nl, rs, owned, owner,
-					       i == 0 && owned->n > MAX_KEYS_LOOKED_UP, e);
+		r = try_add_owned_nft_elements(nl, rs, owned, owner, i == 0 && skip_lookup, e);
 
 	return r == -ERESTART ? nft_report_busy(e) : r;
 }

@@ -53,6 +53,8 @@ struct owned_element {
 	 * owns it.
 	 */
 	const struct owner *network;
+	const struct owner
+		*owner; /* for owned_elements_acquire(), in place of its @owner; or NULL */
 	struct nft_value key;
 	struct nft_value data;	  /* of a map */
 	unsigned int count;	  /* in its tag (owner-tag.h): set by ADD, read by DEL */
@@ -64,6 +66,7 @@ struct owned_elements {
 	struct owned_element *list;
 	size_t n, capacity;
 	const struct owner *network; /* for the elements that are appended next */
+	bool is_mostly_present;	     /* look a long list up too, before it is added */
 	uint32_t seen;		     /* generation of the last owned_elements_match(); 0: none */
 	int netns_fd;		     /* of the container that is being added; 0 or less: unknown */
 };
@@ -83,8 +86,8 @@ struct element_filter element_filter_garbage(const struct gc *gc);
  * owned_elements_acquire() - add the elements of a list for an owner
  * @nl: open NETLINK_NETFILTER socket
  * @rs: layout of the sets' table, which is created if it is missing
- * @owned: keys of that one table; those that @owner has already are kept
- * @owner: the new owner
+ * @owned: keys of that one table; those that their owner has already are kept, and get OWNERSHIP_OURS
+ * @owner: the new owner of each element that names no other
  *
  * Return: 0; -EEXIST if one key has another owner, and nothing was added; -EAGAIN with CNI_E_AGAIN;
  * -EOPNOTSUPP without nftables; or another errno.

@@ -118,6 +118,103 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	[[ $(count_elements) == 2 ]] # of app's addresses
 }
 
+@test "a cluster network's anti-spoofing drops the other network's address, unless it has pin=false" {
+	cluster_found a
+	heddle a network create --scope swarm --subnet 10.70.0.0/24 pinned
+	heddle a network create --scope swarm --subnet 10.71.0.0/24 -o pin=false unpinned
+	wait_for docker_has a pinned
+	wait_for docker_has a unpinned
+	docker a rm --force proxy
+	heddle a network create --subnet 10.63.0.0/24 web
+	run_tracked proxy web --ip 10.63.0.2
+	docker a network connect pinned proxy
+	[[ $(default_route proxy) == 'via 10.70.0.'* && $(seen_from 0.0.0.0) == "$(host_ip a)" ]]
+	is_dropped 10.63.0.2
+	docker a network disconnect pinned proxy
+	docker a network connect unpinned proxy
+	[[ $(default_route proxy) == 'via 10.71.0.'* && $(seen_from 10.63.0.2) == "$(host_ip a)" ]]
+}
+
+@test "two networks on one bridge share an element if the container has one MAC on both" {
+	local mac=mac-address=02:00:00:00:00:01
+	heddle a network create --subnet 10.63.0.0/24 -o com.docker.network.bridge.name=shared one
+	# `network create` allows that only with VLANs, which the kernel may lack.
+	heddle a network create --subnet 10.64.0.0/24 -o com.docker.network.bridge.name=renamed -o com.docker.network.bridge.inhibit_ipv4=true two
+	on_host a sed -i s/renamed/shared/ "$(conflist_path two)"
+	docker a rm --force proxy
+	run_tracked proxy "name=one,$mac" --network "name=two,$mac"
+	docker a network connect main proxy
+	[[ $(count_elements) == 4 ]]
+}
+
+@test "a repair takes back an element that it has added just after an update has restricted the other network" {
+	local log=$BATS_TEST_TMPDIR/strace endpoint element call repair
+	strace -o /dev/null true || skip "machine: strace does not work"
+	wait_for heddle a check proxy
+	endpoint=$(docker_ip a proxy main EndpointID)
+	element=$(on_host a nft list set inet heddle floating4 | grep -o "$MAIN \. [0-9a-f:]* \. \"[^\"]*\"")
+	traced_repair() {
+		on_host a nft delete element inet heddle floating4 "{ $element }"
+		on_host a env CNI_PATH="$PLUGINS" ASAN_OPTIONS=detect_leaks=0 strace -o "$log" -e trace=sendto "$@" "$HEDDLE" repair "$endpoint"
+	}
+	traced_repair
+	call=$(grep ^sendto "$log" | grep -n -m 1 NFNL_MSG_BATCH_BEGIN | cut -d: -f1)
+
+	# It stops after its last lookup, just before that transaction.
+	traced_repair -e "inject=sendto:signal=STOP:when=$((call - 1))" 3>&- 4>&- &
+	repair=$!
+	wait_for grep -q 'stopped by SIGSTOP' "$log"
+	heddle a network update --allow-egress 203.0.113.9 app
+	[[ $(count_elements) == 0 ]]
+	kill -CONT "$(pgrep -f "^$HEDDLE repair $endpoint")"
+	wait "$repair"
+	grep -A 1000 'stopped by SIGSTOP' "$log" | grep -q NFT_MSG_NEWSETELEM
+	[[ $(count_elements) == 0 ]]
+}
+
+# The kernel counts each transaction of nftables in the ruleset's generation.
+nft_generation() {
+	on_host a python3 -IS - <<-'END'
+		import socket, struct
+
+		NETLINK_NETFILTER, NFT_MSG_GETGEN, NLM_F_REQUEST = 12, 0xA10, 1
+		with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER) as netlink:
+		    netlink.send(struct.pack("=IHH12x", 20, NFT_MSG_GETGEN, NLM_F_REQUEST))
+		    print(int.from_bytes(netlink.recv(4096)[24:28], "big"))
+	END
+}
+
+# takes_transactions LIMIT COMMAND…
+takes_transactions() {
+	local before used
+	before=$(nft_generation)
+	"${@:2}" >/dev/null
+	used=$(($(nft_generation) - before))
+	echo "$used transactions, of at most $1: ${*:2}"
+	((used <= $1))
+}
+
+# HEDDLE_NETWORKS=40 has the limit of 100 transactions for a start.
+@test "the transactions of a start and a repair grow with a container's networks, not with their pairs" {
+	local n=${HEDDLE_NETWORKS:-8} i networks=()
+	for ((i = 3; i <= n; i++)); do
+		heddle a network create --subnet "10.80.$i.0/24" --ipv6 --subnet "fd00:80:$i::/64" "stack$i"
+		networks+=(--network "stack$i")
+	done
+	docker a rm --force proxy
+	docker a create --name proxy --network "name=main,ip=$MAIN,ip6=$MAIN6" --network app "${networks[@]}" bb
+	takes_transactions $((n * 5 / 2)) docker a start proxy
+	[[ $(count_elements) == $((2 * n * (n - 1))) ]]
+	track proxy
+	is_masqueraded
+	wait_for heddle a check proxy
+	takes_transactions 0 heddle a repair
+	on_host a nft delete table inet heddle
+	takes_transactions $((n * 4)) heddle a repair
+	[[ $(count_elements) == $((2 * n * (n - 1))) ]]
+	is_masqueraded
+}
+
 # bats test_tags=slow
 @test "after the manual's downgrade step, 2.3.0 keeps ports, holds a new restriction, and passes nothing to an address's next holder" {
 	need_release 2.3.0

@@ -31,7 +31,6 @@
 #include "drivers/docker/resolver.h"
 
 #define ORDER_WAIT_MS	 1000 /* after a Join; at boot dockerd's API takes much longer */
-#define ALIAS_WAIT_MS	 4000 /* likewise; a libc waits five seconds for a response */
 #define ORDER_POLL_MS	 2
 #define DOCKER_ID_DIGITS 64
 #define ALIVE_LINKS	 8 /* remembered during a batch; further ones are looked up each time */
@@ -606,16 +605,51 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 	}
 }
 
+/* A Docker container has at most one name until `docker inspect` has added its short ID and aliases. */
+static bool has_unread_aliases(const struct zone_entry *entry)
+{
+	return entry->key && entry->n_addrs > 0 && (!entry->names[0] || !entry->names[1]) &&
+	       strlen(entry->container) == DOCKER_ID_DIGITS;
+}
+
 /*
- * Whether @rq may ask for an alias of the container that is not in its zone yet, and that Docker's
- * resolver is not asked for.  A container has one name until `docker inspect` has added the others.
- * Where outside names resolve, only those of one label are suspected.
+ * Whether the zone at index @i has changed within ALIAS_WAIT_MS, and has a container whose aliases are unread.  The age
+ * limits the cost of a container that never gets a second name.
+ */
+static bool has_new_container(const struct lookup *l, size_t i)
+{
+	struct timespec now;
+	struct stat st;
+	int64_t age_ms;
+
+	if (fstat(l->files[i], &st) < 0 || clock_gettime(CLOCK_REALTIME, &now) < 0)
+		return false;
+	age_ms = (int64_t)(now.tv_sec - st.st_mtim.tv_sec) * 1000 +
+		 (now.tv_nsec - st.st_mtim.tv_nsec) / 1000000;
+	if (age_ms < 0 || age_ms >= ALIAS_WAIT_MS)
+		return false;
+	for (size_t k = 0; k < l->nets[i].n; k++)
+		if (has_unread_aliases(&l->nets[i].entries[k]))
+			return true;
+
+	return false;
+}
+
+/*
+ * Whether @rq may ask for a name that is not in its zone yet, and that Docker's resolver is not asked
+ * for.  A server that binds to its service's name looks it up at once, and exits on NXDOMAIN; a client
+ * may look a neighbour up as soon as dockerd has started it.  Where outside names resolve, only those
+ * of one label are suspected.
  */
 static bool may_ask_for_unread_alias(const struct lookup *l, const struct request *rq)
 {
 	const struct docker_dns_view view = get_policy_view(l);
+	const bool has_just_joined = clock_ms() < l->state.loaded_at + ALIAS_WAIT_MS;
 	bool is_unread = false;
 
+	if (docker_dns_choose_upstream(&view, rq->q.name) == DOCKER_DNS_DOCKER ||
+	    (!dns_query_is_single_label(&rq->q) && !docker_dns_is_closed(&view)))
+		return false;
 	for (const struct dns_zone *net = l->nets; net < l->nets + l->n; net++) {
 		const struct zone_entry *entry;
 		struct ip_net ip;
@@ -626,27 +660,13 @@ static bool may_ask_for_unread_alias(const struct lookup *l, const struct reques
 		while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &at))) {
 			if (dns_policy_is_listed(entry, rq->q.name))
 				return false;
-			is_unread |= !entry->names[0] || !entry->names[1];
+			is_unread |= has_just_joined && (!entry->names[0] || !entry->names[1]);
 		}
 	}
+	for (size_t i = 0; i < l->n && !is_unread && rq->q.type != DNS_PTR; i++)
+		is_unread = has_new_container(l, i);
 
-	return is_unread && docker_dns_choose_upstream(&view, rq->q.name) != DOCKER_DNS_DOCKER &&
-	       (dns_query_is_single_label(&rq->q) || docker_dns_is_closed(&view));
-}
-
-/* A server that binds to its service's name looks it up at once, and exits on NXDOMAIN. */
-static struct lookup_verdict look_up_name_or_new_alias(struct lookup *l, const struct request *rq)
-{
-	const int64_t end = l->state.loaded_at + ALIAS_WAIT_MS;
-	struct lookup_verdict v = look_up_name(l, rq);
-
-	while (v.result == LOOKUP_UNKNOWN && clock_ms() < end && may_ask_for_unread_alias(l, rq)) {
-		wait_for_changes(l);
-		json_decref(reload_dns_zones(l));
-		v = look_up_name(l, rq);
-	}
-
-	return v;
+	return is_unread;
 }
 
 /* Answer the name of a container whose host is dead, which Docker's resolver would forward. */
@@ -686,7 +706,8 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 			v.names_server = choose_names_server(addresses);
 		return v;
 	}
-	v = look_up_name_or_new_alias(l, &rq);
+	v = look_up_name(l, &rq);
+	v.is_premature = v.result == LOOKUP_UNKNOWN && may_ask_for_unread_alias(l, &rq);
 	v.name_exists = name_exists;
 	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))
 		v.result = LOOKUP_FOUND;

@@ -2,7 +2,8 @@
 /*
  * resolver - see resolver.h
  *
- * Each forwarded UDP query has its own socket, and each TCP connection its own process.
+ * Each forwarded UDP query has its own socket, and each TCP connection its own process.  A UDP query
+ * that may be for a new container's name is deferred, and the others are answered meanwhile.
  *
  * Source: RFC 1035, RFC 7766.
  */
@@ -37,13 +38,15 @@
 #include "lib/names/zone-file.h"
 #include "drivers/docker/sandbox.h"
 
-#define UDP_PENDING 960	  /* forwarded queries; below the usual limit of 1,024 descriptors */
-#define UDP_BATCH   16	  /* queries per recvmmsg(); each one used costs a page */
-#define TCP_CLIENTS 32	  /* connections */
-#define FORWARD_MS  15000 /* Docker's resolver tries three servers for four seconds each */
-#define FALLBACK_MS 2000  /* the same if there is a fallback response */
-#define IDLE_MS	    10000 /* of a TCP client; and between checks that the container exists */
-#define BIND_TRIES  200	  /* 10 ms apart, while the previous resolver is exiting */
+#define UDP_PENDING  960   /* forwarded queries; below the usual limit of 1,024 descriptors */
+#define UDP_BATCH    16	   /* queries per recvmmsg(); each one used costs a page */
+#define UDP_DEFERRED 128   /* queries; further ones do not wait for a new container's names */
+#define RETRY_MS     5	   /* between the lookups of such a query */
+#define TCP_CLIENTS  32	   /* connections; each is a process outside the container's limits */
+#define FORWARD_MS   15000 /* Docker's resolver tries three servers for four seconds each */
+#define FALLBACK_MS  2000  /* the same if there is a fallback response */
+#define IDLE_MS	     10000 /* of a TCP client; and between checks that the container exists */
+#define BIND_TRIES   200   /* 10 ms apart, while the previous resolver is exiting */
 
 /* A UDP query that Docker's resolver has not answered yet. */
 struct pending {
@@ -51,6 +54,14 @@ struct pending {
 	int64_t deadline; /* ms */
 	struct lookup_verdict verdict;
 	uint8_t *response; /* the fallback response, or SERVFAIL */
+	size_t len;
+};
+
+/* A UDP query whose verdict was premature. */
+struct deferred {
+	struct sockaddr_in client;
+	int64_t deadline; /* ms */
+	uint8_t *packet;
 	size_t len;
 };
 
@@ -63,7 +74,9 @@ struct resolver {
 	pid_t broker;
 	struct pollfd fds[LISTENERS + UDP_PENDING];
 	struct pending pending[UDP_PENDING]; /* of fds[LISTENERS + i] */
-	size_t n_pending, n_clients;
+	struct deferred deferred[UDP_DEFERRED];
+	size_t n_pending, n_deferred, n_clients;
+	int64_t retry_at; /* ms; of @deferred */
 };
 
 static volatile sig_atomic_t stopping, child_ended = 1;
@@ -164,15 +177,20 @@ static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
 	r->fds[LISTENERS + i] = r->fds[LISTENERS + r->n_pending];
 }
 
-static void handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
-				 const uint8_t *packet, size_t len)
+/* Answer or forward a query.  Return: false if it has done neither, since @may_wait and the verdict is premature. */
+static bool handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
+				 const uint8_t *packet, size_t len, bool may_wait)
 {
 	struct pending p = { .client = *client };
 	AUTO_FD int fd = -1;
 
 	if (len < DNS_HEADER)
-		return;
+		return true;
 	p.verdict = dns_lookup_answer_query(r->lookup, packet, len, false, local, &p.len);
+	if (p.verdict.is_premature && may_wait) {
+		lookup_verdict_clear(&p.verdict);
+		return false;
+	}
 	if (p.verdict.result == LOOKUP_UNKNOWN)
 		p.len = make_servfail(packet, len, local);
 	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
@@ -180,15 +198,49 @@ static void handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *c
 	if (fd < 0 || send(fd, packet, len, 0) < 0) {
 		send_dns_udp_response(r, &p.client, local, p.len);
 		lookup_verdict_clear(&p.verdict);
-		return;
+		return true;
 	}
 	p.deadline = clock_ms() + choose_forward_timeout_ms(&p.verdict);
 	p.response = memcpy(xmalloc(p.len + 1), local, p.len);
 	r->fds[LISTENERS + r->n_pending] = (struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
 	r->pending[r->n_pending++] = p;
+
+	return true;
 }
 
-/* Answer or forward the queries that have arrived, at most UDP_BATCH. */
+static void defer_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
+				const uint8_t *packet, size_t len)
+{
+	r->deferred[r->n_deferred++] =
+		(struct deferred){ .client = *client,
+				   .deadline = clock_ms() + ALIAS_WAIT_MS,
+				   .packet = memcpy(xmalloc(len), packet, len),
+				   .len = len };
+}
+
+/* Look the deferred queries up again, at most every RETRY_MS. */
+static void retry_deferred_dns_queries(struct resolver *r)
+{
+	const int64_t now = clock_ms();
+	size_t n = 0;
+
+	if (r->n_deferred == 0 || now < r->retry_at)
+		return;
+	dns_lookup_expire_checks(r->lookup);
+	for (size_t i = 0; i < r->n_deferred; i++) {
+		const struct deferred *one = &r->deferred[i];
+
+		if (handle_dns_udp_query(r, &one->client, one->packet, one->len,
+					 now < one->deadline))
+			free(one->packet);
+		else
+			r->deferred[n++] = *one;
+	}
+	r->n_deferred = n;
+	r->retry_at = clock_ms() + RETRY_MS;
+}
+
+/* Answer, forward or defer the queries that have arrived, at most UDP_BATCH. */
 static void handle_dns_udp_queries(struct resolver *r)
 {
 	static uint8_t packets[UDP_BATCH][DNS_SIZE];
@@ -207,7 +259,9 @@ static void handle_dns_udp_queries(struct resolver *r)
 	n = recvmmsg(r->fds[UDP].fd, batch, UDP_BATCH, 0, NULL);
 	dns_lookup_expire_checks(r->lookup);
 	for (int i = 0; i < n; i++)
-		handle_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len);
+		if (!handle_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len,
+					  r->n_deferred < UDP_DEFERRED))
+			defer_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len);
 }
 
 /* Return: the earliest deadline of the queries that stay pending, at most @latest. */
@@ -253,6 +307,25 @@ static bool dns_tcp_send_message(int fd, uint8_t *frame, size_t len)
 	return len > 0 && send(fd, frame, 2 + len, MSG_NOSIGNAL) == (ssize_t)(2 + len);
 }
 
+/* Look up the message of @len bytes in @query, until the verdict is not premature.  The response is in @local. */
+static struct lookup_verdict look_up_dns_tcp_query(struct lookup *lookup, size_t len,
+						   size_t *ret_len)
+{
+	const int64_t deadline = clock_ms() + ALIAS_WAIT_MS;
+
+	for (;;) {
+		struct lookup_verdict v;
+
+		dns_lookup_expire_checks(lookup);
+		*ret_len = 0;
+		v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, ret_len);
+		if (!v.is_premature || clock_ms() >= deadline)
+			return v;
+		lookup_verdict_clear(&v);
+		(void)poll(NULL, 0, RETRY_MS);
+	}
+}
+
 static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 {
 	const size_t len = dns_tcp_receive_message(client, query, IDLE_MS);
@@ -262,8 +335,7 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 
 	if (len == 0)
 		return false;
-	dns_lookup_expire_checks(lookup);
-	v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, &local_len);
+	v = look_up_dns_tcp_query(lookup, len, &local_len);
 	if (v.result != LOOKUP_FOUND)
 		docker = connect_upstream(&v, SOCK_STREAM);
 	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
@@ -358,6 +430,7 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 			handle_dns_udp_queries(r);
 		if (r->fds[TCP].revents)
 			accept_dns_tcp_connection(r);
+		retry_deferred_dns_queries(r);
 		was_used |= r->fds[UDP].revents != 0;
 		if (clock_ms() >= check) {
 			if (is_sandbox_gone(sandbox))
@@ -367,7 +440,7 @@ static void serve_dns_queries(struct resolver *r, const char *sandbox)
 			was_used = false;
 			check = clock_ms() + IDLE_MS;
 		}
-		wake = handle_pending_dns_queries(r, check);
+		wake = handle_pending_dns_queries(r, r->n_deferred > 0 ? r->retry_at : check);
 	}
 }
 

@@ -58,6 +58,9 @@ void dns_redirect_remove_rules(struct nl *nft);
 
 /* ---- dns-lookup.c ------------------------------------------------------------ */
 
+#define ALIAS_WAIT_MS                                                                              \
+	4000 /* for a new container's names; a libc waits five seconds for a response */
+
 struct lookup;
 
 enum lookup_result {
@@ -71,6 +74,7 @@ struct lookup_verdict {
 	enum lookup_result result;
 	struct ip_addr names_server; /* ask heddle-names there, in place of Docker; unset: do not */
 	bool name_exists;	     /* a container has it, so the client must not get NXDOMAIN */
+	bool is_premature; /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;
 	struct ip_net *subnets; /* of the preceding networks; owned */

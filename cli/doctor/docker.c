@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/ask-engines.h"
+#include "cli/doctor/docker-missing-ports.h"
 #include "cli/doctor/docker-unfinished.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/container-attach.h"
@@ -138,6 +139,8 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	entries = doctor_list_docker_networks(d);
 	if (!entries)
 		return 0;
+	doctor_report_missing_database(d, entries);
+	doctor_report_missing_ports(d);
 	check_docker_network_mirrors(d, entries);
 	for (size_t i = 0; i < d->store.n; i++)
 		check_docker_created_networks(d, &d->store.networks[i], entries);

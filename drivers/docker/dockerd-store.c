@@ -12,8 +12,8 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-data-root.h"
 
-#define DATABASE     "network/files/local-kv.db"
 #define DATABASE_MAX (64U << 20)
 #define RECORD_START "{\"addrSpace\":" /* Go writes the keys of a map in order */
 
@@ -24,15 +24,6 @@ static char *read_dockerd_file(const char *path, size_t *len)
 	char *bytes;
 
 	return fd >= 0 && file_read(fd, DATABASE_MAX, &bytes, len) == 0 ? bytes : NULL;
-}
-
-/* Return: the path of @name in dockerd's data root, owned by the caller. */
-static char *get_data_root_path(const char *name)
-{
-	AUTO_JSON json_t *setting = dockerd_process_get_setting("data-root");
-	const char *root = json_string_value(setting) ?: "";
-
-	return xasprintf("%s/%s", *root ? root : "/var/lib/docker", name);
 }
 
 /* @text: a JSON array in a string */
@@ -81,7 +72,7 @@ static json_t *scan_network_records(const char *bytes, size_t len)
 
 json_t *dockerd_store_read_networks(void)
 {
-	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
 	AUTO_JSON json_t *records = scan_network_records(bytes, len);
@@ -97,7 +88,7 @@ json_t *dockerd_store_read_networks(void)
 
 DIR *dockerd_store_open_containers(void)
 {
-	AUTO_FREE char *root = get_data_root_path("containers");
+	AUTO_FREE char *root = dockerd_data_root_get_path("containers");
 	const int fd = dockerd_process_open(root, O_RDONLY | O_DIRECTORY);
 
 	return fd < 0 ? NULL : xcheck_alloc(fdopendir(fd));
@@ -169,7 +160,7 @@ static bool is_lan_network(const json_t *record)
 bool dockerd_store_has_lan_gateway(const char *sandbox)
 {
 	static const char lan_type_end[] = "vlan\",\""; /* of "macvlan" and "ipvlan" */
-	AUTO_FREE char *path = get_data_root_path(DATABASE);
+	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = *sandbox ? read_dockerd_file(path, &len) : NULL;
 	/* Most hosts have no such network, and parse nothing. */
@@ -179,8 +170,9 @@ bool dockerd_store_has_lan_gateway(const char *sandbox)
 			: NULL;
 	json_t *endpoints =
 		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	/* During `docker network connect` the file lacks the new network, so it may list only the macvlan. */
 	AUTO_JSON json_t *records =
-		json_object_size(endpoints) > 1 ? scan_network_records(bytes, len) : NULL;
+		json_object_size(endpoints) > 0 ? scan_network_records(bytes, len) : NULL;
 	const json_t *endpoint;
 	bool has_lan = false;
 	const char *key;

@@ -365,6 +365,13 @@ WARN(DOCKER_TEARDOWN_PENDING, NULL, ADVICE, "Docker has deleted its endpoint {1}
 NOTE(DOCKER_NAME_OVERDUE, NULL, ADVICE,
      "dockerd lists no container for its endpoint {1} on the network {2} yet: the container has no names there until it does",
      "Wait until the container has started. One with many published ports can take minutes.")
+NOTE(DOCKER_NO_DATABASE, NULL, ADVICE,
+     "heddle cannot open dockerd's database {1} ({2}): containers on Docker's own macvlan or ipvlan may get no published ports, and "
+     "list_exposed=auto finds no labels",
+     "Start dockerd with its PID file at /run/docker.pid, so that heddle finds its command line, and with that its data root.")
+NOTE(DOCKER_NO_PORTS, NULL, ADVICE,
+     "the published ports of Docker's container {1} are closed: dockerd allocates none if another of its networks has a gateway",
+     "Create the network {2} again with the option ports=heddle, and connect the container to it.")
 /* Containers without a restart policy end with dockerd. */
 CAUSE(DOCKER_FLUSHED, NULL, COMMAND,
       "Docker's rules were flushed: Docker cannot start containers with published ports, and containers on its own bridges reach nothing "

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-missing-ports - see docker-missing-ports.h */
+#include "cli/doctor/docker-missing-ports.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+#include "cli/doctor/ask-engines.h"
+#include "cli/doctor/doctor.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/result-cache.h"
+#include "host/repair/docker-names.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/json.h"
+#include "lib/docker/dockerd-data-root.h"
+#include "lib/docker/endpoint-record.h"
+
+static bool has_heddle_network(const json_t *networks)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(networks, i, network)
+		if (strcmp(json_text(network, "Driver"), "heddle") == 0)
+			return true;
+
+	return false;
+}
+
+void doctor_report_missing_database(struct doctor *d, const json_t *networks)
+{
+	AUTO_FREE char *path = NULL;
+	AUTO_FD int fd = -1;
+
+	if (!has_heddle_network(networks))
+		return;
+	path = dockerd_data_root_get_path(DOCKERD_DATABASE);
+	fd = dockerd_process_open(path, O_RDONLY | O_NONBLOCK);
+	if (fd < 0)
+		doctor_report(d, CAUSE_DOCKER_NO_DATABASE, path, strerror(-fd));
+}
+
+/* Whether the driver has finished the Join of @entry, and has left its container's ports to dockerd. */
+static bool expects_reserved_ports(const struct cache_entry *entry)
+{
+	AUTO(docker_endpoint_freep)
+	struct docker_endpoint *record = docker_endpoint_load(entry->container_id);
+
+	return record && record->port_allocator == DOCKER_PORTS_BY_DOCKERD &&
+	       !record->lists_exposed_ports && !docker_names_is_awaited(record->id);
+}
+
+/* Whether heddle publishes a port of Docker's container @id, on any of its networks. */
+static bool has_port_mappings(const struct doctor *d, const char *id)
+{
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct cache_entry *entry = d->inventory.v[i]->entry;
+
+		if (entry && strcmp(json_text(entry->heddle, "container"), id) == 0 &&
+		    json_array_size(cache_entry_port_mappings(entry)) > 0)
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether dockerd's list of @containers has @id, without a port on the host. */
+static bool is_listed_without_ports(const json_t *containers, const char *id)
+{
+	const json_t *container, *port;
+	size_t i, k;
+
+	json_array_foreach(containers, i, container) {
+		if (strcmp(json_text(container, "Id"), id) != 0)
+			continue;
+		json_array_foreach(json_object_get(container, "Ports"), k, port)
+			if (json_object_get(port, "PublicPort"))
+				return false;
+		return true;
+	}
+
+	return false;
+}
+
+void doctor_report_missing_ports(struct doctor *d)
+{
+	AUTO_JSON json_t *running = NULL;
+
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct cache_entry *entry = d->inventory.v[i]->entry;
+		const char *id = entry ? json_text(entry->heddle, "container") : "";
+
+		if (!*id || !expects_reserved_ports(entry) || has_port_mappings(d, id))
+			continue;
+		if (!running)
+			running = doctor_list_docker_containers(d, ENGINE_RUNNING) ?: json_null();
+		if (is_listed_without_ports(running, id))
+			doctor_report(d, CAUSE_DOCKER_NO_PORTS, container_name(entry),
+				      entry->network);
+	}
+}

@@ -152,7 +152,8 @@ A client may send many queries on one connection, and gets each response as soon
 :  a new connection is closed
 
 A waiting connection has no buffer in the server. A query in progress has 64 KiB, and while it is forwarded a copy of itself and 64 KiB for each
-upstream server. A connection is closed after ten seconds in which it was idle, or did not read a response.
+upstream server. A connection is closed after ten seconds in which it was idle, or did not read a response. The resolver in a
+Docker container has a lower limit (*heddle-docker*(8)).
 
 ## Ports and firewalls
 

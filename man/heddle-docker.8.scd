@@ -160,8 +160,10 @@ macvlan
 
 Docker's own macvlan and ipvlan
 	They give dockerd a gateway, so it reserves no ports for a container on one. heddle finds such a network in dockerd's data root, and allocates the
-	ports as with _ports=heddle_, so only *heddle ps* shows them. If the network is connected to a running container, the container keeps its ports, but Docker no longer shows or
-	reserves them. Exposed ports are not listed. Beside another plugin's network that has a gateway, set _ports=heddle_.
+	ports as with _ports=heddle_, so only *heddle ps* shows them. It also does so when a heddle network is connected to a container that runs on one.
+	If the macvlan or ipvlan is connected to a running container, the container keeps its ports, but Docker no longer shows or
+	reserves them. Exposed ports are not listed. Beside another plugin's network that has a gateway, set _ports=heddle_; *heddle doctor* notes a
+	container whose ports are closed for lack of it.
 
 IPv6-only networks
 	In a container without IPv4, only the host's end of the spare is down, because dockerd needs the other end to connect an IPv6-only
@@ -200,6 +202,8 @@ One *heddle-resolver* runs in each container's network namespace, confined and a
 namespace redirects 127.0.0.11:53 to the resolver's port 4. It answers from the same zone files as the host's DNS server, which need not run.
 Queries stay on the loopback interface. A firewall in the container sees each forwarded query twice, the second time from the user nobody. For reverse lookups, Docker's answer is used.
 
+The resolver serves 32 TCP connections at a time. A further one waits until another is closed, or has been idle for ten seconds.
+
 If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
 *heddle-docker --watch* restarts it within a minute.
 
@@ -207,6 +211,10 @@ Docker does not pass container names to network drivers, so heddle reads them fr
 long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names. After a
 reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
 for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
+
+Under an egress list, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
+has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
+answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve.
 
 For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
 container's names total more than about 300 characters.
@@ -283,8 +291,9 @@ _/run/docker.pid_, _/run/snap.docker/docker.pid_
 	those with published ports bypass egress lists, and *heddle doctor* fails.
 
 _/var/lib/docker_
-	dockerd's data root, or the one that its command line or config file names. The driver reads containers' labels there for the
-	network option *list_exposed*, and their networks to find Docker's own macvlan.
+	dockerd's data root, or the one that its command line or config file names. With _userns-remap_ it is the subdirectory _UID.GID_ whose
+	database was written last. The driver reads containers' labels there for the network option *list_exposed*, and their networks to find
+	Docker's own macvlan. *heddle doctor* notes a database that the driver does not find.
 
 _/etc/heddle/netd.conf_
 	With *docker-socket = off* the driver does not start. If systemd activates the driver anyway, the driver creates no networks and attaches

@@ -246,7 +246,8 @@ Each entry describes the state in which the check passes.
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
 	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. heddle
 	knows the container of each running endpoint; if the driver is still waiting for it after ten seconds, that is a note. heddle can enter
-	each running container, and the driver has finished each start and teardown.
+	each running container, and the driver has finished each start and teardown. Notes report that the driver does not find dockerd's
+	database, and each running container whose published ports neither dockerd nor heddle has allocated.
 
 *docker-rules*
 	Docker's iptables or nftables rules for docker_gwbridge exist. Docker writes these rules at startup, and does not restore them after a

@@ -6,9 +6,9 @@
 #include <net/if.h>
 #include <string.h>
 
+#include "host/attachments/sandbox-endpoints.h"
 #include "host/repair/docker-names.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/dockerd-process.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -63,7 +63,7 @@ bool docker_pending_may_need_teardown(const struct docker_endpoint *record)
 	if (!*sandbox)
 		return *record->ifname && !record->is_adopted;
 
-	return !dockerd_process_has_path(sandbox) || if_nametoindex(record->ifname) > 0;
+	return sandbox_is_gone(sandbox) || if_nametoindex(record->ifname) > 0;
 }
 
 bool docker_pending_is_listed(const json_t *network, const char *id)

@@ -3,6 +3,7 @@
 #include "cli/network-ls.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/print/network-filter.h"
 #include "cli/print/table.h"
@@ -11,12 +12,14 @@
 #include "host/inventory/inventory.h"
 #include "host/inventory/network-json.h"
 #include "host/networks/cluster-network.h"
+#include "host/networks/ownership.h"
 #include "host/networks/store.h"
 #include "host/users/users-daemon-client.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/network/conflist.h"
 
 /*
  * Marks the networks that heddle-users allows for this user. Return: whether the rows got the
@@ -68,11 +71,45 @@ static bool complete_encrypted_column(const struct host_paths *env, json_t *rows
 	return has_overlay;
 }
 
-/* Attachments are read only for --filter dangling. */
-int command_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
+/* Return: what limits the traffic of @net's containers, as an array of words owned by the caller. */
+static json_t *list_restrictions(const struct network *net, bool is_internal)
 {
-	struct table_column columns[] = {
-		{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN },
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	json_t *words = json_array();
+
+	if (is_internal)
+		json_array_append_new(words, json_string("internal"));
+	if (firewall.egress.restricts)
+		json_array_append_new(words, json_string("egress"));
+	if (firewall.ingress.restricts)
+		json_array_append_new(words, json_string("ingress"));
+	if (firewall.is_audit && firewall.has_allow_list)
+		json_array_append_new(words, json_string("audit"));
+	if (firewall.isolation == FIREWALL_ISOLATED)
+		json_array_append_new(words, json_string("icc=false"));
+
+	return words;
+}
+
+/* Adds to @row what only the table at a terminal shows. */
+static void add_terminal_fields(const struct network *net, json_t *row)
+{
+	const bool is_internal = json_is_true(json_object_get(row, "Internal"));
+
+	json_object_set_new(row, "Restricted", list_restrictions(net, is_internal));
+	/* Origin is "podman" both for Podman's own networks and for those with heddle's driver. */
+	if (ownership_get_network_creator(net) == CREATOR_PODMAN)
+		json_object_set_new(row, "Origin", json_string("heddle (podman)"));
+}
+
+static int print_network_rows(const struct host_paths *env, json_t *rows,
+			      const struct table_style *style, bool is_terminal_table,
+			      struct err *e)
+{
+	const bool has_overlay = complete_encrypted_column(env, rows);
+	const bool has_allowed = add_user_allowed_column(env, rows);
+	const struct table_column all[] = {
+		{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN, .drops = 2 },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
 		{ .heading = "SCOPE", .field = "Scope", .drops = 1 },
@@ -82,13 +119,25 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 		{ .heading = "IPV6", .field = "IPv6", .extra = true },
 		{ .heading = "INTERNAL", .field = "Internal", .extra = true },
 		{ .heading = "LABELS", .field = "Labels", .extra = true },
-		{ .heading = "ORIGIN", .field = "Origin", .extra = true },
-		/* Only for rootless users. */
-		{ .heading = "ALLOWED", .field = "Allowed" },
-		/* In the table only if it has an overlay network. */
-		{ .heading = "ENCRYPTED", .field = "Encrypted" },
+		{ .heading = "ORIGIN", .field = "Origin", .extra = !is_terminal_table },
+		/* A column without a field is left out. */
+		{ .heading = "RESTRICTED", .field = is_terminal_table ? "Restricted" : NULL },
+		{ .heading = "ALLOWED", .field = has_allowed ? "Allowed" : NULL },
+		{ .heading = "ENCRYPTED", .field = "Encrypted", .extra = !has_overlay },
 	};
-	size_t n_columns = ARRAY_SIZE(columns);
+	struct table_column columns[ARRAY_SIZE(all)];
+	size_t n_columns = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+		if (all[i].field)
+			columns[n_columns++] = all[i];
+
+	return table_print(columns, n_columns, rows, style, e);
+}
+
+/* Attachments are read only for --filter dangling. */
+int command_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
+{
 	AUTO(filters_clear) struct filters filters = { 0 };
 	struct table_style style = { 0 };
 	const struct command_option options[] = {
@@ -104,7 +153,7 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *rows = json_array();
-	bool is_shared = false;
+	bool is_shared = false, is_terminal_table;
 	int r;
 
 	command_parse_args(line, options, NULL,
@@ -122,19 +171,20 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 	if (is_shared)
 		cluster_network_warn_conflicts(env);
 
+	style.json = line->json;
+	is_terminal_table = !style.json && !style.format && isatty(STDOUT_FILENO);
 	for (size_t i = 0; i < s.n; i++) {
 		const struct network *net = &s.networks[i];
+		json_t *row;
 
-		if (filters_match_network(&filters, net,
-					  inventory_find_endpoint_in_use(&inventory, net->name)))
-			(void)json_array_append_new(rows, network_json_ls_row(net));
-	}
-	style.json = line->json;
-	columns[n_columns - 1].extra = !complete_encrypted_column(env, rows);
-	if (!add_user_allowed_column(env, rows)) {
-		columns[n_columns - 2] = columns[n_columns - 1];
-		n_columns--;
+		if (!filters_match_network(&filters, net,
+					   inventory_find_endpoint_in_use(&inventory, net->name)))
+			continue;
+		row = network_json_ls_row(net);
+		if (is_terminal_table)
+			add_terminal_fields(net, row);
+		(void)json_array_append_new(rows, row);
 	}
 
-	return table_print(columns, n_columns, rows, &style, e);
+	return print_network_rows(env, rows, &style, is_terminal_table, e);
 }

@@ -268,6 +268,8 @@ static bool choose_visible_columns(const struct listing *l, const json_t *rows, 
 		return false;
 	for (i = 0; i < l->n; i++) {
 		widths[i] = strlen(l->columns[i].heading);
+		if (widths[i] < WIDTH_MIN)
+			widths[i] = WIDTH_MIN;
 		json_array_foreach(rows, k, row) {
 			AUTO_FREE char *text = format_table_cell(l, &l->columns[i], row);
 			const size_t width = shown[i] ? display_width(text) : 0;

@@ -300,8 +300,30 @@ on_terminal() {
 	[[ $out == *"192.168.1.129/24 "*$'\n'*" fd00:1::2/64 "* ]] || fail "an address is missing: $out"
 	on_terminal 80 network ls
 	[[ $out == *"192.168.1.0/24"* ]] || fail "the subnets should be there: $out"
+	(($(wc -L <<<"$out") <= 80)) || fail "a row is too long: $out"
 	on_terminal 80 graph || :
 	[[ $out == *"heddle graph -o"* && $out != *digraph* ]] || fail "graph: $out"
+}
+
+@test "ls: a terminal shows which networks are heddle's and which are restricted; scripts get neither column" {
+	local row podman=$BATS_TEST_TMPDIR/podman
+	golden_setup
+	mkdir "$podman"
+	jq -n '{name: "pods", driver: "heddle", subnets: [{subnet: "10.61.0.0/24", gateway: "10.61.0.1"}]}' >"$podman/pods.json"
+	heddle_ok network create --subnet 10.62.0.0/24 open
+	heddle_ok network create --subnet 10.63.0.0/24 --allow-egress internet --allow-ingress none listed
+	heddle_ok network create --subnet 10.64.0.0/24 --allow-egress internet -o allow-mode=audit audited
+	heddle_ok network create --subnet 10.65.0.0/24 --internal -o icc=false closed
+	on_terminal 120 --podman-conf-dir "$podman" network ls
+	for row in 'NAME .* ORIGIN +RESTRICTED' 'open .* heddle' 'listed .* heddle +egress, ingress' 'audited .* heddle +audit' \
+		'closed .* heddle +internal, icc=false' 'pods .* heddle \(podman\)' 'backup .* podman' 'bridge +bridge .* builtin'; do
+		grep -qE " $row *\$" <<<"$out" || fail "no row is like '$row'"
+	done
+
+	on_terminal 120 --podman-conf-dir "$podman" network ls --filter name=pods --format json
+	assert_json '.Origin == "podman" and (has("Restricted") | not)'
+	heddle_ok network ls
+	[[ ${out%%$'\n'*} == *' SUBNETS' ]] || fail "a pipe gets more columns"
 }
 
 # attached_at: set $out to the container's attach time

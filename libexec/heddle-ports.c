@@ -25,7 +25,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sysexits.h>
 #include <syslog.h>
@@ -33,6 +32,7 @@
 
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/open-file-limit.h"
 #include "lib/base/subprocess.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-sync.h"
@@ -51,16 +51,6 @@ static bool has_old_capabilities(void)
 
 	return syscall(SYS_capget, &header, caps) == 0 &&
 	       caps[0].permitted == PUBLISH_OLD_RELAY_CAPS;
-}
-
-static void raise_open_file_limit(void)
-{
-	struct rlimit limit;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-		limit.rlim_cur = limit.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &limit);
-	}
 }
 
 /* Without the program, tproxy delivers all clients. */
@@ -160,7 +150,7 @@ int main(int argc, char **argv)
 		snprintf(k.binary_path, sizeof(k.binary_path), "%s", argv[0]);
 	else if (sibling_program_path("heddle-ports", k.binary_path, &e) < 0)
 		syslog(LOG_WARNING, "upgrades will need a restart: %s", e.msg);
-	raise_open_file_limit();
+	open_file_limit_raise(RLIM_INFINITY);
 	steering_init(&k.rules.steering);
 	relay_sockets_inherit(&s, handover ? (int)strtol(handover, NULL, 10) : -1);
 	r = open_port_relay(&k, &s, handover != NULL, &e);

@@ -54,7 +54,7 @@ becomes the container's name and its CNI container ID. Use *--name* for a namesp
 *-p*, *--publish* [[_IP_:]_HOSTPORT_[-_LAST_]:]_PORT_[-_LAST_][/_PROTOCOL_]
 	Publish a container port on the host; may be repeated. _PROTOCOL_ is *tcp* (the default), *udp* or *sctp*. Write an IPv6 address in
 	brackets. Without _HOSTPORT_, *heddle* picks a free host port. If you give a range of host ports for one container port, it picks the
-	first free one. The argument is limited to 127 characters.
+	first free one; the ports of containers that are gone count as free. The argument is limited to 127 characters.
 
 	Internal and macvlan networks cannot publish ports. With several networks, the ports are published on the last network that can publish
 	ports, and that network also provides the default route.

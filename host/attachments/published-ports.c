@@ -17,6 +17,7 @@
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/base/open-file-limit.h"
 #include "lib/base/shared-phrases.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/firewall/ports/dnat.h"
@@ -25,7 +26,9 @@
 
 /* ---- host-ports --------------------------------------------------------------------- */
 
-#define TRIES 100 /* attempts to get a port from the kernel that no container publishes */
+#define KERNEL_TRIES 100 /* attempts to get a port from the kernel that no container publishes */
+#define CACHE_READS  100 /* each one after the second means that another process took a port */
+#define OTHER_FILES  512 /* descriptors for the rest of an attach, beside the ports' sockets */
 
 void host_ports_release(struct host_ports *p)
 {
@@ -38,21 +41,89 @@ void host_ports_release(struct host_ports *p)
 
 /* ---- published ports ----------------------------------------------------- */
 
-static bool port_is_published(const struct cache *c, uint8_t proto, uint16_t port)
+/* A host port of a cached attachment. */
+struct publication {
+	struct publish_port port;
+	size_t entry; /* index into the cache */
+};
+
+enum holder_state { HOLDER_UNCHECKED, HOLDER_MAY_BE_ALIVE, HOLDER_DEAD };
+
+/* The host ports of all cached attachments at one moment. */
+struct publications {
+	struct cache cache;
+	enum holder_state *holders; /* for each entry of @cache */
+	struct publication *list;
+	size_t n;
+};
+
+static void publications_clear(struct publications *all)
+{
+	cache_clear(&all->cache);
+	free(all->holders);
+	free(all->list);
+}
+
+static int load_publications(const struct host_paths *env, struct publications *all, struct err *e)
 {
 	const struct ip_addr every = { 0 };
+	const int r = cache_load_attachments(env, NULL, NULL, &all->cache, e);
 
-	for (size_t i = 0; i < c->n; i++) {
-		struct jnode root = jn_root(c->entries[i].capability_args), list;
+	if (r < 0)
+		return r;
+	all->holders = xcalloc(all->cache.n + 1, sizeof(*all->holders));
+	for (size_t i = 0; i < all->cache.n; i++) {
+		struct jnode root = jn_root(all->cache.entries[i].capability_args), list;
 		AUTO_FREE struct publish_port *ports = NULL;
 		size_t n = 0;
 
 		if (!root.json || !jn_get(&root, "portMappings", &list) ||
-		    portmappings_parse(&list, &every, &ports, &n, NULL) < 0)
+		    portmappings_parse(&list, &every, &ports, &n, NULL) < 0 || n == 0)
 			continue;
+		all->list = xreallocarray(all->list, all->n + n, sizeof(*all->list));
 		for (size_t k = 0; k < n; k++)
-			if (ports[k].proto == proto && ports[k].host_port == port)
-				return true;
+			all->list[all->n++] = (struct publication){ .port = ports[k], .entry = i };
+	}
+
+	return 0;
+}
+
+/* Judges the cache's entry number @entry once, because that may search all namespaces. */
+static bool check_holder_is_dead(struct publications *all, size_t entry)
+{
+	static const struct liveness_query everywhere = { .scope = LIVENESS_ALL_NETNS };
+
+	if (all->holders[entry] == HOLDER_UNCHECKED) {
+		const enum liveness_state state =
+			cache_entry_check_liveness(&all->cache.entries[entry], &everywhere, NULL);
+
+		all->holders[entry] = state == LIVENESS_DEAD ? HOLDER_DEAD : HOLDER_MAY_BE_ALIVE;
+	}
+
+	return all->holders[entry] == HOLDER_DEAD;
+}
+
+static bool is_single_address(const struct ip_addr *ip)
+{
+	return ip_is_set(ip) && !ip_is_unspecified(ip);
+}
+
+static bool can_share_port(const struct ip_addr *one, const struct ip_addr *other)
+{
+	return is_single_address(one) && is_single_address(other) && !ip_equal(one, other);
+}
+
+/* Whether an attachment that may be alive publishes the host port @port where @spec wants it. */
+static bool check_port_is_published(struct publications *all, const struct port_spec *spec,
+				    uint16_t port)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		const struct publication *other = &all->list[i];
+
+		if (other->port.host_port == port && other->port.proto == spec->proto &&
+		    !can_share_port(&other->port.host_ip, &spec->host_ip) &&
+		    !check_holder_is_dead(all, other->entry))
+			return true;
 	}
 
 	return false;
@@ -88,73 +159,125 @@ static int bind_host_port(const struct port_spec *spec, uint16_t port)
 
 /* ---- choosing ------------------------------------------------------------ */
 
-/* Chooses the next port that can be bound: the kernel's choice, or one of the spec's range. */
-static int allocate_next_host_port(struct host_port *c, struct err *e)
+/* Closes the previous socket only now, so that the kernel could not choose its port again. */
+static void hold_host_port(struct host_port *c, int fd, uint16_t port)
 {
-	const struct port_spec *spec = c->spec;
-	uint16_t port = c->host_port > 0 ? c->host_port : (uint16_t)(spec->host_port - 1);
-	struct sockaddr_in6 addr = { 0 };
-	socklen_t len = sizeof(addr);
-	AUTO_FD int fd = -EADDRINUSE;
-
-	if (spec->host_port == 0) {
-		fd = bind_host_port(spec, 0);
-		if (fd == -EADDRINUSE)
-			return err_msg(e, EADDRINUSE, "publish: no port of the host is free");
-		if (fd >= 0 && getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
-			return err_sys(e, errno, "publish: choose a port of the host");
-		/* sockaddr_in and sockaddr_in6 have the port at the same offset. */
-		port = ntohs(addr.sin6_port);
-	}
-	while (fd == -EADDRINUSE && port < spec->host_last)
-		fd = bind_host_port(spec, ++port);
-	if (fd == -EADDRINUSE)
-		return err_msg(e, EADDRINUSE,
-			       "publish: every port of the host from %u to %u is in use",
-			       spec->host_port, spec->host_last);
-	if (fd < 0)
-		return err_sys(e, -fd, "publish: choose a port of the host");
-
-	/*
-	 * Close the previous socket only now, so that the kernel could not choose its port again.
-	 */
 	cleanup_fd(&c->fd);
-	c->fd = MOVE_FD(fd);
+	c->fd = fd;
 	c->host_port = port;
-
-	return 0;
 }
 
+static int bind_error(int error, struct err *e)
+{
+	if (error == EMFILE)
+		return err_msg(e, EMFILE,
+			       "publish: too many open files: each port that heddle chooses needs "
+			       "one; give the host's ports too, or raise `ulimit -Hn`");
+
+	return err_sys(e, error, "publish: choose a port of the host");
+}
+
+/* Lets the kernel choose a port that is not in @published. */
+static int choose_ephemeral_port(struct host_port *c, struct publications *published, struct err *e)
+{
+	for (int tries = 0; tries < KERNEL_TRIES; tries++) {
+		struct sockaddr_in6 addr = { 0 };
+		socklen_t len = sizeof(addr);
+		AUTO_FD int fd = bind_host_port(c->spec, 0);
+
+		if (fd == -EADDRINUSE)
+			break;
+		if (fd < 0)
+			return bind_error(-fd, e);
+		if (getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
+			return bind_error(errno, e);
+		/* sockaddr_in and sockaddr_in6 have the port at the same offset. */
+		hold_host_port(c, MOVE_FD(fd), ntohs(addr.sin6_port));
+		if (!check_port_is_published(published, c->spec, c->host_port))
+			return 0;
+	}
+
+	return err_msg(e, EADDRINUSE, "publish: no port of the host is free");
+}
+
+/* Chooses the next port of the spec's range that is not in @published, and can be bound. */
+static int choose_port_of_range(struct host_port *c, struct publications *published, struct err *e)
+{
+	const struct port_spec *spec = c->spec;
+	const uint32_t first = c->host_port > 0 ? c->host_port + 1u : spec->host_port;
+
+	for (uint32_t port = first; port <= spec->host_last; port++) {
+		int fd;
+
+		if (check_port_is_published(published, spec, (uint16_t)port))
+			continue;
+		fd = bind_host_port(spec, (uint16_t)port);
+		if (fd == -EADDRINUSE)
+			continue;
+		if (fd < 0)
+			return bind_error(-fd, e);
+		hold_host_port(c, fd, (uint16_t)port);
+		return 0;
+	}
+
+	return err_msg(e, EADDRINUSE, "publish: every port of the host from %u to %u is in use",
+		       spec->host_port, spec->host_last);
+}
+
+/*
+ * Chooses each host port that is missing, or is in @published.  Return: how many it has chosen, or a
+ * negative errno.
+ */
+static int choose_host_ports(struct host_ports *p, struct publications *published, struct err *e)
+{
+	int n_chosen = 0;
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct host_port *c = &p->chosen[i];
+		int r;
+
+		if (!port_spec_needs_host_port(c->spec))
+			continue;
+		if (c->fd >= 0 && !check_port_is_published(published, c->spec, c->host_port))
+			continue;
+		if (c->spec->host_port == 0)
+			r = choose_ephemeral_port(c, published, e);
+		else
+			r = choose_port_of_range(c, published, e);
+		if (r < 0)
+			return r;
+		n_chosen++;
+	}
+
+	return n_chosen;
+}
+
+/* A choice is final once the cache, read after the port was bound, does not have it. */
 static int allocate_host_ports(const struct host_paths *env, struct host_ports *p, struct err *e)
 {
-	bool any = false;
-	int r = 0;
+	struct publications none = { 0 };
+	size_t n_sockets = 0;
+	int r;
 
-	for (size_t i = 0; r == 0 && i < p->n; i++) {
-		if (!port_spec_needs_host_port(p->chosen[i].spec))
-			continue;
-		r = allocate_next_host_port(&p->chosen[i], e);
-		any = true;
+	for (size_t i = 0; i < p->n; i++)
+		if (port_spec_needs_host_port(p->chosen[i].spec))
+			n_sockets++;
+	if (n_sockets > 0)
+		open_file_limit_raise(n_sockets + OTHER_FILES);
+
+	r = choose_host_ports(p, &none, e);
+	for (int reads = 0; r > 0 && reads < CACHE_READS; reads++) {
+		AUTO(publications_clear) struct publications published = { 0 };
+
+		r = load_publications(env, &published, e);
+		if (r == 0)
+			r = choose_host_ports(p, &published, e);
 	}
+	if (r > 0)
+		return err_msg(e, EADDRINUSE,
+			       "publish: other containers keep taking the chosen ports: try again");
 
-	/* No socket holds the ports that containers publish: the kernel may choose one. */
-	for (int tries = 0; r == 0 && any && tries < TRIES; tries++) {
-		AUTO(cache_clear) struct cache published = { 0 };
-
-		any = false;
-		r = cache_load_attachments(env, NULL, NULL, &published, e);
-		for (size_t i = 0; r == 0 && i < p->n; i++) {
-			struct host_port *c = &p->chosen[i];
-
-			if (c->fd < 0 ||
-			    !port_is_published(&published, c->spec->proto, c->host_port))
-				continue;
-			r = allocate_next_host_port(c, e);
-			any = true;
-		}
-	}
-
-	return r == 0 && any ? err_msg(e, EADDRINUSE, "publish: no port of the host is free") : r;
+	return r;
 }
 
 int host_ports_allocate(const struct host_paths *env, const struct port_spec *specs, size_t n,
@@ -199,13 +322,14 @@ struct port_search {
 	struct err found;
 };
 
-/* Whether the socket @inode is one of ours that holds an allocated port. */
-static bool is_port_reservation_socket(const struct host_ports *p, uint32_t inode)
+/* Whether the socket @inode is the one of ours that holds the allocated @port. */
+static bool is_port_reservation_socket(const struct host_ports *p, uint16_t port, uint32_t inode)
 {
 	struct stat st;
 
 	for (size_t i = 0; i < p->n; i++)
-		if (p->chosen[i].fd >= 0 && fstat(p->chosen[i].fd, &st) == 0 && st.st_ino == inode)
+		if (p->chosen[i].host_port == port && p->chosen[i].fd >= 0 &&
+		    fstat(p->chosen[i].fd, &st) == 0 && st.st_ino == inode)
 			return true;
 
 	return false;
@@ -226,7 +350,7 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	char who[SOCKET_OWNER_STRLEN];
 
 	if (l->proxy_pid || l->is_local || *s->found.msg ||
-	    is_port_reservation_socket(s->p, l->inode))
+	    is_port_reservation_socket(s->p, port->host_port, l->inode))
 		return false;
 	/* Earlier releases accept such a mapping, so only portmap warns of it. */
 	if (l->is_mapped && !has_ipv6_wildcard(s->all, *port))

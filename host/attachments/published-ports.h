@@ -72,9 +72,9 @@ void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, 
  * host-ports - choose host ports for published ports without one
  *
  * A port is free if a socket can be bound to it and no cached attachment
- * publishes it: engines bind published ports, plugins do not.  The cache is
- * read after the port is bound, and the socket is kept until the attachment is
- * cached, so two processes never choose the same port.
+ * publishes it, except dead ones: engines bind published ports, plugins do not.
+ * The cache is read after the port is bound, and the socket is kept until the
+ * attachment is cached, so two processes never choose the same port.
  */
 
 struct host_port {
@@ -94,7 +94,9 @@ struct host_ports {
  * @specs:	@n of them, which must outlive @ret
  * @ret:	owned by the caller, host_ports_release()
  *
- * Return: 0; -EADDRINUSE if a range of the host has no free port; the errno of
+ * Raises the limit of open files as far as the sockets need.
+ *
+ * Return: 0; -EADDRINUSE if a range of the host has no free port; -EMFILE; the errno of
  * bind(), as for an address that is not the host's.
  */
 int host_ports_allocate(const struct host_paths *env, const struct port_spec *specs, size_t n,

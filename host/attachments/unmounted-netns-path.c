@@ -6,13 +6,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/open-file-limit.h"
 #include "lib/kernel/netns.h"
 
 #define DESCRIPTORS 65536
@@ -83,15 +83,10 @@ static int keep_netns_open(int fd, const char *, void *, struct err *)
 const char *netns_path_find(ino_t inode, uint64_t cookie)
 {
 	const char *path = lookup_open_netns(inode, cookie);
-	struct rlimit limit;
 
 	if (!path && !netns_paths.has_scanned) {
 		/* Each rootless container needs a descriptor, and most shells allow only 1024. */
-		if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < DESCRIPTORS) {
-			limit.rlim_cur = limit.rlim_max < DESCRIPTORS ? limit.rlim_max
-								      : DESCRIPTORS;
-			(void)setrlimit(RLIMIT_NOFILE, &limit);
-		}
+		open_file_limit_raise(DESCRIPTORS);
 		netns_paths.has_scanned = true;
 		(void)netns_each_incl_processes(keep_netns_open, NULL, NULL);
 		path = lookup_open_netns(inode, cookie);

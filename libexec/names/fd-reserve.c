@@ -7,6 +7,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "lib/base/open-file-limit.h"
+
 #define RESERVE	     32 /* descriptors */
 #define RESERVE_PART 4	/* at most 1/4 of a small limit */
 
@@ -16,10 +18,8 @@ void fd_reserve_init(void)
 {
 	struct rlimit limit;
 
+	open_file_limit_raise(RLIM_INFINITY);
 	if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
-		return;
-	limit.rlim_cur = limit.rlim_max;
-	if (setrlimit(RLIMIT_NOFILE, &limit) < 0 && getrlimit(RLIMIT_NOFILE, &limit) < 0)
 		return;
 	reserve_first = limit.rlim_cur / RESERVE_PART < RESERVE
 				? limit.rlim_cur - limit.rlim_cur / RESERVE_PART

@@ -12,6 +12,7 @@
 #
 # covers: cli/{attach*,detach.c}
 # covers: host/attachments/{base64.*,conflist.c,container-attach.*,container-find.c,endpoint-spec.*,net*,plugin-*,port-*,published-*,result-*}
+# covers: lib/base/open-file-limit.*
 # covers: host/base/progress-* lib/firewall/ports/{port-failover,port-conflict}.* lib/cni/exec.* tests/stored/routed-*
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -522,6 +523,28 @@ says_hello() { [[ $(in_ns host socat -T 5 - TCP:127.0.0.1:8080,connect-timeout=2
 	refused "9000 to 9001" -- attach --network lows-network -p 9000-9001:80 "$(netns_name third)"
 	refused 9001 "$DB" -- attach --network lows-network -p 9001:80 "$(netns_name third)"
 	[[ $(links_of third) == lo ]]
+}
+
+@test "a range has the ports of containers that are gone, but not of those that only lost their name" {
+	local holder
+	attach "$WEB" -p 9000-9001:80
+	attach "$DB" -p 9000-9001:80
+	exec {holder}<"$(netns_path web)"
+	netns_del web db
+	is_gone() { run_heddle ps --all --format '{{.Name}} {{.Status}}' && [[ $out == *"$DB gone"* ]]; }
+	wait_for is_gone
+	netns_add third
+	attach "$(netns_name third)" -p 9000-9001:80
+	exec {holder}<&-
+	[[ $(jq -r '.[0].Ports' <<<"$out") == '9001->80/tcp' ]]
+}
+
+@test "more host ports can be chosen than the soft limit of open files allows" {
+	HEDDLE_CMD=(prlimit --nofile=64:64 "${HEDDLE_CMD[@]}")
+	refused 'too many open files' 'ulimit -Hn' -- attach --network lows-network -p 10000-10099/udp "$WEB"
+	attach "$DB" -p 10000-10099:10000-10099/udp
+	HEDDLE_CMD[1]=--nofile=64:1024
+	attach "$WEB" -p 10000-10099/udp
 }
 
 # ---- connect and disconnect --------------------------------------------------

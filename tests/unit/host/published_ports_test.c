@@ -25,9 +25,13 @@ static int choose_host_ports(const struct lab *lab, const char *text, struct por
 	return host_ports_allocate(&lab->env, spec, 1, ret, e);
 }
 
-/* Cache an engine's attachment that publishes a port, without a process listening on it. */
-static void publish(const struct lab *lab, int port)
+/*
+ * Cache an engine's attachment that publishes @count ports from @port at @host_ip, without a process
+ * listening on them.  It has no namespace, so it is not known to be dead.
+ */
+static void publish(const struct lab *lab, const char *host_ip, int port, int count)
 {
+	json_t *mappings = json_array();
 	AUTO(cache_entry_clear)
 	struct cache_entry entry = {
 		.network = strdup("n"),
@@ -36,10 +40,12 @@ static void publish(const struct lab *lab, int port)
 		.netns = strdup(""),
 		.conf = json_object(),
 		.result = json_object(),
-		.capability_args = json_pack("{s:[{s:i, s:i}]}", "portMappings", "HostPort", port,
-					     "ContainerPort", 80),
+		.capability_args = json_pack("{s:o}", "portMappings", mappings),
 	};
 
+	for (int i = 0; i < count; i++)
+		json_array_append_new(mappings, json_pack("{s:s, s:i, s:i}", "HostIP", host_ip,
+							  "HostPort", port + i, "ContainerPort", 80));
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
 }
 
@@ -115,10 +121,38 @@ static void a_published_port_is_skipped(void **state)
 	struct port_spec spec;
 	char text[64];
 
-	publish(lab, port);
+	publish(lab, "", port, 1);
 	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port, port + 1);
 	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
 	assert_int_equal(p.chosen[0].host_port, port + 1);
+}
+
+static void a_range_is_searched_to_its_end(void **state)
+{
+	const struct lab *lab = *state;
+	AUTO(host_ports_release) struct host_ports p = { 0 };
+	int port = find_free_port_pair(lab);
+	struct port_spec spec;
+	char text[64];
+
+	publish(lab, "", port - 300, 300);
+	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port - 300, port);
+	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
+	assert_int_equal(p.chosen[0].host_port, port);
+}
+
+static void a_port_that_is_published_at_another_address_is_free(void **state)
+{
+	const struct lab *lab = *state;
+	AUTO(host_ports_release) struct host_ports p = { 0 };
+	int port = find_free_port_pair(lab);
+	struct port_spec spec;
+	char text[64];
+
+	publish(lab, "127.0.0.2", port, 1);
+	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port, port + 1);
+	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
+	assert_int_equal(p.chosen[0].host_port, port);
 }
 
 static void a_range_without_a_free_port_is_an_error(void **state)
@@ -158,6 +192,8 @@ int main(void)
 		TEST(a_chosen_host_port_is_reserved_until_its_release),
 		TEST(each_mapping_gets_a_distinct_host_port),
 		TEST(a_published_port_is_skipped),
+		TEST(a_range_is_searched_to_its_end),
+		TEST(a_port_that_is_published_at_another_address_is_free),
 		TEST(a_range_without_a_free_port_is_an_error),
 		TEST(an_address_that_the_host_does_not_have_is_an_error),
 	};

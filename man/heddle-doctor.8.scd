@@ -146,7 +146,7 @@ Each entry describes the state in which the check passes.
 
 *routes*
 	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
-	that are wider than the subnet, such as a VPN's, are not a conflict.
+	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway.
 
 *changed-settings*
 	No bridge, port or table has one of the CHANGED SETTINGS of *heddle-repair*(8); a change that hurts no container is a note. No container

@@ -27,6 +27,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/inventory/container-view.h"
 #include "host/networks/bridge.h"
+#include "host/networks/router-conflict.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/dns-query.h"
@@ -255,15 +256,44 @@ int doctor_check_subnet_overlap(struct doctor *d, struct err *)
 	return 0;
 }
 
-/*
- * Skips macvlan networks, whose subnet the host routes via the parent. A route wider than the
- * subnet, such as the default or a VPN's, is no conflict.
- */
+/* @buf: gets the name of the route's interface, or "?".  Return: @buf. */
+static const char *get_route_ifname(const struct route *route, char buf[IF_NAMESIZE])
+{
+	if (route->index == 0 || !if_indextoname((unsigned int)route->index, buf))
+		snprintf(buf, IF_NAMESIZE, "?");
+
+	return buf;
+}
+
+/* A route wider than the subnet, such as the default or a VPN's, is no conflict. */
+static void report_conflicting_routes(struct doctor *d, const struct network *net,
+				      const struct network_subnet *s,
+				      const struct route_list *routes)
+{
+	const struct route *router = router_conflict_find(net, s, routes);
+	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE], own[IFNAMSIZ];
+
+	ip_net_str(&s->subnet, subnet);
+	if (router) {
+		doctor_report(d, CAUSE_ROUTER_ADDRESS_TAKEN, ip_str(&router->gw, other), net->name,
+			      subnet, get_route_ifname(router, ifname));
+		return;
+	}
+	for (const struct route *route = routes->list; route < routes->list + routes->n; route++) {
+		if (route->dst.len < s->subnet.len || !ip_net_overlaps(&route->dst, &s->subnet) ||
+		    ip_is_link_local(&route->dst.addr))
+			continue;
+		if (strcmp(get_route_ifname(route, ifname), network_gateway_ifname(net, own)) != 0)
+			doctor_report(d, CAUSE_ROUTE_OVERLAPS, subnet, net->name,
+				      ip_net_str(&route->dst, other), ifname);
+	}
+}
+
+/* Skips macvlan networks, whose subnet the host routes via the parent. */
 int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const int r = route_list_all(d->route, 0, &routes, e);
-	char x[IP_NET_STRLEN], y[IP_NET_STRLEN], way[IFNAMSIZ];
 
 	for (size_t i = 0; i < d->store.n; i++) {
 		const struct network *net = &d->store.networks[i];
@@ -278,21 +308,7 @@ int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 		     if_nametoindex(net->link) == 0))
 			continue;
 		for (size_t j = 0; j < net->n_subnets; j++)
-			for (size_t k = 0; k < routes.n; k++) {
-				const struct ip_net *subnet = &net->subnets[j].subnet;
-				const struct ip_net *dst = &routes.list[k].dst;
-				char ifname[IF_NAMESIZE] = "?";
-
-				if (dst->len < subnet->len || !ip_net_overlaps(dst, subnet) ||
-				    ip_is_link_local(&dst->addr))
-					continue;
-				if (routes.list[k].index != 0)
-					if_indextoname((unsigned int)routes.list[k].index, ifname);
-				if (strcmp(ifname, network_gateway_ifname(net, way)) != 0)
-					doctor_report(d, CAUSE_ROUTE_OVERLAPS,
-						      ip_net_str(subnet, x), net->name,
-						      ip_net_str(dst, y), ifname);
-			}
+			report_conflicting_routes(d, net, &net->subnets[j], &routes);
 	}
 
 	return r;

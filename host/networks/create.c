@@ -18,6 +18,7 @@
 #include "host/networks/cluster-network.h"
 #include "host/networks/foreign-bridge.h"
 #include "host/networks/host-access-option.h"
+#include "host/networks/router-conflict.h"
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
@@ -645,6 +646,7 @@ static int complete_network_config(const struct host_paths *env, struct network_
 	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
 		return r;
 	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
+	router_conflict_warn(&n->net);
 	foreign_bridge_warn_about_bypass(&n->net);
 	foreign_bridge_warn_about_mtu(&n->net);
 	warn_if_mtu_is_below_ipv6(&n->net);

@@ -169,6 +169,10 @@ WARN(ROUTE_OVERLAPS, NULL, COMMAND,
      "{1} of {2} overlaps with the route to {3} through {4}, and its containers do not reach hosts behind that route: change the "
      "network's subnet or the route",
      "ip route show {3}")
+WARN(ROUTER_ADDRESS_TAKEN, NULL, COMMAND,
+     "the gateway {1} of {2} ({3}) is this host's router on {4}: the host takes the router's address for the network's bridge, loses "
+     "the router, and answers for it on the LAN; create the network again with another subnet",
+     "heddle network inspect {2}")
 WARN(BRIDGE_MTU, NULL, EDIT,
      "{1}, the bridge of {2}, has MTU {3}, but the uplink {4} has {5}: large packets are lost where ICMP is filtered, so add the "
      "plugin firewall, or \"mtu\": {5}",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/attach-options.h"
+#include "host/engines/podman-network-dir.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/resolv-conf.h"
 #include "host/attachments/netns-target.h"
@@ -106,6 +107,35 @@ static void roll_back_attachments(const struct host_paths *env, const struct sto
 	}
 }
 
+/*
+ * Loads the host's networks into the empty @store.  Looks for a moved directory of Podman's only if
+ * one of @wanted is missing otherwise.
+ */
+static int load_networks(const struct host_paths *env, const struct endpoint_specs *wanted,
+			 struct store *store, struct err *e)
+{
+	struct host_paths moved = *env;
+	bool wants_bridge = false, is_missing = false;
+	const struct network *net;
+	int r;
+
+	for (size_t i = 0; i < wanted->n; i++)
+		if (builtin_is_bridge_network(wanted->v[i].network))
+			wants_bridge = true;
+	if (wants_bridge)
+		r = store_load(env, NULL, store, e);
+	else
+		r = store_load_skip_bridge_subnet(env, store, e);
+	for (size_t i = 0; r == 0 && i < wanted->n; i++)
+		if (store_find_network(store, wanted->v[i].network, &net, NULL) < 0)
+			is_missing = true;
+	if (!is_missing || !podman_network_dir_update(&moved, PODMAN_BACKEND_CONFIGURED))
+		return r;
+	store_clear(store);
+
+	return store_load(&moved, NULL, store, e);
+}
+
 static int attach_container_as_root(const struct host_paths *env, struct attach_request *rq,
 				    struct err *e)
 {
@@ -116,7 +146,6 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	AUTO_FD int lock = -1;
 	struct container_request wish;
 	struct container c = { 0 };
-	size_t i = 0;
 	int r;
 
 	if ((r = attach_options_finish(&rq->options, "bridge", &wish, e)) < 0)
@@ -135,10 +164,7 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	if (rq->resolv.wanted && (r = resolv_file_check_writable(t.name, e)) < 0)
 		return r;
 
-	while (i < wish.networks->n && !builtin_is_bridge_network(wish.networks->v[i].network))
-		i++;
-	r = i < wish.networks->n ? store_load(env, NULL, &store, e)
-				 : store_load_skip_bridge_subnet(env, &store, e);
+	r = load_networks(env, wish.networks, &store, e);
 	if (r < 0)
 		return r;
 	lock = cache_lock_container(env, c.id, e);

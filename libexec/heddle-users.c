@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "host/base/paths.h"
+#include "host/engines/podman-network-dir.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -418,6 +419,7 @@ int main(int argc, char **)
 		return helper_print_version("heddle-users");
 	stderr_escape_control_chars();
 	host_paths_init(&env);
+	(void)podman_network_dir_update(&env, PODMAN_BACKEND_CONFIGURED);
 	r = u.socket = get_systemd_listen_socket(n_activated, &e);
 	if (r >= 0)
 		r = run_accept_loop(&u, &e);

@@ -16,7 +16,9 @@ traffic.
 heddle reads the network from Podman's file, _/etc/containers/networks/NETWORK.json_. *podman network rm* does not call the driver, so heddle
 deletes the bridge when the last container leaves. *heddle-repair*(8) registers other networks with Podman.
 
-With conda-forge's Podman, pass *--podman-conf-dir* to each heddle command (*heddle-install*(8)).
+heddle follows _network_config_dir_ in _containers.conf_, and a rootless user's _graphroot_ or _rootless_storage_path_ in _storage.conf_.
+Restart heddle's services after you change them. It does not see a directory that only Podman's command line or conda-forge's own
+_containers.conf_ sets (*heddle-install*(8)). Then pass *--podman-conf-dir* to each heddle command, and give each network a *--subnet*.
 
 # OPTIONS
 
@@ -24,7 +26,8 @@ With conda-forge's Podman, pass *--podman-conf-dir* to each heddle command (*hed
 	A container's *--ip* may be outside *--ip-range*, unless the range is written as _FIRST_-_LAST_.
 
 *--internal*, *--route*, *--label*, *--interface-name*, *--disable-dns*
-	As with Podman's own driver.
+	As with Podman's own driver, except that the bridge keeps the gateway's address with both *--internal* and *--disable-dns*. Containers
+	then reach the host's servers, and cannot have that address. *-o com.docker.network.bridge.gateway_mode_ipv4=isolated* removes it.
 
 *--dns*, or _DNS=_ in a Quadlet's _.network_ file
 	Sets the option _dns-servers_, so remove the servers with *heddle network update --dns-servers-rm*. *podman network update --dns-add* and

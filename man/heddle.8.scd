@@ -169,7 +169,9 @@ Global options go before the command.
 
 *--podman-conf-dir*=_DIR_
 	The directory where Podman 5 and later store their networks. *heddle* uses only the networks whose driver is *heddle*. Default:
-	_/etc/containers/networks_ for root, _~/.local/share/containers/storage/networks_ for other users.
+	_network_config_dir_ of _containers.conf_, if Podman uses netavark and that is not the directory of the CNI configs. Otherwise
+	_/etc/containers/networks_ for root, and for other users _networks_ in their graph root, which is _~/.local/share/containers/storage_
+	unless _storage.conf_ moves it.
 
 *--state-dir*=_DIR_
 	The directory for heddle's own state, such as config-only networks, which engines must not see. Default: _/var/lib/heddle_.

@@ -32,6 +32,7 @@
 #include "host/networks/docker-mirror.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/paths.h"
+#include "host/engines/podman-network-dir.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
@@ -338,6 +339,7 @@ int main(int argc, char **argv)
 	if (argc == 3 && strcmp(arg, RESOLVER_OPTION) == 0)
 		return resolver_main(argv[2]);
 	host_paths_init(&env);
+	(void)podman_network_dir_update(&env, PODMAN_BACKEND_CONFIGURED);
 	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 	/* The plugins create interfaces in the host's own namespace (endpoint.c). */
 	(void)setenv("CNI_NETNS_OVERRIDE", "1", 1);

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "host/base/paths.h"
+#include "host/engines/podman-network-dir.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
@@ -117,6 +118,7 @@ int main(int argc, char **argv)
 	/* Like Podman, heddle keeps separate networks for root and for each user. */
 	if (host_is_rootless())
 		env.conf_dir = host_user_conf_dir();
+	(void)podman_network_dir_update(&env, PODMAN_BACKEND_NETAVARK);
 	/* The plugins search it for iptables. */
 	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 

@@ -100,19 +100,30 @@ static const char *default_plugin_path(void)
 
 /* ---- Podman's networks --------------------------------------------------- */
 
+const char *host_default_graph_root(void)
+{
+	static char path[PATH_MAX];
+	const char *data = getenv_or("XDG_DATA_HOME", ""), *home = getenv_or("HOME", "");
+
+	if (!host_is_rootless())
+		return PODMAN_STORAGE_DIR;
+	snprintf(path, sizeof(path), "%s%s/containers/storage", *data ? data : home,
+		 *data ? "" : "/.local/share");
+
+	return path;
+}
+
 /*
  * Rootless networks are under the user's graph root. Source: containers/common,
  * libnetwork/netavark.
  */
 static const char *default_podman_dir(void)
 {
-	static char path[PATH_MAX];
-	const char *data = getenv_or("XDG_DATA_HOME", ""), *home = getenv_or("HOME", "");
+	static char path[PATH_MAX + sizeof("/networks")];
 
 	if (!host_is_rootless())
 		return PODMAN_NETWORK_DIR;
-	snprintf(path, sizeof(path), "%s%s/containers/storage/networks", *data ? data : home,
-		 *data ? "" : "/.local/share");
+	snprintf(path, sizeof(path), "%s/networks", host_default_graph_root());
 
 	return path;
 }
@@ -136,6 +147,7 @@ void host_paths_init(struct host_paths *ret)
 	*ret = (struct host_paths){
 		.conf_dir = getenv_or("NETCONFPATH", DEFAULT_CNI_CONF_DIR),
 		.podman_dir = default_podman_dir(),
+		.default_podman_dir = true,
 		.state_dir = DEFAULT_HEDDLE_STATE_DIR,
 		.cache_dir = DEFAULT_CNI_CACHE_DIR,
 		.plugin_path = getenv_or("CNI_PATH", default_plugin_path()),

@@ -22,6 +22,7 @@
 struct host_paths {
 	const char *conf_dir;	 /* networks: --cni-conf-dir */
 	const char *podman_dir;	 /* Podman's own networks: --podman-conf-dir; NULL: none */
+	bool default_podman_dir; /* podman_dir is the default, which Podman's files may override */
 	const char *state_dir;	 /* ours: --state-dir */
 	const char *cache_dir;	 /* libcni's cache; only results/ is used */
 	const char *plugin_path; /* colon-separated: --cni-plugin-path, CNI_PATH or default */
@@ -37,6 +38,9 @@ void host_paths_init(struct host_paths *ret);
 
 /* Whether this process is unprivileged, or runs in rootless Podman's user namespace. */
 bool host_is_rootless(void);
+
+/* This user's graph root of Podman, unless storage.conf moves it. */
+const char *host_default_graph_root(void);
 
 /* The user's own CNI config directory: NETCONFPATH, or ~/.config/cni/net.d. */
 const char *host_user_conf_dir(void);

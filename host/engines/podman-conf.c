@@ -45,12 +45,21 @@ static void add_drop_ins(glob_t *files, const char *root)
 		      compare_drop_ins);
 }
 
+char *podman_conf_format_user_path(const char *name)
+{
+	const char *xdg = getenv("XDG_CONFIG_HOME");
+
+	if (xdg && *xdg)
+		return xasprintf("%s/containers/%s", xdg, name);
+
+	return xasprintf("%s/.config/containers/%s", getenv("HOME") ?: "", name);
+}
+
 void podman_conf_list_files(const char *root, glob_t *ret)
 {
 	const char *only = *root ? NULL : getenv("CONTAINERS_CONF");
 	const char *last = *root ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
-	const char *xdg = getenv("XDG_CONFIG_HOME") ?: "";
-	AUTO_FREE char *own = *xdg ? xstrdup(xdg) : xasprintf("%s/.config", getenv("HOME") ?: "");
+	AUTO_FREE char *own = podman_conf_format_user_path("containers.conf");
 
 	if (only && *only) {
 		add_files(ret, only, "");
@@ -59,8 +68,8 @@ void podman_conf_list_files(const char *root, glob_t *ret)
 		add_files(ret, root, "/etc/containers/containers.conf");
 		add_drop_ins(ret, root);
 		if (!*root) {
-			add_files(ret, own, "/containers/containers.conf");
-			add_files(ret, own, "/containers/containers.conf.d/*.conf");
+			add_files(ret, own, "");
+			add_files(ret, own, ".d/*.conf");
 		}
 	}
 	if (last && *last)

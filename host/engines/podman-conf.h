@@ -7,6 +7,12 @@
 
 struct toml_key;
 
+/* Podman reads it if PODMAN_STORAGE_CONF does not exist. */
+#define PODMAN_VENDOR_STORAGE_CONF "/usr/share/containers/storage.conf"
+
+/* Return: the path of @name in this user's ~/.config/containers, owned by the caller. */
+char *podman_conf_format_user_path(const char *name);
+
 /**
  * podman_conf_list_files() - this user's containers.conf and its drop-ins, in the order in which Podman reads them
  * @root:	"" or the directory that /etc is in

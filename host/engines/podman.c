@@ -13,8 +13,6 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
-#define VENDOR_STORAGE_CONF "/usr/share/containers/storage.conf"
-
 /* ---- whether it is in use -------------------------------------------------- */
 
 static bool exists_in(const char *dir, const char *name)
@@ -75,7 +73,7 @@ static bool is_used_by_root(void)
 	return has_podman_run_since_boot() || has_database(PODMAN_STORAGE_DIR) ||
 	       names_database(getenv("CONTAINERS_STORAGE_CONF"), &graph_root) ||
 	       names_database(PODMAN_STORAGE_CONF, &graph_root) ||
-	       names_database(VENDOR_STORAGE_CONF, &graph_root) ||
+	       names_database(PODMAN_VENDOR_STORAGE_CONF, &graph_root) ||
 	       exists_in("/etc/containers", "storage.conf.d") ||
 	       exists_in("/etc/containers", "storage.rootful.conf.d");
 }
@@ -83,19 +81,11 @@ static bool is_used_by_root(void)
 /* Its UID is 0 only in Podman's user namespace.  No package writes a user's storage.conf, so that file counts. */
 static bool is_used_by_user(void)
 {
-	struct host_paths defaults;
-	AUTO_FREE char *graph_root = NULL;
-
-	host_paths_init(&defaults);
-	graph_root = xasprintf("%.*s",
-			       (int)(strrchr(defaults.podman_dir, '/') - defaults.podman_dir),
-			       defaults.podman_dir);
-
 	return geteuid() == 0 || getenv("CONTAINERS_STORAGE_CONF") ||
-	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") || has_database(graph_root) ||
+	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") || has_database(host_default_graph_root()) ||
 	       exists_in(getenv("XDG_CONFIG_HOME"), "containers/storage.conf") ||
 	       exists_in(getenv("HOME"), ".config/containers/storage.conf") ||
-	       moves_users_storage(PODMAN_STORAGE_CONF) || moves_users_storage(VENDOR_STORAGE_CONF);
+	       moves_users_storage(PODMAN_STORAGE_CONF) || moves_users_storage(PODMAN_VENDOR_STORAGE_CONF);
 }
 
 bool engine_is_podman_in_use(void)

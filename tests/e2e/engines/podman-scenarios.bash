@@ -281,6 +281,15 @@ scenarios_two_networks() {
 	differs internal-beside-nameless '' 192.0.2.80 records vault www.example.com a
 	pod network disconnect nameless vault
 	same internal-without-nameless '' records vault www.example.com a
+
+	local isolated=()
+	[[ $DRIVER == bridge ]] || isolated=(-o com.docker.network.bridge.gateway_mode_ipv4=isolated)
+	network sandbox --subnet 10.79.0.0/24 --internal --disable-dns
+	network sealed --subnet 10.78.0.0/24 --internal --disable-dns "${isolated[@]}"
+	container cell sandbox --network sealed
+	host_background "$DRIVER" /bin/busybox httpd -f -p 7000 -h /run/www
+	differs internal-nameless-host blocked '* 10.79.0.2' fetch cell 10.79.0.1:7000
+	same internal-nameless-isolated blocked fetch cell 10.78.0.1:7000
 }
 
 scenarios_isolation() {

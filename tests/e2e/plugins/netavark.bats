@@ -7,6 +7,7 @@
 # handle the driver's responses as Podman does; tests/system/debian-13/podman5.bats uses the real Podman.
 #
 # covers: drivers/podman/* host/networks/netavark.* lib/names/{aardvark-file,per-network-server-address}.* libexec/names/aardvark.*
+# covers: host/engines/podman-network-dir.* host/networks/router-conflict.*
 # covers: lib/interface/default-route-order.* lib/firewall/ports/udp-reply-source.* tests/stored/podman-*
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; variables of tests/lib
 
@@ -130,6 +131,69 @@ nothing_left() {
 	refused 'same bridge name'
 	capture heddle a network create --subnet 10.45.0.0/16 more
 	((status == 1)) && [[ $errout == *"looms has 10.45.0.0/24"* ]] || fail "the command looks there, too"
+}
+
+@test "create: the LAN's subnet is accepted; the warning and doctor say that the host takes its router's address" {
+	local taken="the host takes the router's address"
+	on_host a ip link add lan0 up type veth peer name lan1
+	on_host a ip link set lan1 up
+	on_host a ip address add 192.168.7.10/24 dev lan0
+	on_host a ip route replace default via 192.168.7.1
+	podman_create beside '.subnets = [{subnet: "192.168.7.128/25"}]'
+	assert_ok
+	[[ $errout == *overlaps* && $errout != *"$taken"* ]] || fail "its gateway is not the router"
+	podman_create app '.subnets = [{subnet: "192.168.7.0/25"}]'
+	assert_ok
+	[[ $errout == *"gateway 192.168.7.1 of network app is this host's router on lan0: $taken"* ]] || fail "no warning"
+	podman_start one app
+	assert_ok
+	capture heddle a doctor --json
+	assert_json '[.[] | select(.finding | contains($taken))] | length == 1 and (.[0].finding | contains("192.168.7.1 of app"))' \
+		--arg taken "$taken"
+}
+
+# move_networks SETTING…: containers.conf has these lines in its table [network], and names another directory
+move_networks() {
+	NETWORKS=/var/lib/moved
+	on_host a mkdir -p "$NETWORKS"
+	printf '%s\n' '[network]' "network_config_dir = '$NETWORKS'" "$@" | on_host a tee /etc/containers/containers.conf >/dev/null
+}
+
+@test "the driver follows network_config_dir, and the command does so if Podman uses netavark" {
+	move_networks
+	podman_create shop '.subnets = [{subnet: "10.44.0.0/24"}]'
+	on_host a rm -rf /run/heddle # with the reservation of that subnet
+	podman_create blog '.subnets = [{subnet: "10.44.0.0/24"}]'
+	refused 'the network shop has 10.44.0.0/24'
+
+	not heddle a network inspect shop
+	on_host a sh -ec 'mkdir -p /var/lib/containers/storage; printf netavark >/var/lib/containers/storage/defaultNetworkBackend'
+	heddle a network inspect shop
+	not heddle a --podman-conf-dir /etc/containers/networks network inspect shop
+	not heddle a --cni-conf-dir "$NETWORKS/" network inspect --format '{{.IPAM.Config}}' shop
+	on_host a ip netns add box
+	heddle a attach --network shop box
+	heddle a detach box
+	move_networks 'network_backend = "cni"'
+	not heddle a network inspect shop
+}
+
+@test "a user's networks follow the graph root of storage.conf" {
+	as_user() {
+		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i HOME=/run/home /proc/self/fd/9 "$@" 9<"$HEDDLE"
+	}
+	local root
+	on_host a mkdir -p /run/home/.config/containers
+	for root in 65534 own; do
+		NETWORKS=/run/home/$root/networks
+		on_host a mkdir -p "$NETWORKS"
+		podman_create "in-$root"
+	done
+	on_host a chown -R 65534 /run/home
+	on_host a tee /etc/containers/storage.conf <<<$'[storage]\ngraphroot = "/run/home/own"\nrootless_storage_path = "$HOME/$UID"'
+	[[ $(as_user network ls --filter name=^in- --format '{{.Name}}') == in-65534 ]]
+	on_host a tee /run/home/.config/containers/storage.conf <<<$'[storage]\ngraphroot = "${HOME}/own"'
+	[[ $(as_user network ls --filter name=^in- --format '{{.Name}}') == in-own ]]
 }
 
 @test "create: an invalid setting is rejected by name" {

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * podman-network-dir - find Podman's networks if its configuration has moved them
+ *
+ * With netavark, they are in network_config_dir of containers.conf.  Without that key, a rootless user's are in
+ * the directory "networks" of their graph root, which storage.conf may move.  With the backend CNI, the same
+ * key names the directory of the conflists, and is ignored here.
+ *
+ * Source: containers.conf(5), containers-storage.conf(5).
+ */
+#ifndef ENGINES_PODMAN_NETWORK_DIR_H
+#define ENGINES_PODMAN_NETWORK_DIR_H
+
+#include <stdbool.h>
+
+struct host_paths;
+
+enum podman_backend {
+	PODMAN_BACKEND_CONFIGURED, /* whichever Podman's files name */
+	PODMAN_BACKEND_NETAVARK,   /* for the driver, which only netavark runs */
+};
+
+/**
+ * podman_network_dir_update() - set @env->podman_dir to the directory that this user's Podman uses
+ *
+ * A directory that the user has given stays, and so does the default if Podman's directory is also that
+ * of the CNI configs: other runtimes would take the files that heddle writes for Podman for theirs.  The
+ * new string is valid until exit.  Reading Podman's files takes some dozens of system calls.
+ *
+ * Return: whether @env has changed.
+ */
+bool podman_network_dir_update(struct host_paths *env, enum podman_backend backend);
+
+#endif

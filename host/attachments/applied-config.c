@@ -120,7 +120,7 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
 
 	if (record->exists)
 		return record->is_held && json_equal(record->conf, net->conf);
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 
 	return !attach_record_read(owner.tag, &add) || !add.follows_config;
 }

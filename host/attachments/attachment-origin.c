@@ -38,11 +38,8 @@ static bool has_host_interface(const struct cache_entry *entry, const char *pref
 static bool is_record_of_entry(const struct attach_record *record, const struct cache_entry *entry)
 {
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	const struct jnode root = jn_root(entry->result);
-	enum cni_version version;
 
-	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) == 0)
-		(void)cni_result_from_json(&root, version, &res, NULL);
+	(void)cache_entry_parse_result(entry, &res);
 
 	return (!*record->host_mac || res.n_ifaces == 0) && attach_record_has_result(record, &res);
 }
@@ -52,7 +49,7 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	struct owner owner;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	if (has_host_interface(entry, owner.host_ifname))
 		return ORIGIN_HEDDLE;
 	/* Only root can read a record. */
@@ -129,7 +126,7 @@ json_t *attachment_filter_conflist(const struct host_paths *env, const struct ca
 
 	if (!conf || origin == ORIGIN_HEDDLE)
 		return json_incref(conf);
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	(void)attach_record_read(owner.tag, &record);
 	/* A config of one plugin. */
 	if (!all)

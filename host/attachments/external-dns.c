@@ -46,7 +46,7 @@ static int register_attachment(const struct cache_entry *entry, struct err *e)
 		.names = (const char *[]){ NULL },
 	};
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	if (zone_read_entry(zone_dir(), entry->network, owner.tag, &zone, NULL) == 0 && zone.n > 0)
 		return 0;
 

@@ -28,11 +28,8 @@ static bool has_same_json_string(const json_t *a, const json_t *b, const char *k
 static bool has_current_gateways(const struct cache_entry *entry, const struct network *current)
 {
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	const struct jnode root = jn_root(entry->result);
-	enum cni_version version;
 
-	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) < 0 ||
-	    cni_result_from_json(&root, version, &res, NULL) < 0)
+	if (cache_entry_parse_result(entry, &res) < 0)
 		return false;
 	for (const struct cni_ip *ip = res.ips; ip < res.ips + res.n_ips; ip++) {
 		const struct network_subnet *subnet =

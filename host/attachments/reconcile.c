@@ -180,7 +180,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	struct owner owner;
 	int r = 0;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	call_env.plugin_env.was_recorded = attach_record_exists(owner.tag);
 	if (origin == ORIGIN_OTHER || !reconcile_can_repair_attachment(entry))
 		return 0;
@@ -224,7 +224,7 @@ static bool is_being_detached(const struct cache_entry *entry)
 {
 	struct owner owner;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 
 	return del_marker_exists(owner.host_ifname);
 }

@@ -75,7 +75,7 @@ static void set_docker_name_arg(struct cache_entry *entry)
 	const char *name = json_text(entry->heddle, "name");
 	json_t *pair = find_name_arg(entry);
 
-	if (!*name || !*json_text(entry->heddle, "container"))
+	if (!*name || !*cache_entry_docker_id(entry))
 		return;
 	if (!entry->args)
 		entry->args = json_pack("[[s, s]]", "IgnoreUnknown", "1");
@@ -92,11 +92,37 @@ const char *container_name(const struct cache_entry *entry)
 	return name ? name : entry->container_id;
 }
 
+int cache_entry_parse_result(const struct cache_entry *entry, struct cni_result *ret)
+{
+	const struct jnode root = jn_root(entry->result);
+	enum cni_version version;
+
+	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) < 0)
+		return -EINVAL;
+
+	return cni_result_from_json(&root, version, ret, NULL);
+}
+
+void cache_entry_init_owner(const struct cache_entry *entry, struct owner *ret)
+{
+	owner_init_attachment_tags(ret, entry->network, entry->container_id, entry->ifname);
+}
+
+bool cache_entry_is_docker_endpoint(const struct cache_entry *entry)
+{
+	return json_object_get(entry->heddle, "container");
+}
+
+const char *cache_entry_docker_id(const struct cache_entry *entry)
+{
+	return json_text(entry->heddle, "container");
+}
+
 const char *container_engine_id(const struct cache_entry *entry)
 {
-	const char *id = json_string_value(json_object_get(entry->heddle, "container"));
+	const char *id = cache_entry_docker_id(entry);
 
-	return id && *id ? id : entry->container_id;
+	return *id ? id : entry->container_id;
 }
 
 char *cache_entry_derive_name(const struct cache_entry *entry)
@@ -306,18 +332,15 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	struct liveness_query q = known ? *known
 					: (struct liveness_query){ .scope = LIVENESS_ONE_NETNS };
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	const struct jnode root = jn_root(entry->result);
 	const char *path = cache_entry_netns(entry);
-	enum cni_version version;
 	struct liveness details = { 0 };
 	struct owner owner;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	q.tag = owner.tag;
 	q.netns = *path ? path : NULL;
 	q.ifname = cache_entry_container_ifname(entry);
-	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) == 0 &&
-	    cni_result_from_json(&root, version, &res, NULL) == 0)
+	if (cache_entry_parse_result(entry, &res) == 0)
 		q.result = &res;
 	q.identity = identity.inode ? &identity : NULL;
 	q.is_rebuilt = cache_entry_is_rebuilt(entry);

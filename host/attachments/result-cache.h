@@ -24,8 +24,10 @@
 #include "host/attachments/unmounted-netns-path.h"
 #include "lib/cni/attachment-liveness.h"
 
+struct cni_result;
 struct host_paths;
 struct err;
+struct owner;
 
 struct cache_entry {
 	char *network, *container_id, *ifname;
@@ -40,6 +42,21 @@ struct cache_entry {
 
 /* The path of its namespace, "" if unknown: early libcni has it only in the result. */
 const char *cache_entry_netns(const struct cache_entry *entry);
+
+/*
+ * Parses the cached result into @ret, which the caller frees with cni_result_clear().  Return: 0;
+ * -EINVAL if it is invalid or of an unknown version, and then @ret is untouched.
+ */
+int cache_entry_parse_result(const struct cache_entry *entry, struct cni_result *ret);
+
+/* Fills in @ret with the attachment's owner tags (lib/cni/owner-tag.h). */
+void cache_entry_init_owner(const struct cache_entry *entry, struct owner *ret);
+
+/* Whether heddle's driver for Docker wrote the entry.  Its container_id is then the endpoint's ID. */
+bool cache_entry_is_docker_endpoint(const struct cache_entry *entry);
+
+/* Docker's ID of the container, borrowed; "" if it is no endpoint of Docker's, or until dockerd tells it. */
+const char *cache_entry_docker_id(const struct cache_entry *entry);
 
 /* The path in a Docker endpoint's entry until the container gets its namespace, after the ADD. */
 #define CACHE_NETNS_PENDING "/proc/self/ns/net"

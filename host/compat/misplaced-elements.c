@@ -129,12 +129,8 @@ static void record_chained_add(const struct cache_entry *entry, const struct own
 					.netns_fd = netns,
 					.owner = *owner };
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	const struct jnode root = jn_root(entry->result);
-	enum cni_version version;
 
-	if (netns >= 0 &&
-	    cni_version_parse(json_text(entry->result, "cniVersion"), &version) == 0 &&
-	    cni_result_from_json(&root, version, &res, NULL) == 0)
+	if (netns >= 0 && cache_entry_parse_result(entry, &res) == 0)
 		attach_record_write_chained(&rq, &res);
 }
 

@@ -82,10 +82,12 @@ static bool is_used_by_root(void)
 static bool is_used_by_user(void)
 {
 	return geteuid() == 0 || getenv("CONTAINERS_STORAGE_CONF") ||
-	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") || has_database(host_default_graph_root()) ||
+	       exists_in(getenv("XDG_RUNTIME_DIR"), "libpod") ||
+	       has_database(host_default_graph_root()) ||
 	       exists_in(getenv("XDG_CONFIG_HOME"), "containers/storage.conf") ||
 	       exists_in(getenv("HOME"), ".config/containers/storage.conf") ||
-	       moves_users_storage(PODMAN_STORAGE_CONF) || moves_users_storage(PODMAN_VENDOR_STORAGE_CONF);
+	       moves_users_storage(PODMAN_STORAGE_CONF) ||
+	       moves_users_storage(PODMAN_VENDOR_STORAGE_CONF);
 }
 
 bool engine_is_podman_in_use(void)

@@ -257,9 +257,7 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 		const char *name = cache_entry_container_name(entry);
 		AUTO_FREE char *file =
 			xasprintf("%s-%s-%s", entry->network, entry->container_id, entry->ifname);
-		const char *text = json_text(entry->heddle, "container");
-		const struct jnode root = jn_root(entry->result);
-		enum cni_version version;
+		const char *text = cache_entry_docker_id(entry);
 
 		replace_string(&ep->netns, cache_entry_netns(entry));
 		if (name)
@@ -269,8 +267,7 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 		ep->entry = entry;
 		ep->ports = json_incref(cache_entry_port_mappings(entry));
 		/* A result of an unknown version counts as empty. */
-		if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) == 0)
-			(void)cni_result_from_json(&root, version, &res, NULL);
+		(void)cache_entry_parse_result(entry, &res);
 		for (size_t i = 0; i < res.n_ifaces; i++)
 			if (is_endpoint_interface(&res, (int)i, ep) && res.ifaces[i].mac)
 				snprintf(ep->mac, sizeof(ep->mac), "%s", res.ifaces[i].mac);

@@ -115,8 +115,7 @@ static const struct cache_entry *find_port_attachment(const struct settings_run 
 
 		if (strcmp(entry->network, run->net->name) != 0)
 			continue;
-		owner_init_attachment_tags(&owner, entry->network, entry->container_id,
-					   entry->ifname);
+		cache_entry_init_owner(entry, &owner);
 		if (strcmp(owner.host_ifname, port->name) == 0)
 			return reconcile_can_repair_attachment(entry) ? entry : NULL;
 	}

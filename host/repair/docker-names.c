@@ -64,7 +64,7 @@ static bool reload_unnamed_entry(const struct host_paths *env, const struct cach
 {
 	return cache_load_attachment(env, entry->network, entry->container_id, entry->ifname, ret,
 				     NULL) > 0 &&
-	       !*json_text(ret->heddle, "container");
+	       !*cache_entry_docker_id(ret);
 }
 
 enum docker_name_state docker_names_get_state(const struct host_paths *env,
@@ -72,8 +72,8 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 {
 	const char *id = entry->container_id;
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record =
-		*json_text(entry->heddle, "container") ? NULL : docker_endpoint_load(id);
+	struct docker_endpoint *record = *cache_entry_docker_id(entry) ? NULL
+								       : docker_endpoint_load(id);
 	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
 
 	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||

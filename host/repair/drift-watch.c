@@ -500,7 +500,7 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 	struct owner owner, shared; /* the tag of a bridge's elements names no container */
 	size_t i;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	if (del_marker_exists(owner.host_ifname))
 		return false;
 	owner_init_attachment_tags(&shared, entry->network, "", "");

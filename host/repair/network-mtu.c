@@ -101,7 +101,7 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 	struct owner owner;
 	struct link inside;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	ifb_format_name(&owner, ifb);
 	if (!reconcile_can_repair_attachment(entry) || open_container_netlink(entry, &nl, NULL) < 0)
 		return false;

@@ -292,9 +292,8 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 	if ((was_internal && !is_internal) || (!had_routes && has_ipam_routes(conf)))
 		return "it has no default route, because it was started while the network was "
 		       "internal";
-	/* Only Docker's attachments have "container". */
 	if (is_internal && !was_internal && !cache_entry_has_dns(entry) &&
-	    json_object_get(entry->heddle, "container"))
+	    cache_entry_is_docker_endpoint(entry))
 		return "Docker still forwards its DNS queries, because the network has no DNS";
 	if (strcmp(json_text(plugin, "type"), "macvlan") != 0)
 		return NULL;

@@ -296,8 +296,7 @@ static void enqueue_newly_cached_containers(struct watcher *w, const struct cach
 		/* Repair skips an endpoint that dockerd is still configuring, so keep polling. */
 		if (strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0)
 			continue;
-		owner_init_attachment_tags(&owner, entry->network, entry->container_id,
-					   entry->ifname);
+		cache_entry_init_owner(entry, &owner);
 		for (size_t k = keys->n; k-- > 0;)
 			if (owner_tag_matches(&owner, keys->v[k], OWNER_KEY_LEN)) {
 				work_queue_add(&w->queue, entry->container_id, now);

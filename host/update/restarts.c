@@ -63,9 +63,7 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 			       ? "it has an address that is now reserved"
 			       : NULL;
 	case CHANGE_OPTION:
-		/* Only Docker's attachments have "container". */
-		if (strcmp(change->name, "ports") == 0 &&
-		    json_object_get(entry->heddle, "container") &&
+		if (strcmp(change->name, "ports") == 0 && cache_entry_is_docker_endpoint(entry) &&
 		    json_array_size(cache_entry_port_mappings(entry)) > 0)
 			return "its ports were allocated by the previous setting";
 		return strstr(change->name, "host_binding") &&

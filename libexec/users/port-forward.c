@@ -112,8 +112,7 @@ static int load_requested_port_forwards(const struct host_paths *env, struct for
 		if (json_array_size(ports.json) == 0 ||
 		    portmappings_parse(&ports, &every, &list, &n, NULL) < 0)
 			n = 0;
-		owner_init_attachment_tags(&l.owner, entry->network, entry->container_id,
-					   entry->ifname);
+		cache_entry_init_owner(entry, &l.owner);
 		read_container_addresses(entry, &l);
 		added = port_forward_list_add(ret, &l, n);
 		if (n > 0)

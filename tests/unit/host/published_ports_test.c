@@ -44,8 +44,9 @@ static void publish(const struct lab *lab, const char *host_ip, int port, int co
 	};
 
 	for (int i = 0; i < count; i++)
-		json_array_append_new(mappings, json_pack("{s:s, s:i, s:i}", "HostIP", host_ip,
-							  "HostPort", port + i, "ContainerPort", 80));
+		json_array_append_new(mappings,
+				      json_pack("{s:s, s:i, s:i}", "HostIP", host_ip, "HostPort",
+						port + i, "ContainerPort", 80));
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
 }
 

@@ -4,7 +4,13 @@ import random
 
 NAMES = ["web", "db", "app", "job", "old"]
 WEIGHTS = {"run": 4, "connect": 14, "disconnect": 12, "rename": 1, "pause": 1, "unpause": 3, "stop": 1, "kill": 1, "start": 6,
-           "restart": 2, "remove": 1, "create": 3, "rm": 2, "engine": 2, "driver": 1}
+           "restart": 2, "crash": 2, "remove": 1, "create": 3, "rm": 2, "engine": 4, "driver": 1}
+POLICIES = {"always": 4, "unless-stopped": 2, "on-failure": 1, "no": 3}
+
+
+def state_after_boot(state: str, policy: str) -> str:
+    """A container's state after dockerd has ended it and has started again."""
+    return "running" if policy == "always" or (policy != "no" and state != "exited") else "exited"
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -14,6 +20,8 @@ def generate(seed: int, length: int) -> list[str]:
     joined: dict[str, set[str]] = {}
     state: dict[str, str] = {}
     names: dict[str, str] = {}
+    policies: dict[str, str] = {}
+    live_restore = True
     steps: list[str] = []
     # Docker 28.5 ignores the priority of an IPv4-only network beside a dual-stack one (heddle-docker(8)).
     has_ipv6 = rng.random() < 0.7
@@ -34,10 +42,13 @@ def generate(seed: int, length: int) -> list[str]:
             words = [n]
         elif verb == "run" and c not in state:
             if state and rng.random() < 0.15:
-                joined[c], words = set(), [c, name, rng.choice(sorted(state))]
+                # Without a policy: dockerd would restart it before or after the owner of its network, by chance.
+                joined[c], policies[c], words = set(), "no", [c, name, rng.choice(sorted(state))]
             else:
                 first = rng.sample(sorted(networks), rng.choice((1, 1, 2)))
                 joined[c], words = set(first), [c, name, ",".join(first), *some(publish=0.6, any_port=0.15, local=0.1, alias=0.4, fixed=0.2)]
+                policies[c] = rng.choices(list(POLICIES), list(POLICIES.values()))[0]
+                words += [policies[c]] if policies[c] != "no" else []
             state[c], names[c] = "running", name
         elif verb in ("connect", "disconnect") and c in state and n in networks and (n in joined[c]) == (verb == "disconnect"):
             joined[c] ^= {n}
@@ -51,8 +62,15 @@ def generate(seed: int, length: int) -> list[str]:
         elif verb in ("pause", "stop", "kill", "restart", "unpause", "start") \
                 and state.get(c) == {"unpause": "paused", "start": "exited"}.get(verb, "running"):
             state[c], words = {"pause": "paused", "stop": "exited", "kill": "exited"}.get(verb, "running"), [c]
-        elif verb in ("engine", "driver") and rng.random() < 0.4:
-            words = some(killed=0.3) if verb == "engine" else []
+        elif verb == "crash" and state.get(c) == "running":
+            state[c], words = "exited" if policies[c] == "no" else "running", [c]
+        elif verb == "engine" and rng.random() < 0.4:
+            words = some(killed=0.6, cold=0.6)
+            if "cold" in words or not (live_restore or "killed" in words):
+                state = {slot: state_after_boot(old, policies[slot]) for slot, old in state.items()}
+            live_restore = "cold" not in words
+        elif verb == "driver" and rng.random() < 0.4:
+            words = []
         else:
             continue
         steps.append(" ".join([verb, *words]))

@@ -28,3 +28,7 @@ replay() { "$TOP_DIR/tests/docker-twins/run.py" --ignore '^log' --replay "$1"; }
 @test "a renamed container does not get its old name back at a live restore" {
 	replay 'create n1; run c1 web n1; rename c1 app; engine; look'
 }
+
+@test "restart policies bring containers back after a crash of dockerd without live restore" {
+	replay 'create n1; run c1 web n1 publish always; run c2 db n1 fixed unless-stopped; engine killed cold'
+}

@@ -121,17 +121,22 @@ build_before() {
 
 # ---- reboots ------------------------------------------------------------------------
 
-# disk_save HOST FILE, disk_restore HOST FILE: save or restore the persistent state
+# disk_save HOST FILE, disk_restore HOST FILE: save or restore the persistent state, with the leases' boot stamps
 disk_save() {
 	local pid=${NETD_PIDS[$1]:-}
 	# tar fails if netd writes a file that it reads.
 	[[ -z $pid ]] || kill -STOP "$pid"
-	on_host "$1" tar -C /var/lib -cf "$2" .
+	on_host "$1" tar --xattrs -C /var/lib -cf "$2" .
 	[[ -z $pid ]] || kill -CONT "$pid"
 }
-disk_restore() { on_host "$1" sh -c "rm -rf /var/lib/heddle && tar -C /var/lib -xf $2"; }
+disk_restore() { on_host "$1" sh -c "rm -rf /var/lib/heddle && tar --xattrs -C /var/lib -xf $2"; }
 
-# host_off HOST: cut the power; host_on HOST [DISK]: boot with DISK, or with its own disk
+# host_renew_boot_id HOST: for a reboot that keeps the host's namespaces, too
+host_renew_boot_id() {
+	on_host "$1" sh -ec 'cd /proc/sys/kernel/random; cat uuid >/run/boot_id; mount --bind /run/boot_id boot_id'
+}
+
+# host_off HOST: cut the power; host_on HOST [DISK]: boot with a new boot ID, and with DISK or its own disk
 host_off() {
 	netd_is_running "$1" && netd_kill "$1"
 	disk_save "$1" "$BATS_TEST_TMPDIR/$1.disk"
@@ -147,6 +152,7 @@ host_on() {
 	HOSTS_MADE=$((${address##*.} - 1))
 	host_start "$1"
 	HOSTS_MADE=$made
+	host_renew_boot_id "$1"
 	disk_restore "$1" "${2:-$BATS_TEST_TMPDIR/$1.disk}"
 	on_host "$1" tar -C /etc/cni -xf "$BATS_TEST_TMPDIR/$1.cni"
 	netd_start "$1"

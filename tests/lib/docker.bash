@@ -169,8 +169,8 @@ docker_teardown() {
 
 # ---- containers -----------------------------------------------------------------
 
-# network_new HOST NAME [OPTION…]
-network_new() { docker "$1" network create -d heddle --ipam-driver heddle "${@:3}" "$2" >/dev/null; }
+# network_new HOST NAME [OPTION…]: as in the guides, with Docker's own IPAM
+network_new() { docker "$1" network create -d heddle "${@:3}" "$2" >/dev/null; }
 
 # run_on HOST NAME NETWORK [OPTION…]
 run_on() { docker "$1" run --detach --name "$2" --network "$3" "${@:4}" bb >/dev/null; }

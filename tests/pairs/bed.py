@@ -96,8 +96,14 @@ class Bed:
         for address in (*ROUTER.values(), OWN_NAME_SERVER):
             probes.serve_dns(self.router, address, FAR, {LAN_NAME: ROUTER})
 
-        # A container of a network that has nothing to do with the rows.
-        shell.call("heddle", "a", "network", "create", "--subnet", "10.97.0.0/24", "--ipv6", "--subnet", "fd00:97::/64", "other")
+        # A container of a network that has nothing to do with the rows.  Docker creates it if it can: with a network
+        # of `heddle network create`, dockerd would know heddle's IPAM in every row.
+        subnets = ("--subnet", "10.97.0.0/24", "--ipv6", "--subnet", "fd00:97::/64")
+        if "docker" in engines:
+            shell.call("network_new", "a", "other", *subnets)
+            shell.call("wait_for", "has_conflist", "a", "other")
+        else:
+            shell.call("heddle", "a", "network", "create", *subnets, "other")
         self.stranger = Namespace(self, "a", "stranger", ["--network", "other"])
         self.stranger.start()
         self.traces = self.find_traces()  # after the last row

@@ -111,9 +111,10 @@ compare_with_model() {
 		sh -c 'while :; do ping -c 1 -W 1 203.0.113.1 & ping -c 1 -W 1 203.0.113.2; sleep 0.05; done'
 	wait_for has_passed 0
 
-	# What a reboot takes away: processes, interfaces, rules and /run.
+	# What a reboot takes away: processes, interfaces, rules, /run and the boot ID.
 	docker_power_cut a
 	on_host a sh -ec "ip link delete $WEB_BRIDGE; nft flush ruleset; rm -rf /run/heddle /run/cni /run/docker/plugins/heddle.sock"
+	host_renew_boot_id a
 	before=$(far_counted listed)
 	driver_start a
 	dockerd_start a

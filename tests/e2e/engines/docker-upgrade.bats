@@ -52,7 +52,7 @@ all_reach() {
 	on_host a "$OLD_BUILD/heddle" network create --scope swarm --subnet 10.20.0.0/24 web >/dev/null
 	on_host a env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$OLD_BUILD/heddle" docker-join --run web >/dev/null
 	docker a network create -d heddle plain >/dev/null
-	network_new a ipam --subnet 192.168.7.0/24
+	network_new a ipam --ipam-driver heddle --subnet 192.168.7.0/24
 	network_new a maps -o ports=heddle
 	for i in plain maps web; do
 		run_on a "$i-1" "$i" --restart always -p "$((++port)):80"

@@ -189,7 +189,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	host_start a
 	docker_host a
 
-	network_new a lows --subnet 192.168.1.0/24 --ip-range 192.168.1.128/25
+	network_new a lows --ipam-driver heddle --subnet 192.168.1.0/24 --ip-range 192.168.1.128/25
 	run_on a c1 lows -p 8080:80
 	run_on a c2 lows --ip 192.168.1.200 --link c1:alias
 	[[ $(docker_ip a c1 lows) =~ ^192\.168\.1\.1[2-9][0-9]$ ]]
@@ -310,7 +310,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	dockerd_kill a
 	dockerd_start a --live-restore
 	docker_pings a c2 192.168.1.10
-	docker_refused a 'Address already in use: 192.168.1.10' run --rm --network lows --ip 192.168.1.10 bb true
+	docker_refused a 'Address already in use' run --rm --network lows --ip 192.168.1.10 bb true
 	run_on a c3 lows
 	docker_pings a c3 "$(docker_ip a c2 lows)"
 	# Without live-restore the containers stop with it.
@@ -485,7 +485,7 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	cluster_start a b
 	docker_host a
 	docker_host b
-	network_new a first -o scope=swarm -o network=web
+	network_new a first --ipam-driver heddle -o scope=swarm -o network=web
 	network_new a second -o scope=swarm -o encrypted
 	subnet=$(docker a network inspect -f '{{(index .IPAM.Config 0).Subnet}}' first)
 	name=docker-$(docker a network inspect -f '{{.ID}}' second | head -c 12)
@@ -500,7 +500,7 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	docker_refused b "Address already in use: $ip" run --rm --network web --ip "$ip" bb true
 
 	# Other hosts stay within an --ip-range with heddle's IPAM, and within the upper half with Docker's.
-	network_new a ranged -o scope=swarm -o network=ranged --subnet 10.30.0.0/24 --ip-range 10.30.0.64/26
+	network_new a ranged --ipam-driver heddle -o scope=swarm -o network=ranged --subnet 10.30.0.0/24 --ip-range 10.30.0.64/26
 	docker a network create -d heddle -o scope=swarm -o network=halved --subnet 10.31.0.0/24 --ip-range 10.31.0.64/26 halved
 	wait_for docker_has b ranged
 	wait_for docker_has b halved

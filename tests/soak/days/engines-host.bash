@@ -143,7 +143,7 @@ days_set_up() {
 	machine_docker a import /bb.tar bb:latest >/dev/null
 	on podman import --quiet /bb.tar bb:latest >/dev/null
 	days_containerd_image
-	machine_docker a network create -d heddle --ipam-driver heddle -o ports=heddle -o relay=force --subnet 10.90.0.0/24 own >/dev/null
+	machine_docker a network create -d heddle -o ports=heddle -o relay=force --subnet 10.90.0.0/24 own >/dev/null
 	# Only heddle's inbound and outbound paths: a flush breaks Docker's own until it restarts.
 	machine_docker a network create -d heddle -o network=web -o ports=heddle --ipam-driver heddle --ipam-opt network=web \
 		--subnet 10.80.0.0/24 outside >/dev/null

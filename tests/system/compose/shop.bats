@@ -86,7 +86,6 @@ reboot_host() {
 	on_host a tar -C /etc/containers/networks -xf "$BATS_TEST_TMPDIR/podman-networks"
 	docker_prepare a
 	dockerd_start a
-	heddle a gc
 	podman5 a start mon >/dev/null
 }
 

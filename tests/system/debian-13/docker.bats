@@ -56,7 +56,7 @@ docker_again() {
 	wait_for docker_is_gone "$old"
 	docker_up
 }
-create() { docker a network create --driver heddle --ipam-driver heddle "$@"; }
+create() { docker a network create --driver heddle "$@"; }
 start() { docker a run --detach --name "$1" --network "${@:2}" bb; }
 
 @test "containers reach each other by address and by name, and outside reaches their ports" {

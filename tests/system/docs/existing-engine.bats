@@ -59,7 +59,7 @@ is_connected_by_name() {
 	heddle_comes
 	answer 8001 8002
 
-	on_machine a docker network create -d heddle --ipam-driver heddle web
+	on_machine a docker network create -d heddle web
 	on_machine a docker run -d --name new --network web -p 8003:80 nginx
 	answer 8001 8002 8003
 	is_connected_by_name

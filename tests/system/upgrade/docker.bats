@@ -74,6 +74,7 @@ reboot_into() {
 	# shellcheck disable=SC2016 # for that shell
 	on_host h sh -c 'nft flush ruleset; for link in $(ls /sys/class/net | grep "^h[bv]"); do ip link delete "$link"; done
 		rm -rf /run/heddle /run/docker /run/cni' 2>/dev/null || :
+	host_renew_boot_id h
 	install_release h "$1"
 	services_start
 	dockerd_start h "${DOCKERD_OPTIONS[@]}"
@@ -105,7 +106,11 @@ heddle_networks() { heddle h network ls --filter type=custom --format '{{.Name}}
 @test "a network of Docker's that overlaps one of heddle's is taken over all the same, and harms no other" {
 	heddle h network create --subnet 172.18.0.0/16 unused
 	# Only the releases in which netd was the driver allowed the overlap.
-	if netd_is_driver "$OLD_INSTALL"; then network_new h twin --subnet 172.18.0.0/16; else network_new h twin; fi
+	if netd_is_driver "$OLD_INSTALL"; then
+		network_new h twin --ipam-driver heddle --subnet 172.18.0.0/16
+	else
+		network_new h twin --ipam-driver heddle
+	fi
 	network_new h sound --subnet 10.71.0.0/24
 	run_on h twin-1 twin
 	run_on h sound-1 sound
@@ -143,8 +148,8 @@ heddle_networks() { heddle h network ls --filter type=custom --format '{{.Name}}
 }
 
 @test "Docker's networks keep --ip-range, --aux-address and labels, and go away with docker network rm" {
-	network_new h ranged --subnet 10.70.0.0/24 --gateway 10.70.0.1 --ip-range 10.70.0.128/25 --label team=a
-	network_new h reserved --subnet 10.71.0.0/24 --aux-address printer=10.71.0.2
+	network_new h ranged --ipam-driver heddle --subnet 10.70.0.0/24 --gateway 10.70.0.1 --ip-range 10.70.0.128/25 --label team=a
+	network_new h reserved --ipam-driver heddle --subnet 10.71.0.0/24 --aux-address printer=10.71.0.2
 	run_on h before ranged
 	upgrade
 
@@ -169,7 +174,7 @@ heddle_networks() { heddle h network ls --filter type=custom --format '{{.Name}}
 		prints '10.72.0.@(12[89]|1[3-9][0-9])' address_of ranged
 	}
 	network_new h direct --subnet 10.71.0.0/24 -o ports=heddle
-	network_new h ranged --subnet 10.72.0.0/24 --gateway 10.72.0.1 --ip-range 10.72.0.128/25
+	network_new h ranged --ipam-driver heddle --subnet 10.72.0.0/24 --gateway 10.72.0.1 --ip-range 10.72.0.128/25
 	run_on h fixed direct --restart always -p 8081:80 --ip 10.71.0.9
 	run_on h ranged ranged --restart always -p 8082:80
 
@@ -189,7 +194,8 @@ heddle_networks() { heddle h network ls --filter type=custom --format '{{.Name}}
 }
 
 @test "a network that 2.0.0-4 took over without its name and its range gets both back from dockerd" {
-	network_new h shop --subnet 10.70.0.0/24 --gateway 10.70.0.1 --ip-range 10.70.0.128/25 --aux-address printer=10.70.0.128
+	network_new h shop --ipam-driver heddle --subnet 10.70.0.0/24 --gateway 10.70.0.1 --ip-range 10.70.0.128/25 \
+		--aux-address printer=10.70.0.128
 	id=$(docker h network inspect --format '{{.Id}}' shop)
 	fallback=docker-${id:0:12}
 	if netd_is_driver "$OLD_INSTALL"; then upgrade; fi
@@ -256,7 +262,7 @@ heddle_networks() { heddle h network ls --filter type=custom --format '{{.Name}}
 		wait_for docker_pings h plain 10.99.0.254
 	}
 	heddle h network create --scope swarm --subnet 10.20.0.0/24 shop
-	network_new h joined --subnet 10.20.0.0/24 --ipam-opt network=shop -o network=shop -o ports=heddle
+	network_new h joined --ipam-driver heddle --subnet 10.20.0.0/24 --ipam-opt network=shop -o network=shop -o ports=heddle
 	network_new h direct --subnet 10.71.0.0/24 -o ports=heddle
 	network_new h plain --subnet 10.72.0.0/24
 	run_on h local direct -p 8081:80

@@ -39,7 +39,7 @@ docker_network_up() {
 	[[ ${CHECK:-} != ipv6 ]] || options=(--opt ports=heddle)
 	case $1 in
 	bridge)
-		docker a network create --driver heddle --ipam-driver heddle --ipv6 --subnet 10.70.0.0/24 \
+		docker a network create --driver heddle --ipv6 --subnet 10.70.0.0/24 \
 			--subnet fd00:70::/64 "${options[@]}" lows >/dev/null
 		;;
 	overlay)

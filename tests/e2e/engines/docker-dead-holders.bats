@@ -59,6 +59,9 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	run_on a web direct --restart always -p 8080:80
 	docker a rm --force first
 	wait_for has_sandbox_in_result web direct
+	# The server keeps web's namespace and veth.  Once those are gone, the plugin takes the port without the driver's help.
+	track web
+	listen web 81
 
 	crash_dockerd one two web
 	for name in one two web; do wait_for 20 is_running $name; done

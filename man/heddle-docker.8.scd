@@ -106,7 +106,8 @@ macvlan, it refuses the container's start if both of these hold:
   that is bound to an interface does not count, nor does a UDP socket within _net.ipv4.ip_local_port_range_.
 
 With any other overlap, such as *-p 53:53/udp* beside a stub resolver at 127.0.0.53, the container starts and gets the connections, and *heddle
-doctor* warns. *docker network connect* of a running container is never refused, and a running container keeps its ports.
+doctor* warns. *docker network connect* of a running container is never refused, and a running container keeps its ports. If it runs on
+Docker's own macvlan and gets its ports by the connect, heddle leaves out those that would fail a start, and the driver logs them.
 
 To let containers take all ports, set *HEDDLE_DOCKER_TAKE_PORTS* for the driver. Running containers are not affected by its restart:
 

@@ -533,12 +533,18 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 }
 
 /* Attach the endpoint that allocates its container's ports, and note these in its record. */
-static int attach_endpoint_with_ports(const struct join *j, struct err *e)
+static int attach_endpoint_with_ports(struct join *j, struct err *e)
 {
+	const bool is_beside_docker_macvlan = !j->direct_ports && !j->record->is_bound &&
+					      !has_gateway_without_ports(j);
 	int r = host_listeners_check_ports(j->net, j->record, j->ports, j->n_ports, e);
 
 	if (r < 0)
 		return r;
+	/* A container that runs only there has no port yet that it could lose. */
+	if (is_beside_docker_macvlan)
+		j->n_ports =
+			host_listeners_omit_used_ports(j->net, j->record, j->ports, j->n_ports);
 	r = attach_endpoint(j, true, e);
 	if (r < 0 && strstr(e->msg, PHRASE_TAKEN_BY)) {
 		dead_holders_free_ports(j->driver);

@@ -13,6 +13,7 @@
 #include "host/attachments/published-ports.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
@@ -20,12 +21,14 @@
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/kernel/sysctl.h"
+#include "lib/network/network.h"
 
 #define TAKE_PORTS_VARIABLE "HEDDLE_DOCKER_TAKE_PORTS"
 
 /* The first port that would be taken. */
 struct conflict {
-	const struct publish_port *port; /* NULL: none */
+	uint16_t port; /* of the host; 0: none */
+	uint8_t proto;
 	char program[SOCKET_OWNER_STRLEN];
 };
 
@@ -103,31 +106,42 @@ static bool note_conflict(const struct publish_port *port, const struct listener
 	struct conflict *conflict = data;
 	pid_t pid;
 
-	if (conflict->port || !listener->is_wildcard || listener->is_only_bound ||
+	if (conflict->port != 0 || !listener->is_wildcard || listener->is_only_bound ||
 	    listener->proxy_pid || is_ephemeral_udp_port(port))
 		return false;
 	pid = socket_owner_describe(listener->inode, conflict->program);
 	if (pid == 0 || is_dockerd_or_heddle(pid))
 		return false;
-	conflict->port = port;
+	conflict->port = port->host_port;
+	conflict->proto = port->proto;
 
 	return true;
+}
+
+/* Return: whether one of the @n @ports would be taken from a program.  @ret: the first, zeroed by the caller */
+static bool find_conflict(const struct network *net, const struct docker_endpoint *record,
+			  const struct port_spec *ports, size_t n, struct conflict *ret)
+{
+	AUTO_FREE struct publish_port *wildcards = NULL;
+	struct publish all = { 0 };
+
+	if (boolean_parse(getenv(TAKE_PORTS_VARIABLE) ?: "") > 0)
+		return false;
+	all.n_ports = list_wildcard_ports(net, record, ports, n, &wildcards);
+	all.ports = wildcards;
+	if (all.n_ports > 0)
+		(void)for_each_shadowed_listener(&all, note_conflict, ret, NULL);
+
+	return ret->port != 0;
 }
 
 int host_listeners_check_ports(const struct network *net, const struct docker_endpoint *record,
 			       const struct port_spec *ports, size_t n, struct err *e)
 {
-	AUTO_FREE struct publish_port *wildcards = NULL;
 	struct conflict conflict = { 0 };
-	struct publish all = { 0 };
 
-	if (boolean_parse(getenv(TAKE_PORTS_VARIABLE) ?: "") > 0)
-		return 0;
-	all.n_ports = list_wildcard_ports(net, record, ports, n, &wildcards);
-	all.ports = wildcards;
-	if (all.n_ports > 0)
-		(void)for_each_shadowed_listener(&all, note_conflict, &conflict, NULL);
-	if (!conflict.port || sandbox_has_started_program(record->sandbox))
+	if (!find_conflict(net, record, ports, n, &conflict) ||
+	    sandbox_has_started_program(record->sandbox))
 		return 0;
 
 	return err_msg(e, EADDRINUSE,
@@ -135,6 +149,29 @@ int host_listeners_check_ports(const struct network *net, const struct docker_en
 		       "it, and would get no more connections: publish another port or stop that "
 		       "program; to let containers take such ports, set " TAKE_PORTS_VARIABLE
 		       "=1 in the environment of heddle-docker.service, and restart that unit",
-		       conflict.port->host_port, portmappings_proto_name(conflict.port->proto),
-		       conflict.program);
+		       conflict.port, portmappings_proto_name(conflict.proto), conflict.program);
+}
+
+size_t host_listeners_omit_used_ports(const struct network *net,
+				      const struct docker_endpoint *record, struct port_spec *ports,
+				      size_t n)
+{
+	struct conflict conflict = { 0 };
+
+	while (find_conflict(net, record, ports, n, &conflict)) {
+		size_t n_kept = 0;
+
+		escape_print_line(stderr,
+				  "port %u/%s of endpoint %.12s on network %s is not published: "
+				  "%s" PHRASE_LISTENS_ON "it",
+				  conflict.port, portmappings_proto_name(conflict.proto),
+				  record->id, net->name, conflict.program);
+		for (size_t i = 0; i < n; i++)
+			if (ports[i].proto != conflict.proto || ports[i].host_port != conflict.port)
+				ports[n_kept++] = ports[i];
+		n = n_kept;
+		conflict = (struct conflict){ 0 };
+	}
+
+	return n;
 }

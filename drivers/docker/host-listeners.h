@@ -28,4 +28,12 @@ struct port_spec;
 int host_listeners_check_ports(const struct network *net, const struct docker_endpoint *record,
 			       const struct port_spec *ports, size_t n, struct err *e);
 
+/*
+ * Remove those of the @n @ports that would fail a start, and log each.  For a connect, which is never refused.
+ * Return: the number that remain.
+ */
+size_t host_listeners_omit_used_ports(const struct network *net,
+				      const struct docker_endpoint *record, struct port_spec *ports,
+				      size_t n);
+
 #endif

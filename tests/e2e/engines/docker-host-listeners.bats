@@ -98,6 +98,18 @@ has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
 	wait_for is_served_by $HOST 22
 }
 
+@test "a container that runs on Docker's macvlan gets only its free ports by a connect" {
+	network_new a home --subnet 10.61.2.0/24
+	docker a network create -d macvlan -o parent=eth0 --subnet 10.99.0.0/24 --ip-range 10.99.0.192/28 lan
+	run_tracked git lan -p 22:22 -p 8080:80
+	listen a 22
+	listen git 22 80
+	docker a network connect --ip 10.61.2.22 home git
+	wait_for is_served_by 10.61.2.22 8080
+	is_served_by $HOST 22
+	grep -q 'port 22/tcp of endpoint .* on network home is not published: ' "$BATS_TEST_TMPDIR/driver-a.log"
+}
+
 @test "with the variable that the error names, the container takes the port" {
 	driver_end a
 	HEDDLE_DOCKER_TAKE_PORTS=1 driver_start a

@@ -44,9 +44,13 @@ static bool is_on_heddle_network(const struct doctor *d, const json_t *container
 	return false;
 }
 
+/* The list "all" and the mode "audit" block nothing. */
 static bool is_restriction(const char *key, const char *value)
 {
-	return strncmp(key, "allow-", strlen("allow-")) == 0 && strcmp(value, "all") != 0;
+	if (strncmp(key, "allow-", strlen("allow-")) != 0)
+		return false;
+
+	return strcmp(value, "all") != 0 && strcmp(value, "audit") != 0;
 }
 
 static void check_endpoint(struct doctor *d, const char *container, const json_t *endpoint)

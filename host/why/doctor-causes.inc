@@ -263,8 +263,8 @@ CAUSE(CONTAINER_LIST_IGNORED, NULL, ADVICE,
       "Compose, put driver_opts under the top-level `networks`, and not under the service.")
 NOTE(CONTAINER_OPTION_IGNORED, NULL, ADVICE,
      "the option {2}={3} of Docker's container {1} has no effect on the network {4}: heddle has no options for a single container",
-     "If it is an option of heddle-network(8), give it to the network. In Compose, put driver_opts under the top-level `networks`, and not "
-     "under the service.")
+     "Remove it. Only if all containers of the network should have it, give it to the network: in Compose, as driver_opts under the "
+     "top-level `networks`.")
 NOTE(IPAM_OPTION_IGNORED, NULL, ADVICE, "Docker's network {1} ignores the IPAM option {2}: heddle's IPAM driver has only the option network",
      "Leave it out when you next create the network.")
 NOTE(BINDS_IPV4_ONLY, NULL, ADVICE,

@@ -22,7 +22,7 @@ teardown() { docker_teardown; hosts_teardown; }
 doctor_passes() { heddle a doctor >/dev/null; }
 
 @test "an ignored list fails doctor until the network has it, and other options get a note" {
-	run_on a slow name=jobs,driver-opt=egress_rate=1mbit,driver-opt=mut=1400,driver-opt=allow-ingress=all
+	run_on a slow name=jobs,driver-opt=egress_rate=1mbit,driver-opt=mut=1400,driver-opt=allow-ingress=all,driver-opt=allow-mode=audit
 	run_on a tuned name=jobs,driver-opt=com.docker.network.endpoint.sysctls=net.ipv4.conf.IFNAME.log_martians=1
 	run_on a theirs name=bridge,driver-opt=allow-egress=none
 	wait_for doctor_passes

@@ -2,8 +2,6 @@
 /* dead-holders - see dead-holders.h */
 #include "drivers/docker/dead-holders.h"
 
-#include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "drivers/docker/driver.h"
@@ -11,41 +9,9 @@
 #include "drivers/docker/sandbox.h"
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/err.h"
-#include "lib/base/escape.h"
-#include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
-
-#define LOCK_FILE DOCKER_ENDPOINT_DIR "/dead-holders.lock"
-#define LOCK_MS	  60000
-
-/*
- * Exclude other searches.  dockerd starts containers in parallel, and a second teardown of one endpoint would remove what
- * the next holder of its address has by then.  Return: a descriptor that holds the lock, or -1.
- */
-static int lock_search(void)
-{
-	AUTO_FD int fd = -1;
-
-	if (file_make_dirs(DOCKER_ENDPOINT_DIR, 0700) == 0)
-		fd = open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0 || file_lock(fd, LOCK_MS) < 0)
-		return -1;
-
-	return MOVE_FD(fd);
-}
-
-static void delete_dead_endpoint(const struct driver *d, const char *id)
-{
-	struct err e = { 0 };
-
-	if (endpoint_delete(d, id, &e) < 0)
-		escape_print_line(stderr,
-				  "cannot remove endpoint %.12s, whose container has ended: %s", id,
-				  e.msg);
-}
 
 /* ---- addresses ------------------------------------------------------------ */
 
@@ -106,21 +72,18 @@ static void free_addresses_of_earlier_boot(const struct driver *d,
 
 		if (has_result_with_address_of(entry, record) && is_docker_endpoint(entry) &&
 		    cache_entry_has_earlier_boot_id(entry))
-			delete_dead_endpoint(d, entry->container_id);
+			endpoint_delete_abandoned(d, entry->container_id);
 	}
 }
 
 void dead_holders_free_addresses(const struct driver *d, const struct docker_endpoint *record)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_FD int lock = lock_search();
 
-	if (lock < 0)
-		return;
 	docker_endpoint_list_load(&all);
 	for (size_t i = 0; i < all.n; i++)
 		if (is_dead_address_holder(all.v[i], record))
-			delete_dead_endpoint(d, all.v[i]->id);
+			endpoint_delete_abandoned(d, all.v[i]->id);
 	free_addresses_of_earlier_boot(d, record);
 }
 
@@ -151,12 +114,9 @@ static bool is_dead_port_holder(const struct driver *d, const struct docker_endp
 void dead_holders_free_ports(const struct driver *d)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_FD int lock = lock_search();
 
-	if (lock < 0)
-		return;
 	docker_endpoint_list_load(&all);
 	for (size_t i = 0; i < all.n; i++)
 		if (is_dead_port_holder(d, all.v[i]))
-			delete_dead_endpoint(d, all.v[i]->id);
+			endpoint_delete_abandoned(d, all.v[i]->id);
 }

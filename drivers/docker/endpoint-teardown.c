@@ -3,6 +3,7 @@
 #include "drivers/docker/endpoint-teardown.h"
 
 #include <linux/netlink.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "drivers/docker/compat/adopt.h"
@@ -15,12 +16,17 @@
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
+#include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+
+#define ABANDONED_LOCK	  "docker-abandoned"
+#define ABANDONED_LOCK_MS 60000
 
 /*
  * Note the name that dockerd gave the interface.  DEL would not find a macvlan or ipvlan otherwise,
@@ -142,4 +148,21 @@ int endpoint_leave(const struct driver *d, const char *id, struct err *e)
 int endpoint_delete(const struct driver *d, const char *id, struct err *e)
 {
 	return release_endpoint(d, id, false, e);
+}
+
+/* A second teardown with a record from before the first would remove what the next holder of its address has by then. */
+void endpoint_delete_abandoned(const struct driver *d, const char *id)
+{
+	AUTO_FD int lock = lock_acquire(ABANDONED_LOCK, ABANDONED_LOCK_MS);
+	struct err e = { 0 };
+	int r;
+
+	if (lock < 0)
+		r = err_sys(&e, -lock, "lock " ABANDONED_LOCK);
+	else
+		r = endpoint_delete(d, id, &e);
+	if (r < 0)
+		escape_print_line(stderr,
+				  "cannot remove endpoint %.12s, which Docker has deleted: %s", id,
+				  e.msg);
 }

@@ -2,17 +2,13 @@
 /* stale-endpoints - see stale-endpoints.h */
 #include "drivers/docker/stale-endpoints.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/err.h"
-#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "drivers/docker/driver.h"
+#include "drivers/docker/endpoint-teardown.h"
 
 static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 					   const struct docker_endpoint *record)
@@ -22,20 +18,6 @@ static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 
 	return network ? !docker_pending_is_listed(network, record->id)
 		       : dockerd_call(d->dockerd, "GET", what, NULL, &why) == 404;
-}
-
-static void delete_stale_endpoint(const struct driver *d, const char *id)
-{
-	AUTO_JSON json_t *request = json_pack("{s:s}", "EndpointID", id), *reply = NULL;
-	const struct driver_method *m = endpoint_methods;
-	struct err e = { 0 };
-
-	while (strcmp(m->name, "/NetworkDriver.DeleteEndpoint") != 0)
-		m++;
-	if (m->fn(d, request, &reply, &e) < 0)
-		escape_print_line(stderr,
-				  "cannot remove endpoint %.12s, which Docker has deleted: %s", id,
-				  e.msg);
 }
 
 size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
@@ -52,7 +34,7 @@ size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
 			continue;
 		if ((!earlier || json_object_get(earlier, id)) &&
 		    is_endpoint_unknown_to_dockerd(d, all.v[i]))
-			delete_stale_endpoint(d, id);
+			endpoint_delete_abandoned(d, id);
 		if (docker_endpoint_exists(id))
 			json_object_set_new(*suspects, id, json_true());
 	}

@@ -252,6 +252,7 @@ Docker 26 and earlier
 
 *heddle-docker-sync.service*
 	Runs *heddle-docker --watch*. If it is enabled, it starts with dockerd. It stops before dockerd, and restarts with it.
+	If you start dockerd outside its unit, start the watcher too. *heddle doctor* notes a dockerd that runs without it.
 
 After *systemctl stop docker*, any connection to _docker.socket_ starts dockerd again. The driver, the watcher, *heddle repair --watch* and
 *heddle map* therefore wait for a starting dockerd without connecting, and send nothing to one that is stopping or stopped. That is certain

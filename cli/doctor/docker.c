@@ -19,6 +19,7 @@
 #include "host/repair/docker-names.h"
 #include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/helper-daemon.h"
 #include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
@@ -74,6 +75,14 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *entries
 			doctor_report(d, CAUSE_DOCKER_DANGLING, json_text(entry, "Name"),
 				      json_text(entry, "Id"));
 	}
+}
+
+/* Its unit stops with docker.service, and returns only if it is enabled and dockerd starts in that unit. */
+static void check_docker_watcher(struct doctor *d)
+{
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) == 0 && !docker_mirror_is_disabled() &&
+	    is_docker_driver_listening() && !helper_is_running(DOCKER_WATCHER_LOCK))
+		doctor_report(d, CAUSE_DOCKER_NO_WATCHER);
 }
 
 static void check_docker_created_networks(struct doctor *d, const struct network *net,
@@ -142,6 +151,7 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	doctor_report_missing_database(d, entries);
 	doctor_report_missing_ports(d);
 	check_docker_network_mirrors(d, entries);
+	check_docker_watcher(d);
 	for (size_t i = 0; i < d->store.n; i++)
 		check_docker_created_networks(d, &d->store.networks[i], entries);
 

@@ -57,7 +57,6 @@
 
 #define CALL_MAX	   (8U << 20) /* bytes */
 #define DOCKERD_TIMEOUT_MS 30000
-#define WATCHER_LOCK	   "docker-watcher"
 #define WATCHER_LOCK_MS	   1000
 #define CONTENT_TYPE	   "application/vnd.docker.plugins.v1.2+json"
 
@@ -292,7 +291,7 @@ static bool may_watch_unasked(void)
 {
 	const char *why = access(SYSTEMD_BOOTED_DIR, F_OK) == 0
 				  ? "this host has systemd: run systemctl start heddle-docker-sync"
-			  : helper_is_running(WATCHER_LOCK)
+			  : helper_is_running(DOCKER_WATCHER_LOCK)
 				  ? "a watcher is running; heddle-docker --watch starts another"
 				  : NULL;
 
@@ -346,7 +345,7 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	if (has_watcher_name || (arg && strcmp(arg, "--watch") == 0)) {
 		/* It only shows that a watcher runs, and is held until the process ends. */
-		(void)lock_acquire(WATCHER_LOCK, WATCHER_LOCK_MS);
+		(void)lock_acquire(DOCKER_WATCHER_LOCK, WATCHER_LOCK_MS);
 		driver_watch_docker_events(&d);
 	}
 	if (arg && strcmp(arg, "--sync") == 0)

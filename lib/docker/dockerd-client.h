@@ -25,6 +25,9 @@
 /* The socket on which dockerd calls the driver "heddle". */
 #define PLUGIN_SOCKET "/run/docker/plugins/heddle.sock"
 
+/* The lock that `heddle-docker --watch` holds while it runs. */
+#define DOCKER_WATCHER_LOCK "docker-watcher"
+
 /* The managed plugin for swarms, and the driver's socket to which it relays dockerd's calls. */
 #define SWARM_PLUGIN	    "heddle:swarm"
 #define SWARM_DRIVER_SOCKET "/run/heddle/docker.sock"

@@ -93,6 +93,22 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	on_machine a docker network create --driver heddle second
 }
 
+@test "doctor notes a watcher that has not returned with Docker, and after its command it does" {
+	local fix
+	watcher_finding() { on_machine a heddle doctor --json | jq -r '.[] | select(.finding | contains("watcher for it does not")).mend'; }
+	has_watcher() { on_machine a systemctl is-active --quiet heddle-docker-sync.service && [[ -z $(watcher_finding) ]]; }
+	stop_and_start_docker() { on_machine a sh -ec 'systemctl stop docker.service; systemctl start docker.service'; }
+	rm -r "$DISK/kept"
+	boot
+	on_machine a systemctl start heddle-docker.socket docker.service heddle-docker-sync.service
+	stop_and_start_docker
+	fix=$(watcher_finding)
+	[[ -n $fix ]]
+	on_machine a sh -ec "$fix"
+	stop_and_start_docker
+	wait_for has_watcher
+}
+
 @test "sandboxed netd records its host changes, and restore-host reverts them" {
 	rm -r "$DISK/kept"	# one boot, whose ID the sandbox sees, too
 	boot

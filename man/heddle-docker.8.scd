@@ -215,7 +215,8 @@ for Docker's containers, and a client that has a spare and is also on one of Doc
 
 Under an egress list, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
 has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
-answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve.
+answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve. A neighbour that never gets a second
+name, such as one whose name is not valid in DNS, causes the same wait in the four seconds after any container joins or leaves that network.
 
 For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
 container's names total more than about 300 characters.

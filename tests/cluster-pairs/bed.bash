@@ -74,7 +74,7 @@ make_disk() {
 	echo "$1" >"$disk/image/etc/hostname"
 	echo 'nameserver 203.0.113.53' >"$disk/image/etc/resolv.conf"
 	machine_mask_units "$disk"
-	[[ -z ${2:-} ]] || { need_unpacked_docker; machine_install_docker "$disk"; }
+	[[ -z ${2:-} ]] || { need_unpacked_docker; machine_install_docker "$disk"; machine_configure_docker "$disk"; }
 }
 
 # power_on N LAST-BYTE BR_NETFILTER: boot host hN.  Behind a router its address is fixed.

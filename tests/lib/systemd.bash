@@ -8,7 +8,7 @@
 #
 # If DIRECTORY/kept exists, it stores the machine ID, /var/lib, /etc/cni and the enabled units, so that the next machine_boot with
 # the same DIRECTORY is a reboot.  If DIRECTORY/kept/layers exists too, all other files persist as well.  Each boot has its own
-# boot ID and boot time.
+# boot ID and boot time.  It ends at basic.target, or at MACHINE_TARGET.
 #
 #	load ../../lib/cluster
 #	load ../../lib/systemd
@@ -22,11 +22,11 @@ CGROUP=heddle-systemd-${TEST_ID:-$$}
 # By host: the parent of its systemd.
 declare -gA MACHINES
 
-# install_into DIRECTORY: run `make install` for the build under test
+# install_into DIRECTORY [VARIABLE=VALUE…]: run `make install` for the build under test
 install_into() {
 	local build=${NETD%/*} sanitized=
 	[[ $build != */san ]] || sanitized=1
-	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" SAN=$sanitized DESTDIR="$1" install
+	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" SAN=$sanitized DESTDIR="$1" "${@:2}" install
 }
 
 # machine_mask_units DIRECTORY: those that a machine in a namespace cannot have
@@ -41,14 +41,13 @@ machine_mask_units() {
 
 need_unpacked_docker() { [[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"; }
 
-# machine_install_docker DIRECTORY: Debian's units, and links to the unpacked programs
+# machine_install_docker DIRECTORY: Debian's units, and links to the unpacked programs.  There is no daemon.json.
 machine_install_docker() {
 	local program image=$1/image
 	mkdir -p "$image"/usr/{bin,sbin,lib/systemd/system}
 	for program in "$DOCKER_DIR"/usr/{bin,sbin}/*; do ln -s "$program" "$image${program#"$DOCKER_DIR"}"; done
 	find "$DOCKER_DIR" -path '*/systemd/system/*' -type f -exec cp {} "$image/usr/lib/systemd/system" ';'
 	sed -i '/^SocketGroup=/d' "$image/usr/lib/systemd/system/docker.socket" # the package would create that group
-	machine_configure_docker "$1"
 }
 
 # machine_configure_podman DIRECTORY, machine_configure_docker DIRECTORY: do without what a machine in a namespace lacks
@@ -126,7 +125,7 @@ machine_begin() {
 	pivot_root . old
 	umount -l old
 	exec env -i container=heddle PATH=/usr/sbin:/usr/bin:/sbin:/bin "$SYSTEMD" --system \
-		--unit=basic.target --log-target=journal --show-status=no
+		--unit="${MACHINE_TARGET:-basic.target}" --log-target=journal --show-status=no
 }
 
 # machine_boot HOST DIRECTORY: boot with DIRECTORY/image installed; on_host and the rest of host.bash then refer to this machine
@@ -136,7 +135,7 @@ machine_boot() {
 	read -r up _ </proc/uptime
 	up=${up%.*}
 	export -f machine_disk machine_ids machine_cgroup machine_begin
-	export TOP_DIR ENGINES_DIR SYSTEMD
+	export TOP_DIR ENGINES_DIR SYSTEMD MACHINE_TARGET
 	# shellcheck disable=SC2016 # for the inner shells
 	nsenter --target "${HOST_PIDS[$1]}" --net -- setpriv --pdeathsig KILL \
 		unshare --mount --propagation private --pid --ipc --uts --time --boottime="-$up" --monotonic="-$up" --fork --kill-child -- \
@@ -163,6 +162,22 @@ machine_docker() { on_machine "$1" /usr/bin/docker --host unix:///run/docker.soc
 machine_is_up() {
 	kill -0 "${MACHINES[$1]}" 2>/dev/null || return 1
 	[[ $(on_machine "$1" systemctl is-system-running 2>/dev/null) =~ ^(running|degraded)$ ]]
+}
+
+# assert_journal HOST [REGEX…]: since the boot, heddle's units and programs have logged only lines that a REGEX matches from their
+# start, and systemd has only started and stopped those units.  Prints the other lines.
+assert_journal() {
+	local expected=('systemd: (Starting|Started|Stopping|Stopped|Listening on|Closed) ' 'systemd: [^ ]+: (Deactivated successfully|Consumed )' "${@:2}")
+	local lines
+	# After a daemon-reload, systemd 257 looks for the file of a transient unit that has ended since.
+	expected+=('systemd: [^ ]+: Failed to open /run/systemd/transient/')
+	on_machine "$1" journalctl --sync || return
+	lines=$(set -o pipefail; on_machine "$1" journalctl --boot --all --output json | jq -r '
+		select(any(.UNIT, ._SYSTEMD_UNIT, .SYSLOG_IDENTIFIER; . // "" | startswith("heddle"))) |
+		"\(.SYSLOG_IDENTIFIER): \(.MESSAGE)"') || return
+	[[ -n $lines ]] || fail "the journal of $1 has nothing about heddle" || return
+	lines=$(grep -vE "^($(IFS='|'; echo "${expected[*]}"))" <<<"$lines") || return 0
+	fail "unexpected lines in the journal of $1:"$'\n'"$lines"
 }
 
 # machine_leave [HOST]: remove the cgroups of all machines, or of that one, and what still runs in them, such as containers

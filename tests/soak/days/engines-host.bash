@@ -74,6 +74,7 @@ days_image() {
 		machine_configure_docker "$DISK"
 	else
 		machine_install_docker "$DISK"
+		machine_configure_docker "$DISK"
 		rm "$DISK"/image/usr/bin/{ctr,containerd*} # ctr's containers need the machine's containerd
 	fi
 	cat >"$etc/containers/containers.conf.d/60-days.conf" <<-'END'

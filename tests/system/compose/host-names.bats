@@ -38,6 +38,7 @@ setup() {
 	mkdir -p "$DISK"/kept/{layers,var/lib,etc/cni,etc/systemd/system} "$DISK/image/opt/rootfs"
 	install_into "$DISK/image" >/dev/null
 	machine_install_docker "$DISK"
+	machine_configure_docker "$DISK"
 	machine_configure_podman "$DISK"
 	install_resolved "$DISK/image"
 	cp /bin/busybox "$DISK/image/opt/rootfs"

@@ -207,6 +207,7 @@ has_docker_network() { machine_docker a network inspect "$1" >/dev/null 2>&1; }
 @test "a running Docker gets the networks, keeps its plugin heddle:swarm in an upgrade, and loses it with the package" {
 	need_unpacked_docker
 	machine_install_docker "$BATS_TEST_TMPDIR/a"
+	machine_configure_docker "$BATS_TEST_TMPDIR/a"
 	power_on
 	on_machine a systemctl start docker
 	capture machine_rpm -i /rpms/old.rpm

@@ -113,6 +113,15 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 	return r < 0 ? r : end.status == 0 ? 0 : -EIO;
 }
 
+/* Wait until the unit that a concurrent caller has created is ready, or has failed. */
+static void wait_for_systemd_unit(const struct helper *h)
+{
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	const char *const argv[] = { "systemctl", "start", h->name, NULL };
+
+	(void)subprocess_run(argv, "", &end, NULL);
+}
+
 int helper_start(const struct helper *h, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
@@ -120,9 +129,18 @@ int helper_start(const struct helper *h, struct err *e)
 	const char *const argv[] = { path, HELPER_DAEMON_OPTION, NULL };
 	int r = find_helper_executable(h, path, e);
 
-	if (r < 0 || (can_start_via_systemd(h, path) && start_systemd_unit(h, path) == 0))
+	if (r < 0)
 		return r;
-	/* If a concurrent ADD has already started the daemon, this instance just exits. */
+	if (can_start_via_systemd(h, path)) {
+		if (start_systemd_unit(h, path) == 0)
+			return 0;
+		/*
+		 * systemd-run also fails if the unit exists.  A daemon forked now could get ahead of
+		 * the unit's, and would be killed with the caller's cgroup.
+		 */
+		wait_for_systemd_unit(h);
+	}
+	/* If the daemon runs by now, this instance just exits.  If it cannot start, it says why. */
 	r = subprocess_run(argv, "", &end, e);
 	if (r < 0 || end.status == 0)
 		return r;

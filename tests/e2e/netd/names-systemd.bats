@@ -92,6 +92,45 @@ asks() {
 
 # web_resolves NAME ANSWER [OPTION]: waits for that answer in the namespace web
 web_resolves() { on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"web $1 A soon ${3:-}: $2"; }
+
+# attach_from_unit NAME: start the unit NAME, which attaches the namespace NAME and stays active; does not wait
+attach_from_unit() {
+	on_machine a ip netns add "$1"
+	on_machine a systemd-run --quiet --no-block --unit="$1" --service-type=oneshot --remain-after-exit --property=StandardOutput=null \
+		heddle attach --network back "$1"
+}
+unit_is() { [[ $(on_machine a systemctl show -P ActiveState "$1") == "$2" ]]; }
+has_job() { [[ -n $(on_machine a systemctl show -P Job "$1") ]]; }
+# waits_or_has_attached UNIT
+waits_or_has_attached() { on_machine a pgrep -fx 'systemctl start heddle-names' >/dev/null || unit_is "$1" active; }
+
+@test "a DNS server that two units request at once belongs to neither, and outlives both" {
+	on_machine a heddle network create --subnet 10.81.0.0/24 back
+	# While this unit starts, the server's waits in systemd's queue, as it does on a busy host.
+	on_machine a systemd-run --quiet --no-block --unit=gate --service-type=oneshot --property=Before=heddle-names.service sleep infinity
+	attach_from_unit first
+	wait_for has_job heddle-names
+	attach_from_unit second
+	wait_for waits_or_has_attached second
+	on_machine a systemctl stop gate
+	wait_for unit_is first active
+	wait_for unit_is second active
+
+	on_machine a ip netns add web
+	on_machine a heddle attach --network back --ip 10.81.0.9 web
+	on_machine a systemctl stop first second
+	web_resolves web 'NOERROR 10.81.0.9'
+	assert_journal a
+}
+
+@test "the DNS server starts without its unit if that is masked" {
+	on_machine a systemctl mask --quiet heddle-names.service
+	on_machine a heddle network create --subnet 10.81.0.0/24 back
+	on_machine a ip netns add web
+	on_machine a heddle attach --network back web
+	web_resolves web 'NOERROR 10.81.0.2'
+}
+
 is_allowed() { on_machine a nft list sets inet | grep -qw "$1"; }
 has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 

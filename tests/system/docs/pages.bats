@@ -70,6 +70,7 @@ teardown() { hosts_down; }
 	hosts_containerd a
 	TYPIST_PATH=/usr/local/bin:/usr/sbin:/usr/bin hosts_type docs/start/plugins.md
 	on_machine a dpkg --verify containerd | not grep config.toml
+	assert_journal a
 }
 
 @test "names.md" {
@@ -80,9 +81,11 @@ teardown() { hosts_down; }
 
 @test "start/podman.md and podman.md" {
 	hosts_up a
-	hosts_cluster
+	hosts_services
 	hosts_images podman
 	[[ $SUITE == bookworm ]] || hosts_type docs/start/podman.md
+	assert_journal a
+	hosts_cluster
 	hosts_type docs/podman.md
 }
 
@@ -93,13 +96,15 @@ teardown() { hosts_down; }
 
 @test "start/compose.md and docker.md" {
 	hosts_up a
-	hosts_cluster
+	hosts_services
 	hosts_docker
 	if [[ $SUITE != bookworm ]]; then # which has no Compose 2
 		hosts_images podman          # podman-compose
 		hosts_type docs/start/compose.md
 		local TYPIST_DIR=/srv/shop
 	fi
+	assert_journal a
+	hosts_cluster
 	hosts_type docs/docker.md
 }
 

@@ -179,8 +179,7 @@ run_docker() { machine_docker a run --detach --network web --name "$@" >/dev/nul
 	on_machine a sh -c 'mkdir -p /etc/docker && echo "{ \"storage-driver\": \"vfs\" }" >/etc/docker/daemon.json && systemctl start docker'
 	on_machine a sh -c 'tar c -C / usr/bin/busybox | docker import - bb:latest' 3>&-
 	install_all old
-	# As releases had to before Docker got the networks of `heddle network create`.
-	machine_docker a network create --driver heddle --ipam-driver heddle web
+	machine_docker a network create --driver heddle web
 	run_docker one --publish 8080:80 bb /usr/bin/busybox httpd -f -p 80 -h /
 	run_docker two bb /usr/bin/busybox sleep 100000
 	is_found() { machine_docker a exec two /usr/bin/busybox wget -q -O /dev/null http://one/usr/bin/busybox; }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The source tarball and the Debian packages, both in build/dist.  `make test-deb` installs, upgrades and removes the
-# packages on a clean Debian 13, or on SUITE; BEFORE=DIRECTORY has packages to upgrade from.
+# packages on a clean Debian 13, or on SUITE, and runs a server with them; BEFORE=DIRECTORY has packages to upgrade from.
 
 # dpkg-buildpackage always requires build-essential.  An unpacked tarball does not need git.
 DEPS_DEB := $(DEPS) $(DEPS_BPF) build-essential debhelper xz-utils $(if $(wildcard .git),git)
@@ -18,7 +18,8 @@ deb: deps-deb
 
 .PHONY: test-deb
 test-deb: deps-suite deps-lintian deb
-	@DEBS='$(CURDIR)/build/dist' SUITE=$(or $(SUITE),trixie) BEFORE='$(BEFORE)' $(RUN_SYSTEM) tests/system/packages/deb.bats
+	@DEBS='$(CURDIR)/build/dist' SUITE=$(or $(SUITE),trixie) BEFORE='$(BEFORE)' $(RUN_SYSTEM) \
+		tests/system/packages/deb.bats tests/system/packages/server.bats
 
 # The other forms in which heddle is installed: static archives, and an image for Kubernetes.
 include release/release.mk

@@ -165,5 +165,5 @@ hosts_type() {
 	local hosts=() host
 	for host in "${HOSTS[@]}"; do hosts+=("$host=${HOST_PIDS[$host]}"); done
 	TYPIST_DIR=${TYPIST_DIR:-$TOP_DIR} TYPIST_HAS="$SUITE ${TYPIST_HAS:-}" \
-		/usr/bin/python3 "$BATS_TEST_DIRNAME/typist.py" "${@:2}" "$TOP_DIR/$1" "${hosts[@]}"
+		/usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" "${@:2}" "$TOP_DIR/$1" "${hosts[@]}"
 }

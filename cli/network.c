@@ -579,9 +579,11 @@ static int cmd_network_connect(const struct host_paths *env, struct command_line
 	lock = container_find_locked(env, line->argv[1], &known, e);
 	if (lock < 0 && lock != -ENOENT)
 		return lock;
-	if (get_docker_container_id(&known))
+	if (get_docker_container_id(&known)) {
+		close(MOVE_FD(lock)); /* the Docker driver needs this lock */
 		return delegate_connect_to_dockerd("connect", spec.network,
 						   get_docker_container_id(&known), &spec, e);
+	}
 
 	return known.n > 0 ? connect_cached_container(env, &store, line->argv[1], &known.entries[0],
 						      &wish, e)

@@ -13,6 +13,7 @@
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
+#include "host/engines/engine.h"
 #include "host/networks/docker-gwbridge.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/paths.h"
@@ -24,14 +25,14 @@
 #include "lib/docker/dockerd-client.h"
 
 /*
- * Runs the docker command @argv.  @ret: its output, may be NULL
+ * Runs the docker command @argv.  @ret: the output of a query, which has a time limit; else NULL
  *
  * Return: 0; -ENOENT if Docker is not installed; -EIO with Docker's error; another errno.
  */
 static int run_docker(const char *const argv[], char **ret, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	int r = subprocess_run(argv, "", &end, e);
+	int r = subprocess_run_within(argv, "", ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
 
 	if (r == -ENOENT)
 		return err_msg(e, ENOENT, "docker is not installed");

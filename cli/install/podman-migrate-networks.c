@@ -19,6 +19,7 @@
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
+#include "host/engines/engine.h"
 #include "host/networks/conf-file.h"
 #include "host/networks/netavark.h"
 #include "host/networks/store.h"
@@ -40,8 +41,10 @@ static char *capture_command_output(const char *const argv[])
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 
-	return subprocess_run(argv, "", &end, NULL) == 0 && end.status == 0 ? MOVE_PTR(end.output)
-									    : NULL;
+	if (subprocess_run_within(argv, "", ENGINE_PATIENT_TIMEOUT_S, &end, NULL) < 0)
+		return NULL;
+
+	return end.status == 0 ? MOVE_PTR(end.output) : NULL;
 }
 
 #define BACKEND_WITHOUT_CNI 5 /* the first Podman version without CNI */

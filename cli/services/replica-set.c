@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/services/drain.h"
+#include "host/engines/engine.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -198,7 +199,7 @@ int replica_run_engine(json_t *command, char **ret, struct err *e)
 
 	for (size_t i = 0; i < n; i++)
 		argv[i] = json_string_value(json_array_get(owned, i));
-	r = subprocess_run(argv, "", &end, e);
+	r = subprocess_run_within(argv, "", ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
 	if (r < 0)
 		return r;
 	if (end.status != 0)

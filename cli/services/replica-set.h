@@ -72,7 +72,7 @@ int replica_set_recover(struct replica_set *set, struct err *e);
 /* Fill the three lists.  They omit a container that has the service's label only from its image. */
 int replica_set_list(struct replica_set *set, struct err *e);
 
-/* Run the engine, and release @command.  @ret: gets its standard output, unless NULL */
+/* Run the engine, and release @command.  @ret: gets the output of a query, which has a time limit; else NULL */
 int replica_run_engine(json_t *command, char **ret, struct err *e);
 
 /* Remove the tasks with these @numbers at once, but not their volumes. */

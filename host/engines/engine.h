@@ -83,6 +83,9 @@ bool engine_is_podman_in_use(void);
 /* dockerd waits 30 s for its driver, which may be asking. */
 #define ENGINE_COMMAND_TIMEOUT_S 15
 
+/* For a query whose failure ends a long command, such as a rolling update.  It may wait for a container's start. */
+#define ENGINE_PATIENT_TIMEOUT_S 120
+
 /**
  * engine_run_command() - run the command of any engine, such as nerdctl or incus
  * @argv:	ends with NULL

@@ -3,16 +3,21 @@
 #include "lib/base/subprocess.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -82,13 +87,34 @@ int sibling_program_path(const char *name, char ret[PATH_MAX], struct err *e)
 	return 0;
 }
 
+/* Return: whether the child @pid was still running after @timeout_s.  It is killed then. */
+static bool kill_if_late(pid_t pid, int timeout_s)
+{
+	const int64_t deadline = clock_ms() + 1000 * (int64_t)timeout_s;
+	AUTO_FD int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	struct pollfd end = { .fd = fd, .events = POLLIN };
+
+	while (fd >= 0 && poll(&end, 1, (int)MAX(deadline - clock_ms(), 0)) <= 0)
+		if (clock_ms() >= deadline)
+			return kill(pid, SIGKILL) == 0;
+
+	return false;
+}
+
 int subprocess_run(const char *const argv[], const char *input, struct subprocess_result *ret,
 		   struct err *e)
+{
+	return subprocess_run_within(argv, input, 0, ret, e);
+}
+
+int subprocess_run_within(const char *const argv[], const char *input, int timeout_s,
+			  struct subprocess_result *ret, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
 	AUTO(close_stdio_fds) int fds[3] = { -1, -1, -1 };
 	posix_spawn_file_actions_t files;
 	int status, r;
+	bool is_late;
 	pid_t pid;
 
 	/* The child's stdin, stdout and stderr. */
@@ -110,9 +136,12 @@ int subprocess_run(const char *const argv[], const char *input, struct subproces
 	posix_spawn_file_actions_destroy(&files);
 	if (r)
 		return err_sys(e, r, "run %s", argv[0]);
+	is_late = timeout_s > 0 && kill_if_late(pid, timeout_s);
 	while (waitpid(pid, &status, 0) < 0)
 		if (errno != EINTR)
 			return err_sys(e, errno, "wait for %s", argv[0]);
+	if (is_late)
+		return err_msg(e, ETIMEDOUT, "%s does not answer within %d s", argv[0], timeout_s);
 	if ((r = read_captured_output(fds[1], &end.output, e)) < 0 ||
 	    (r = read_captured_output(fds[2], &end.errors, e)) < 0)
 		return r;

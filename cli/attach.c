@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "cli/attach-options.h"
+#include "cli/engine-advice.h"
+#include "host/attachments/container-find.h"
 #include "host/engines/podman-network-dir.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/resolv-conf.h"
@@ -65,10 +67,11 @@ static const struct table_column columns[] = {
 	{ .heading = "RESULT", .field = "Result", .extra = true },
 };
 
-static int resolve_container_name(const struct attach_request *rq, const struct target *t,
-				  struct container *ret, struct err *e)
+/* @ret: borrows from @found and @rq */
+static int describe_container(const struct attach_request *rq, const struct found_container *found,
+			      struct container *ret, struct err *e)
 {
-	const char *name = rq->name ? rq->name : t->name;
+	const char *name = rq->name ?: found->name;
 
 	/* An `ip netns` name may contain characters that container names don't allow. */
 	if (!name && !strchr(rq->target, '/') && !netns_target_is_pid(rq->target))
@@ -81,30 +84,45 @@ static int resolve_container_name(const struct attach_request *rq, const struct 
 			       "%s has no name in `ip netns`, and a container needs one: give it "
 			       "one with --name",
 			       rq->target);
-	*ret = (struct container){ .id = t->id ? t->id : name, .name = name, .netns = t->path };
+	container_prepare_attach(found, ret);
+	ret->name = name;
+	if (found->is_namespace)
+		ret->id = name;
 
 	return cni_validate_id(name, "name", CNI_E_ENV, e);
 }
 
-/* Uses @rows to find the new attachments, because the cache may be what failed. */
-static void roll_back_attachments(const struct host_paths *env, const struct store *store,
-				  const struct container *c, const json_t *rows)
+static int check_resolv_conf_possible(const struct attach_request *rq,
+				      const struct found_container *found, struct err *e)
 {
-	const json_t *row;
-	size_t i;
+	/* The path /etc/netns/NAME/resolv.conf needs a named namespace. */
+	if (!found->is_namespace || !found->netns.name)
+		return err_msg(e, EINVAL,
+			       "%s has no name in `ip netns`, so no resolv.conf can be written for "
+			       "it: leave out --resolv-conf, --dns, --dns-search and --dns-option",
+			       rq->target);
 
-	json_array_foreach(rows, i, row) {
-		const struct cache_entry entry = {
-			.network = (char *)(uintptr_t)json_string_value(
-				json_object_get(row, "Network")),
-			.container_id = (char *)(uintptr_t)c->id,
-			.ifname = (char *)(uintptr_t)json_string_value(
-				json_object_get(row, "Interface")),
-			.netns = (char *)(uintptr_t)c->netns,
-		};
+	return resolv_file_check_writable(found->netns.name, e);
+}
 
-		(void)container_detach(env, store, &entry, NULL);
-	}
+struct last_step {
+	const struct host_paths *env;
+	struct attach_request *rq;
+	const char *id, *netns_name;
+};
+
+/* For struct container_request.  Whether a template fits can depend on the values of @rows. */
+static int check_format_and_write_resolv_conf(void *data, const json_t *rows, struct err *e)
+{
+	const struct last_step *step = data;
+	AUTO(cache_clear) struct cache cached = { 0 };
+	int r = table_check_format(columns, ARRAY_SIZE(columns), rows, &step->rq->style, e);
+
+	if (r < 0 || !step->rq->resolv.wanted)
+		return r;
+	r = cache_load_attachments(step->env, NULL, step->id, &cached, e);
+
+	return r < 0 ? r : resolv_file_write(step->netns_name, &step->rq->resolv, &cached, e);
 }
 
 /*
@@ -139,29 +157,23 @@ static int load_networks(const struct host_paths *env, const struct endpoint_spe
 static int attach_container_as_root(const struct host_paths *env, struct attach_request *rq,
 				    struct err *e)
 {
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
+	const struct container_query query = { .ref = rq->target, .purpose = CONTAINER_TO_ATTACH };
+	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO(cache_clear) struct cache cached = { 0 };
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = -1;
 	struct container_request wish;
 	struct container c = { 0 };
+	struct last_step step;
 	int r;
 
 	if ((r = attach_options_finish(&rq->options, "bridge", &wish, e)) < 0)
 		return r;
-	r = netns_target_open_container(rq->target, &t, e);
+	r = container_find(env, &query, &found, e);
 	if (r == -ENOENT && store_load_skip_bridge_subnet(env, &store, NULL) == 0)
 		return store_hint_not_a_container(&store, rq->target, e);
-	if (r < 0 || (r = resolve_container_name(rq, &t, &c, e)) < 0)
-		return r;
-	/* The path /etc/netns/NAME/resolv.conf needs a named namespace. */
-	if (rq->resolv.wanted && (!t.name || t.id))
-		return err_msg(e, EINVAL,
-			       "%s has no name in `ip netns`, so no resolv.conf can be written for "
-			       "it: leave out --resolv-conf, --dns, --dns-search and --dns-option",
-			       rq->target);
-	if (rq->resolv.wanted && (r = resolv_file_check_writable(t.name, e)) < 0)
+	if (r < 0 || (r = describe_container(rq, &found, &c, e)) < 0 ||
+	    (rq->resolv.wanted && (r = check_resolv_conf_possible(rq, &found, e)) < 0))
 		return r;
 
 	r = load_networks(env, wish.networks, &store, e);
@@ -171,14 +183,17 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	if (lock < 0)
 		return lock;
 
+	step = (struct last_step){ env, rq, c.id, found.netns.name };
 	wish.refuse_used_ports = !rq->force;
+	wish.writes_resolv_conf = rq->resolv.wanted;
+	wish.finish = check_format_and_write_resolv_conf;
+	wish.finish_data = &step;
 	r = container_attach(env, &store, &c, &wish, &rows, e);
-	if (r == 0 && rq->resolv.wanted &&
-	    ((r = cache_load_attachments(env, NULL, c.id, &cached, e)) < 0 ||
-	     (r = resolv_file_write(t.name, &rq->resolv, &cached, e)) < 0))
-		roll_back_attachments(env, &store, &c, rows);
+	if (r < 0)
+		return r;
+	engine_advice_warn_attached(&store, &found, wish.networks, rows);
 
-	return r < 0 ? r : table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
+	return table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
 }
 
 /* ---- rootless -------------------------------------------------------------- */
@@ -268,9 +283,14 @@ static int start_rootless_port_proxy(const struct port_proxy *pass, const struct
 }
 
 /* All or nothing, as for root. Ports are published on the first network. */
-static int attach_container_rootless(struct attach_request *rq, struct err *e)
+static int attach_container_rootless(const struct host_paths *env, struct attach_request *rq,
+				     struct err *e)
 {
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
+	const struct container_query query = { .ref = rq->target,
+					       .purpose = CONTAINER_TO_ATTACH,
+					       .skips_cache = true };
+	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
+	const struct target *t = &found.netns;
 	AUTO(port_proxy_clear) struct port_proxy pass = { 0 };
 	AUTO_FREE struct publish_port *list = NULL;
 	AUTO_JSON json_t *rows = json_array(), *ports = NULL, *none = json_array();
@@ -285,8 +305,8 @@ static int attach_container_rootless(struct attach_request *rq, struct err *e)
 
 	if ((r = attach_options_finish(&rq->options, "bridge", &wish, e)) < 0 ||
 	    (r = reject_root_only_options(rq, &wish, e)) < 0 ||
-	    (r = netns_target_open_container(rq->target, &t, e)) < 0 ||
-	    (r = resolve_container_name(rq, &t, &c, e)) < 0)
+	    (r = container_find(env, &query, &found, e)) < 0 ||
+	    (r = describe_container(rq, &found, &c, e)) < 0)
 		return r;
 	ports = expand_port_mappings(&wish);
 	node = jn_root(ports);
@@ -296,16 +316,18 @@ static int attach_container_rootless(struct attach_request *rq, struct err *e)
 	/* The name is the ID, so that `heddle detach NAME` also works after a restart. */
 	c.id = c.name;
 	for (i = 0; r == 0 && i < wish.networks->n; i++) {
-		r = request_rootless_attachment(&c, &wish.networks->v[i], i ? none : ports, t.fd,
+		r = request_rootless_attachment(&c, &wish.networks->v[i], i ? none : ports, t->fd,
 						&row, e);
 		if (r == 0)
 			json_array_append_new(rows, row);
 	}
 	if (r == 0)
-		r = start_rootless_port_proxy(&pass, &t, json_array_get(rows, 0), e);
+		r = table_check_format(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
+	if (r == 0)
+		r = start_rootless_port_proxy(&pass, t, json_array_get(rows, 0), e);
 	if (r == 0) {
 		row = json_object_get(json_array_get(rows, 0), "Result");
-		if (resolv_conf_append_rootless(t.path, json_object_get(row, "dns"), &why) < 0)
+		if (resolv_conf_append_rootless(t->path, json_object_get(row, "dns"), &why) < 0)
 			notice_warn("%s cannot resolve other containers' names: %s", c.name,
 				    why.msg);
 		return table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
@@ -356,6 +378,6 @@ int command_attach(const struct host_paths *env, struct command_line *line, stru
 	rq.target = line->argv[0];
 	rq.style.json = line->json;
 
-	return users_daemon_is_needed(env) ? attach_container_rootless(&rq, e)
+	return users_daemon_is_needed(env) ? attach_container_rootless(env, &rq, e)
 					   : attach_container_as_root(env, &rq, e);
 }

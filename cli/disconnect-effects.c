@@ -4,12 +4,9 @@
 
 #include <string.h>
 
-#include "host/attachments/resolv-conf.h"
-#include "host/base/progress-and-warnings.h"
 #include "host/inventory/container-view.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 
@@ -93,15 +90,4 @@ void disconnect_list_losses(const struct host_paths *env, const struct store *st
 			return;
 		}
 	}
-}
-
-void disconnect_finish(const struct host_paths *env, const char *container_id,
-		       const struct strlist *losses)
-{
-	struct err e = { 0 };
-
-	for (size_t i = 0; i < losses->n; i++)
-		notice_warn("%s", losses->v[i]);
-	if (resolv_file_update_servers(env, container_id, &e) < 0)
-		notice_warn("%s", e.msg);
 }

@@ -12,14 +12,12 @@ struct strlist;
  * disconnect_list_losses() - the warnings for a disconnect that is about to happen
  * @c: the container's attachments, or some of them
  * @networks: the names of those that it leaves
- * @ret: gets the warnings, which disconnect_finish() prints
+ * @ret: gets the warnings
+ *
+ * It may ask dockerd.
  */
 void disconnect_list_losses(const struct host_paths *env, const struct store *store,
 			    const struct cache *c, const struct strlist *networks,
 			    struct strlist *ret);
-
-/* After a successful disconnect: prints @losses, and updates heddle's resolv.conf of the container. */
-void disconnect_finish(const struct host_paths *env, const char *container_id,
-		       const struct strlist *losses);
 
 #endif

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "cli/print/time-parse.h"
-#include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "host/attachments/result-cache.h"
 #include "host/networks/store.h"
 #include "host/why/container-inventory.h"
@@ -99,7 +99,8 @@ static void resolve_container(const struct host_paths *env, const struct store *
 			      struct log_view *v)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries lines = { 0 };
-	AUTO(cache_clear) struct cache found = { 0 };
+	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
+	const struct container_query query = { .ref = v->container };
 
 	select_known_containers(env, s, v);
 	if (v->ids.n > 0)
@@ -109,13 +110,14 @@ static void resolve_container(const struct host_paths *env, const struct store *
 	for (size_t i = 0; i < lines.n; i++)
 		if (is_of_container(v, &lines.v[i]))
 			return;
-	if (container_find_attachments(env, v->container, &found, NULL) == 0)
-		select_container(v, NULL, container_engine_id(found.entries));
-	for (size_t i = 0; *v->container && i < lines.n; i++) {
+	if (container_find(env, &query, &found, NULL) == 0 && found.id) {
+		select_container(v, NULL, found.owner_id ?: found.id);
+		return;
+	}
+	for (size_t i = 0; i < lines.n; i++) {
 		const char *id = lines.v[i].container.id;
 
-		if (strncmp(id, v->container, strlen(v->container)) == 0 &&
-		    !strlist_has(&v->ids, id))
+		if (container_id_has_prefix(id, v->container) && !strlist_has(&v->ids, id))
 			strlist_add(&v->ids, id);
 	}
 	if (v->ids.n == 0)

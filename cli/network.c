@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * heddle network: create, inspect and remove networks, and connect containers.
+ * heddle network: create, inspect and remove networks.
  *
  * Flags, messages and output follow `docker network`.
  */
@@ -10,17 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/attach-options.h"
-#include "cli/disconnect-effects.h"
-#include "host/attachments/result-cache.h"
-#include "host/attachments/container-attach.h"
-#include "host/attachments/endpoint-spec.h"
-#include "host/attachments/netns-target.h"
-#include "host/engines/engine.h"
 #include "host/networks/ignored-port-settings.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
+#include "cli/network-connect.h"
 #include "cli/network-log.h"
 #include "cli/network-ls.h"
 #include "cli/network-option-flags.h"
@@ -40,20 +34,15 @@
 #include "host/gc/network-remove.h"
 #include "host/inventory/allow-refusals.h"
 #include "host/inventory/network-json.h"
-#include "host/repair/cache-rebuild.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/config-dir.h"
-#include "lib/docker/dockerd-client.h"
 #include "lib/network/driver-options.h"
-
-#define ENDPOINT_IFNAME "com.docker.network.endpoint.ifname"
 
 /* ---- network create ----------------------------------------------------------------- */
 
@@ -342,8 +331,36 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 
 /*
  * Only networks from `heddle network create` that no container needs can be pruned. Stale
- * attachments don't count: they are removed with the network. Warns if its use is unknown.
+ * attachments don't count: they are removed with the network.
  */
+static bool is_prune_candidate(const struct attachment_inventory *inventory,
+			       const struct network *net)
+{
+	return net->origin == NETWORK_OURS && !net->config_only &&
+	       ownership_get_network_creator(net) != CREATOR_DOCKER &&
+	       !inventory_find_endpoint_in_use(inventory, net->name);
+}
+
+/* Gets the engines' answers for can_prune_network(), before the store is locked. */
+static void ask_engines_for_prune(const struct filters *filters, struct references *refs)
+{
+	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
+	AUTO(store_clear) struct store store = { 0 };
+	const struct store *locked = refs->store;
+
+	refs->store = &store;
+	if (store_load(refs->env, NULL, &store, NULL) == 0)
+		(void)inventory_load_attachments(refs->env, &store, &inventory, NULL);
+	for (const struct network *net = store.networks; net < store.networks + store.n; net++)
+		if (filters_match_network(filters, net, false) &&
+		    is_prune_candidate(&inventory, net) &&
+		    ownership_get_network_creator(net) == CREATOR_COMMAND)
+			(void)references_check_network_unused(refs, net, CREATOR_COMMAND, NULL);
+	refs->store = locked;
+	references_stop_asking(refs);
+}
+
+/* Warns if its use is unknown. */
 static bool can_prune_network(const struct network_remover *remover, struct references *refs,
 			      const struct network *net)
 {
@@ -351,8 +368,7 @@ static bool can_prune_network(const struct network_remover *remover, struct refe
 	struct err why = { 0 };
 	int r;
 
-	if (net->origin != NETWORK_OURS || net->config_only || creator == CREATOR_DOCKER ||
-	    inventory_find_endpoint_in_use(&remover->inventory, net->name))
+	if (!is_prune_candidate(&remover->inventory, net))
 		return false;
 	if (creator == CREATOR_COMMAND)
 		r = references_check_network_unused(refs, net, CREATOR_COMMAND, &why);
@@ -361,7 +377,7 @@ static bool can_prune_network(const struct network_remover *remover, struct refe
 			    net->scope == NETWORK_LOCAL
 				    ? "an earlier release did not record who created it"
 				    : "other hosts may have stopped containers on it");
-	if (r == -EAGAIN)
+	if (r == -EAGAIN || r == -ENODATA)
 		notice_warn("network %s is kept: %s; `heddle network rm %s` removes it", net->name,
 			    why.msg, net->name);
 
@@ -396,6 +412,7 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	    !command_confirm("WARNING! This will remove all custom networks not used by at least "
 			     "one container.\nAre you sure you want to continue? [y/N] "))
 		return COMMAND_OK;
+	ask_engines_for_prune(&filters, &refs);
 	if ((r = network_remover_open(&remover, env, e)) < 0)
 		return r;
 
@@ -431,250 +448,6 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	return status;
 }
 
-/* ---- network connect ---------------------------------------------------------------- */
-
-static int parse_driver_opt(const struct command_option *o, const char *text, struct err *e)
-{
-	static const char ifname[] = ENDPOINT_IFNAME "=";
-
-	if (strncmp(text, ifname, strlen(ifname)) != 0)
-		return err_msg(e, EINVAL, "driver-opt %.128s: only %s is supported", text,
-			       ENDPOINT_IFNAME);
-
-	return endpoint_spec_set_option(o->to, "ifname", text + strlen(ifname), e);
-}
-
-/* Attaches a container that has no cached result yet. */
-static int connect_new_container(const struct host_paths *env, const struct store *store,
-				 const char *ref, const struct container_request *wish,
-				 struct err *e)
-{
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
-	AUTO_FD int lock = -1;
-	struct container c;
-	int r = netns_target_open_container(ref, &t, e);
-
-	if (r < 0 && r != -ENOENT)
-		return r;
-	if (r < 0 || !t.name) {
-		(void)err_msg(e, ENOENT, "No such container: %s", ref);
-		engine_add_silence_details(e);
-		return store_hint_not_a_container(store, ref, e);
-	}
-	c = (struct container){ .id = t.id ? t.id : t.name, .name = t.name, .netns = t.path };
-	lock = cache_lock_container(env, c.id, e);
-
-	return lock < 0 ? lock : container_attach(env, store, &c, wish, NULL, e);
-}
-
-/* Docker must connect and disconnect its containers itself, or its state would be wrong. */
-static int delegate_connect_to_dockerd(const char *verb, const char *network, const char *container,
-				       const struct endpoint_spec *spec, struct err *e)
-{
-	AUTO_FREE char *what = xasprintf("/networks/%s/%s", network, verb), *why = NULL;
-	json_t *ipam = json_object(), *aliases = json_array();
-	json_t *config = json_pack("{s:o, s:o}", "IPAMConfig", ipam, "Aliases", aliases);
-	AUTO_JSON json_t *body =
-		json_pack("{s:s, s:o}", "Container", container, "EndpointConfig", config);
-
-	if (spec) {
-		ip_json_set(ipam, "IPv4Address", &spec->ip4);
-		ip_json_set(ipam, "IPv6Address", &spec->ip6);
-		if (spec->mac)
-			json_object_set_new(config, "MacAddress", json_string(spec->mac));
-		if (spec->ifname)
-			json_object_set_new(config, "DriverOpts",
-					    json_pack("{s:s}", ENDPOINT_IFNAME, spec->ifname));
-		for (size_t i = 0; i < spec->aliases.n; i++)
-			json_array_append_new(aliases, json_string(spec->aliases.v[i]));
-	}
-	if (engine_call_docker("POST", what, body, 0, &why) < 0 && !why)
-		return err_msg(e, EIO,
-			       "cannot %s Docker's container %.12s: dockerd does not respond "
-			       "at " DOCKERD_SOCKET "; check that it is running",
-			       verb, container);
-
-	return why ? err_msg(e, EIO, "Docker: %s", why) : 0;
-}
-
-/* Return: Docker's ID of the container, borrowed; NULL: it is another engine's. */
-static const char *get_docker_container_id(const struct cache *c)
-{
-	const char *id = c->n > 0 ? container_engine_id(&c->entries[0]) : NULL;
-
-	return id && strcmp(id, c->entries[0].container_id) != 0 ? id : NULL;
-}
-
-/*
- * If the engine has restarted the container, the cached namespace is stale and is looked up again.
- */
-static int connect_cached_container(const struct host_paths *env, const struct store *store,
-				    const char *ref, const struct cache_entry *first,
-				    struct container_request *wish, struct err *e)
-{
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
-	AUTO_FD int netns = cache_entry_open_netns(first, NULL);
-	struct container c = {
-		.id = first->container_id,
-		.name = container_name(first),
-		.netns = cache_entry_netns(first),
-		.user = cache_entry_owner_uid(first),
-		.nsid = cache_entry_nsid(first),
-	};
-
-	if (netns < 0 && netns_target_open_container(ref, &t, NULL) == 0 && t.id &&
-	    strcmp(t.id, c.id) == 0) {
-		c.netns = t.path;
-		wish->starts = true;
-	}
-
-	return container_attach(env, store, &c, wish, NULL, e);
-}
-
-/* The container has a cached attachment, is a name of `ip netns`, or is known to an engine. */
-static int cmd_network_connect(const struct host_paths *env, struct command_line *line,
-			       struct err *e)
-{
-	AUTO(endpoint_spec_clear) struct endpoint_spec spec = { 0 };
-	const struct endpoint_specs networks = { .v = &spec, .n = 1 };
-	struct container_request wish = { .networks = &networks };
-	const char *priority = "0";
-	const struct command_option options[] = {
-		{ "alias", 0, "NAME",
-		  "Additional DNS name in the network (needs DNS enabled); may be repeated",
-		  .read = endpoint_spec_parse_option, .to = &spec },
-		{ "driver-opt", 0, "KEY=VALUE",
-		  ENDPOINT_IFNAME "=NAME: the interface in the container", .read = parse_driver_opt,
-		  .to = &spec },
-		{ "gw-priority", 0, "NUMBER", "Refused unless 0", .text = &priority },
-		{ "ip", 0, "ADDRESS", "IPv4 address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
-		{ "ip6", 0, "ADDRESS", "IPv6 address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
-		{ "link", 0, "CONTAINER", "Refused: legacy Docker links are not supported",
-		  .refused = "containers of one network reach each other anyway" },
-		{ "link-local-ip", 0, "ADDRESS", "Refused",
-		  .refused = "the kernel assigns link-local addresses" },
-		{ "mac-address", 0, "ADDRESS", "MAC address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
-		{ 0 },
-	};
-	AUTO(store_clear) struct store store = { 0 };
-	AUTO(cache_clear) struct cache known = { 0 };
-	AUTO_FD int lock = -1;
-	int r;
-
-	command_parse_args(
-		line, options, "NETWORK CONTAINER",
-		"Connect a container to a network. CONTAINER is the name, ID or ID prefix of "
-		"an attached container, an `ip netns` name, or the name of a Podman, Docker "
-		"or nerdctl container.");
-	if (strcmp(priority, "0") != 0)
-		command_exit_usage(line, "--gw-priority must be 0: the network that was attached "
-					 "last has the default route");
-
-	if ((r = endpoint_spec_set_option(&spec, "name", line->argv[0], e)) < 0 ||
-	    (r = store_load(env, NULL, &store, e)) < 0)
-		return r;
-	lock = container_find_locked(env, line->argv[1], &known, e);
-	if (lock < 0 && lock != -ENOENT)
-		return lock;
-	if (get_docker_container_id(&known)) {
-		close(MOVE_FD(lock)); /* the Docker driver needs this lock */
-		return delegate_connect_to_dockerd("connect", spec.network,
-						   get_docker_container_id(&known), &spec, e);
-	}
-
-	return known.n > 0 ? connect_cached_container(env, &store, line->argv[1], &known.entries[0],
-						      &wish, e)
-			   : connect_new_container(env, &store, line->argv[1], &wish, e);
-}
-
-/* ---- network disconnect ------------------------------------------------------------- */
-
-/* Return: 1; 0 if @c has no attachment on the network @name; a negative errno. */
-static int detach_from_network(const struct host_paths *env, const struct store *store,
-			       const struct cache *c, const char *name, bool force, struct err *e)
-{
-	bool found = false;
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && i < c->n; i++) {
-		struct err failed = { 0 };
-
-		if (strcmp(c->entries[i].network, name) != 0)
-			continue;
-		r = force ? container_detach_by_force(env, store, &c->entries[i], &failed, e)
-			  : container_detach(env, store, &c->entries[i], e);
-		if (*failed.msg)
-			notice_warn("%s", failed.msg);
-		found = true;
-	}
-	if (r == 0 && found)
-		container_republish_ports(env, c->entries[0].container_id, NULL);
-
-	return r < 0 ? r : found;
-}
-
-/* With -f a plugin error is only a warning: the cached result is removed, and gc does the rest. */
-static int cmd_network_disconnect(const struct host_paths *env, struct command_line *line,
-				  struct err *e)
-{
-	bool force = false;
-	const struct command_option options[] = {
-		{ "force", 'f', NULL, "Remove the attachment even if a plugin fails",
-		  .flag = &force },
-		{ 0 },
-	};
-	AUTO(store_clear) struct store store = { 0 };
-	AUTO(cache_clear) struct cache c = { 0 };
-	const struct network *net = NULL;
-	struct err unknown = { 0 };
-	AUTO_FD int lock = -1;
-	AUTO(strlist_clear) struct strlist leaving = { 0 }, losses = { 0 };
-	const char *name;
-	int r, found;
-
-	command_parse_args(line, options, "NETWORK CONTAINER",
-			   "Disconnect a container from a network. CONTAINER is its name, its ID "
-			   "or an ID prefix, or its network namespace. The container and the "
-			   "namespace need not exist any more.");
-	if ((r = store_load(env, NULL, &store, e)) < 0)
-		return r;
-	/* A network whose file is gone may still have containers. */
-	found = store_find_network(&store, line->argv[0], &net, &unknown);
-	name = found == 0 ? net->name : line->argv[0];
-	if (found == 0 && net->origin == NETWORK_BUILTIN && strcmp(net->driver, "host") == 0)
-		return err_msg(e, EOPNOTSUPP,
-			       "cannot disconnect container from host network - container was "
-			       "created in host network mode");
-	lock = container_find_uncached_locked(env, &store, line->argv[1], name, &c, e);
-	if (lock < 0)
-		return lock == -ENOENT ? store_hint_not_a_container(&store, line->argv[1], e)
-				       : lock;
-	strlist_add(&leaving, name);
-	disconnect_list_losses(env, &store, &c, &leaving, &losses);
-	if (get_docker_container_id(&c) && !force) {
-		close(MOVE_FD(lock)); /* the Docker driver needs this lock */
-		r = delegate_connect_to_dockerd("disconnect", name, get_docker_container_id(&c),
-						NULL, e);
-		r = r < 0 ? r : 1;
-	} else {
-		r = detach_from_network(env, &store, &c, name, force, e);
-	}
-	if (r > 0)
-		disconnect_finish(env, c.entries[0].container_id, &losses);
-	if (r != 0)
-		return r < 0 ? r : 0;
-	if (found < 0) {
-		*e = unknown;
-		return found;
-	}
-
-	return err_msg(e, ENOENT, "container %s is not connected to network %s", line->argv[1],
-		       name);
-}
-
 /* In the order of the help. Names follow Docker. */
 const struct command network_commands[] = {
 	{ "create", "Create a network", cmd_network_create },
@@ -684,7 +457,7 @@ const struct command network_commands[] = {
 	{ "update", "Change a network while its containers run", command_network_update },
 	{ "rm", "Remove networks", cmd_network_rm, .alias = "remove" },
 	{ "prune", "Remove networks that nothing is attached to", cmd_network_prune },
-	{ "connect", "Connect a container to a network", cmd_network_connect },
-	{ "disconnect", "Disconnect a container from a network", cmd_network_disconnect },
+	{ "connect", "Connect a container to a network", command_network_connect },
+	{ "disconnect", "Disconnect a container from a network", command_network_disconnect },
 	{ 0 },
 };

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "cli/oci-hook.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/services/drain.h"

@@ -28,8 +28,8 @@ home-network   eth0        ok
 
 # ATTACH
 
-*heddle attach* attaches a network namespace to one or more networks and brings up its loopback interface. The command validates all options first
-and rolls back if a step fails, so the namespace joins either all of the networks or none. For an unprivileged user, *attach* and *detach*
+*heddle attach* attaches a network namespace to one or more networks and brings up its loopback interface. The command rolls back if a step fails,
+or if *--format* is invalid, so the namespace joins either all of the networks or none. For an unprivileged user, *attach* and *detach*
 send their request to *heddle-users*(8).
 
 _TARGET_ is one of:
@@ -37,10 +37,21 @@ _TARGET_ is one of:
 - the name of an *ip netns* namespace
 - a PID
 - the path of a network namespace
-- the name or ID of a running Podman, Docker or nerdctl container
+- the name or ID of a running container (see CONTAINERS)
 
 A number always means a PID; give the path if a namespace has a numeric name. The host's own namespace is refused. An *ip netns* name
 becomes the container's name and its CNI container ID. Use *--name* for a namespace that has no name.
+
+An engine does not know of a network that *attach* has added to its container, and the attachment ends with the container's namespace. The
+command warns of what differs from the engine's own *network connect*:
+
+- The container does not resolve the network's names if it is Docker's, or if its engine has given it no heddle network with DNS. Others
+  resolve the container.
+- Docker and Podman number the interfaces from their own records, so their next *network connect* fails if *attach* has taken that ethN.
+  For Podman, choose another name with *ifname=*. Docker's may also fail on the routes that *attach* has added, so detach first.
+
+If the container has attachments in an earlier namespace, *attach* removes them once it has opened the new one. It keeps them, and warns, if
+*--name* is that of another namespace which is still at its path.
 
 *-n*, *--network* _NETWORK_[:_OPTIONS_]
 	Attach to this network; may be repeated. Default: *bridge*. _NETWORK_ is the name, ID or ID prefix of any network in the CNI config
@@ -98,7 +109,8 @@ becomes the container's name and its CNI container ID. Use *--name* for a namesp
 *--json*
 	Print a JSON array of objects with the fields that are listed under *--format*.
 
-To attach to the same network twice, give the second attachment a different *ifname*. The network *host* is refused, as in Docker. The
+To attach to the same network twice, give the second attachment a different *ifname*. Without it the command is refused, or only warns
+if dockerd, or another container in the namespace, has made the first attachment. The network *host* is refused, as in Docker. The
 network *none* only brings up the loopback interface. *none* cannot be combined with other networks, and it refuses a namespace that has any
 other interface.
 
@@ -108,17 +120,24 @@ as K8S_POD_NAME, which the *dhcp* plugin can send to the DHCP server.
 
 # DETACH
 
-*heddle detach* undoes the attachments that *heddle attach* and *heddle network connect* made for a container. With *--network*, it detaches
-only the named networks. By default, networks that the container's engine attached stay until the container exits.
+*heddle detach* undoes the attachments that *heddle attach* and *heddle network connect* made for a container. By default, networks that the
+container's engine attached stay until the container exits. That includes those which *connect* has handed to dockerd: remove them with
+*heddle network disconnect*.
 
-_TARGET_ is the container's name, ID, ID prefix or network namespace. Detaching works even if the namespace or the network's file is gone,
-because the cached result contains the attachment's config.
+_TARGET_ is a container (see CONTAINERS). Detaching works even if the namespace or the network's file is gone, because the cached result
+contains the attachment's config. It also works while the container's engine is stopped or does not answer.
 
 If a plugin fails, the container keeps its address. Otherwise a leftover published port could forward to the next container that gets the
 address. Run *detach* again, or run *heddle gc* once the container is gone.
 
+*-n*, *--network* _NETWORK_
+	Detach from this network only, whoever attached it; may be repeated. If dockerd did, the request goes to dockerd, and lasts. If dockerd
+	is stopped, does not answer or refuses, and for any other engine, *heddle* detaches the container itself. The engine then connects the
+	network again at the next start, and a warning names its own command.
+
 *-a*, *--all*
-	Also detach from the networks that the engine attached. *--all* is implied if the container has exited.
+	Also detach from the networks that the engine attached, with that warning; no engine is involved. *--all* is implied if the container
+	has exited.
 
 *--drain*[=_SECONDS_]
 	First stop sending new service connections to the container, and wait up to _SECONDS_ (default 60) for existing ones to close
@@ -132,6 +151,28 @@ difference, and *heddle repair* fixes it.
 CHECK requires cniVersion 0.4.0 or later, so attachments to older networks are shown as _unchecked_. One example is containerd's
 _cni-loopback_ network, which brings up _lo_ in each pod. heddle's plugins check only attachments that they made, so those of the
 upstream plugins are _unchecked_ too.
+
+# CONTAINERS
+
+*attach*, *detach*, *check*, *repair*, *why*, *service drain*, *network connect*, *network disconnect* and *network log --container* find a
+container in the same way. The first of these that matches is taken:
+
+. a full ID
+. a name
+. a network namespace: an *ip netns* name, a PID or a path. *attach* tries this first
+. the Compose service of a Docker container
+. the name that *heddle ps* derives for a container of Nomad or nerdctl
+. a prefix of a hexadecimal ID, or at least 12 characters of any other ID. So *web* never means *web2*
+
+Among containers that match in the same way, a running one is preferred to one that has exited, except by a prefix. *detach* and *network
+disconnect* take the one that has exited if the running one has no attachment.
+
+A namespace, and the ID or name of a live attachment, need no engine. For anything else *heddle* asks Podman, Docker and nerdctl, waits at
+most 15 seconds for each, and does not start a stopped dockerd.
+
+A container in a Podman pod, or with *--network container:*, stands for the attachments of the namespace that it shares. *attach* and
+*connect* add a network for all containers in that namespace. *detach* and *disconnect* remove only what those commands have added. For a
+network that the engine gave the namespace, they fail and name the container that owns it.
 
 # CONCURRENCY
 

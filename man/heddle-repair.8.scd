@@ -27,7 +27,8 @@ repaired web eth0 of lan: published ports: nftables table inet heddle is missing
 and their addresses, interfaces, routes, rate limits, settings and leases. The container keeps its IP address, MAC address and ports, and
 its open connections survive.
 
-_TARGET_ is a container's name, ID, ID prefix or network namespace. Without a target, *repair* checks every live container that heddle's plugins
+_TARGET_ is a container's name, ID, ID prefix or network namespace (CONTAINERS in *heddle-attach*(8)).
+Without a target, *repair* checks every live container that heddle's plugins
 attached: those of *heddle attach*, Docker, Podman, containerd, CRI-O and nerdctl. *repair* then checks the bridges of networks that
 *heddle network create* created, including empty ones. It recreates a missing bridge, brings up one that is down, and restores missing
 gateway addresses. This check skips cluster networks, bridges without an address, and bridges that existed before their network.

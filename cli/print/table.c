@@ -467,6 +467,22 @@ static int table_print_rows(const struct listing *l, const json_t *rows, struct 
 	return 0;
 }
 
+int table_check_format(const struct table_column *columns, size_t n_columns, const json_t *rows,
+		       const struct table_style *style, struct err *e)
+{
+	const struct listing l = { columns, n_columns, style, .cells = false };
+	const char *format = style->format;
+	int r = 0;
+
+	for (size_t i = 0; format && r == 0 && i < json_array_size(rows); i++) {
+		AUTO_FREE char *text = NULL;
+
+		r = render_row_template(&l, format, json_array_get(rows, i), &text, e);
+	}
+
+	return r;
+}
+
 int table_print(const struct table_column *columns, size_t n_columns, const json_t *rows,
 		const struct table_style *style, struct err *e)
 {

@@ -51,6 +51,10 @@ struct table_style {
 int table_print(const struct table_column *columns, size_t n_columns, const json_t *rows,
 		const struct table_style *style, struct err *e);
 
+/* Whether the template of @style, if it has one, can show @rows.  Prints nothing.  Return: 0 or -EINVAL. */
+int table_check_format(const struct table_column *columns, size_t n_columns, const json_t *rows,
+		       const struct table_style *style, struct err *e);
+
 /**
  * table_value_to_string() - a value as templates and tables see it
  *

@@ -85,8 +85,8 @@ static void print_last_log_lines(const struct rolling_update *u, unsigned int nu
 
 	for (size_t i = 0; i < json_array_size(command); i++)
 		argv[i] = json_string_value(json_array_get(command, i));
-	if (subprocess_run_within(argv, "", ENGINE_COMMAND_TIMEOUT_S, &end, NULL) < 0 || end.status != 0 ||
-	    (!*end.output && !*end.errors))
+	if (subprocess_run_within(argv, "", ENGINE_COMMAND_TIMEOUT_S, &end, NULL) < 0 ||
+	    end.status != 0 || (!*end.output && !*end.errors))
 		return;
 	print_progress(u, number, "its log ends with:");
 	if (!u->quiet)

@@ -17,6 +17,7 @@
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/address-holder.h"
 #include "host/attachments/endpoint-spec.h"
+#include "host/attachments/netns-attachments.h"
 #include "host/attachments/published-ports.h"
 #include "host/attachments/reconcile.h"
 #include "host/attachments/resolv-conf.h"
@@ -29,9 +30,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
-#include "lib/cni/del-marker.h"
 #include "lib/interface/loopback-link.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -42,127 +43,6 @@
 #include "lib/network/network.h"
 #include "lib/network/rootless-antispoof.h"
 
-/* ---- detaching ---------------------------------------------------------------------- */
-
-static struct chain_attachment attachment_from_cache_entry(const struct cache_entry *entry)
-{
-	return (struct chain_attachment){
-		.network = entry->network,
-		.container_id = entry->container_id,
-		.ifname = entry->ifname,
-		.netns = cache_entry_netns(entry),
-	};
-}
-
-/* Only heddle's plugins tag their interfaces, and clear the marker at the next ADD. */
-void container_mark_if_half_detached(const struct cache_entry *entry)
-{
-	struct owner owner;
-	struct liveness l;
-
-	if (!entry->result || attachment_find_recorded_origin(entry) != ORIGIN_HEDDLE)
-		return;
-	(void)cache_entry_check_liveness(entry, NULL, &l);
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-	if (!l.has_interface)
-		del_marker_write_lasting(owner.host_ifname);
-}
-
-static int run_cni_del_for_cache_entry(const struct host_paths *env, const struct store *store,
-				       const struct cache_entry *entry, bool force, struct err *e)
-{
-	struct chain_attachment a = attachment_from_cache_entry(entry);
-	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
-	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
-	int r;
-
-	a.force = force;
-	if (netns < 0)
-		a.netns = "";
-	r = plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
-	if (r < 0)
-		container_mark_if_half_detached(entry);
-
-	return r;
-}
-
-int container_detach(const struct host_paths *env, const struct store *store,
-		     const struct cache_entry *entry, struct err *e)
-{
-	return run_cni_del_for_cache_entry(env, store, entry, false, e);
-}
-
-int container_detach_by_force(const struct host_paths *env, const struct store *store,
-			      const struct cache_entry *entry, struct err *failed, struct err *e)
-{
-	return run_cni_del_for_cache_entry(env, store, entry, true, failed) < 0
-		       ? cache_remove_attachment(env, entry, e)
-		       : 0;
-}
-
-void container_republish_ports(const struct host_paths *env, const char *id,
-			       struct reconcile_pass *pass)
-{
-	AUTO(reconcile_pass_freep) struct reconcile_pass *own = NULL;
-	AUTO(cache_clear) struct cache c = { 0 };
-	AUTO_JSON json_t *found = json_array();
-	struct err e = { 0 };
-	int first = cache_load_attachments(env, NULL, id, &c, &e);
-
-	if (!pass) {
-		own = reconcile_pass_create();
-		pass = own;
-	}
-	for (size_t i = 0; i < c.n; i++) {
-		struct err step = { 0 };
-
-		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
-			first = err_keep_first(first, &e,
-					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
-								    REPAIR_SCOPE_AUTOMATIC, pass,
-								    found, &step),
-					       &step);
-	}
-	if (first < 0)
-		notice_warn("ports of container %s may no longer be published (run heddle "
-			    "repair): %s",
-			    id, e.msg);
-}
-
-int container_detach_all(const struct host_paths *env, const struct store *store,
-			 const struct cache *entries, struct err *e)
-{
-	int first = 0;
-
-	for (size_t i = 0; i < entries->n; i++) {
-		struct err step = { 0 };
-		int r = container_detach(env, store, &entries->entries[i], &step);
-
-		first = err_keep_first(first, e, r, &step);
-	}
-	if (entries->n > 0)
-		container_republish_ports(env, entries->entries[0].container_id, NULL);
-
-	return first;
-}
-
-int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
-			   struct err *e)
-{
-	AUTO(cache_clear) struct cache c = { 0 };
-	int first = cache_load_attachments(env, NULL, id, &c, e);
-
-	for (size_t i = 0; i < c.n; i++) {
-		struct err step = { 0 };
-		int r = c.entries[i].heddle ? container_detach(env, store, &c.entries[i], &step)
-					    : 0;
-
-		first = err_keep_first(first, e, r, &step);
-	}
-
-	return first;
-}
-
 int container_check_attachment(const struct host_paths *env, const struct store *store,
 			       const struct cache_entry *entry, struct err *e)
 {
@@ -170,7 +50,7 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	AUTO(attachment_config_clear) struct attachment_config config;
 	AUTO_JSON json_t *conf = NULL;
-	struct chain_attachment a = attachment_from_cache_entry(entry);
+	struct chain_attachment a = chain_attachment_from_entry(entry);
 	struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 
 	attachment_config_load(env, store, entry, false, &config);
@@ -193,6 +73,7 @@ struct planned_add {
 	char ifname[IFNAMSIZ];
 	char *args;		 /* owned; NULL: none */
 	json_t *capability_args; /* owned */
+	bool is_duplicate;	 /* the namespace is on this network already */
 };
 
 /* The attachments of one call, and their common data. */
@@ -201,6 +82,8 @@ struct attach_plan {
 	struct nl *inside;
 	json_t *heddle;		 /* cache_make_metadata() */
 	struct cache cached;	 /* the container's attachments so far */
+	struct cache others;	 /* those of its namespace that have other container IDs */
+	bool is_elsewhere;	 /* one of @cached is alive in another namespace */
 	struct port_spec *specs; /* as requested, with the network's default host address */
 	struct host_ports ports; /* of specs */
 	struct planned_add *joins;
@@ -218,8 +101,15 @@ static void attach_plan_clear(struct attach_plan *p)
 	nl_close(p->inside);
 	json_decref(p->heddle);
 	cache_clear(&p->cached);
+	cache_clear(&p->others);
 	host_ports_release(&p->ports);
 	free(p->specs);
+}
+
+/* Whether root has typed the request.  Engines and heddle-users manage their containers' namespaces. */
+static bool is_typed(const struct attach_plan *p, const struct container_request *request)
+{
+	return !request->engine && !p->c->user;
 }
 
 /* ---- validation, with Docker's errors -------------------------------------- */
@@ -247,10 +137,43 @@ static int validate_requested_ip(const struct network *net, const struct ip_addr
 	return err_msg(e, EINVAL, "no configured subnet contains IP address %s", ip_str(ip, text));
 }
 
-static int validate_attachment(const struct attach_plan *p, const struct container_request *request,
-			       const struct planned_add *j, struct err *e)
+int container_attached_twice_error(const char *name, const char *network, struct err *e)
 {
-	bool has_none = is_none_network(j->net), twice = false;
+	return err_msg(e, EEXIST,
+		       "container %s is attached to network %s already: name another interface "
+		       "with ifname= to attach it once more",
+		       name, network);
+}
+
+void container_warn_attached_twice(const char *name, const char *network)
+{
+	notice_warn("container %s was on network %s already, and now has a second interface and "
+		    "address there; if that is intended, name the interface with ifname=",
+		    name, network);
+}
+
+/* Whether one of @entries is on @network.  @requester: for that container or member; NULL: for any */
+static bool is_on_network(const struct cache *entries, const char *network, const char *requester)
+{
+	for (size_t i = 0; i < entries->n; i++) {
+		const struct cache_entry *entry = &entries->entries[i];
+		const char *id = cache_entry_member_id(entry) ?: entry->container_id;
+
+		if (strcmp(entry->network, network) == 0 &&
+		    (!requester || strcmp(id, requester) == 0))
+			return true;
+	}
+
+	return false;
+}
+
+static int validate_attachment(const struct attach_plan *p, const struct container_request *request,
+			       struct planned_add *j, struct err *e)
+{
+	const char *requester = p->c->member_id ?: p->c->id, *network = j->net->name;
+	const bool has_none = is_none_network(j->net) || is_on_network(&p->cached, "none", NULL);
+	bool twice = is_on_network(&p->cached, network, requester) ||
+		     is_on_network(&p->others, network, requester);
 	int r;
 
 	if (j->net->config_only)
@@ -264,10 +187,6 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 	if (!j->net->conf)
 		return err_msg(e, EINVAL, "network %s has no config", j->net->name);
 
-	for (size_t i = 0; i < p->cached.n; i++) {
-		has_none |= strcmp(p->cached.entries[i].network, "none") == 0;
-		twice |= strcmp(p->cached.entries[i].network, j->net->name) == 0;
-	}
 	for (size_t i = 0; i < p->n; i++)
 		twice |= p->joins[i].net == j->net;
 	if (has_none && (request->networks->n != 1 || p->cached.n > 0))
@@ -275,10 +194,9 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 			       "container cannot be connected to multiple networks with one of the "
 			       "networks in private (none) mode");
 	if (twice && !j->spec->ifname)
-		return err_msg(e, EEXIST,
-			       "container %s is attached to network %s already: name another "
-			       "interface with ifname= to attach it once more",
-			       p->c->name, j->net->name);
+		return container_attached_twice_error(p->c->name, network, e);
+	j->is_duplicate = !j->spec->ifname && (is_on_network(&p->cached, network, NULL) ||
+					       is_on_network(&p->others, network, NULL));
 	r = validate_requested_ip(j->net, &j->spec->ip4, e);
 
 	return r < 0 ? r : validate_requested_ip(j->net, &j->spec->ip6, e);
@@ -504,63 +422,92 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
 }
 
 /*
- * Whether an entry of ours is left from a killed attach, or from a namespace that is gone.  A
- * killed engine leaves the old namespace mounted, and starts the container in a new one.
+ * Whether an entry of ours is left from a killed attach, or from an earlier namespace of the container.
+ * That one may outlive its path, and a killed engine even leaves it mounted.
  */
-static bool is_stale_cache_entry(const struct cache_entry *entry, const struct container *c,
-				 bool starts)
+static bool is_stale_entry(struct attach_plan *p, const struct cache_entry *entry, int netns,
+			   bool starts)
 {
-	AUTO_FD int netns = -1, now = -1;
+	struct liveness liveness;
 
 	if (!entry->heddle || !entry->result)
 		return entry->heddle;
-	netns = cache_entry_open_netns(entry, NULL);
-	if (netns < 0 || !starts)
-		return netns_is_gone(netns);
-	now = netns_open(c->netns, NULL);
+	if (cache_entry_is_in_netns(entry, netns))
+		return false;
+	if (starts)
+		return true;
+	if (cache_entry_check_liveness(entry, NULL, &liveness) != LIVENESS_ALIVE)
+		return liveness.state == LIVENESS_DEAD;
+	p->is_elsewhere |= liveness.netns == LIVENESS_NETNS_SAME;
 
-	return now >= 0 && !netns_same(netns, now);
+	return liveness.netns == LIVENESS_NETNS_GONE || liveness.netns == LIVENESS_NETNS_OTHER;
 }
 
-static int attach_plan_build(struct attach_plan *p, const struct host_paths *env,
-			     const struct store *store, const struct container_request *request,
-			     struct err *e)
+/* Loads @p->cached, and removes what is stale.  @netns: the container's, open */
+static int load_current_entries(struct attach_plan *p, const struct host_paths *env,
+				const struct store *store, int netns, bool starts, struct err *e)
 {
 	int r = cache_load_attachments(env, NULL, p->c->id, &p->cached, e);
-	AUTO_FD int netns = -1;
 	size_t n = 0;
 
 	/* The caller has the container's lock, so no other process changes it. */
 	for (size_t i = 0; i < p->cached.n; i++) {
 		struct cache_entry *entry = &p->cached.entries[i];
+		const bool is_stale = r == 0 && is_stale_entry(p, entry, netns, starts);
 
-		if (r == 0 && is_stale_cache_entry(entry, p->c, request->starts) &&
-		    (r = container_detach(env, store, entry, e)) == 0)
+		if (is_stale)
+			r = container_detach(env, store, entry, e);
+		if (is_stale && r == 0)
 			cache_entry_clear(entry);
 		else
 			p->cached.entries[n++] = *entry;
 	}
 	p->cached.n = n;
-	if (r < 0)
-		return r;
 
-	netns = netns_open(p->c->netns, e);
-	if (netns < 0)
-		return netns;
-	p->heddle = cache_make_metadata(p->c->name, netns, e);
+	return r;
+}
+
+static int make_metadata(struct attach_plan *p, const struct container_request *request, int netns,
+			 struct err *e)
+{
+	p->heddle = cache_make_metadata_by_socket(p->c->name, netns, nl_fd(p->inside), e);
 	if (!p->heddle)
 		return -EIO;
 	json_object_set_new(p->heddle, "attached", json_integer(time(NULL)));
 	if (request->engine)
 		json_object_set_new(p->heddle, "engine", json_true());
+	if (p->c->member_id)
+		json_object_set_new(p->heddle, "member", json_string(p->c->member_id));
+	if (p->c->program)
+		json_object_set_new(p->heddle, "program", json_string(p->c->program));
 	if (p->c->user) {
 		json_object_set_new(p->heddle, "user", json_integer(p->c->user));
 		json_object_set_new(p->heddle, "number", json_integer(p->c->nsid));
 		if (p->c->ports)
 			json_object_set(p->heddle, "ports", p->c->ports);
 	}
+
+	return 0;
+}
+
+static int attach_plan_build(struct attach_plan *p, const struct host_paths *env,
+			     const struct store *store, const struct container_request *request,
+			     struct err *e)
+{
+	const bool starts = request->starts || p->c->has_engines_netns;
+	AUTO_FD int netns = netns_open(p->c->netns, e);
+	int r;
+
+	if (netns < 0)
+		return netns;
 	if ((r = netns_nl_open(netns, NETLINK_ROUTE, &p->inside, e)) < 0 ||
+	    (r = make_metadata(p, request, netns, e)) < 0 ||
+	    (r = load_current_entries(p, env, store, netns, starts, e)) < 0 ||
 	    (r = loopback_set_up_or_down(p->inside, true, e)) < 0)
+		return r;
+	if (is_typed(p, request) &&
+	    (r = netns_attachments_load_others(env, netns, p->inside, &p->cached, &p->others, e)) <
+		    0)
 		return r;
 
 	p->joins = xcalloc(request->networks->n, sizeof(*p->joins));
@@ -683,8 +630,10 @@ static void defer_signals(struct sigaction *saved, bool hold)
 /* What a new process must detach if this one runs out of memory.  Kept until exit. */
 static struct container_undo {
 	const struct host_paths *env;
-	char *id, **networks;
+	char *id;
+	char **networks, **variables; /* @n of each; a variable names the interface */
 	size_t n;
+	char **environment; /* this process's, after one free element */
 } undo;
 
 static void roll_back_attach_in_subprocess(void *)
@@ -697,11 +646,12 @@ static void roll_back_attach_in_subprocess(void *)
 
 		if (child == 0) {
 			dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
-			execl("/proc/self/exe", "heddle", "--cni-conf-dir", env->conf_dir,
-			      "--cni-plugin-path", env->plugin_path, "--podman-conf-dir",
-			      env->podman_dir, "--state-dir", env->state_dir, "--cache-dir",
-			      env->cache_dir, "--netd-socket", env->netd_socket, "detach",
-			      "--network", undo.networks[i], undo.id, NULL);
+			undo.environment[0] = undo.variables[i];
+			execle("/proc/self/exe", "heddle", "--cni-conf-dir", env->conf_dir,
+			       "--cni-plugin-path", env->plugin_path, "--podman-conf-dir",
+			       env->podman_dir, "--state-dir", env->state_dir, "--cache-dir",
+			       env->cache_dir, "--netd-socket", env->netd_socket, "detach",
+			       "--network", undo.networks[i], undo.id, NULL, undo.environment);
 			_exit(EXIT_FAILURE);
 		}
 		if (child > 0)
@@ -709,23 +659,63 @@ static void roll_back_attach_in_subprocess(void *)
 	}
 }
 
+/* No engine calls DEL after a failed command, so prepare a rollback for running out of memory. */
+static void prepare_rollback_without_memory(const struct host_paths *env,
+					    const struct attach_plan *p)
+{
+	size_t n_variables = 0;
+
+	while (environ && environ[n_variables])
+		n_variables++;
+	undo = (struct container_undo){ .env = env,
+					.id = xstrdup(p->c->id),
+					.networks = xcalloc(p->n, sizeof(char *)),
+					.variables = xcalloc(p->n, sizeof(char *)),
+					.environment = xcalloc(n_variables + 2, sizeof(char *)) };
+	for (size_t i = 0; i < n_variables; i++)
+		undo.environment[i + 1] = environ[i];
+	for (; undo.n < p->n; undo.n++) {
+		undo.networks[undo.n] = xstrdup(p->joins[undo.n].net->name);
+		undo.variables[undo.n] =
+			xasprintf(CONTAINER_ROLLBACK_VARIABLE "=%s", p->joins[undo.n].ifname);
+	}
+	memory_set_oom_handler(roll_back_attach_in_subprocess, NULL);
+}
+
+/*
+ * After an ADD with a config that an update has replaced meanwhile: that ADD has also put the former
+ * allow-lists back on the bridge, for all containers.  The repair of any attachment corrects them.
+ */
+static void follow_updated_network(const struct host_paths *env, const struct attach_plan *p,
+				   const struct planned_add *j)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
+	AUTO(cache_clear) struct cache own = { 0 }, all = { 0 };
+	struct err e = { 0 };
+	int r = cache_load_attachments(env, j->net->name, p->c->id, &own, &e);
+
+	reconcile_report_init(&report, REPAIR_OURS);
+	if (r == 0)
+		r = reconcile_cached_attachments(env, &own, &report, &e);
+	/* A Docker endpoint cannot be repaired before it is in its container. */
+	if (r == 0 && report.checked == 0)
+		r = cache_load_attachments(env, j->net->name, NULL, &all, &e);
+	for (size_t i = 0; r >= 0 && report.checked == 0 && i < all.n; i++)
+		r = reconcile_container(env, all.entries[i].container_id, &report, &e);
+	if (r < 0 || json_array_size(report.failed) > 0)
+		notice_warn("network %s was updated while %s was being attached, and may have its "
+			    "former settings again (run heddle repair): %s",
+			    j->net->name, p->c->name,
+			    r < 0 ? e.msg : json_text(json_array_get(report.failed, 0), "why"));
+}
+
 static int attach_all_networks(const struct host_paths *env, const struct attach_plan *p,
-			       json_t *rows, struct err *e)
+			       const struct container_request *request, json_t *rows, struct err *e)
 {
 	size_t done = 0;
 	int r = 0;
 
-	/*
-	 * No engine calls DEL after a failed command, so prepare a rollback for running out of
-	 * memory.
-	 */
-	undo = (struct container_undo){ .env = env,
-					.id = xstrdup(p->c->id),
-					.networks = xcalloc(p->n, sizeof(char *)) };
-	for (; undo.n < p->n; undo.n++)
-		undo.networks[undo.n] = xstrdup(p->joins[undo.n].net->name);
-	memory_set_oom_handler(roll_back_attach_in_subprocess, NULL);
-
+	prepare_rollback_without_memory(env, p);
 	while (r == 0 && done < p->n && !pending_signal) {
 		const struct planned_add *j = &p->joins[done];
 		const struct chain_attachment a = attachment_from_plan(p, j);
@@ -737,14 +727,18 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 				  j->net->name);
 		r = plugin_chain_run_add(env, j->net, &a, &result, e);
 		notice_wait_end();
-		if (r == 0) {
-			done++;
-			r = add_attachment_row(p->c, j, result, rows, e);
-		}
+		if (r < 0)
+			break;
+		done++;
+		if (store_has_file_changed(j->net))
+			follow_updated_network(env, p, j);
+		r = add_attachment_row(p->c, j, result, rows, e);
 	}
 	if (r == 0 && pending_signal)
 		r = err_msg(e, EINTR, "interrupted: %s was not attached to any of these networks",
 			    p->c->name);
+	if (r == 0 && request->finish)
+		r = request->finish(request->finish_data, rows, e);
 	while (r < 0 && done-- > 0) {
 		const struct chain_attachment a = attachment_from_plan(p, &p->joins[done]);
 
@@ -752,6 +746,17 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 	}
 
 	return r;
+}
+
+static void warn_about_duplicates(const struct attach_plan *p)
+{
+	for (size_t i = 0; i < p->n; i++)
+		if (p->joins[i].is_duplicate)
+			container_warn_attached_twice(p->c->name, p->joins[i].net->name);
+	if (p->is_elsewhere)
+		notice_warn("another network namespace is attached as %s already, so that name now "
+			    "stands for both; give each its own with --name",
+			    p->c->id);
 }
 
 int container_attach(const struct host_paths *env, const struct store *store,
@@ -768,7 +773,7 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		hook_users_record_container(env, p.joins[i].net, c->name);
 	if (r == 0) {
 		defer_signals(saved, true);
-		r = attach_all_networks(env, &p, rows, e);
+		r = attach_all_networks(env, &p, request, rows, e);
 		defer_signals(saved, false);
 		if (pending_signal)
 			raise(pending_signal);
@@ -776,14 +781,18 @@ int container_attach(const struct host_paths *env, const struct store *store,
 	if (r < 0) {
 		memory_set_oom_handler(NULL, NULL);
 		address_holder_name_in_error(env, e);
+		return r;
 	}
-	if (r == 0 && p.n + p.cached.n > 1 && external_dns_register(env, store, c->id, &why) < 0)
+	if (p.n + p.cached.n > 1 && external_dns_register(env, store, c->id, &why) < 0)
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
-	if (r == 0 && p.cached.n > 0 && !request->engine && !c->user &&
-	    resolv_file_update_servers(env, c->id, &why) < 0)
-		notice_warn("%s", why.msg);
-	if (r == 0 && ret)
+	if (is_typed(&p, request)) {
+		warn_about_duplicates(&p);
+		if (!request->writes_resolv_conf && resolv_file_exists(c->netns) &&
+		    resolv_file_update_servers(env, c->id, &why) < 0)
+			notice_warn("%s", why.msg);
+	}
+	if (ret)
 		*ret = MOVE_PTR(rows);
 
-	return r;
+	return 0;
 }

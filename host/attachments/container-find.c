@@ -1,30 +1,149 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* container-find - find a container's attachments by ID, name or namespace; see container-attach.h */
-#include "host/attachments/container-attach.h"
+/* container-find - see container-find.h */
+#include "host/attachments/container-find.h"
 
 #include <errno.h>
-#include <linux/netlink.h>
-#include <net/if_arp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "host/attachments/result-cache.h"
-#include "host/attachments/netns-target.h"
-#include "host/base/paths.h"
+#include "host/attachments/container-attach.h"
+#include "host/attachments/netns-attachments.h"
+#include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/cni/container-name.h"
-#include "lib/cni/owner-tag.h"
-#include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
-#include "lib/kernel/nl.h"
+#include "lib/kernel/proc-walk.h"
 
-/* The ways in which a reference can match a container, in the order in which they are tried. */
-enum match_kind { BY_ID, BY_NAME, BY_NETNS, BY_PREFIX, BY_ALIAS, BY_DERIVED_NAME, N_MATCH_KINDS };
+#define JOINED_MODE "container:" /* begins a member's HostConfig.NetworkMode */
+
+/* The state of one container_find(). */
+struct search {
+	const struct host_paths *env;
+	const struct container_query *query;
+	const char *ref;
+	struct cache known; /* the entries that have been read so far */
+	bool knows_all;
+	struct target netns; /* the namespace that @ref names */
+	bool has_tried_netns;
+	struct err netns_error;
+	struct engine_container answer; /* the engines' container for @ref */
+	bool has_asked;
+	struct err unreachable; /* why the found container's namespace cannot be opened */
+};
+
+static void search_clear(struct search *s)
+{
+	cache_clear(&s->known);
+	netns_target_close(&s->netns);
+	engine_container_clear(&s->answer);
+}
+
+void found_container_clear(struct found_container *found)
+{
+	container_unlock(found);
+	free(found->id);
+	free(found->name);
+	free(found->owner_id);
+	free(found->owner_name);
+	netns_target_close(&found->netns);
+	cache_clear(&found->attachments);
+	*found = FOUND_CONTAINER_NONE;
+}
+
+static bool is_attaching(const struct search *s)
+{
+	return s->query->purpose == CONTAINER_TO_CONNECT ||
+	       s->query->purpose == CONTAINER_TO_ATTACH;
+}
+
+static bool is_path_or_pid(const char *ref)
+{
+	return strchr(ref, '/') || netns_target_is_pid(ref);
+}
+
+/* ---- the three sources: namespaces, engines and the cache ----------------------------- */
+
+static bool open_named_netns(struct search *s)
+{
+	if (!s->has_tried_netns)
+		(void)netns_target_open(s->ref, &s->netns, &s->netns_error);
+	s->has_tried_netns = true;
+
+	return s->netns.fd >= 0;
+}
+
+static bool ask_engines(struct search *s)
+{
+	if (!s->has_asked && !s->query->skips_engines && !is_path_or_pid(s->ref))
+		(void)engine_find_container(s->ref, &s->answer);
+	s->has_asked = true;
+
+	return s->answer.inspect;
+}
+
+static int load_all_entries(struct search *s, struct err *e)
+{
+	const struct cache *uncached = s->query->uncached;
+	int r = 0;
+
+	cache_clear(&s->known);
+	if (!s->query->skips_cache)
+		r = cache_load_attachments(s->env, NULL, NULL, &s->known, e);
+	for (size_t i = 0; uncached && i < uncached->n; i++)
+		cache_add_copy(&s->known, &uncached->entries[i]);
+	s->knows_all = true;
+
+	return r;
+}
+
+/* Return: the first entry that an engine has requested, or NULL. */
+static const struct cache_entry *find_engine_entry(const struct cache *entries)
+{
+	for (size_t i = 0; i < entries->n; i++)
+		if (cache_entry_is_engine_owned(&entries->entries[i]))
+			return &entries->entries[i];
+
+	return NULL;
+}
+
+/* Reads the whole cache only if the file names or the namespace's interfaces do not lead to the container. */
+static int load_entries(struct search *s, struct err *e)
+{
+	int r;
+
+	if (s->query->skips_cache || s->query->uncached)
+		return load_all_entries(s, e);
+	r = cache_load_attachments(s->env, NULL, s->ref, &s->known, e);
+	if (r < 0)
+		return r;
+	/* Docker's endpoints, and those of a member's owner, have other IDs. */
+	if (s->known.n > 0 && (!container_id_is_generated(s->ref) || find_engine_entry(&s->known)))
+		return 0;
+	if (s->known.n == 0 && strchr(s->ref, '/') && open_named_netns(s) &&
+	    netns_attachments_load_by_tags(s->env, s->netns.fd, &s->known) &&
+	    cache_entry_is_in_netns(&s->known.entries[0], s->netns.fd))
+		return 0;
+
+	return load_all_entries(s, e);
+}
+
+/* ---- matching entries ------------------------------------------------------------------ */
+
+enum match_kind { BY_ID, BY_NAME, BY_NETNS, BY_ALIAS, BY_DERIVED_NAME, BY_PREFIX };
+
+struct match {
+	enum match_kind kind;
+	const struct cache_entry *entry; /* NULL: none matches */
+	bool is_ambiguous;		 /* another container matches as well as @entry's */
+};
 
 /* Whether @ref is a DNS alias of the attachment, such as its Compose service's name. */
-static bool attachment_has_dns_alias(const struct cache_entry *entry, const char *ref)
+static bool has_dns_alias(const struct cache_entry *entry, const char *ref)
 {
 	const json_t *aliases = json_object_get(entry->capability_args, "aliases"), *alias;
 	size_t i;
@@ -36,181 +155,569 @@ static bool attachment_has_dns_alias(const struct cache_entry *entry, const char
 	return false;
 }
 
-/* Whether @ref matches @entry by @by.  @fd: the namespace that @ref names, or -1 */
-static bool attachment_matches_ref(const struct cache_entry *entry, enum match_kind by,
-				   const char *ref, int fd)
+static bool matches_id(const char *id, enum match_kind kind, const char *ref)
 {
-	AUTO_FREE char *derived = by == BY_DERIVED_NAME ? cache_entry_derive_name(entry) : NULL;
-	AUTO_FD int own = -1;
-
-	if (by == BY_DERIVED_NAME)
-		return derived && strcmp(derived, ref) == 0;
-	if (by == BY_ID)
-		return strcmp(entry->container_id, ref) == 0;
-	if (by == BY_NAME)
-		return strcmp(container_name(entry), ref) == 0;
-	/* Docker's containers only: the others are known by the name that their user gave. */
-	if (by == BY_ALIAS)
-		return json_object_get(entry->heddle, "inside") &&
-		       attachment_has_dns_alias(entry, ref);
-	if (by == BY_PREFIX)
-		return *ref && (strncmp(entry->container_id, ref, strlen(ref)) == 0 ||
-				strncmp(container_id_strip_namespace(entry->container_id), ref,
-					strlen(ref)) == 0 ||
-				strncmp(container_engine_id(entry), ref, strlen(ref)) == 0);
-	/* Compare paths first, which also works if the namespace is gone. */
-	if (strchr(ref, '/') && strcmp(cache_entry_netns(entry), ref) == 0)
-		return true;
-	own = fd >= 0 && cache_entry_may_match_netns(entry, fd)
-		      ? cache_entry_open_netns(entry, NULL)
-		      : -1;
-
-	return own >= 0 && netns_same(own, fd);
-}
-
-/* Return: 1 with the ID of the container that matches; 0; -ENOTUNIQ if several do. */
-static int container_find_match(const struct cache *all, enum match_kind by, const char *ref,
-				int fd, const char **ret)
-{
-	const char *id = NULL;
-
-	for (size_t i = 0; i < all->n; i++) {
-		if (!attachment_matches_ref(&all->entries[i], by, ref, fd))
-			continue;
-		if (id && strcmp(id, container_engine_id(&all->entries[i])) != 0)
-			return -ENOTUNIQ;
-		id = container_engine_id(&all->entries[i]);
-	}
-	*ret = id;
-
-	return id != NULL;
-}
-
-int container_resolve_ref(const struct cache *all, const char *ref, const char **ret, struct err *e)
-{
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
-	int found = 0;
-
-	(void)netns_target_open(ref, &t, NULL);
-	for (enum match_kind by = BY_ID; found == 0 && by < N_MATCH_KINDS; by++)
-		found = container_find_match(all, by, ref, t.fd, ret);
-	if (found == 0)
-		return container_not_found_error(ref, e);
-
-	return found > 0
-		       ? 0
-		       : err_msg(e, ENOTUNIQ, "%s matches several containers: give a full ID", ref);
-}
-
-int container_not_found_error(const char *ref, struct err *e)
-{
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
-
-	return netns_target_open(ref, &t, NULL) == 0
-		       ? err_msg(e, ENOENT, "%s is on no network", ref)
-		       : err_msg(e, ENOENT, "No such container: %s", ref);
-}
-
-/*
- * Fast path for a namespace path: follows its veth interfaces to their host ends, whose owner tags
- * have the container's ID, so that other containers' cache entries need not be read.
- *
- * Return: whether @ret has the entries; false if an interface's owner cannot be determined.
- */
-static bool find_container_by_veth_peers(const struct host_paths *env, const char *ref,
-					 struct cache *ret)
-{
-	AUTO_FD int fd = strchr(ref, '/') ? netns_open(ref, NULL) : -1;
-	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
-	AUTO(cache_clear) struct cache c = { 0 };
-	AUTO(link_list_clear) struct link_list links = { 0 };
-	char network[OWNER_TAG_SIZE], id[OWNER_TAG_SIZE], ifname[OWNER_TAG_SIZE],
-		first[OWNER_TAG_SIZE] = "";
-	const char *engine_id;
-	struct link outer;
-
-	if (fd >= 0 && nl_open(NETLINK_ROUTE, &host, NULL) == 0 &&
-	    netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL) == 0)
-		(void)link_list_all(inside, &links, NULL);
-	for (size_t i = 0; i < links.n; i++) {
-		struct owner owner;
-
-		if (links.list[i].type != ARPHRD_ETHER)
-			continue;
-		if (strcmp(links.list[i].kind, "veth") != 0 ||
-		    link_get_by_index(host, links.list[i].peer, &outer, NULL) < 0 ||
-		    outer.peer != links.list[i].index ||
-		    sscanf(owner_tag_description(outer.alias), "%128s %128s %128s", network, id,
-			   ifname) != 3)
-			return false;
-		/* The names in a long tag are truncated, so verify them by the hash. */
-		owner_init_attachment_tags(&owner, network, id, ifname);
-		if (!owner_tag_matches(&owner, outer.alias, strlen(outer.alias)) ||
-		    (*first && strcmp(first, id) != 0))
-			return false;
-		strcpy(first, id);
-	}
-	if (!*first || cache_load_attachments(env, NULL, first, &c, NULL) < 0 ||
-	    container_find_match(&c, BY_NETNS, ref, fd, &engine_id) != 1)
+	if (!id)
 		return false;
-	*ret = c;
-	c = (struct cache){ 0 };
 
-	return true;
+	return kind == BY_PREFIX ? container_id_has_prefix(id, ref) : strcmp(id, ref) == 0;
 }
 
-/* Moves the entries of the container @engine_id from @all to @ret. */
-static void extract_container_attachments(struct cache *all, const char *engine_id,
-					  struct cache *ret)
+static bool matches_entry(const struct search *s, enum match_kind kind,
+			  const struct cache_entry *entry)
 {
-	AUTO_FREE char *id = xstrdup(engine_id);
+	AUTO_FREE char *derived = NULL;
 
-	*ret = (struct cache){ .entries = xcalloc(all->n, sizeof(*ret->entries)) };
-	for (size_t i = 0; i < all->n; i++) {
-		if (strcmp(container_engine_id(&all->entries[i]), id) != 0)
-			continue;
-		ret->entries[ret->n++] = all->entries[i];
-		all->entries[i] = (struct cache_entry){ 0 };
+	switch (kind) {
+	case BY_ID:
+	case BY_PREFIX:
+		return matches_id(entry->container_id, kind, s->ref) ||
+		       matches_id(container_engine_id(entry), kind, s->ref) ||
+		       matches_id(cache_entry_member_id(entry), kind, s->ref);
+	case BY_NAME:
+		return strcmp(container_name(entry), s->ref) == 0;
+	case BY_NETNS:
+		/* The path also matches if the namespace is gone. */
+		return (strchr(s->ref, '/') && strcmp(cache_entry_netns(entry), s->ref) == 0) ||
+		       (s->netns.fd >= 0 && cache_entry_is_in_netns(entry, s->netns.fd));
+	case BY_ALIAS:
+		/* Docker's containers only: the others are known by the name that their user gave. */
+		return json_object_get(entry->heddle, "inside") && has_dns_alias(entry, s->ref);
+	case BY_DERIVED_NAME:
+		derived = cache_entry_derive_name(entry);
+		return derived && strcmp(derived, s->ref) == 0;
 	}
+
+	return false;
+}
+
+/* Among the entries that match, the highest rank wins.  A namespace stands for its owner. */
+static int rank_entry(enum match_kind kind, const struct cache_entry *entry)
+{
+	static const int ranks[] = {
+		[LIVENESS_DEAD] = 0, [LIVENESS_UNKNOWN] = 2, [LIVENESS_ALIVE] = 4
+	};
+
+	if (kind == BY_PREFIX)
+		return 0;
+
+	return ranks[cache_entry_check_liveness(entry, NULL, NULL)] +
+	       (kind == BY_NETNS && cache_entry_is_engine_owned(entry));
+}
+
+static bool is_same_container(const struct cache_entry *a, const struct cache_entry *b)
+{
+	return strcmp(container_engine_id(a), container_engine_id(b)) == 0;
+}
+
+static struct match find_match(const struct search *s, enum match_kind kind)
+{
+	struct match match = { .kind = kind };
+	AUTO_FREE const struct cache_entry **matching = xcalloc(s->known.n + 1, sizeof(void *));
+	bool has_rivals = false;
+	int best = -1;
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->known.n; i++) {
+		if (!matches_entry(s, kind, &s->known.entries[i]))
+			continue;
+		matching[n++] = &s->known.entries[i];
+		has_rivals |= !is_same_container(matching[0], matching[n - 1]);
+	}
+	match.entry = matching[0];
+	for (size_t i = 0; has_rivals && i < n; i++) {
+		const int rank = rank_entry(kind, matching[i]);
+
+		if (rank > best) {
+			match = (struct match){ .kind = kind, .entry = matching[i] };
+			best = rank;
+		} else if (rank == best && !is_same_container(match.entry, matching[i])) {
+			match.is_ambiguous = true;
+		}
+	}
+
+	return match;
+}
+
+/* ---- describing the container ---------------------------------------------------------- */
+
+static void add_entries_of_container(const struct search *s, const char *id,
+				     struct found_container *found)
+{
+	for (size_t i = 0; i < s->known.n; i++) {
+		const struct cache_entry *entry = &s->known.entries[i];
+
+		if (strcmp(container_engine_id(entry), id) == 0 &&
+		    !cache_has_attachment(&found->attachments, entry))
+			cache_add_copy(&found->attachments, entry);
+	}
+}
+
+static void list_entries_in_netns(const struct search *s, int netns, struct cache *ret)
+{
+	for (size_t i = 0; i < s->known.n; i++)
+		if (cache_entry_is_in_netns(&s->known.entries[i], netns))
+			cache_add_copy(ret, &s->known.entries[i]);
+}
+
+static void add_entries(const struct cache *entries, struct found_container *found)
+{
+	for (size_t i = 0; i < entries->n; i++)
+		if (!cache_has_attachment(&found->attachments, &entries->entries[i]))
+			cache_add_copy(&found->attachments, &entries->entries[i]);
+}
+
+/* Makes @found a member, unless @entry is its own. */
+static void set_owner(const struct search *s, const struct cache_entry *entry,
+		      struct found_container *found)
+{
+	const struct cache_entry *named;
+
+	if (strcmp(container_engine_id(entry), found->id) == 0)
+		return;
+	found->owner_id = xstrdup(container_engine_id(entry));
+	add_entries_of_container(s, found->owner_id, found);
+	named = find_engine_entry(&found->attachments);
+	found->owner_name = xstrdup(container_name(named ?: entry));
+}
+
+/* Opens the namespace of the first entry that leads to one.  An engine's entry has the latest. */
+static void open_netns_of_entries(struct search *s, struct found_container *found)
+{
+	for (int is_engines = 1; is_engines >= 0; is_engines--) {
+		for (size_t i = 0; i < found->attachments.n && found->netns.fd < 0; i++) {
+			const struct cache_entry *entry = &found->attachments.entries[i];
+			const char *path = cache_entry_netns(entry);
+
+			if (cache_entry_is_engine_owned(entry) != is_engines ||
+			    strcmp(path, CACHE_NETNS_PENDING) == 0)
+				continue;
+			found->netns.fd = cache_entry_open_netns(entry, &s->unreachable);
+			if (found->netns.fd >= 0)
+				found->netns.path = xstrdup(path);
+		}
+	}
+}
+
+/* Whether @match names the member for which its entry was made, and not the owner. */
+static bool names_member(const struct search *s, const struct match *match)
+{
+	const char *member = cache_entry_member_id(match->entry);
+
+	if (match->kind == BY_ID || match->kind == BY_PREFIX)
+		return matches_id(member, match->kind, s->ref);
+
+	return member && match->kind == BY_NAME;
+}
+
+static void select_attached(struct search *s, const struct match *match,
+			    struct found_container *found)
+{
+	const struct cache_entry *entry = match->entry, *engines;
+	AUTO(cache_clear) struct cache shared = { 0 };
+	const bool is_member = names_member(s, match);
+	bool may_be_member;
+
+	found->id = xstrdup(is_member ? cache_entry_member_id(entry) : container_engine_id(entry));
+	add_entries_of_container(s, container_engine_id(entry), found);
+	engines = find_engine_entry(&found->attachments);
+	found->name = xstrdup(container_name(engines && !is_member ? engines : entry));
+	found->program = cache_entry_engine_program(engines ?: entry);
+	/* Releases up to 2.4.0 attached a member under its own ID. */
+	may_be_member = !engines && container_id_is_generated(found->id) && s->knows_all;
+	if (s->query->purpose != CONTAINER_TO_DETACH || may_be_member)
+		open_netns_of_entries(s, found);
+	if (may_be_member && found->netns.fd >= 0)
+		list_entries_in_netns(s, found->netns.fd, &shared);
+	engines = find_engine_entry(&shared);
+	if (engines) {
+		add_entries(&shared, found);
+		found->program = cache_entry_engine_program(engines);
+	}
+	set_owner(s, engines ?: entry, found);
+}
+
+/* The driver records the container of a Docker endpoint only a moment after the start. */
+static void label_docker_endpoints(struct search *s)
+{
+	const json_t *settings = json_object_get(s->answer.inspect, "NetworkSettings"), *endpoint;
+	const char *network;
+
+	json_object_foreach(json_object_get(settings, "Networks"), network, endpoint) {
+		for (size_t i = 0; i < s->known.n; i++) {
+			struct cache_entry *entry = &s->known.entries[i];
+
+			if (strcmp(entry->container_id, json_text(endpoint, "EndpointID")) == 0)
+				json_object_set_new(entry->heddle, "container",
+						    json_string(s->answer.id));
+		}
+	}
+}
+
+static void open_netns_of_answer(struct search *s, struct found_container *found)
+{
+	const struct engine_container *answer = &s->answer;
+	char pid[32];
+	int r;
+
+	if (answer->pid <= 0) {
+		(void)err_msg(&s->unreachable, EINVAL, "the container %s does not run: %s start %s",
+			      s->ref, answer->program, s->ref);
+		return;
+	}
+	snprintf(pid, sizeof(pid), "%d", answer->pid);
+	r = netns_target_open(pid, &found->netns, &s->unreachable);
+	if (r < 0)
+		(void)err_wrap(&s->unreachable, r, "container %s of %s", s->ref, answer->program);
+}
+
+/* Describes the engines' container. */
+static int select_answer(struct search *s, struct found_container *found, struct err *e)
+{
+	const char *mode =
+		json_text(json_object_get(s->answer.inspect, "HostConfig"), "NetworkMode");
+	AUTO(cache_clear) struct cache shared = { 0 };
+	const struct cache_entry *owners;
+	const int r = s->knows_all ? 0 : load_all_entries(s, e);
+
+	if (r < 0)
+		return r;
+	found->id = xstrdup(s->answer.id);
+	found->name = xstrdup(s->answer.name);
+	found->program = s->answer.program;
+	found->is_named_by_engine = true;
+	found->is_stopped = s->answer.pid <= 0;
+	found->has_network_mode_none = strcmp(mode, "none") == 0;
+	label_docker_endpoints(s);
+	add_entries_of_container(s, found->id, found);
+	open_netns_of_answer(s, found);
+	if (found->netns.fd >= 0)
+		list_entries_in_netns(s, found->netns.fd, &shared);
+	add_entries(&shared, found);
+	owners = find_engine_entry(&shared);
+	if (owners) {
+		set_owner(s, owners, found);
+	} else if (strncmp(mode, JOINED_MODE, strlen(JOINED_MODE)) == 0 &&
+		   container_id_is_generated(mode + strlen(JOINED_MODE))) {
+		found->owner_id = xstrdup(mode + strlen(JOINED_MODE));
+		found->owner_name = xstrndup(found->owner_id, CONTAINER_SHORT_ID);
+	}
+
+	return 0;
+}
+
+/* Describes the namespace that the user has named, as a container of its own. */
+static void select_namespace(struct search *s, struct found_container *found)
+{
+	found->netns = s->netns;
+	s->netns = TARGET_NONE;
+	found->is_namespace = true;
+	if (found->netns.name) {
+		found->id = xstrdup(found->netns.name);
+		found->name = xstrdup(found->netns.name);
+	}
+}
+
+/* ---- choosing -------------------------------------------------------------------------- */
+
+static bool has_live_attachment(const struct found_container *found)
+{
+	for (size_t i = 0; i < found->attachments.n; i++)
+		if (cache_entry_check_liveness(&found->attachments.entries[i], NULL, NULL) ==
+		    LIVENESS_ALIVE)
+			return true;
+
+	return false;
+}
+
+/* Whether the attachments show that @found runs, so that no engine can have a better answer. */
+static bool is_known_to_run(const struct search *s, const struct found_container *found)
+{
+	AUTO_FREE pid_t *pids = NULL;
+
+	if (!is_attaching(s))
+		return found->netns.fd >= 0 || has_live_attachment(found);
+	if (found->netns.fd < 0)
+		return false;
+
+	/* A killed engine leaves the old namespace mounted, and starts the container in a new one. */
+	return !found->program || proc_list_netns_pids(found->netns.fd, &pids) > 0;
+}
+
+/* Whether the engines' container is a match of the same kind as @match, and so may replace @found. */
+static bool has_rival_in_engines(struct search *s, const struct match *match,
+				 const struct found_container *found)
+{
+	if (match->kind == BY_NAME)
+		return ask_engines(s) && s->answer.is_exact;
+	if (match->kind == BY_ID &&
+	    (s->query->purpose == CONTAINER_TO_DETACH || !container_id_is_generated(s->ref)))
+		return false;
+
+	return match->kind != BY_NETNS && ask_engines(s) && found->id &&
+	       strcmp(s->answer.id, found->id) == 0;
+}
+
+static int ambiguous_error(const struct search *s, struct err *e)
+{
+	return err_msg(e, ENOTUNIQ, "%s matches several containers: give a full ID", s->ref);
+}
+
+/* Describes the container of @match, or a running one of the same name or ID that the cache lacks. */
+static int select_match(struct search *s, const struct match *match, struct found_container *found,
+			struct err *e)
+{
+	AUTO(found_container_clear) struct found_container rival = FOUND_CONTAINER_NONE;
+	const enum container_purpose purpose = s->query->purpose;
+	bool is_replaced = false;
+	int r;
+
+	if (!match->is_ambiguous) {
+		select_attached(s, match, found);
+		if ((match->kind == BY_ID && purpose == CONTAINER_TO_DETACH) ||
+		    is_known_to_run(s, found))
+			return 0;
+	}
+	if (purpose == CONTAINER_TO_CONNECT && !match->is_ambiguous && match->kind <= BY_NETNS &&
+	    open_named_netns(s)) {
+		select_namespace(s, &rival);
+		is_replaced = true;
+	} else if (has_rival_in_engines(s, match, found)) {
+		r = select_answer(s, &rival, e);
+		if (r < 0)
+			return r;
+		if (purpose == CONTAINER_TO_DETACH)
+			is_replaced = !rival.is_stopped && rival.attachments.n > 0;
+		else
+			is_replaced = !rival.is_stopped || is_attaching(s);
+	}
+	if (!is_replaced)
+		return match->is_ambiguous ? ambiguous_error(s, e) : 0;
+	found_container_clear(found);
+	*found = rival;
+	rival = FOUND_CONTAINER_NONE;
+
+	return 0;
+}
+
+/* Whether the prefix of @match also begins the ID of another running container. */
+static bool is_prefix_contested(const struct search *s, const struct match *match)
+{
+	const char *member = cache_entry_member_id(match->entry);
+
+	return s->answer.pid > 0 && strcmp(s->answer.id, container_engine_id(match->entry)) != 0 &&
+	       !matches_id(member, BY_ID, s->answer.id) &&
+	       !matches_id(container_id_strip_namespace(match->entry->container_id), BY_ID,
+			   s->answer.id);
+}
+
+static int search_by_kinds(struct search *s, struct found_container *found, struct err *e)
+{
+	for (enum match_kind kind = BY_ID; kind <= BY_PREFIX; kind++) {
+		struct match match;
+
+		if (kind == BY_NETNS)
+			(void)open_named_netns(s);
+		match = find_match(s, kind);
+		if (kind == BY_PREFIX && match.entry && is_prefix_contested(s, &match))
+			return ambiguous_error(s, e);
+		if (match.entry)
+			return select_match(s, &match, found, e);
+		if (kind != BY_NETNS)
+			continue;
+		if (s->netns.fd >= 0) {
+			select_namespace(s, found);
+			return 0;
+		}
+		if (ask_engines(s) && s->answer.is_exact)
+			return select_answer(s, found, e);
+	}
+	if (ask_engines(s))
+		return select_answer(s, found, e);
+	if (s->query->purpose == CONTAINER_TO_CONNECT && s->netns_error.sys != ENOENT && e) {
+		*e = s->netns_error;
+		return -e->sys;
+	}
+	(void)err_msg(e, ENOENT, "No such container: %s", s->ref);
+	if (s->query->purpose == CONTAINER_TO_ATTACH && e)
+		*e = s->netns_error;
+	engine_add_silence_details(e);
+
+	return -ENOENT;
+}
+
+/* For a container that is to be attached, but whose namespace cannot be opened. */
+static int unreachable_error(const struct search *s, const struct found_container *found,
+			     struct err *e)
+{
+	const int sys = s->unreachable.sys ?: ENOENT;
+
+	if (found->is_named_by_engine)
+		return err_msg(e, sys, "%s", s->unreachable.msg);
+	if (netns_is_gone(-sys) && has_live_attachment(found))
+		return err_msg(
+			e, sys,
+			"the network namespace of container %s is no longer at %s: attach it "
+			"by one of its processes, with `heddle attach --name %s PID`",
+			s->ref, cache_entry_netns(&found->attachments.entries[0]), found->id);
+	(void)err_msg(e, sys, "container %s: %s", s->ref, s->unreachable.msg);
+	engine_add_silence_details(e);
+
+	return -sys;
+}
+
+int container_find(const struct host_paths *env, const struct container_query *query,
+		   struct found_container *ret, struct err *e)
+{
+	AUTO(search_clear)
+	struct search s = { .env = env, .query = query, .ref = query->ref, .netns = TARGET_NONE };
+	int r;
+
+	if (query->purpose == CONTAINER_TO_ATTACH) {
+		if (open_named_netns(&s)) {
+			select_namespace(&s, ret);
+			return 0;
+		}
+		if (s.netns_error.sys != ENOENT || is_path_or_pid(s.ref)) {
+			if (e)
+				*e = s.netns_error;
+			return -s.netns_error.sys;
+		}
+	}
+	if ((r = load_entries(&s, e)) < 0 || (r = search_by_kinds(&s, ret, e)) < 0)
+		return r;
+	if (!is_attaching(&s) || ret->netns.fd >= 0)
+		return 0;
+	/* dockerd also connects a container that does not run. */
+	if (query->purpose == CONTAINER_TO_CONNECT && !ret->owner_id &&
+	    container_find_docker_endpoint(ret))
+		return 0;
+
+	return unreachable_error(&s, ret, e);
+}
+
+/* ---- using the result ------------------------------------------------------------------ */
+
+int container_unattached_error(const struct found_container *found, const char *ref, struct err *e)
+{
+	if (found->is_stopped)
+		return err_msg(e, ENOENT, "container %s does not run, so it has no attachments",
+			       ref);
+	if (found->is_namespace)
+		return err_msg(e, ENOENT, "%s is on no network", ref);
+
+	return err_msg(e, ENOENT, "container %s is on none of heddle's networks", ref);
 }
 
 int container_find_attachments(const struct host_paths *env, const char *ref, struct cache *ret,
 			       struct err *e)
 {
-	AUTO(cache_clear) struct cache all = { 0 };
-	const char *id = NULL;
-	int r = cache_load_attachments(env, NULL, ref, ret, e);
+	const struct container_query query = { .ref = ref, .skips_engines = true };
+	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
+	const int r = container_find(env, &query, &found, e);
 
-	if (r < 0 || ret->n > 0)
+	if (r < 0)
 		return r;
-	if (find_container_by_veth_peers(env, ref, ret))
-		return 0;
-	if ((r = cache_load_attachments(env, NULL, NULL, &all, e)) < 0 ||
-	    (r = container_resolve_ref(&all, ref, &id, e)) < 0)
-		return r;
-	extract_container_attachments(&all, id, ret);
+	if (found.attachments.n == 0)
+		return container_unattached_error(&found, ref, e);
+	*ret = found.attachments;
+	found.attachments = (struct cache){ 0 };
 
 	return 0;
 }
 
-int container_find_locked(const struct host_paths *env, const char *ref, struct cache *ret,
-			  struct err *e)
+static int compare_strings(const void *a, const void *b)
 {
-	AUTO(cache_clear) struct cache first = { 0 };
-	AUTO_FD int lock = -1;
-	int r = container_find_attachments(env, ref, &first, e);
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
 
-	if (r < 0)
-		return r;
-	lock = cache_lock_container(env, first.entries[0].container_id, e);
-	if (lock < 0)
-		return lock;
-	/* A Docker container has a different container_id on each network. */
-	r = strcmp(first.entries[0].container_id, first.entries[first.n - 1].container_id) == 0
-		    ? cache_load_attachments(env, NULL, first.entries[0].container_id, ret, e)
-		    : container_find_attachments(env, ref, ret, e);
-	if (r == 0 && ret->n == 0) /* detached meanwhile */
-		r = err_msg(e, ENOENT, "No such container: %s", ref);
+int container_lock(const struct host_paths *env, struct found_container *found, struct err *e)
+{
+	AUTO(strlist_clear) struct strlist ids = { 0 };
+	AUTO(cache_clear) struct cache before = found->attachments;
 
-	return r < 0 ? r : MOVE_FD(lock);
+	found->attachments = (struct cache){ 0 };
+	for (size_t i = 0; i < before.n; i++)
+		if (!strlist_has(&ids, before.entries[i].container_id))
+			strlist_add(&ids, before.entries[i].container_id);
+	/* In one order for all commands, or two could wait for each other. */
+	if (ids.n > 1)
+		qsort(ids.v, ids.n, sizeof(*ids.v), compare_strings);
+	found->locks = xcalloc(ids.n + 1, sizeof(*found->locks));
+	for (size_t i = 0; i < ids.n; i++) {
+		AUTO(cache_clear) struct cache current = { 0 };
+		int r = cache_lock_container(env, ids.v[i], e);
+
+		if (r < 0)
+			return r;
+		found->locks[found->n_locks++] = r;
+		r = cache_load_attachments(env, NULL, ids.v[i], &current, e);
+		if (r < 0)
+			return r;
+		add_entries(&current, found);
+	}
+	for (size_t i = 0; i < before.n; i++)
+		if (cache_entry_is_uncached(&before.entries[i]) &&
+		    !cache_has_attachment(&found->attachments, &before.entries[i]))
+			cache_add_copy(&found->attachments, &before.entries[i]);
+	cache_sort(&found->attachments);
+
+	return 0;
+}
+
+void container_unlock(struct found_container *found)
+{
+	for (size_t i = 0; i < found->n_locks; i++)
+		close(found->locks[i]);
+	free(found->locks);
+	found->locks = NULL;
+	found->n_locks = 0;
+}
+
+int container_find_locked(const struct host_paths *env, const char *ref,
+			  struct found_container *ret, struct err *e)
+{
+	int r = container_find(env, &(struct container_query){ .ref = ref }, ret, e);
+
+	if (r == 0)
+		r = container_lock(env, ret, e);
+	if (r == 0 && ret->attachments.n == 0)
+		r = container_unattached_error(ret, ref, e);
+
+	return r;
+}
+
+const struct cache_entry *container_find_docker_endpoint(const struct found_container *found)
+{
+	for (size_t i = 0; i < found->attachments.n; i++)
+		if (*cache_entry_docker_id(&found->attachments.entries[i]))
+			return &found->attachments.entries[i];
+
+	return NULL;
+}
+
+void container_prepare_attach(const struct found_container *found, struct container *ret)
+{
+	const struct cache_entry *engines = NULL;
+
+	*ret = (struct container){
+		.id = found->owner_id ?: found->id,
+		.name = found->name,
+		.netns = found->netns.path,
+		.member_id = found->owner_id ? found->id : NULL,
+		.program = found->program,
+	};
+	for (size_t i = 0; i < found->attachments.n; i++) {
+		const struct cache_entry *entry = &found->attachments.entries[i];
+
+		if (strcmp(entry->container_id, ret->id) == 0 &&
+		    cache_entry_owner_uid(entry) != 0) {
+			ret->user = cache_entry_owner_uid(entry);
+			ret->nsid = cache_entry_nsid(entry);
+		}
+		if (cache_entry_is_engine_owned(entry) &&
+		    strcmp(cache_entry_netns(entry), ret->netns) == 0)
+			engines = entry;
+	}
+	ret->has_engines_netns = found->is_named_by_engine || engines;
 }

@@ -3,13 +3,11 @@
 #include "host/attachments/netns-target.h"
 
 #include <errno.h>
-#include <jansson.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/err.h"
@@ -18,15 +16,12 @@
 #include "lib/cni/cni.h"
 #include "lib/kernel/netns.h"
 
-/* ---- target ------------------------------------------------------------------------- */
-
 #define PID_DIGITS 7 /* of the largest PID, 4194303 */
 
 void netns_target_close(struct target *t)
 {
 	free(t->path);
 	free(t->name);
-	free(t->id);
 	if (t->fd >= 0)
 		close(t->fd);
 	*t = TARGET_NONE;
@@ -131,62 +126,4 @@ int netns_create_anonymous(struct err *e)
 		abort(); /* everything else would run in the wrong namespace */
 
 	return made < 0 ? made : MOVE_FD(made);
-}
-
-/* ---- engine-target ------------------------------------------------------------------ */
-
-static int open_inspected_container(const char *engine, const char *ref, const json_t *container,
-				    struct target *ret, struct err *e)
-{
-	const char *id = json_string_value(json_object_get(container, "Id"));
-	const char *name = json_string_value(json_object_get(container, "Name"));
-	const json_t *state = json_object_get(container, "State");
-	const json_int_t pid = json_integer_value(json_object_get(state, "Pid"));
-	char process[32];
-	int r;
-
-	if (!id || !name)
-		return err_msg(e, EINVAL, "%s container inspect shows no ID for %s", engine, ref);
-	if (pid <= 0)
-		return err_msg(e, EINVAL, "the container %s does not run: %s start %s", ref, engine,
-			       ref);
-	snprintf(process, sizeof(process), "%lld", (long long)pid);
-	r = netns_target_open(process, ret, e);
-	if (r < 0)
-		return err_wrap(e, r, "container %s of %s", ref, engine);
-	free(ret->name);
-	ret->name = xstrdup(*name == '/' ? name + 1 : name);
-	ret->id = xstrdup(id);
-
-	return 0;
-}
-
-int netns_target_ask_engines(const char *text, bool with_podman, struct target *ret, struct err *e)
-{
-	static const char *const engines[] = { "podman", "docker", "nerdctl" };
-	int r = netns_target_open(text, ret, e);
-
-	if (r != -ENOENT || strchr(text, '/') || netns_target_is_pid(text))
-		return r;
-	for (size_t i = with_podman ? 0 : 1; i < ARRAY_SIZE(engines); i++) {
-		const char *const argv[] = { engines[i], "container", "inspect", "--", text, NULL };
-		AUTO_FREE char *output = NULL;
-		AUTO_JSON json_t *list = NULL;
-
-		/* The engine may not be installed, or have no such container. */
-		if (engine_run_command(argv, &output) != ENGINE_ANSWERED)
-			continue;
-		list = json_loads(output, 0, NULL);
-		if (json_array_size(list) > 0)
-			return open_inspected_container(engines[i], text, json_array_get(list, 0),
-							ret, e);
-	}
-	engine_add_silence_details(e);
-
-	return r;
-}
-
-int netns_target_open_container(const char *text, struct target *ret, struct err *e)
-{
-	return netns_target_ask_engines(text, true, ret, e);
 }

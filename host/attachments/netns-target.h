@@ -20,7 +20,6 @@ struct target;
 struct target {
 	char *path; /* its `ip netns` path if it has one, else as given */
 	char *name; /* NULL: it has none */
-	char *id;   /* the engine's container ID; NULL: the same as @name */
 	int fd;	    /* the namespace, open */
 };
 
@@ -42,18 +41,5 @@ void netns_target_close(struct target *t);
 
 /* Creates an anonymous network namespace.  Return: the descriptor that holds it, or an errno. */
 int netns_create_anonymous(struct err *e);
-
-/* engine-target - find the network namespace of an engine's container by name or ID */
-
-/**
- * netns_target_open_container() - as netns_target_open(), and the name or ID of a container of Podman, Docker or
- * nerdctl
- * @ret:	with the engine's ID and name of such a container
- *
- * Return: as netns_target_open(); -EINVAL for a container that does not run, or is on the host's network.
- */
-int netns_target_open_container(const char *text, struct target *ret, struct err *e);
-/* The same, but it runs Podman only @with_podman, as a first run creates Podman's storage. */
-int netns_target_ask_engines(const char *text, bool with_podman, struct target *ret, struct err *e);
 
 #endif

@@ -337,6 +337,16 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 
 /* ---- DEL and CHECK ------------------------------------------------------- */
 
+struct chain_attachment chain_attachment_from_entry(const struct cache_entry *entry)
+{
+	return (struct chain_attachment){
+		.network = entry->network,
+		.container_id = entry->container_id,
+		.ifname = entry->ifname,
+		.netns = cache_entry_netns(entry),
+	};
+}
+
 /* Data of an attachment, from the cache and from the caller. */
 struct attachment_state {
 	bool cached;

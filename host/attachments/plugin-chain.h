@@ -114,6 +114,9 @@ struct chain_attachment {
 	bool force;		 /* DEL of all plugins, also after one has failed */
 };
 
+/* The names and the namespace of @entry, from which the result borrows. */
+struct chain_attachment chain_attachment_from_entry(const struct cache_entry *entry);
+
 /**
  * plugin_chain_run_add() - attach, and cache the result
  * @net:	with net->conf

@@ -226,14 +226,29 @@ int resolv_file_remove(const char *netns, struct err *e)
 	return 0;
 }
 
-/* Return: the name of the attachment's namespace in `ip netns`, borrowed; NULL if it has none. */
-static const char *get_netns_name(const struct cache_entry *entry)
+/* Return: the name in `ip netns` of the namespace at @path, borrowed; NULL if it has none. */
+static const char *get_name_in_path(const char *path)
 {
-	const char *path = cache_entry_netns(entry);
-
 	return strncmp(path, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) == 0
 		       ? path + strlen(NAMED_NETNS_DIR "/")
 		       : NULL;
+}
+
+static const char *get_netns_name(const struct cache_entry *entry)
+{
+	return get_name_in_path(cache_entry_netns(entry));
+}
+
+bool resolv_file_exists(const char *netns_path)
+{
+	const char *name = get_name_in_path(netns_path);
+	char path[PATH_MAX];
+
+	if (!name)
+		return false;
+	resolv_file_path(name, "resolv.conf", path);
+
+	return access(path, F_OK) == 0;
 }
 
 int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err *e)

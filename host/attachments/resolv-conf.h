@@ -63,6 +63,9 @@ int resolv_file_remove(const char *netns, struct err *e);
 /* As resolv_file_remove(), for an attachment's namespace; does nothing if that has no name. */
 int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err *e);
 
+/* Whether the namespace at @netns_path has such a file, heddle's or the user's. */
+bool resolv_file_exists(const char *netns_path);
+
 /* Append the names of namespaces that are gone, but have a file of heddle's. */
 void resolv_file_find_stale(struct strlist *ret);
 

@@ -38,8 +38,9 @@
 
 /* ---- cache -------------------------------------------------------------------------- */
 
-#define KIND	   "cniCacheV1"
-#define SIZE_LIMIT ((off_t)16 << 20) /* bytes of a file */
+#define KIND		    "cniCacheV1"
+#define PODMAN_NETNS_PREFIX "/netns-"	      /* of the file on which Podman mounts a namespace */
+#define SIZE_LIMIT	    ((off_t)16 << 20) /* bytes of a file */
 
 /* ---- entries ------------------------------------------------------------- */
 
@@ -252,6 +253,33 @@ bool cache_entry_is_engine_owned(const struct cache_entry *entry)
 	       (!entry->heddle || json_is_true(json_object_get(entry->heddle, "engine")));
 }
 
+bool cache_entry_is_uncached(const struct cache_entry *entry)
+{
+	return entry->written == 0 && !entry->conf && !entry->result;
+}
+
+const char *cache_entry_member_id(const struct cache_entry *entry)
+{
+	return json_string_value(json_object_get(entry->heddle, "member"));
+}
+
+const char *cache_entry_engine_program(const struct cache_entry *entry)
+{
+	static const char *const programs[] = { "docker", "podman", "nerdctl" };
+	const char *file = strrchr(cache_entry_netns(entry), '/');
+
+	for (size_t i = 0; i < ARRAY_SIZE(programs); i++)
+		if (strcmp(json_text(entry->heddle, "program"), programs[i]) == 0)
+			return programs[i];
+	if (cache_entry_is_docker_endpoint(entry))
+		return "docker";
+	if (file && strncmp(file, PODMAN_NETNS_PREFIX, strlen(PODMAN_NETNS_PREFIX)) == 0 &&
+	    container_id_is_generated(entry->container_id))
+		return "podman";
+
+	return NULL;
+}
+
 uid_t cache_entry_owner_uid(const struct cache_entry *entry)
 {
 	return (uid_t)json_integer_value(json_object_get(entry->heddle, "user"));
@@ -321,14 +349,19 @@ static bool netns_awaits_first_process(const struct cache_entry *entry)
 	       netns_nsid_exists(nl, cache_entry_nsid(entry), NULL) == 1;
 }
 
+static struct netns_identity get_netns_identity(const struct cache_entry *entry)
+{
+	return (struct netns_identity){
+		.inode = (uint64_t)json_integer_value(json_object_get(entry->heddle, "netns")),
+		.cookie = (uint64_t)json_integer_value(json_object_get(entry->heddle, "cookie")),
+	};
+}
+
 enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 					       const struct liveness_query *known,
 					       struct liveness *ret)
 {
-	const struct netns_identity identity = {
-		.inode = (uint64_t)json_integer_value(json_object_get(entry->heddle, "netns")),
-		.cookie = (uint64_t)json_integer_value(json_object_get(entry->heddle, "cookie")),
-	};
+	const struct netns_identity identity = get_netns_identity(entry);
 	struct liveness_query q = known ? *known
 					: (struct liveness_query){ .scope = LIVENESS_ONE_NETNS };
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
@@ -391,15 +424,39 @@ int cache_entry_open_netns(const struct cache_entry *entry, struct err *e)
 	return MOVE_FD(fd);
 }
 
+bool cache_entry_is_in_netns(const struct cache_entry *entry, int netns)
+{
+	const struct netns_identity identity = get_netns_identity(entry);
+	AUTO_FD int at_path = -1, own = -1;
+
+	if (identity.inode && netns_identity_matches(&identity, netns) <= 0)
+		return false;
+	if (identity.inode && identity.cookie)
+		return !cache_entry_has_earlier_boot_id(entry);
+	/* This comparison is much cheaper than the check that follows it. */
+	at_path = netns_open(cache_entry_netns(entry), NULL);
+	if (at_path < 0 || !netns_same(at_path, netns))
+		return false;
+	own = cache_entry_open_netns(entry, NULL);
+
+	return own >= 0;
+}
+
 json_t *cache_make_metadata(const char *name, int netns, struct err *e)
 {
+	return cache_make_metadata_by_socket(name, netns, -1, e);
+}
+
+json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, struct err *e)
+{
 	struct lease_host host;
-	uint64_t cookie;
+	uint64_t cookie = 0;
 	struct stat st;
 	json_t *ret;
-	int r = netns_cookie(netns, &cookie, e);
 
-	if (r < 0)
+	if (socket >= 0)
+		(void)netns_cookie_of_socket(socket, &cookie, NULL);
+	if (cookie == 0 && netns_cookie(netns, &cookie, e) < 0)
 		return NULL;
 	lease_read_host_ids(&host);
 	if (fstat(netns, &st) < 0) {
@@ -431,6 +488,38 @@ static int compare_cache_entries(const void *a, const void *b)
 		r = strcmp(x->container_id, y->container_id);
 
 	return r != 0 ? r : strcmp(x->ifname, y->ifname);
+}
+
+void cache_sort(struct cache *c)
+{
+	if (c->n > 0)
+		qsort(c->entries, c->n, sizeof(*c->entries), compare_cache_entries);
+}
+
+bool cache_has_attachment(const struct cache *c, const struct cache_entry *entry)
+{
+	for (size_t i = 0; i < c->n; i++)
+		if (compare_cache_entries(&c->entries[i], entry) == 0)
+			return true;
+
+	return false;
+}
+
+void cache_add_copy(struct cache *c, const struct cache_entry *entry)
+{
+	c->entries = xreallocarray(c->entries, c->n + 1, sizeof(*c->entries));
+	c->entries[c->n++] = (struct cache_entry){
+		.network = xstrdup(entry->network),
+		.container_id = xstrdup(entry->container_id),
+		.ifname = xstrdup(entry->ifname),
+		.netns = xstrdup(entry->netns),
+		.conf = json_incref(entry->conf),
+		.args = json_incref(entry->args),
+		.capability_args = json_incref(entry->capability_args),
+		.result = json_incref(entry->result),
+		.heddle = json_incref(entry->heddle),
+		.written = entry->written,
+	};
 }
 
 /* Return: the name of its file, owned by the caller. */
@@ -674,8 +763,7 @@ static int load_cache_entries_up_to(const struct host_paths *env, const char *ne
 	if (c.n < max &&
 	    (r = add_cri_dockerd_entries(env, network, container, max - c.n, &c, e)) < 0)
 		return r;
-	if (c.n > 0)
-		qsort(c.entries, c.n, sizeof(*c.entries), compare_cache_entries);
+	cache_sort(&c);
 	*ret = c;
 	c = (struct cache){ 0 };
 
@@ -777,10 +865,15 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 static int cache_open_lock(const struct host_paths *env, struct err *e)
 {
 	AUTO_FREE char *path = NULL;
-	int r = cache_make_dirs(env, NULL), fd;
+	const int flags = O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
+	int r = 0, fd;
 
 	path = xasprintf("%s/" CNI_RESULTS_SUBDIR "/.heddle.lock", env->cache_dir);
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	fd = open(path, flags, 0600);
+	if (fd < 0 && errno == ENOENT) {
+		r = cache_make_dirs(env, NULL);
+		fd = open(path, flags, 0600);
+	}
 	if (fd < 0 && (errno == EROFS || r == -EROFS))
 		fd = disk_lock_open_read_only(path);
 	else if (fd < 0)
@@ -850,8 +943,8 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	const char *netns = entry->netns && *entry->netns ? entry->netns : NULL;
 	AUTO_JSON json_t *doc = NULL;
 	char temp[NAME_MAX + 1];
-	AUTO_FD int dir = -1;
-	int r = cache_make_dirs(env, e);
+	AUTO_FD int dir = cache_open_dir(env, NULL);
+	int r = dir < 0 ? cache_make_dirs(env, e) : 0;
 
 	if (r < 0)
 		return r;
@@ -864,7 +957,8 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",
 			       name);
-	dir = cache_open_dir(env, e);
+	if (dir < 0)
+		dir = cache_open_dir(env, e);
 	if (dir < 0)
 		return dir;
 	/* Readers ignore names with a dot in front. */

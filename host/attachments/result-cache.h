@@ -99,6 +99,9 @@ int cache_entry_open_netns(const struct cache_entry *entry, struct err *e);
 /* Whether the entry may belong to @netns, judging only by the recorded inode number. */
 bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns);
 
+/* Whether the entry is of the open namespace @netns: by the recorded inode and cookie, or else by its path. */
+bool cache_entry_is_in_netns(const struct cache_entry *entry, int netns);
+
 /*
  * cache_entry_container_ifname() returns the interface's name in the container: "inside" of heddle's
  * metadata, as Docker chooses the name, or else ifname.
@@ -122,6 +125,15 @@ void cache_entry_set_ports_reserved(struct cache_entry *entry);
  */
 bool cache_entry_is_engine_owned(const struct cache_entry *entry);
 
+/* Whether it has no file, and was put together from other records (host/repair/cache-rebuild.h). */
+bool cache_entry_is_uncached(const struct cache_entry *entry);
+
+/* The member (container-find.h) for which a user has made the attachment.  Return: its ID, or NULL. */
+const char *cache_entry_member_id(const struct cache_entry *entry);
+
+/* The command of the container's engine: "docker", "podman" or "nerdctl".  NULL: none, or not known. */
+const char *cache_entry_engine_program(const struct cache_entry *entry);
+
 /* The user for whom heddle-users attached it; 0: heddle-users did not attach it. */
 uid_t cache_entry_owner_uid(const struct cache_entry *entry);
 /* For such a rootless attachment, the nsid of its namespace (netns_assign_nsid()). */
@@ -137,11 +149,13 @@ int cache_entry_nsid(const struct cache_entry *entry);
  * wrote have neither.  Those of heddle-users have "user", its number, and "number", that of the
  * namespace (netns_assign_nsid()): it has no path.  "ports" are those of libexec/users/port-forward.h.
  * The caller adds "attached", as cache_entry_attach_time() has it, and "engine": true if the container's
- * engine asked for the attachment.
+ * engine asked for the attachment.  If a user did, it adds "program" and "member", where they apply.
  *
  * Return: owned by the caller, or NULL.
  */
 json_t *cache_make_metadata(const char *name, int netns, struct err *e);
+/* The same, without entering the namespace if the kernel tells its cookie by @socket, which was made there. */
+json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, struct err *e);
 
 /*
  * When it was attached; 0: unknown.  For an engine's entry this is the file's mtime.  heddle's
@@ -193,6 +207,12 @@ struct cache {
 int cache_load_attachments(const struct host_paths *env, const char *network, const char *container,
 			   struct cache *ret, struct err *e);
 void cache_clear(struct cache *c);
+
+/* Appends a copy of @entry, which shares its JSON values.  cache_sort() restores the order. */
+void cache_add_copy(struct cache *c, const struct cache_entry *entry);
+void cache_sort(struct cache *c);
+/* Whether @c has an entry with the network, container and interface of @entry. */
+bool cache_has_attachment(const struct cache *c, const struct cache_entry *entry);
 
 /* Whether @network has an attachment; stops at the first.  Return: 1, 0, or a negative errno. */
 int cache_has_network_entries(const struct host_paths *env, const char *network, struct err *e);

@@ -14,6 +14,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 struct err;
 
@@ -53,6 +54,28 @@ enum engine_reply engine_list_networks(enum engine engine, json_t **ret);
 
 /* @ret: NULL if the engine has no network with this name or ID */
 enum engine_reply engine_inspect_network(enum engine engine, const char *name, json_t **ret);
+
+/* ---- find-container.c ------------------------------------------------------ */
+
+struct engine_container {
+	const char *program;   /* "podman", "docker" or "nerdctl" */
+	json_t *inspect;       /* owned; in the format of `docker inspect` */
+	const char *id, *name; /* within @inspect */
+	pid_t pid;	       /* 0: it does not run */
+	bool is_exact;	       /* it was found by its name or full ID, and not by a prefix */
+};
+
+/**
+ * engine_find_container() - ask Podman, Docker and nerdctl for a container
+ * @ref:	a name, an ID or a prefix of one
+ * @ret:	engine_container_clear() frees it
+ *
+ * An exact match wins over a prefix, then a running container over a stopped one, then the earlier engine.
+ *
+ * Return: whether one was found.  If not, engine_add_silence_details() tells who has not answered.
+ */
+bool engine_find_container(const char *ref, struct engine_container *ret);
+void engine_container_clear(struct engine_container *container);
 
 /* ---- docker.c -------------------------------------------------------------- */
 

@@ -2,6 +2,7 @@
 /*
  * private - declarations shared by the files of host/engines
  *
+ *	find-container.c	which engine has a container
  *	engine.c	the questions that both engines answer
  *	docker.c	dockerd's API
  *	podman.c	Podman's command and files

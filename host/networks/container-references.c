@@ -36,9 +36,21 @@ void references_clear(struct references *refs)
 	json_decref(refs->docker_entries);
 }
 
+void references_stop_asking(struct references *refs)
+{
+	json_t **const answers[] = { &refs->docker, &refs->podman, &refs->nerdctl,	 &refs->lxc,
+				     &refs->incus,  &refs->lxd,	   &refs->docker_entries };
+
+	for (size_t i = 0; i < ARRAY_SIZE(answers); i++)
+		if (!*answers[i])
+			*answers[i] = json_false();
+}
+
 static int check_network_unreferenced(const json_t *users, const char *key, const char *engine,
 				      struct err *e)
 {
+	if (json_is_false(users))
+		return err_msg(e, ENODATA, "it has changed since %s was asked about it", engine);
 	if (json_is_null(users))
 		return err_msg(e, EAGAIN,
 			       "%s does not answer, so its stopped containers cannot be checked",
@@ -107,7 +119,7 @@ static int check_docker_references(struct references *refs, const struct network
 	    engine_list_networks(ENGINE_DOCKER, &refs->docker_entries) != ENGINE_ANSWERED)
 		refs->docker_entries = json_null();
 	if (!json_is_array(refs->docker_entries))
-		return check_network_unreferenced(json_null(), "", "Docker", e);
+		return check_network_unreferenced(refs->docker_entries, "", "Docker", e);
 	json_array_foreach(refs->docker_entries, i, entry) {
 		AUTO_FREE char *name = docker_ids_resolve_nowait(refs->env, json_text(entry, "Id"));
 

@@ -22,12 +22,19 @@ struct store;
 struct references {
 	const struct host_paths *env;
 	const struct store *store;
-	/* {engine's network name or ID: container}; JSON null: failed; NULL: not queried yet */
+	/* {engine's network name or ID: container}; JSON null: failed; NULL, or false for good: not asked */
 	json_t *docker, *podman, *nerdctl, *lxc, *incus, *lxd;
 	json_t *docker_entries; /* dockerd's list of networks */
 };
 
 void references_clear(struct references *refs);
+
+/*
+ * From now on, the checks use only the answers that @refs has.  No engine may be asked under store_lock(),
+ * for which its driver may be waiting.  So a caller runs its checks once without the lock, calls this, and
+ * repeats them under the lock.
+ */
+void references_stop_asking(struct references *refs);
 
 /**
  * references_check_network_unused() - whether no container, running or stopped, refers to a network
@@ -35,7 +42,7 @@ void references_clear(struct references *refs);
  *		CREATOR_COMMAND: all count
  *
  * Return: 0; -EBUSY with the container's name; -EAGAIN if an engine does not answer, or
- * cannot be asked.
+ * cannot be asked; -ENODATA if it was not asked before references_stop_asking().
  */
 int references_check_network_unused(struct references *refs, const struct network *net,
 				    enum creator except, struct err *e);

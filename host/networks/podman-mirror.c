@@ -213,34 +213,54 @@ static int release_unreferenced_network(struct references *refs, const struct ne
 	return 0;
 }
 
+/* Return: the backup of the network @name if Podman has removed its file, owned by the caller; or NULL. */
+static json_t *load_removed_network(const struct host_paths *env, const char *dir, const char *name)
+{
+	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_dir, name);
+
+	return access(original, F_OK) == 0 ? NULL : load_podman_network(dir, name);
+}
+
 static void restore_network_if_referenced(struct references *refs, const char *dir,
 					  const char *name)
 {
 	const struct host_paths *env = refs->env;
-	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_dir, name);
 	AUTO(network_clear) struct network net = { 0 };
 	AUTO_JSON json_t *copy = NULL;
 	struct err why = { 0 };
 	const struct network *there = store_network_by_name(refs->store, name);
+	int r = 0;
 
 	if (there && ownership_get_network_creator(there) == CREATOR_PODMAN)
 		return;
-	copy = there || access(original, F_OK) == 0 ? NULL : load_podman_network(dir, name);
-	if (!copy || netavark_parse_network(copy, NULL, &net, NULL) < 0 ||
-	    release_unreferenced_network(refs, &net, &why) == 0) {
+	copy = there ? NULL : load_removed_network(env, dir, name);
+	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
+		r = release_unreferenced_network(refs, &net, &why);
+	if (r == 0)
 		delete_podman_network(dir, name);
+	/* The removal of a network after the engines were asked brings another pass. */
+	if (r == 0 || r == -ENODATA)
 		return;
-	}
 	save_podman_network(env->podman_dir, name, copy, false);
 	notice_warn("restored network %s, which Podman had removed: %s; `heddle network rm %s` "
 		    "removes it for all engines",
 		    name, why.msg, name);
 }
 
-static void restore_referenced_networks(const struct host_paths *env, const struct store *s)
+/* Gets the engines' answers for restore_network_if_referenced(), before the store is locked. */
+static void ask_engines_if_removed(struct references *refs, const char *dir, const char *name)
 {
-	AUTO(references_clear) struct references refs = { .env = env, .store = s };
-	AUTO_FREE char *path = format_backup_dir(env);
+	AUTO_JSON json_t *copy = load_removed_network(refs->env, dir, name);
+	AUTO(network_clear) struct network net = { 0 };
+
+	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
+		(void)references_check_network_unused(refs, &net, CREATOR_PODMAN, NULL);
+}
+
+static void visit_backups(struct references *refs,
+			  void (*visit)(struct references *refs, const char *dir, const char *name))
+{
+	AUTO_FREE char *path = format_backup_dir(refs->env);
 	AUTO_DIR DIR *dir = opendir(path);
 
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
@@ -250,7 +270,7 @@ static void restore_referenced_networks(const struct host_paths *env, const stru
 		if (!suffix || strcmp(suffix, ".json") != 0)
 			continue;
 		name = xstrndup(file->d_name, (size_t)(suffix - file->d_name));
-		restore_network_if_referenced(&refs, path, name);
+		visit(refs, path, name);
 	}
 }
 
@@ -260,16 +280,19 @@ static void restore_referenced_networks(const struct host_paths *env, const stru
 int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
+	AUTO(references_clear) struct references refs = { .env = env, .store = &s };
 	AUTO_FD int lock = -1;
 	int r;
 
 	if (!is_netavark_driver_installed(env) || is_draft_conf_dir(env))
 		return 0;
+	visit_backups(&refs, ask_engines_if_removed);
+	references_stop_asking(&refs);
 	lock = store_lock_for_reading(env, e);
 	r = lock < 0 ? lock : store_load_skip_bridge_subnet(env, &s, e);
 	if (r < 0)
 		return r;
-	restore_referenced_networks(env, &s);
+	visit_backups(&refs, restore_network_if_referenced);
 	for (size_t i = 0; i < s.joined.n; i++)
 		delete_stale_podman_mirror(env, &s, s.joined.v[i].key, s.joined.v[i].value);
 	for (size_t i = 0; i < s.n; i++)

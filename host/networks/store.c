@@ -372,6 +372,25 @@ store_warn(const struct store_load *load, const char *fmt, ...)
 
 /* ---- one file ------------------------------------------------------------ */
 
+static void record_file_version(struct network *net, const struct stat *st)
+{
+	net->file_inode = st->st_ino;
+	net->file_changed =
+		(uint64_t)st->st_ctim.tv_sec * 1000000000 + (uint64_t)st->st_ctim.tv_nsec;
+}
+
+bool store_has_file_changed(const struct network *net)
+{
+	struct network now = { 0 };
+	struct stat st;
+
+	if (!net->file || net->file_inode == 0 || stat(net->file, &st) < 0)
+		return false;
+	record_file_version(&now, &st);
+
+	return now.file_inode != net->file_inode || now.file_changed != net->file_changed;
+}
+
 static int read_network_file(const struct store_load *load, const char *path, bool config_only,
 			     struct network *ret, char **ret_name, struct err *e)
 {
@@ -393,6 +412,7 @@ static int read_network_file(const struct store_load *load, const char *path, bo
 		store_warn(load, "%s: %s", path, file.note);
 	if (!ret->created)
 		ret->created = network_time_str(&st.st_mtim);
+	record_file_version(ret, &st);
 
 	return 0;
 }
@@ -501,6 +521,7 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 		return r;
 	net.file = xstrdup(path);
 	net.created = network_time_str(&st.st_mtim);
+	record_file_version(&net, &st);
 
 	if (!warn_if_name_taken(load, &net, path))
 		store_append_network(&load->store, &net);

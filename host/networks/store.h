@@ -136,6 +136,9 @@ void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *file
  */
 bool store_has_symlinks(const struct host_paths *env);
 
+/* Whether the file of @net has been replaced or edited since the store was loaded.  One stat(). */
+bool store_has_file_changed(const struct network *net);
+
 /* Drain @files. Return: whether an event concerned a network. */
 bool store_has_changed(struct file_watch *files);
 

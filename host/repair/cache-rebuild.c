@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "host/networks/bridge.h"
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"
@@ -435,7 +435,8 @@ static struct cache list_uncached_attachments(struct attachment_inventory *inv, 
 			.container_id = xstrdup(ep->container_id),
 			.ifname = xstrdup(ep->ifname),
 			.netns = xstrdup(ep->netns),
-			.heddle = json_pack("{s:s}", "name", ep->name),
+			.heddle = json_pack("{s:s, s:s*}", "name", ep->name, "container",
+					    ep->engine_id),
 		};
 		add_renamed_ifname(lost.entries[lost.n++].heddle, ep);
 	}
@@ -443,51 +444,45 @@ static struct cache list_uncached_attachments(struct attachment_inventory *inv, 
 	return lost;
 }
 
-int container_find_uncached_locked(const struct host_paths *env, const struct store *store,
-				   const char *ref, const char *network, struct cache *ret,
-				   struct err *e)
+static bool has_attachment_on(const struct cache *c, const char *network)
+{
+	for (size_t i = 0; i < c->n; i++)
+		if (!network || strcmp(c->entries[i].network, network) == 0)
+			return true;
+
+	return false;
+}
+
+int container_find_with_uncached(const struct host_paths *env, const struct store *store,
+				 const struct container_query *query, const char *network,
+				 struct found_container *ret, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
-	AUTO(cache_clear) struct cache c = { 0 }, lost = { 0 };
-	AUTO_FD int lock = container_find_locked(env, ref, &c, e);
-	AUTO_FREE char *id = NULL;
-	const char *found = ref;
-	bool has = !network && c.n > 0;
+	AUTO(cache_clear) struct cache lost = { 0 };
+	struct container_query wider = *query;
+	const int first = container_find(env, query, ret, e);
+	struct err why = { 0 };
 	int r;
 
-	if (lock < 0 && lock != -ENOENT)
-		return lock;
-	for (size_t i = 0; i < c.n; i++)
-		has |= network && strcmp(c.entries[i].network, network) == 0;
-	if (lock < 0 || !has) {
-		if ((r = inventory_load_attachments(env, store, &inv, e)) < 0)
-			return r;
-		lost = list_uncached_attachments(&inv, ref);
-		if (lock >= 0)
-			found = c.entries[0].container_id;
-		else if ((r = container_resolve_ref(&lost, ref, &found, e)) < 0)
-			return r;
-		for (size_t i = 0; i < lost.n; i++)
-			if (lost.entries[i].container_id == found && *found == '\0')
-				return err_msg(e, ENOENT,
-					       "container %s is attached to %s, but only a prefix "
-					       "of its ID is "
-					       "recorded: give the full ID",
-					       ref, lost.entries[i].network);
-		id = xstrdup(found);
-		if (lock < 0 && (lock = cache_lock_container(env, id, e)) < 0)
-			return lock;
-		c.entries = xreallocarray(c.entries, c.n + lost.n + 1, sizeof(*c.entries));
-		for (size_t i = 0; i < lost.n; i++)
-			if (strcmp(lost.entries[i].container_id, id) == 0) {
-				c.entries[c.n++] = lost.entries[i];
-				lost.entries[i] = (struct cache_entry){ 0 };
-			}
-	}
-	if (c.n == 0)
-		return container_not_found_error(ref, e);
-	*ret = c;
-	c = (struct cache){ 0 };
+	if ((first < 0 && first != -ENOENT) ||
+	    (first == 0 && has_attachment_on(&ret->attachments, network)))
+		return first;
+	r = inventory_load_attachments(env, store, &inv, &why);
+	if (r < 0)
+		return err_keep_first(0, e, r, &why);
+	lost = list_uncached_attachments(&inv, query->ref);
+	if (lost.n == 0)
+		return first;
+	found_container_clear(ret);
+	wider.uncached = &lost;
+	r = container_find(env, &wider, ret, e);
+	for (size_t i = 0; r == 0 && i < ret->attachments.n; i++)
+		if (*ret->attachments.entries[i].container_id == '\0')
+			r = err_msg(
+				e, ENOENT,
+				"container %s is attached to %s, but only a prefix of its ID is "
+				"recorded: give the full ID",
+				query->ref, ret->attachments.entries[i].network);
 
-	return MOVE_FD(lock);
+	return r;
 }

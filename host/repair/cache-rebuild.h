@@ -17,6 +17,8 @@
 
 struct attachment_inventory;
 struct cache;
+struct container_query;
+struct found_container;
 struct host_paths;
 struct err;
 struct store;
@@ -46,19 +48,16 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 			  struct err *e);
 
 /**
- * container_find_uncached_locked() - container_find_locked() by all records
- * @ref:	as for container_find_attachments()
- * @network:	the container must be attached to this one, NULL: to any
- * @ret:	owned by the caller, cache_clear(); entries that are recovered have neither
- *		config nor result
+ * container_find_with_uncached() - container_find() by all records
+ * @network:	the one that the container is expected on, NULL: any
+ * @ret:	as there; an attachment that is recovered is cache_entry_is_uncached()
  *
- * The cached results are searched first, and the other records only if that fails.
+ * The cached results are searched first, and the other records only if that finds no such attachment.
  *
- * Return: a descriptor that unlocks the container when it is closed; -ENOENT "No such
- * container: X"; -ENOTUNIQ if @ref is of several; or another negative errno.
+ * Return: as container_find().
  */
-int container_find_uncached_locked(const struct host_paths *env, const struct store *store,
-				   const char *ref, const char *network, struct cache *ret,
-				   struct err *e);
+int container_find_with_uncached(const struct host_paths *env, const struct store *store,
+				 const struct container_query *query, const char *network,
+				 struct found_container *ret, struct err *e);
 
 #endif

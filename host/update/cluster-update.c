@@ -44,6 +44,7 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 	if ((r = network_update_compare(old, net, &job->changes, e)) < 0 ||
 	    (r = check_addresses_can_change(old, job, e)) < 0 ||
 	    (r = network_check_driver_config(net, e)) < 0 ||
+	    (r = update_check_docker(env, s, old, net, e)) < 0 ||
 	    (r = update_check_host(env, s, old, net, e)) < 0)
 		return r;
 

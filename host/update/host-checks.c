@@ -259,8 +259,8 @@ static int check_entry_replaceable(struct references *refs, const struct network
 	return 0;
 }
 
-static int check_docker_can_open(const struct host_paths *env, const struct store *s,
-				 const struct network *net, struct err *e)
+int update_check_docker(const struct host_paths *env, const struct store *s,
+			const struct network *old, const struct network *new, struct err *e)
 {
 	AUTO(references_clear) struct references refs = { .env = env, .store = s };
 	AUTO_JSON json_t *entries = NULL;
@@ -269,13 +269,13 @@ static int check_docker_can_open(const struct host_paths *env, const struct stor
 	size_t i;
 	int r = 0;
 
-	if (!docker_ids_has_network(env, net->name))
+	if (!old->internal || new->internal || !docker_ids_has_network(env, old->name))
 		return 0;
 	reply = engine_list_networks(ENGINE_DOCKER, &entries);
 	if (reply == ENGINE_ABSENT) {
 		notice_warn("Docker is not running: if it lists network %s as internal, its "
 			    "containers on it must be created again",
-			    net->name);
+			    old->name);
 		return 0;
 	}
 	if (reply == ENGINE_SILENT)
@@ -283,13 +283,13 @@ static int check_docker_can_open(const struct host_paths *env, const struct stor
 			e, EAGAIN,
 			"cannot open network %s: Docker does not answer, so its entry cannot "
 			"be checked; try again",
-			net->name);
+			old->name);
 	json_array_foreach(entries, i, entry) {
 		AUTO_FREE char *name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
 
-		if (r == 0 && name && strcmp(name, net->name) == 0 &&
+		if (r == 0 && name && strcmp(name, old->name) == 0 &&
 		    json_is_true(json_object_get(entry, "Internal")))
-			r = check_entry_replaceable(&refs, net, entry, e);
+			r = check_entry_replaceable(&refs, old, entry, e);
 	}
 
 	return r;
@@ -306,8 +306,6 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 		r = network_check_host_access(s, old, new, e);
 	if (r == 0 && ((new->internal && !old->internal) || starts_enforcing_list(old, new)))
 		r = check_gwbridge_unused(env, old, e);
-	if (r == 0 && old->internal && !new->internal)
-		r = check_docker_can_open(env, s, old, e);
 	if (r < 0)
 		return r;
 	warn_about_stricter_networks(env, s, old, new);

@@ -18,4 +18,11 @@ struct store;
 int update_check_host(const struct host_paths *env, const struct store *s,
 		      const struct network *old, const struct network *new, struct err *e);
 
+/*
+ * Checks that Docker's entry can follow if @old stops being internal.  It asks dockerd, so do not hold store_lock().
+ * Return: 0; -EBUSY if the entry cannot be replaced; -EAGAIN if dockerd does not answer.
+ */
+int update_check_docker(const struct host_paths *env, const struct store *s,
+			const struct network *old, const struct network *new, struct err *e);
+
 #endif

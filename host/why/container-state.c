@@ -176,24 +176,29 @@ static int check_container_name_unique(const struct why *w, const struct invento
 	return 0;
 }
 
-int why_open_client_container(struct why *w, struct err *e)
+int why_open_client_container(struct why *w, const char *id, struct err *e)
 {
-	const struct inventory_item *c = inventory_get_container(w, w->from);
+	const struct inventory_item *c = id ? inventory_get_container(w, id) : NULL;
 	const struct inventory_item *owner;
 	int r;
 
-	if (!c || !c->running)
+	if (!c) {
 		c = inventory_find_container(w, w->from, NULL);
-	if (!c)
-		return -ENOENT;
-	r = check_container_name_unique(w, c, e);
-	if (r < 0)
-		return r;
+		r = c ? check_container_name_unique(w, c, e) : -ENOENT;
+		if (r < 0)
+			return r;
+	}
 	owner = inventory_get_netns_owner(w, c);
 	if (diagnose_stopped_container(w, c) || diagnose_stopped_container(w, owner))
 		return 0;
-	if (!why_open_netns(&w->client, c->netns))
-		return -ENOENT;
+	if (!why_open_netns(&w->client, c->netns)) {
+		if (c->pid <= 0 || kill(c->pid, 0) == 0 || errno != ESRCH)
+			return -ENOENT;
+		/* It has exited since its engine described it. */
+		if (!diagnose_container_restart_loop(w, c))
+			(void)why_blame(w, CAUSE_STOPPED, c->name, c->engine, "exited");
+		return 0;
+	}
 	if (owner != c)
 		why_print_verbose(w, "%s uses the network namespace of %s", c->name, owner->name);
 	if (owner != c) {
@@ -360,6 +365,23 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 			    chain);
 }
 
+/* The name by which the client reaches the namespace of @owner.  A pod's infra container has the pod's. */
+static const char *get_name_of_owner(const struct why *w, const struct inventory_item *owner)
+{
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	if (strcmp(owner->name, w->client.name) == 0)
+		return "localhost";
+	if (*owner->service)
+		return owner->service;
+	while ((ep = next_container_attachment(w, owner->id, &at)))
+		if (ep->entry && cache_entry_is_engine_owned(ep->entry))
+			return ep->name;
+
+	return owner->name;
+}
+
 /* The target has no network of its own, and so no name. */
 static bool explain_target_network_mode(struct why *w, const struct inventory_item *c)
 {
@@ -370,9 +392,7 @@ static bool explain_target_network_mode(struct why *w, const struct inventory_it
 				 w->client.is_container ? "host.docker.internal" : "localhost");
 	if (owner != c)
 		return why_blame(w, CAUSE_TARGET_JOINED, c->name, owner->name,
-				 strcmp(owner->name, w->client.name) == 0 ? "localhost"
-				 : *owner->service			  ? owner->service
-									  : owner->name);
+				 get_name_of_owner(w, owner));
 
 	return strcmp(c->mode, "none") == 0 &&
 	       why_blame(w, CAUSE_MODE_NONE_FIXED, c->name, "NETWORK");

@@ -10,10 +10,10 @@ struct inventory_item;
 struct why;
 
 /*
- * Finds w->from in the inventory.  Return: 0, with a cause if it does not run; -ENOENT without a
- * message; -ENOTUNIQ.
+ * Finds the client in the inventory: by @id from container_find(), which may be NULL, or else by the names that
+ * only DNS knows.  Return: 0, with a cause if it does not run; -ENOENT without a message; -ENOTUNIQ.
  */
-int why_open_client_container(struct why *w, struct err *e);
+int why_open_client_container(struct why *w, const char *id, struct err *e);
 bool diagnose_stopped_container(struct why *w, const struct inventory_item *c);
 /* The last start of @c failed because of a port of the host. */
 bool diagnose_port_in_use(struct why *w, const struct inventory_item *c);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
 #include "host/inventory/inventory.h"

@@ -7,7 +7,7 @@
 #include <netinet/ip_icmp.h>
 #include <string.h>
 
-#include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "host/attachments/result-cache.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"

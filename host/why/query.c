@@ -11,7 +11,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
-#include "host/attachments/container-attach.h"
+#include "host/attachments/container-find.h"
 #include "host/attachments/netns-target.h"
 #include "host/engines/engine.h"
 #include "host/why/address-owner.h"
@@ -87,34 +87,45 @@ int why_parse_target(struct why *w, struct err *e)
 	return 0;
 }
 
+/* Return: whether @ret is a container.  An ordinary user can read only the engines' answers. */
+static bool find_client(const struct why *w, struct found_container *ret)
+{
+	struct container_query query = { .ref = w->from };
+	int r = container_find(w->env, &query, ret, NULL);
+
+	if (r == -EACCES) {
+		found_container_clear(ret);
+		query.skips_cache = true;
+		r = container_find(w->env, &query, ret, NULL);
+	}
+
+	return r == 0;
+}
+
 static int open_client_container_netns(struct why *w, struct err *e)
 {
-	AUTO(netns_target_close) struct target t = TARGET_NONE;
-	AUTO(cache_clear) struct cache c = { 0 };
+	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct inventory_endpoint *ep = next_container_attachment(w, w->from, &(size_t){ 0 });
-	const bool is_cached = container_find_attachments(w->env, w->from, &c, NULL) == 0 &&
-			       c.n > 0;
+	const bool is_found = find_client(w, &found);
 	const char *similar;
 	int r;
 
 	w->client.is_container = true;
-	if (ep && ((is_cached && why_open_netns(&w->client, c.entries[0].netns)) ||
-		   why_open_netns(&w->client, ep->netns)))
+	if (ep && !found.owner_id &&
+	    (why_open_netns(&w->client, found.netns.path) || why_open_netns(&w->client, ep->netns)))
 		return 0;
-	/* A container without networks has no attachment, but may have a namespace. */
-	if (netns_target_open(w->from, &t, NULL) < 0 &&
-	    (r = why_open_client_container(w, e)) != -ENOENT)
+	/* The inventory knows why a container does not run, and also its host name and aliases. */
+	if (!found.is_namespace &&
+	    (r = why_open_client_container(w, is_found ? found.id : NULL, e)) != -ENOENT)
 		return r;
-	if (is_cached && why_open_netns(&w->client, c.entries[0].netns)) {
-		snprintf(w->client.name, sizeof(w->client.name), "%s", container_name(c.entries));
+	if (is_found && why_open_netns(&w->client, found.netns.path)) {
+		if (found.attachments.n > 0)
+			snprintf(w->client.name, sizeof(w->client.name), "%s",
+				 found.owner_name ?: found.name);
 		return 0;
 	}
-	if ((t.path ||
-	     netns_target_ask_engines(w->from, engine_is_podman_in_use(), &t, NULL) == 0) &&
-	    why_open_netns(&w->client, t.path))
-		return 0;
 	similar = inventory_find_similar_name(w, w->from);
-	if (similar)
+	if (similar && strcmp(similar, w->from) != 0)
 		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from, similar);
 	else
 		r = err_msg(e, ENOENT,

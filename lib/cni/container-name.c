@@ -19,6 +19,25 @@ const char *container_id_strip_namespace(const char *id)
 		       : id;
 }
 
+bool container_id_is_generated(const char *id)
+{
+	const char *digits = container_id_strip_namespace(id);
+	const size_t len = strspn(digits, "0123456789abcdef");
+
+	return len >= CONTAINER_SHORT_ID && !digits[len];
+}
+
+bool container_id_has_prefix(const char *id, const char *prefix)
+{
+	const size_t len = strlen(prefix);
+
+	if (len >= CONTAINER_SHORT_ID && strncmp(id, prefix, len) == 0)
+		return true;
+
+	return len > 0 && container_id_is_generated(id) &&
+	       strncmp(container_id_strip_namespace(id), prefix, len) == 0;
+}
+
 /* Without --hostname, nerdctl's is the short ID. */
 static bool is_short_id(const char *name, const char *id)
 {

@@ -10,11 +10,22 @@
 #ifndef CONTAINER_NAME_H
 #define CONTAINER_NAME_H
 
+#include <stdbool.h>
+
 #define DERIVED_NAME_MARK  "~"
 #define CONTAINER_SHORT_ID 12 /* characters of a container's ID that engines show */
 
 /* @id without the containerd namespace of nerdctl's "NAMESPACE-<64 hex digits>".  Return: within @id. */
 const char *container_id_strip_namespace(const char *id);
+
+/* Whether an engine has generated @id: it has at least CONTAINER_SHORT_ID characters, all hexadecimal. */
+bool container_id_is_generated(const char *id);
+
+/*
+ * Whether @prefix may stand for @id.  Only a generated ID can be cut below CONTAINER_SHORT_ID characters:
+ * another one is a name, and "web" does not mean "web2".
+ */
+bool container_id_has_prefix(const char *id, const char *prefix);
 
 /**
  * container_name_derive() - Nomad's "GROUP.JOB", or the host name of nerdctl's container

@@ -77,6 +77,8 @@ struct network {
 	char *link;   /* the bridge, or the parent of a macvlan; NULL: none */
 	char *file;   /* path of the conflist; NULL: not on disk */
 	json_t *conf; /* the conflist, or NULL */
+	/* The inode of @file and its ctime in ns, when the store read it; 0: it has not. */
+	uint64_t file_inode, file_changed;
 };
 
 void network_clear(struct network *net); /* frees the members and zeroes @net */

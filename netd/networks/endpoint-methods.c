@@ -12,6 +12,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/cni.h"
 #include "netd/node/lmdb-store.h"
 #include "netd/networks/engine-health.h"
@@ -734,7 +735,7 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
 		const char *id = endpoints_get_id(ep);
 
-		if (!ep->committed || !*ref || strncmp(id, ref, strlen(ref)) != 0)
+		if (!ep->committed || !container_id_has_prefix(id, ref))
 			continue;
 		if (found && strcmp(found->container, ep->container) != 0) {
 			(void)err_cni(e, CNI_E_CONFIG, "container ID prefix %.80s is ambiguous",

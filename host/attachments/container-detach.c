@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* container-detach - see container-detach.h */
+#include "host/attachments/container-detach.h"
+
+#include <string.h>
+
+#include "host/attachments/attachment-origin.h"
+#include "host/attachments/plugin-chain.h"
+#include "host/attachments/reconcile.h"
+#include "host/attachments/resolv-conf.h"
+#include "host/attachments/result-cache.h"
+#include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/strlist.h"
+#include "lib/cni/del-marker.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/kernel/netns.h"
+
+/* Only heddle's plugins tag their interfaces, and clear the marker at the next ADD. */
+void container_mark_if_half_detached(const struct cache_entry *entry)
+{
+	struct owner owner;
+	struct liveness l;
+
+	if (!entry->result || attachment_find_recorded_origin(entry) != ORIGIN_HEDDLE)
+		return;
+	(void)cache_entry_check_liveness(entry, NULL, &l);
+	cache_entry_init_owner(entry, &owner);
+	if (!l.has_interface)
+		del_marker_write_lasting(owner.host_ifname);
+}
+
+static int run_cni_del(const struct host_paths *env, const struct store *store,
+		       const struct cache_entry *entry, bool force, struct err *e)
+{
+	struct chain_attachment a = chain_attachment_from_entry(entry);
+	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
+	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	int r;
+
+	a.force = force;
+	if (netns < 0)
+		a.netns = "";
+	r = plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
+	if (r < 0)
+		container_mark_if_half_detached(entry);
+	if (r == 0 || !force)
+		return r;
+	notice_warn("%s", e->msg);
+
+	return cache_remove_attachment(env, entry, e);
+}
+
+int container_detach(const struct host_paths *env, const struct store *store,
+		     const struct cache_entry *entry, struct err *e)
+{
+	return run_cni_del(env, store, entry, false, e);
+}
+
+void container_republish_ports(const struct host_paths *env, const char *id,
+			       struct reconcile_pass *pass)
+{
+	AUTO(reconcile_pass_freep) struct reconcile_pass *own = NULL;
+	AUTO(cache_clear) struct cache c = { 0 };
+	AUTO_JSON json_t *found = json_array();
+	struct err e = { 0 };
+	int first = cache_load_attachments(env, NULL, id, &c, &e);
+
+	if (!pass) {
+		own = reconcile_pass_create();
+		pass = own;
+	}
+	for (size_t i = 0; i < c.n; i++) {
+		struct err step = { 0 };
+
+		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
+			first = err_keep_first(first, &e,
+					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
+								    REPAIR_SCOPE_AUTOMATIC, pass,
+								    found, &step),
+					       &step);
+	}
+	if (first < 0)
+		notice_warn("ports of container %s may no longer be published (run heddle "
+			    "repair): %s",
+			    id, e.msg);
+}
+
+static bool is_netns_gone(const struct cache_entry *entry)
+{
+	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
+
+	return netns_is_gone(netns);
+}
+
+bool detach_selects_entry(const struct detach_request *request, const struct cache_entry *entry)
+{
+	const struct strlist *networks = request->networks;
+
+	if ((networks && networks->n > 0 && !strlist_has(networks, entry->network)) ||
+	    (request->ifname && strcmp(request->ifname, entry->ifname) != 0))
+		return false;
+	switch (request->engines) {
+	case DETACH_ENGINES_IF_GONE:
+		return !cache_entry_is_engine_owned(entry) || is_netns_gone(entry);
+	case DETACH_ENGINES_THROUGH_HEDDLE:
+		return entry->heddle;
+	case DETACH_ENGINES_NEVER:
+		return !cache_entry_is_engine_owned(entry) && !cache_entry_is_uncached(entry);
+	case DETACH_ENGINES_TOO:
+		break;
+	}
+
+	return true;
+}
+
+int container_detach_selected(const struct host_paths *env, const struct store *store,
+			      const struct cache *attachments, const struct detach_request *request,
+			      struct err *e)
+{
+	AUTO(strlist_clear) struct strlist staying = { 0 }; /* container IDs */
+	const struct cache_entry *removed = NULL;
+	struct err why = { 0 };
+	int first = 0;
+
+	for (size_t i = 0; i < attachments->n; i++) {
+		const struct cache_entry *entry = &attachments->entries[i];
+		struct err step = { 0 };
+
+		if (detach_selects_entry(request, entry)) {
+			const int r = run_cni_del(env, store, entry, request->force, &step);
+
+			first = err_keep_first(first, e, r, &step);
+			removed = entry;
+		} else if (!strlist_has(&staying, entry->container_id)) {
+			strlist_add(&staying, entry->container_id);
+		}
+	}
+	if (!removed)
+		return 0;
+	for (size_t i = 0; i < staying.n; i++) {
+		container_republish_ports(env, staying.v[i], NULL);
+		if (first == 0 && resolv_file_update_servers(env, staying.v[i], &why) < 0)
+			notice_warn("%s", why.msg);
+	}
+	if (first == 0 && staying.n == 0 && request->removes_resolv_conf &&
+	    resolv_file_remove_by_attachment(removed, &why) < 0)
+		notice_warn("%s; run heddle gc to try again", why.msg);
+
+	return first;
+}
+
+int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
+			   struct err *e)
+{
+	const struct detach_request request = { .engines = DETACH_ENGINES_THROUGH_HEDDLE };
+	AUTO(cache_clear) struct cache attachments = { 0 };
+	const int r = cache_load_attachments(env, NULL, id, &attachments, e);
+
+	return r < 0 ? r : container_detach_selected(env, store, &attachments, &request, e);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* netns-attachments - see netns-attachments.h */
+#include "host/attachments/netns-attachments.h"
+
+#include <linux/netlink.h>
+#include <net/if_arp.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+
+/* Finds the host's end of the container's veth @link.  @host: opened when it is needed */
+static bool find_host_end(struct nl **host, const struct link *link, struct link *ret)
+{
+	return strcmp(link->kind, "veth") == 0 && link->peer_netns_id >= 0 &&
+	       (*host || nl_open(NETLINK_ROUTE, host, NULL) == 0) &&
+	       link_get_by_index(*host, link->peer, ret, NULL) == 0 && ret->peer == link->index;
+}
+
+bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, struct cache *ret)
+{
+	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	char network[OWNER_TAG_SIZE], id[OWNER_TAG_SIZE], ifname[OWNER_TAG_SIZE];
+	char first[OWNER_TAG_SIZE] = "";
+
+	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
+		(void)link_list_all(inside, &links, NULL);
+	for (size_t i = 0; i < links.n; i++) {
+		struct owner owner;
+		struct link outer;
+
+		if (links.list[i].type != ARPHRD_ETHER)
+			continue;
+		if (!find_host_end(&host, &links.list[i], &outer) ||
+		    sscanf(owner_tag_description(outer.alias), "%128s %128s %128s", network, id,
+			   ifname) != 3)
+			return false;
+		/* The names in a long tag are truncated, so verify them by the hash. */
+		owner_init_attachment_tags(&owner, network, id, ifname);
+		if (!owner_tag_matches(&owner, outer.alias, strlen(outer.alias)) ||
+		    (*first && strcmp(first, id) != 0))
+			return false;
+		strcpy(first, id);
+	}
+
+	return *first && cache_load_attachments(env, NULL, first, ret, NULL) == 0 && ret->n > 0;
+}
+
+static bool has_owner_tag(const struct link *link)
+{
+	char host_ifname[IFNAMSIZ];
+
+	return owner_tag_to_ifname(link->alias, strlen(link->alias), host_ifname);
+}
+
+static bool has_interface(const struct cache *entries, const char *ifname)
+{
+	for (size_t i = 0; i < entries->n; i++)
+		if (strcmp(cache_entry_container_ifname(&entries->entries[i]), ifname) == 0)
+			return true;
+
+	return false;
+}
+
+int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *inside,
+				  const struct cache *own, struct cache *ret, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(cache_clear) struct cache all = { 0 };
+	int r = link_list_all(inside, &links, e);
+	bool has_others = false;
+
+	for (size_t i = 0; i < links.n && !has_others; i++) {
+		const struct link *link = &links.list[i];
+		struct link outer;
+
+		has_others = !has_interface(own, link->name) &&
+			     (has_owner_tag(link) ||
+			      (find_host_end(&host, link, &outer) && has_owner_tag(&outer)));
+	}
+	if (has_others)
+		r = cache_load_attachments(env, NULL, NULL, &all, e);
+	for (size_t i = 0; i < all.n; i++)
+		if (!cache_has_attachment(own, &all.entries[i]) &&
+		    cache_entry_is_in_netns(&all.entries[i], netns))
+			cache_add_copy(ret, &all.entries[i]);
+
+	return r < 0 ? r : 0;
+}

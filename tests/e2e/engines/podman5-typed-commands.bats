@@ -1,0 +1,93 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# heddle attach, detach, network connect and disconnect for Podman's containers and pods
+#
+# All tests share the host, which has the namespace db on the network front.
+#
+# covers: cli/{disconnect,engine-advice,network-connect}.* host/attachments/container-find.*
+
+# shellcheck disable=SC2016,SC2154 # templates; capture sets what a command said
+load ../../lib/cluster
+load ../../lib/engine
+
+setup_file() {
+	need_podman5
+	hosts_setup
+	host_start a
+	podman5_host a
+	podman5_install_driver a
+	heddle a network create front >/dev/null
+	heddle a network create back >/dev/null
+	on_host a ip netns add db
+	heddle a attach --resolv-conf --network front db >/dev/null
+	hosts_share
+}
+
+teardown_file() {
+	[[ -n ${HOST_PIDS[a]:-} ]] || return 0
+	docker_teardown
+	hosts_teardown
+}
+
+setup() { PATH=$PODMAN5_PATH:$PATH; }
+
+teardown() {
+	podman5 a pod rm --all --force --time 0 >/dev/null
+	podman5 a rm --all --force --time 0 >/dev/null
+	heddle a gc >/dev/null
+}
+
+checked_networks() { heddle a check --json "$1" | jq -r 'map(.Network) | join(" ")'; }
+
+# run_advice: runs the podman command that the last command has named
+run_advice() {
+	[[ $errout =~ run\ \`podman\ ([^\`]+)\` ]] || fail "no command is named"
+	# shellcheck disable=SC2086 # words
+	podman5 a ${BASH_REMATCH[1]}
+}
+
+@test "a pod's member stands for the pod's attachments, and cannot take its networks away" {
+	local id
+	podman5 a pod create --name shop --network front --infra-image bb --infra-command '/bin/sleep 100000'
+	id=$(podman5 a run --detach --name app --pod shop bb)
+	[[ $(checked_networks app) == front ]]
+	capture heddle a why db app:80
+	[[ $out == *'Use shop instead of app'* ]] || fail "the pod's name"
+
+	heddle a network connect back app
+	podman5 a exec app /bin/busybox nslookup -type=a db.
+	fails_with 'attached to network back already' heddle a network connect back app
+	capture heddle a network connect front app
+	[[ $status == 0 && $errout == *'was on network front already'* ]] || fail "twice"
+	heddle a network disconnect front app
+	[[ $(checked_networks app) == 'back front' ]]
+	heddle a detach "${id:0:12}"
+	[[ $(checked_networks shop) == front ]]
+
+	# As 2.4.0 attached a member.
+	heddle a attach --network back --name "$id" "$(podman5 a inspect -f '{{.State.Pid}}' app)"
+	heddle a detach --all app
+	[[ $(checked_networks shop) == front && -z $(heddle a ps --quiet --network back) ]]
+
+	capture heddle a network disconnect -f front app
+	[[ $status == 1 && $errout == *'uses the network namespace of shop'* ]] || fail "the owner"
+	run_advice
+	fails_with "none of heddle's networks" heddle a check app
+}
+
+@test "connect finds a container that was replaced or renamed, and disconnect names Podman's command" {
+	podman5 a run --detach --stop-timeout 0 --name web --network front bb
+	capture heddle a network connect back web
+	[[ $status == 0 && $errout == *'eth1 is taken'* && $errout != *resolve* ]] || fail "the interface"
+	podman5 a run --detach --replace --stop-timeout 0 --name web --network front bb
+	[[ $(checked_networks web) == front ]]
+	heddle a network connect --driver-opt com.docker.network.endpoint.ifname=extra back web
+	podman5 a rename web shop
+	[[ $(checked_networks shop) == 'back front' ]]
+
+	capture heddle a network disconnect front shop
+	[[ $status == 0 && $errout == *'Podman still lists network front'* ]] || fail "the warning"
+	run_advice
+	[[ $(podman5 a inspect -f '{{.NetworkSettings.Networks}}' shop) != *front* ]]
+}

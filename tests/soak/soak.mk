@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging days pairs docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging days pairs commands docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -22,6 +22,12 @@ soak-pairs: deps-test
 	$(AGAIN) all
 	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
+# The cells whose names match KINDS and ROWS.  TURN chooses the form of a container's name where a cell can try only one.
+soak-commands: deps-test
+	tests/lib/bin/fetch docker-28 podman-5
+	$(AGAIN) all
+	turn=$(or $(TURN),$$(($$(date +%s) % 3))); echo "turn $$turn"; HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
+		tests/command-table/run.py --kinds '$(or $(value KINDS),.*)' --rows '$(or $(value ROWS),.*)' --turn $$turn
 soak-docker-twins: deps-test
 	$(AGAIN) all
 	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)

@@ -57,7 +57,7 @@ static bool has_port_mappings(const struct doctor *d, const char *id)
 	for (size_t i = 0; i < d->inventory.n; i++) {
 		const struct cache_entry *entry = d->inventory.v[i]->entry;
 
-		if (entry && strcmp(json_text(entry->heddle, "container"), id) == 0 &&
+		if (entry && strcmp(cache_entry_docker_id(entry), id) == 0 &&
 		    json_array_size(cache_entry_port_mappings(entry)) > 0)
 			return true;
 	}
@@ -89,7 +89,7 @@ void doctor_report_missing_ports(struct doctor *d)
 
 	for (size_t i = 0; i < d->inventory.n; i++) {
 		const struct cache_entry *entry = d->inventory.v[i]->entry;
-		const char *id = entry ? json_text(entry->heddle, "container") : "";
+		const char *id = entry ? cache_entry_docker_id(entry) : "";
 
 		if (!*id || !expects_reserved_ports(entry) || has_port_mappings(d, id))
 			continue;

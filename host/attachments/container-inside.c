@@ -72,13 +72,9 @@ static bool has_host_veth(const struct owner *owner)
 /* Return: false if the namespace cannot be read, or the result has no such interface. */
 static bool open_inside_view(const struct cache_entry *entry, struct inside_view *v)
 {
-	const struct jnode root = jn_root(entry->result);
-	enum cni_version version;
-
 	*v = (struct inside_view){ .ifname = cache_entry_container_ifname(entry), .netns = -1 };
-	owner_init_attachment_tags(&v->owner, entry->network, entry->container_id, entry->ifname);
-	if (cni_version_parse(json_text(entry->result, "cniVersion"), &version) < 0 ||
-	    cni_result_from_json(&root, version, &v->result, NULL) < 0 ||
+	cache_entry_init_owner(entry, &v->owner);
+	if (cache_entry_parse_result(entry, &v->result) < 0 ||
 	    (v->iface = find_iface_in_result(&v->result, v->ifname)) < 0 ||
 	    (v->netns = cache_entry_open_netns(entry, NULL)) < 0 ||
 	    netns_nl_open(v->netns, NETLINK_ROUTE, &v->nl, NULL) < 0 ||
@@ -349,7 +345,7 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 	struct owner owner;
 	int r;
 
-	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
+	cache_entry_init_owner(entry, &owner);
 	inside_read_state(entry, &state);
 	if (!reopens || state.is_sandbox)
 		inside_keep_closed(&state, &call_env.plugin_env);

@@ -137,8 +137,8 @@ answers ARP or NDP for that address.
 
 A container whose network namespace cannot be opened, as with Apptainer, is not repaired at all. *repair* prints a line "left ..." for it.
 
-No form restores the default route of a Docker container, because it is in no cached result. Use *docker restart*. On a macvlan network with
-IPv6, the kernel may give a recreated interface a default route from the LAN's router advertisements.
+No form restores the default route of a Docker container, because it is in no cached result. *repair* then warns, and names *docker restart*.
+On a macvlan network with IPv6, the kernel may give a recreated interface a default route from the LAN's router advertisements.
 
 A container has NET_ADMIN if that is in the bounding set of one of its processes. Only processes with a root directory of their own count, so
 a namespace of *ip-netns*(8) without an engine does not have it.

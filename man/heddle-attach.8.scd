@@ -167,7 +167,8 @@ container in the same way. The first of these that matches is taken:
 Among containers that match in the same way, a running one is preferred to one that has exited, except by a prefix. *detach* and *network
 disconnect* take the one that has exited if the running one has no attachment.
 
-A namespace, and the ID or name of a live attachment, need no engine. For anything else *heddle* asks Podman, Docker and nerdctl, waits at
+A namespace, and the ID or name of a live attachment, need no engine. Only *attach* and *network connect* confirm such a name with the
+engines, because it may have passed to another container. For anything else *heddle* asks Podman, Docker and nerdctl, waits at
 most 15 seconds for each, and does not start a stopped dockerd.
 
 A container in a Podman pod, or with *--network container:*, stands for the attachments of the namespace that it shares. *attach* and

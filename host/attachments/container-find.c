@@ -448,14 +448,34 @@ static bool is_known_to_run(const struct search *s, const struct found_container
 static bool has_rival_in_engines(struct search *s, const struct match *match,
 				 const struct found_container *found)
 {
-	if (match->kind == BY_NAME)
+	const bool is_given_name = match->kind == BY_ID && !container_id_is_generated(s->ref);
+
+	if (match->kind == BY_NAME || (is_given_name && is_attaching(s)))
 		return ask_engines(s) && s->answer.is_exact;
-	if (match->kind == BY_ID &&
-	    (s->query->purpose == CONTAINER_TO_DETACH || !container_id_is_generated(s->ref)))
+	if (is_given_name || (match->kind == BY_ID && s->query->purpose == CONTAINER_TO_DETACH))
 		return false;
 
 	return match->kind != BY_NETNS && ask_engines(s) && found->id &&
 	       strcmp(s->answer.id, found->id) == 0;
+}
+
+/*
+ * Whether an engine runs a container with the name by which @match was found.  The cache does not follow a rename, so to
+ * attach by such a name could give a network to another container than the user means.
+ */
+static bool is_name_of_running_container(struct search *s, const struct match *match)
+{
+	bool may_be_engines;
+
+	if (s->query->purpose == CONTAINER_TO_ATTACH)
+		may_be_engines = match->kind <= BY_NAME && !container_id_is_generated(s->ref);
+	else
+		may_be_engines =
+			s->query->purpose == CONTAINER_TO_CONNECT && match->kind == BY_NAME &&
+			container_id_is_generated(container_engine_id(match->entry)) &&
+			!cache_entry_is_docker_endpoint(match->entry) && !open_named_netns(s);
+
+	return may_be_engines && ask_engines(s) && s->answer.is_exact && s->answer.pid > 0;
 }
 
 static int ambiguous_error(const struct search *s, struct err *e)
@@ -472,6 +492,8 @@ static int select_match(struct search *s, const struct match *match, struct foun
 	bool is_replaced = false;
 	int r;
 
+	if (is_name_of_running_container(s, match))
+		return select_answer(s, found, e);
 	if (!match->is_ambiguous) {
 		select_attached(s, match, found);
 		if ((match->kind == BY_ID && purpose == CONTAINER_TO_DETACH) ||

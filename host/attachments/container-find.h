@@ -12,7 +12,8 @@
  *	6. a prefix of an ID, as container_id_has_prefix() allows it
  *
  * Within one of the first five kinds, a running container wins over a dead one.  The engines are asked
- * only if neither a live attachment with that ID or name nor a namespace is found.
+ * only if neither a live attachment with that ID or name nor a namespace is found, and before a container
+ * gets a network by a cached name, which may be another's by now.
  *
  * A *member* is a container in the network namespace of another, its *owner*: one in a Podman pod, or with
  * `--network container:`.  It has all attachments of that namespace, and gets new ones under the owner's

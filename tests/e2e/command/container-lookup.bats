@@ -111,6 +111,28 @@ mock_dockerd() {
 	not on_host a ip -n netns-old link show eth0
 }
 
+@test "attach and connect give a network to the container that has the name now" {
+	local old new gone
+	hold old
+	hold new
+	podman_has web "$ID" "$old"
+	attach --network front web
+	# The first container is renamed, and keeps running.
+	podman_has web "${ID//db/aa}" "$new"
+	heddle a network connect back web
+	attach --network front web
+	[[ $(nsenter --target "$old" --net ip -o link show type veth | wc -l) == 1 ]]
+	[[ $(nsenter --target "$new" --net ip -o link show type veth | wc -l) == 2 ]]
+
+	hold gone
+	attach --network front --name job "$gone"
+	kill_and_wait "$gone"
+	hold new
+	podman_has job "${ID//db/bb}" "$new"
+	heddle a network connect back job
+	nsenter --target "$new" --net ip link show eth0
+}
+
 @test "a lookup does not connect to the socket of a stopped dockerd" {
 	on_host a mkdir -p /run/systemd/system
 	mock_dockerd 'printf "HTTP/1.0 404\r\n\r\n{}"'

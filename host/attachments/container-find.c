@@ -160,7 +160,7 @@ static bool matches_id(const char *id, enum match_kind kind, const char *ref)
 	if (!id)
 		return false;
 
-	return kind == BY_PREFIX ? container_id_has_prefix(id, ref) : strcmp(id, ref) == 0;
+	return kind == BY_PREFIX ? container_id_has_prefix(id, ref) : container_id_is_same(id, ref);
 }
 
 static bool matches_entry(const struct search *s, enum match_kind kind,
@@ -207,7 +207,7 @@ static int rank_entry(enum match_kind kind, const struct cache_entry *entry)
 
 static bool is_same_container(const struct cache_entry *a, const struct cache_entry *b)
 {
-	return strcmp(container_engine_id(a), container_engine_id(b)) == 0;
+	return container_id_is_same(container_engine_id(a), container_engine_id(b));
 }
 
 static struct match find_match(const struct search *s, enum match_kind kind)
@@ -247,7 +247,7 @@ static void add_entries_of_container(const struct search *s, const char *id,
 	for (size_t i = 0; i < s->known.n; i++) {
 		const struct cache_entry *entry = &s->known.entries[i];
 
-		if (strcmp(container_engine_id(entry), id) == 0 &&
+		if (container_id_is_same(container_engine_id(entry), id) &&
 		    !cache_has_attachment(&found->attachments, entry))
 			cache_add_copy(&found->attachments, entry);
 	}
@@ -273,7 +273,7 @@ static void set_owner(const struct search *s, const struct cache_entry *entry,
 {
 	const struct cache_entry *named;
 
-	if (strcmp(container_engine_id(entry), found->id) == 0)
+	if (container_id_is_same(container_engine_id(entry), found->id))
 		return;
 	found->owner_id = xstrdup(container_engine_id(entry));
 	add_entries_of_container(s, found->owner_id, found);
@@ -456,7 +456,7 @@ static bool has_rival_in_engines(struct search *s, const struct match *match,
 		return false;
 
 	return match->kind != BY_NETNS && ask_engines(s) && found->id &&
-	       strcmp(s->answer.id, found->id) == 0;
+	       container_id_is_same(s->answer.id, found->id);
 }
 
 /*
@@ -527,10 +527,9 @@ static bool is_prefix_contested(const struct search *s, const struct match *matc
 {
 	const char *member = cache_entry_member_id(match->entry);
 
-	return s->answer.pid > 0 && strcmp(s->answer.id, container_engine_id(match->entry)) != 0 &&
-	       !matches_id(member, BY_ID, s->answer.id) &&
-	       !matches_id(container_id_strip_namespace(match->entry->container_id), BY_ID,
-			   s->answer.id);
+	return s->answer.pid > 0 &&
+	       !container_id_is_same(s->answer.id, container_engine_id(match->entry)) &&
+	       !matches_id(member, BY_ID, s->answer.id);
 }
 
 static int search_by_kinds(struct search *s, struct found_container *found, struct err *e)

@@ -19,6 +19,12 @@ const char *container_id_strip_namespace(const char *id)
 		       : id;
 }
 
+bool container_id_is_same(const char *a, const char *b)
+{
+	return strcmp(a, b) == 0 || strcmp(container_id_strip_namespace(a), b) == 0 ||
+	       strcmp(a, container_id_strip_namespace(b)) == 0;
+}
+
 bool container_id_is_generated(const char *id)
 {
 	const char *digits = container_id_strip_namespace(id);

@@ -18,6 +18,9 @@
 /* @id without the containerd namespace of nerdctl's "NAMESPACE-<64 hex digits>".  Return: within @id. */
 const char *container_id_strip_namespace(const char *id);
 
+/* Whether two IDs are those of one container; one of them may lack the containerd namespace. */
+bool container_id_is_same(const char *a, const char *b);
+
 /* Whether an engine has generated @id: it has at least CONTAINER_SHORT_ID characters, all hexadecimal. */
 bool container_id_is_generated(const char *id);
 

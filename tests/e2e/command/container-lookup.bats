@@ -133,6 +133,25 @@ mock_dockerd() {
 	nsenter --target "$new" --net ip link show eth0
 }
 
+@test "nerdctl's container is found by its name and its ID, although its results have the ID with a namespace" {
+	local pid
+	add_as_nerdctl() {
+		on_host a env CNI_PATH="$PLUGINS" CNI_ARGS='IgnoreUnknown=1;NERDCTL_CNI_DHCP_HOSTNAME=web' "$PY_DIR/run_conflist.py" ADD \
+			/etc/cni/net.d/zz-heddle-front.conflist /var/lib/cni "default-$ID" "/proc/$pid/ns/net" >/dev/null
+	}
+	hold pid
+	podman_has web "$ID" "$pid"
+	mv "$BATS_TEST_TMPDIR"/bin/{podman,nerdctl}
+	on_host a rmdir /run/libpod
+	add_as_nerdctl
+	heddle a network disconnect front web
+	[[ -z $(attached) ]]
+	add_as_nerdctl
+	kill_and_wait "$pid"
+	heddle a detach "$ID"
+	[[ -z $(attached) ]]
+}
+
 @test "a lookup does not connect to the socket of a stopped dockerd" {
 	on_host a mkdir -p /run/systemd/system
 	mock_dockerd 'printf "HTTP/1.0 404\r\n\r\n{}"'

@@ -489,6 +489,7 @@ static int select_match(struct search *s, const struct match *match, struct foun
 {
 	AUTO(found_container_clear) struct found_container rival = FOUND_CONTAINER_NONE;
 	const enum container_purpose purpose = s->query->purpose;
+	const bool is_id = match->kind == BY_ID || match->kind == BY_PREFIX;
 	bool is_replaced = false;
 	int r;
 
@@ -496,8 +497,7 @@ static int select_match(struct search *s, const struct match *match, struct foun
 		return select_answer(s, found, e);
 	if (!match->is_ambiguous) {
 		select_attached(s, match, found);
-		if ((match->kind == BY_ID && purpose == CONTAINER_TO_DETACH) ||
-		    is_known_to_run(s, found))
+		if ((is_id && purpose == CONTAINER_TO_DETACH) || is_known_to_run(s, found))
 			return 0;
 	}
 	if (purpose == CONTAINER_TO_CONNECT && !match->is_ambiguous && match->kind <= BY_NETNS &&
@@ -532,6 +532,13 @@ static bool is_prefix_contested(const struct search *s, const struct match *matc
 	       !matches_id(member, BY_ID, s->answer.id);
 }
 
+/* Whether the user has typed a short ID of the cache, as `heddle ps -q` prints it.  No engine need be asked for a name then. */
+static bool is_cached_short_id(const struct search *s)
+{
+	return !is_attaching(s) && container_id_is_generated(s->ref) &&
+	       find_match(s, BY_PREFIX).entry;
+}
+
 static int search_by_kinds(struct search *s, struct found_container *found, struct err *e)
 {
 	for (enum match_kind kind = BY_ID; kind <= BY_PREFIX; kind++) {
@@ -550,7 +557,7 @@ static int search_by_kinds(struct search *s, struct found_container *found, stru
 			select_namespace(s, found);
 			return 0;
 		}
-		if (ask_engines(s) && s->answer.is_exact)
+		if (!is_cached_short_id(s) && ask_engines(s) && s->answer.is_exact)
 			return select_answer(s, found, e);
 	}
 	if (ask_engines(s))

@@ -72,6 +72,7 @@ mock_dockerd() {
 	podman_has db "${ID//db/aa}" "$pid"
 	attach --network front --name "$ID" other
 	heddle a check "$ID" >/dev/null
+	heddle a check "${ID:0:12}" >/dev/null
 	heddle a network connect back other
 	heddle a network disconnect back other
 	on_host a test ! -e /run/podman-ran

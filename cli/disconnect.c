@@ -79,6 +79,9 @@ static int find_container(struct disconnection *d, struct err *e)
 						.ifname = request->rollback_ifname,
 						.force = request->force,
 						.removes_resolv_conf = request->is_detach };
+	/* Other containers in the namespace keep what was attached for them, unless the network is named. */
+	if (typed->n == 0)
+		d->selection.container = d->found.id;
 	if (d->found.owner_id)
 		d->selection.engines = DETACH_ENGINES_NEVER;
 	else if (typed->n == 0 && !request->all)
@@ -120,6 +123,23 @@ static int owners_network_error(const struct disconnection *d, const char *netwo
 		d->request->container, d->found.owner_name, network, command);
 }
 
+/* For an attachment of the container's namespace that was made for another container. */
+static int shared_attachment_error(const struct disconnection *d, const struct cache_entry *entry,
+				   struct err *e)
+{
+	if (d->found.owner_id &&
+	    (cache_entry_is_engine_owned(entry) || cache_entry_is_uncached(entry)))
+		return owners_network_error(d, entry->network, e);
+
+	return err_msg(
+		e, EPERM,
+		"container %s shares its network namespace with %s, which is attached to network "
+		"%s; "
+		"to detach all containers that share it, run `heddle detach --network %s %s`",
+		d->request->container, container_name(entry), entry->network, entry->network,
+		d->request->container);
+}
+
 static int unattached_error(const struct disconnection *d, struct err *e)
 {
 	const struct found_container *found = &d->found;
@@ -159,8 +179,8 @@ static int check_selection(const struct disconnection *d, struct err *e)
 	}
 	if (d->networks.n > 0 || count_selected(d, NULL) > 0)
 		return 0;
-	if (d->found.owner_id)
-		return owners_network_error(d, attachments->entries[0].network, e);
+	if (d->found.owner_id || !cache_entry_is_engine_owned(&attachments->entries[0]))
+		return shared_attachment_error(d, &attachments->entries[0], e);
 
 	return err_msg(e, EPERM,
 		       "container %s was attached by its engine, which detaches it when it stops: "
@@ -266,7 +286,7 @@ static void list_owners_networks(struct disconnection *d)
 
 		if (detach_selects_entry(&d->selection, entry))
 			continue;
-		(void)owners_network_error(d, entry->network, &why);
+		(void)shared_attachment_error(d, entry, &why);
 		strlist_add(&d->warnings, why.msg);
 	}
 }

@@ -172,8 +172,8 @@ engines, because it may have passed to another container. For anything else *hed
 most 15 seconds for each, and does not start a stopped dockerd.
 
 A container in a Podman pod, or with *--network container:*, stands for the attachments of the namespace that it shares. *attach* and
-*connect* add a network for all containers in that namespace. *detach* and *disconnect* remove only what those commands have added. For a
-network that the engine gave the namespace, they fail and name the container that owns it.
+*connect* add a network for all containers in that namespace. *detach* and *disconnect* remove only what those commands have added. Without
+a network's name, a member loses only the networks that were added for it. For a network that the engine gave the namespace, they fail and name the container that owns it.
 
 # CONCURRENCY
 

@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/strlist.h"
+#include "lib/cni/container-name.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/kernel/netns.h"
@@ -96,12 +97,20 @@ static bool is_netns_gone(const struct cache_entry *entry)
 	return netns_is_gone(netns);
 }
 
+static bool belongs_to_container(const struct cache_entry *entry, const char *id)
+{
+	return container_id_is_same(container_engine_id(entry), id) ||
+	       container_id_is_same(cache_entry_member_id(entry) ?: "", id);
+}
+
 bool detach_selects_entry(const struct detach_request *request, const struct cache_entry *entry)
 {
 	const struct strlist *networks = request->networks;
 
 	if ((networks && networks->n > 0 && !strlist_has(networks, entry->network)) ||
 	    (request->ifname && strcmp(request->ifname, entry->ifname) != 0))
+		return false;
+	if (request->container && !belongs_to_container(entry, request->container))
 		return false;
 	switch (request->engines) {
 	case DETACH_ENGINES_IF_GONE:

@@ -153,6 +153,20 @@ mock_dockerd() {
 	[[ -z $(attached) ]]
 }
 
+@test "detach keeps what was attached for another container in the namespace, unless the network is named" {
+	local pid
+	namespaces vpn
+	attach --network front vpn
+	read -r pid < <(on_host a ip netns exec vpn sh -c 'echo $$; exec sleep 1800 >/dev/null 2>&1' 3>&-)
+	podman_has job "$ID" "$pid"
+	fails_with 'run `heddle detach --network front job`' heddle a detach job
+	attach --network back job
+	heddle a detach job
+	[[ $(attached) == vpn/front ]]
+	heddle a detach --network front job
+	[[ -z $(attached) ]]
+}
+
 @test "a lookup does not connect to the socket of a stopped dockerd" {
 	on_host a mkdir -p /run/systemd/system
 	mock_dockerd 'printf "HTTP/1.0 404\r\n\r\n{}"'

@@ -62,6 +62,9 @@ run_advice() {
 	[[ $status == 0 && $errout == *'was on network front already'* ]] || fail "twice"
 	heddle a network disconnect front app
 	[[ $(checked_networks app) == 'back front' ]]
+	podman5 a run --detach --name side --pod shop bb
+	not heddle a detach side
+	[[ $(checked_networks app) == 'back front' ]]
 	heddle a detach "${id:0:12}"
 	[[ $(checked_networks shop) == front ]]
 

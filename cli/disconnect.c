@@ -293,10 +293,10 @@ static void list_owners_networks(struct disconnection *d)
 
 /* ---- the command --------------------------------------------------------------------- */
 
-/* Whether the network may be one of Docker's own, of which heddle has no attachment. */
+/* Whether the network may be one of Docker's own, of which heddle has no attachment.  -f is only for heddle's. */
 static bool is_only_for_dockerd(const struct disconnection *d)
 {
-	return !d->request->is_detach && !d->found.owner_id &&
+	return !d->request->is_detach && !d->request->force && !d->found.owner_id &&
 	       container_find_docker_endpoint(&d->found) &&
 	       !find_on_network(&d->found.attachments, d->networks.v[0]);
 }

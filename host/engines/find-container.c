@@ -14,7 +14,7 @@
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
-/* Each of the next four functions returns the output of `inspect`, owned by the caller, or NULL. */
+/* Each function inspect_…() returns the output of `inspect`, owned by the caller, or NULL. */
 
 static json_t *inspect_by_command(const char *program, const char *ref)
 {
@@ -34,13 +34,32 @@ static json_t *inspect_in_podman(const char *ref)
 	return engine_is_podman_in_use() ? inspect_by_command("podman", ref) : NULL;
 }
 
+/* Whether DOCKER_CONTEXT, or else `docker context use`, has chosen another dockerd than the host's. */
+static bool has_other_docker_context(void)
+{
+	const char *context = getenv("DOCKER_CONTEXT"), *dir = getenv("DOCKER_CONFIG");
+	AUTO_JSON json_t *config = NULL;
+	AUTO_FREE char *path = NULL;
+
+	if (!context) {
+		if (dir)
+			path = xasprintf("%s/config.json", dir);
+		else
+			path = xasprintf("%s/.docker/config.json", getenv("HOME") ?: "/root");
+		config = json_load_file(path, 0, NULL);
+		context = json_text(config, "currentContext");
+	}
+
+	return *context && strcmp(context, "default") != 0;
+}
+
 /* The command docker also finds a dockerd at another socket, such as a rootless one. */
 static json_t *inspect_in_docker(const char *ref)
 {
 	const char *host = getenv("DOCKER_HOST") ?: "";
 	const bool is_elsewhere = (*host && strcmp(host, "unix://" DOCKERD_SOCKET) != 0 &&
 				   strcmp(host, "unix:///var" DOCKERD_SOCKET) != 0) ||
-				  strcmp(getenv("DOCKER_CONTEXT") ?: "default", "default") != 0;
+				  has_other_docker_context();
 	json_t *container = NULL;
 
 	if (is_elsewhere || access(DOCKERD_SOCKET, W_OK) < 0)

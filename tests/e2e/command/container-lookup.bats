@@ -167,6 +167,19 @@ mock_dockerd() {
 	[[ -z $(attached) ]]
 }
 
+@test "the command docker is asked if its user has chosen another context" {
+	local pid
+	hold pid
+	podman_has web "$ID" "$pid"
+	mv "$BATS_TEST_TMPDIR"/bin/{podman,docker}
+	on_host a rmdir /run/libpod
+	mock_dockerd 'printf "HTTP/1.0 404\r\n\r\n{}"'
+	on_host a touch /run/docker.pid
+	not attach --network front web
+	echo '{"currentContext": "second"}' >"$BATS_TEST_TMPDIR/config.json"
+	DOCKER_CONFIG=$BATS_TEST_TMPDIR attach --network front web
+}
+
 @test "a lookup does not connect to the socket of a stopped dockerd" {
 	on_host a mkdir -p /run/systemd/system
 	mock_dockerd 'printf "HTTP/1.0 404\r\n\r\n{}"'

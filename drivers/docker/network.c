@@ -432,6 +432,24 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 
 /* ---- delete --------------------------------------------------------------- */
 
+/* Get the engines' answers for remove_network_if_owned(), before the store is locked. */
+static void ask_engines_for_removal(struct references *refs, const char *id, const char *name)
+{
+	AUTO(store_clear) struct store store = { 0 };
+	const struct store *locked = refs->store;
+	const struct network *net = NULL;
+
+	if (store_load(refs->env, NULL, &store, NULL) == 0)
+		net = store_network_by_name_or_alias(&store, name);
+	if (net && strcmp(ownership_get_docker_id(net), id) == 0) {
+		docker_ids_remove(refs->env, id);
+		refs->store = &store;
+		(void)references_check_network_unused(refs, net, CREATOR_COMMAND, NULL);
+		refs->store = locked;
+	}
+	references_stop_asking(refs);
+}
+
 /* Only the entry that created a network deletes it, and only if no other entry or engine needs it. */
 static int remove_network_if_owned(const struct driver *d, const char *id, const char *name,
 				   struct err *e)
@@ -439,8 +457,10 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO(references_clear) struct references refs = { .env = d->env, .store = &remover.store };
 	const struct network *net;
-	int r = network_remover_open(&remover, d->env, e);
+	int r;
 
+	ask_engines_for_removal(&refs, id, name);
+	r = network_remover_open(&remover, d->env, e);
 	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
 	if (r < 0 || !(net = store_network_by_name_or_alias(&remover.store, name)))
 		return r;

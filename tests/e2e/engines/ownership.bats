@@ -400,3 +400,20 @@ lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 	[[ $status -ne 0 ]]
 	[[ $(on_host a "$PLUGINS/heddle-docker" 2>&1) == *'not started'* ]]
 }
+
+@test "Docker's driver asks Podman for a removed network's containers without the store's lock" {
+	local bin=$BATS_TEST_TMPDIR/bin
+	install -D /dev/stdin "$bin/podman" <<-END
+		#!/bin/sh
+		flock --nonblock /etc/cni/net.d/.heddle.lock true && echo free >>/run/lock-was || echo held >>/run/lock-was
+		echo []
+	END
+	on_host a mkdir -p /run/libpod
+	PATH=$bin:$PATH driver_start a
+	dockerd_host a
+	network_new a brief
+	wait_for heddle a network inspect brief >/dev/null
+	docker a network rm brief
+	not heddle a network inspect brief
+	[[ $(on_host a sort -u /run/lock-was) == free ]]
+}

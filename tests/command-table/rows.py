@@ -90,7 +90,7 @@ def can_engine_connect_back(kind: Kind) -> bool:
 
 # ---- expectations -------------------------------------------------------------------
 
-SECOND_ATTACHMENT = r"warning: .*(already|second|twice)"
+SECOND_ATTACHMENT = r"warning: .* already"
 ENGINE_CONNECT_MAY_FAIL = "warning: .*{engine} network connect` may fail"
 ENGINE_DISCONNECT = "warning: .*{engine} network disconnect"
 NAMES_THE_OWNER = Expected(Status.FAILS, says="{owner}|{known_as}")

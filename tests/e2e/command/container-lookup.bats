@@ -8,7 +8,7 @@
 # covers: host/attachments/{container-attach,container-detach,container-find,netns-attachments}.* host/engines/find-container.c
 # covers: cli/{disconnect,network-connect}.* tests/stored/member-*
 
-# shellcheck disable=SC2016,SC2154 # scripts and jq programs; capture sets what a command said
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts and jq programs; each test is a subshell; capture sets what a command said
 load ../../lib/host
 
 ID=db0123456789db0123456789db0123456789db0123456789db0123456789db01

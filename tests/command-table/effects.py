@@ -5,8 +5,9 @@ import contextlib
 import dataclasses
 
 import probes
+from bed import CommandFailed
 from containers import Container, Interface
-from host import BYSTANDER_PORT, NAME_SERVER, PEER_PORTS, ROUTER, SERVER_PORT, UPLINK, Host, peer_address
+from host import BYSTANDER_PORT, NAME_SERVER, PEER_PORTS, ROUTER, SERVER_PORT, UPLINK, Host, peer_address, wait_until
 from rows import SUCCEEDS, Expected
 
 PUBLISHED_PORT = 8080
@@ -120,7 +121,12 @@ def find_differences(container: Container, state: State, patience: float) -> lis
         must_fail["its port"] = visit_host_port(host, PUBLISHED_PORT)
     problems = [f"{name}: {problem}" for name, problem in probes.judge(must_work, must_fail, lambda _: patience).items()]
 
-    listed = sorted(row["Network"] for row in host.list_attachments() if row["Status"] == "alive")
-    if kind.is_running and listed != networks:
-        problems.append(f"heddle ps lists it on {listed}, but it is on {networks}")
+    def list_alive() -> list[str]:
+        return sorted(row["Network"] for row in host.list_attachments() if row["Status"] == "alive")
+
+    # After a restart, the kernel keeps the old namespace and its interfaces until its last socket is closed.
+    try:
+        wait_until(lambda: not kind.is_running or list_alive() == networks, "heddle ps is right")
+    except CommandFailed:
+        problems.append(f"heddle ps lists it on {list_alive()}, but it is on {networks}")
     return problems

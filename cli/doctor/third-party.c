@@ -34,6 +34,8 @@
 #include "lib/kernel/addr.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
 #include "lib/network/conflist.h"
@@ -255,6 +257,22 @@ static char *suggest_stopping_listener(const struct publish_port *port, const st
 	return xasprintf("ss --listening --processes --numeric 'sport = :%u'", port->host_port);
 }
 
+/* A container whose ports heddle allocates gets a docker-proxy, too, once it is also on a bridge of Docker's. */
+static bool is_own_docker_proxy(const struct cache_entry *entry, pid_t proxy)
+{
+	const struct ip_addr address = port_proxy_get_docker_address(proxy);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	AUTO_FD int netns = -1;
+
+	if (!ip_is_set(&address))
+		return false;
+	netns = cache_entry_open_netns(entry, NULL);
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0)
+		return false;
+
+	return route_is_local_address(nl, &address, NULL) > 0;
+}
+
 static bool report_port_conflict(const struct publish_port *port, const struct listener *l,
 				 void *data)
 {
@@ -265,6 +283,8 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 
 	/* dockerd has bound the port for this container, so the listener is its own. */
 	if (ep->entry && cache_entry_has_ports_reserved(ep->entry))
+		return true;
+	if (ep->entry && l->proxy_pid && is_own_docker_proxy(ep->entry, l->proxy_pid))
 		return true;
 	if (!l->proxy_pid)
 		(void)socket_owner_describe(l->inode, who);

@@ -290,6 +290,18 @@ void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE])
 							: "");
 }
 
+struct ip_addr port_proxy_get_docker_address(pid_t pid)
+{
+	char args[8192];
+	const size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
+	struct ip_addr address = { 0 };
+
+	if (socket_owner_is_program(pid, "docker-proxy"))
+		(void)ip_parse(find_cmdline_option_value(args, len, "-container-ip"), &address);
+
+	return address;
+}
+
 struct listener_search {
 	const struct publish *p;
 	uint8_t proto;

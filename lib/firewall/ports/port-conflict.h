@@ -71,6 +71,9 @@ bool socket_owner_is_program(pid_t pid, const char *program);
 /* @ret: the name of the Podman container whose ports @pid holds; "" for any other process */
 void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE]);
 
+/* Return: the container's address to which the docker-proxy @pid forwards; unset for any other process. */
+struct ip_addr port_proxy_get_docker_address(pid_t pid);
+
 /**
  * port_proxy_describe_container() - describe the container that a port proxy belongs to
  * @container_id: a container to compare it with

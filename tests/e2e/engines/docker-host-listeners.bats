@@ -110,6 +110,14 @@ has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
 	grep -q 'port 22/tcp of endpoint .* on network home is not published: ' "$BATS_TEST_TMPDIR/driver-a.log"
 }
 
+@test "doctor does not take the container's own docker-proxy for a rival" {
+	run_on a web direct -p 8080:80
+	docker a network connect bridge web
+	wait_for has_socket 8080
+	wait_for heddle a check web
+	not doctor_matches a 'also uses it'
+}
+
 @test "with the variable that the error names, the container takes the port" {
 	driver_end a
 	HEDDLE_DOCKER_TAKE_PORTS=1 driver_start a

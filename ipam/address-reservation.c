@@ -81,7 +81,7 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 		r = lease_create(&s, &o, ip, e);
 	}
 	if (r == -EEXIST)
-		return err_msg(e, EEXIST, PHRASE_ADDRESS_IN_USE ": %s" PHRASE_LEASED_TO "%s",
+		return err_msg(e, EEXIST, "Address already in use: %s" PHRASE_LEASED_TO "%s",
 			       ip_str(ip, text),
 			       lease_describe_holder(&s, ip, holder, sizeof(holder)));
 

@@ -371,7 +371,8 @@ static int reserve_new_addresses(const struct driver *d, const struct network *n
 {
 	int r = driver_reserve_addresses(net, record, e);
 
-	if (r < 0 && strstr(e->msg, PHRASE_ADDRESS_IN_USE)) {
+	/* netd refuses an address with CNI_E_CONFIG, whatever the reason. */
+	if (r == -EEXIST || (r < 0 && e->cni == CNI_E_CONFIG)) {
 		dead_holders_free_addresses(d, record);
 		*e = (struct err){ 0 };
 		r = driver_reserve_addresses(net, record, e);

@@ -45,9 +45,6 @@
 #define PHRASE_SERVER_AT	 " at " /* between its name and its socket */
 #define PHRASE_CONNECTION_CLOSED "it closed the connection"
 
-/* Docker's words.  Its driver then looks for a dead holder of the address. */
-#define PHRASE_ADDRESS_IN_USE "Address already in use"
-
 /* It precedes "ID (IFNAME)", which the caller replaces by a container's name. */
 #define PHRASE_LEASED_TO " is leased to "
 

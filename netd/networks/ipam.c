@@ -16,7 +16,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
 #include "netd/cluster/vni-subnet-alloc.h"
@@ -113,8 +112,8 @@ static void set_container_has_address_error(const struct cluster_network *n,
 				   "for good, run heddle node forget %s",
 				   node);
 	(void)err_cni(e, CNI_E_CONFIG,
-		      PHRASE_ADDRESS_IN_USE ": %s in network %s is used by container %.64s (%s) on "
-					    "node %s%s",
+		      "Address already in use: %s in network %s is used by container %.64s (%s) on "
+		      "node %s%s",
 		      ip_str(ip, text), n->def.net.name,
 		      info->n_names > 0 ? container_name_strip_mark(info->names[0])
 					: endpoint_get_id(info),

@@ -76,15 +76,22 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	connects b "$(host_ip a)" 8080
 }
 
-@test "so do those of a cluster network with Docker's IPAM" {
+@test "so do those of a cluster network with Docker's IPAM, whether or not their old interface still exists" {
 	cluster_start a
 	start_docker_without_watcher
 	network_new a shop --subnet 10.61.1.0/24 -o scope=swarm -o network=shop
 	run_on a one shop --restart always
-	crash_dockerd one
+	run_on a two shop --restart always
+	wait_for has_sandbox_in_result one shop
+	wait_for has_sandbox_in_result two shop
+	track one two
+	listen one 80	# that keeps its namespace
+	at two ip link delete eth0
+	crash_dockerd one two
 	wait_for 20 is_running one
-	docker_pings a one 10.61.1.1
-	[[ $(n_records) == 1 ]]
+	wait_for 20 is_running two
+	docker_pings a one "$(docker_ip a two shop)"
+	[[ $(n_records) == 2 ]]
 }
 
 @test "only a holder on the same Docker network whose sandbox is gone is removed" {

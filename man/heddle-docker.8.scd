@@ -86,8 +86,8 @@ With Docker's own IPAM, Docker chooses addresses from the bottom of the range, a
 
 dockerd does not tell the driver of containers that end while it is down, as in a crash. When it gives the address of such a container to
 another one, heddle deletes the old endpoint, provided that this is on the same Docker network and its sandbox is gone, or that it is from an
-earlier boot. The same holds for a port that heddle allocates, on any network. *heddle-docker --watch* deletes the remaining endpoints once
-dockerd's API answers.
+earlier boot. At such a conflict, or at one about a port that heddle allocates, it also deletes the endpoints of all ended containers that have
+published ports. *heddle-docker --watch* deletes the remaining endpoints once dockerd's API answers.
 
 Before a container gets an address on a bridge, heddle flushes the host's conntrack and neighbour entries for it, and announces the new MAC
 address. As with Docker 28's own drivers, that is random unless you set *--mac-address*.

@@ -97,7 +97,7 @@ static bool has_init_process(const struct docker_endpoint *record, const struct 
 	return netns >= 0 && cache_entry_may_match_netns(entry, netns);
 }
 
-/* dockerd does not know the ports that heddle allocates, so only a sandbox that has existed counts as gone. */
+/* Nothing shows that dockerd has dropped this endpoint, so only a sandbox that has existed counts as gone. */
 static bool is_dead_port_holder(const struct driver *d, const struct docker_endpoint *record)
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };

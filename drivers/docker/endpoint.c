@@ -374,6 +374,8 @@ static int reserve_new_addresses(const struct driver *d, const struct network *n
 	/* netd refuses an address with CNI_E_CONFIG, whatever the reason. */
 	if (r == -EEXIST || (r < 0 && e->cni == CNI_E_CONFIG)) {
 		dead_holders_free_addresses(d, record);
+		/* Containers often swap addresses then, and this one's old endpoint would keep its ports. */
+		dead_holders_free_ports(d);
 		*e = (struct err){ 0 };
 		r = driver_reserve_addresses(net, record, e);
 	}

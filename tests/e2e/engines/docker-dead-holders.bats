@@ -46,32 +46,43 @@ join_endpoint() {
 has_endpoint() { on_host a test -e "/run/heddle/docker/$1"; }
 network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 
-@test "after a crash of dockerd, containers come back with their addresses in both families, and with ports that heddle allocates" {
-	local name
+@test "after a crash of dockerd, a container comes back with another's addresses in both families, and with its own port" {
 	host_start a b
 	start_docker_without_watcher
 	network_new a shop --subnet 10.61.1.0/24 --ipv6 --subnet fd61:1::/64
+	run_on a job shop
+	run_on a web shop --restart always -p 8080:80
+	wait_for has_sandbox_in_result web shop
+	track web
+	listen web 81	# that keeps its namespace, and so its interface
+
+	crash_dockerd job web
+	wait_for 20 is_running web
+	track web
+	listen web 80
+	wait_for connects a 10.61.1.2 80
+	wait_for connects a fd61:1::2 80
+	wait_for connects b "$(host_ip a)" 8080
+	[[ $(n_records) == 1 ]]
+}
+
+@test "so does one with a free address, whose port heddle allocates" {
+	host_start a b
+	start_docker_without_watcher
 	network_new a direct --subnet 10.61.2.0/24 -o ports=heddle
-	run_on a one shop --restart always
-	run_on a two shop --restart always
-	# web comes back with a lower address, so only its port has a dead holder.
 	run_on a first direct
 	run_on a web direct --restart always -p 8080:80
 	docker a rm --force first
 	wait_for has_sandbox_in_result web direct
-	# The server keeps web's namespace and veth.  Once those are gone, the plugin takes the port without the driver's help.
 	track web
-	listen web 81
+	listen web 81	# once the namespace and its veth are gone, the plugin takes the port without the driver's help
 
-	crash_dockerd one two web
-	for name in one two web; do wait_for 20 is_running $name; done
-	track one two web
-	listen two 80
+	crash_dockerd web
+	wait_for 20 is_running web
+	track web
 	listen web 80
-	wait_for connects one "$(docker_ip a two shop)" 80
-	wait_for connects one "$(docker_ip a two shop GlobalIPv6Address)" 80
 	wait_for connects b "$(host_ip a)" 8080
-	[[ $(n_records) == 3 ]]
+	[[ $(n_records) == 1 ]]
 	fails_with 'port 8080/tcp of the host is taken by' run_on a rival direct -p 8080:80
 	connects b "$(host_ip a)" 8080
 }

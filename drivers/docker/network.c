@@ -442,9 +442,14 @@ static void ask_engines_for_removal(struct references *refs, const char *id, con
 	if (store_load(refs->env, NULL, &store, NULL) == 0)
 		net = store_network_by_name_or_alias(&store, name);
 	if (net && strcmp(ownership_get_docker_id(net), id) == 0) {
-		docker_ids_remove(refs->env, id);
+		/* The ID stays until the lock is held, or the watcher would give Docker a new entry. */
+		const bool has_other_entry = docker_ids_has_other_id(refs->env, net->name, id);
+
 		refs->store = &store;
-		(void)references_check_network_unused(refs, net, CREATOR_COMMAND, NULL);
+		(void)references_check_network_unused(refs, net,
+						      has_other_entry ? CREATOR_COMMAND
+								      : CREATOR_DOCKER,
+						      NULL);
 		refs->store = locked;
 	}
 	references_stop_asking(refs);

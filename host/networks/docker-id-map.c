@@ -134,7 +134,7 @@ void docker_ids_wait_for_names(const struct host_paths *env)
 		free(docker_ids_resolve_network(env, file->d_name, NULL));
 }
 
-bool docker_ids_has_network(const struct host_paths *env, const char *name)
+bool docker_ids_has_other_id(const struct host_paths *env, const char *name, const char *id)
 {
 	AUTO_FREE char *path = format_docker_id_path(env, "", "");
 	AUTO_DIR DIR *dir = opendir(path);
@@ -144,11 +144,16 @@ bool docker_ids_has_network(const struct host_paths *env, const char *name)
 		AUTO_FREE char *link = format_docker_id_path(env, file->d_name, "");
 
 		(void)read_id_symlink(link, target);
-		if (strcmp(target, name) == 0)
+		if (strcmp(target, name) == 0 && strcmp(file->d_name, id) != 0)
 			return true;
 	}
 
 	return false;
+}
+
+bool docker_ids_has_network(const struct host_paths *env, const char *name)
+{
+	return docker_ids_has_other_id(env, name, "");
 }
 
 void docker_ids_remove(const struct host_paths *env, const char *id)

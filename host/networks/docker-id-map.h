@@ -46,6 +46,9 @@ void docker_ids_wait_for_names(const struct host_paths *env);
 /* Whether any ID maps to @name. */
 bool docker_ids_has_network(const struct host_paths *env, const char *name);
 
+/* The same, apart from @id. */
+bool docker_ids_has_other_id(const struct host_paths *env, const char *name, const char *id);
+
 /* Remove all files of the ID. */
 void docker_ids_remove(const struct host_paths *env, const char *id);
 

@@ -459,6 +459,7 @@ static void ask_engines_for_removal(struct references *refs, const char *id, con
 static int remove_network_if_owned(const struct driver *d, const char *id, const char *name,
 				   struct err *e)
 {
+	AUTO_FD __attribute__((unused)) int removal = docker_ids_lock_removal(id);
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO(references_clear) struct references refs = { .env = d->env, .store = &remover.store };
 	const struct network *net;

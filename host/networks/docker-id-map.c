@@ -18,8 +18,11 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
+#include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+
+#define REMOVAL_LOCK_MS 60000
 
 #define PORTS_SUFFIX   "/ports"
 #define KEEP_SUFFIX    ".keep"
@@ -154,6 +157,13 @@ bool docker_ids_has_other_id(const struct host_paths *env, const char *name, con
 bool docker_ids_has_network(const struct host_paths *env, const char *name)
 {
 	return docker_ids_has_other_id(env, name, "");
+}
+
+int docker_ids_lock_removal(const char *id)
+{
+	AUTO_FREE char *name = xasprintf("docker-removal-%s", id);
+
+	return lock_acquire(name, REMOVAL_LOCK_MS);
 }
 
 void docker_ids_remove(const struct host_paths *env, const char *id)

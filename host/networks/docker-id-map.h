@@ -49,6 +49,12 @@ bool docker_ids_has_network(const struct host_paths *env, const char *name);
 /* The same, apart from @id. */
 bool docker_ids_has_other_id(const struct host_paths *env, const char *name, const char *id);
 
+/*
+ * Lock the removal of Docker's network @id.  The driver holds the lock while it decides whether heddle's network stays, which
+ * can take as long as the engines' answers.  Return: as lock_acquire().
+ */
+int docker_ids_lock_removal(const char *id);
+
 /* Remove all files of the ID. */
 void docker_ids_remove(const struct host_paths *env, const char *id);
 

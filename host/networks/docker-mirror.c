@@ -390,6 +390,7 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 static bool survives_docker_network_rm(const struct host_paths *env, const struct network *net)
 {
 	const char *id = ownership_get_docker_id(net);
+	AUTO_FD __attribute__((unused)) int removal = -1;
 	AUTO_FD __attribute__((unused)) int lock = -1;
 
 	for (int ms = 0; *id && ms < REMOVAL_MS; ms += POLL_MS) {
@@ -400,6 +401,8 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 			break;
 		usleep(POLL_MS * 1000);
 	}
+	if (*id)
+		removal = docker_ids_lock_removal(id);
 	lock = store_lock_for_reading(env, NULL);
 
 	return access(net->file, F_OK) == 0;

@@ -401,11 +401,13 @@ lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 	[[ $(on_host a "$PLUGINS/heddle-docker" 2>&1) == *'not started'* ]]
 }
 
-@test "Docker's driver asks Podman for a removed network's containers without the store's lock" {
+@test "Docker's driver asks Podman for a removed network's containers without the store's lock, and a slow answer keeps no network" {
 	local bin=$BATS_TEST_TMPDIR/bin
 	install -D /dev/stdin "$bin/podman" <<-END
 		#!/bin/sh
 		flock --nonblock /etc/cni/net.d/.heddle.lock true && echo free >>/run/lock-was || echo held >>/run/lock-was
+		# A slow answer, while a change of the store wakes the watcher.
+		touch /etc/cni/net.d/wake.conflist; rm /etc/cni/net.d/wake.conflist; sleep 5
 		echo []
 	END
 	on_host a mkdir -p /run/libpod

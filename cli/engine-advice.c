@@ -173,7 +173,7 @@ char *engine_advice_format_detached(const struct store *store, const struct foun
 
 	return xasprintf(
 		"%s still lists network %s for container %s, %sand connects it again at the "
-		"next start; to disconnect it for good, run `%s`",
+		"next start; to disconnect it permanently, run `%s`",
 		get_engine_title(found), entry->network, found->name,
 		has_ports ? "may still accept connections at its host ports, " : "", command);
 }

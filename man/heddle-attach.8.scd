@@ -131,7 +131,8 @@ If a plugin fails, the container keeps its address. Otherwise a leftover publish
 address. Run *detach* again, or run *heddle gc* once the container is gone.
 
 *-n*, *--network* _NETWORK_
-	Detach from this network only, whoever attached it; may be repeated. If dockerd did, the request goes to dockerd, and lasts. If dockerd
+	Detach from this network only, even if the engine attached it; may be repeated. If dockerd attached it, *heddle* asks dockerd to
+	disconnect it, so the container stays off the network after a restart. If dockerd
 	is stopped, does not answer or refuses, and for any other engine, *heddle* detaches the container itself. The engine then connects the
 	network again at the next start, and a warning names its own command.
 

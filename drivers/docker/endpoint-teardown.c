@@ -48,7 +48,7 @@ static void record_container_ifname(struct cache_entry *entry)
 			entry->heddle = json_pack("{s:s}", "inside", all.list[i].name);
 }
 
-/* Detach an endpoint that has joined, but whose cached result somebody has deleted. */
+/* Detach an endpoint that has joined, but whose cached result has been deleted. */
 static int detach_uncached_endpoint(const struct driver *d, const struct docker_endpoint *record,
 				    const struct store *store, struct err *e)
 {

@@ -22,7 +22,7 @@ struct store;
 struct references {
 	const struct host_paths *env;
 	const struct store *store;
-	/* {engine's network name or ID: container}; JSON null: failed; NULL, or false for good: not asked */
+	/* {engine's network name or ID: container}; JSON null: failed; NULL: not asked yet; false: may not be asked */
 	json_t *docker, *podman, *nerdctl, *lxc, *incus, *lxd;
 	json_t *docker_entries; /* dockerd's list of networks */
 };

@@ -5,6 +5,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -15,6 +16,8 @@
 #include "lib/network/validate.h"
 
 #define VNI_MAX 0xffffff
+
+#define EDGE_ADDRESSES 16 /* at each end of a subnet */
 
 void network_def_clear(struct network_def *d)
 {
@@ -98,6 +101,44 @@ struct span subnet_alloc_range(const struct network_subnet *s)
 		all.last = subnet_offset_of_ip(s, &last);
 
 	return all;
+}
+
+bool subnet_get_inner_range(const struct network_subnet *s, struct span *ret)
+{
+	const struct ip_addr last_ip = ip_net_last(&s->subnet);
+	const uint64_t last = subnet_offset_of_ip(s, &last_ip);
+
+	if (last < 2ULL * EDGE_ADDRESSES)
+		return false;
+	*ret = (struct span){ EDGE_ADDRESSES,
+			      MIN(last - EDGE_ADDRESSES, NETWORK_DEF_ADDRESSES - 1) };
+
+	return true;
+}
+
+int network_def_check_ip_ranges(const struct network_def *d, struct err *e)
+{
+	char range[IP_NET_STRLEN], from[IP_STRLEN], to[IP_STRLEN];
+
+	for (size_t i = 0; d->net.scope == NETWORK_SWARM && i < d->net.n_subnets; i++) {
+		const struct network_subnet *s = &d->net.subnets[i];
+		const struct ip_addr last = subnet_ip_at_offset(s, subnet_address_count(s) - 1);
+		struct ip_addr first;
+
+		if (!ip_is_set(&s->range.addr))
+			continue;
+		first = ip_net_first(&s->range);
+		if (subnet_offset_of_ip(s, &first) >= NETWORK_DEF_ADDRESSES)
+			return err_cni(e, CNI_E_CONFIG,
+				       "network %s: --ip-range %s is ignored, because an overlay "
+				       "uses only the first 2^62 addresses of a subnet. Containers "
+				       "get addresses between %s and %s: to restrict them, create "
+				       "the network with a range in that part",
+				       d->net.name, ip_net_str(&s->range, range),
+				       ip_str(&s->subnet.addr, from), ip_str(&last, to));
+	}
+
+	return 0;
 }
 
 bool network_def_is_reserved_ip(const struct network_subnet *s, const struct ip_addr *ip)

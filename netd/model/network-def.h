@@ -76,6 +76,18 @@ struct ip_addr subnet_ip_at_offset(const struct network_subnet *s, uint64_t numb
 struct span subnet_alloc_range(const struct network_subnet *s);
 
 /*
+ * Get the offsets between the subnet's first and last 16 addresses, which users prefer as fixed ones.
+ * Return: false if the subnet has no others.
+ */
+bool subnet_get_inner_range(const struct network_subnet *s, struct span *ret);
+
+/*
+ * Check that no --ip-range of an overlay begins beyond NETWORK_DEF_ADDRESSES, where it has no effect.
+ * Return: 0; -EINVAL, and @e says which addresses containers get instead.
+ */
+int network_def_check_ip_ranges(const struct network_def *d, struct err *e);
+
+/*
  * Whether @ip is the gateway, an auxiliary address, or the network or broadcast address.
  * Containers never get these.
  */

@@ -50,6 +50,7 @@ static int parse_ip_request_params(const struct jnode *params, struct address_ca
 static int preallocate_address(struct address_call *call, struct cluster_network *n, size_t i,
 			       struct err *e)
 {
+	struct ip_addr requested[2] = { 0 };
 	int r = node_drain_check_admission(call->nets, NULL, NULL, e);
 
 	if (r == 0)
@@ -60,7 +61,8 @@ static int preallocate_address(struct address_call *call, struct cluster_network
 		return r;
 	call->id = n->id;
 	network_stop_idle_timer(n);
-	if ((r = network_start_forwarding(n, e)) < 0 ||
+	requested[call->ip.family == AF_INET6] = call->ip;
+	if ((r = network_start_forwarding(n, requested, e)) < 0 ||
 	    (r = ipam_alloc_address(n, i, &call->ip, e)) < 0)
 		return r;
 	r = network_store_preallocated_ip(n, &call->ip, e);

@@ -322,7 +322,7 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 					    call->name, e)) < 0 ||
 	    (r = networks_check_attach_allowed(n, call->network, e)) < 0 ||
 	    (r = validate_endpoint_reservation(call, n, e)) < 0 ||
-	    (r = network_start_forwarding(n, e)) < 0 ||
+	    (r = network_start_forwarding(n, call->want, e)) < 0 ||
 	    (r = plane_check_host_firewall(call->nets->p, e)) < 0 ||
 	    (r = rootless_dns_names_check_free(n, &call->info, e)) < 0 ||
 	    (r = allocate_endpoint_addresses(call, n, e)) < 0 ||

@@ -69,7 +69,7 @@ static int restore_endpoint(struct cluster_network *n, const char *list, const s
 	const struct endpoint_origin of = { .list = list, .container = info->container };
 	struct plane_endpoint p;
 	struct endpoint *ep;
-	int r = network_start_forwarding(n, e);
+	int r = network_start_forwarding(n, NULL, e);
 
 	if (r < 0)
 		return r;

@@ -120,26 +120,43 @@ static void set_container_has_address_error(const struct cluster_network *n,
 		      info->n_names > 0 ? short_id : info->ifname, node, advice ?: "");
 }
 
+static int set_node_has_address_error(const struct cluster_network *n, const struct ip_addr *ip,
+				      const struct node_id *owner, struct err *e)
+{
+	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
+
+	(void)err_cni(e, CNI_E_CONFIG,
+		      "Address already in use: %s in network %s is the address of node %s: choose "
+		      "another. Hosts take no address outside the network's --ip-range",
+		      ip_str(ip, text), n->def.net.name,
+		      cluster_node_name(n->nets->c, owner, node));
+
+	return -EADDRINUSE;
+}
+
 /* Put the owner of an address into @e.  Return: -EADDRINUSE. */
 static int set_address_in_use_error(struct cluster_network *n, const struct ip_addr *ip,
 				    struct err *e)
 {
 	AUTO_FREE struct owned_row *rows =
 		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
+	const struct node_id *self = engine_id(cluster_gossip_engine(n->nets->c));
+	const struct endpoint *local = endpoints_find_by_ip(n, ip);
 	struct endpoint_info info;
 
+	/* This node's own rows may not be published yet. */
+	if (ip_equal(ip, &n->own[network_def_find_subnet(&n->def, ip)]))
+		return set_node_has_address_error(n, ip, self, e);
+	if (local) {
+		set_container_has_address_error(n, ip, self, &local->info, e);
+		return -EADDRINUSE;
+	}
 	for (const struct owned_row *at = rows; at->row; at++) {
 		if (!endpoint_decode_row(at->row, &info) || !endpoint_has_ip(&info, ip))
 			continue;
-		(void)cluster_node_name(n->nets->c, at->owner, node);
-		if (info.container[0])
-			set_container_has_address_error(n, ip, at->owner, &info, e);
-		else
-			(void)err_cni(e, CNI_E_CONFIG,
-				      "Address already in use: %s in network %s is the address of "
-				      "node %s",
-				      ip_str(ip, text), n->def.net.name, node);
+		if (!info.container[0])
+			return set_node_has_address_error(n, ip, at->owner, e);
+		set_container_has_address_error(n, ip, at->owner, &info, e);
 		return -EADDRINUSE;
 	}
 
@@ -304,6 +321,18 @@ static int allocate_any_address(struct cluster_network *n, const struct network_
 	return r;
 }
 
+static int set_beyond_limit_error(const struct cluster_network *n, const struct network_subnet *s,
+				  const struct ip_addr *ip, struct err *e)
+{
+	const struct ip_addr last = subnet_ip_at_offset(s, NETWORK_DEF_ADDRESSES - 1);
+	char text[IP_STRLEN], last_text[IP_STRLEN];
+
+	return err_cni(e, CNI_E_CONFIG,
+		       "cannot assign %s in network %s, because an overlay uses only the first "
+		       "2^62 addresses of a subnet: choose an address up to %s",
+		       ip_str(ip, text), n->def.net.name, ip_str(&last, last_text));
+}
+
 static int allocate_exact_address(struct cluster_network *n, const struct network_subnet *s,
 				  const struct ip_addr *ip, struct err *e)
 {
@@ -319,6 +348,8 @@ static int allocate_exact_address(struct cluster_network *n, const struct networ
 			       "%s is a gateway, reserved, network or broadcast address of %s and "
 			       "cannot be assigned to a container",
 			       ip_str(ip, text), n->def.net.name);
+	if (number >= NETWORK_DEF_ADDRESSES)
+		return set_beyond_limit_error(n, s, ip, e);
 	if (find_used_address(n, ip))
 		return set_address_in_use_error(n, ip, e);
 
@@ -371,6 +402,52 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 	*ip = got;
 
 	return 0;
+}
+
+/*
+ * Choose the last address of this node's largest free range in @within, other than @avoid.  Small
+ * ranges tend to be the fixed addresses of stopped containers.  Return: false if there is none.
+ */
+static bool choose_node_address(struct cluster_network *n, const struct network_subnet *s,
+				struct span within, const struct ip_addr *avoid,
+				struct ip_addr *ret)
+{
+	struct span range;
+
+	if (!blocks_find_free_range(cluster_block_allocator(n->nets->c), subnet_address_space(n, s),
+				    within, cluster_now_ms(n->nets->c), &range))
+		return false;
+	for (uint64_t end = range.last + 1; end > range.first; end--) {
+		const struct ip_addr ip = subnet_ip_at_offset(s, end - 1);
+
+		if (network_def_is_reserved_ip(s, &ip) || (avoid && ip_equal(&ip, avoid)))
+			continue;
+		*ret = ip;
+		return true;
+	}
+
+	return false;
+}
+
+int ipam_alloc_node_address(struct cluster_network *n, size_t i, const struct ip_addr *avoid,
+			    struct err *e)
+{
+	const struct network_subnet *s = &n->def.net.subnets[i];
+	const struct span bounds = subnet_alloc_range(s);
+	struct ip_addr ip = { 0 };
+	struct span inner;
+	int r;
+
+	(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->c),
+					   subnet_address_space(n, s), bounds, NULL);
+	if (!subnet_get_inner_range(s, &inner) || !choose_node_address(n, s, inner, avoid, &ip))
+		(void)choose_node_address(n, s, bounds, avoid, &ip);
+	/* If this node has no free address, @ip is still unset, and this requests a range. */
+	r = ipam_alloc_address(n, i, &ip, e);
+	if (r == 0)
+		n->own[i] = ip;
+
+	return r;
 }
 
 /* ---- release and hold ---------------------------------------------------- */

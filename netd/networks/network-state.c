@@ -436,15 +436,18 @@ void network_release_preallocated_ip(struct cluster_network *n, const struct ip_
 
 /* ---- this node's own addresses ------------------------------------------------- */
 
-int network_alloc_node_addresses(struct cluster_network *n, struct err *e)
+int network_alloc_node_addresses(struct cluster_network *n, const struct ip_addr *requested,
+				 struct err *e)
 {
 	bool took = false;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < n->def.net.n_subnets; i++) {
+		const bool is_ipv6 = n->def.net.subnets[i].subnet.addr.family == AF_INET6;
+
 		if (ip_is_set(&n->own[i]))
 			continue;
-		r = ipam_alloc_address(n, i, &n->own[i], e);
+		r = ipam_alloc_node_address(n, i, requested ? &requested[is_ipv6] : NULL, e);
 		took |= r == 0;
 	}
 

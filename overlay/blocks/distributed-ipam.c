@@ -520,6 +520,14 @@ int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_
 		       "this node has no free address and is requesting more from other nodes");
 }
 
+bool blocks_find_free_range(struct blocks *b, const struct grant_id *space, struct span within,
+			    ms_t now, struct span *ret)
+{
+	const struct space *s = blocks_get_address_space(b, space);
+
+	return s && find_largest_free(b, s, within, now, ret);
+}
+
 int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uint64_t *ret,
 			     struct err *e)
 {

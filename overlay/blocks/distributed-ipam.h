@@ -136,6 +136,13 @@ int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_
 			 struct err *e);
 
 /*
+ * Find this node's largest free range that is in both @within and the allocation bounds.  Return:
+ * false if there is none, or if the space is unknown.
+ */
+bool blocks_find_free_range(struct blocks *b, const struct grant_id *space, struct span within,
+			    ms_t now, struct span *ret);
+
+/*
  * Fallback after blocks_alloc_address() was denied: reuse a quarantined address, the oldest of the first
  * range that has one.  Return: 0, -ENOSPC if there is none, -ENOENT if the space is unknown.
  */

@@ -3,7 +3,7 @@
 #
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
 #
-# covers: netd/networks/{address-usage,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
+# covers: netd/networks/{address-usage,ipam,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
 
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster
@@ -78,6 +78,50 @@ watches_suspect() {
 	container_new b c2
 	run_overlay ADD b web c2 '. + {runtimeConfig: {ips: ["10.77.0.5"]}}'
 	error_is 7 'Address already in use: 10.77.0.5' c1-a 'node a'
+}
+
+# own_addresses HOST NETWORK
+own_addresses() { network_inspect "$1" "$2" | jq -r '.own | join(" ")'; }
+
+@test "hosts leave both ends of a subnet to containers, and the address that their first container requests" {
+	local last
+	cluster_start a b
+	heddle a network create --driver overlay --subnet 10.77.0.0/24 --ipv6 --subnet fd77::/64 web
+	network_everywhere web a b
+	container_attach a first --network web
+	[[ $(container_address a first 4) == 10.77.0.2 && $(container_address a first 6) == fd77::2 ]]
+	[[ $(own_addresses a web) == '10.77.0.239 fd77::3fff:ffff:ffff:ffff' ]]
+	container_new a late
+	fails_with '10.77.0.239 in network web is the address of node a' heddle a attach --network web --ip 10.77.0.239 late
+	# b would take the first of these.
+	for last in 238 3 254; do
+		container_attach b "c$last" --network web --ip "10.77.0.$last"
+		will_reach a first "10.77.0.$last"
+	done
+
+	heddle a network create --driver overlay --subnet 10.78.0.0/29 small
+	heddle a attach --network small --ip 10.78.0.2 late
+	[[ $(own_addresses a small) == 10.78.0.6 ]]
+
+	# The range wins over the subnet's ends.  Docker's driver requests its address in this way.
+	heddle a network create --driver overlay --subnet 10.79.0.0/24 --ip-range 10.79.0.0/28 low
+	netd_ask a address.take '{"network": "low", "ip": "10.79.0.15"}'
+	[[ $(own_addresses a low) == 10.79.0.14 ]]
+}
+
+@test "an overlay names its limit for an IPv6 range or address, and honours those within it" {
+	cluster_start a
+	run heddle a network create --driver overlay --ipv6 --subnet fd77::/64 --ip-range fd77::8000:0:0:0/65 beyond
+	[[ $status == 0 && $output == *'warning: '*'is ignored'*'between fd77:: and fd77::3fff:ffff:ffff:ffff'* ]]
+	container_attach a c1 --network beyond
+	[[ $(container_address a c1 6) == fd77::[12] ]]
+
+	run heddle a network create --driver overlay --ipv6 --subnet fd78::/64 --ip-range fd78::2000:0:0:0/67 within
+	[[ $status == 0 && $output != *'is ignored'* ]]
+	container_new a c2
+	fails_with 'choose an address up to fd78::3fff:ffff:ffff:ffff' heddle a attach --network within --ip6 fd78::4000:0:0:0 c2
+	heddle a attach --network within c2
+	[[ $(container_address a c2 6) == fd78::2000:0:0:1 ]]
 }
 
 drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { type filter hook input priority 0; policy drop; }'; }

@@ -544,12 +544,8 @@ own_address() { on_host "$1" ip -j -4 address | jq -r '.[] | select(.ifname | st
 	network_create a weft '{"subnets": [{"subnet": "10.78.0.0/24"}]}'
 	overlay_attach a weft w1
 	netd_ask a node.forget '{"node": "c", "force": true}'
-	# Inherited addresses come last, the lowest first.
-	for n in {2..12}; do
-		overlay_attach a warp "c$n"
-		[[ $(container_address a "c$n" 4) != "$own" ]] || break
-	done
-	[[ $(container_address a "c$n" 4) == "$own" ]]
+	overlay_attach a warp c2 ". + {runtimeConfig: {ips: [\"$own\"]}}"
+	[[ $(container_address a c2 4) == "$own" ]]
 
 	host_on c
 	overlay_attach c weft w1

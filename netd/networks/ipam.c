@@ -384,6 +384,9 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 	struct ip_addr got = *ip;
 	int r;
 
+	/* A range that this node requested now would leave the cluster with it. */
+	if (cluster_phase(n->nets->c) == CLUSTER_LEAVING)
+		return networks_err_left_cluster(e);
 	/* Containers missing on this node's disk may have any address, until its rows are back. */
 	if (n->awaits_ranges ||
 	    (n->n_unknown_ports > 0 &&

@@ -474,7 +474,8 @@ void network_replace_lost_address(struct cluster_network *n, size_t i, const str
 	char text[IP_STRLEN];
 	uint64_t number;
 
-	if (!ip_is_set(&lost))
+	/* A node that leaves the cluster has handed its ranges over on purpose. */
+	if (!ip_is_set(&lost) || cluster_phase(n->nets->c) == CLUSTER_LEAVING)
 		return;
 	number = subnet_offset_of_ip(&n->def.net.subnets[i], &lost);
 	if (number < ev->run.first || number > ev->run.last)

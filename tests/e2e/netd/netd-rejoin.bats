@@ -55,6 +55,18 @@ NAME_REFUSALS='heddle_netd_handshakes_total{outcome="name"}'
 	for last in {10..26..2}; do container_attach a "c$last" --network "web:ip=10.20.0.$last"; done
 }
 
+@test "a node that leaves while it still has its address in a network requests no new range" {
+	cluster_start a b
+	heddle a network create --scope swarm --subnet 10.20.0.0/24 web
+	network_everywhere web a b
+	container_attach b job --network web
+	heddle b detach job
+	heddle b cluster leave
+	# All but the network, gateway and broadcast addresses.
+	is_whole() { network_inspect a web | jq_true '.addresses[0] | .available == 253 and .leftOwner == null'; }
+	wait_for is_whole
+}
+
 @test "a node that has just left does not get its name back from a live member, and stops retrying" {
 	local id
 	cluster_start a b

@@ -103,23 +103,32 @@ static bool is_prefix_row(const struct row *row)
 	       row->bytes[0] == KEY_TYPE && row->bytes[1] <= 32;
 }
 
+/* Return: false if the cluster's pools are not known yet, or the kernel cannot be queried. */
+static bool scan_local_prefixes(const struct networks *nets, struct prefix_scan *s)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	s->n_pools = cluster_list_subnet_pools(nets->c, s->pools);
+	if (s->n_pools == 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return false;
+	add_name_servers(s, HOST_RESOLV_CONF);
+	add_name_servers(s, RESOLVED_UPLINK_CONF);
+	(void)addr_each(nl, 0, add_single_address, s, NULL);
+	(void)route_each(nl, AF_INET, add_route, s, NULL);
+
+	return true;
+}
+
 void avoided_prefixes_publish(struct networks *nets)
 {
 	struct rows *all = cluster_gossip_rows(nets->c);
 	AUTO_FREE struct owned_row *rows = NULL;
-	AUTO(nl_closep) struct nl *nl = NULL;
 	struct prefix_scan s = { 0 };
 
 	nets->prefixes_at = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
-	s.n_pools = cluster_list_subnet_pools(nets->c, s.pools);
-	if (s.n_pools == 0 || !rows_own_are_recovered(all, &cluster_wide) ||
-	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+	if (!rows_own_are_recovered(all, &cluster_wide) || !scan_local_prefixes(nets, &s))
 		return;
 	nets->prefixes_at = clock_ms() + SCAN_MS;
-	add_name_servers(&s, HOST_RESOLV_CONF);
-	add_name_servers(&s, RESOLVED_UPLINK_CONF);
-	(void)addr_each(nl, 0, add_single_address, &s, NULL);
-	(void)route_each(nl, AF_INET, add_route, &s, NULL);
 	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *at = rows; at->row; at++)
 		if (is_prefix_row(at->row) && cluster_is_local_node(nets->c, at->owner) &&
@@ -134,20 +143,36 @@ void avoided_prefixes_publish(struct networks *nets)
 				   cluster_now_ms(nets->c), NULL);
 }
 
+static struct avoided_prefix decode_prefix(const struct prefix_key *key, const struct node_id *node)
+{
+	struct avoided_prefix prefix = { .net = { .addr.family = AF_INET, .len = key->len },
+					 .node = *node };
+
+	memcpy(prefix.net.addr.b, key->addr, sizeof(key->addr));
+
+	return prefix;
+}
+
 struct avoided_prefix *avoided_prefixes_list(const struct networks *nets, size_t *ret_n)
 {
 	AUTO_FREE struct owned_row *rows =
 		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster_wide, ROWS_ALL);
 	struct avoided_prefix *list = NULL;
+	struct prefix_scan local = { 0 };
 	size_t n = 0, capacity = 0;
 
+	/* This node cannot publish rows during its first seconds in a cluster. */
+	(void)scan_local_prefixes(nets, &local);
+	for (size_t i = 0; i < local.n; i++) {
+		list = array_grow(list, n, &capacity, sizeof(*list));
+		list[n++] =
+			decode_prefix(&local.found[i], engine_id(cluster_gossip_engine(nets->c)));
+	}
 	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!is_prefix_row(at->row))
+		if (!is_prefix_row(at->row) || cluster_is_local_node(nets->c, at->owner))
 			continue;
 		list = array_grow(list, n, &capacity, sizeof(*list));
-		list[n] = (struct avoided_prefix){ .net.addr.family = AF_INET, .node = *at->owner };
-		list[n].net.len = at->row->bytes[1];
-		memcpy(list[n++].net.addr.b, at->row->bytes + 2, 4);
+		list[n++] = decode_prefix((const struct prefix_key *)at->row->bytes, at->owner);
 	}
 	*ret_n = n;
 

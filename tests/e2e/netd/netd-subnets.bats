@@ -53,3 +53,11 @@ creates() {
 	creates b web 10.64.1.0/24
 	[[ $output != *warning* ]]
 }
+
+@test "a network that is created right after the cluster avoids the host's name server" {
+	host_start a
+	on_host a sh -ec 'mkdir -p /run/systemd/resolve; echo nameserver 10.64.0.1 >/run/systemd/resolve/resolv.conf'
+	netd_start a
+	netd_run a init
+	creates a web 10.64.1.0/24
+}

@@ -358,19 +358,28 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 	return r;
 }
 
+int gc_remove_dead_attachments(struct gc_context *c, const struct network *net, struct err *e)
+{
+	struct err next;
+	size_t n;
+	struct inventory_endpoint *const *v =
+		inventory_network_endpoints(c->inventory, net->name, &n);
+	int r = remove_dead_attachments(c, v, n, e);
+
+	if (n > 0)
+		r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
+
+	return r;
+}
+
 int gc_one_network(struct gc_context *c, const struct network *net, struct add_pause *pause,
 		   struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory now = { 0 };
 	bool is_heddle;
 	struct err next;
-	size_t n;
-	struct inventory_endpoint *const *v =
-		inventory_network_endpoints(c->inventory, net->name, &n);
-	int r = remove_dead_attachments(c, v, n, e), done;
+	int r = gc_remove_dead_attachments(c, net, e), done;
 
-	if (n > 0)
-		r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
 	if (!needs_plugin_gc(c->env, net, &is_heddle))
 		return r;
 

@@ -63,4 +63,7 @@ int gc_all_networks(struct gc_context *c, struct err *e);
 int gc_one_network(struct gc_context *c, const struct network *net, struct add_pause *pause,
 		   struct err *e);
 
+/* As gc_one_network(), but without the plugins' GC. */
+int gc_remove_dead_attachments(struct gc_context *c, const struct network *net, struct err *e);
+
 #endif

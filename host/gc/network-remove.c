@@ -199,6 +199,8 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
 	if (net->origin == NETWORK_OURS && !net->config_only &&
 	    is_cluster_network(remover->env, net)) {
+		if (gc_remove_dead_attachments(&c, net, &why) < 0)
+			notice_warn("%s", why.msg);
 		r = cluster_network_remove(remover->env, net, remover->force, e);
 		/*
 		 * A global network may exist only on this host, if it was created while netd was

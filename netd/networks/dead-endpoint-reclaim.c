@@ -29,8 +29,7 @@ static bool release_dead_endpoints(struct networks *nets, const struct cluster_n
 	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
 		next = ep->next;
 		if (!ep->port_missing || (only && ep->network != only) ||
-		    clock_ms() - ep->port_missing_since < ms || !endpoint_port_is_missing(ep) ||
-		    endpoint_check_liveness(ep) != LIVENESS_DEAD)
+		    clock_ms() - ep->port_missing_since < ms || !endpoint_is_dead(ep))
 			continue;
 		log_info("network %s: container %.12s ended without being detached: its addresses "
 			 "are free again",
@@ -46,6 +45,14 @@ static bool release_dead_endpoints(struct networks *nets, const struct cluster_n
 bool endpoints_reclaim_dead(const struct cluster_network *n)
 {
 	return release_dead_endpoints(n->nets, n, VANISHED_FULL_MS);
+}
+
+void endpoints_reclaim_for_removal(struct networks *nets, const struct network_id *id)
+{
+	const struct cluster_network *n = networks_find_by_id(nets, id);
+
+	if (n)
+		(void)release_dead_endpoints(nets, n, 0);
 }
 
 static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *timer, int)

@@ -124,6 +124,26 @@ own_addresses() { network_inspect "$1" "$2" | jq -r '.own | join(" ")'; }
 	[[ $(container_address a c2 6) == fd78::2000:0:0:1 ]]
 }
 
+has_link() { on_host "$1" ip link show "$2" &>/dev/null; }
+has_no_veth_in() { [[ -z $(on_host "$1" ip link show master "$2" type veth) ]]; }
+
+@test "containers that ended without a DEL do not block network rm, but one that has only lost its port does" {
+	local host bridge
+	cluster_start a b
+	heddle a network create --driver overlay web
+	network_everywhere web a b
+	bridge=$(network_inspect a web | jq -r .bridge)
+	for host in a b; do container_attach "$host" job --network web; done
+	on_host a ip netns delete job
+	wait_for has_no_veth_in a "$bridge"
+	in_container b job ip link delete eth0
+	fails_with 'node:"b"' heddle a network rm web
+	on_host b ip netns delete job
+	heddle a network rm web
+	[[ -z $(heddle a ps --all --quiet) ]]
+	for host in a b; do wait_for not has_link "$host" "$bridge"; done
+}
+
 drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { type filter hook input priority 0; policy drop; }'; }
 
 @test "the error names the holder of an address although this host has missed that its node joined the network" {

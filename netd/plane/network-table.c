@@ -68,6 +68,15 @@ struct plane_net *plane_find_or_create_network(struct plane *p, const struct net
 	return n;
 }
 
+bool plane_has_kept_network(const struct plane *p)
+{
+	for (const struct plane_net *n = p->nets; n; n = n->next)
+		if (n->is_kept)
+			return true;
+
+	return false;
+}
+
 bool plane_has_kept_encrypted_network(const struct plane *p)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)

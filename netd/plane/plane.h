@@ -176,7 +176,9 @@ int plane_check_host_firewall(const struct plane *p, struct err *e);
  * although their network is not served; or an errno.  Such a network stays in the VXLAN filter.
  */
 int plane_gc_stale_networks(struct plane *p, struct err *e);
-/* Whether one of those networks is encrypted, and has been neither configured nor removed since. */
+/* Whether one of those networks is still kept: it goes with its last port, unless it is configured first. */
+bool plane_has_kept_network(const struct plane *p);
+/* Whether a kept network is encrypted. */
 bool plane_has_kept_encrypted_network(const struct plane *p);
 
 /**

@@ -4,6 +4,7 @@
  *
  *	plane.c			startup and shutdown; adding and removing networks
  *	reconcile.c		reconciliation with the kernel
+ *	stale-networks.c	devices that an earlier process has left
  *	vxlan-filter.c		the nftables filter for VXLAN packets
  *	admitted-paths.c	its sets of members and their interfaces
  *	wireguard-source.c	the source address of WireGuard's packets
@@ -316,5 +317,10 @@ void plane_schedule_reconcile(struct plane *p);
 
 int plane_start_reconciler(struct plane *p, struct err *e);
 void plane_stop_reconciler(struct plane *p);
+
+/* ---- stale-networks.c ------------------------------------------------------ */
+
+/* Remove the kept networks whose last container is gone.  Return: 0 or an errno. */
+int plane_gc_kept_networks(struct plane *p, struct err *e);
 
 #endif

@@ -475,11 +475,14 @@ int plane_check_host_firewall(const struct plane *p, struct err *e)
 static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 {
 	struct plane *p = timer->data;
+	struct err e;
 
 	p->held = false;
 	p->repaired_at = ev_now(p->loop);
 	reconcile_network_isolation(p);
 	retry_failed_network_cleanups(p);
+	if (plane_has_kept_network(p) && plane_gc_kept_networks(p, &e) < 0)
+		log_reconcile_failure(&e);
 	if (p->check_others && (p->counters.networks > 0 || p->tunnel.netd))
 		plane_open_host_firewall(p);
 	/* The rest happens before the loop sleeps. */
@@ -567,6 +570,8 @@ static void on_link_event(void *ctx, const struct link *s, bool gone)
 		schedule_bridge_port_check(p, l);
 		return;
 	}
+	if (gone && plane_has_kept_network(p))
+		plane_schedule_reconcile(p);
 	for (struct plane_net *n = p->nets; n; n = n->next) {
 		if (!n->served || !is_network_device(n, s))
 			continue;

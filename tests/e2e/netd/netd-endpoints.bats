@@ -4,6 +4,7 @@
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
 #
 # covers: netd/networks/{address-usage,ipam,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
+# covers: netd/networks/orphaned-endpoints.c netd/plane/stale-networks.c
 
 # shellcheck disable=SC2154 # bats sets output
 load ../../lib/cluster
@@ -142,6 +143,36 @@ has_no_veth_in() { [[ -z $(on_host "$1" ip link show master "$2" type veth) ]]; 
 	heddle a network rm web
 	[[ -z $(heddle a ps --all --quiet) ]]
 	for host in a b; do wait_for not has_link "$host" "$bridge"; done
+}
+
+@test "after a restart, doctor still names the containers of a replaced network, and its bridge goes with the last one" {
+	local bridge name
+	cluster_start a b
+	heddle a network create --driver overlay --subnet 10.77.0.0/24 web
+	network_everywhere web a b
+	bridge=$(network_inspect a web | jq -r .bridge)
+	for name in one two; do container_attach b "$name" --network web; done
+	netd_stop b
+	heddle a network rm --force web
+	heddle a network create --driver overlay --subnet 10.77.0.0/24 web
+	container_attach a peer --network web
+	netd_start b
+	has_lost() { netd_ask b status | jq_true ".networks.lost | length == $1"; }
+	wait_for has_lost 2
+	netd_stop b
+	netd_start b
+	wait_for has_lost 2
+
+	heddle b detach one
+	wait_for has_lost 1
+	[[ $(heddle b doctor || :) == *'container two is in a network web that was removed and recreated'* ]]
+	has_link b "$bridge"
+	heddle b network disconnect web two
+	wait_for not has_link b "$bridge"
+	has_rules() { on_host b nft list ruleset | grep -F "$bridge"; }
+	wait_for 20 not has_rules
+	heddle b network connect web two
+	will_reach b two "$(container_address a peer 4)"
 }
 
 drop_input() { on_host "$1" nft 'add table inet deaf; add chain inet deaf in { type filter hook input priority 0; policy drop; }'; }

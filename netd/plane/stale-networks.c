@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* stale-networks - removes an earlier process's devices of networks that are no longer served here */
+#include <string.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/link.h"
+#include "netd/plane/private.h"
+
+#define LOG_AREA "plane"
+#include "netd/loop/log.h"
+
+/* Find the network's first link of @kind, or of any kind if NULL. */
+static const struct link *find_network_link(const struct link_list *l, const struct network_id *id,
+					    const char *kind)
+{
+	struct network_id of;
+
+	for (size_t i = 0; i < l->n; i++)
+		if (plane_is_overlay_device(&l->list[i], &of) && network_id_equal(&of, id) &&
+		    (!kind || strcmp(l->list[i].kind, kind) == 0))
+			return &l->list[i];
+
+	return NULL;
+}
+
+/* Whether the network's bridge has a port besides its VXLAN device. */
+static bool has_containers(const struct link_list *links, const struct network_id *id)
+{
+	const struct link *bridge = find_network_link(links, id, "bridge");
+	struct network_id of;
+
+	for (size_t i = 0; bridge && i < links->n; i++)
+		if (links->list[i].master == bridge->index &&
+		    !plane_is_overlay_device(&links->list[i], &of))
+			return true;
+
+	return false;
+}
+
+static bool has_any_owner(const char *, size_t len, const void *)
+{
+	return len > 0;
+}
+
+/* Remove a network's devices, and the elements that isolate its bridge.  Its name is not known. */
+static int remove_stale_network(struct plane *p, const struct network_id *id, struct err *e)
+{
+	static const struct nft_set *const sets[] = { &ruleset_internal, &ruleset_shut_own,
+						      &ruleset_spanning, &ruleset_spanning_tcp };
+	AUTO(owned_elements_clear) struct owned_elements isolation = { 0 };
+	char bridge[IFNAMSIZ];
+	int r = plane_remove_bridge_and_vxlan(p, id, e);
+
+	if (r < 0)
+		return r;
+	plane_bridge_name(id, bridge);
+	log_info("%s: removed, because its network has no containers here", bridge);
+	for (size_t i = 0; i < ARRAY_SIZE(sets); i++)
+		owned_elements_append(&isolation, sets[i], bridge, bridge);
+	r = owned_elements_release(p->nft, &isolation,
+				   (struct element_filter){ .match = has_any_owner }, e);
+	(void)allow_bridge_prune(p->nft, NULL);
+
+	return r < 0 ? r : 0;
+}
+
+/*
+ * Keep the device @vxlan, which may be NULL, of the network @id in the filter.  If a flush has removed
+ * its members, it admits nobody.
+ */
+static void keep_network(struct plane *p, const struct network_id *id, const struct link *vxlan)
+{
+	struct plane_net *net = plane_find_or_create_network(p, id);
+
+	if (!vxlan)
+		return;
+	net->is_kept = true;
+	plane_bridge_name(id, net->bridge);
+	net->conf.vni = vxlan->vxlan.vni;
+	net->conf.port = vxlan->vxlan.port;
+	/* Only an encrypted network's device leaves its source address to the route. */
+	net->conf.encrypted = !ip_is_set(&vxlan->vxlan.local);
+}
+
+/*
+ * A bridge with containers is kept even if its network is unknown: a restored disk can predate the
+ * network, whose definition then arrives from other nodes. Return: the number of such bridges, or
+ * an errno.
+ */
+static int remove_stale_overlay_devices(struct plane *p, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int unknown = 0, r = link_list_all(p->route, &links, e);
+	struct network_id id;
+	char bridge[IFNAMSIZ];
+	struct err next;
+
+	p->swept = r == 0;
+	for (struct plane_net *n = p->nets; p->swept && n; n = n->next)
+		n->is_kept = false;
+	for (size_t i = 0; p->swept && i < links.n; i++) {
+		/* Handle each network once, although it has two devices. */
+		if (!plane_is_overlay_device(&links.list[i], &id) ||
+		    plane_find_served_network(p, &id) ||
+		    find_network_link(&links, &id, NULL) != &links.list[i])
+			continue;
+		plane_bridge_name(&id, bridge);
+		if (has_containers(&links, &id)) {
+			log_warning("bridge %s has containers but belongs to an unknown network: "
+				    "keeping it until the definition arrives from another node",
+				    bridge);
+			keep_network(p, &id, find_network_link(&links, &id, "vxlan"));
+			unknown++;
+			continue;
+		}
+		r = err_keep_first(r, e, remove_stale_network(p, &id, &next), &next);
+	}
+
+	return r < 0 ? r : unknown;
+}
+
+int plane_gc_stale_networks(struct plane *p, struct err *e)
+{
+	int r = remove_stale_overlay_devices(p, e);
+	struct err next;
+
+	for (const struct plane_net *n = p->nets; n; n = n->next)
+		if (n->served)
+			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &next), &next);
+	p->check_filter = p->unflushed = true;
+
+	return r;
+}
+
+int plane_gc_kept_networks(struct plane *p, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int r = link_list_all(p->route, &links, e);
+
+	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next) {
+		if (!n->is_kept || has_containers(&links, &n->id))
+			continue;
+		r = remove_stale_network(p, &n->id, e);
+		n->is_kept = r < 0;
+		p->check_filter = p->unflushed = true;
+	}
+
+	return r;
+}

@@ -39,7 +39,7 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 *service create* creates a service and prints its ID.
 
 *--network* _NETWORK_
-	The network of the service and its tasks. Required.
+	The overlay network of the service and its tasks, by name or ID. Required.
 
 *-p*, *--publish* _PORT_
 	Publish a port on every host of the cluster and forward it to the tasks: _8080:80_, _8080:80/udp_ or _8000-8002:80-82_. If you give
@@ -160,7 +160,7 @@ human-readable summary instead.
 # UPDATE
 
 *--publish-add* _PORT_
-	Publish another port, as with *--publish*.
+	Publish another port, as with *--publish*. Repeating a published port with the same settings changes nothing.
 
 *--publish-rm* _PORT_
 	Remove the published ports that forward to this target port.

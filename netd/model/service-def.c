@@ -162,24 +162,44 @@ bool service_publishes_port(const struct service_settings *s, uint8_t proto, uin
 	return false;
 }
 
+/* Add @p, which was read from @item, unless @s has the same port already. */
+static int add_port(struct service_settings *s, const struct service_port *p,
+		    const struct jnode *item, struct err *e)
+{
+	for (size_t i = 0; p->published && i < s->n_ports; i++) {
+		struct service_port *old = &s->ports[i];
+
+		if (old->proto != p->proto || old->published != p->published)
+			continue;
+		if (old->target != p->target || old->host_mode != p->host_mode ||
+		    !ip_net_same(&old->at, &p->at))
+			return jn_error(item, e,
+					"port %u/%s is published twice, with different target "
+					"ports, modes or addresses",
+					p->published, portmappings_proto_name(p->proto));
+		old->chosen = old->chosen && p->chosen;
+		return 0;
+	}
+	if (s->n_ports == SERVICE_PORTS)
+		return jn_error(item, e, "a service publishes at most %d ports", SERVICE_PORTS);
+	s->ports[s->n_ports++] = *p;
+
+	return 0;
+}
+
 static int service_settings_read_ports(const struct jnode *n, void *data, struct err *e)
 {
 	struct service_settings *s = data;
 	int r = jn_array(n, e);
 
-	if (r == 0 && jn_count(n) > SERVICE_PORTS)
-		return jn_error(n, e, "a service publishes at most %d ports", SERVICE_PORTS);
 	s->n_ports = 0;
 	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
 		const struct jnode item = jn_item(n, i);
 		struct service_port p;
 
 		r = service_port_read(&item, &p, e);
-		if (r == 0 && p.published && service_publishes_port(s, p.proto, p.published))
-			r = jn_error(&item, e, "port %u/%s is published twice", p.published,
-				     portmappings_proto_name(p.proto));
 		if (r == 0)
-			s->ports[s->n_ports++] = p;
+			r = add_port(s, &p, &item, e);
 	}
 
 	return r;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -412,6 +413,26 @@ static int add_service_definition(struct create_call *call, struct definition_id
 	return r;
 }
 
+/* Return: the new service as JSON, with a warning if another one in its network has its DNS name. */
+static json_t *created_service_to_json(const struct service *s)
+{
+	json_t *obj = service_to_json(s, false);
+
+	for (const struct service *other = s->svcs->services; other; other = other->next) {
+		if (other == s || !network_id_equal(&other->def.network, &s->def.network) ||
+		    strcasecmp(other->name, s->name) != 0)
+			continue;
+		(void)json_object_set_new(
+			obj, "warning",
+			json_sprintf("services %s and %s have the same DNS name and the same "
+				     "tasks, because names in a network ignore case: use another "
+				     "name for one of them",
+				     s->name, other->name));
+	}
+
+	return obj;
+}
+
 static void finish_service_create_call(struct deferred_call *c, int r, const struct err *e)
 {
 	struct create_call *call = (struct create_call *)c;
@@ -425,7 +446,7 @@ static void finish_service_create_call(struct deferred_call *c, int r, const str
 	}
 	call->stored = true;
 	s = service_find_by_id(call->svcs, &id);
-	control_reply(c->call, s ? service_to_json(s, false) : NULL);
+	control_reply(c->call, s ? created_service_to_json(s) : NULL);
 }
 
 static void free_service_create_call(struct deferred_call *c)

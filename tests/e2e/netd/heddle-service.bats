@@ -72,6 +72,26 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	heddle a network rm web
 }
 
+@test "a script can name a service's network by ID, repeat a port, and reuse a VIP at once" {
+	local id host
+	service_start a b
+	id=$(heddle a network inspect -f '{{.Id}}' web)
+	heddle a service create --network "$id" --ip 10.77.0.9 hello
+	for host in b a b; do
+		settle a b
+		heddle "$host" service rm hello
+		heddle "$host" service create --network "${id::12}" --ip 10.77.0.9 hello
+	done
+	for _ in 1 2; do heddle b service update --publish-add 8080:80 hello; done
+	fails_with 'published twice, with different' heddle b service update --publish-add 8080:81 hello
+	[[ $(heddle b service ls --format '{{.Network}} {{.Ports}}') == 'web *:8080->80/tcp' ]]
+
+	run heddle b service create --network web Hello
+	[[ $status == 0 && $output == *'warning: services Hello and hello have the same DNS name'* ]]
+	heddle b network create here
+	fails_with 'network here has the driver bridge, and a service needs an overlay' heddle b service create --network here other
+}
+
 attach_at() {
 	container_new "$1" "$2"
 	heddle "$1" attach --network "web:ip=$3" "$2"

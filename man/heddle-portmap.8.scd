@@ -59,6 +59,7 @@ However, if container A has published a port on one host address, container B ma
 that one address go to A, and connections to all other addresses go to B.
 
 If a process on the host listens on the port, ADD succeeds with a warning on standard error, and that process gets no new connections.
+The same holds for the published port of a cluster service (*heddle-service*(8)), on this host. An engine may not show these warnings; *heddle doctor* does.
 
 Podman and Docker run a process that holds each port that they publish themselves. ADD refuses a port that an engine has published this
 way, and names the engine's container. A socket that the engine holds for the container being attached is not a conflict.

@@ -4,7 +4,7 @@
 # heddle service: a name and a VIP, with tasks on several hosts.
 #
 # covers: cli/service.c cli/services/{drain.*,service-*} netd/services/* netd/model/service-* netd/networks/vip.c
-# covers: overlay/blocks/vip-reservation.c
+# covers: overlay/blocks/vip-reservation.c lib/firewall/ports/shadowed-services.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
@@ -90,6 +90,20 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	[[ $status == 0 && $output == *'warning: services Hello and hello have the same DNS name'* ]]
 	heddle b network create here
 	fails_with 'network here has the driver bridge, and a service needs an overlay' heddle b service create --network here other
+}
+
+@test "a container gets a warning for each port that it takes from a service" {
+	service_start a
+	heddle a service create --network web -p 8080:80 -p 127.0.0.1:8081:80 -p 127.0.0.1:8082:80 -p 8083:80 hello
+	task a t1
+	answers() { [[ $(on_host a socat -T 5 - TCP:127.0.0.1:8081,connect-timeout=5 </dev/null) == "$1" ]]; }
+	wait_for answers t1
+	heddle a network create here
+	container_new a other
+	run heddle a attach --network here -p 8080:80 -p 8081:80 -p "$(host_ip a):8082:80" -p 8083:80/udp -p 8084:80 other
+	[[ $status == 0 && $(grep -oP 'a service of the cluster publishes \K[^:]+' <<<"$output" | xargs) == 'tcp port 8080 tcp port 8081' ]]
+	container_serve a other 'SYSTEM:echo other'
+	wait_for answers other
 }
 
 attach_at() {

@@ -17,6 +17,7 @@
 #include "host/attachments/ip-reservation.h"
 #include "host/attachments/resolv-conf.h"
 #include "cli/commands.h"
+#include "cli/install/engine-config.h"
 #include "host/networks/hook-attached-containers.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
@@ -198,6 +199,23 @@ int command_lxc_hook(const struct host_paths *env, struct command_line *line, st
 
 /* ---- heddle lxc-config --------------------------------------------------------------- */
 
+static int print_pre_start_hook(const struct host_paths *env, const struct network *net,
+				struct err *e)
+{
+	struct install_options paths = { .root = "" };
+	AUTO_FREE char *command = NULL;
+	const int r = install_find_own_binary(&paths, e);
+
+	if (r < 0)
+		return r;
+	command = install_format_hook_command(env, &paths);
+	printf("# makes the bridge if it is missing\n");
+	printf("lxc.hook.version = 1\n");
+	printf("lxc.hook.pre-start = %s lxc-hook --network %s\n", command, net->name);
+
+	return 0;
+}
+
 int command_lxc_config(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(endpoint_spec_clear) struct endpoint_spec spec = { 0 };
@@ -254,9 +272,6 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 			printf("lxc.net.%u.%s.gateway = %s\n", index, family,
 			       ip_str(gateway, text));
 	}
-	printf("# makes the bridge if it is missing\n");
-	printf("lxc.hook.version = 1\n");
-	printf("lxc.hook.pre-start = /usr/bin/heddle lxc-hook --network %s\n", net->name);
 
-	return COMMAND_OK;
+	return print_pre_start_hook(env, net, e);
 }

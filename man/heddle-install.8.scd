@@ -44,6 +44,24 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 To see which engines you have configured, run *grep -rl '# heddle install' /etc* for the config files, *docker plugin ls* for the plugin
 *heddle:swarm*, and *incus profile list* for the profile *heddle*. Docker's *--drain* setting is in _/etc/docker/daemon.json_.
 
+# VERIFICATION
+
+If the engine would ignore or reject the new settings, *--write* fails and leaves the files as they were. The command never starts, reloads or
+restarts an engine. If it cannot query the engine, it writes the settings and says that they are unverified. That is always so with *--root*,
+and for CRI-O, LXC and dhcpcd.
+
+*containerd*
+	*containerd config dump* must accept the new file, and show heddle's directories and, with *--drain*, its runtime. containerd 1 shows
+	none of these while its CRI plugin is disabled.
+
+*Podman*
+	*podman info* must show the CNI backend (Podman 4) or heddle's driver and, with *--drain*, the wrapper. A Podman that has never run is not
+	queried, because it would create its storage.
+
+*Docker*
+	*--drain --write* fails if dockerd runs with *--default-runtime*, *--add-runtime* or another *--config-file*. Otherwise the setting is
+	unverified: look at *docker info* after the reload.
+
 # ENGINES
 
 *podman*
@@ -65,6 +83,12 @@ To see which engines you have configured, run *grep -rl '# heddle install' /etc*
 	Sets the CRI plugin's _bin_dir_ (_bin_dirs_ since containerd 2.1) and _conf_dir_ in _/etc/containerd/config.toml_. Versions 1 to 4 of
 	containerd's config format are supported, and config.toml may be at most 1 MiB. _bin_dir_ is a single directory, so any third-party
 	plugins that you use must be in that directory too.
+
+	In _bin_dirs_, your directories follow heddle's. containerd does not accept both keys, so a _bin_dir_ beside that list moves into it. If you
+	add a directory to heddle's line, *--write* keeps it, and *--undo* removes it with a warning.
+
+	In a file without _version_, such as that of Docker's package containerd.io, the right table depends on the installed containerd. Repeat
+	*--write* after you upgrade containerd. The command never adds _version_ to your settings.
 
 	The command edits config.toml itself, because in containerd 1 an imported file replaces all CRI settings. The command runs *containerd
 	config dump* to see whether one of your imported files overrides heddle's settings. If an imported file overrides them, *heddle install*
@@ -130,7 +154,8 @@ To see which engines you have configured, run *grep -rl '# heddle install' /etc*
 	for their published ports and egress. dockerd must be running.
 
 	*--write* creates the network, with an IPv4 subnet from heddle's pools. If docker_gwbridge already exists without IPv6 and no container is running on it, the command recreates it
-	with the same options and IPv4 subnet. *--undo* removes the network, and docker_gwbridge is created again when a container needs it.
+	with the same options, labels and IPv4 subnet. If Docker cannot add IPv6, the command restores the former network and fails.
+	*--undo* removes the network, and docker_gwbridge is created again when a container needs it.
 
 *--drain*
 	With *--engine podman*, *docker* or *containerd*, drain a service's containers before they stop. See DRAINING ON STOP.
@@ -177,14 +202,21 @@ gets connections again: after its next successful probe if the service has a hea
 To change the 10-second limit, set an annotation: *podman run --annotation io.heddle.drain=60* waits up to 60 seconds, and _0_ disables the
 wait. There is no wait with *--time 0*, for *kill* with another signal, or for containers that belong to no service.
 
+The wrappers run the runc or crun in PATH. The command warns if that replaces a program that you have configured, such as a GPU runtime;
+*--drain --undo* restores your setting. The command also warns if the engine has another default runtime, whose containers are not drained.
+
 *Podman*
 	The setting is in _/etc/containers/containers.conf.d/50-heddle-drain.conf_. The setting also applies to containers that are already running.
 
 *Docker*
-	The setting is in _/etc/docker/daemon.json_. *--write* creates that file if there is none, and *--drain --undo* removes it. heddle
+	The setting is in _/etc/docker/daemon.json_. *--write* creates that file if there is none. heddle
 	never writes or removes a daemon.json with other content: add the printed lines yourself, and the command then reports the file as correct.
-	The setting applies only to containers that are
-	created later. heddle must stay installed for as long as those containers exist.
+	The setting applies only to containers that are created later.
+
+	Those containers start only while dockerd has a runtime named _heddle-runc_. If one exists, or if dockerd is stopped, *--drain --undo*
+	makes runc the default and keeps that name as an alias of runc, which works without heddle. Otherwise it removes the file. In both cases,
+	reload dockerd before you create a container; Docker 20.10 notices a removed file only at a restart. Removing heddle runs the same command.
+	Before that, stop the containers that were started through the wrapper.
 
 *containerd*
 	The command changes the runtime _runc_ in config.toml. The change applies to the containers of pods created afterwards.
@@ -197,7 +229,8 @@ wait. There is no wait with *--time 0*, for *kill* with another signal, or for c
 *0*
 	Success, including when there was nothing to do.
 *1*
-	You have modified one of heddle's files, a file cannot be edited, _heddle-host-names.service_ does not start, or heddle's plugins are missing.
+	You have modified one of heddle's files, a file cannot be edited, the engine would ignore or reject the settings,
+	_heddle-host-names.service_ does not start, or heddle's plugins are missing.
 *125*
 	Usage error.
 

@@ -88,7 +88,8 @@ image's DHCP client on _eth0_.
 # LXC-CONFIG
 
 *heddle lxc-config* reserves one address per address family for a container, and prints lines for its LXC config. The lines define a veth on the
-network's bridge, with those addresses and the gateway, and a *pre-start* hook that creates the bridge.
+network's bridge, with those addresses and the gateway, and a *pre-start* hook that creates the bridge. The hook has the path of this heddle, and
+the directories that you gave as global options.
 
 The reservation is a host-local lease under the container's name. The lease survives reboots and *heddle gc*, and no other container gets the
 address. Running the command again for the same name prints the same address.

@@ -160,12 +160,12 @@ check: built
 # The tests that CI skips because they use more than 20 s of CPU, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test deps-engines
-	@tests/lib/bin/fetch cni-plugins
+	@tests/lib/bin/fetch cni-plugins docker-26
 	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test \
 		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 
 test-full: deps-test
-	@tests/lib/bin/fetch traefik cni-plugins
+	@tests/lib/bin/fetch traefik cni-plugins docker-20 docker-26
 	@$(AGAIN) built SAN=$(SAN)
 	@$(MAKE) --no-print-directory check-full SAN=$(SAN)
 # The model uses none of heddle's code, so only a change to the model can make it fail.

@@ -285,6 +285,11 @@ void install_plan_add_note(struct install_plan *p, const char *fmt, ...)
 	va_end(ap);
 }
 
+void install_plan_note_unverified(struct install_plan *p, const char *why)
+{
+	install_plan_add_note(p, "the settings are unverified: %s", why);
+}
+
 void install_plan_clear(struct install_plan *p)
 {
 	for (size_t i = 0; i < p->n; i++) {
@@ -297,6 +302,7 @@ void install_plan_clear(struct install_plan *p)
 		free(p->notes[i]);
 	free(p->files);
 	free(p->notes);
+	free(p->obstacle);
 	*p = (struct install_plan){ 0 };
 }
 
@@ -317,7 +323,7 @@ int install_plan_file_needs_change(const struct install_file *f, bool undo, stru
 	return 1;
 }
 
-int install_plan_apply_file(const struct install_file *f, bool undo, bool *changed, struct err *e)
+int install_plan_apply_file(const struct install_file *f, bool undo, struct err *e)
 {
 	char real[PATH_MAX], dir_path[PATH_MAX], name[PATH_MAX], temp[NAME_MAX + 1];
 	const char *to = undo ? f->undone : f->wanted;
@@ -325,11 +331,9 @@ int install_plan_apply_file(const struct install_file *f, bool undo, bool *chang
 	struct stat like;
 	int r;
 
-	*changed = false;
 	r = install_plan_file_needs_change(f, undo, e);
 	if (r <= 0)
 		return r;
-	*changed = true;
 	if (f->client)
 		return incus_write_raw_lxc(f->client, to, e);
 	if (!to)
@@ -358,4 +362,14 @@ int install_plan_apply_file(const struct install_file *f, bool undo, bool *chang
 						  .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", real) : 0;
+}
+
+int install_plan_restore_file(const struct install_file *f, struct err *e)
+{
+	struct install_file reverse = *f;
+
+	reverse.before = f->wanted;
+	reverse.wanted = f->before;
+
+	return install_plan_apply_file(&reverse, false, e);
 }

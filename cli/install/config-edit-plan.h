@@ -14,6 +14,7 @@
 #include <stddef.h>
 
 struct err;
+struct install_options;
 struct network;
 
 enum install_state {
@@ -43,6 +44,9 @@ struct install_plan {
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*before)(struct err *e);
 	int (*after)(struct err *e);
+	char *obstacle; /* why the engine would ignore or reject the files; NULL: no reason is known */
+	/* Queries the engine after --write, or NULL.  If it fails, the files are restored. */
+	int (*verify)(const struct install_options *o, struct install_plan *p, struct err *e);
 };
 
 /* "there", "missing", "older", "foreign". */
@@ -89,18 +93,23 @@ void install_plan_add_shared_file(struct install_plan *p, const char *root, cons
 void install_plan_add_note(struct install_plan *p, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
+/* Adds the note that the engine has not confirmed the settings.  @why: a clause */
+void install_plan_note_unverified(struct install_plan *p, const char *why);
+
 /* Return: 1 if install_plan_apply_file() would change @f; 0 if not; -EEXIST if it would refuse. */
 int install_plan_file_needs_change(const struct install_file *f, bool undo, struct err *e);
 
 /**
  * install_plan_apply_file() - write a file, or undo our changes to it
- * @changed: set if the file needed a change
  *
  * The file is replaced atomically, and keeps its mode and owner.
  *
  * Return: 0; -EEXIST if the present file is foreign; the errno of writing.
  */
-int install_plan_apply_file(const struct install_file *f, bool undo, bool *changed, struct err *e);
+int install_plan_apply_file(const struct install_file *f, bool undo, struct err *e);
+
+/* Gives a file that was written its former content.  Return: 0, or the errno of writing. */
+int install_plan_restore_file(const struct install_file *f, struct err *e);
 
 void install_plan_clear(struct install_plan *p);
 

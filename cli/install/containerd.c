@@ -3,188 +3,63 @@
 #include "cli/install/engine-config.h"
 
 #include <errno.h>
-#include <glob.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/install/config-edit-plan.h"
+#include "cli/install/containerd-dump.h"
 #include "host/base/toml-edit.h"
 #include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
+#include "lib/base/strlist.h"
 #include "lib/base/text.h"
-
-/*
- * containerd's effective configuration
- *
- * Imported files can override config.toml, and each containerd version merges them differently.  So
- * the merged result is taken from `containerd config dump`.
- */
-
-#define CONTAINERD_STDIN "/dev/stdin"
-
-static const struct toml_key containerd_imports = { { "imports" }, 1 };
-
-/*
- * Makes relative imports absolute: containerd resolves them against the config file's directory,
- * and gets this config on standard input.
- */
-static char *containerd_make_imports_absolute(const char *config)
-{
-	AUTO_FREE char *list = NULL, *whole = xstrdup("");
-	const char *at, *quote, *end, *place;
-
-	(void)toml_get(config, &containerd_imports, &list, NULL);
-	place = list ? strstr(config, list) : NULL;
-	if (!place)
-		return xstrdup(config);
-	for (at = list; (quote = strpbrk(at, "\"'")) && (end = strchr(quote + 1, *quote));
-	     at = end + 1) {
-		AUTO_FREE char *shorter = whole;
-
-		whole = xasprintf("%s%.*s%s%.*s", shorter, (int)(quote + 1 - at), at,
-				  quote[1] == '/' ? "" : "/etc/containerd/", (int)(end - quote),
-				  quote + 1);
-	}
-
-	return xasprintf("%.*s%s%s%s", (int)(place - config), config, whole, at,
-			 place + strlen(list));
-}
-
-/*
- * Runs `containerd config dump` on @config.
- *
- * Return: TOML, owned by the caller; NULL if containerd is not installed or rejects @config.
- */
-static char *containerd_dump_config(const char *config)
-{
-	AUTO_FREE char *text = containerd_make_imports_absolute(config);
-	static const char *const argv[] = { "containerd", "--config", CONTAINERD_STDIN,
-					    "config",	  "dump",     NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-
-	return subprocess_run(argv, text, &end, NULL) == 0 && end.status == 0 ? MOVE_PTR(end.output)
-									      : NULL;
-}
-
-/* Returns the value of @name in the CRI plugin's cni table, owned by the caller, or NULL. */
-static char *containerd_get_cni_key(const char *settings, const char *name)
-{
-	static const char *const tables[] = { "io.containerd.cri.v1.runtime",
-					      "io.containerd.grpc.v1.cri" };
-	char *value = NULL;
-
-	for (size_t i = 0; i < ARRAY_SIZE(tables) && !value; i++) {
-		const struct toml_key key = { { "plugins", tables[i], "cni", name }, 4 };
-
-		(void)toml_get(settings, &key, &value, NULL);
-	}
-
-	return value;
-}
-
-/* Whether containerd has the bin_dirs list (2.1 and later).  @settings may be NULL. */
-static bool containerd_has_bin_dirs(const char *settings)
-{
-	AUTO_FREE char *list = settings ? containerd_get_cni_key(settings, "bin_dirs") : NULL;
-
-	return list;
-}
-
-/* Whether the TOML @value is the string @text, or a list whose first item is @text. */
-static bool toml_first_string_equals(const char *value, const char *text)
-{
-	const size_t len = strlen(text);
-
-	value += strspn(value, "[ \t\n");
-
-	return (*value == '"' || *value == '\'') && strncmp(value + 1, text, len) == 0 &&
-	       value[1 + len] == *value;
-}
-
-/* ---- files that are imported ----------------------------------------------------- */
-
-/* Updates @last to the alphabetically last file that matches @pattern and contains @word. */
-static void find_last_file_containing(const char *pattern, const char *word, char **last)
-{
-	glob_t found = { 0 };
-
-	if (glob(pattern, 0, NULL, &found) != 0)
-		return;
-	for (size_t i = 0; i < found.gl_pathc; i++) {
-		AUTO_FREE char *text = NULL;
-
-		if (install_read_config_file("", found.gl_pathv[i], &text, NULL) < 0 || !text ||
-		    !strstr(text, word) || (*last && strcmp(*last, found.gl_pathv[i]) > 0))
-			continue;
-		free(*last);
-		*last = xstrdup(found.gl_pathv[i]);
-	}
-	globfree(&found);
-}
-
-/*
- * Returns the last imported file that contains @word.  containerd 1 lists imports in any order, and
- * includes the config file itself.
- */
-static char *containerd_find_import(const char *settings, const char *word)
-{
-	AUTO_FREE char *list = NULL;
-	char *last = NULL;
-
-	(void)toml_get(settings, &containerd_imports, &list, NULL);
-	for (char *at = list; at && (at = strpbrk(at, "\"'"));) {
-		const char quote[] = { *at++, '\0' };
-		const char *pattern = strsep(&at, quote);
-
-		if (*pattern == '/' && strcmp(pattern, CONTAINERD_STDIN) != 0)
-			find_last_file_containing(pattern, word, &last);
-	}
-
-	return last;
-}
-
-/*
- * Finds the imported file that overrides heddle's CNI directories.
- *
- * Return: its path, owned by the caller; NULL if there is none.
- */
-static char *containerd_find_overriding_import(const char *settings, const char *plugin_dir,
-					       const char *conf_dir)
-{
-	AUTO_FREE char *list = containerd_get_cni_key(settings, "bin_dirs");
-	AUTO_FREE char *one = containerd_get_cni_key(settings, "bin_dir");
-	AUTO_FREE char *networks = containerd_get_cni_key(settings, "conf_dir");
-	const char *dirs = list ? list : one;
-	char *overriding = NULL;
-
-	/*
-	 * containerd 2 rejects having both keys.  Unless an import sets bin_dir, the list is only
-	 * the default.
-	 */
-	if (list && one && !toml_first_string_equals(one, "")) {
-		overriding = containerd_find_import(settings, "bin_dir");
-		dirs = one;
-	}
-	/* A disabled CRI plugin has no settings in the dump. */
-	if (overriding || !dirs || !networks ||
-	    (toml_first_string_equals(dirs, plugin_dir) &&
-	     toml_first_string_equals(networks, conf_dir)))
-		return overriding;
-
-	return containerd_find_import(settings, "cri");
-}
-
-/* ---- containerd's CRI ----------------------------------------------------------- */
 
 #define CONTAINERD_CONFIG "/etc/containerd/config.toml"
 #define CONTAINERD_NEW	  "version = 2 # the file was made by heddle\n"
+
+static const char *const cri_tables[] = { CRI_TABLE_V3, CRI_TABLE_V2, CRI_TABLE_V1 };
+
+/* The forms of config.toml, all owned. */
+struct config_edit {
+	char *before; /* NULL: there is no file */
+	char *undone; /* without heddle's lines */
+	char *wanted;
+	char *undone_dump; /* containerd's effective configuration for each; NULL if unknown */
+	char *wanted_dump;
+};
+
+static void config_edit_clear(struct config_edit *edit)
+{
+	free(edit->before);
+	free(edit->undone);
+	free(edit->wanted);
+	free(edit->undone_dump);
+	free(edit->wanted_dump);
+}
+
+/* Returns the value that a line of heddle's gives a CRI key, owned by the caller; NULL if there is no such line. */
+static char *get_installed_value(const struct config_edit *edit, struct toml_key key)
+{
+	for (size_t i = 0; edit->before && i < ARRAY_SIZE(cri_tables); i++) {
+		AUTO_FREE char *value = NULL, *original = NULL;
+
+		key.part[1] = cri_tables[i];
+		(void)toml_get(edit->before, &key, &value, NULL);
+		(void)toml_get(edit->undone, &key, &original, NULL);
+		if (value && (!original || strcmp(value, original) != 0))
+			return MOVE_PTR(value);
+	}
+
+	return NULL;
+}
+
+/* ---- editing ---------------------------------------------------------------- */
 
 /* The CRI plugin's table name by config version.  A file without a version is version 1. */
 struct containerd_version {
@@ -194,19 +69,20 @@ struct containerd_version {
 };
 
 static const struct containerd_version containerd_versions[] = {
-	{ "4", "io.containerd.cri.v1.runtime", true, true },
-	{ "3", "io.containerd.cri.v1.runtime", false, true },
-	{ "2", "io.containerd.grpc.v1.cri", false, false },
-	{ "1", "cri", false, false },
+	{ "4", CRI_TABLE_V3, true, true },
+	{ "3", CRI_TABLE_V3, false, true },
+	{ "2", CRI_TABLE_V2, false, false },
+	{ "1", CRI_TABLE_V1, false, false },
 };
+
+static const struct toml_key version_key = { { "version" }, 1 };
 
 static int containerd_parse_config_version(const char *before,
 					   const struct containerd_version **ret, struct err *e)
 {
-	static const struct toml_key key = { { "version" }, 1 };
 	AUTO_FREE char *found = NULL;
 	struct text_position odd;
-	int r = toml_get(before, &key, &found, e);
+	int r = toml_get(before, &version_key, &found, e);
 	const char *version = found ? found : "1";
 
 	if (r < 0)
@@ -251,117 +127,172 @@ static int containerd_set_config_key(char **config, const struct toml_key *key, 
 	return 0;
 }
 
-static int containerd_set_cni_key(char **config, const char *cri, const char *name,
-				  const char *value, struct err *e)
+/*
+ * Chooses the table that the installed containerd reads.  containerd 2.0 to 2.2, which dump version 3,
+ * ignore the CRI table of a version 1 file, but read their own table in it.  Adding `version` instead
+ * would invalidate the file's short plugin names.
+ */
+static int choose_cri_table(const struct config_edit *edit, const struct containerd_version **ret,
+			    struct err *e)
 {
-	const struct toml_key key = { { "plugins", cri, "cni", name }, 4 };
+	static const struct containerd_version unmigrated = { "1", CRI_TABLE_V3, false, true };
+	AUTO_FREE char *dumped = NULL, *earlier = NULL;
+	const int r = containerd_parse_config_version(edit->wanted, ret, e);
 
-	return containerd_set_config_key(config, &key, value, e);
+	if (r < 0 || strcmp((*ret)->version, "1") != 0)
+		return r;
+	if (edit->undone_dump)
+		(void)toml_get(edit->undone_dump, &version_key, &dumped, NULL);
+	else if (edit->before)
+		(void)toml_get(edit->before, &CRI_CNI_KEY(CRI_TABLE_V3, "conf_dir"), &earlier,
+			       NULL);
+	if (earlier || (dumped && strcmp(dumped, "3") == 0))
+		*ret = &unmigrated;
+
+	return 0;
 }
 
-/* Returns @list with @dir moved or added to the front; owned by the caller. */
-static char *toml_list_move_to_front(const char *list, const char *dir)
+/* Whether @dirs has the directory @dir.  All are TOML strings, in either kind of quotes. */
+static bool has_dir(const struct strlist *dirs, const char *dir)
 {
-	AUTO_FREE char *own = xasprintf("\"%s\"", dir);
-	const char *again = strstr(list, own), *rest;
-	size_t before;
+	AUTO_FREE char *path = xstrndup(dir + 1, strlen(dir) - 2);
 
-	if (!again)
-		return xasprintf("[%s, %s", own, list + 1);
-	rest = again + strlen(own);
-	rest += strspn(rest, " ");
-	before = (size_t)(again - list - 1);
-	if (*rest == ',')
-		rest += 1 + strspn(rest + 1, " ");
-	else
-		while (before > 0 && strchr(", ", list[before]))
-			before--;
+	for (size_t i = 0; i < dirs->n; i++)
+		if (toml_first_string_equals(dirs->v[i], path))
+			return true;
 
-	return xasprintf("[%s%s%.*s%s", own, before > 0 || *rest != ']' ? ", " : "", (int)before,
-			 list + 1, rest);
+	return false;
+}
+
+/* Returns a TOML array of @dirs without the repeated and empty ones, owned by the caller. */
+static char *format_dir_array(const struct strlist *dirs)
+{
+	AUTO_FREE char *items = xstrdup("");
+
+	for (size_t i = 0; i < dirs->n; i++) {
+		const struct strlist earlier = { .v = dirs->v, .n = i };
+		AUTO_FREE char *shorter = NULL;
+
+		if (has_dir(&earlier, dirs->v[i]) || toml_first_string_equals(dirs->v[i], ""))
+			continue;
+		shorter = items;
+		items = xasprintf("%s%s%s", shorter, *shorter ? ", " : "", dirs->v[i]);
+	}
+
+	return xasprintf("[%s]", items);
 }
 
 /*
- * Sets bin_dir, or bin_dirs since containerd 2.1, which rejects having both.  @now: the effective
- * configuration, NULL if unknown
+ * Returns the new bin_dirs, owned by the caller: @own, and then the user's directories.
+ *
+ * @installed: the value in heddle's line, which the user may have edited; or NULL
+ * @single, @list: the file's original bin_dir and bin_dirs, or NULL
  */
-static int containerd_set_plugin_dir(char **config, const struct containerd_version *v,
-				     const char *now, const struct install_options *o,
-				     struct err *e)
+static char *merge_plugin_dirs(const char *own, const char *installed, const char *single,
+			       const char *list)
 {
-	const struct toml_key key = { { "plugins", v->cri, "cni", "bin_dirs" }, 4 };
-	const struct toml_key old_key = { { "plugins", v->cri, "cni", "bin_dir" }, 4 };
-	AUTO_FREE char *list = NULL, *old = NULL, *value = NULL;
-	int r = toml_get(*config, &key, &list, e);
-	bool lists;
+	AUTO(strlist_clear) struct strlist dirs = { 0 }, present = { 0 };
+	bool has_moved;
 
-	if (r == 0)
-		r = toml_get(*config, &old_key, &old, e);
-	if (r < 0 || (list && toml_first_string_equals(list, o->plugin_dir)))
-		return r;
-	lists = list || v->lists || (v->lists_later && !old && containerd_has_bin_dirs(now));
-	if (!list)
-		value = xasprintf(lists ? "[\"%s\"]" : "\"%s\"", o->plugin_dir);
-	else if (strchr(list, '\n'))
-		return err_msg(e, EINVAL,
-			       "cannot edit bin_dirs, which spans several lines: add \"%s\" as its "
-			       "first item by hand",
-			       o->plugin_dir);
-	else
-		value = toml_list_move_to_front(list, o->plugin_dir);
+	toml_list_strings(installed, &present);
+	/* If heddle's plugins have moved, the first item is their former directory. */
+	has_moved = !has_dir(&present, own);
+	strlist_add(&dirs, own);
+	for (size_t i = has_moved ? 1 : 0; i < present.n; i++)
+		strlist_add(&dirs, present.v[i]);
+	toml_list_strings(single, &dirs);
+	if (has_moved)
+		toml_list_strings(list, &dirs);
 
-	return containerd_set_cni_key(config, v->cri, lists ? "bin_dirs" : "bin_dir", value, e);
+	return format_dir_array(&dirs);
 }
 
-/* Whether an earlier --drain has set the runtime.  @undone: @before without our lines */
-static bool containerd_has_drain(const char *before, const char *undone)
+/* Sets bin_dir, or bin_dirs since containerd 2.1, whose CRI plugin does not load if both have a value. */
+static int set_plugin_dir(struct config_edit *edit, const struct containerd_version *v,
+			  const char *dir, struct err *e)
 {
-	struct toml_key key = {
-		{ "plugins", "", "containerd", "runtimes", "runc", "options", "BinaryName" }, 7
-	};
-	AUTO_FREE char *now = NULL, *own = NULL;
-	const struct containerd_version *v = NULL;
-
-	if (!before || containerd_parse_config_version(before, &v, NULL) < 0 || !v)
-		return false;
-	key.part[1] = v->cri;
-	(void)toml_get(before, &key, &now, NULL);
-	(void)toml_get(undone, &key, &own, NULL);
-
-	return now && (!own || strcmp(now, own) != 0);
-}
-
-static int containerd_edit_config(const struct host_paths *env, const struct install_options *o,
-				  bool drain, char **config, struct err *e)
-{
-	AUTO_FREE char *now = *o->root ? NULL : containerd_dump_config(*config);
-	AUTO_FREE char *networks = xasprintf("\"%s\"", env->conf_dir);
-	AUTO_FREE char *runtime = xasprintf("\"%s-runc\"", o->program), *type = NULL;
-	struct toml_key type_key = {
-		{ "plugins", "", "containerd", "runtimes", "runc", "runtime_type" }, 6
-	};
-	struct toml_key runtime_key = {
-		{ "plugins", "", "containerd", "runtimes", "runc", "options", "BinaryName" }, 7
-	};
-	const struct containerd_version *v = NULL;
+	const struct toml_key list_key = CRI_CNI_KEY(v->cri, "bin_dirs");
+	const struct toml_key single_key = CRI_CNI_KEY(v->cri, "bin_dir");
+	AUTO_FREE char *dumped_list = containerd_get_cri_value(edit->undone_dump, list_key);
+	AUTO_FREE char *installed = get_installed_value(edit, list_key);
+	AUTO_FREE char *own = xasprintf("\"%s\"", dir);
+	AUTO_FREE char *list = NULL, *single = NULL, *merged = NULL;
+	const bool may_read_list = dumped_list || !edit->undone_dump;
+	bool uses_list, has_single;
 	int r;
 
-	if ((r = containerd_parse_config_version(*config, &v, e)) < 0 ||
-	    (r = containerd_set_plugin_dir(config, v, now, o, e)) < 0 ||
-	    (r = containerd_set_cni_key(config, v->cri, "conf_dir", networks, e)) < 0 || !drain)
+	(void)toml_get(edit->wanted, &list_key, &list, NULL);
+	(void)toml_get(edit->wanted, &single_key, &single, NULL);
+	uses_list = v->lists || list || installed || (v->lists_later && !single && dumped_list);
+	if (!uses_list || !may_read_list)
+		return containerd_set_config_key(&edit->wanted, &single_key, own, e);
+
+	has_single = single && !toml_first_string_equals(single, "");
+	if (!has_single && !installed && toml_first_string_equals(list, dir))
+		return 0;
+	merged = merge_plugin_dirs(own, installed, single, list);
+	r = containerd_set_config_key(&edit->wanted, &list_key, merged, e);
+	if (r < 0 || !has_single)
 		return r;
 
-	/*
-	 * containerd drops its defaults for runc once the file has any key for it, so set the type
-	 * too.
-	 */
-	type_key.part[1] = runtime_key.part[1] = v->cri;
-	r = toml_get(*config, &type_key, &type, e);
-	if (r == 0 && !type)
-		r = containerd_set_config_key(config, &type_key, "\"io.containerd.runc.v2\"", e);
-
-	return r < 0 ? r : containerd_set_config_key(config, &runtime_key, runtime, e);
+	return containerd_set_config_key(&edit->wanted, &single_key, "\"\"", e);
 }
+
+/* Whether the TOML string @value is a path whose last component is @name. */
+static bool is_path_of(const char *value, const char *name)
+{
+	const char *base = (strrchr(value, '/') ?: value) + 1;
+
+	return strlen(base) == strlen(name) + 1 && strncmp(base, name, strlen(name)) == 0;
+}
+
+/* Points the runtime runc at heddle's wrapper for --drain.  Without that option, keeps the lines of an earlier one. */
+static int set_runtime(struct config_edit *edit, const char *table, const struct install_options *o,
+		       struct err *e)
+{
+	const struct toml_key type_key = {
+		{ "plugins", table, "containerd", "runtimes", "runc", "runtime_type" }, 6
+	};
+	AUTO_FREE char *installed = get_installed_value(edit, CRI_BINARY_KEY(table));
+	AUTO_FREE char *installed_type = get_installed_value(edit, type_key);
+	AUTO_FREE char *wrapper = xasprintf("\"%s-runc\"", o->program), *type = NULL;
+	const char *binary = wrapper;
+	int r;
+
+	if (!o->drain && !installed)
+		return 0;
+	if (!o->drain && !is_path_of(installed, RUNC_WRAPPER))
+		binary = installed;
+	/* containerd drops its defaults for runc once the file has any key for it, so set the type too. */
+	r = toml_get(edit->wanted, &type_key, &type, e);
+	if (r == 0 && !type)
+		r = containerd_set_config_key(&edit->wanted, &type_key,
+					      installed_type ?: "\"io.containerd.runc.v2\"", e);
+	if (r < 0)
+		return r;
+
+	return containerd_set_config_key(&edit->wanted, &CRI_BINARY_KEY(table), binary, e);
+}
+
+static int edit_config(const struct host_paths *env, const struct install_options *o,
+		       struct config_edit *edit, struct err *e)
+{
+	AUTO_FREE char *networks = xasprintf("\"%s\"", env->conf_dir);
+	const struct containerd_version *v = containerd_versions;
+	int r = choose_cri_table(edit, &v, e);
+
+	if (r == 0)
+		r = set_plugin_dir(edit, v, o->plugin_dir, e);
+	if (r == 0)
+		r = containerd_set_config_key(&edit->wanted, &CRI_CNI_KEY(v->cri, "conf_dir"),
+					      networks, e);
+	if (r == 0)
+		r = set_runtime(edit, v->cri, o, e);
+
+	return r;
+}
+
+/* ---- verifying -------------------------------------------------------------- */
 
 /* Fails if an imported file overrides heddle's settings: imports win over config.toml. */
 static int containerd_check_not_overridden(const struct host_paths *env,
@@ -424,65 +355,219 @@ static int note_if_cri_disabled(const char *config, const char *then, struct ins
 	return 0;
 }
 
-/*
- * For --drain --undo: puts the CNI directory keys back into @undone, which has none of our lines.
- */
-static int containerd_keep_cni_dirs(const char *before, char **undone, struct install_plan *p,
-				    struct err *e)
+/* Sets the plan's obstacle if containerd's @dump lacks one of heddle's settings. */
+static void check_effect(const struct host_paths *env, const struct install_options *o,
+			 const char *dump, struct install_plan *p)
+{
+	AUTO_FREE char *dirs = containerd_get_plugin_dirs(dump);
+	AUTO_FREE char *networks = containerd_get_cri_value(dump, CRI_CNI_KEY("", "conf_dir"));
+	AUTO_FREE char *binary = containerd_get_cri_value(dump, CRI_BINARY_KEY(""));
+	AUTO_FREE char *wrapper = xasprintf("%s-runc", o->program);
+
+	if (!dirs || !networks) {
+		install_plan_note_unverified(
+			p, "containerd shows no settings of a disabled CRI plugin");
+	} else if (!toml_first_string_equals(dirs, o->plugin_dir) ||
+		   !toml_first_string_equals(networks, env->conf_dir)) {
+		p->obstacle = xasprintf(
+			"containerd would ignore heddle's lines in " CONTAINERD_CONFIG
+			", and use the plugins in %s and the networks in %s: give the file the "
+			"version and the table names that containerd config default prints",
+			dirs, networks);
+	} else if (o->drain && !toml_first_string_equals(binary, wrapper)) {
+		AUTO_FREE char *import = containerd_find_import(dump, "BinaryName")
+						 ?: containerd_find_import(dump, "cri");
+
+		p->obstacle = xasprintf(
+			"containerd would ignore heddle's runtime in " CONTAINERD_CONFIG
+			": set BinaryName = \"%s\" in the options of the runtime runc in %s",
+			wrapper, import ?: "the file that defines it");
+	}
+}
+
+/* Has containerd dump the wanted file, and records in @p what that shows.  Return: 0; -EEXIST if an import overrides it. */
+static int verify_config(const struct host_paths *env, const struct install_options *o,
+			 struct config_edit *edit, struct install_plan *p, struct err *e)
+{
+	struct err failure = { 0 };
+	int r;
+
+	if (*o->root) {
+		install_plan_note_unverified(
+			p,
+			"containerd is not queried with --root; repeat the command on that system");
+		return 0;
+	}
+	r = containerd_dump_config(edit->wanted, &edit->wanted_dump, &failure);
+	if (r == -EBADMSG)
+		p->obstacle = xasprintf(
+			"containerd rejects " CONTAINERD_CONFIG
+			" %s heddle's lines (%s): correct the file, and repeat the command",
+			edit->undone_dump ? "with" : "even without", failure.msg);
+	else if (r < 0)
+		install_plan_note_unverified(p, failure.msg);
+	if (r < 0)
+		return 0;
+	check_effect(env, o, edit->wanted_dump, p);
+
+	return containerd_check_not_overridden(env, o, edit->wanted, edit->wanted_dump, e);
+}
+
+/* Warns if one of heddle's lines gets another directory, because the user may have edited that line. */
+static void warn_of_replaced_dir(const struct config_edit *edit, const char *name, const char *dir,
+				 const char *option)
+{
+	AUTO_FREE char *installed = get_installed_value(edit, CRI_CNI_KEY("", name));
+
+	if (installed && !toml_first_string_equals(installed, dir) &&
+	    !toml_first_string_equals(installed, ""))
+		notice_warn("%s in " CONTAINERD_CONFIG
+			    " changes from %s to \"%s\"; %s selects that directory",
+			    name, installed, dir, option);
+}
+
+/* Says which pods --drain applies to, and warns if it replaces the administrator's runtime. */
+static void report_drain_effect(const struct config_edit *edit, struct install_plan *p)
+{
+	static const struct toml_key default_key = {
+		{ "plugins", "", "containerd", "default_runtime_name" }, 4
+	};
+	AUTO_FREE char *name =
+		containerd_get_cri_value(edit->wanted_dump ?: edit->wanted, default_key);
+	AUTO_FREE char *binary = get_installed_value(edit, CRI_BINARY_KEY(""));
+
+	if (!binary || is_path_of(binary, RUNC_WRAPPER)) {
+		free(binary);
+		binary = containerd_get_cri_value(edit->undone, CRI_BINARY_KEY(""));
+	}
+	if (binary && !is_path_of(binary, RUNC_WRAPPER) && !toml_first_string_equals(binary, "") &&
+	    !toml_first_string_equals(binary, "runc"))
+		notice_warn(
+			"--drain replaces containerd's runtime %s with " RUNC_WRAPPER
+			", which runs the runc in PATH; "
+			"to revert that, run: heddle install --engine containerd --drain --undo",
+			binary);
+	if (name && !toml_first_string_equals(name, "runc"))
+		notice_warn("containerd's default runtime is %s, whose pods are not drained: "
+			    "--drain applies only to the runtime runc",
+			    name);
+	else
+		install_plan_add_note(p,
+				      "pods that are service tasks are drained before they stop; "
+				      "this applies only to containers created from now on");
+}
+
+/* ---- the plan --------------------------------------------------------------- */
+
+static int plan_write(const struct host_paths *env, const struct install_options *o,
+		      struct config_edit *edit, struct install_plan *p, struct err *e)
+{
+	int r;
+
+	if (!*o->root)
+		(void)containerd_dump_config(edit->wanted, &edit->undone_dump, NULL);
+	r = edit_config(env, o, edit, e);
+	if (r == 0)
+		r = verify_config(env, o, edit, p, e);
+	if (r < 0 || p->obstacle)
+		return r;
+	warn_of_replaced_dir(edit, "bin_dir", o->plugin_dir, "--cni-plugin-path");
+	warn_of_replaced_dir(edit, "conf_dir", env->conf_dir, "--cni-conf-dir");
+	if (o->drain)
+		report_drain_effect(edit, p);
+
+	return note_if_cri_disabled(edit->wanted, edit->wanted_dump, p, e);
+}
+
+/* For --drain --undo: puts the CNI directory keys back into the undone file. */
+static int keep_cni_dirs(struct config_edit *edit, struct install_plan *p, struct err *e)
 {
 	static const char *const names[] = { "bin_dirs", "bin_dir", "conf_dir" };
-	AUTO_FREE char *without = xstrdup(*undone);
-	const struct containerd_version *v = NULL;
-	int r = containerd_parse_config_version(before, &v, e);
+	AUTO_FREE char *without = xstrdup(edit->undone);
 
-	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(names); i++) {
-		const struct toml_key key = { { "plugins", v->cri, "cni", names[i] }, 4 };
-		AUTO_FREE char *value = NULL;
+	for (size_t table = 0; table < ARRAY_SIZE(cri_tables); table++) {
+		for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+			const struct toml_key key = CRI_CNI_KEY(cri_tables[table], names[i]);
+			AUTO_FREE char *value = NULL;
+			int r = toml_get(edit->before, &key, &value, e);
 
-		r = toml_get(before, &key, &value, e);
-		if (r == 0 && value)
-			r = containerd_set_config_key(undone, &key, value, e);
+			if (r == 0 && value)
+				r = containerd_set_config_key(&edit->undone, &key, value, e);
+			if (r < 0)
+				return r;
+		}
 	}
-
-	if (r == 0 && strcmp(without, *undone) != 0)
+	if (strcmp(without, edit->undone) != 0)
 		install_note_network_settings_kept(p, "containerd");
 
-	return r;
+	return 0;
+}
+
+/* Warns of each directory that the user has added to heddle's bin_dirs line, if --undo removes that line. */
+static void warn_of_removed_dirs(const struct config_edit *edit)
+{
+	AUTO_FREE char *installed = get_installed_value(edit, CRI_CNI_KEY("", "bin_dirs"));
+	AUTO_FREE char *list = containerd_get_cri_value(edit->undone, CRI_CNI_KEY("", "bin_dirs"));
+	AUTO_FREE char *single = containerd_get_cri_value(edit->undone, CRI_CNI_KEY("", "bin_dir"));
+	AUTO(strlist_clear) struct strlist present = { 0 }, original = { 0 };
+
+	toml_list_strings(installed, &present);
+	toml_list_strings(list, &original);
+	toml_list_strings(single, &original);
+	for (size_t i = 1; i < present.n; i++)
+		if (!has_dir(&original, present.v[i]))
+			notice_warn("the directory %s is removed with heddle's bin_dirs line "
+				    "in " CONTAINERD_CONFIG
+				    ": add it again if pods need its plugins",
+				    present.v[i]);
+}
+
+static int plan_undo(const struct install_options *o, struct config_edit *edit,
+		     struct install_plan *p, struct err *e)
+{
+	AUTO_FREE char *present_dump = NULL;
+	struct err failure = { 0 };
+	int r;
+
+	if (!edit->before || strcmp(edit->before, edit->undone) == 0)
+		return 0;
+	r = o->drain ? keep_cni_dirs(edit, p, e) : 0;
+	if (r < 0)
+		return r;
+	/* This happens if the user has spread one of heddle's lines over several. */
+	if (!*o->root &&
+	    containerd_dump_config(edit->undone, &edit->undone_dump, &failure) == -EBADMSG &&
+	    containerd_dump_config(edit->before, &present_dump, NULL) == 0)
+		return err_msg(e, EINVAL,
+			       "containerd would reject the file without heddle's lines (%s): "
+			       "remove heddle's settings yourself",
+			       failure.msg);
+	warn_of_removed_dirs(edit);
+
+	return 0;
 }
 
 int install_plan_containerd(const struct host_paths *env, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *before = NULL, *undone = NULL, *wanted = NULL, *then = NULL;
-	int r = install_read_config_file(o->root, CONTAINERD_CONFIG, &before, e);
+	AUTO(config_edit_clear) struct config_edit edit = { 0 };
+	int r = install_read_config_file(o->root, CONTAINERD_CONFIG, &edit.before, e);
 
 	if (r < 0)
 		return r;
-	undone = before ? toml_undo_edits(before) : xstrdup("");
-	wanted = xstrdup(*undone ? undone : CONTAINERD_NEW);
-	if (!o->undo)
-		r = containerd_edit_config(env, o, o->drain || containerd_has_drain(before, undone),
-					   &wanted, e);
-	else if (o->drain && before)
-		r = containerd_keep_cni_dirs(before, &undone, p, e);
-	if (r == 0 && !o->undo && !*o->root)
-		then = containerd_dump_config(wanted);
-	if (then)
-		r = containerd_check_not_overridden(env, o, wanted, then, e);
+	edit.undone = toml_undo_edits(edit.before ?: "");
+	edit.wanted = xstrdup(*edit.undone ? edit.undone : CONTAINERD_NEW);
+	if (o->undo)
+		r = plan_undo(o, &edit, p, e);
+	else
+		r = plan_write(env, o, &edit, p, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s" CONTAINERD_CONFIG, o->root);
 	/* Only the first line of a file that we created is left: delete the file. */
-	if (strcmp(undone, CONTAINERD_NEW) == 0)
-		*undone = '\0';
-	install_plan_add_shared_file(p, o->root, CONTAINERD_CONFIG, before, wanted, undone);
-	if (!o->undo)
-		r = note_if_cri_disabled(wanted, then, p, e);
-	if (r == 0 && o->drain && !o->undo)
-		install_plan_add_note(p,
-				      "pods that are service tasks are drained before they stop; "
-				      "this applies only to containers created from now on");
-	if (r < 0)
-		return r;
+	if (strcmp(edit.undone, CONTAINERD_NEW) == 0)
+		*edit.undone = '\0';
+	install_plan_add_shared_file(p, o->root, CONTAINERD_CONFIG, edit.before, edit.wanted,
+				     edit.undone);
 
 	if (!o->undo && strcmp(o->plugin_dir, "/opt/cni/bin") != 0)
 		install_plan_add_note(

@@ -47,11 +47,13 @@ static int run_docker(const char *const argv[], char **ret, struct err *e)
 	return 0;
 }
 
-/* As run_docker(), with the words of @list appended.  Does nothing if @list has none. */
-static int run_docker_with_args(const char *const argv[], char *list, char **ret, struct err *e)
+/* As run_docker(), with each line of @list as a further argument.  Does nothing if @list has none. */
+static int run_docker_with_args(const char *const argv[], const char *list, char **ret,
+				struct err *e)
 {
 	const size_t max_words = strlen(list) / 2 + 1;
-	char *at = NULL, *word = strtok_r(list, " \n", &at);
+	AUTO_FREE char *lines = xstrdup(list);
+	char *at = NULL, *word = strtok_r(lines, "\n", &at);
 	AUTO_FREE const char **words = NULL;
 	size_t n = 0;
 
@@ -61,7 +63,7 @@ static int run_docker_with_args(const char *const argv[], char *list, char **ret
 		n++;
 	words = xcalloc(n + max_words + 1, sizeof(*words));
 	memcpy(words, argv, n * sizeof(*words));
-	for (; word; word = strtok_r(NULL, " \n", &at))
+	for (; word; word = strtok_r(NULL, "\n", &at))
 		words[n++] = word;
 
 	return run_docker(words, ret, e);
@@ -77,13 +79,18 @@ static int run_docker_with_args(const char *const argv[], char *list, char **ret
 static const char gwbridge_label[] = LABEL "=ipv6";
 
 /*
- * A Go template that prints the `docker network create` options to recreate a network.  As JSON,
- * an unset IP range is "" or null.
+ * A Go template that prints the `docker network create` options to recreate a network, one in
+ * each line.  As JSON, an unset IP range is "" or null.
  */
 static const char gwbridge_as_options[] =
-	"{{range .IPAM.Config}}--subnet={{.Subnet}} {{if .Gateway}}--gateway={{.Gateway}} "
-	"{{end}}{{if gt (len (json .IPRange)) 4}}--ip-range={{.IPRange}} {{end}}{{end}}"
-	"{{range $key, $value := .Options}}--opt={{$key}}={{$value}} {{end}}";
+	"{{range .IPAM.Config}}--subnet={{.Subnet}}\n"
+	"{{if .Gateway}}--gateway={{.Gateway}}\n{{end}}"
+	"{{if gt (len (json .IPRange)) 4}}--ip-range={{.IPRange}}\n{{end}}"
+	"{{range $key, $value := .AuxAddress}}--aux-address={{$key}}={{$value}}\n{{end}}{{end}}"
+	"{{if .Internal}}--internal\n{{end}}"
+	"{{range $key, $value := .Options}}--opt={{$key}}={{$value}}\n{{end}}"
+	"{{range $key, $value := .Labels}}"
+	"--label={{$key}}={{join (split $value \"\\n\") \" \"}}\n{{end}}";
 
 struct install_gwbridge {
 	enum install_state state; /* INSTALL_OUTDATED: without IPv6 */
@@ -146,11 +153,28 @@ static char *gwbridge_format_options(const json_t *request)
 	char text[1024] = "";
 	const char *key;
 
-	text_append(text, sizeof(text), " ", "--subnet=%s", docker_gwbridge_get_subnet(request));
+	text_append(text, sizeof(text), "\n", "--subnet=%s", docker_gwbridge_get_subnet(request));
 	json_object_foreach(json_object_get(request, "Options"), key, value)
-		text_append(text, sizeof(text), " ", "--opt=%s=%s", key, json_string_value(value));
+		text_append(text, sizeof(text), "\n", "--opt=%s=%s", key, json_string_value(value));
 
 	return xstrdup(text);
+}
+
+/* Recreates the removed network with its former @options, and adds the outcome to the error @r.  Return: @r. */
+static int gwbridge_restore(const char *options, int r, struct err *e)
+{
+	static const char *const create[] = { "docker", "network", "create", DOCKER_GWBRIDGE,
+					      NULL };
+	struct err failure = { 0 };
+
+	if (run_docker_with_args(create, options, NULL, &failure) == 0)
+		return err_wrap(e, r,
+				"cannot give " DOCKER_GWBRIDGE
+				" IPv6, so it keeps its former settings");
+	err_detail(e, "%s\nCreate it with docker network create and these options:\n%s",
+		   failure.msg, options);
+
+	return err_wrap(e, r, "cannot give " DOCKER_GWBRIDGE " IPv6, and cannot restore it");
 }
 
 static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
@@ -185,6 +209,8 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 	options = options ?: gwbridge_format_options(request);
 	r = run_docker_with_args(create, options, NULL, e);
 	docker_gwbridge_release_subnet(&env, request);
+	if (r < 0 && g->state != INSTALL_MISSING)
+		return gwbridge_restore(options, r, e);
 	if (r == 0)
 		g->state = INSTALL_UP_TO_DATE;
 
@@ -193,7 +219,7 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 
 /* ---- output ------------------------------------------------------------------- */
 
-int install_gwbridge(const struct install_options *o, bool write, bool json, struct err *e)
+int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 {
 	static const char *const get_version[] = { "docker", "version", "--format",
 						   "{{.Server.Version}}", NULL };
@@ -203,7 +229,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 	AUTO_JSON json_t *doc = NULL;
 	int r = gwbridge_get_state(&g, e);
 
-	if (r == 0 && write && g.state != INSTALL_UP_TO_DATE) {
+	if (r == 0 && o->write && g.state != INSTALL_UP_TO_DATE) {
 		done = "written";
 		r = gwbridge_create_with_ipv6(&g, e);
 	} else if (r == 0 && o->undo && g.ours) {
@@ -224,7 +250,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 		putchar('\n');
 		return 0;
 	}
-	if (write || o->undo)
+	if (o->write || o->undo)
 		printf(DOCKER_GWBRIDGE ": %s\n", done);
 	else if (g.state == INSTALL_UP_TO_DATE)
 		printf("Docker's network " DOCKER_GWBRIDGE " has IPv6\n");
@@ -233,7 +259,7 @@ int install_gwbridge(const struct install_options *o, bool write, bool json, str
 		       " %s\nheddle install --engine docker --ipv6 --write creates it with "
 		       "IPv6\n",
 		       g.state == INSTALL_MISSING ? "is missing" : "has no IPv6");
-	if (write && run_docker(get_version, &version, NULL) == 0 &&
+	if (o->write && run_docker(get_version, &version, NULL) == 0 &&
 	    atoi(version) < DOCKER_WITH_IPV6_NAT)
 		printf("Docker %.*s masquerades IPv6 only with \"experimental\": true and "
 		       "\"ip6tables\": true in /etc/docker/daemon.json\n",
@@ -397,7 +423,7 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 
 /* ---- output ------------------------------------------------------------------- */
 
-int install_swarm(const struct install_options *o, bool write, bool json, struct err *e)
+int install_swarm(const struct install_options *o, bool json, struct err *e)
 {
 	struct install_swarm s = { 0 };
 	const char *done = "as it should be";
@@ -406,7 +432,7 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 
 	if (r < 0)
 		return r;
-	if (write && (s.state != INSTALL_UP_TO_DATE || !s.enabled)) {
+	if (o->write && (s.state != INSTALL_UP_TO_DATE || !s.enabled)) {
 		done = "written";
 		r = swarm_plugin_create(&s, e);
 	} else if (o->undo && s.state != INSTALL_MISSING) {
@@ -426,7 +452,7 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 		putchar('\n');
 		return 0;
 	}
-	if (write || o->undo)
+	if (o->write || o->undo)
 		printf(SWARM_PLUGIN ": %s\n", done);
 	else if (s.state == INSTALL_UP_TO_DATE && s.enabled)
 		printf("Docker's plugin " SWARM_PLUGIN " is as it should be\n");
@@ -438,7 +464,7 @@ int install_swarm(const struct install_options *o, bool write, bool json, struct
 		       : s.state == INSTALL_OUTDATED ? "is from another build"
 						     : "is disabled",
 		       s.dir);
-	if (write)
+	if (o->write)
 		printf("To use a heddle network for services, run once on a manager: "
 		       "heddle docker-join --swarm --run NETWORK\n");
 

@@ -16,11 +16,13 @@
 #include "host/networks/containers-conf.h"
 #include "host/base/toml-edit.h"
 #include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
+#include "lib/base/strlist.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 
@@ -166,6 +168,17 @@ static void append_format(char **text, const char *fmt, ...)
 	*text = xasprintf("%s%s", before, more);
 }
 
+int install_find_own_binary(struct install_options *o, struct err *e)
+{
+	const ssize_t len = readlink("/proc/self/exe", o->program, sizeof(o->program) - 1);
+
+	if (len < 0)
+		return err_sys(e, errno, "find the heddle binary");
+	o->program[len] = '\0';
+
+	return 0;
+}
+
 /* Returns the plugin path as a TOML list, with heddle's directory first. */
 char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o)
 {
@@ -228,8 +241,6 @@ void install_note_network_settings_kept(struct install_plan *p, const char *engi
 }
 
 /* ---- Podman, and Buildah ------------------------------------------------------ */
-
-#define PODMAN_DRAIN "/etc/containers/containers.conf.d/50-heddle-drain.conf"
 
 /* Where Podman looks for drivers without a setting. */
 static const char *const podman_driver_dirs[] = NETAVARK_PLUGIN_DIRS;
@@ -351,6 +362,30 @@ static int plan_podman_cni(const struct host_paths *env, const struct install_op
 	return r < 0 ? r : plan_toml_dropin(p, o, PODMAN_DROP_IN, content, e);
 }
 
+/* Warns if containers.conf gives the runtime @name a program other than @path, which the wrapper runs. */
+static void warn_of_replaced_runtime(const struct install_options *o, const char *name,
+				     const char *path)
+{
+	const struct toml_key key = { { "engine", "runtimes", name }, 3 };
+	AUTO_FREE char *value = podman_get_other_setting(o->root, PODMAN_DRAIN, &key);
+	AUTO(strlist_clear) struct strlist programs = { 0 };
+
+	toml_list_strings(value, &programs);
+	for (size_t i = 0; i < programs.n; i++) {
+		AUTO_FREE char *program = xstrndup(programs.v[i] + 1, strlen(programs.v[i]) - 2);
+
+		if (!file_exists_in_root(o, program))
+			continue;
+		if (strcmp(program, path) != 0)
+			notice_warn("--drain replaces Podman's runtime %s with heddle-%s, which "
+				    "runs %s; "
+				    "to revert that, run: heddle install --engine podman --drain "
+				    "--undo",
+				    program, name, path);
+		return;
+	}
+}
+
 /*
  * Points each installed runtime's name at heddle's wrapper, with the real runtime as the fallback:
  * Podman uses the first path that exists.
@@ -365,13 +400,16 @@ static int plan_podman_runtime_wrappers(const struct install_options *o, struct 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		AUTO_FREE char *path = find_oci_runtime(o, names[i]);
 
+		if (path && !o->undo)
+			warn_of_replaced_runtime(o, names[i], path);
 		if (path)
 			append_format(&content, "%s = [\"%s-%s\", \"%s\"]\n", names[i], o->program,
 				      names[i], path);
 	}
 	r = plan_toml_dropin(p, o, PODMAN_DRAIN, content, e);
 	if (r == 0 && !o->undo)
-		install_plan_add_note(p, "podman stop drains service tasks, including containers "
+		install_plan_add_note(p, "podman stop drains service tasks of the runtimes named "
+					 "runc and crun, including containers "
 					 "that are already running");
 
 	return r;
@@ -394,6 +432,8 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 		install_note_network_settings_kept(p, "podman");
 	if (r == 0 && (o->drain || (o->undo && file_exists_in_root(o, PODMAN_DRAIN))))
 		r = plan_podman_runtime_wrappers(o, p, e);
+	if (r == 0 && o->write)
+		podman_plan_verification(o, p);
 
 	return r;
 }
@@ -413,60 +453,19 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 	if (r == 0)
 		install_plan_add_note(p, "CRI-O reads its config when it starts: systemctl restart "
 					 "crio, which leaves pods running");
+	if (o->write)
+		install_plan_note_unverified(p, "heddle does not query CRI-O");
 
 	return r;
 }
 
 /* ---- Docker ----------------------------------------------------------------------- */
 
-#define DOCKER_RUNTIME "heddle-runc"
-
-/*
- * @ours: the file as heddle creates it.  Any other daemon.json is the administrator's: it is never
- * written or removed, but it may have our settings.
- */
-static int plan_docker_daemon_json(const struct install_options *o, const char *ours,
-				   struct install_plan *p, struct err *e)
-{
-	AUTO_FREE char *text = NULL, *path = xasprintf("%s-runc", o->program);
-	AUTO_JSON json_t *config = NULL;
-	const json_t *runtime;
-	int r = install_read_config_file(o->root, DOCKERD_CONFIG, &text, e);
-
-	if (r < 0)
-		return r;
-	if (text && strcmp(text, ours) != 0)
-		config = json_loads(text, 0, NULL);
-	runtime = json_object_get(json_object_get(config, "runtimes"), DOCKER_RUNTIME);
-	if (o->undo && runtime)
-		return err_msg(e, EEXIST,
-			       "%s" DOCKERD_CONFIG " was edited, or not written by heddle install: "
-			       "remove " DOCKER_RUNTIME
-			       " from \"default-runtime\" and \"runtimes\" "
-			       "yourself, then run systemctl reload docker",
-			       o->root);
-	if (!config ||
-	    (!o->undo && (strcmp(json_text(runtime, "path"), path) != 0 ||
-			  strcmp(json_text(config, "default-runtime"), DOCKER_RUNTIME) != 0)))
-		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, ours, false, e);
-	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, text, text, text);
-	p->files[p->n - 1].lines = "\"default-runtime\": \"" DOCKER_RUNTIME "\"\n";
-
-	return 0;
-}
-
 /* The plugin's .spec file holds only the address, so it cannot have a checksum comment. */
 static int plan_docker_config(const struct host_paths *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
 	AUTO_FREE char *address = xasprintf("unix://%s\n", o->socket);
-	/* Docker reserves the runtime name runc. */
-	AUTO_FREE char *runtimes = xasprintf("{\n"
-					     "\t\"default-runtime\": \"heddle-runc\",\n"
-					     "\t\"runtimes\": {\"heddle-runc\": "
-					     "{\"path\": \"%s-runc\"}}\n"
-					     "}\n",
-					     o->program);
 	int r = 0;
 
 	if (strcmp(o->socket, PLUGIN_SOCKET) != 0)
@@ -478,18 +477,13 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 			      "Docker does not use CNI: it reaches heddle's network driver at "
 			      "%s%s",
 			      o->socket, p->n == 0 ? ", where dockerd looks by default" : "");
+	if (o->write && p->n > 0)
+		install_plan_note_unverified(
+			p, "dockerd reads heddle.spec only when it first uses the driver");
 	if (!o->drain)
 		return 0;
 
-	r = plan_docker_daemon_json(o, runtimes, p, e);
-	if (r == 0)
-		install_plan_add_note(
-			p, "%sto make dockerd read the file, run systemctl reload docker",
-			o->undo ? ""
-				: "docker stop drains service tasks that are created "
-				  "from now on: ");
-
-	return r;
+	return install_plan_docker_runtime(o, p, e);
 }
 
 /* ---- dhcpcd, the DHCP client -------------------------------------------------------- */
@@ -523,29 +517,51 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 	install_plan_add_shared_file(p, o->root, DHCPCD_CONFIG, before, wanted, undone);
 	p->files[p->n - 1].lines = DHCPCD_MARK DHCPCD_LINE;
 	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd");
+	if (o->write)
+		install_plan_note_unverified(p, "dhcpcd has no dump of its configuration");
 
 	return 0;
 }
 
 /* ---- LXC --------------------------------------------------------------------------- */
 
-/* Returns the heddle command line for a hook, with an option for each non-default directory. */
-static char *format_lxc_hook_command(const struct host_paths *env, const struct install_options *o)
+/* Returns @dirs with absolute paths, owned by the caller: a hook runs in another directory. */
+static char *make_dirs_absolute(const char *dirs, const char *separator)
+{
+	AUTO_FREE char *copy = xstrdup(dirs), *cwd = getcwd(NULL, 0);
+	char *ret = xstrdup(""), *rest = copy;
+
+	while (rest) {
+		const char *dir = strsep(&rest, separator);
+
+		if (cwd && *dir && *dir != '/')
+			append_format(&ret, "%s/", cwd);
+		append_format(&ret, "%s%s", dir, rest ? separator : "");
+	}
+
+	return ret;
+}
+
+char *install_format_hook_command(const struct host_paths *env, const struct install_options *o)
 {
 	const struct {
-		const char *option, *value, *default_value;
+		const char *option, *separator, *value, *default_value;
 	} dirs[] = {
-		{ "--cni-conf-dir", env->conf_dir, DEFAULT_CNI_CONF_DIR },
-		{ "--cni-plugin-path", env->plugin_path,
+		{ "--cni-conf-dir", "", env->conf_dir, DEFAULT_CNI_CONF_DIR },
+		{ "--cni-plugin-path", ":", env->plugin_path,
 		  env->default_plugins ? env->plugin_path : DEFAULT_CNI_PLUGIN_PATH },
-		{ "--state-dir", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
-		{ "--cache-dir", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
+		{ "--state-dir", "", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
+		{ "--cache-dir", "", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
 	};
-	char *ret = xstrdup(o->program);
+	char *ret = shell_word_quote(o->program);
 
-	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
+		AUTO_FREE char *path = make_dirs_absolute(dirs[i].value, dirs[i].separator);
+		AUTO_FREE char *word = shell_word_quote(path);
+
 		if (strcmp(dirs[i].value, dirs[i].default_value) != 0)
-			append_format(&ret, " %s %s", dirs[i].option, dirs[i].value);
+			append_format(&ret, " %s %s", dirs[i].option, word);
+	}
 
 	return ret;
 }
@@ -553,7 +569,7 @@ static char *format_lxc_hook_command(const struct host_paths *env, const struct 
 static int plan_lxc_config(const struct host_paths *env, const struct install_options *o,
 			   struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *command = format_lxc_hook_command(env, o), *content = NULL;
+	AUTO_FREE char *command = install_format_hook_command(env, o), *content = NULL;
 	int r;
 
 	content = xasprintf("lxc.net.0.type = empty\n"
@@ -566,6 +582,9 @@ static int plan_lxc_config(const struct host_paths *env, const struct install_op
 	if (r == 0)
 		install_plan_add_note(p, "to connect a container, add this line to its config: "
 					 "lxc.include = /etc/lxc/heddle.conf");
+	if (o->write)
+		install_plan_note_unverified(
+			p, "LXC reads the file only for a container that includes it");
 
 	return r;
 }
@@ -577,7 +596,7 @@ static int plan_lxc_hook_profile(const char *client, const char *title,
 				 const struct host_paths *env, const struct install_options *o,
 				 struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *command = format_lxc_hook_command(env, o), *content = NULL;
+	AUTO_FREE char *command = install_format_hook_command(env, o), *content = NULL;
 	int r;
 
 	if (*o->root)

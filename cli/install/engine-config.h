@@ -25,13 +25,14 @@
 #include <stdbool.h>
 
 struct host_paths;
-struct command_line;
 struct err;
 struct install_plan;
+struct toml_key;
 
 struct install_options {
 	const char *root;	   /* "" or the directory that /etc is in */
 	const char *socket;	   /* the Docker driver's socket */
+	bool write;		   /* apply our settings */
 	bool undo;		   /* remove our settings */
 	bool netavark;		   /* assume that Podman has no CNI support */
 	bool drain;		   /* drain a service's tasks before they stop */
@@ -49,6 +50,10 @@ struct install_engine {
 extern const struct install_engine install_engines[]; /* ends with a NULL name */
 
 #define PODMAN_DROP_IN "/etc/containers/containers.conf.d/50-heddle.conf"
+#define PODMAN_DRAIN   "/etc/containers/containers.conf.d/50-heddle-drain.conf"
+
+/* The file name of the wrapper around runc, and its name as a runtime of Docker. */
+#define RUNC_WRAPPER "heddle-runc"
 
 /*
  * Whether this host's Podman supports CNI.  Return: 1; 0 for Podman 5 and later; -ENOENT if Podman
@@ -66,6 +71,22 @@ int podman_supports_cni(struct err *e);
 int podman_plan_backend_change(const struct host_paths *env, const struct install_options *o,
 			       struct install_plan *p, struct err *e);
 
+/* Return: the value that Podman's files other than @drop_in give @key, owned by the caller; or NULL. */
+char *podman_get_other_setting(const char *root, const char *drop_in, const struct toml_key *key);
+
+/* Sets the plan's verify(), or notes why Podman cannot be queried.  Call it before the files change. */
+void podman_plan_verification(const struct install_options *o, struct install_plan *p);
+
+/* Adds daemon.json to the plan, for --drain.  Return: 0; -EEXIST if the user must undo it; the errno of reading. */
+int install_plan_docker_runtime(const struct install_options *o, struct install_plan *p,
+				struct err *e);
+
+/* Sets @o->program to this executable's path.  Return: 0 or a negative errno. */
+int install_find_own_binary(struct install_options *o, struct err *e);
+
+/* Return: the shell command by which a hook runs heddle with the directories of @env, owned by the caller. */
+char *install_format_hook_command(const struct host_paths *env, const struct install_options *o);
+
 /* The plan() of containerd. */
 int install_plan_containerd(const struct host_paths *env, const struct install_options *o,
 			    struct install_plan *p, struct err *e);
@@ -81,10 +102,7 @@ char *install_format_plugin_dirs(const struct host_paths *env, const struct inst
 void install_note_network_settings_kept(struct install_plan *p, const char *engine);
 
 /* Run --ipv6 and --swarm against the running Docker, and print the outcome.  Return: 0 or an errno. */
-int install_gwbridge(const struct install_options *o, bool write, bool json, struct err *e);
-int install_swarm(const struct install_options *o, bool write, bool json, struct err *e);
-
-/* Also declared in cli/commands.h, for cli/main.c. */
-int command_install(const struct host_paths *env, struct command_line *line, struct err *e);
+int install_gwbridge(const struct install_options *o, bool json, struct err *e);
+int install_swarm(const struct install_options *o, bool json, struct err *e);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* install - heddle install: show, write or undo the settings that make an engine use heddle */
+#include "cli/install/install.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -15,6 +17,7 @@
 #include "host/networks/bridge.h"
 #include "cli/print/subcommand-args.h"
 #include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -26,7 +29,7 @@
 struct install_request {
 	struct install_options o;
 	const struct install_engine *engine;
-	bool write, json;
+	bool json;
 	bool host_names;  /* instead of an engine's settings */
 	bool swarm, ipv6; /* for Docker: its plugin or docker_gwbridge, instead of its settings */
 };
@@ -57,17 +60,6 @@ static int parse_engine_option(const struct command_option *o, const char *text,
 
 /* ---- heddle's own paths ---------------------------------------------------- */
 
-static int find_own_binary(struct install_options *o, struct err *e)
-{
-	const ssize_t len = readlink("/proc/self/exe", o->program, sizeof(o->program) - 1);
-
-	if (len < 0)
-		return err_sys(e, errno, "find the heddle binary");
-	o->program[len] = '\0';
-
-	return 0;
-}
-
 /* Finds the heddle binary and the first directory of the plugin path that has heddle's plugins. */
 static int find_binary_and_plugin_dir(const struct host_paths *env, struct install_options *o,
 				      struct err *e)
@@ -92,7 +84,7 @@ static int find_binary_and_plugin_dir(const struct host_paths *env, struct insta
 			       "no directory of %s has heddle's plugins: make install, or name the "
 			       "directory with --cni-plugin-path",
 			       env->plugin_path);
-	r = find_own_binary(o, e);
+	r = install_find_own_binary(o, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
@@ -141,7 +133,7 @@ static void print_install_plan_text(const struct install_plan *p)
 	}
 	print_install_notes(p);
 	/* --write would refuse a foreign file, so don't suggest it then. */
-	if (!all && !foreign)
+	if (!all && !foreign && !p->obstacle)
 		printf("To apply these settings, repeat the command with --write\n");
 }
 
@@ -153,6 +145,8 @@ static int print_install_plan(const struct install_request *rq, const struct ins
 	AUTO_JSON json_t *doc = json_pack("{s:O, s:O}", "files", files, "notes", notes);
 	int r = 0;
 
+	if (p->obstacle)
+		notice_warn("--write would fail: %s", p->obstacle);
 	if (!rq->json) {
 		print_install_plan_text(p);
 		return 0;
@@ -176,36 +170,63 @@ static int print_install_plan(const struct install_request *rq, const struct ins
 
 /* ---- the command -------------------------------------------------------------------- */
 
-static int apply_install_plan(const struct install_request *rq, struct install_plan *p,
-			      struct err *e)
+/* Lets the engine verify the written files, and restores them if that fails. */
+static int verify_or_restore(const struct install_options *o, struct install_plan *p, struct err *e)
 {
-	bool any = p->n == 0;
-	struct bridge_users users;
+	const int r = p->verify(o, p, e);
+
+	if (r == 0)
+		return 0;
+	for (size_t i = p->n; i-- > 0;) {
+		struct err failure = { 0 };
+
+		if (install_plan_restore_file(&p->files[i], &failure) < 0)
+			return err_wrap(e, r, "cannot restore the former settings (%s)",
+					failure.msg);
+	}
+
+	return err_wrap(e, r, "no file was changed");
+}
+
+static int change_files(const struct install_options *o, struct install_plan *p, struct err *e)
+{
 	int r;
 
+	if (p->obstacle)
+		return err_msg(e, EINVAL, "no file was changed: %s", p->obstacle);
 	/* The files depend on each other, so refuse before the first one changes. */
 	for (size_t i = 0; i < p->n; i++) {
-		r = install_plan_file_needs_change(&p->files[i], rq->o.undo, e);
+		r = install_plan_file_needs_change(&p->files[i], o->undo, e);
 		if (r < 0)
 			return r;
 	}
-	if (p->before && (r = p->before(e)) < 0)
+	r = p->before ? p->before(e) : 0;
+	for (size_t i = 0; i < p->n && r >= 0; i++)
+		r = install_plan_apply_file(&p->files[i], o->undo, e);
+	if (r < 0 || o->undo || !p->verify)
+		return r;
+
+	return verify_or_restore(o, p, e);
+}
+
+static int apply_install_plan(const struct install_request *rq, struct install_plan *p,
+			      struct err *e)
+{
+	const char *done = rq->o.undo ? "undone" : "written";
+	bool any = p->n == 0;
+	struct bridge_users users;
+	int r = change_files(&rq->o, p, e);
+
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < p->n; i++) {
 		struct install_file *f = &p->files[i];
-		bool changed;
+		const bool changed = install_plan_file_needs_change(f, rq->o.undo, NULL) > 0;
 
-		r = install_plan_apply_file(f, rq->o.undo, &changed, e);
-		if (r < 0)
-			return r;
 		f->state = rq->o.undo ? INSTALL_MISSING : INSTALL_UP_TO_DATE;
 		any = any || changed;
-		if (!rq->json) {
-			printf("%s: %s\n", f->path,
-			       !changed	    ? "as it should be"
-			       : rq->o.undo ? "undone"
-					    : "written");
-		}
+		if (!rq->json)
+			printf("%s: %s\n", f->path, changed ? done : "as it should be");
 	}
 	if (any && p->after && (r = p->after(e)) < 0)
 		return r;
@@ -229,7 +250,7 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "host-names", 0, NULL,
 		  "Instead of an engine: let this host resolve NAME.NETWORK.heddle.internal",
 		  .flag = &rq->host_names },
-		{ "write", 0, NULL, "Write the settings", .flag = &rq->write },
+		{ "write", 0, NULL, "Write the settings", .flag = &rq->o.write },
 		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->o.undo },
 		{ "root", 0, "DIR", "Configure the system whose root directory is DIR",
 		  .text = &rq->o.root },
@@ -268,7 +289,7 @@ static void check_install_options(const struct command_line *line, const struct 
 		command_exit_usage(line, "--engine or --host-names is needed");
 	if (rq->engine && rq->host_names)
 		command_exit_usage(line, "--engine and --host-names cannot be combined");
-	if (rq->write && rq->o.undo)
+	if (rq->o.write && rq->o.undo)
 		command_exit_usage(line, "--write and --undo cannot be combined");
 	if (rq->swarm && rq->ipv6)
 		command_exit_usage(line, "--swarm and --ipv6 cannot be combined");
@@ -303,7 +324,7 @@ static int find_install_paths(const struct host_paths *env, struct install_reque
 	 * path.
 	 */
 	if (rq->swarm || (rq->o.undo && rq->o.drain))
-		return find_own_binary(&rq->o, e);
+		return install_find_own_binary(&rq->o, e);
 
 	return rq->o.undo ? 0 : find_binary_and_plugin_dir(env, &rq->o, e);
 }
@@ -317,8 +338,8 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 	if (r != 0)
 		return r;
 
-	return rq->write || rq->o.undo ? apply_install_plan(rq, &plan, e)
-				       : print_install_plan(rq, &plan, e);
+	return rq->o.write || rq->o.undo ? apply_install_plan(rq, &plan, e)
+					 : print_install_plan(rq, &plan, e);
 }
 
 int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -329,11 +350,10 @@ int command_install(const struct host_paths *env, struct command_line *line, str
 	parse_install_options(line, &rq);
 	check_install_options(line, &rq);
 	if (rq.ipv6)
-		return install_gwbridge(&rq.o, rq.write, rq.json, e);
+		return install_gwbridge(&rq.o, rq.json, e);
 	r = find_install_paths(env, &rq, e);
 	if (r != 0)
 		return r;
 
-	return rq.swarm ? install_swarm(&rq.o, rq.write, rq.json, e)
-			: show_or_apply_settings(env, &rq, e);
+	return rq.swarm ? install_swarm(&rq.o, rq.json, e) : show_or_apply_settings(env, &rq, e);
 }

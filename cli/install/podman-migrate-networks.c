@@ -19,7 +19,9 @@
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
+#include "host/base/toml-edit.h"
 #include "host/engines/engine.h"
+#include "host/engines/podman-conf.h"
 #include "host/networks/conf-file.h"
 #include "host/networks/netavark.h"
 #include "host/networks/store.h"
@@ -73,6 +75,32 @@ static bool podman_uses_backend(const char *name, bool settings)
 	AUTO_FREE char *now = capture_command_output(settings ? argv + 2 : argv);
 
 	return now && strncmp(now, name, strlen(name)) == 0 && now[strlen(name)] == '\n';
+}
+
+char *podman_get_other_setting(const char *root, const char *drop_in, const struct toml_key *key)
+{
+	AUTO_FREE char *own = xasprintf("%s%s", root, drop_in);
+	AUTO(globfree) glob_t files = { 0 };
+	char *value = NULL;
+
+	podman_conf_list_files(root, &files);
+	for (size_t i = files.gl_pathc; i-- > 0 && !value;)
+		if (strcmp(files.gl_pathv[i], own) != 0)
+			value = podman_conf_read_value(files.gl_pathv[i], key);
+
+	return value;
+}
+
+/* Whether Podman would use netavark without heddle's drop-in: by another file's setting, or else by its own choice. */
+static bool is_netavark_next(void)
+{
+	static const struct toml_key key = { { "network", "network_backend" }, 2 };
+	AUTO_FREE char *backend = podman_get_other_setting("", PODMAN_DROP_IN, &key);
+
+	if (backend && !toml_first_string_equals(backend, ""))
+		return toml_first_string_equals(backend, "netavark");
+
+	return podman_uses_backend("netavark", false);
 }
 
 /* ---- networks ------------------------------------------------------------- */
@@ -225,7 +253,7 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	/* Podman creates the directory when it first runs with netavark. */
 	if (*o->root || !env->podman_dir || (!o->undo && access(env->podman_dir, F_OK) < 0) ||
 	    !podman_uses_backend(o->undo ? "cni" : "netavark", true) ||
-	    (o->undo && !podman_uses_backend("netavark", false)))
+	    (o->undo && !is_netavark_next()))
 		return 0;
 	if ((r = plan_network_conversion(env, o, p, e)) < 0 ||
 	    (r = store_load(env, NULL, &b.store, e)) < 0)

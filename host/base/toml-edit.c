@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/base/text.h"
 
 #define MARK "# heddle install"
@@ -284,6 +285,41 @@ int toml_get(const char *text, const struct toml_key *key, char **ret, struct er
 		*ret = place.pair.begin ? xstrndup(place.pair.value.p, place.pair.value.len) : NULL;
 
 	return r;
+}
+
+void toml_list_strings(const char *value, struct strlist *ret)
+{
+	struct scan s = { .text = value, .at = value };
+
+	if (!value)
+		return;
+	for (;;) {
+		const char *begin = strpbrk(s.at, "\"'#");
+		AUTO_FREE char *item = NULL;
+
+		if (!begin)
+			return;
+		s.at = begin;
+		if (*begin == '#') {
+			toml_skip_line(&s);
+			continue;
+		}
+		if (toml_skip_string(&s, NULL) < 0)
+			return;
+		item = xstrndup(begin, (size_t)(s.at - begin));
+		strlist_add(ret, item);
+	}
+}
+
+bool toml_first_string_equals(const char *value, const char *text)
+{
+	AUTO(strlist_clear) struct strlist items = { 0 };
+	const size_t len = strlen(text);
+
+	toml_list_strings(value, &items);
+
+	return items.n > 0 && strlen(items.v[0]) == len + 2 &&
+	       strncmp(items.v[0] + 1, text, len) == 0;
 }
 
 /* ---- changes ---------------------------------------------------------------- */

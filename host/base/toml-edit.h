@@ -18,9 +18,11 @@
 #ifndef HOST_TOML_EDIT_H
 #define HOST_TOML_EDIT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct err;
+struct strlist;
 
 #define TOML_DEPTH 16 /* parts of a key; engines use fewer */
 
@@ -37,6 +39,12 @@ struct toml_key {
  * Return: 0; -EINVAL if @text is no TOML, with the line.
  */
 int toml_get(const char *text, const struct toml_key *key, char **ret, struct err *e);
+
+/* Appends the strings of @value, a string or an array from toml_get(), to @ret, with their quotes.  @value: may be NULL */
+void toml_list_strings(const char *value, struct strlist *ret);
+
+/* Whether @value is the string @text, or an array that begins with it.  @value: may be NULL */
+bool toml_first_string_equals(const char *value, const char *text);
 
 /**
  * toml_set() - set the value of a key

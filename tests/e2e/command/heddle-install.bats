@@ -162,6 +162,20 @@ podman_has() {
 	assert_etc_is "$before"
 }
 
+@test "--undo protects running containers if only containers.conf selects netavark" {
+	podman_with_netavark
+	podman_has exited shop
+	written podman
+	# Without any settings, this Podman chooses CNI.
+	sed -i 's/echo netavark/echo cni/' "$BATS_TEST_TMPDIR/bin/podman"
+	printf '[network]\nnetwork_backend = "netavark"\n' >"$ROOT/etc/containers/containers.conf"
+	podman_has running shop
+	install podman --undo
+	[[ $status == 1 && $errout == *"podman stop seller" ]] || fail "the container would lose its network"
+	sed -i s/netavark/cni/ "$ROOT/etc/containers/containers.conf"
+	undone podman
+}
+
 @test "Podman's backend is not changed while podman ps fails" {
 	local before
 	podman_with_netavark
@@ -363,9 +377,13 @@ containerd_imports() {
 
 @test "handles the config tables of other containerd versions, and files that cannot be edited" {
 	local config=$ROOT/etc/containerd/config.toml list
+	# No one containerd reads all of these versions, so this one cannot be queried.
+	command install -D /bin/false "$BATS_TEST_TMPDIR/bin/containerd"
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH
 	printf 'disabled_plugins = ["cri"]\n' >"$config" # as Docker's package has it
 	install containerd
 	[[ $out == *'disabled_plugins = ["cri"]'*'remove that word'* ]] || fail "no pod would run"
+	[[ $out == *'unverified: containerd config dump fails'* ]] || fail "it should say that nothing was verified"
 	printf 'version = 3\n[plugins."io.containerd.cri.v1.runtime".cni]\nbin_dirs = ["/opt/cni/bin"]\n' >"$config"
 	written containerd
 	grep -qF "bin_dirs = [\"$PLUGINS\", \"/opt/cni/bin\"] # heddle install" "$config"
@@ -465,7 +483,7 @@ socket_start() {
 	written docker --drain
 	[[ $(on_host a jq -r '.runtimes[."default-runtime"].path' /etc/docker/daemon.json) == "$HEDDLE-runc" ]]
 	undone docker --drain
-	[[ ! -e $ROOT/etc/docker/daemon.json ]]
+	[[ $(jq -c '[."default-runtime", .runtimes."heddle-runc".path]' "$ROOT/etc/docker/daemon.json") == '["runc","runc"]' ]]
 	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
 	install docker --drain --write
 	[[ $status -ne 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
@@ -480,6 +498,10 @@ socket_start() {
 	[[ $status -eq 0 ]]
 	install docker --drain --undo
 	[[ $status -eq 1 && $errout == *"remove heddle-runc from"* && $(<"$ROOT/etc/docker/daemon.json") == "$before" ]]
+	[[ $errout == *'Keep heddle-runc in "runtimes"'* ]] || fail "a stopped dockerd may have containers with that runtime"
+	jq '."default-runtime" = "runc" | .runtimes[].path = "runc"' <<<"$before" >"$ROOT/etc/docker/daemon.json"
+	install docker --drain --undo
+	assert_ok
 
 	written containerd --drain
 	containerd_dump | grep -A 30 'runtimes.runc]' >"$BATS_TEST_TMPDIR/dump"
@@ -633,6 +655,16 @@ assert_dhcpcd_is_fixed() {
 	on_host a lxc-info -P "$lxc" -n "$$-one" -c lxc.net.0.type | grep -F empty
 	undone lxc
 	assert_etc_is "$before"
+}
+
+@test "the hook that lxc-config prints runs this heddle with its directories" {
+	local program="$BATS_TEST_TMPDIR/my tools/heddle" config
+	command install -D "$HEDDLE" "$program"
+	heddle a --cni-conf-dir /run/networks network create web
+	config=$(on_host a env -C /run "$program" --cni-plugin-path "$PLUGINS" --cni-conf-dir networks lxc-config --name box web)
+	on_host a ip link delete "$(sed -n 's/^lxc.net.0.link = //p' <<<"$config")"
+	on_host a env LXC_NAME=box LXC_HOOK_TYPE=pre-start sh -c "$(sed -n 's/^lxc.hook.pre-start = //p' <<<"$config")"
+	on_host a ip link show "$(sed -n 's/^lxc.net.0.link = //p' <<<"$config")"
 }
 
 @test "installs below another root directory, and rejects usage errors" {

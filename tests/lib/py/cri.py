@@ -5,6 +5,7 @@
 	cri.py image FILE		a docker-archive of static busybox that sleeps, bb:latest
 	cri.py SOCKET status		the network that containerd's CRI has loaded, its plugins, and whether a kubelet
 					would report the network as ready, as JSON
+	cri.py SOCKET settings		the CNI directories and the program of the runtime runc that the CRI uses, as JSON
 	cri.py SOCKET has IMAGE		fails unless the CRI knows the image
 	cri.py SOCKET run NAME [OPTION...]
 					start a pod; prints its ID
@@ -103,6 +104,14 @@ def status(socket):
 			   "plugins": plugins})
 
 
+def settings(socket):
+	reply = call(socket, "Status", field(1, True))
+	info = {fields(entry, 1)[0].decode(): fields(entry, 2)[0].decode() for entry in fields(reply, 2)}
+	cni = json.loads(info["cniconfig"])
+	options = json.loads(info["config"])["containerd"]["runtimes"]["runc"]["options"] or {}
+	return json.dumps({"plugin_dirs": cni["PluginDirs"], "conf_dir": cni["PluginConfDir"], "runtime": options.get("BinaryName")})
+
+
 def has(socket, image):
 	reply = call(socket, "ImageStatus", field(1, field(1, image)), "ImageService")
 	return image if fields(reply, 1) else sys.exit("no image " + image)
@@ -189,7 +198,7 @@ def main():
 	if sys.argv[1:2] == ["image"] and len(sys.argv) == 3:
 		image(sys.argv[2])
 		return
-	verbs = {"status": status, "has": has, "run": run, "start": start, "stop": stop, "ip": ip, "list": pods, "remove": remove}
+	verbs = {"status": status, "settings": settings, "has": has, "run": run, "start": start, "stop": stop, "ip": ip, "list": pods, "remove": remove}
 	if len(sys.argv) < 3 or sys.argv[2] not in verbs:
 		sys.exit(__doc__)
 	print(verbs[sys.argv[2]](sys.argv[1], *sys.argv[3:]))

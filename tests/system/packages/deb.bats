@@ -164,7 +164,9 @@ in_cluster() {
 	no_process
 	diff /dev/null <(left_in_kernel)
 	run ! on_machine a test -e /usr/lib/udev/rules.d/90-heddle.rules
-	run ! on_machine a test -e /etc/docker/daemon.json
+	# A stopped dockerd may have containers with the runtime's name, which therefore stays as an alias of runc.
+	run ! on_machine a grep -s /usr/bin/heddle-runc /etc/docker/daemon.json
+	on_machine a rm -f /etc/docker/daemon.json
 	run ! on_machine a grep heddle /etc/containerd/config.toml
 	on_machine a test -e /etc/cni/net.d/zz-heddle-web.conflist # a configuration, which a removal keeps
 	apt_get purge "${PACKAGES[@]}"

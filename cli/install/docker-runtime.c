@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * docker-runtime - make heddle's wrapper the default runtime in daemon.json, and undo that
+ *
+ * A container records the name of its runtime, and does not start if dockerd lacks that name.  While
+ * a container may have it, --undo therefore keeps the name as an alias of runc, which also works
+ * once heddle is removed.
+ */
+#include <errno.h>
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/install/config-edit-plan.h"
+#include "cli/install/engine-config.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+#define MAX_NAMED_CONTAINERS 20
+
+/* Returns a daemon.json as heddle writes it, owned by the caller.  Docker reserves the runtime name runc. */
+static char *format_daemon_json(const char *default_runtime, const char *path)
+{
+	return xasprintf("{\n"
+			 "\t\"default-runtime\": \"%s\",\n"
+			 "\t\"runtimes\": {\"" RUNC_WRAPPER "\": {\"path\": \"%s\"}}\n"
+			 "}\n",
+			 default_runtime, path);
+}
+
+struct daemon_json {
+	const char *text;     /* the present file; NULL: none */
+	const json_t *config; /* parsed; NULL if it is missing or invalid */
+	const char *wrapper;  /* the path of heddle-runc */
+	const char *draining; /* the file of --write */
+	const char *alias;    /* the file that --undo leaves for existing containers */
+	bool is_ours;	      /* the present file is one of those two; heddle changes no other */
+};
+
+static const json_t *get_runtime(const struct daemon_json *file)
+{
+	return json_object_get(json_object_get(file->config, "runtimes"), RUNC_WRAPPER);
+}
+
+static bool is_wrapper_default(const struct daemon_json *file)
+{
+	return strcmp(json_text(file->config, "default-runtime"), RUNC_WRAPPER) == 0;
+}
+
+/* ---- --write ---------------------------------------------------------------- */
+
+/* Returns why the running dockerd's flags would make it ignore or reject the file, owned by the caller; or NULL. */
+static char *find_conflicting_flag(const struct daemon_json *file)
+{
+	static const char *const flags[] = { "default-runtime", "add-runtime" };
+	AUTO_JSON json_t *config_flag = dockerd_process_get_setting("config-file");
+	const char *path = json_string_value(config_flag);
+	AUTO_FREE char *target = path ? realpath(path, NULL) : NULL;
+	AUTO_FREE char *own_target = realpath(DOCKERD_CONFIG, NULL);
+
+	if (path && strcmp(target ?: path, own_target ?: DOCKERD_CONFIG) != 0)
+		return xasprintf(
+			"dockerd reads %s instead of " DOCKERD_CONFIG
+			": add the lines that the command prints without --write to that file",
+			path);
+	for (size_t i = 0; i < ARRAY_SIZE(flags); i++) {
+		AUTO_JSON json_t *value = dockerd_process_get_setting(flags[i]);
+
+		if (json_is_string(value) && !json_object_get(file->config, flags[i]))
+			return xasprintf("dockerd runs with --%s %s, and would not start with the "
+					 "same setting in " DOCKERD_CONFIG
+					 ": move the flag's value to that file first",
+					 flags[i], json_string_value(value));
+	}
+
+	return NULL;
+}
+
+static int plan_write(const struct install_options *o, const struct daemon_json *file,
+		      struct install_plan *p, struct err *e)
+{
+	const char *present = json_text(file->config, "default-runtime");
+	int r;
+
+	if (!*o->root)
+		p->obstacle = find_conflicting_flag(file);
+	if (*present && strcmp(present, "runc") != 0 && !is_wrapper_default(file))
+		notice_warn("these settings replace Docker's default runtime %s with " RUNC_WRAPPER
+			    ", which runs the runc in PATH",
+			    present);
+	install_plan_add_note(p, "docker stop drains service tasks that are created from now on: "
+				 "to make dockerd read the file, run systemctl reload docker");
+	install_plan_note_unverified(p,
+				     "dockerd has no dump of its configuration; after the reload, "
+				     "docker info shows the default runtime " RUNC_WRAPPER);
+	if (!file->is_ours && is_wrapper_default(file) &&
+	    strcmp(json_text(get_runtime(file), "path"), file->wrapper) == 0) {
+		install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text,
+					     file->text);
+		p->files[p->n - 1].lines = "\"default-runtime\": \"" RUNC_WRAPPER "\"\n";
+		return 0;
+	}
+	r = install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->draining, false, e);
+	if (r == 0 && file->is_ours && !is_wrapper_default(file))
+		p->files[p->n - 1].state = INSTALL_OUTDATED;
+
+	return r;
+}
+
+/* ---- --undo ----------------------------------------------------------------- */
+
+/* Returns an array that describes all of Docker's containers, owned by the caller; NULL if one may be missing. */
+static json_t *inspect_all_containers(void)
+{
+	AUTO_JSON json_t *list = NULL, *containers = NULL, *ids = json_array();
+	const json_t *container;
+	size_t i;
+
+	if (engine_list_containers(ENGINE_DOCKER, ENGINE_ALL, &list) != ENGINE_ANSWERED)
+		return NULL;
+	json_array_foreach(list, i, container)
+		(void)json_array_append(ids, json_object_get(container, "Id"));
+	if (engine_inspect_containers(ENGINE_DOCKER, ids, ENGINE_COMMAND_TIMEOUT_S, &containers) !=
+		    ENGINE_ANSWERED ||
+	    json_array_size(containers) != json_array_size(list))
+		return NULL;
+
+	return MOVE_PTR(containers);
+}
+
+/* Returns a clause that says why the runtime's name must stay, owned by the caller; NULL if no container has it. */
+static char *describe_runtime_users(const struct install_options *o)
+{
+	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root), *names = xstrdup("");
+	AUTO_JSON json_t *containers = *o->root ? NULL : inspect_all_containers();
+	const json_t *container;
+	size_t i, n = 0;
+
+	/* Docker has never run in such an image. */
+	if (*o->root && access(data_root, F_OK) < 0)
+		return NULL;
+	if (!containers)
+		return xstrdup("containers may have it, and dockerd is stopped or does not answer");
+	json_array_foreach(containers, i, container) {
+		const char *name = json_text(container, "Name");
+
+		if (strcmp(json_text(json_object_get(container, "HostConfig"), "Runtime"),
+			   RUNC_WRAPPER) != 0)
+			continue;
+		n++;
+		if (n <= MAX_NAMED_CONTAINERS) {
+			AUTO_FREE char *shorter = names;
+
+			names = xasprintf("%s %s", shorter, name + strspn(name, "/"));
+		}
+	}
+	if (n == 0)
+		return NULL;
+
+	return xasprintf("these containers cannot start without it:%s%s", names,
+			 n > MAX_NAMED_CONTAINERS ? " and others" : "");
+}
+
+/* Fails with the edit that the administrator's own file needs, if it needs one.  @users: from describe_runtime_users() */
+static int check_foreign_file_undone(const struct install_options *o,
+				     const struct daemon_json *file, const char *users,
+				     struct err *e)
+{
+	if (!get_runtime(file) || (users && !is_wrapper_default(file)))
+		return 0;
+	if (users)
+		return err_msg(e, EEXIST,
+			       "%s" DOCKERD_CONFIG
+			       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
+			       " from \"default-runtime\" by setting that to \"runc\", then run "
+			       "systemctl reload docker. Keep " RUNC_WRAPPER
+			       " in \"runtimes\", with the path \"runc\", because %s",
+			       o->root, users);
+
+	return err_msg(e, EEXIST,
+		       "%s" DOCKERD_CONFIG
+		       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
+		       " from \"runtimes\" yourself%s, then run systemctl reload docker",
+		       o->root,
+		       is_wrapper_default(file) ? ", set \"default-runtime\" to \"runc\"" : "");
+}
+
+static int plan_undo(const struct install_options *o, const struct daemon_json *file,
+		     struct install_plan *p, struct err *e)
+{
+	AUTO_FREE char *users = get_runtime(file) ? describe_runtime_users(o) : NULL;
+	const char *undone = users ? file->alias : "";
+
+	if (!file->config)
+		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->draining,
+						   false, e);
+	if (!file->is_ours) {
+		const int r = check_foreign_file_undone(o, file, users, e);
+
+		if (r < 0)
+			return r;
+		undone = file->text;
+	}
+	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text, undone);
+	if (users)
+		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
+			    ", because %s; "
+			    "to remove it, repeat --drain --undo when dockerd runs and has no such "
+			    "container",
+			    o->root, users);
+	if (*undone || !is_wrapper_default(file))
+		install_plan_add_note(p,
+				      "to make dockerd read the file, run systemctl reload docker");
+	else
+		install_plan_add_note(p, "before you create a container, run systemctl reload "
+					 "docker; if docker info then still "
+					 "shows the default runtime " RUNC_WRAPPER
+					 ", as Docker 20.10 does, run systemctl restart docker");
+
+	return 0;
+}
+
+int install_plan_docker_runtime(const struct install_options *o, struct install_plan *p,
+				struct err *e)
+{
+	AUTO_FREE char *text = NULL, *wrapper = xasprintf("%s-runc", o->program);
+	AUTO_FREE char *draining = format_daemon_json(RUNC_WRAPPER, wrapper);
+	/* A reload keeps the former default runtime unless the file names another. */
+	AUTO_FREE char *alias = format_daemon_json("runc", "runc");
+	struct daemon_json file = { .wrapper = wrapper, .draining = draining, .alias = alias };
+	AUTO_JSON json_t *config = NULL;
+	const int r = install_read_config_file(o->root, DOCKERD_CONFIG, &text, e);
+
+	if (r < 0)
+		return r;
+	if (text) {
+		config = json_loads(text, 0, NULL);
+		file.text = text;
+		file.config = config;
+		file.is_ours = strcmp(text, draining) == 0 || strcmp(text, alias) == 0;
+	}
+	if (o->undo)
+		return plan_undo(o, &file, p, e);
+
+	return plan_write(o, &file, p, e);
+}

@@ -213,10 +213,11 @@ The wrappers run the runc or crun in PATH. The command warns if that replaces a 
 	never writes or removes a daemon.json with other content: add the printed lines yourself, and the command then reports the file as correct.
 	The setting applies only to containers that are created later.
 
-	Those containers start only while dockerd has a runtime named _heddle-runc_. If one exists, or if dockerd is stopped, *--drain --undo*
-	makes runc the default and keeps that name as an alias of runc, which works without heddle. Otherwise it removes the file. In both cases,
-	reload dockerd before you create a container; Docker 20.10 notices a removed file only at a restart. Removing heddle runs the same command.
-	Before that, stop the containers that were started through the wrapper.
+	Those containers start only while dockerd has a runtime named _heddle-runc_. *--drain --undo* therefore makes runc the default, and keeps
+	that name as an alias of runc, which works without heddle. Reload dockerd afterwards. The command removes the file only if dockerd runs
+	with another default runtime and no container has _heddle-runc_, so repeat it then.
+
+	Removing the package or the archive also runs *--drain --undo*. Before the removal, stop the containers that were started through the wrapper.
 
 *containerd*
 	The command changes the runtime _runc_ in config.toml. The change applies to the containers of pods created afterwards.

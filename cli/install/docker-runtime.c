@@ -135,11 +135,23 @@ static json_t *inspect_all_containers(void)
 	return MOVE_PTR(containers);
 }
 
-/* Returns a clause that says why the runtime's name must stay, owned by the caller; NULL if no container has it. */
+/* Returns the default runtime of the running dockerd, owned by the caller; NULL if it is unknown. */
+static char *query_default_runtime(void)
+{
+	AUTO_JSON json_t *info = NULL;
+
+	if (engine_get_docker_info(&info) != ENGINE_ANSWERED || !info)
+		return NULL;
+
+	return xstrdup(json_text(info, "DefaultRuntime"));
+}
+
+/* Returns a clause that says why the runtime's name must stay, owned by the caller; NULL if no container has or can get it. */
 static char *describe_runtime_users(const struct install_options *o)
 {
 	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root), *names = xstrdup("");
-	AUTO_JSON json_t *containers = *o->root ? NULL : inspect_all_containers();
+	AUTO_FREE char *runtime = *o->root ? NULL : query_default_runtime();
+	AUTO_JSON json_t *containers = runtime ? inspect_all_containers() : NULL;
 	const json_t *container;
 	size_t i, n = 0;
 
@@ -161,6 +173,8 @@ static char *describe_runtime_users(const struct install_options *o)
 			names = xasprintf("%s %s", shorter, name + strspn(name, "/"));
 		}
 	}
+	if (n == 0 && strcmp(runtime, RUNC_WRAPPER) == 0)
+		return xstrdup("dockerd gives it to new containers until it is reloaded");
 	if (n == 0)
 		return NULL;
 
@@ -173,8 +187,18 @@ static int check_foreign_file_undone(const struct install_options *o,
 				     const struct daemon_json *file, const char *users,
 				     struct err *e)
 {
-	if (!get_runtime(file) || (users && !is_wrapper_default(file)))
+	if (!get_runtime(file))
 		return 0;
+	if (users && !is_wrapper_default(file)) {
+		if (strcmp(json_text(get_runtime(file), "path"), file->wrapper) != 0)
+			return 0;
+		return err_msg(e, EEXIST,
+			       "%s" DOCKERD_CONFIG " was edited, or not written by heddle install: "
+			       "set the path of " RUNC_WRAPPER
+			       " in \"runtimes\" to \"runc\", then run "
+			       "systemctl reload docker. Keep that runtime, because %s",
+			       o->root, users);
+	}
 	if (users)
 		return err_msg(e, EEXIST,
 			       "%s" DOCKERD_CONFIG
@@ -212,17 +236,10 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 	if (users)
 		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
 			    ", because %s; "
-			    "to remove it, repeat --drain --undo when dockerd runs and has no such "
-			    "container",
+			    "to remove it, repeat --drain --undo when dockerd runs with this file "
+			    "and has no such container",
 			    o->root, users);
-	if (*undone || !is_wrapper_default(file))
-		install_plan_add_note(p,
-				      "to make dockerd read the file, run systemctl reload docker");
-	else
-		install_plan_add_note(p, "before you create a container, run systemctl reload "
-					 "docker; if docker info then still "
-					 "shows the default runtime " RUNC_WRAPPER
-					 ", as Docker 20.10 does, run systemctl restart docker");
+	install_plan_add_note(p, "to make dockerd read the file, run systemctl reload docker");
 
 	return 0;
 }

@@ -63,7 +63,7 @@ static enum engine_reply get_list(const char *path, json_t **ret)
 	return ENGINE_ANSWERED;
 }
 
-enum object_kind { CONTAINER, NETWORK, PLUGIN };
+enum object_kind { CONTAINER, NETWORK, PLUGIN, SYSTEM };
 
 /* GET an object by its name or ID.  @ret: NULL if there is none */
 static enum engine_reply get_object(enum object_kind kind, const char *name, int timeout_ms,
@@ -71,7 +71,8 @@ static enum engine_reply get_object(enum object_kind kind, const char *name, int
 {
 	static const char *const formats[] = { [CONTAINER] = "/containers/%s/json",
 					       [NETWORK] = "/networks/%s",
-					       [PLUGIN] = "/plugins/%s/json" };
+					       [PLUGIN] = "/plugins/%s/json",
+					       [SYSTEM] = "/%s" };
 	AUTO_FREE char *path = xasprintf(formats[kind], name);
 	AUTO_JSON json_t *object = NULL;
 	int status;
@@ -102,6 +103,11 @@ enum engine_reply engine_inspect_docker_container(const char *id, json_t **ret)
 enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret)
 {
 	return get_object(PLUGIN, name, ENGINE_DOCKER_TIMEOUT_MS, ret);
+}
+
+enum engine_reply engine_get_docker_info(json_t **ret)
+{
+	return get_object(SYSTEM, "info", ENGINE_DOCKER_TIMEOUT_MS, ret);
 }
 
 int engine_call_docker(const char *method, const char *path, const json_t *body, int timeout_ms,

@@ -85,6 +85,9 @@ void engine_container_clear(struct engine_container *container);
 enum engine_reply engine_inspect_docker_container(const char *id, json_t **ret);
 enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret);
 
+/* @ret: as from `docker info`; NULL if the server lacks that request */
+enum engine_reply engine_get_docker_info(json_t **ret);
+
 /**
  * engine_call_docker() - send any request to dockerd
  * @body:	borrowed; NULL: none

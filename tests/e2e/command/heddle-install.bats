@@ -484,6 +484,8 @@ socket_start() {
 	[[ $(on_host a jq -r '.runtimes[."default-runtime"].path' /etc/docker/daemon.json) == "$HEDDLE-runc" ]]
 	undone docker --drain
 	[[ $(jq -c '[."default-runtime", .runtimes."heddle-runc".path]' "$ROOT/etc/docker/daemon.json") == '["runc","runc"]' ]]
+	cp "$TOP_DIR/tests/stored/daemon-alias-1.json" "$ROOT/etc/docker/daemon.json"
+	written docker --drain
 	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
 	install docker --drain --write
 	[[ $status -ne 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
@@ -499,6 +501,9 @@ socket_start() {
 	install docker --drain --undo
 	[[ $status -eq 1 && $errout == *"remove heddle-runc from"* && $(<"$ROOT/etc/docker/daemon.json") == "$before" ]]
 	[[ $errout == *'Keep heddle-runc in "runtimes"'* ]] || fail "a stopped dockerd may have containers with that runtime"
+	jq '."default-runtime" = "runc"' <<<"$before" >"$ROOT/etc/docker/daemon.json"
+	install docker --drain --undo
+	[[ $status -eq 1 && $errout == *'set the path of heddle-runc'* ]] || fail "those containers would still need heddle"
 	jq '."default-runtime" = "runc" | .runtimes[].path = "runc"' <<<"$before" >"$ROOT/etc/docker/daemon.json"
 	install docker --drain --undo
 	assert_ok
@@ -665,6 +670,19 @@ assert_dhcpcd_is_fixed() {
 	on_host a ip link delete "$(sed -n 's/^lxc.net.0.link = //p' <<<"$config")"
 	on_host a env LXC_NAME=box LXC_HOOK_TYPE=pre-start sh -c "$(sed -n 's/^lxc.hook.pre-start = //p' <<<"$config")"
 	on_host a ip link show "$(sed -n 's/^lxc.net.0.link = //p' <<<"$config")"
+}
+
+@test "the archive's --uninstall leaves Docker no runtime with the path of the removed wrapper" {
+	local release=$BATS_TEST_TMPDIR/release prefix=/run/prefix
+	command install -D "$TOP_DIR/release/install" "$release/install"
+	command install -D "$TOP_DIR/init/install-tree" "$release/libexec/heddle/install-tree"
+	command install -D "$HEDDLE" "$release/stage$prefix/bin/heddle"
+	on_host a mkdir -p $prefix/lib/heddle
+	on_host a env MANIFEST=$prefix/lib/heddle/manifest DESTDIR= FORCE= sh "$TOP_DIR/init/install-tree" install "$release/stage"
+	HEDDLE=$prefix/bin/heddle written docker --drain
+	on_host a "$release/install" --prefix $prefix --uninstall
+	on_host a test ! -e $prefix/bin/heddle
+	[[ $(jq -r '.runtimes."heddle-runc".path' "$ROOT/etc/docker/daemon.json") == runc ]]
 }
 
 @test "installs below another root directory, and rejects usage errors" {

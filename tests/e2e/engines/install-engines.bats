@@ -34,6 +34,8 @@ default_runtime_is() { [[ $(docker_get a /info | jq -r .DefaultRuntime) == "$1" 
 	HEDDLE=$bin/heddle
 	install docker --drain --write
 	dockerd_host a --bridge none --iptables=false
+	install docker --drain --undo
+	[[ $status == 0 && $errout == *'until it is reloaded'* ]] || fail "the next container still gets the runtime"
 	docker a create --name db bb
 	install docker --drain --undo
 	[[ $status == 0 && $errout == *'cannot start without it: db;'* ]] || fail "it should name the container"

@@ -21,6 +21,7 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
+#include "lib/network/ip-range.h"
 
 /* Return: the network behind Docker's entry @id; NULL if that is not heddle's. */
 static const struct network *find_linked_network(const struct doctor *d, const char *id)
@@ -154,10 +155,7 @@ static bool is_in_automatic_range(const struct network *net, const struct ip_add
 {
 	const struct network_subnet *s = network_find_subnet(net, ip);
 
-	if (s && ip_is_set(&s->first))
-		return ip_cmp(&s->first, ip) <= 0 && ip_cmp(ip, &s->last) <= 0;
-
-	return s && (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
+	return s && ip_range_contains(s, ip);
 }
 
 /* Appends "ADDRESS of NAME" to @text, for each such address that @container has on @net. */

@@ -24,6 +24,7 @@
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/pending-ip-range.h"
+#include "lib/network/ip-range.h"
 
 #define GATEWAY "com.docker.network.gateway"
 
@@ -130,9 +131,10 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
  */
 static int refuse_overlapping_pool(const struct store *s, const struct pool *pool, struct err *e)
 {
-	const struct network_subnet wanted = { .subnet = pool->subnet, .range = pool->range };
+	struct network_subnet wanted = { .subnet = pool->subnet };
 	char text[IP_NET_STRLEN];
 
+	ip_range_set_block(&wanted, pool->range);
 	for (const struct network *net = s->networks; net < s->networks + s->n; net++)
 		for (size_t k = 0; !net->config_only && k < net->n_subnets; k++)
 			if (ip_net_overlaps(&net->subnets[k].subnet, &pool->subnet) &&

@@ -41,12 +41,6 @@ int conf_file_read(const char *path, bool beside, struct conf_file *ret, struct 
 /* ---- import ---------------------------------------------------------------- */
 
 /*
- * Derive @s->range from @s->first and @s->last. Podman stores 10.1.0.8/29 and 10.1.0.9-10.1.0.15
- * identically, so both are shown as the CIDR block, but its first address is not allocated.
- */
-void network_set_range_from_bounds(struct network_subnet *s);
-
-/*
  * Convert a conflist into a struct network.
  *
  * heddle's own conflists (lib/network/conflist.h) have their settings in the "heddle" object. For

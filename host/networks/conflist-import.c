@@ -13,6 +13,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 /* ---- JSON helpers ---------------------------------------------------------- */
@@ -63,36 +64,18 @@ static enum network_origin detect_conflist_origin(const struct jnode *doc,
 
 /* ---- subnets ------------------------------------------------------------- */
 
-void network_set_range_from_bounds(struct network_subnet *s)
-{
-	struct ip_net block = { .addr = s->first, .len = ip_bits(s->first.family) };
-	struct ip_addr before = s->first, last;
-
-	while (block.len > 0 && !ip_net_contains(&block, &s->last))
-		block.len--;
-	block.addr = ip_net_first(&block);
-	last = ip_net_last(&block);
-	(void)ip_prev(&before);
-	s->range = ip_equal(&last, &s->last) && (ip_equal(&block.addr, &s->first) ||
-						 ip_equal(&block.addr, &before))
-			   ? block
-			   : (struct ip_net){ 0 };
-	if (s->range.len == s->subnet.len || ip_equal(&s->range.addr, &s->first))
-		s->first = s->last = (struct ip_addr){ 0 };
-	/* The whole subnet is the default. */
-	if (s->range.len == s->subnet.len)
-		s->range = (struct ip_net){ 0 };
-}
-
+/* Sets the range of @s as host-local reads it: ipRange, within rangeStart and rangeEnd. */
 static void import_allocation_pool(const struct jnode *range, struct network_subnet *s)
 {
-	if (!range_parse_ip_range(get_json_string(range, "ipRange"), &s->first, &s->last) &&
-	    (ip_parse(get_json_string(range, "rangeStart"), &s->first) < 0 ||
-	     ip_parse(get_json_string(range, "rangeEnd"), &s->last) < 0 ||
-	     s->first.family != s->last.family))
-		s->first = s->last = (struct ip_addr){ 0 };
-	else
-		network_set_range_from_bounds(s);
+	struct ip_addr first, last, start = { 0 }, end = { 0 };
+
+	(void)ip_parse(get_json_string(range, "rangeStart"), &start);
+	(void)ip_parse(get_json_string(range, "rangeEnd"), &end);
+	if (range_parse_ip_range(get_json_string(range, "ipRange"), &first, &last))
+		ip_range_set_bounds(s, first, last);
+	else if (ip_is_set(&start) && start.family == end.family)
+		ip_range_set_bounds(s, start, end);
+	ip_range_narrow(s, start, end);
 }
 
 static struct network_subnet *find_subnet(const struct network *net, const struct ip_net *subnet)
@@ -118,8 +101,7 @@ static int import_ipam_range(const struct jnode *range, struct network *net, str
 	subnet.addr = ip_net_first(&subnet);
 	s = find_subnet(net, &subnet);
 	if (s) {
-		s->range = (struct ip_net){ 0 };
-		s->first = s->last = (struct ip_addr){ 0 };
+		ip_range_clear(s);
 		return 0;
 	}
 
@@ -243,11 +225,8 @@ static void merge_edited_subnets(struct network *net, const struct network *read
 		if (ip_is_set(&edited->gateway))
 			s->gateway = edited->gateway;
 		/* An --ip-range that is the whole subnet is read back as no range. */
-		if (ip_is_set(&edited->range.addr) || ip_is_set(&edited->first) ||
-		    s->range.len != s->subnet.len)
-			s->range = edited->range;
-		s->first = edited->first;
-		s->last = edited->last;
+		if (ip_range_is_set(edited) || s->range.len != s->subnet.len)
+			ip_range_copy(s, edited);
 	}
 }
 

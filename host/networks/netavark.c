@@ -17,6 +17,7 @@
 #include "lib/cni/cni.h"
 #include "lib/network/conflist.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 #define NETAVARK_BRIDGE "com.docker.network.bridge.name"
@@ -44,18 +45,19 @@ static int parse_lease_range(const struct jnode *n, void *data, struct err *e)
 		{ 0 },
 	};
 	struct network_subnet *s = data;
-	int r = jn_read_object_keys(n, keys, s, e);
+	struct network_subnet given = { 0 };
+	int r = jn_read_object_keys(n, keys, &given, e);
 
 	if (r < 0)
 		return r;
 	/* Podman takes a missing bound from the subnet. */
-	if (!ip_is_set(&s->first))
-		s->first = ip_net_first(&s->subnet);
-	if (!ip_is_set(&s->last))
-		s->last = ip_net_last(&s->subnet);
-	if (!ip_net_contains(&s->subnet, &s->first) || !ip_net_contains(&s->subnet, &s->last))
+	if (!ip_is_set(&given.first))
+		given.first = ip_net_first(&s->subnet);
+	if (!ip_is_set(&given.last))
+		given.last = ip_net_last(&s->subnet);
+	if (!ip_net_contains(&s->subnet, &given.first) || !ip_net_contains(&s->subnet, &given.last))
 		return jn_error(n, e, "start_ip and end_ip must be within the subnet");
-	network_set_range_from_bounds(s);
+	ip_range_set_bounds(s, given.first, given.last);
 
 	return 0;
 }

@@ -30,6 +30,7 @@
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 #define VETH_MTU 1500 /* the kernel's default */
@@ -154,8 +155,7 @@ static int check_ranges_unshared(const struct store *s, const struct network *ol
 	for (size_t i = 0; strcmp(old->driver, "macvlan") == 0 && i < old->n_subnets; i++) {
 		const struct network_subnet *was = &old->subnets[i];
 
-		if (!ip_is_set(&was->range.addr) ||
-		    ip_net_same(&was->range, &new->subnets[i].range))
+		if (!ip_range_is_set(was) || ip_range_is_same(was, &new->subnets[i]))
 			continue;
 		for (const struct network *other = s->networks; other < s->networks + s->n; other++)
 			if (!other->config_only && strcmp(other->name, old->name) != 0 &&

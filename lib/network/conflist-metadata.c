@@ -7,6 +7,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 #define VERSION 1
@@ -84,7 +85,7 @@ static int parse_subnets_json(const struct jnode *n, void *data, struct err *e)
 		if (!ip_is_set(&given.subnet.addr))
 			return jn_error(&item, e, "a subnet is missing");
 		s = network_add_subnet(data, &given.subnet);
-		s->range = given.range;
+		ip_range_set_block(s, given.range);
 		s->gateway = given.gateway;
 		if (jn_get(&item, "auxAddresses", &aux))
 			r = parse_aux_addresses(&aux, s, e);

@@ -56,6 +56,60 @@ static json_t *find_range(const json_t *sets, const char *subnet)
 	return NULL;
 }
 
+static size_t count_ranges(const json_t *sets, const char *subnet)
+{
+	json_t *set, *range;
+	size_t i, k, n = 0;
+
+	json_array_foreach(sets, i, set)
+		json_array_foreach(set, k, range)
+			n += strcmp(json_text(range, "subnet"), subnet) == 0;
+
+	return n;
+}
+
+/*
+ * Patches @written, an element of @sets.  A new ipRange replaces hand-written bounds, which host-local
+ * would intersect with it.  Several ranges of one subnet keep their bounds, or they would overlap.
+ */
+static void patch_range(const json_t *sets, json_t *written, json_t *old, json_t *new)
+{
+	if (strcmp(json_text(old, "ipRange"), json_text(new, "ipRange")) != 0 &&
+	    count_ranges(sets, json_text(new, "subnet")) == 1) {
+		json_object_del(written, "rangeStart");
+		json_object_del(written, "rangeEnd");
+	}
+	conflist_patch_object(written, old, new);
+}
+
+/* Whether the metadata's array @written has the subnets of @generated, which a hand edit can change. */
+static bool has_same_subnets(const json_t *written, const json_t *generated)
+{
+	const json_t *subnet;
+	size_t i;
+
+	json_array_foreach(generated, i, subnet)
+		if (strcmp(json_text(subnet, "subnet"),
+			   json_text(json_array_get(written, i), "subnet")) != 0)
+			return false;
+
+	return json_is_array(written) && json_array_size(written) == json_array_size(generated);
+}
+
+static void patch_subnets(json_t *doc, const json_t *old, const json_t *new)
+{
+	json_t *subnet;
+	size_t i;
+
+	json_array_foreach(new, i, subnet) {
+		if (i < json_array_size(old))
+			conflist_patch_object(json_array_get(doc, i), json_array_get(old, i),
+					      subnet);
+		else
+			json_array_append(doc, subnet);
+	}
+}
+
 /* An update removes no subnet, and adds one only together with its family, which is a new set. */
 static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 {
@@ -68,7 +122,7 @@ static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 			json_t *written = find_range(doc, json_text(range, "subnet"));
 
 			if (written)
-				conflist_patch_object(written, was, range);
+				patch_range(doc, written, was, range);
 			else if (!was)
 				json_array_append(doc, set);
 		}
@@ -85,6 +139,8 @@ static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 		conflist_patch_object(written, old, new);
 	else if (json_is_array(written) && strcmp(key, "ranges") == 0)
 		patch_ranges(written, old, new);
+	else if (strcmp(key, "subnets") == 0 && has_same_subnets(written, old))
+		patch_subnets(written, old, new);
 	else if (json_is_array(written) &&
 		 (strcmp(key, "routes") == 0 || strcmp(key, "exclude") == 0))
 		patch_set(written, old, new);

@@ -19,6 +19,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 #define JUMBO_MTU 9000
@@ -34,15 +35,11 @@ static void set_json_int_if_nonzero(json_t *obj, const char *key, uint32_t numbe
 static json_t *format_ipam_range(const struct network_subnet *s)
 {
 	json_t *range = json_object(), *exclude = json_array();
-	char first[IP_STRLEN], last[IP_STRLEN];
+	char text[IP_RANGE_STRLEN];
 
 	ip_net_json_set(range, "subnet", &s->subnet);
-	if (ip_is_set(&s->first))
-		(void)json_object_set_new(range, "ipRange",
-					  json_sprintf("%s-%s", ip_str(&s->first, first),
-						       ip_str(&s->last, last)));
-	else
-		ip_net_json_set(range, "ipRange", &s->range);
+	if (ip_range_is_set(s))
+		json_object_set_new(range, "ipRange", json_string(ip_range_format_exact(s, text)));
 	ip_json_set(range, "gateway", &s->gateway);
 	/* An auxiliary address may be outside the subnet: a router's link-local address. */
 	for (size_t i = 0; i < s->n_aux; i++)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/err.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
 void network_ipam_clear(struct network_ipam *ipam)
@@ -71,11 +72,11 @@ static int parse_ip_range_flag(struct network *net, const char *text, struct err
 	s = find_matching_subnet(net, &range.addr, "range", text, e);
 	if (!s)
 		return -EINVAL;
-	if (ip_is_set(&s->range.addr))
+	if (ip_range_is_set(s))
 		return err_cni(e, CNI_E_CONFIG,
 			       "cannot configure multiple ranges (%s, %s) on the same subnet (%s)",
 			       text, ip_net_str(&s->range, first), ip_net_str(&s->subnet, subnet));
-	s->range = range;
+	ip_range_set_block(s, range);
 
 	return 0;
 }

@@ -128,10 +128,24 @@ void network_id(const char *name, char ret[NETWORK_ID_DIGITS + 1])
 	SHA256Data((const uint8_t *)name, strlen(name), ret);
 }
 
+bool network_is_bridge(const struct network *net)
+{
+	return strcmp(net->driver, "bridge") == 0;
+}
+
+bool network_is_macvlan(const struct network *net)
+{
+	return strcmp(net->driver, "macvlan") == 0;
+}
+
+bool network_is_overlay(const struct network *net)
+{
+	return strcmp(net->driver, "overlay") == 0;
+}
+
 bool network_has_dhcp(const struct network *net)
 {
-	return strcmp(net->driver, "macvlan") == 0 && net->n_subnets == 0 && net->ipv4 &&
-	       !net->ipv6;
+	return network_is_macvlan(net) && net->n_subnets == 0 && net->ipv4 && !net->ipv6;
 }
 
 char *network_time_str(const struct timespec *t)

@@ -42,6 +42,10 @@ struct network_pairs {
 	size_t n;
 };
 
+/* As in Docker, auxiliary addresses of these names replace the gateway in the default routes. */
+#define NETWORK_AUX_ROUTER4 "DefaultGatewayIPv4"
+#define NETWORK_AUX_ROUTER6 "DefaultGatewayIPv6"
+
 struct network_aux {
 	char *name;
 	struct ip_addr addr;
@@ -49,8 +53,9 @@ struct network_aux {
 
 struct network_subnet {
 	struct ip_net subnet;
-	struct ip_net range;	    /* --ip-range; family 0: none, or not a CIDR block */
-	struct ip_addr first, last; /* explicit pool bounds from another tool; unset: @range */
+	/* The range, which only the functions of ip-range.h set. */
+	struct ip_addr first, last; /* unset: the whole subnet */
+	struct ip_net range;	    /* the CIDR block that engines know it by; family 0: none */
 	struct ip_addr gateway;	    /* unset: none (internal), or not chosen yet */
 	struct network_aux *aux;
 	size_t n_aux;
@@ -105,6 +110,11 @@ bool network_is_predefined(const char *name);
 
 /* The ID of the network called @name. */
 void network_id(const char *name, char ret[NETWORK_ID_DIGITS + 1]);
+
+/* Whether @net has that driver or, if another tool wrote it, that plugin. */
+bool network_is_bridge(const struct network *net);
+bool network_is_macvlan(const struct network *net);
+bool network_is_overlay(const struct network *net);
 
 /* Whether containers get their addresses by DHCP: an IPv4 macvlan network without a subnet. */
 bool network_has_dhcp(const struct network *net);

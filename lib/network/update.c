@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/validate.h"
 
 #define FIXED_GATEWAY "the containers' default routes lead to it"
@@ -222,11 +223,10 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 
 		if (ip_is_set(&from->gateway))
 			to->gateway = from->gateway;
-		if (ip_is_set(&from->range.addr)) {
-			to->range = from->range;
+		if (ip_range_is_set(from) && !ip_range_is_same(from, to)) {
+			ip_range_copy(to, from);
 			if (ip_net_same(&to->range, &to->subnet))
-				to->range = (struct ip_net){ 0 };
-			to->first = to->last = (struct ip_addr){ 0 };
+				ip_range_clear(to);
 		}
 		for (size_t k = 0; k < from->n_aux; k++)
 			network_add_aux_address(to, from->aux[k].name, &from->aux[k].addr);
@@ -442,16 +442,11 @@ static int compare_aux_addresses(const struct network *old, const struct network
 	return 0;
 }
 
-static const char *format_ip_range(const struct network_subnet *s, char buf[IP_NET_STRLEN])
-{
-	return s && ip_is_set(&s->range.addr) ? ip_net_str(&s->range, buf) : NULL;
-}
-
 static int compare_subnets(const struct network *old, const struct network *new,
 			   struct network_changes *c, struct err *e)
 {
 	const bool adds_ipv6 = new->ipv6 && !old->ipv6;
-	char from[IP_NET_STRLEN], to[IP_NET_STRLEN];
+	char from[IP_RANGE_STRLEN], to[IP_RANGE_STRLEN];
 
 	if (adds_ipv6 && network_has_dhcp(old))
 		return network_update_refuse(old, "the address families",
@@ -474,8 +469,8 @@ static int compare_subnets(const struct network *old, const struct network *new,
 		if (!was)
 			add_change(c, CHANGE_SUBNET, NULL, NULL, ip_net_str(&is->subnet, to),
 				   UPDATE_NEW_CONTAINERS);
-		add_change(c, CHANGE_IP_RANGE, NULL, format_ip_range(was, from),
-			   format_ip_range(is, to), UPDATE_NEW_CONTAINERS);
+		add_change(c, CHANGE_IP_RANGE, NULL, was ? ip_range_format(was, from) : NULL,
+			   ip_range_format(is, to), UPDATE_NEW_CONTAINERS);
 	}
 
 	return compare_aux_addresses(old, new, c, e);

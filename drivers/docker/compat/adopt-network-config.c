@@ -21,6 +21,7 @@
 #include "lib/network/conflist.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
+#include "lib/network/ip-range.h"
 
 /*
  * An ID link older than the network belongs to an earlier network of that name, which was removed
@@ -58,10 +59,8 @@ static void complete_adopted_subnet(struct network *net, const json_t *config)
 	    !(s = network_find_subnet(net, &subnet.addr)))
 		return;
 	if (ip_net_parse(json_text(config, "IPRange"), &range) == 0 && range.len >= s->subnet.len &&
-	    ip_net_contains(&s->subnet, &range.addr)) {
-		s->range = (struct ip_net){ ip_net_first(&range), range.len };
-		s->first = s->last = (struct ip_addr){ 0 };
-	}
+	    ip_net_contains(&s->subnet, &range.addr))
+		ip_range_set_block(s, (struct ip_net){ ip_net_first(&range), range.len });
 	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, value)
 		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 && !has_aux_address(s, &ip))
 			network_add_aux_address(s, name, &ip);

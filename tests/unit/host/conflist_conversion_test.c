@@ -18,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/network/conflist.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 #include "tests/unit/addresses.h"
 #include "tests/unit/json_text.h"
@@ -47,7 +48,7 @@ static struct network sample_network(void)
 	struct network_subnet *s = network_add_subnet(&net, &subnet);
 
 	assert_non_null(s);
-	s->range = net_of("192.168.1.128/25");
+	ip_range_set_block(s, net_of("192.168.1.128/25"));
 	s->gateway = ip_of("192.168.1.1");
 	network_add_aux_address(s, "nas", &nas);
 	net.created = strdup("2026-11-22T08:00:00.000000001Z");

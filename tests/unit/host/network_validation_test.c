@@ -15,6 +15,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/validate.h"
 #include "lib/network/network.h"
 #include "tests/unit/addresses.h"
@@ -117,7 +118,7 @@ static void add_subnet(struct network *net, const struct given *g)
 
 	assert_non_null(s);
 	if (g->range)
-		s->range = net_of(g->range);
+		ip_range_set_block(s, net_of(g->range));
 	if (g->gateway)
 		s->gateway = ip_of(g->gateway);
 	if (g->aux) {

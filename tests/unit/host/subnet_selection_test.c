@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 #include "tests/unit/addresses.h"
 
@@ -215,7 +216,7 @@ static void plan_of(struct network *net, const char *subnet, const char *range)
 	added = network_add_subnet(net, &s);
 	assert_non_null(added);
 	if (range)
-		added->range = net_of(range);
+		ip_range_set_block(added, net_of(range));
 }
 
 static void a_gateway_is_the_lowest_address_of_the_range(void **state)

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ip-range - see ip-range.h */
+#include "lib/network/ip-range.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/network/network.h"
+
+/* Whether the bounds of @s are those of @block, with or without its first address. */
+static bool fills_block(const struct network_subnet *s, const struct ip_net *block)
+{
+	const struct ip_addr first = ip_net_first(block), last = ip_net_last(block);
+	struct ip_addr second = first;
+
+	(void)ip_next(&second);
+
+	return ip_is_set(&block->addr) && ip_equal(&s->last, &last) &&
+	       (ip_equal(&s->first, &first) || ip_equal(&s->first, &second));
+}
+
+void ip_range_clear(struct network_subnet *s)
+{
+	s->first = s->last = (struct ip_addr){ 0 };
+	s->range = (struct ip_net){ 0 };
+}
+
+void ip_range_set_block(struct network_subnet *s, struct ip_net block)
+{
+	ip_range_clear(s);
+	if (!ip_is_set(&block.addr))
+		return;
+	s->first = ip_net_first(&block);
+	s->last = ip_net_last(&block);
+	s->range = block;
+}
+
+void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct ip_addr last)
+{
+	struct ip_net block = ip_host_net(&first);
+
+	while (block.len > 0 && !ip_net_contains(&block, &last))
+		block.len--;
+	block.addr = ip_net_first(&block);
+	s->first = first;
+	s->last = last;
+	s->range = fills_block(s, &block) ? block : (struct ip_net){ 0 };
+	if (fills_block(s, &s->subnet))
+		ip_range_clear(s);
+}
+
+void ip_range_narrow(struct network_subnet *s, struct ip_addr first, struct ip_addr last)
+{
+	if (!ip_range_is_set(s)) {
+		s->first = ip_net_first(&s->subnet);
+		s->last = ip_net_last(&s->subnet);
+	}
+	if (ip_range_contains(s, &first))
+		s->first = first;
+	if (ip_range_contains(s, &last))
+		s->last = last;
+	if (!ip_is_set(&s->range.addr) && fills_block(s, &s->subnet))
+		ip_range_clear(s);
+}
+
+void ip_range_copy(struct network_subnet *to, const struct network_subnet *from)
+{
+	to->first = from->first;
+	to->last = from->last;
+	to->range = from->range;
+}
+
+bool ip_range_is_set(const struct network_subnet *s)
+{
+	return ip_is_set(&s->first);
+}
+
+bool ip_range_contains(const struct network_subnet *s, const struct ip_addr *ip)
+{
+	if (!ip_net_contains(&s->subnet, ip))
+		return false;
+
+	return !ip_range_is_set(s) || (ip_cmp(&s->first, ip) <= 0 && ip_cmp(ip, &s->last) <= 0);
+}
+
+bool ip_range_is_same(const struct network_subnet *a, const struct network_subnet *b)
+{
+	char one[IP_RANGE_STRLEN], other[IP_RANGE_STRLEN];
+
+	return strcmp(ip_range_format(a, one) ?: "", ip_range_format(b, other) ?: "") == 0;
+}
+
+static const char *format_bounds(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
+{
+	char first[IP_STRLEN], last[IP_STRLEN];
+
+	if (!ip_range_is_set(s))
+		return NULL;
+	snprintf(buf, IP_RANGE_STRLEN, "%s-%s", ip_str(&s->first, first), ip_str(&s->last, last));
+
+	return buf;
+}
+
+const char *ip_range_format(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
+{
+	return fills_block(s, &s->range) ? ip_net_str(&s->range, buf) : format_bounds(s, buf);
+}
+
+const char *ip_range_format_exact(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
+{
+	if (!ip_equal(&s->first, &s->range.addr))
+		return format_bounds(s, buf);
+
+	return ip_range_format(s, buf);
+}

@@ -36,7 +36,6 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -96,7 +95,6 @@ static int resolve_scope_and_driver(struct network_request *n, struct err *e)
 	return 0;
 }
 
-/* All checks that do not depend on other networks. */
 /* A network stores its parent's name, which has no room for a long altname. */
 static void resolve_parent_altname(struct network *net)
 {
@@ -109,14 +107,13 @@ static void resolve_parent_altname(struct network *net)
 		network_pairs_set(&net->options, "parent", link.name);
 }
 
+/* Runs the checks that do not depend on other networks. */
 static int validate_create_flags(struct network_request *n, struct err *e)
 {
-	struct driver_options o;
 	struct timespec now;
 	const char *driver;
 	int r = network_check_name(n->net.name, e);
 
-	n->net.routes_published = true;
 	if (r < 0)
 		return r;
 	if (n->ingress)
@@ -144,9 +141,6 @@ static int validate_create_flags(struct network_request *n, struct err *e)
 	    (r = network_parse_ipam_flags(&n->ipam, &n->net, e)) < 0 ||
 	    (r = network_check_config(&n->net, e)) < 0)
 		return r;
-	if (n->names_default && !n->net.config_only && strcmp(n->net.driver, "macvlan") != 0 &&
-	    driver_options_parse(&n->net, &o, NULL) == 0)
-		n->net.dns = o.bridge_address;
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	network_id(n->net.name, n->net.id);
@@ -213,11 +207,6 @@ static void drop_disabled_family_subnets(struct network *net)
 	net->n_subnets = kept;
 }
 
-static bool is_macvlan(const struct network *net)
-{
-	return strcmp(net->driver, "macvlan") == 0;
-}
-
 static const char *format_ifname(const struct pools_use *use, char buf[IF_NAMESIZE])
 {
 	if (!if_indextoname((unsigned int)use->index, buf))
@@ -258,7 +247,7 @@ static int check_host_subnet_overlap(const struct network_request *n, const stru
 {
 	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE];
 
-	if (n->net.adopted || is_macvlan(&n->net))
+	if (n->net.adopted || network_is_macvlan(&n->net))
 		return 0;
 	for (size_t i = 0; i < n->net.n_subnets; i++) {
 		const struct ip_net *s = &n->net.subnets[i].subnet;
@@ -300,6 +289,15 @@ int network_check_ipam_ranges(const struct network *net, struct err *e)
 
 /* ---- the LAN of a macvlan network ------------------------------------------ */
 
+static bool has_ipv6_router(const struct network_subnet *subnet)
+{
+	for (size_t i = 0; i < subnet->n_aux; i++)
+		if (strcmp(subnet->aux[i].name, NETWORK_AUX_ROUTER6) == 0)
+			return true;
+
+	return false;
+}
+
 /*
  * Give subnets without a gateway the host's default router. The kernel dumps routes in metric
  * order, so the first match wins. @parent: ifindex, or 0 for any interface.
@@ -316,7 +314,7 @@ static int find_lan_gateways(struct nl *nl, struct network *net, int parent, str
 		if (route->dst.len != 0 || !ip_is_set(&route->gw) ||
 		    route->table != RT_TABLE_MAIN || (parent && route->index != parent))
 			continue;
-		if (ip_is_link_local(&route->gw) && !advertiser) {
+		if (route->gw.family == AF_INET6 && ip_is_link_local(&route->gw) && !advertiser) {
 			advertised = route->gw;
 			advertiser = route->index;
 		}
@@ -334,13 +332,14 @@ static int find_lan_gateways(struct nl *nl, struct network *net, int parent, str
 		const struct ip_addr last = ip_net_last(&subnet->subnet);
 		int link;
 
-		if (ip_is_set(&subnet->gateway) || last.family != advertised.family)
+		if (ip_is_set(&subnet->gateway) || last.family != AF_INET6 ||
+		    has_ipv6_router(subnet))
 			continue;
 		link = route_find_connected_link(nl, &last, e);
 		if (link < 0)
 			return link;
 		if (link == advertiser)
-			network_add_aux_address(subnet, "DefaultGatewayIPv6", &advertised);
+			network_add_aux_address(subnet, NETWORK_AUX_ROUTER6, &advertised);
 	}
 
 	return r;
@@ -389,10 +388,9 @@ static int inspect_host_interfaces(struct network_request *n, const struct store
 	struct driver_options o;
 	int r = driver_options_parse(net, &o, e);
 
-	net->routes_published = r == 0 && (o.routed4 || o.routed6);
 	if (r == 0)
 		r = nl_open(NETLINK_ROUTE, &nl, e);
-	if (r == 0 && is_macvlan(net)) {
+	if (r == 0 && network_is_macvlan(net)) {
 		r = o.parent ? link_get(nl, o.parent, &link, e) : 0;
 		/* The first ADD creates a VLAN parent, so its routers are unknown. */
 		if (r == -ENODEV && (r = vlan_find_parent(nl, o.parent, &trunk, e)) == 0)
@@ -573,7 +571,7 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 		r = check_host_subnet_overlap(n, &pools, e);
 	if (r == 0 && !network_has_dhcp(&n->net))
 		r = network_allocate_subnets(&n->net, &pools, e);
-	if (r == 0 && is_macvlan(&n->net))
+	if (r == 0 && network_is_macvlan(&n->net))
 		r = warn_if_gateway_is_local(&n->net, e);
 	else if (r == 0 && !n->force)
 		r = check_adopted_bridge_addresses(&n->net, e);
@@ -600,7 +598,7 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	n.net.ipv4 = false;
 	n.net.ipv6 = true;
 	free(MOVE_PTR(n.net.link));
-	if (r == 0 && is_macvlan(net))
+	if (r == 0 && network_is_macvlan(net))
 		r = inspect_host_interfaces(&n, s, e);
 	if (r < 0 || (r = complete_subnets(env, &n, s, e)) < 0)
 		return r;
@@ -611,39 +609,67 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	return 0;
 }
 
+/* ---- completing a new network ---------------------------------------------- */
+
 static void warn_if_mtu_is_below_ipv6(const struct network *net)
 {
-	struct driver_options o;
+	const uint32_t mtu = driver_options_get(net).mtu;
 
-	if (net->ipv6 && driver_options_parse(net, &o, NULL) == 0 && o.mtu && o.mtu < MTU_IPV6_MIN)
+	if (net->ipv6 && mtu && mtu < MTU_IPV6_MIN)
 		notice_warn(
 			"no container can start on network %s: it has IPv6, which needs an MTU of "
 			"at least %d; run `heddle network update -o mtu=%d %s`",
 			net->name, MTU_IPV6_MIN, MTU_IPV6_MIN, net->name);
 }
 
-static int complete_network_config(const struct host_paths *env, struct network_request *n,
-				   struct store *s, struct err *e)
+/*
+ * Completes the settings that do not depend on the host, for a network of any scope.  The template
+ * comes first, because the defaults follow from its options.
+ */
+static int complete_settings(struct network_request *n, struct store *s, struct err *e)
+{
+	struct network *net = &n->net;
+	int r = network_check_name_unused(net, s, e);
+
+	if (r == 0)
+		r = apply_config_from_network(n, s, e);
+	if (r < 0 || net->config_only)
+		return r;
+	drop_disabled_family_subnets(net);
+	if (n->names_default && !network_is_macvlan(net))
+		net->dns = driver_options_get(net).bridge_address;
+	driver_options_derive_flags(net, NULL);
+	/* Running containers may depend on queries that bypass the listed interfaces. */
+	if (n->is_in_use)
+		net->dns_bound = false;
+	r = network_check_driver_config(net, e);
+
+	return r < 0 ? r : driver_options_normalize(net, e);
+}
+
+/* Completes and validates a network that netd does not manage, and generates its conflist. */
+static int complete_local_network(const struct host_paths *env, struct network_request *n,
+				  struct store *s, struct err *e)
 {
 	AUTO_FREE char *leases = store_get_lease_dir(env);
-	int r;
+	int r = complete_settings(n, s, e);
 
-	if ((r = network_check_name_unused(&n->net, s, e)) < 0 ||
-	    (r = apply_config_from_network(n, s, e)) < 0)
+	if (r < 0)
 		return r;
 	if (n->net.config_only)
 		return network_build_conflist(&n->net, leases, e);
-	drop_disabled_family_subnets(&n->net);
-	if ((r = network_check_driver_config(&n->net, e)) < 0 ||
-	    (r = driver_options_normalize(&n->net, e)) < 0 ||
-	    (r = inspect_host_interfaces(n, s, e)) < 0 || (r = complete_subnets(env, n, s, e)) < 0)
-		return r;
-	n->net.dns_bound = !n->is_in_use && allow_options_can_bind_dns(&n->net);
-
-	if ((r = network_check_addresses(&n->net, e)) < 0 ||
-	    (r = network_build_conflist(&n->net, leases, e)) < 0 ||
-	    (r = check_new_network_overlap(n, s, e)) < 0 ||
-	    (r = network_check_host_access(s, NULL, &n->net, e)) < 0)
+	r = inspect_host_interfaces(n, s, e);
+	if (r == 0)
+		r = complete_subnets(env, n, s, e);
+	if (r == 0)
+		r = network_validate(&n->net, e);
+	if (r == 0)
+		r = network_build_conflist(&n->net, leases, e);
+	if (r == 0)
+		r = check_new_network_overlap(n, s, e);
+	if (r == 0)
+		r = network_check_host_access(s, NULL, &n->net, e);
+	if (r < 0)
 		return r;
 	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
 	router_conflict_warn(&n->net);
@@ -662,19 +688,18 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 				  struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	int r;
+	int r = store_load(env, notice_warn_text, &s, e);
 
-	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = network_check_name_unused(&n->net, &s, e)) < 0 ||
-	    (r = apply_config_from_network(n, &s, e)) < 0)
+	if (r == 0)
+		r = complete_settings(n, &s, e);
+	if (r == 0)
+		r = network_check_overlap(&n->net, &s, e);
+	if (r == 0)
+		r = network_validate(&n->net, e);
+	if (r < 0)
 		return r;
-	drop_disabled_family_subnets(&n->net);
-	if ((r = network_check_driver_config(&n->net, e)) < 0 ||
-	    (r = driver_options_normalize(&n->net, e)) < 0 ||
-	    (r = network_check_overlap(&n->net, &s, e)) < 0)
-		return r;
-	/* netd will bind the queries. */
-	tunnel_warn_about_dns_servers(&n->net, allow_options_can_bind_dns(&n->net));
+	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
+	warn_if_mtu_is_below_ipv6(&n->net);
 
 	return cluster_network_create(env, &n->net, e);
 }
@@ -696,7 +721,7 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 	if (lock < 0)
 		return lock;
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_network_config(env, n, &s, e)) < 0)
+	    (r = complete_local_network(env, n, &s, e)) < 0)
 		return r;
 	ownership_set_network_creator(&n->net, n->creator, n->docker_id);
 	r = store_add_network(env, &n->net, e);
@@ -725,7 +750,7 @@ int network_prepare_for_engine(const struct host_paths *env, struct network_requ
 	if (lock < 0 && lock != -EACCES && lock != -EPERM && lock != -EROFS)
 		return lock;
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_network_config(env, n, &s, e)) < 0)
+	    (r = complete_local_network(env, n, &s, e)) < 0)
 		return r;
 	set_subnet_reservations(env, &n->net, true);
 

@@ -29,9 +29,6 @@ struct store;
 /* Return: 0 for a supported driver; -ENOTSUP with the reason. */
 int network_check_driver(const char *driver, struct err *e);
 
-/* Check that the driver supports the network's families, subnets and options. */
-int network_check_driver_config(const struct network *net, struct err *e);
-
 /* Return: 0 if no network has the name or alias @net->name; -EEXIST. */
 int network_check_name_unused(const struct network *net, const struct store *s, struct err *e);
 

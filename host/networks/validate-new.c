@@ -12,7 +12,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/kernel/link.h"
-#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 #include "lib/network/validate.h"
 
@@ -42,29 +41,6 @@ int network_check_driver(const char *driver, struct err *e)
 	return err_msg(e, ENOTSUP,
 		       "plugin \"%s\" not found: the drivers are bridge, macvlan and overlay",
 		       driver);
-}
-
-int network_check_driver_config(const struct network *net, struct err *e)
-{
-	struct driver_options o;
-	bool macvlan = strcmp(net->driver, "macvlan") == 0;
-
-	if (!net->ipv4 && !net->ipv6)
-		return err_msg(e, EINVAL, "IPv4 or IPv6 must be enabled");
-	if (!macvlan &&
-	    (network_count_subnets(net, AF_INET) > 1 || network_count_subnets(net, AF_INET6) > 1))
-		return err_msg(e, EINVAL, "%s driver doesn't support multiple subnets",
-			       net->driver);
-	if (macvlan && net->internal)
-		return err_msg(e, ENOTSUP,
-			       "a macvlan cannot be internal: its containers are directly on the "
-			       "parent's LAN; use the bridge driver");
-
-	if (net->dns && macvlan)
-		return err_msg(e, ENOTSUP,
-			       "--dns is only supported by the bridge and overlay drivers");
-
-	return driver_options_parse(net, &o, e);
 }
 
 /* ---- conflicts with other networks ----------------------------------------- */

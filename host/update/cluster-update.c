@@ -6,7 +6,6 @@
 
 #include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
-#include "host/networks/create.h"
 #include "host/update/host-checks.h"
 #include "host/update/local-network.h"
 #include "lib/base/cleanup.h"
@@ -14,6 +13,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/validate.h"
 
 static int check_addresses_can_change(const struct network *old, const struct update_job *job,
 				      struct err *e)
@@ -43,7 +43,7 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 					     e);
 	if ((r = network_update_compare(old, net, &job->changes, e)) < 0 ||
 	    (r = check_addresses_can_change(old, job, e)) < 0 ||
-	    (r = network_check_driver_config(net, e)) < 0 ||
+	    (r = network_validate(net, e)) < 0 ||
 	    (r = update_check_docker(env, s, old, net, e)) < 0 ||
 	    (r = update_check_host(env, s, old, net, e)) < 0)
 		return r;

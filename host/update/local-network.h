@@ -38,8 +38,8 @@ int update_check_owner(const struct network *net, struct err *e);
  * Takes store_lock(), and so needs the same permission as creating a network.
  *
  * Return: 0; as store_lock(), update_check_owner(), network_update_apply(),
- * network_update_compare(), network_complete_added_subnet() and update_check_host(); the errno of
- * writing.
+ * network_update_compare(), network_complete_added_subnet(), network_validate() and
+ * update_check_host(); the errno of writing.
  */
 int update_save_local_network(const struct host_paths *env, const char *name,
 			      struct update_job *job, struct err *e);

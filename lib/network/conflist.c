@@ -21,6 +21,7 @@
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/ip-range.h"
 #include "lib/network/network.h"
+#include "lib/network/validate.h"
 
 #define JUMBO_MTU 9000
 
@@ -75,7 +76,7 @@ static json_t *format_ipam_ranges(const struct network *net)
 static const struct ip_addr *find_default_gateway_override(const struct network *net,
 							   uint8_t family)
 {
-	const char *name = family == AF_INET ? "DefaultGatewayIPv4" : "DefaultGatewayIPv6";
+	const char *name = family == AF_INET ? NETWORK_AUX_ROUTER4 : NETWORK_AUX_ROUTER6;
 
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *s = &net->subnets[i];
@@ -394,14 +395,8 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 				network_metadata_to_json(net));
 	} else {
 		if ((r = driver_options_parse(net, &o, e)) < 0 ||
-		    (r = allow_options_validate(net, &o, e)) < 0)
+		    (r = network_check_options(net, &o, e)) < 0)
 			return r;
-		if (o.dns_servers && !net->dns)
-			return err_cni(
-				e, CNI_E_CONFIG,
-				"network %s has no DNS, so it cannot have DNS servers: create it "
-				"without --disable-dns",
-				net->name);
 		link = o.parent;
 		if (strcmp(net->driver, "bridge") == 0) {
 			snprintf(name, sizeof(name), "hb-%.12s", net->id);

@@ -91,6 +91,12 @@ struct driver_options {
  */
 int driver_options_parse(const struct network *net, struct driver_options *ret, struct err *e);
 
+/*
+ * Return: the options of @net, for callers that report no error.  If one is invalid, as another tool's
+ * may be, all members are zero, including those that are true by default.
+ */
+struct driver_options driver_options_get(const struct network *net);
+
 /* An option's row of the table.  The strings are static. */
 struct driver_option_info {
 	const char *name; /* the same for all aliases */
@@ -147,5 +153,14 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
  * Return: 0; -EINVAL for an invalid option, or for two aliases with different values.
  */
 int driver_options_normalize(struct network *net, struct err *e);
+
+/**
+ * driver_options_derive_flags() - set @net->routes_published and @net->dns_bound from its options
+ * @old: the network before an update; NULL for a new one
+ *
+ * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a
+ * flag only together with its cause: a first routed family, or another egress list.
+ */
+void driver_options_derive_flags(struct network *net, const struct network *old);
 
 #endif

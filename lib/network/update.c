@@ -12,7 +12,6 @@
 #include "lib/base/memory.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/ip-range.h"
-#include "lib/network/validate.h"
 
 #define FIXED_GATEWAY "the containers' default routes lead to it"
 #define FIXED_SUBNET  "the containers have addresses in it; only an IPv6 subnet can be added"
@@ -255,9 +254,7 @@ int network_update_apply(const struct network *old, const struct network_update 
 		network_pairs_set(&net.labels, u->labels.v[i].key, u->labels.v[i].value);
 	if ((r = apply_addresses(&net, u, e)) < 0 || (r = apply_options(&net, u, e)) < 0)
 		return r;
-	if (strcmp(network_pairs_get(&old->options, OPTION_ALLOW_EGRESS) ?: "",
-		   network_pairs_get(&net.options, OPTION_ALLOW_EGRESS) ?: "") != 0)
-		net.dns_bound = allow_options_can_bind_dns(&net);
+	driver_options_derive_flags(&net, old);
 	*ret = net;
 	net = (struct network){ 0 };
 
@@ -432,10 +429,10 @@ static int compare_aux_addresses(const struct network *old, const struct network
 	list_aux_addresses(old, &from);
 	list_aux_addresses(new, &to);
 	/* These two names replace the gateway in the containers' default routes. */
-	if (!is_same_value(network_pairs_get(&from, "DefaultGatewayIPv4"),
-			   network_pairs_get(&to, "DefaultGatewayIPv4")) ||
-	    (old->ipv6 && !is_same_value(network_pairs_get(&from, "DefaultGatewayIPv6"),
-					 network_pairs_get(&to, "DefaultGatewayIPv6"))))
+	if (!is_same_value(network_pairs_get(&from, NETWORK_AUX_ROUTER4),
+			   network_pairs_get(&to, NETWORK_AUX_ROUTER4)) ||
+	    (old->ipv6 && !is_same_value(network_pairs_get(&from, NETWORK_AUX_ROUTER6),
+					 network_pairs_get(&to, NETWORK_AUX_ROUTER6))))
 		return network_update_refuse(old, "the default gateway", FIXED_GATEWAY, e);
 	compare_pairs(&from, &to, CHANGE_AUX_ADDRESS, UPDATE_NEW_CONTAINERS, c);
 
@@ -491,23 +488,17 @@ static int check_kind_unchanged(const struct network *old, const struct network 
 	return 0;
 }
 
-/* A network of an earlier release may have a small MTU already, and must still accept a label. */
-static int validate_new_settings(const struct network *old, const struct network *new,
-				 struct err *e)
+/* Refuses a change to IPv6 with too small an MTU.  A network that has both still accepts a label. */
+static int check_ipv6_mtu(const struct network *old, const struct network *net, struct err *e)
 {
-	struct driver_options was = { 0 }, is;
-	int r;
+	const uint32_t mtu = driver_options_get(net).mtu;
+	const bool is_unchanged = old->ipv6 && mtu == driver_options_get(old).mtu;
 
-	if ((r = network_check_config(new, e)) < 0 || (r = network_check_addresses(new, e)) < 0 ||
-	    (r = driver_options_parse(new, &is, e)) < 0 ||
-	    (r = allow_options_validate(new, &is, e)) < 0)
-		return r;
-	(void)driver_options_parse(old, &was, NULL);
-	if (new->ipv6 && is.mtu &&is.mtu < MTU_IPV6_MIN && (is.mtu != was.mtu || !old->ipv6))
+	if (net->ipv6 && mtu && mtu < MTU_IPV6_MIN && !is_unchanged)
 		return err_msg(e, EINVAL,
 			       "network %s cannot have both IPv6 and the MTU %u: IPv6 needs at "
 			       "least %d",
-			       new->name, is.mtu, MTU_IPV6_MIN);
+			       net->name, mtu, MTU_IPV6_MIN);
 
 	return 0;
 }
@@ -522,8 +513,7 @@ int network_update_compare(const struct network *old, const struct network *new,
 		   new->internal ? "true" : "false", UPDATE_LIVE);
 	if ((r = check_kind_unchanged(old, new, e)) < 0 ||
 	    (r = compare_options(old, new, &c, e)) < 0 ||
-	    (r = compare_subnets(old, new, &c, e)) < 0 ||
-	    (r = validate_new_settings(old, new, e)) < 0)
+	    (r = compare_subnets(old, new, &c, e)) < 0 || (r = check_ipv6_mtu(old, new, e)) < 0)
 		return r;
 	compare_pairs(&old->labels, &new->labels, CHANGE_LABEL, UPDATE_LIVE, &c);
 	*ret = c;

@@ -4,6 +4,7 @@
  *
  *	network_update_apply()		old settings + request -> new settings
  *	network_update_compare()	old and new settings -> a list of changes, or a refusal
+ *	network_validate()		as for a new network (validate.h)
  *	conflist_patch()		the keys of the conflist that follow (conflist-patch.h)
  *
  * The table in driver-options.c says which options can change.  No I/O, so nothing here is checked
@@ -86,11 +87,11 @@ bool network_update_names(const struct network_update *u, const struct network *
 const char *network_change_kind_str(enum network_change_kind kind);
 
 /**
- * network_update_compare() - validate new settings, and list how they differ from the old ones
+ * network_update_compare() - list how new settings differ from the old ones
  * @ret: free with network_changes_clear(); none of its changes is UPDATE_REFUSED
  *
- * Return: 0; -ENOTSUP with the reason if a setting that cannot change differs; -EINVAL or
- * -EADDRINUSE if @new is invalid.
+ * Return: 0; -ENOTSUP with the reason if a setting that cannot change differs; -EINVAL for an
+ * unknown option, or for a change that leaves IPv6 with too small an MTU.
  */
 int network_update_compare(const struct network *old, const struct network *new,
 			   struct network_changes *ret, struct err *e);

@@ -12,6 +12,7 @@
 #include "lib/cni/cni.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -124,6 +125,12 @@ static const char *get_unusable_subnet_reason(const struct ip_net *subnet)
 	return NULL;
 }
 
+/* Whether @aux is the router that a macvlan network has taken from the host's default route. */
+static bool is_link_local_router(const struct network_aux *aux)
+{
+	return strcmp(aux->name, NETWORK_AUX_ROUTER6) == 0 && ip_is_link_local(&aux->addr);
+}
+
 static void validate_subnet(const struct network_subnet *s, struct error_list *c)
 {
 	char subnet[IP_NET_STRLEN], want[IP_NET_STRLEN], gateway[IP_STRLEN];
@@ -141,8 +148,9 @@ static void validate_subnet(const struct network_subnet *s, struct error_list *c
 		validate_address_in_subnet(s, &s->gateway, "gateway", ip_str(&s->gateway, gateway),
 					   c);
 	for (size_t i = 0; i < s->n_aux; i++)
-		validate_address_in_subnet(s, &s->aux[i].addr, "auxiliary address", s->aux[i].name,
-					   c);
+		if (!is_link_local_router(&s->aux[i]))
+			validate_address_in_subnet(s, &s->aux[i].addr, "auxiliary address",
+						   s->aux[i].name, c);
 }
 
 int network_check_config(const struct network *net, struct err *e)
@@ -264,4 +272,59 @@ bool network_can_share_subnet(const struct network *net, const struct network_su
 	return strcmp(net->driver, "macvlan") == 0 && ip_net_same(&s->subnet, &other->subnet) &&
 	       ip_is_set(&s->range.addr) && ip_is_set(&other->range.addr) &&
 	       !ip_net_overlaps(&s->range, &other->range);
+}
+
+/* ---- the whole network ----------------------------------------------------- */
+
+int network_check_driver_config(const struct network *net, struct err *e)
+{
+	struct driver_options o;
+	bool macvlan = strcmp(net->driver, "macvlan") == 0;
+
+	if (!net->ipv4 && !net->ipv6)
+		return err_msg(e, EINVAL, "IPv4 or IPv6 must be enabled");
+	if (!macvlan &&
+	    (network_count_subnets(net, AF_INET) > 1 || network_count_subnets(net, AF_INET6) > 1))
+		return err_msg(e, EINVAL, "%s driver doesn't support multiple subnets",
+			       net->driver);
+	if (macvlan && net->internal)
+		return err_msg(e, ENOTSUP,
+			       "a macvlan cannot be internal: its containers are directly on the "
+			       "parent's LAN; use the bridge driver");
+
+	if (net->dns && macvlan)
+		return err_msg(e, ENOTSUP,
+			       "--dns is only supported by the bridge and overlay drivers");
+
+	return driver_options_parse(net, &o, e);
+}
+
+int network_check_options(const struct network *net, const struct driver_options *o, struct err *e)
+{
+	const int r = allow_options_validate(net, o, e);
+
+	if (r < 0)
+		return r;
+	if (o->dns_servers && !net->dns)
+		return err_cni(e, CNI_E_CONFIG,
+			       "network %s has no DNS, so it cannot have DNS servers: create it "
+			       "without --disable-dns",
+			       net->name);
+
+	return 0;
+}
+
+int network_validate(const struct network *net, struct err *e)
+{
+	const struct driver_options o = driver_options_get(net);
+	int r = network_check_config(net, e);
+
+	if (r == 0)
+		r = network_check_driver_config(net, e);
+	if (r == 0)
+		r = network_check_addresses(net, e);
+	if (r == 0)
+		r = network_check_options(net, &o, e);
+
+	return r;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Validate the network settings that are common to all drivers.
+ * Validate a network's settings, without regard to the host or to other networks.
  *
  * Messages match Docker's where Docker has the same rule. All subnet errors are reported together.
  * No I/O.
@@ -10,12 +10,29 @@
 
 #include <stdbool.h>
 
+struct driver_options;
 struct err;
 struct network;
 struct network_subnet;
 
 /* Check a name's characters and length, and reject reserved names. Return: 0, -EINVAL or -EPERM. */
 int network_check_name(const char *name, struct err *e);
+
+/**
+ * network_validate() - validate the completed settings of a new or updated network
+ *
+ * `create` and `update` both call this before they save, so neither stores what the other refuses.
+ * It consists of the next four checks.  A cluster network may lack what netd will choose.
+ *
+ * Return: 0; -EINVAL, -ENOTSUP or -EADDRINUSE with the reason.
+ */
+int network_validate(const struct network *net, struct err *e);
+
+/* Check that the driver supports the network's families, subnets and options. */
+int network_check_driver_config(const struct network *net, struct err *e);
+
+/* Check that @net can have the allow-lists and DNS servers in its options @o. Return: 0 or -EINVAL. */
+int network_check_options(const struct network *net, const struct driver_options *o, struct err *e);
 
 /**
  * network_check_config() - validate subnets, ranges, gateways and auxiliary addresses

@@ -16,6 +16,7 @@
 #include "lib/network/conflist-patch.h"
 #include "lib/network/conflist.h"
 #include "lib/network/update.h"
+#include "lib/network/validate.h"
 
 #define BINDING "com.docker.network.bridge.host_binding_ipv4"
 
@@ -40,7 +41,7 @@ static void update(struct network *net, const struct network_update *u, json_t *
 
 	if (network_update_apply(net, u, &new, &err) < 0 ||
 	    network_update_compare(net, &new, &changes, &err) < 0 ||
-	    (doc && conflist_patch(doc, net, &new, &err) < 0))
+	    network_validate(&new, &err) < 0 || (doc && conflist_patch(doc, net, &new, &err) < 0))
 		fail_msg("%s", err.msg);
 	network_clear(net);
 	*net = new;

@@ -210,6 +210,8 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 	/* For several networks, load all attachments once. */
 	if (line->n == 1)
 		(void)store_find_network(&s, line->argv[0], &net, NULL);
+	if (net && allow_refusals_need_all_attachments(net))
+		net = NULL;
 	if ((r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e)) < 0)
 		return r;
 

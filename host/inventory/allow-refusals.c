@@ -15,6 +15,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-match.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/address-record.h"
 #include "lib/names/dns-wire.h"
@@ -24,6 +25,7 @@
 
 struct report {
 	const struct network *net;
+	const struct attachment_inventory *inventory; /* or NULL */
 	struct nl *route, *nft;
 	struct allow_history history;
 	struct address_record addresses;
@@ -48,14 +50,13 @@ static void report_clear(struct report *p)
 	allow_list_clear(&p->suggested);
 }
 
-static int read_report(struct report *p, const struct attachment_inventory *inventory,
-		       struct err *e)
+static int read_report(struct report *p, struct err *e)
 {
 	int r;
 
 	if ((r = nl_open(NETLINK_ROUTE, &p->route, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &p->nft, e)) < 0 ||
-	    (r = allow_history_read(p->nft, p->net, inventory, &p->history, e)) < 0)
+	    (r = allow_history_read(p->nft, p->net, p->inventory, &p->history, e)) < 0)
 		return r;
 
 	return address_record_read(p->net->name, &p->addresses, e);
@@ -76,12 +77,61 @@ static bool next_event(const struct report *p, enum allow_log_kind kind,
 	return false;
 }
 
+bool allow_refusals_need_all_attachments(const struct network *net)
+{
+	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+
+	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
+
+	return allow_list_has_kind(&egress, ALLOW_EXCEPT);
+}
+
+/* Return: the port of @ep to which this host forwards @f, or 0. */
+static uint16_t find_container_port(const struct inventory_endpoint *ep, const struct allow_flow *f)
+{
+	size_t n = 0;
+	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		const struct ip_addr *bound = &ports[i].host_ip;
+
+		if (ports[i].proto == f->protocol && ports[i].host_port == f->port &&
+		    bound->family == f->peer.family &&
+		    (ip_is_unspecified(bound) || ip_equal(bound, &f->peer)))
+			return ports[i].port;
+	}
+
+	return 0;
+}
+
+void allow_refusals_find_dnat_target(const struct network *net,
+				     const struct attachment_inventory *inventory,
+				     struct allow_flow *flow)
+{
+	if (flow->place != ALLOW_PLACE_HOST)
+		return;
+	for (size_t i = 0; i < inventory->n; i++) {
+		const struct inventory_endpoint *ep = inventory->v[i];
+		const struct ip_addr *ip = inventory_find_ip(ep, flow->peer.family);
+
+		if (!ip || strcmp(ep->network, net->name) == 0)
+			continue;
+		flow->dnat_port = find_container_port(ep, flow);
+		if (flow->dnat_port) {
+			flow->dnat_ip = *ip;
+			return;
+		}
+	}
+}
+
 static struct allow_flow make_flow(const struct report *p, const struct allow_log_entry *x)
 {
 	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
 
 	if (x->kind == ALLOW_LOG_EGRESS)
 		allow_flow_locate(p->route, &f, false);
+	if (p->inventory)
+		allow_refusals_find_dnat_target(p->net, p->inventory, &f);
 
 	return f;
 }
@@ -171,11 +221,15 @@ static void suggest(struct report *p, const struct allow_entry *entry)
 	p->is_full |= allow_list_add(&p->suggested, entry, NULL) < 0;
 }
 
-/* @entry: NULL if no entry would help.  Events that differ only in their verdict get one row. */
+/*
+ * Adds a row for @x; events that differ only in their verdict get one row.  @entry: the one that
+ * would allow it, the except= entry that refuses it, or NULL.
+ */
 static void add_row(struct report *p, const struct allow_log_entry *x, const char *name,
 		    const struct allow_entry *entry, bool is_expired)
 {
 	char address[IP_STRLEN], text[ALLOW_ENTRY_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
+	const bool is_exception = entry && entry->kind == ALLOW_EXCEPT;
 	char container[ALLOW_LOG_ESCAPED_STRLEN];
 	AUTO_JSON json_t *row =
 		json_pack("{s:s, s:s, s:s, s:s, s:i, s:s, s:s}", "Container",
@@ -183,8 +237,10 @@ static void add_row(struct report *p, const struct allow_log_entry *x, const cha
 			  p->direction == ALLOW_EGRESS ? "egress" : "ingress", "Name", name ?: "",
 			  "Address", x->kind == ALLOW_LOG_LOOKUP ? "" : ip_str(&x->peer, address),
 			  "Port", x->port, "Protocol", allow_log_format_protocol(x, protocol),
-			  "Entry", entry ? allow_entry_format(entry, text) : "");
+			  "Entry", entry && !is_exception ? allow_entry_format(entry, text) : "");
 
+	if (is_exception)
+		json_object_set_new(row, "Exception", json_string(allow_entry_format(entry, text)));
 	if (is_expired)
 		json_object_set_new(row, "Expired", json_true());
 	if (!json_equal(row, json_array_get(p->rows, json_array_size(p->rows) - 1)))
@@ -195,19 +251,19 @@ static void add_connection(struct report *p, const struct allow_log_entry *x)
 {
 	const struct allow_flow f = make_flow(p, x);
 	const char *name = find_peer_name(p, x), *expired = find_expired_name(p, &f);
-	const bool is_excepted = allow_list_find_exception(&p->list, &f);
+	const struct allow_entry *exception = allow_list_find_exception(&p->list, &f);
 	struct allow_entry entry;
 
 	/* @expired may be a wildcard.  What an earlier audit has passed was not refused. */
 	if (expired &&
 	    (x->verdict == ALLOW_LOG_REFUSED || conflist_get_firewall(p->net->conf).is_audit))
 		add_row(p, x, has_name(&p->list, name, &f) ? name : expired, NULL, true);
-	if (allow_list_permits(&p->list, &f) || (!is_excepted && has_name(&p->list, name, &f)) ||
+	if (allow_list_permits(&p->list, &f) || (!exception && has_name(&p->list, name, &f)) ||
 	    allow_list_find_recorded_name(&p->list, &p->addresses, &f))
 		return;
 	entry = allow_suggest_entry(&f, name);
-	add_row(p, x, name, is_excepted ? NULL : &entry, false);
-	if (!is_excepted)
+	add_row(p, x, name, exception ?: &entry, false);
+	if (!exception)
 		suggest(p, &entry);
 }
 
@@ -390,13 +446,14 @@ int allow_refusals_add_to_inspect(const struct network *net,
 				  const struct attachment_inventory *inventory, json_t *doc,
 				  struct err *e)
 {
-	AUTO(report_clear) struct report p = { .net = net, .rows = json_array() };
+	AUTO(report_clear)
+	struct report p = { .net = net, .inventory = inventory, .rows = json_array() };
 	json_t *lists;
 	int r;
 
 	if (!conflist_get_firewall(net->conf).has_allow_list)
 		return 0;
-	if ((r = read_report(&p, inventory, e)) < 0)
+	if ((r = read_report(&p, e)) < 0)
 		return r;
 	search_twins_init(&p.twins, net->name);
 	lists = json_pack("{s:s}", "Mode",
@@ -431,7 +488,7 @@ bool allow_refusals_find_expired(const struct network *net, const struct invento
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &p.list);
 	if (!allow_list_has_kind(&p.list, ALLOW_NAME) ||
-	    conflist_get_firewall(net->conf).is_audit || read_report(&p, NULL, NULL) < 0)
+	    conflist_get_firewall(net->conf).is_audit || read_report(&p, NULL) < 0)
 		return false;
 	for (const struct allow_log_entry *x = NULL; next_event(&p, ALLOW_LOG_LOOKUP, &x);)
 		if (is_event_of(client, x) && strcmp(x->name, name) == 0 &&

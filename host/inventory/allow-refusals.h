@@ -12,8 +12,20 @@ struct err;
 struct inventory_endpoint;
 struct network;
 
+/* Whether the egress list of @net has except=, which can refuse other networks' published ports. */
+bool allow_refusals_need_all_attachments(const struct network *net);
+
+/*
+ * Set @flow->dnat_ip and @flow->dnat_port if a container outside @net publishes the dialled port now.
+ * The log has only what was dialled.  @flow: completed by allow_flow_locate()
+ */
+void allow_refusals_find_dnat_target(const struct network *net,
+				     const struct attachment_inventory *inventory,
+				     struct allow_flow *flow);
+
 /**
  * allow_refusals_add_to_inspect() - add the member "AllowLists" (heddle-network(8)) to @doc
+ * @inventory: of @net, or of all networks if allow_refusals_need_all_attachments()
  *
  * Does nothing for a network without a list.  What the present list allows is left out.
  *

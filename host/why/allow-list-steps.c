@@ -112,6 +112,10 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 				 cause_arg_ip(&f->peer),
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
 				 net->file ?: "its config");
+	exception = allow_list_find_dnat_exception(&list, f);
+	if (exception)
+		return why_blame(w, CAUSE_ALLOW_LIST_EXCEPTS_TARGET, net->name,
+				 allow_entry_format(exception, text), cause_arg_ip(&f->dnat_ip));
 	exception = allow_list_find_exception(&list, f);
 	if (!exception &&
 	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
@@ -147,6 +151,10 @@ bool diagnose_allow_list_rule(struct why *w)
 		return false;
 	if (!is_ingress && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
 		allow_flow_locate(route, &f, w->published);
+	if (!is_ingress && w->published) {
+		f.dnat_ip = w->dnat_ip;
+		f.dnat_port = w->dnat_port;
+	}
 
 	(void)blame_list(w, net, direction, &f, !is_ingress && w->from_dns ? w->host : NULL);
 	if (!is_ingress)
@@ -170,6 +178,9 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 		net = store_network_by_name(&w.store, network);
 	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
 		allow_flow_locate(route, &f, false);
+	if (net && f.place == ALLOW_PLACE_HOST && allow_refusals_need_all_attachments(net) &&
+	    inventory_load_attachments(env, &w.store, &w.inventory, NULL) == 0)
+		allow_refusals_find_dnat_target(net, &w.inventory, &f);
 	/* By address: a container chooses the names in the log. */
 	if (net && blame_list(&w, net, direction, &f, NULL)) {
 		answer = json_pack("{s:s, s:s, s:o}", "Network", network, "List",
@@ -177,6 +188,7 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 				   escape_to_json_string(w.cause));
 		verdict_set_fix(answer, w.fix);
 	}
+	inventory_clear_attachments(&w.inventory);
 	store_clear(&w.store);
 
 	return answer;

@@ -386,6 +386,9 @@ CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv
 
 CAUSE(NOT_ON_ALLOW_LIST, NULL, COMMAND, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, COMMAND, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
+CAUSE(ALLOW_LIST_EXCEPTS_TARGET, NULL, COMMAND,
+      "the published port is forwarded to {3}, which the list allow-egress of network {1} refuses by the entry {2}",
+      "heddle network update --allow-egress-rm {2} {1}")
 CAUSE(NAME_NOT_ON_ALLOW_LIST, NULL, COMMAND, "the list allow-egress of network {1} does not let {client} resolve {host}",
       "heddle network update --allow-egress-add {2} {1}")
 CAUSE(ALLOW_NAME_ON_LAN, NULL, COMMAND,

@@ -102,15 +102,23 @@ static const struct allow_entry *find_match(const struct allow_list *list,
 	return NULL;
 }
 
+const struct allow_entry *allow_list_find_dnat_exception(const struct allow_list *list,
+							 const struct allow_flow *f)
+{
+	const struct allow_flow translated = { f->dnat_ip, f->protocol, f->dnat_port };
+
+	return ip_is_set(&f->dnat_ip) ? find_match(list, &translated, true) : NULL;
+}
+
 const struct allow_entry *allow_list_find_exception(const struct allow_list *list,
 						    const struct allow_flow *f)
 {
-	return find_match(list, f, true);
+	return allow_list_find_dnat_exception(list, f) ?: find_match(list, f, true);
 }
 
 bool allow_list_permits(const struct allow_list *list, const struct allow_flow *f)
 {
-	return !list->is_set || (!find_match(list, f, true) && find_match(list, f, false));
+	return !list->is_set || (!allow_list_find_exception(list, f) && find_match(list, f, false));
 }
 
 bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)

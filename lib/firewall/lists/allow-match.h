@@ -29,14 +29,21 @@ struct allow_flow {
 	enum allow_place place;
 	char device[IFNAMSIZ];	   /* by which it leaves; "": none */
 	bool is_container_network; /* a part of ALLOW_PLACE_LAN that lan= names do not open */
+	/* Egress to a published port: the destination after DNAT; unset if it is not known. */
+	struct ip_addr dnat_ip;
+	uint16_t dnat_port;
 };
 
 /* Set the members from @f->place on.  @is_dnat: the connection goes to a published port. */
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
 
-/* Return: the except= entry that refuses @f, or NULL. */
+/* Return: the except= entry that refuses @f, before or after DNAT; or NULL. */
 const struct allow_entry *allow_list_find_exception(const struct allow_list *list,
 						    const struct allow_flow *f);
+
+/* Return: the except= entry that matches the destination of @f after DNAT, or NULL. */
+const struct allow_entry *allow_list_find_dnat_exception(const struct allow_list *list,
+							 const struct allow_flow *f);
 
 /* Whether @list is not set, or allows @f by an entry other than a name. */
 bool allow_list_permits(const struct allow_list *list, const struct allow_flow *f);

@@ -397,6 +397,13 @@ follow_why() { with_heddle sh -c "$(heddle a why --json "$@" | jq -r .cure)"; }
 	is_refused c1 192.168.50.1:7000
 	follow_why c1 192.168.50.1:7000
 	answers c1 192.168.50.1:7000
+	# An exception also matches the container's address and port behind a published port.
+	update --allow-egress-add except=10.61.0.0/24:9090,except=10.0.0.0/8:90
+	is_refused c1 192.0.2.10:9090
+	[[ $(lists '[.Refused[] | [.Port, .Entry, .Exception]] | unique') == '[[9090,"","except=10.0.0.0/8:90"]]' ]]
+	follow_why c1 192.0.2.10:9090
+	answers c1 192.0.2.10:9090
+	[[ $(lists .Refused) == '[]' ]]
 	is_refused far 192.0.2.10:8081,bind=203.0.113.2
 	follow_why 203.0.113.2 192.0.2.10:8081
 	answers far 192.0.2.10:8081,bind=203.0.113.2

@@ -195,6 +195,33 @@ refused() {
 	[[ $out == 'nothing to repair'* ]]
 }
 
+@test "--ip-range replaces hand-written bounds, and other updates keep them" {
+	pool_has() {
+		heddle_ok network inspect -f '{{range .Status.IPAM.Subnets}}{{.DynamicIPsAvailable}}{{end}}' web
+		printed "$1"
+	}
+	edit_range() { edit_network web ".plugins[0].ipam.ranges[0][0] += {$1}"; }
+	heddle_ok network create --subnet 10.60.0.0/24 web
+	edit_network web '.heddle.subnets[0].note = "kept"'
+	edit_range 'rangeStart: "10.60.0.100", rangeEnd: "10.60.0.150", note: "kept"'
+	update --aux-address nas=10.60.0.100 --label a=b
+	pool_has 50
+	update --ip-range 10.60.0.128/25
+	printed 'changed ip-range: 10.60.0.100-10.60.0.150 -> 10.60.0.128/25 (for new containers)'
+	pool_has 127
+	edit_range 'rangeEnd: "10.60.0.150"'
+	update --ip-range 10.60.0.128/25
+	pool_has 127
+	edit_range 'ipRange: "", rangeStart: "10.60.0.200"'
+	update --ip-range 10.60.0.0/24
+	pool_has 252
+	file_has '[.heddle.subnets[0], .plugins[0].ipam.ranges[0][0] | .note] == ["kept", "kept"]'
+
+	edit_network web '.plugins[0].ipam.ranges[0] |= [.[0] + ({rangeEnd: "10.60.0.50"}, {rangeStart: "10.60.0.200"})]'
+	run_heddle network update --ip-range 10.60.0.0/25 web
+	[[ $status == 0 && $errout == *"hand-written ranges for 10.60.0.0/24"* ]]
+}
+
 @test "the next repair finishes an update that is killed after it has saved the file" {
 	heddle_ok network create --subnet 10.60.0.0/24 -o icc=false web
 	attach c1

@@ -206,4 +206,11 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 	podman_on p2 own
 	[[ $(limits) == '2 7Mbit' && $(mtus p1 p2) == 1300 && $(at p2 ip -br address show eth0) == *' 10.61.0.1'[23][0-9]/24* ]]
 	refused 'has no auxiliary addresses' --aux-address a=10.61.0.9 own
+
+	podman5 a network create --driver heddle --subnet 10.62.0.0/24 --ip-range 10.62.0.100-10.62.0.150 bounded
+	update --label team=a bounded
+	[[ $(podman5 a network inspect bounded) == *10.62.0.100*10.62.0.150* ]]
+	update --ip-range 10.62.0.0/24 bounded
+	podman_on p3 bounded
+	[[ $(at p3 ip -br address show eth0) == *' 10.62.0.2/24'* ]]
 }

@@ -1,0 +1,207 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# `network update` accepts whatever `network create` has stored, refuses the settings that create refuses, and writes the
+# conflist of a new network with the final settings.  SEEDS='7 8' chooses other settings.
+#
+# covers: lib/network/{validate,update,ip-range,conflist-patch}.* host/networks/create.*
+
+# shellcheck disable=SC2016,SC2034,SC2154 # jq programs; tables are read by name; bats sets output
+load ../../lib/cluster
+
+BRIDGE=--opt=com.docker.network.bridge
+
+# Flags that no update changes.  A network gets one word of each row; "-" is none.
+FIXED_bridge=(
+	"- $BRIDGE.gateway_mode_ipv6=routed $BRIDGE.gateway_mode_ipv4=routed $BRIDGE.inhibit_ipv4=true --opt=gateway_mode=routed"
+	'- - --opt=isolate=false --opt=isolate=strict'
+)
+FIXED_macvlan=('- --opt=parent=lan0' '- - --opt=macvlan_mode=vepa')
+FIXED_overlay=('- --opt=multicast=true' '- --opt=pin=false')
+
+# Settings that an update changes, each with its values; "-" is the default.
+ANY=('mtu - 1280 1400' 'label - a b')
+LOCAL=('ip-range - 10.60.0.128/25 10.60.0.64/26' 'aux-address - 10.60.0.70 10.60.0.200')
+ROUTED=(
+	'internal - - true' 'ip-masq - - false' 'egress_rate - 1mbit' 'host_binding_ipv4 - 127.0.0.1 0.0.0.0'
+	'dns-servers - - 203.0.113.53' 'allow-egress - - all internet dev=lan0' 'allow-ingress - - - any:80'
+)
+CHANGING_bridge=("${ANY[@]}" "${LOCAL[@]}" "${ROUTED[@]}" 'icc - false' 'block-routed-except - none')
+CHANGING_macvlan=("${ANY[@]}" "${LOCAL[@]}" 'host-access - 10.60.0.77 10.60.0.200')
+CHANGING_overlay=("${ANY[@]}" "${ROUTED[@]}" 'block-unpublished-tcp - true')
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+network() {
+	echo "network $*"
+	heddle a network "$@"
+}
+
+# choose WORD…: set $chosen to one of them
+choose() {
+	shift $((RANDOM % $#))
+	chosen=$1
+}
+
+# set_flag NAME VALUE: set $flag to the flag of create or update for that setting
+set_flag() {
+	case $1=$2 in
+	internal=*) flag=--internal=${2/-/false} ;;
+	ip-range=*) flag=--ip-range=${2/-/10.60.0.0/24} ;;
+	label=- | aux-address=-) flag=--$1-rm=nas ;;
+	label=* | aux-address=*) flag=--$1=nas=$2 ;;
+	*=-) flag=--opt-rm=$1 ;;
+	*) flag=--opt=$1=$2 ;;
+	esac
+}
+
+# choose_flags DRIVER: set $first and $final for create, and $change for the update between them
+choose_flags() {
+	local -n fixed=FIXED_$1 changing=CHANGING_$1
+	local row words chosen was flag ipv6=(--ipv6 --subnet=fd60::/64)
+	first=("--driver=$1" --subnet=10.60.0.0/24) change=()
+	# The default gateway follows a new network's range.  A macvlan takes the LAN's router.
+	[[ $1 == macvlan ]] || first+=(--gateway=10.60.0.1)
+	((RANDOM % 4)) || first+=(--disable-dns)
+	for row in "${fixed[@]}"; do
+		read -ra words <<<"$row"
+		choose "${words[@]}"
+		[[ $chosen == - ]] || first+=("$chosen")
+	done
+	final=("${first[@]}")
+	choose never always added
+	[[ $chosen == never ]] || final+=("${ipv6[@]}")
+	case $1-$chosen in
+	*-always | overlay-added) first+=("${ipv6[@]}") ;;
+	*-added) change+=("${ipv6[@]}") ;;
+	esac
+	for row in "${changing[@]}"; do
+		read -ra words <<<"$row"
+		choose "${words[@]:1}"
+		was=$chosen
+		set_flag "${words[0]}" "$was"
+		[[ $was == - ]] || first+=("$flag")
+		choose "${words[@]:1}"
+		set_flag "${words[0]}" "$chosen"
+		[[ $chosen == - ]] || final+=("$flag")
+		[[ $chosen == "$was" ]] || change+=("$flag")
+	done
+}
+
+create_directly() { network create "$@" web; }
+
+create_from_template() {
+	local flag own=() copied=()
+	for flag; do
+		case $flag in
+		--driver=* | --internal=* | --disable-dns) own+=("$flag") ;;
+		*) copied+=("$flag") ;;
+		esac
+	done
+	network create --config-only "${copied[@]}" template || return
+	network create --config-from template "${own[@]}" web
+}
+
+# The conflist of web, without what differs between any two networks.  Routes and exclusions are sets.
+conflist() {
+	on_host a cat "$(heddle a network inspect -f '{{.File}}' web)" | jq_sorted '
+		del(.heddle | .created, .configFrom, .netd, .change) | del(.plugins[] | select(.type == "overlay").bridge)
+		| (.. | objects | .routes, .exclude | arrays) |= sort'
+}
+
+remove_networks() {
+	heddle a network rm -f web >/dev/null
+	heddle a network rm -f template >/dev/null
+}
+
+# compare_seed DRIVER CREATE SEED: increments $compared if the settings are valid
+compare_seed() {
+	local first final change updated=refused created=refused
+	echo "seed $3"
+	RANDOM=$3
+	choose_flags "$1"
+	if ! "$2" "${first[@]}"; then
+		[[ $2 == create_directly ]] || not create_directly "${first[@]}"
+		remove_networks
+		return
+	fi
+	run network update "${first[@]}" web
+	[[ $status == 0 && $output == *"already has these settings"* ]] || fail "$output"
+	if network update "${change[@]}" web; then updated=$(conflist); fi
+	remove_networks
+	if create_directly "${final[@]}"; then
+		created=$(conflist)
+		[[ $created == *plugins* ]]
+		compared=$((compared + 1))
+	fi
+	remove_networks
+	diff <(echo "$created") <(echo "$updated") || fail "the updated network (>) differs from a new one (<)"
+}
+
+# compare DRIVER CREATE SEED…
+compare() {
+	local seed compared=0
+	for seed in ${SEEDS:-${*:3}}; do compare_seed "$1" "$2" "$seed"; done
+	((compared > 0)) || fail "no seed gives valid settings"
+}
+
+# The IPv6 router is link-local, as after a router advertisement.
+add_lan() {
+	on_host a ip -batch - <<-END
+		link add lan0 up type veth peer name router0
+		link set router0 up
+		address add 10.60.0.10/24 dev lan0
+		address add fd60::10/64 dev lan0 nodad
+		route replace default via 10.60.0.254
+		route replace ::/0 via fe80::1 dev lan0
+	END
+}
+
+@test "an updated bridge network equals a new one" {
+	host_start a
+	compare bridge create_directly {1..12}
+}
+
+@test "an updated network from a template equals a new one without a template" {
+	host_start a
+	compare bridge create_from_template {13..24}
+}
+
+@test "an updated macvlan network equals a new one, and keeps the routers that it took from the host" {
+	host_start a
+	add_lan
+	compare macvlan create_directly {1..8}
+
+	create_directly --driver macvlan --subnet 10.60.0.0/24 --ipv6 --subnet fd60::/64
+	before=$(conflist | jq .plugins)
+	[[ $before == *10.60.0.254*fe80::1* ]]
+	on_host a ip route replace default via 10.60.0.253
+	on_host a ip route replace ::/0 via fe80::2 dev lan0
+	network update --label a=b web
+	[[ $(conflist | jq .plugins) == "$before" ]]
+	remove_networks
+
+	# Neither the user's own router nor the IPv6 one is displaced by another link-local address.
+	create_directly --driver macvlan --ipv6 --subnet fd60::/64 --aux-address DefaultGatewayIPv6=fd60::9
+	[[ $(conflist) != *fe80::* ]]
+	remove_networks
+	on_host a ip route replace default via 169.254.0.1 dev lan0 onlink
+	create_directly --driver macvlan --subnet 10.60.0.0/24 --ipv6 --subnet fd60::/64
+	[[ $(conflist) == *fe80::2* ]]
+}
+
+@test "an updated overlay equals a new one" {
+	cluster_start a
+	compare overlay create_directly {1..8}
+}
+
+# bats test_tags=slow,soak
+@test "the same for fifty more seeds of each driver, and as many with a template" {
+	cluster_start a
+	for driver in bridge overlay macvlan; do
+		[[ $driver != macvlan ]] || add_lan
+		compare $driver create_directly {101..150}
+		compare $driver create_from_template {151..200}
+	done
+}

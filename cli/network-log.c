@@ -386,9 +386,9 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 void network_log_warn_of_audit_without_list(const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 
-	if (driver_options_parse(net, &o, NULL) < 0 || !o.allow_audit)
+	if (!o.allow_audit)
 		return;
 	(void)allow_list_parse(o.allow_egress ?: "all", ALLOW_EGRESS, &egress, NULL);
 	(void)allow_list_parse(o.allow_ingress ?: "all", ALLOW_INGRESS, &ingress, NULL);

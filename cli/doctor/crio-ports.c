@@ -96,9 +96,8 @@ int doctor_check_crio_ports(struct doctor *d, struct err *)
 	struct crio_rules rules[2] = { 0 };
 
 	for (size_t i = 0; crio_socket_exists() && i < d->store.n; i++) {
-		struct driver_options o = { 0 };
+		const struct driver_options o = driver_options_get(&d->store.networks[i]);
 
-		(void)driver_options_parse(&d->store.networks[i], &o, NULL);
 		if (ip_is_set(&o.host_ip) && !ip_is_unspecified(&o.host_ip))
 			check_network_pods(d, &d->store.networks[i], &o.host_ip, rules);
 	}

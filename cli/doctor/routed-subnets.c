@@ -75,8 +75,7 @@ int doctor_check_routed_subnets(struct doctor *d, struct err *e)
 
 	for (const struct network *net = d->store.networks;
 	     r == 0 && net < d->store.networks + d->store.n; net++)
-		if (net->link && strcmp(net->driver, "bridge") == 0 &&
-		    update_check_owner(net, NULL) == 0 &&
+		if (net->link && network_is_bridge(net) && update_check_owner(net, NULL) == 0 &&
 		    !network_pairs_get(&net->options, DRIVER_OPTION_BLOCK_ROUTED))
 			r = check_routed_subnets(d, net, e);
 

@@ -35,11 +35,10 @@ static void report_address(struct doctor *d, enum cause cause, const struct netw
 static void check_outbound_addresses(struct doctor *d, const struct network *net)
 {
 	AUTO(nl_closep) struct nl *route = NULL;
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	const struct ip_addr *const sources[] = { &o.source4, &o.source6 };
 
-	if (net->config_only || net->internal || driver_options_parse(net, &o, NULL) < 0 ||
-	    !o.masquerade)
+	if (net->config_only || net->internal || !o.masquerade)
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(sources); i++)
 		if (ip_is_set(sources[i]) && (route || nl_open(NETLINK_ROUTE, &route, NULL) == 0) &&
@@ -51,11 +50,10 @@ static void check_outbound_addresses(struct doctor *d, const struct network *net
 static void check_dns_servers(struct doctor *d, const struct network *net)
 {
 	struct dns_servers servers = { .n = 0 };
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	AUTO_FD int host = -1;
 
-	if (net->internal || driver_options_parse(net, &o, NULL) < 0 || !o.dns_servers ||
-	    (host = netns_open_self(NULL)) < 0)
+	if (net->internal || !o.dns_servers || (host = netns_open_self(NULL)) < 0)
 		return;
 	(void)dns_servers_add_text(&servers, o.dns_servers, NULL);
 	for (size_t i = 0; i < servers.n; i++) {

@@ -242,7 +242,7 @@ static enum port_mode choose_port_mode(const struct join *j)
 	/* A container that an earlier release started keeps docker_gwbridge until it restarts. */
 	if (find_sibling(j, is_from_earlier_release) || has_ipv6_loopback_port(j))
 		return PORTS_GWBRIDGE;
-	if (strcmp(j->net->driver, "macvlan") == 0)
+	if (network_is_macvlan(j->net))
 		return choose_macvlan_mode(j);
 	if (!network_can_publish_ports(j->net))
 		return PORTS_GWBRIDGE;
@@ -465,7 +465,7 @@ static void allow_routed_sources(const struct network *net)
 {
 	json_t *firewall = conflist_find_plugin(net->conf, "firewall");
 
-	if (docker_mirror_is_possible(net) && strcmp(net->driver, "bridge") == 0 &&
+	if (docker_mirror_is_possible(net) && network_is_bridge(net) &&
 	    !json_object_get(firewall, "routedSources"))
 		(void)json_object_set_new(firewall, "routedSources", json_true());
 }
@@ -603,10 +603,9 @@ static json_t *make_join_response(const struct network *net, const struct docker
 	const struct network_subnet *subnet =
 		network_find_subnet(net, &docker_endpoint_get_address(record)->addr);
 	const struct ip_net to = driver_get_dns_route(record);
-	struct driver_options o = { 0 };
+	const struct driver_options o = driver_options_get(net);
 	json_t *response;
 
-	(void)driver_options_parse(net, &o, NULL);
 	response = json_pack("{s:{s:s, s:s}, s:b}", "InterfaceName", "SrcName", record->ifname,
 			     "DstPrefix", o.ifprefix ?: "eth", "DisableGatewayService",
 			     no_gwbridge);

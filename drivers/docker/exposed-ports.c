@@ -119,9 +119,8 @@ static bool has_container_for_traefik(const struct network *net, const char *doc
 
 bool exposed_ports_are_listed(const struct network *net, const char *docker_id, bool direct_ports)
 {
-	struct driver_options o = { .list_exposed = LIST_EXPOSED_AUTO };
+	const struct driver_options o = driver_options_get(net);
 
-	(void)driver_options_parse(net, &o, NULL);
 	if (o.list_exposed != LIST_EXPOSED_AUTO || direct_ports)
 		return o.list_exposed == LIST_EXPOSED_TRUE;
 

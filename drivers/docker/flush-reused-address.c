@@ -188,7 +188,7 @@ int address_reuse_flush_and_announce(const struct driver *d, const struct networ
 	uint8_t bytes[MAC_LEN];
 	int bridge;
 
-	if (net->scope == NETWORK_SWARM || strcmp(net->driver, "macvlan") == 0)
+	if (net->scope == NETWORK_SWARM || network_is_macvlan(net))
 		return 0;
 	bridge = net->link ? (int)if_nametoindex(net->link) : 0;
 	for (size_t i = 0; bridge > 0 && i < s.n; i++) {
@@ -203,7 +203,7 @@ int address_reuse_flush_and_announce(const struct driver *d, const struct networ
 
 bool address_reuse_needs_container_announcement(const struct network *net)
 {
-	return strcmp(net->driver, "macvlan") == 0 || network_get_vlan_id(net);
+	return network_is_macvlan(net) || network_get_vlan_id(net);
 }
 
 struct announcement {

@@ -16,11 +16,7 @@
 
 struct ip_addr host_binding_get_address(const struct network *net)
 {
-	struct driver_options o = { 0 };
-
-	(void)driver_options_parse(net, &o, NULL);
-
-	return o.host_ip;
+	return driver_options_get(net).host_ip;
 }
 
 /* @ip: unset for any IPv4 address.  With SO_REUSEADDR, closed TCP connections do not count. */

@@ -61,7 +61,6 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 {
 	bool link_is_direct = false;
 	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, &link_is_direct);
-	struct driver_options o;
 	int r;
 
 	if (!name) {
@@ -77,8 +76,7 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 	    (r = store_find_network(store, name, ret, e)) < 0)
 		return r;
 	if (direct_ports)
-		*direct_ports = link_is_direct ||
-				(driver_options_parse(*ret, &o, NULL) == 0 && o.maps_ports);
+		*direct_ports = link_is_direct || driver_options_get(*ret).maps_ports;
 
 	return 0;
 }

@@ -368,7 +368,7 @@ static int cannot_publish_error(const struct network *net, struct err *e)
 		why = "gives no addresses: also attach the container to a bridge network";
 	else if (net->internal)
 		why = "is internal: also attach the container to a network that is not";
-	else if (strcmp(net->driver, "macvlan") == 0)
+	else if (network_is_macvlan(net))
 		why = "is a macvlan, where the LAN reaches all ports at the container's own "
 		      "address: leave out -p";
 
@@ -722,8 +722,7 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 		AUTO_JSON json_t *result = NULL;
 
 		notice_wait_begin("%s of network %s",
-				  strcmp(j->net->driver, "overlay") == 0 ? "other hosts"
-									 : "the plugins",
+				  network_is_overlay(j->net) ? "other hosts" : "the plugins",
 				  j->net->name);
 		r = plugin_chain_run_add(env, j->net, &a, &result, e);
 		notice_wait_end();

@@ -36,7 +36,7 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
 	};
 	int r;
 
-	if (!net->link || strcmp(net->driver, "bridge") != 0)
+	if (!net->link || !network_is_bridge(net))
 		return err_msg(e, EINVAL, "network %s has no bridge", net->name);
 	if (if_nametoindex(net->link) > 0)
 		return 0;

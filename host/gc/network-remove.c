@@ -160,7 +160,7 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 	struct link link;
 	int r;
 
-	if (!net->link || strcmp(net->driver, "macvlan") != 0)
+	if (!net->link || !network_is_macvlan(net))
 		return 0;
 	/* Another network that still exists may use the same interface. */
 	for (size_t i = 0; i < s->n; i++) {
@@ -228,7 +228,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	else if (*users.stacked)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
 			    users.stacked);
-	if (strcmp(net->driver, "macvlan") == 0 && (r = host_access_remove(net->name, e)) < 0)
+	if (network_is_macvlan(net) && (r = host_access_remove(net->name, e)) < 0)
 		return r;
 	if ((r = remove_vlan_parent(&remover->store, net, e)) < 0 ||
 	    (r = remove_empty_lease_dir(net, e)) < 0)

@@ -135,7 +135,7 @@ static const struct network *find_network_by_source_ip(const struct store *store
 		const struct network *net = &store->networks[i];
 
 		if (net->origin == NETWORK_FOREIGN || net->adopted || !net->driver ||
-		    strcmp(net->driver, "bridge") != 0)
+		    !network_is_bridge(net))
 			continue;
 		for (size_t k = 0; k < net->n_subnets; k++)
 			if (ip_net_contains(&net->subnets[k].subnet, &ip.addr))

@@ -65,7 +65,7 @@ struct view_network_access view_get_network_access(const struct network *net)
 	struct driver_options o;
 	const bool has_options = driver_options_parse(net, &o, NULL) == 0;
 
-	access.masquerades = has_options && o.masquerade && strcmp(net->driver, "macvlan") != 0;
+	access.masquerades = has_options && o.masquerade && !network_is_macvlan(net);
 	if (net->internal && !foreign_bridge_has_router(net)) {
 		access.egress = access.ingress = VIEW_CLOSED;
 	} else if (has_options && !o.allow_audit) {

@@ -82,7 +82,6 @@ json_t *network_json_ls_row(const struct network *net)
 {
 	json_t *subnets = json_array();
 	char text[IP_NET_STRLEN];
-	struct driver_options o;
 
 	for (size_t i = 0; i < net->n_subnets; i++)
 		(void)json_array_append_new(subnets,
@@ -95,9 +94,8 @@ json_t *network_json_ls_row(const struct network *net)
 			 net->ipv6, "Internal", is_internal(net), "Labels",
 			 network_pairs_to_json(&net->labels), "Origin",
 			 network_origin_name(net->origin), "Encrypted",
-			 net->scope == NETWORK_SWARM && driver_options_parse(net, &o, NULL) == 0 &&
-				 o.encrypted,
-			 ".Label", network_pairs_to_json(&net->labels));
+			 net->scope == NETWORK_SWARM && driver_options_get(net).encrypted, ".Label",
+			 network_pairs_to_json(&net->labels));
 }
 
 /* ---- addresses of a network ---------------------------------------------- */

@@ -55,10 +55,10 @@ static int remove_main_table_ip_rules(struct nl *nl, const struct network *net, 
 static int remove_gateway_addresses(struct nl *nl, const struct network *net, int bridge,
 				    struct err *e)
 {
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	int r = 0;
 
-	if (driver_options_parse(net, &o, NULL) < 0 || !o.bridge_address || o.vlan > 0)
+	if (!o.bridge_address || o.vlan > 0)
 		return 0;
 	for (size_t i = 0; r == 0 && i < net->n_subnets; i++) {
 		const struct ip_net gateway = { net->subnets[i].gateway,
@@ -140,7 +140,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	int r;
 
 	*users = (struct bridge_users){ 0 };
-	if (!net->link || strcmp(net->driver, "bridge") != 0)
+	if (!net->link || !network_is_bridge(net))
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
 	    (r = allow_bridge_remove(net->name, net->link, e)) < 0 ||
@@ -172,7 +172,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 static bool needs_own_bridge(const struct network *net, struct driver_options *o)
 {
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL && !net->config_only &&
-	       !net->adopted && net->link && strcmp(net->driver, "bridge") == 0 &&
+	       !net->adopted && net->link && network_is_bridge(net) &&
 	       driver_options_parse(net, o, NULL) == 0 && o->bridge_address;
 }
 

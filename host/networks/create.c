@@ -372,7 +372,7 @@ static int warn_if_gateway_is_local(const struct network *net, struct err *e)
 static bool is_external_bridge(const char *bridge, const struct store *s)
 {
 	for (size_t i = 0; i < s->n; i++)
-		if (s->networks[i].link && strcmp(s->networks[i].driver, "bridge") == 0 &&
+		if (s->networks[i].link && network_is_bridge(&s->networks[i]) &&
 		    !s->networks[i].adopted && s->networks[i].origin == NETWORK_OURS &&
 		    strcmp(s->networks[i].link, bridge) == 0)
 			return false;

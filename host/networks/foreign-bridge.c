@@ -22,8 +22,8 @@ bool foreign_bridge_has_router(const struct network *net)
 	struct link bridge;
 	char name[IFNAMSIZ];
 
-	if (!net->link || strcmp(net->driver, "bridge") != 0 ||
-	    driver_options_parse(net, &o, NULL) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	if (!net->link || !network_is_bridge(net) || driver_options_parse(net, &o, NULL) < 0 ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
 		return false;
 	for (size_t i = 0; !o.bridge_address && i < net->n_subnets; i++)
@@ -65,12 +65,11 @@ void foreign_bridge_warn_about_bypass(const struct network *net)
 void foreign_bridge_warn_about_mtu(const struct network *net)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	struct link bridge;
 
-	if (net->adopted && driver_options_parse(net, &o, NULL) == 0 && o.mtu &&
-	    nl_open(NETLINK_ROUTE, &nl, NULL) == 0 && link_find(nl, net->link, &bridge, NULL) > 0 &&
-	    o.mtu < bridge.mtu)
+	if (net->adopted && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	    link_find(nl, net->link, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
 		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
 			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "
 			    "update -o mtu=%u %s`",

@@ -174,11 +174,9 @@ void network_warn_about_host_access(const struct network *old, const struct netw
 {
 	const struct host_access was = old ? network_get_host_access(old)
 					   : (struct host_access){ 0 };
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
 
-	if (driver_options_parse(net, &o, NULL) < 0)
-		return;
 	/* Docker keeps the range and the auxiliary addresses with which it created the network. */
 	for (size_t f = 0; f < ARRAY_SIZE(o.host_access); f++)
 		if (network_can_docker_allocate(old ?: net, &o.host_access[f]) &&

@@ -55,7 +55,7 @@ char *port_settings_find_ignored(enum engine engine, const struct network *net)
 	struct driver_options o;
 
 	if (host_is_rootless() || !net->conf || net->internal || net->config_only ||
-	    strcmp(net->driver, "macvlan") == 0 ||
+	    network_is_macvlan(net) ||
 	    conflist_get_firewall(net->conf).ingress.is_enforced_allow_list ||
 	    driver_options_parse(net, &o, NULL) < 0 ||
 	    (ip_is_set(&o.host_ip) && ip_is_loopback(&o.host_ip)))

@@ -54,7 +54,7 @@ int network_check_name_unused(const struct network *net, const struct store *s, 
 
 static bool network_has_bridge(const struct network *net)
 {
-	return net->link && strcmp(net->driver, "bridge") == 0;
+	return net->link && network_is_bridge(net);
 }
 
 static int check_network_conflict(const struct network *net, const struct network *other,
@@ -76,8 +76,7 @@ static int check_network_conflict(const struct network *net, const struct networ
 				      "address space");
 			err_detail(e, "the network %s has %s", other->name,
 				   ip_net_str(&other->subnets[k].subnet, subnet));
-			if (strcmp(net->driver, "macvlan") == 0 &&
-			    strcmp(other->driver, "macvlan") == 0)
+			if (network_is_macvlan(net) && network_is_macvlan(other))
 				err_detail(e, "macvlan networks can share a subnet if each has an "
 					      "--ip-range of its own");
 			return -EEXIST;

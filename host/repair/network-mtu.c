@@ -377,12 +377,12 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	const struct link *vxlan = NULL;
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(p->net);
 	struct link bridge;
 	int r;
 
-	if (p->report->how == REPAIR_DRY_RUN || driver_options_parse(p->net, &o, NULL) < 0 ||
-	    o.mtu == 0 || (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
+	if (p->report->how == REPAIR_DRY_RUN || o.mtu == 0 ||
+	    (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
 	    link_find(p->host, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
 		return 0;
 	if ((r = link_list_all(p->host, &all, e)) < 0)

@@ -412,8 +412,7 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
-	if (strcmp(run->net->driver, "macvlan") != 0 ||
-	    draft_network_is_shadowed(run->env, run->net))
+	if (!network_is_macvlan(run->net) || draft_network_is_shadowed(run->env, run->net))
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
 	    (r = host_access_is_outdated(nl, &wanted, e)) < 0)

@@ -83,7 +83,7 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 			       : 0;
 	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
 		if (net->link && other->link && strcmp(other->link, net->link) == 0 &&
-		    strcmp(other->driver, "bridge") == 0 && strcmp(other->name, net->name) != 0)
+		    network_is_bridge(other) && strcmp(other->name, net->name) != 0)
 			return err_msg(e, EBUSY,
 				       "cannot change the MTU of network %s: network %s shares its "
 				       "bridge %s, which has only one MTU",
@@ -133,17 +133,14 @@ static int check_macvlan_mtu(const struct network *net, uint32_t mtu, struct err
 static int check_mtu(const struct store *s, const struct network *old, const struct network *new,
 		     struct err *e)
 {
-	struct driver_options was = { 0 }, is;
-	const int r = driver_options_parse(new, &is, e);
+	const uint32_t mtu = driver_options_get(new).mtu;
 
-	(void)driver_options_parse(old, &was, NULL);
-	if (r < 0 || is.mtu == was.mtu)
-		return r;
-	if (strcmp(old->driver, "macvlan") == 0)
-		return check_macvlan_mtu(old, is.mtu, e);
+	if (mtu == driver_options_get(old).mtu)
+		return 0;
+	if (network_is_macvlan(old))
+		return check_macvlan_mtu(old, mtu, e);
 
-	return strcmp(old->driver, "bridge") == 0 ? check_bridge_mtu(s, old, is.mtu ?: VETH_MTU, e)
-						  : 0;
+	return network_is_bridge(old) ? check_bridge_mtu(s, old, mtu ?: VETH_MTU, e) : 0;
 }
 
 /* ---- shared subnets ---------------------------------------------------------- */
@@ -152,7 +149,7 @@ static int check_mtu(const struct store *s, const struct network *old, const str
 static int check_ranges_unshared(const struct store *s, const struct network *old,
 				 const struct network *new, struct err *e)
 {
-	for (size_t i = 0; strcmp(old->driver, "macvlan") == 0 && i < old->n_subnets; i++) {
+	for (size_t i = 0; network_is_macvlan(old) && i < old->n_subnets; i++) {
 		const struct network_subnet *was = &old->subnets[i];
 
 		if (!ip_range_is_set(was) || ip_range_is_same(was, &new->subnets[i]))
@@ -228,11 +225,10 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 static bool starts_enforcing_list(const struct network *old, const struct network *new)
 {
 	const struct firewall_conf was = conflist_get_firewall(old->conf);
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(new);
 
-	return driver_options_parse(new, &o, NULL) == 0 && !o.allow_audit &&
-	       ((o.allow_egress && !was.egress.is_enforced_allow_list) ||
-		(o.allow_ingress && !was.ingress.is_enforced_allow_list));
+	return !o.allow_audit && ((o.allow_egress && !was.egress.is_enforced_allow_list) ||
+				  (o.allow_ingress && !was.ingress.is_enforced_allow_list));
 }
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */

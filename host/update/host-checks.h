@@ -10,7 +10,7 @@ struct store;
 
 /**
  * update_check_host() - check new settings against this host; changes nothing
- * @old, @new: accepted by network_update_compare()
+ * @old, @new: accepted by network_update_compare() and network_validate()
  *
  * Return: 0; -ERANGE if the MTU does not fit an interface that heddle does not own; -EBUSY if a
  * container or another network is in the way; the errno of reading the host's state.

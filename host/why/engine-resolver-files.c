@@ -150,7 +150,7 @@ const struct ip_addr *podman_find_host_gateway(const struct network *net)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const struct ip_addr *found = NULL;
 
-	if (!net || strcmp(net->driver, "bridge") != 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+	if (!net || !network_is_bridge(net) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return NULL;
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct ip_addr *gateway = &net->subnets[i].gateway;

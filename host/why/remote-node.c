@@ -83,7 +83,6 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 	AUTO_JSON json_t *response = NULL;
 	const struct inventory_endpoint *ep;
 	const struct network *net = NULL;
-	struct driver_options options;
 	const json_t *endpoint;
 	const char *node;
 	size_t at = 0;
@@ -97,7 +96,7 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 	if (!ret->network || !net)
 		return false;
 	ret->bridge = net->link;
-	ret->encrypted = driver_options_parse(net, &options, NULL) == 0 && options.encrypted;
+	ret->encrypted = driver_options_get(net).encrypted;
 	ret->no_netd = netd_request_send(w->env, "network.inspect",
 					 json_pack("{s:s}", "name", ret->network), NETD_REQUEST_MS,
 					 &response, NULL) < 0;

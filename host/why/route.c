@@ -185,7 +185,7 @@ bool diagnose_route_conflict(struct why *w)
 		return why_blame(w, CAUSE_ROUTE_PAST, w->packet.out, way,
 				 cause_arg_ip(&w->dnat_ip));
 	if (index <= 0 || !if_indextoname((unsigned int)index, name) || strcmp(name, way) == 0 ||
-	    strcmp(net->driver, "bridge") != 0)
+	    !network_is_bridge(net))
 		return false;
 	right = (struct route){ .dst = subnet->subnet, .index = (int)if_nametoindex(way) };
 

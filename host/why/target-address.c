@@ -101,7 +101,7 @@ bool diagnose_target_address(struct why *w)
 
 	/* An address of one of our subnets that no container has. */
 	net = find_network_by_ip(w, &w->ip);
-	if (!net || net->scope != NETWORK_LOCAL || strcmp(net->driver, "bridge") != 0 ||
+	if (!net || net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
 	    !inventory_find_live_endpoint(&w->inventory, net->name) ||
 	    route_find_connected_link(nl, &w->ip, NULL) <= 0)
 		return false;

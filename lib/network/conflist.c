@@ -108,7 +108,7 @@ const struct ip_addr *network_get_default_gateway(const struct network *net,
 static void add_default_route(json_t *routes, const struct network *net, uint8_t family)
 {
 	const struct ip_addr *gw = find_default_gateway_override(net, family);
-	bool has_gateway = gw || strcmp(net->driver, "macvlan") != 0;
+	bool has_gateway = gw || !network_is_macvlan(net);
 	json_t *route;
 
 	for (size_t i = 0; i < net->n_subnets; i++)
@@ -362,9 +362,9 @@ static json_t *format_conflist(const struct network *net, const struct driver_op
 	AUTO_JSON json_t *doc = NULL;
 	json_t *plugin;
 
-	if (strcmp(net->driver, "overlay") == 0)
+	if (network_is_overlay(net))
 		plugin = format_overlay_plugin(net, o);
-	else if (strcmp(net->driver, "macvlan") == 0)
+	else if (network_is_macvlan(net))
 		plugin = format_macvlan_plugin(net, o, leases);
 	else
 		plugin = format_bridge_plugin(net, o, leases);
@@ -398,12 +398,12 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 		    (r = network_check_options(net, &o, e)) < 0)
 			return r;
 		link = o.parent;
-		if (strcmp(net->driver, "bridge") == 0) {
+		if (network_is_bridge(net)) {
 			snprintf(name, sizeof(name), "hb-%.12s", net->id);
 			link = o.bridge ? o.bridge : name;
 		}
 		/* netd names the bridge of an overlay network. */
-		if (strcmp(net->driver, "overlay") != 0) {
+		if (!network_is_overlay(net)) {
 			free(net->link);
 			net->link = link ? xstrdup(link) : NULL;
 		}

@@ -14,11 +14,9 @@
 /* On an overlay with pin=false, netd would remove the container's anti-spoofing entries. */
 static bool supports_antispoof(const struct network *net, const char *type)
 {
-	struct driver_options o = { 0 };
 
 	return strcmp(type, "bridge") == 0 || strcmp(type, "macvlan") == 0 ||
-	       (strcmp(type, "overlay") == 0 && driver_options_parse(net, &o, NULL) == 0 &&
-		o.antispoof);
+	       (strcmp(type, "overlay") == 0 && driver_options_get(net).antispoof);
 }
 
 /*

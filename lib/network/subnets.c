@@ -64,7 +64,7 @@ int network_choose_subnets(struct network *net, const struct network_subnets_sou
 		else if (from->check)
 			r = from->check(from->ctx, i, e);
 		/* An automatically chosen macvlan subnet has no router on the LAN. */
-		if (r == 0 && !(is_new && strcmp(net->driver, "macvlan") == 0))
+		if (r == 0 && !(is_new && network_is_macvlan(net)))
 			r = choose_subnet_gateway(&net->subnets[i], e);
 	}
 

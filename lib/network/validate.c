@@ -220,12 +220,9 @@ static const char *get_unusable_host_access_reason(const struct network *net,
 
 static int validate_host_access(const struct network *net, struct err *e)
 {
-	struct driver_options o;
+	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
 
-	/* Callers report invalid options themselves. */
-	if (driver_options_parse(net, &o, NULL) < 0)
-		return 0;
 	if (o.host_access_forward && !ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1]))
 		return err_msg(e, EINVAL,
 			       "host-access-forward needs host-access: give that option an "
@@ -269,7 +266,7 @@ int network_check_addresses(const struct network *net, struct err *e)
 bool network_can_share_subnet(const struct network *net, const struct network_subnet *s,
 			      const struct network_subnet *other)
 {
-	return strcmp(net->driver, "macvlan") == 0 && ip_net_same(&s->subnet, &other->subnet) &&
+	return network_is_macvlan(net) && ip_net_same(&s->subnet, &other->subnet) &&
 	       ip_is_set(&s->range.addr) && ip_is_set(&other->range.addr) &&
 	       !ip_net_overlaps(&s->range, &other->range);
 }
@@ -279,7 +276,7 @@ bool network_can_share_subnet(const struct network *net, const struct network_su
 int network_check_driver_config(const struct network *net, struct err *e)
 {
 	struct driver_options o;
-	bool macvlan = strcmp(net->driver, "macvlan") == 0;
+	bool macvlan = network_is_macvlan(net);
 
 	if (!net->ipv4 && !net->ipv6)
 		return err_msg(e, EINVAL, "IPv4 or IPv6 must be enabled");

@@ -130,8 +130,7 @@ static bool may_have_containers(const struct cluster_network *n)
 	if (net->scope == NETWORK_SWARM)
 		return n->n_endpoints > 0;
 
-	return n->wins &&
-	       (strcmp(net->driver, "bridge") != 0 || !net->link || if_nametoindex(net->link) != 0);
+	return n->wins && (!network_is_bridge(net) || !net->link || if_nametoindex(net->link) != 0);
 }
 
 void change_reports_publish(struct networks *nets)

@@ -21,7 +21,6 @@
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/ip-range.h"
 #include "lib/network/network.h"
-#include "lib/network/validate.h"
 
 #define JUMBO_MTU 9000
 
@@ -395,8 +394,14 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 				network_metadata_to_json(net));
 	} else {
 		if ((r = driver_options_parse(net, &o, e)) < 0 ||
-		    (r = network_check_options(net, &o, e)) < 0)
+		    (r = allow_options_validate(net, &o, e)) < 0)
 			return r;
+		if (o.dns_servers && !net->dns)
+			return err_cni(
+				e, CNI_E_CONFIG,
+				"network %s has no DNS, so it cannot have DNS servers: create it "
+				"without --disable-dns",
+				net->name);
 		link = o.parent;
 		if (network_is_bridge(net)) {
 			snprintf(name, sizeof(name), "hb-%.12s", net->id);

@@ -12,7 +12,7 @@
 #include "lib/cni/cni.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/network/allow-options.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -296,24 +296,18 @@ int network_check_driver_config(const struct network *net, struct err *e)
 	return driver_options_parse(net, &o, e);
 }
 
-int network_check_options(const struct network *net, const struct driver_options *o, struct err *e)
+/* Generates a conflist and discards it, which finds options that contradict each other. */
+static int check_conflist(const struct network *net, struct err *e)
 {
-	const int r = allow_options_validate(net, o, e);
+	AUTO(network_clear) struct network copy = { 0 };
 
-	if (r < 0)
-		return r;
-	if (o->dns_servers && !net->dns)
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s has no DNS, so it cannot have DNS servers: create it "
-			       "without --disable-dns",
-			       net->name);
+	network_copy(net, &copy);
 
-	return 0;
+	return network_build_conflist(&copy, NULL, e);
 }
 
 int network_validate(const struct network *net, struct err *e)
 {
-	const struct driver_options o = driver_options_get(net);
 	int r = network_check_config(net, e);
 
 	if (r == 0)
@@ -321,7 +315,7 @@ int network_validate(const struct network *net, struct err *e)
 	if (r == 0)
 		r = network_check_addresses(net, e);
 	if (r == 0)
-		r = network_check_options(net, &o, e);
+		r = check_conflist(net, e);
 
 	return r;
 }

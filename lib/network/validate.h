@@ -10,7 +10,6 @@
 
 #include <stdbool.h>
 
-struct driver_options;
 struct err;
 struct network;
 struct network_subnet;
@@ -22,7 +21,8 @@ int network_check_name(const char *name, struct err *e);
  * network_validate() - validate the completed settings of a new or updated network
  *
  * `create` and `update` both call this before they save, so neither stores what the other refuses.
- * It consists of the next four checks.  A cluster network may lack what netd will choose.
+ * It runs the next three checks and those of network_build_conflist().  A cluster network may lack
+ * what netd will choose.
  *
  * Return: 0; -EINVAL, -ENOTSUP or -EADDRINUSE with the reason.
  */
@@ -30,9 +30,6 @@ int network_validate(const struct network *net, struct err *e);
 
 /* Check that the driver supports the network's families, subnets and options. */
 int network_check_driver_config(const struct network *net, struct err *e);
-
-/* Check that @net can have the allow-lists and DNS servers in its options @o. Return: 0 or -EINVAL. */
-int network_check_options(const struct network *net, const struct driver_options *o, struct err *e);
 
 /**
  * network_check_config() - validate subnets, ranges, gateways and auxiliary addresses

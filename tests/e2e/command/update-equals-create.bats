@@ -166,6 +166,10 @@ add_lan() {
 @test "an updated network from a template equals a new one without a template" {
 	host_start a
 	compare bridge create_from_template {13..24}
+
+	# Containers could not reach the DNS server through a bridge without an address.
+	create_from_template --subnet=10.60.0.0/24 "$BRIDGE.inhibit_ipv4=true"
+	conflist | jq_true '.plugins[0] | has("names") | not'
 }
 
 @test "an updated macvlan network equals a new one, and keeps the routers that it took from the host" {
@@ -194,6 +198,12 @@ add_lan() {
 @test "an updated overlay equals a new one" {
 	cluster_start a
 	compare overlay create_directly {1..8}
+
+	# netd could write no conflist for these settings, so the network would vanish from every host.
+	fails_with 'has no DNS' create_directly --driver overlay --disable-dns -o dns-servers=203.0.113.53
+	create_directly --driver overlay --disable-dns
+	fails_with 'has no DNS' network update -o dns-servers=203.0.113.53 web
+	network inspect web
 }
 
 # bats test_tags=slow,soak

@@ -40,6 +40,7 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. Required.
+	A network with *--disable-dns* ignores aliases, so heddle warns of it.
 
 *-p*, *--publish* _PORT_
 	Publish a port on every host of the cluster and forward it to the tasks: _8080:80_, _8080:80/udp_ or _8000-8002:80-82_. If you give
@@ -120,16 +121,26 @@ heddle service scale hello-world=5
 
 _COMMAND_ is *podman run* or *docker run*, with any options. heddle adds a container name such as _hello-world.1_, the network, the alias
 and the labels _heddle.service_, _heddle.command_ and _heddle.started_. heddle also adds *--restart always* unless the command has *--restart*
-or *--rm* before the image. It never stops a container that has these labels only from its image.
+or *--rm* before the image. It never stops a container that has these labels only from its image, or that you have renamed.
 
-The command is saved on the local host, in _/var/lib/heddle/services_, so give _COMMAND_ once on each host that you scale. When scaling down,
-heddle removes the tasks of an earlier command first, and drains them before; see DRAIN. A new _COMMAND_ changes no running task; see ROLLING
-UPDATE. *service rm* removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
+With *--name* in _COMMAND_, the container has that name instead. heddle then refuses to start a second task, and an update that keeps the name needs
+*--order stop-first*.
+
+The command is saved on the local host, in _/var/lib/heddle/services_, so give _COMMAND_ once on each host that you scale. A new _COMMAND_ replaces the
+saved one once it has started a task, or at once if none needs to start. It changes no running task; see ROLLING UPDATE. The current directory is saved
+too, and relative paths keep referring to it. If it is gone, heddle warns and uses the current one. If _COMMAND_ has another engine, the
+previous engine's tasks keep running uncounted, until you scale to 0 or remove the service.
+
+When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
+stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.
+If the service was created again on another network, *scale* and a rolling update replace the tasks that are on the former one.
+
+*service rm* stops and removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
 *service scale* _SERVICE_*=0* there too.
 
 *-t*, *--timeout* _SECONDS_
-	When scaling down, wait this long for connections to close. Connections that are still open after the timeout are dropped when their task
-	is removed. Default: 60.
+	When scaling down, wait this long in total for connections to close, before the tasks are stopped anyway. The time to stop them is not
+	included. Default: 60.
 
 *-d*, *--detach*
 	Remove tasks without waiting for their connections.
@@ -188,17 +199,21 @@ has such tasks; the command is never sent to other nodes.
 heddle service update hello-world -- podman run IMAGE:2
 ```
 
-heddle starts one task, which gets no connections until it is ready. It then drains, stops and removes an old task, and repeats this. A task
-is ready once it is healthy. Without a health check, it is ready once it listens on the target ports of the service. If the service
+heddle starts one task, which gets no connections until it is ready. Once that task has stayed healthy for another 5 seconds, heddle drains,
+stops and removes an old task, and repeats this. A task is ready once it is healthy. Without a health check, it is ready once it listens on the target ports of the service. If the service
 publishes none, any port will do, and none is needed if the old task listens on none.
 
-If a new task exits, becomes unhealthy or is not ready in time, heddle prints the end of its log, removes it, and fails. The remaining old
-tasks keep serving. The saved command changes when the first new task is ready. After a failure or an interruption, run the command again to
-continue, or with the previous _COMMAND_ to roll back. Tasks that already run _COMMAND_ are kept, so name each version by its own tag or
-digest. Stopped tasks are replaced too, and are kept until a new one is ready. heddle removes no volume.
+heddle watches all new tasks until the update ends. If one exits, restarts, becomes unhealthy or is not ready in time, heddle prints the end of its
+log, removes it, and fails. The old task that was being replaced is undrained or started again; nothing else is rolled back. The saved command changes when
+the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
+
+After a failure or an interruption, run the command again to continue, or with the previous _COMMAND_ to roll back. Tasks that already run
+_COMMAND_ are not replaced, so name each version by its own tag or digest. They are tested like new ones. If no old task is left, their earlier
+restarts do not count, and a task that fails the test is kept.
 
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
+	If the engine lacks the image, heddle pulls it before the first stop; with *--pull never* it fails instead.
 	The default is *start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
 	If *stop-first* replaces a service's only task, that task keeps getting connections while it drains, so a short *--timeout* is enough.
 

@@ -257,6 +257,11 @@ static int set_endpoint_draining(const struct host_paths *env, const char *ref, 
 				 NETD_REQUEST_MS, ret, e);
 }
 
+int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, struct err *e)
+{
+	return set_endpoint_draining(env, ref, NULL, true, ret, e);
+}
+
 /* The datagram counter, and when it was last seen to change. */
 struct udp_activity {
 	uint64_t datagrams;
@@ -362,6 +367,14 @@ static const char *read_endpoints(const json_t *endpoints, struct connections *c
 int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
 			     int64_t deadline, unsigned int wait_s, struct err *e)
 {
+	const struct drain_limit limit = { .deadline = deadline, .wait_s = wait_s };
+
+	return drain_wait_within(env, ref, endpoints, &limit, e);
+}
+
+int drain_wait_within(const struct host_paths *env, const char *ref, const json_t *endpoints,
+		      const struct drain_limit *limit, struct err *e)
+{
 	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
 	const char *container = read_endpoints(endpoints, c);
 	struct udp_activity udp = { .at = 0 };
@@ -372,8 +385,10 @@ int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, cons
 			       ref);
 	while ((r = count_container_connections(env, container, c, e)) == 0 &&
 	       (!poll_udp_idle(c, &udp) || c->open > 0)) {
-		if (clock_ms() >= deadline)
-			return drain_timeout_error(env, ref, endpoints, c, wait_s, e);
+		if (clock_ms() >= limit->deadline)
+			return drain_timeout_error(env, ref, endpoints, c, limit->wait_s, e);
+		if (limit->check && limit->check(limit->ctx, e) < 0)
+			return -ECANCELED;
 		sleep_ms(POLL_MS);
 	}
 

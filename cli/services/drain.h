@@ -55,6 +55,21 @@ void drain_wait_for_peers(const json_t *response);
 int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
 			     int64_t deadline, unsigned int wait_s, struct err *e);
 
+/* Start to drain a container.  @ret: gets netd's response.  Return: 0, or netd's error. */
+int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, struct err *e);
+
+/* What ends the wait for a container's connections. */
+struct drain_limit {
+	int64_t deadline;			/* ms of clock_ms() */
+	unsigned int wait_s;			/* the whole time limit, for the error */
+	int (*check)(void *ctx, struct err *e); /* polled during the wait; may be NULL */
+	void *ctx;
+};
+
+/* As drain_wait_for_endpoints().  Return: also -ECANCELED, with its error, if @limit->check fails. */
+int drain_wait_within(const struct host_paths *env, const char *ref, const json_t *endpoints,
+		      const struct drain_limit *limit, struct err *e);
+
 /*
  * Whether a local @task of service.inspect listens on its address.  @proto: "tcp" or "udp"
  * @port: 0 for any; UDP ports are not told apart

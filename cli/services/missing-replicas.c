@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/services/replica-command.h"
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
 #include "host/why/causes.h"
@@ -15,16 +16,18 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
-/* Whether @task has a name that `service scale` gives: SERVICE.NUMBER. */
-static bool is_replica_name(const char *task, const char *service)
+/* Whether heddle has given a task this @name.  @saved: see replica-set.h */
+static bool is_replica_name(const char *name, const json_t *saved)
 {
-	const size_t len = strlen(service);
+	const char *fixed = replica_get_fixed_name(json_object_get(saved, "command"));
 
-	return strncmp(task, service, len) == 0 && task[len] == '.' && task[len + 1] &&
-	       !task[len + 1 + strspn(task + len + 1, "0123456789")];
+	return replica_parse_number(json_text(saved, "service"), name) > 0 ||
+	       replica_list_has(json_object_get(saved, "names"), name) ||
+	       (fixed && strcmp(fixed, name) == 0);
 }
 
-static json_int_t count_replicas_on_node(const json_t *service, const char *node)
+static json_int_t count_replicas_on_node(const json_t *service, const json_t *saved,
+					 const char *node)
 {
 	const json_t *task;
 	json_int_t n = 0;
@@ -32,7 +35,7 @@ static json_int_t count_replicas_on_node(const json_t *service, const char *node
 
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
 		n += strcmp(json_text(task, "node"), node) == 0 &&
-		     is_replica_name(json_text(task, "name"), json_text(service, "name"));
+		     is_replica_name(json_text(task, "name"), saved);
 
 	return n;
 }
@@ -52,7 +55,7 @@ static void append_if_missing(const struct host_paths *env, const char *director
 			      NETD_REQUEST_MS, &service, NULL) < 0 ||
 	    netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, NULL) < 0)
 		return;
-	running = count_replicas_on_node(service,
+	running = count_replicas_on_node(service, saved,
 					 json_text(json_object_get(status, "cluster"), "name"));
 	if (running < wanted)
 		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "name",

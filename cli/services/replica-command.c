@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -17,12 +18,15 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/base/text.h"
 #include "lib/cni/cni.h"
 
 #define LABEL	      "heddle.service"
 #define COMMAND_LABEL "heddle.command"
 #define STARTED_LABEL "heddle.started"
 #define NUMBER_MAX    10000
+#define NETWORKS_KEY  " networks=" /* in a line of the container list */
+#define ERROR_LINES   3		   /* shown if none is marked as the error */
 
 static const char *get_command_argument(const json_t *command, size_t i)
 {
@@ -88,11 +92,12 @@ static bool takes_next_word(const char *option)
 struct run_option {
 	char name[32]; /* without dashes; of -itp the last letter */
 	const char *value;
+	size_t first; /* the index of its first word */
 };
 
 /*
  * Iterate over the options between "run" and the image: later words are arguments of the container's
- * command.  *@at: 0 at first
+ * command.  *@at: 0 at first; then the index of the next word
  */
 static bool next_run_option(const json_t *command, size_t *at, struct run_option *ret)
 {
@@ -101,9 +106,10 @@ static bool next_run_option(const json_t *command, size_t *at, struct run_option
 
 	if (*at == 0)
 		*at = find_run_argument(command) + 1;
-	word = get_command_argument(command, (*at)++);
+	word = get_command_argument(command, *at);
 	if (!is_option(word) || strcmp(word, "--") == 0)
 		return false;
+	ret->first = (*at)++;
 	name = word[1] == '-' ? word + 2 : word + 1 + strspn(word + 1, "diPqt");
 	len = word[1] == '-' ? strcspn(name, "=") : strnlen(name, 1);
 	snprintf(ret->name, sizeof(ret->name), "%.*s", (int)len, name);
@@ -115,15 +121,61 @@ static bool next_run_option(const json_t *command, size_t *at, struct run_option
 	return true;
 }
 
-static bool command_has_option(const json_t *command, const char *name)
+/* Return: the last value of an option, which is the one that the engines use; NULL if it is absent. */
+static const char *get_option_value(const json_t *command, const char *name)
 {
+	const char *value = NULL;
 	struct run_option o;
 
 	for (size_t at = 0; next_run_option(command, &at, &o);)
 		if (strcmp(o.name, name) == 0)
-			return true;
+			value = o.value;
 
-	return false;
+	return value;
+}
+
+bool replica_command_has_option(const json_t *command, const char *name)
+{
+	return get_option_value(command, name) != NULL;
+}
+
+const char *replica_get_fixed_name(const json_t *command)
+{
+	const char *name = get_option_value(command, "name");
+
+	if (!name)
+		return NULL;
+	/* Docker ignores a leading slash.  An invalid name is left for the engine to reject. */
+	name += *name == '/';
+
+	return cni_validate_id(name, "--name", CNI_E_CONFIG, NULL) == 0 ? name : NULL;
+}
+
+int replica_check_count(const json_t *command, size_t count, struct err *e)
+{
+	const char *name = replica_get_fixed_name(command);
+
+	if (!name || count <= 1)
+		return 0;
+
+	return err_msg(e, EEXIST,
+		       "the command has --name %s, which %zu tasks cannot share: give a command "
+		       "without --name",
+		       name, count);
+}
+
+const char *replica_get_image(const json_t *command)
+{
+	struct run_option o;
+	size_t at = 0;
+
+	while (next_run_option(command, &at, &o))
+		if (strcmp(o.name, "rootfs") == 0)
+			return NULL;
+	if (strcmp(get_command_argument(command, at), "--") == 0)
+		at++;
+
+	return json_string_value(json_array_get(command, at));
 }
 
 /* Whether @field is one of the parts of @value between colons and commas. */
@@ -174,14 +226,25 @@ const char *replica_find_exclusive_resource(const json_t *command)
 
 /* ---- building commands ----------------------------------------------------- */
 
+/* Append the words of @command from index @first up to, but without, @end. */
+static void copy_arguments(json_t *to, const json_t *command, size_t first, size_t end)
+{
+	for (size_t i = first; i < end; i++)
+		(void)json_array_append(to, json_array_get(command, i));
+}
+
 /* Return: a copy of the engine's name and global options. */
 static json_t *copy_engine_argv_prefix(const json_t *command)
 {
 	json_t *ret = json_array();
 	size_t end = find_run_argument(command);
 
-	for (size_t i = 0; i < end; i++)
-		(void)json_array_append(ret, json_array_get(command, i));
+	/* In `docker container run`, "container" is part of the subcommand. */
+	if (end > 1 && strcmp(get_command_argument(command, end - 1), "container") == 0 &&
+	    !word_in_list(" -c --context --connection -H --host --config --root ",
+			  get_command_argument(command, end - 2)))
+		end--;
+	copy_arguments(ret, command, 0, end);
 
 	return ret;
 }
@@ -199,11 +262,6 @@ bool replica_commands_share_engine(const json_t *a, const json_t *b)
 	return json_equal(of_a, of_b);
 }
 
-char *replica_get_name(const struct replica_service *s, unsigned int number)
-{
-	return xasprintf("%s.%u", s->name, number);
-}
-
 /* Return: the label that tells the tasks of this command from those of others, for free(). */
 static char *make_command_label(const struct replica_service *s)
 {
@@ -212,35 +270,91 @@ static char *make_command_label(const struct replica_service *s)
 	return xasprintf(COMMAND_LABEL "=%08x", hash_table_fnv1a(text, strlen(text)));
 }
 
-json_t *replica_build_run_command(const struct replica_service *s, unsigned int number)
+static void append_labels(json_t *to, const struct replica_service *s)
 {
-	json_t *ret = copy_engine_argv_prefix(s->command);
-	AUTO_FREE char *name = replica_get_name(s, number);
 	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name), *hash = make_command_label(s);
 	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started);
-	/* The engines reject --restart together with --rm. */
-	bool restarts = !command_has_option(s->command, "rm") &&
-			!command_has_option(s->command, "restart");
+
+	append_arguments(to, (const char *const[]){ "--label", label, "--label", hash, "--label",
+						    started, NULL });
+}
+
+static bool is_reserved_label(const struct run_option *o)
+{
+	AUTO_FREE char *key = xstrndup(o->value, strcspn(o->value, "="));
+
+	return word_in_list(" l label ", o->name) &&
+	       word_in_list(" " LABEL " " COMMAND_LABEL " " STARTED_LABEL " ", key);
+}
+
+/* Whether @o only repeats the --network that heddle adds, which Docker would reject. */
+static bool is_repeated_network(const struct run_option *o, const char *network)
+{
+	return word_in_list(" net network ", o->name) && strcmp(o->value, network) == 0;
+}
+
+json_t *replica_build_run_command(const struct replica_service *s, const char *name)
+{
+	json_t *ret = copy_engine_argv_prefix(s->command);
+	struct run_option o;
+	size_t at = 0;
 
 	append_arguments(ret,
 			 (const char *const[]){ "run", "--detach", "--name", name, "--network",
-						s->network, "--network-alias", s->name, "--label",
-						label, "--label", hash, "--label", started, NULL });
-	if (restarts)
+						s->network, "--network-alias", s->name, NULL });
+	append_labels(ret, s);
+	/* The engines reject --restart together with --rm. */
+	if (!replica_command_has_option(s->command, "rm") &&
+	    !replica_command_has_option(s->command, "restart"))
 		append_arguments(ret, (const char *const[]){ "--restart", "always", NULL });
-	for (size_t i = find_run_argument(s->command) + 1; i < json_array_size(s->command); i++)
-		(void)json_array_append(ret, json_array_get(s->command, i));
+	while (next_run_option(s->command, &at, &o)) {
+		if (!is_repeated_network(&o, s->network))
+			copy_arguments(ret, s->command, o.first, at);
+		/* The last value wins, and heddle finds the container by its labels and its name. */
+		if (is_reserved_label(&o))
+			append_labels(ret, s);
+		if (strcmp(o.name, "name") == 0 && !*o.value)
+			append_arguments(ret, (const char *const[]){ "--name", name, NULL });
+	}
+	copy_arguments(ret, s->command, at, json_array_size(s->command));
 
 	return ret;
 }
 
+json_t *replica_build_pull_command(const struct replica_service *s)
+{
+	static const char shared_options[] =
+		" arch authfile cert-dir creds decryption-key disable-content-trust os "
+		"platform retry retry-delay signature-policy tls-verify variant ";
+	struct run_option o;
+	json_t *ret;
+
+	if (strcasecmp(get_option_value(s->command, "pull") ?: "", "never") == 0)
+		return NULL;
+	ret = replica_build_command(s, "pull", NULL);
+	for (size_t at = 0; next_run_option(s->command, &at, &o);)
+		if (word_in_list(shared_options, o.name))
+			copy_arguments(ret, s->command, o.first, at);
+	append_arguments(ret, (const char *const[]){ "--", replica_get_image(s->command), NULL });
+
+	return ret;
+}
+
+json_t *replica_build_list_ids_command(const struct replica_service *s)
+{
+	AUTO_JSON json_t *filter = json_pack("[s+]", "label=" LABEL "=", s->name);
+
+	return replica_build_command(s, "ps --all --quiet --filter", filter);
+}
+
 json_t *replica_build_list_command(const struct replica_service *s)
 {
+	static const char format[] = "{{.Names}} {{.State}}" NETWORKS_KEY "{{.Networks}}";
 	json_t *ret = copy_engine_argv_prefix(s->command);
 	AUTO_FREE char *filter = xasprintf("label=" LABEL "=%s", s->name);
 
 	append_arguments(ret, (const char *const[]){ "ps", "--all", "--filter", filter, "--format",
-						     "{{.Names}} {{.State}}", NULL });
+						     format, NULL });
 
 	return ret;
 }
@@ -266,76 +380,152 @@ json_t *replica_build_list_images_command(const struct replica_service *s)
 	return ret;
 }
 
-json_t *replica_build_inspect_command(const struct replica_service *s, const char *kind,
-				      json_t *names)
+json_t *replica_build_command(const struct replica_service *s, const char *words, json_t *names)
 {
 	json_t *ret = copy_engine_argv_prefix(s->command);
 
-	append_arguments(ret, (const char *const[]){ kind, "inspect", "--", NULL });
+	for (const char *at = words; *at; at += strcspn(at, " "), at += *at == ' ')
+		(void)json_array_append_new(ret, json_stringn(at, strcspn(at, " ")));
 	(void)json_array_extend(ret, names);
 
 	return ret;
 }
 
-json_t *replica_build_command(const struct replica_service *s, const char *words,
-			      unsigned int number)
-{
-	json_t *ret = copy_engine_argv_prefix(s->command);
-	AUTO_FREE char *name = replica_get_name(s, number);
+/* ---- lists of names -------------------------------------------------------- */
 
-	for (const char *at = words; *at; at += strcspn(at, " "), at += *at == ' ')
-		(void)json_array_append_new(ret, json_stringn(at, strcspn(at, " ")));
-	append_arguments(ret, (const char *const[]){ name, NULL });
+const char *replica_name_at(const json_t *list, size_t i)
+{
+	return json_string_value(json_array_get(list, i));
+}
+
+bool replica_list_has(const json_t *list, const char *name)
+{
+	for (size_t i = 0; name && i < json_array_size(list); i++)
+		if (strcmp(replica_name_at(list, i) ?: "", name) == 0)
+			return true;
+
+	return false;
+}
+
+static json_t *filter_names(const json_t *list, const json_t *other, bool in_other)
+{
+	json_t *ret = json_array();
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (replica_list_has(other, replica_name_at(list, i)) == in_other)
+			(void)json_array_append(ret, json_array_get(list, i));
 
 	return ret;
 }
 
-json_t *replica_build_remove_command(const struct replica_service *s, unsigned int number)
+json_t *replica_list_intersect(const json_t *list, const json_t *other)
 {
-	return replica_build_command(s, "rm --force", number);
+	return filter_names(list, other, true);
 }
 
-/* ---- parsing the engine's list --------------------------------------------- */
-
-/* Return: the replica's number in a line such as "hello.12 running"; 0 for any other name. */
-static unsigned int parse_replica_number(const struct replica_service *s, const char *line)
+json_t *replica_list_subtract(const json_t *list, const json_t *other)
 {
-	size_t len = strlen(s->name);
+	return filter_names(list, other, false);
+}
+
+void replica_lists_clear(struct replica_lists *lists)
+{
+	json_decref(lists->all);
+	json_decref(lists->running);
+	json_decref(lists->ended);
+	json_decref(lists->misplaced);
+	*lists = (struct replica_lists){ 0 };
+}
+
+/* ---- parsing the engine's output ------------------------------------------- */
+
+unsigned int replica_parse_number(const char *service, const char *name)
+{
+	size_t len = strlen(service);
 	int64_t n;
 
-	if (strncmp(line, s->name, len) != 0 || line[len] != '.' || line[len + 1] == '0')
+	if (strncmp(name, service, len) != 0 || name[len] != '.' || name[len + 1] == '0')
 		return 0;
-	line += len + 1;
-	n = decimal_scan(&line, 1, NUMBER_MAX);
+	n = decimal_parse(name + len + 1, 1, NUMBER_MAX);
 
-	return n < 0 || *line != ' ' ? 0 : (unsigned int)n;
+	return n < 0 ? 0 : (unsigned int)n;
 }
 
-static void insert_sorted_integer(json_t *list, unsigned int number)
+static void insert_by_number(json_t *list, const char *service, const char *name)
 {
+	const unsigned int number = replica_parse_number(service, name);
 	size_t i = 0;
 
 	while (i < json_array_size(list) &&
-	       json_integer_value(json_array_get(list, i)) < (json_int_t)number)
+	       replica_parse_number(service, replica_name_at(list, i)) < number)
 		i++;
 
-	(void)json_array_insert_new(list, i, json_integer(number));
+	(void)json_array_insert_new(list, i, json_string(name));
 }
 
-void replica_parse_list(const struct replica_service *s, const char *text, json_t **running,
-			json_t **ended)
+/* Whether a @line of the list names networks, and @network is not among them. */
+static bool is_on_other_network(const char *line, const char *network)
 {
-	*running = json_array();
-	*ended = json_array();
-	for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
-		unsigned int number = parse_replica_number(s, line);
-		const char *state = line + strcspn(line, " \n");
+	const char *key = strstr(line, NETWORKS_KEY);
+	const char *networks = key ? key + strlen(NETWORKS_KEY) : "";
+
+	return *network && *networks && !has_field(networks, network);
+}
+
+struct replica_lists replica_parse_list(const struct replica_service *s, const char *text,
+					const json_t *fixed_names)
+{
+	const struct replica_lists lists = { json_array(), json_array(), json_array(),
+					     json_array() };
+
+	for (const char *at = text; *at; at += strcspn(at, "\n"), at += *at == '\n') {
+		AUTO_FREE char *line = xstrndup(at, strcspn(at, "\n"));
+		AUTO_FREE char *name = xstrndup(line, strcspn(line, " "));
+		const char *state = line + strlen(name);
 		/* Podman 4.3 prints the status instead: "Up 2 seconds ago". */
 		bool runs = strncmp(state, " running", 8) == 0 || strncmp(state, " Up ", 4) == 0;
 
-		if (number > 0)
-			insert_sorted_integer(runs ? *running : *ended, number);
+		if (replica_parse_number(s->name, name) == 0 &&
+		    !replica_list_has(fixed_names, name))
+			continue;
+		insert_by_number(lists.all, s->name, name);
+		insert_by_number(runs ? lists.running : lists.ended, s->name, name);
+		if (runs && is_on_other_network(line, s->network))
+			insert_by_number(lists.misplaced, s->name, name);
 	}
+
+	return lists;
+}
+
+/* The progress of a pull precedes the error, and a hint at --help may follow it. */
+char *replica_parse_engine_error(const char *text)
+{
+	const size_t size = 2 * strlen(text) + 1;
+	AUTO_FREE const char **lines = xcalloc(size, sizeof(*lines));
+	AUTO_FREE char *copy = xstrdup(text);
+	char *ret = xcalloc(size, 1), *rest = NULL;
+	size_t n = 0, first = 0;
+
+	for (char *line = strtok_r(copy, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest))
+		if (fnmatch("Usage: *", line, 0) != 0 && fnmatch("??? '* --help'*", line, 0) != 0)
+			lines[n++] = line + strspn(line, " \t");
+	while (first < n && fnmatch("Error*", lines[first], 0) != 0 &&
+	       fnmatch("docker: *", lines[first], 0) != 0)
+		first++;
+	if (first == n)
+		first = n > ERROR_LINES ? n - ERROR_LINES : 0;
+	for (size_t i = first; i < n; i++)
+		text_append(ret, size, "; ", "%s", lines[i]);
+
+	return ret;
+}
+
+int64_t replica_get_start_time(const json_t *container)
+{
+	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
+	const int64_t started = decimal_parse(json_text(labels, STARTED_LABEL), 0, INT64_MAX);
+
+	return started < 0 ? 0 : started;
 }
 
 bool replica_has_own_label(const json_t *container, const json_t *image)

@@ -6,7 +6,8 @@
  *	podman run --detach --restart always --name hello.1 --network web --network-alias hello \
  *		--label heddle.service=hello --label heddle.command=HASH \
  *		--label heddle.started=TIME IMAGE
- *	podman ps --all --filter label=heddle.service=hello --format {{.Names}} {{.State}}
+ *	podman ps --all --filter label=heddle.service=hello --format …
+ *	podman stop hello.1
  *	podman rm --force hello.1
  *
  * Podman and Docker have these options in common.  No side effects.  A command is an array of strings.
@@ -16,6 +17,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct err;
@@ -24,7 +26,8 @@ struct err;
 struct replica_service {
 	const char *name, *network;
 	const json_t *command;
-	int64_t started; /* microseconds since 1970, for the label heddle.started */
+	int64_t started;       /* microseconds since 1970, for the label heddle.started */
+	const char *directory; /* in which the engine runs; NULL: the current one */
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
@@ -45,32 +48,65 @@ bool replica_commands_share_engine(const json_t *a, const json_t *b);
  */
 const char *replica_find_exclusive_resource(const json_t *command);
 
-/* Return: the container's name, for free(). */
-char *replica_get_name(const struct replica_service *s, unsigned int number);
+/* Whether `run` has the option with this @name, which is written without dashes. */
+bool replica_command_has_option(const json_t *command, const char *name);
+
+/* Return: the container's name that @command sets with --name, borrowed; or NULL. */
+const char *replica_get_fixed_name(const json_t *command);
+
+/* Return: 0, or -EEXIST if @count containers would share the --name of @command. */
+int replica_check_count(const json_t *command, size_t count, struct err *e);
+
+/* Return: the image, borrowed; NULL if @command uses none, as with --rootfs. */
+const char *replica_get_image(const json_t *command);
+
+/* Return: the number in a name such as "hello.12"; 0 for any other name. */
+unsigned int replica_parse_number(const char *service, const char *name);
 
 /* Build an engine command from a checked @s->command.  Return: a new array. */
-json_t *replica_build_run_command(const struct replica_service *s, unsigned int number);
+json_t *replica_build_run_command(const struct replica_service *s, const char *name);
+/* The pull that `run` would do for a missing image; NULL if --pull forbids it. */
+json_t *replica_build_pull_command(const struct replica_service *s);
+json_t *replica_build_list_ids_command(const struct replica_service *s);
 json_t *replica_build_list_command(const struct replica_service *s);
 /* The list of only those that @s->command has started. */
 json_t *replica_build_list_current_command(const struct replica_service *s);
 /* The list of the images that have the service's label, which their containers inherit. */
 json_t *replica_build_list_images_command(const struct replica_service *s);
-/* @kind: "container" or "image".  @names: an array of names or IDs, borrowed */
-json_t *replica_build_inspect_command(const struct replica_service *s, const char *kind,
-				      json_t *names);
-/* @words: a subcommand and its options, separated by spaces; the container's name follows */
-json_t *replica_build_command(const struct replica_service *s, const char *words,
-			      unsigned int number);
-json_t *replica_build_remove_command(const struct replica_service *s, unsigned int number);
+/* @words: a subcommand and its options, separated by spaces.  @names: its arguments, borrowed */
+json_t *replica_build_command(const struct replica_service *s, const char *words, json_t *names);
+
+/* Arrays of containers' names.  A fixed name comes first, and the others ascend by number. */
+struct replica_lists {
+	json_t *all;
+	json_t *running, *ended;
+	json_t *misplaced; /* those of @running that are not on the service's network */
+};
 
 /**
- * replica_parse_list() - parse the replica numbers from the engine's container list
+ * replica_parse_list() - find the replicas in the engine's container list
  * @text: the output of replica_build_list_command()
- * @running: gets a new array of numbers in ascending order
- * @ended: the same for stopped containers
+ * @fixed_names: the names that count besides SERVICE.NUMBER; any other container has been renamed
+ *
+ * Return: lists for replica_lists_clear().
  */
-void replica_parse_list(const struct replica_service *s, const char *text, json_t **running,
-			json_t **ended);
+struct replica_lists replica_parse_list(const struct replica_service *s, const char *text,
+					const json_t *fixed_names);
+void replica_lists_clear(struct replica_lists *lists);
+
+/* Return: item @i of an array of names, or NULL. */
+const char *replica_name_at(const json_t *list, size_t i);
+/* @name: may be NULL, which no list has */
+bool replica_list_has(const json_t *list, const char *name);
+/* Return: a new array with the names of @list that are also in @other, or that are not. */
+json_t *replica_list_intersect(const json_t *list, const json_t *other);
+json_t *replica_list_subtract(const json_t *list, const json_t *other);
+
+/* Return: the cause in the stderr of an engine that has failed, as one line, for free(). */
+char *replica_parse_engine_error(const char *text);
+
+/* Return: the label heddle.started in an entry of the engine's `inspect`; 0 if it has none. */
+int64_t replica_get_start_time(const json_t *container);
 
 /*
  * Whether a container has any of heddle's labels from its own command line, and not from its image.

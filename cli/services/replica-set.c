@@ -12,23 +12,17 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "cli/services/drain.h"
-#include "host/engines/engine.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
-#include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
-#include "lib/base/subprocess.h"
 #include "lib/cni/cni.h"
 
 #define LOCK_MS 2000
-
-/* ---- the stored file ------------------------------------------------------- */
 
 /* Return: the path of the file that has a service with this name, for free(); or NULL. */
 static char *find_file_by_name(const struct host_paths *env, const char *name)
@@ -48,6 +42,25 @@ static char *find_file_by_name(const struct host_paths *env, const char *name)
 	return NULL;
 }
 
+/* Convert what 2.4.0 and earlier have stored. */
+static void upgrade_document(struct replica_set *set)
+{
+	static const char *const numbered[] = { "starting", "drained" };
+	json_t *update = json_object_get(set->doc, "update");
+
+	if (!json_is_array(json_object_get(set->doc, "names")))
+		(void)json_object_set_new(set->doc, "names",
+					  json_pack("[s*]",
+						    replica_get_fixed_name(set->service.command)));
+	for (size_t i = 0; i < ARRAY_SIZE(numbered); i++) {
+		const int number = (int)json_integer_value(json_object_get(update, numbered[i]));
+
+		if (number > 0)
+			(void)json_object_set_new(update, numbered[i],
+						  json_sprintf("%s.%d", set->service.name, number));
+	}
+}
+
 static int read_service(struct replica_set *set, struct err *e)
 {
 	struct replica_service *s = &set->service;
@@ -57,6 +70,8 @@ static int read_service(struct replica_set *set, struct err *e)
 	if (json_unpack_ex(set->doc, &where, 0, "{s:s, s:s, s:o}", "service", &s->name, "network",
 			   &s->network, "command", &s->command) < 0)
 		return err_msg(e, EINVAL, "%s: %s", set->path, where.text);
+	s->directory = json_string_value(json_object_get(set->doc, "directory"));
+	upgrade_document(set);
 	r = replica_check_names(s, e);
 
 	return r < 0 ? r : replica_command_check(s->command, e);
@@ -98,8 +113,9 @@ void replica_set_clear(struct replica_set *set)
 		close(set->lock);
 	free(set->path);
 	json_decref(set->doc);
-	json_decref(set->running);
-	json_decref(set->ended);
+	free(set->current_directory);
+	replica_lists_clear(&set->tasks);
+	json_decref(set->current);
 	json_decref(set->outdated);
 	*set = (struct replica_set){ .env = NULL };
 }
@@ -124,223 +140,94 @@ static int write_file(const struct replica_set *set, struct err *e)
 	return r < 0 ? err_sys(e, -r, "write %s", set->path) : 0;
 }
 
-int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
-			      const char *network, json_t *command, struct err *e)
+int replica_set_use_command(struct replica_set *set, const json_t *service, const json_t *command,
+			    struct err *e)
 {
+	set->service.name = json_text(service, "name");
+	set->service.network = json_text(service, "network");
+	if (command) {
+		if (!set->current_directory)
+			set->current_directory = get_current_dir_name();
+		set->service.command = command;
+		set->service.directory = set->current_directory;
+	}
+
+	return replica_check_names(&set->service, e);
+}
+
+int replica_set_store_command(struct replica_set *set, const char *id, struct err *e)
+{
+	const struct replica_service *s = &set->service;
 	AUTO_FREE char *before = NULL;
 	int r = cni_validate_id(id, "the service's ID", CNI_E_CONFIG, e);
 	json_t *doc;
 
 	if (r < 0)
 		return r;
-	doc = json_pack("{s:s, s:s, s:O, s:O*, s:O*}", "service", name, "network", network,
-			"command", command, "scale", json_object_get(set->doc, "scale"), "update",
-			json_object_get(set->doc, "update"));
+	/* A directory that is unknown, or not UTF-8, is stored as null. */
+	doc = json_pack("{s:s, s:s, s:O, s:o?}", "service", s->name, "network", s->network,
+			"command", s->command, "directory", json_string(s->directory));
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
+	(void)json_object_update_missing(doc, set->doc);
+	if (!json_object_get(doc, "names"))
+		(void)json_object_set_new(doc, "names", json_array());
 	before = set->path;
 	set->path = xasprintf("%s/services/%s.json", set->env->state_dir, id);
 	json_decref(set->doc);
 	set->doc = doc;
-	if ((r = read_service(set, e)) < 0 || (r = write_file(set, e)) < 0)
-		return r;
+	r = read_service(set, e);
+	if (r == 0)
+		r = write_file(set, e);
 	/* That file belonged to an earlier service with this name. */
-	if (before && strcmp(before, set->path) != 0)
+	if (r == 0 && before && strcmp(before, set->path) != 0)
 		(void)unlink(before);
-
-	return 0;
-}
-
-int replica_set_store_scale(struct replica_set *set, unsigned int count, struct err *e)
-{
-	if (json_integer_value(json_object_get(set->doc, "scale")) == count)
-		return 0;
-	(void)json_object_set_new(set->doc, "scale", json_integer(count));
-
-	return write_file(set, e);
-}
-
-unsigned int replica_set_get_progress(const struct replica_set *set, const char *key)
-{
-	return (unsigned int)json_integer_value(
-		json_object_get(json_object_get(set->doc, "update"), key));
-}
-
-int replica_set_store_progress(struct replica_set *set, const char *key, unsigned int value,
-			       struct err *e)
-{
-	AUTO_JSON json_t *update = NULL;
-
-	if (replica_set_get_progress(set, key) == value)
-		return 0;
-	update = json_object();
-	(void)json_object_update(update, json_object_get(set->doc, "update"));
-	if (value > 0)
-		(void)json_object_set_new(update, key, json_integer(value));
-	else
-		(void)json_object_del(update, key);
-	if (json_object_size(update) > 0)
-		(void)json_object_set(set->doc, "update", update);
-	else
-		(void)json_object_del(set->doc, "update");
-
-	return write_file(set, e);
-}
-
-/* ---- the engine ------------------------------------------------------------ */
-
-int replica_run_engine(json_t *command, char **ret, struct err *e)
-{
-	AUTO_JSON json_t *owned = command;
-	size_t n = json_array_size(owned);
-	AUTO_FREE const char **argv = xcalloc(n + 1, sizeof(*argv));
-	AUTO(subprocess_result_clear) struct subprocess_result end = { .status = 0 };
-	int r;
-
-	for (size_t i = 0; i < n; i++)
-		argv[i] = json_string_value(json_array_get(owned, i));
-	r = subprocess_run_within(argv, "", ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
-	if (r < 0)
-		return r;
-	if (end.status != 0)
-		return err_msg(e, EIO, "%s failed: %.*s", argv[0], (int)strcspn(end.errors, "\n"),
-			       end.errors);
-	if (ret)
-		*ret = MOVE_PTR(end.output);
-
-	return 0;
-}
-
-unsigned int replica_number_at(const json_t *list, size_t i)
-{
-	return (unsigned int)json_integer_value(json_array_get(list, i));
-}
-
-bool replica_list_has(const json_t *list, unsigned int number)
-{
-	for (size_t i = 0; i < json_array_size(list); i++)
-		if (replica_number_at(list, i) == number)
-			return true;
-
-	return false;
-}
-
-/* Inspect containers or images.  @ret: gets a new array with an entry for each of @names */
-static int inspect_in_engine(const struct replica_service *s, const char *kind, json_t *names,
-			     json_t **ret, struct err *e)
-{
-	AUTO_JSON json_t *all = NULL;
-	AUTO_FREE char *text = NULL;
-	const int r = replica_run_engine(replica_build_inspect_command(s, kind, names), &text, e);
-
-	if (r < 0)
-		return r;
-	all = json_load_lenient(text, strlen(text), NULL);
-	if (json_array_size(all) != json_array_size(names))
-		return err_msg(e, EIO, "cannot parse the engine's output of `%s inspect`", kind);
-	*ret = MOVE_PTR(all);
-
-	return 0;
-}
-
-/* Remove from @numbers the containers that have the service's label only from their image. */
-static int omit_foreign_containers(const struct replica_service *s, json_t *numbers, struct err *e)
-{
-	AUTO_JSON json_t *names = json_array(), *containers = NULL, *images = json_object();
-	int r;
-
-	if (json_array_size(numbers) == 0)
-		return 0;
-	for (size_t i = 0; i < json_array_size(numbers); i++) {
-		AUTO_FREE char *name = replica_get_name(s, replica_number_at(numbers, i));
-
-		(void)json_array_append_new(names, json_string(name));
-	}
-	if ((r = inspect_in_engine(s, "container", names, &containers, e)) < 0)
-		return r;
-	for (size_t i = json_array_size(numbers); i-- > 0;) {
-		const json_t *container = json_array_get(containers, i);
-		const char *id = json_text(container, "Image");
-		AUTO_JSON json_t *ids = json_pack("[s]", id), *found = NULL;
-
-		if (!json_object_get(images, id)) {
-			if ((r = inspect_in_engine(s, "image", ids, &found, e)) < 0)
-				return r;
-			(void)json_object_set(images, id, json_array_get(found, 0));
-		}
-		if (!replica_has_own_label(container, json_object_get(images, id)))
-			(void)json_array_remove(numbers, i);
-	}
-
-	return 0;
-}
-
-int replica_set_list(struct replica_set *set, struct err *e)
-{
-	const struct replica_service *s = &set->service;
-	AUTO_JSON json_t *current = NULL, *current_ended = NULL;
-	AUTO_FREE char *all = NULL, *same = NULL, *images = NULL;
-	int r = replica_run_engine(replica_build_list_command(s), &all, e);
-
-	if (r == 0 && *all)
-		r = replica_run_engine(replica_build_list_current_command(s), &same, e);
-	if (r == 0 && *all)
-		r = replica_run_engine(replica_build_list_images_command(s), &images, e);
-	if (r < 0)
-		return r;
-	json_decref(set->running);
-	json_decref(set->ended);
-	json_decref(set->outdated);
-	replica_parse_list(s, all, &set->running, &set->ended);
-	replica_parse_list(s, same ?: "", &current, &current_ended);
-	set->outdated = json_array();
-	/* Usually no image has the label, and nothing needs to be inspected. */
-	if (images && *images &&
-	    ((r = omit_foreign_containers(s, set->running, e)) < 0 ||
-	     (r = omit_foreign_containers(s, set->ended, e)) < 0))
-		return r;
-	for (size_t i = 0; i < json_array_size(set->running); i++)
-		if (!replica_list_has(current, replica_number_at(set->running, i)))
-			(void)json_array_append(set->outdated, json_array_get(set->running, i));
-
-	return 0;
-}
-
-int replica_set_remove(const struct replica_set *set, const json_t *numbers, struct err *e)
-{
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && i < json_array_size(numbers); i++)
-		r = replica_run_engine(replica_build_remove_command(&set->service,
-								    replica_number_at(numbers, i)),
-				       NULL, e);
 
 	return r;
 }
 
-int replica_set_recover(struct replica_set *set, struct err *e)
+int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e)
 {
-	const unsigned int starting = replica_set_get_progress(set, "starting");
-	const unsigned int drained = replica_set_get_progress(set, "drained");
-	AUTO_FREE char *new_name = replica_get_name(&set->service, starting);
-	AUTO_FREE char *drained_name = replica_get_name(&set->service, drained);
-	struct err ignored = { 0 };
-	int r = starting ? replica_set_list(set, e) : 0;
+	const json_t *before = json_object_get(set->doc, key);
+	AUTO_JSON json_t *owned = value;
 
-	/* If the start failed because the name is taken, that container is not in these lists. */
-	if (r == 0 && starting &&
-	    (replica_list_has(set->running, starting) || replica_list_has(set->ended, starting)))
-		r = replica_run_engine(replica_build_remove_command(&set->service, starting), NULL,
-				       e);
-	if (r < 0)
-		return r;
-	if (starting)
-		(void)service_hold_container(set->env, new_name, false, &ignored);
-	if (drained) {
-		(void)service_hold_container(set->env, drained_name, false, &ignored);
-		(void)service_undrain_container(set->env, drained_name, &ignored);
-	}
-	r = replica_set_store_progress(set, "starting", 0, e);
+	if ((!before && !owned) || json_equal(before, owned))
+		return 0;
+	if (owned)
+		(void)json_object_set(set->doc, key, owned);
+	else
+		(void)json_object_del(set->doc, key);
 
-	return r < 0 ? r : replica_set_store_progress(set, "drained", 0, e);
+	return write_file(set, e);
+}
+
+const char *replica_set_get_progress(const struct replica_set *set, const char *key)
+{
+	return json_string_value(json_object_get(json_object_get(set->doc, "update"), key));
+}
+
+int replica_set_store_progress(struct replica_set *set, const char *key, json_t *value,
+			       struct err *e)
+{
+	AUTO_JSON json_t *update = json_object();
+
+	(void)json_object_update(update, json_object_get(set->doc, "update"));
+	if (value)
+		(void)json_object_set_new(update, key, value);
+	else
+		(void)json_object_del(update, key);
+
+	return replica_set_store(set, "update",
+				 json_object_size(update) > 0 ? json_incref(update) : NULL, e);
+}
+
+int replica_set_store_name(struct replica_set *set, const char *name, struct err *e)
+{
+	json_t *names = json_object_get(set->doc, "names");
+
+	if (replica_parse_number(set->service.name, name) > 0 || replica_list_has(names, name))
+		return 0;
+	(void)json_array_append_new(names, json_string(name));
+
+	return write_file(set, e);
 }

@@ -6,13 +6,21 @@
  * another node would let any cluster member run programs here.
  *
  *	{"service": "hello", "network": "web", "command": ["podman", "run", "IMAGE"],
- *	 "scale": 3, "update": {"replicas": 3, "starting": 4, "drained": 2}}
+ *	 "directory": "/srv/hello", "names": [], "scale": 3,
+ *	 "update": {"replicas": 3, "starting": "hello.4", "stopped": "hello.2"}}
  *
- * "scale" is the number of tasks that was last asked for; releases before 2.2.0 do not store it.
+ * directory	where the command was given; absent up to 2.4.0
+ * names	the containers that heddle has started under a command's --name; absent up to 2.4.0
+ * engines	after a change of the engine: a "command" and "directory" for each that may have tasks
+ * scale	the number of tasks that was last asked for; absent before 2.2.0
+ * update	exists while a rolling update is unfinished:
+ *   replicas	the number of tasks to end with
+ *   starting	a new task that is not ready yet; up to 2.4.0 its number
+ *   stopped	an old task that is started again if the update fails
+ *   renamed	a stopped task that has given up its name, "renamedFrom", to a new one
+ *   drained	the number of a task that 2.4.0 or earlier has drained; see replica-drain.h
  *
- * "update" exists while a rolling update is unfinished.  It has the number of tasks to end with, the
- * new task that is not known to be healthy, and a task that the update has drained.  The engine is
- * queried for the existing containers.
+ * The engine is queried for the existing containers (replica-engine.h).
  */
 #ifndef SERVICES_REPLICA_SET_H
 #define SERVICES_REPLICA_SET_H
@@ -30,10 +38,12 @@ struct replica_set {
 	char *path; /* of the stored file; NULL: not open */
 	int lock;
 	json_t *doc;			/* its content */
-	struct replica_service service; /* borrows from @doc; the caller may set another command */
-	/* Ascending numbers, from replica_set_list(). */
-	json_t *running, *ended;
-	json_t *outdated; /* those of @running with another command than @service's */
+	struct replica_service service; /* borrows from @doc, until replica_set_use_command() */
+	char *current_directory;
+	/* From replica_engine_list(). */
+	struct replica_lists tasks;
+	json_t *current;  /* the tasks, running or not, with @service's command and network */
+	json_t *outdated; /* the other running ones */
 };
 
 /**
@@ -42,44 +52,37 @@ struct replica_set {
  * @name: its name, which finds the tasks of a service that was removed on another host
  * @ret: zeroed by the caller, who also calls replica_set_clear() after an error
  *
- * Return: 0; -ENOENT if nothing is stored, and then only replica_set_store_command() may follow; -EBUSY if
+ * Return: 0; -ENOENT if nothing is stored, and then replica_set_use_command() must follow; -EBUSY if
  * another command is changing these tasks; -EINVAL for a damaged file.
  */
 int replica_set_open(const struct host_paths *env, const char *id, const char *name,
 		     struct replica_set *ret, struct err *e);
 void replica_set_clear(struct replica_set *set);
 
-/*
- * Store @command for the service with this ID, name and network.  Return: 0; -EINVAL if one of them is
- * not a valid identifier; or another negative errno.
+/**
+ * replica_set_use_command() - choose how tasks are started, without storing that
+ * @service: "name" and "network", as netd reports them; borrowed
+ * @command: borrowed, and runs in the current directory; NULL: keep the stored one
+ *
+ * Return: 0, or -EINVAL if a name is not a valid identifier.
  */
-int replica_set_store_command(struct replica_set *set, const char *id, const char *name,
-			      const char *network, json_t *command, struct err *e);
+int replica_set_use_command(struct replica_set *set, const json_t *service, const json_t *command,
+			    struct err *e);
 
-/* Store "scale".  Return: 0, or the errno of writing the file. */
-int replica_set_store_scale(struct replica_set *set, unsigned int count, struct err *e);
+/* Return: the name of a task in "update", borrowed; or NULL. */
+const char *replica_set_get_progress(const struct replica_set *set, const char *key);
 
-/* Get or store a number of "update"; 0: absent.  Return: 0, or the errno of writing the file. */
-unsigned int replica_set_get_progress(const struct replica_set *set, const char *key);
-int replica_set_store_progress(struct replica_set *set, const char *key, unsigned int value,
+/* The functions below return 0, or the errno of writing the file. */
+
+/* Store the command in use for the service with this ID.  Return: also -EINVAL for an invalid @id. */
+int replica_set_store_command(struct replica_set *set, const char *id, struct err *e);
+
+/* Store a key of the file, or of its "update".  @value: is released; NULL deletes the key */
+int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e);
+int replica_set_store_progress(struct replica_set *set, const char *key, json_t *value,
 			       struct err *e);
 
-/* Remove the task that an unfinished update was trying, and undrain the one that it has drained. */
-int replica_set_recover(struct replica_set *set, struct err *e);
-
-/* The functions below return 0, or -EIO with the engine's message in @e. */
-
-/* Fill the three lists.  They omit a container that has the service's label only from its image. */
-int replica_set_list(struct replica_set *set, struct err *e);
-
-/* Run the engine, and release @command.  @ret: gets the output of a query, which has a time limit; else NULL */
-int replica_run_engine(json_t *command, char **ret, struct err *e);
-
-/* Remove the tasks with these @numbers at once, but not their volumes. */
-int replica_set_remove(const struct replica_set *set, const json_t *numbers, struct err *e);
-
-/* Item @i of a list of numbers, or 0. */
-unsigned int replica_number_at(const json_t *list, size_t i);
-bool replica_list_has(const json_t *list, unsigned int number);
+/* Add @name to "names", unless it is SERVICE.NUMBER. */
+int replica_set_store_name(struct replica_set *set, const char *name, struct err *e);
 
 #endif

@@ -10,17 +10,17 @@
 #include <string.h>
 
 #include "cli/services/drain.h"
-#include "cli/services/task-readiness.h"
-#include "host/engines/engine.h"
+#include "cli/services/replica-drain.h"
+#include "cli/services/replica-engine.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
-#include "lib/base/subprocess.h"
 #include "lib/base/memory.h"
 
-#define POLL_MS 300 /* between two looks at a new task */
+#define POLL_MS		300  /* between two looks at a task that is not ready */
+#define MONITOR_POLL_MS 1000 /* and at those that are */
 
 static volatile sig_atomic_t interrupted;
 
@@ -39,226 +39,354 @@ static void defer_interrupts(bool on)
 	(void)sigaction(SIGTERM, &action, NULL);
 }
 
-static void print_progress(const struct rolling_update *u, unsigned int number, const char *what)
+static void print_progress(const struct rolling_update *u, const char *name, const char *what)
 {
 	if (!u->quiet)
-		fprintf(stderr, "%s.%u: %s\n", u->set.service.name, number, what);
+		fprintf(stderr, "%s: %s\n", name, what);
 }
 
-static int run_on_task(const struct rolling_update *u, const char *verb, unsigned int number,
-		       struct err *e)
-{
-	return replica_run_engine(replica_build_command(&u->set.service, verb, number), NULL, e);
-}
+/* ---- new tasks ------------------------------------------------------------- */
 
-/* ---- a new task ------------------------------------------------------------ */
-
-static int wait_until_ready(const struct rolling_update *u, unsigned int number, bool must_listen,
-			    struct err *e)
+static int wait_until_ready(struct rolling_update *u, struct err *e)
 {
-	AUTO_JSON json_t *history = json_object();
-	const struct new_task task = { &u->set, json_text(u->service, "id"), number, must_listen,
-				       history };
 	const unsigned int limit_s = u->start_s ?: UPDATE_PORT_WAIT_S;
 	int64_t since = clock_ms();
-	int r = TASK_AWAITS_PORT;
+	int r = 0;
 
-	while (!interrupted && (r = task_check_readiness(&task, e)) > TASK_READY) {
+	notice_wait_begin("the tasks of %s to become ready", u->set.service.name);
+	while (!interrupted) {
+		r = task_watch_check(&u->watch, e);
 		if (r == TASK_AWAITS_CHECK && u->start_s == 0)
 			since = clock_ms();
-		if (clock_ms() - since >= 1000 * (int64_t)limit_s)
-			return err_wrap(e, -ETIMEDOUT, "not ready after %u s (--start-timeout)",
-					limit_s);
+		if (r > TASK_READY && clock_ms() - since >= 1000 * (int64_t)limit_s)
+			r = err_wrap(e, -ETIMEDOUT, "not ready after %u s (--start-timeout)",
+				     limit_s);
+		if (r <= TASK_READY)
+			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
+	notice_wait_end();
 
 	return interrupted ? err_msg(e, EINTR, "interrupted") : r;
 }
 
-/* The task is about to be removed, and its log with it. */
-static void print_last_log_lines(const struct rolling_update *u, unsigned int number)
+/* Check that the new tasks, which have all been ready, are still healthy. */
+static int check_new_tasks(struct rolling_update *u, struct err *e)
 {
-	AUTO_JSON json_t *command =
-		replica_build_command(&u->set.service, "logs --tail 10", number);
-	AUTO_FREE const char **argv = xcalloc(json_array_size(command) + 1, sizeof(*argv));
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	const int r = interrupted ? err_msg(e, EINTR, "interrupted")
+				  : task_watch_check(&u->watch, e);
 
-	for (size_t i = 0; i < json_array_size(command); i++)
-		argv[i] = json_string_value(json_array_get(command, i));
-	if (subprocess_run_within(argv, "", ENGINE_COMMAND_TIMEOUT_S, &end, NULL) < 0 ||
-	    end.status != 0 || (!*end.output && !*end.errors))
-		return;
-	print_progress(u, number, "its log ends with:");
-	if (!u->quiet)
-		fprintf(stderr, "%s%s", end.output, end.errors);
+	u->checked_at = clock_ms();
+
+	return r;
 }
 
-/* Start a task that gets no connections, and wait until it is ready. */
-static int try_new_task(struct rolling_update *u, unsigned int number, bool must_listen,
-			struct err *e)
+static int check_new_tasks_if_due(void *ctx, struct err *e)
 {
-	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
-	int r;
+	struct rolling_update *u = ctx;
 
-	print_progress(u, number, "starting");
-	if ((r = replica_set_store_progress(&u->set, "starting", number, e)) < 0 ||
-	    (r = service_hold_container(u->set.env, name, true, e)) < 0 ||
-	    (r = replica_run_engine(replica_build_run_command(&u->set.service, number), NULL, e)) <
-		    0)
+	return clock_ms() - u->checked_at >= MONITOR_POLL_MS ? check_new_tasks(u, e) : 0;
+}
+
+/* Check the new tasks for UPDATE_MONITOR_S.  The last check begins after that time. */
+static int monitor_new_tasks(struct rolling_update *u, struct err *e)
+{
+	const int64_t end = clock_ms() + 1000 * (int64_t)UPDATE_MONITOR_S;
+	bool is_over = false;
+	int r = 0;
+
+	notice_wait_begin("the tasks of %s to stay healthy for %d s", u->set.service.name,
+			  UPDATE_MONITOR_S);
+	while (r == 0 && !is_over) {
+		const int64_t left = end - clock_ms();
+
+		if (left > 0)
+			(void)poll(NULL, 0, left < MONITOR_POLL_MS ? (int)left : MONITOR_POLL_MS);
+		is_over = clock_ms() >= end;
+		r = check_new_tasks(u, e);
+	}
+	notice_wait_end();
+
+	return r;
+}
+
+/* Start a task that gets no connections, and send it some once it is ready. */
+static int start_new_task(struct rolling_update *u, const char *name, struct err *e)
+{
+	int r = replica_engine_vacate_name(&u->set, name, e);
+
+	print_progress(u, name, "starting");
+	if (r == 0)
+		r = replica_set_store_progress(&u->set, "starting", json_string(name), e);
+	if (r == 0)
+		r = replica_drain_hold(u->set.env, name, e);
+	if (r == 0)
+		r = replica_engine_start(&u->set, name, e);
+	if (r < 0)
 		return err_wrap(e, r, "cannot start %s", name);
-	r = wait_until_ready(u, number, must_listen, e);
-	if (r < 0 && !interrupted)
-		print_last_log_lines(u, number);
+	task_watch_add(&u->watch, name, false);
+	r = wait_until_ready(u, e);
+	if (r == 0)
+		r = replica_set_store_progress(&u->set, "starting", NULL, e);
 
-	return r < 0 ? err_wrap(e, r, "new task %s", name) : 0;
+	return r < 0 ? r : replica_drain_release(u->set.env, name, e);
 }
 
-static int store_new_command(struct rolling_update *u, struct err *e)
+static int add_task(struct rolling_update *u, struct err *e)
 {
-	return replica_set_store_command(&u->set, json_text(u->service, "id"),
-					 json_text(u->service, "name"),
-					 json_text(u->service, "network"), u->command, e);
-}
-
-/* Keep a task that is ready, and send it connections. */
-static int new_handshake_task(struct rolling_update *u, unsigned int number, struct err *e)
-{
-	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
+	AUTO_FREE char *name = replica_engine_choose_name(&u->set);
 	int r;
 
-	if ((r = replica_set_store_progress(&u->set, "drained", number, e)) < 0 ||
-	    (r = replica_set_store_progress(&u->set, "starting", 0, e)) < 0 ||
-	    (r = store_new_command(u, e)) < 0 ||
-	    (r = service_hold_container(u->set.env, name, false, e)) < 0 ||
-	    (r = service_undrain_container(u->set.env, name, e)) < 0)
+	defer_interrupts(true);
+	r = start_new_task(u, name, e);
+	defer_interrupts(false);
+	if (r < 0)
 		return r;
-	print_progress(u, number, "ready");
+	print_progress(u, name, "ready");
 
-	return replica_set_store_progress(&u->set, "drained", 0, e);
+	return monitor_new_tasks(u, e);
 }
 
-/* Start an old task again.  Like a new one, it gets no connections while it starts. */
-static int restart_task(struct rolling_update *u, unsigned int number, bool must_listen,
-			struct err *e)
+/*
+ * Test the tasks that run the command, but that this process has not started.  Without an old task to
+ * fall back on, they are all that the service has here, and so are kept even if they fail.
+ */
+static int test_existing_tasks(struct rolling_update *u, struct err *e)
 {
-	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
+	const struct replica_set *set = &u->set;
+	const bool has_old = json_array_size(set->outdated) > 0 ||
+			     replica_set_get_progress(set, "stopped");
+	const size_t watched = json_object_size(u->watch.tasks);
+	int r;
+
+	for (size_t i = 0; i < json_array_size(set->current); i++) {
+		const char *name = replica_name_at(set->current, i);
+
+		if (json_object_get(u->watch.tasks, name))
+			continue;
+		/* A task that keeps crashing does not run at every moment. */
+		if (replica_list_has(set->tasks.running, name) ||
+		    (has_old && task_has_restarted(&u->watch, name)))
+			task_watch_add(&u->watch, name, !has_old);
+	}
+	if (json_object_size(u->watch.tasks) == watched)
+		return 0;
+	r = wait_until_ready(u, e);
+
+	return r < 0 ? r : monitor_new_tasks(u, e);
+}
+
+/* ---- old tasks ------------------------------------------------------------- */
+
+/* Drain and stop an old task, unless a new one fails before. */
+static int stop_old_task(struct rolling_update *u, const char *name, struct err *e)
+{
+	struct drain_limit limit = { .wait_s = u->drain_s,
+				     .check = check_new_tasks_if_due,
+				     .ctx = u };
+	AUTO_JSON json_t *names = json_pack("[s]", name);
 	struct err ignored = { 0 };
 	int r;
 
-	if ((r = replica_set_store_progress(&u->set, "drained", number, e)) < 0 ||
-	    (r = service_hold_container(u->set.env, name, true, e)) < 0 ||
-	    (r = run_on_task(u, "start", number, e)) < 0)
-		return r;
-	(void)wait_until_ready(u, number, must_listen, &ignored);
+	print_progress(u, name, "draining");
+	r = replica_drain_tasks(u->set.env, u->watch.service_id, names, &limit, e);
+	u->keeps_drain = replica_drain_is_permanent(u->set.env, u->watch.service_id, name);
+	if (r == 0)
+		r = check_new_tasks(u, e);
+	if (r == 0)
+		r = replica_set_store_progress(&u->set, "stopped", json_string(name), e);
+	if (r == 0) {
+		print_progress(u, name, "stopping");
+		r = replica_engine_stop(&u->set, names, e);
+	}
+	if (r < 0)
+		(void)replica_drain_release(u->set.env, name, &ignored);
+	else
+		replica_drain_unmark(u->set.env, name);
 
-	return replica_set_recover(&u->set, e);
+	return r;
 }
 
-/* On failure the task is removed.  @stopped: an old task to start again then, or 0 */
-static int add_task(struct rolling_update *u, bool must_listen, unsigned int stopped, struct err *e)
+/* If the new tasks are still healthy, store their command and remove the stopped tasks. */
+static int commit_replacement(struct rolling_update *u, struct err *e)
 {
-	unsigned int number = 1;
-	struct err why = { 0 };
+	AUTO_JSON json_t *ended = json_copy(u->set.tasks.ended);
+	int r = check_new_tasks(u, e);
+
+	if (r == 0)
+		r = replica_set_store_command(&u->set, u->watch.service_id, e);
+	if (r == 0)
+		r = replica_set_store(&u->set, "update",
+				      json_pack("{s:i}", "replicas", (int)u->replicas), e);
+	if (r == 0)
+		r = replica_engine_remove(&u->set, ended, e);
+	for (size_t i = 0; r == 0 && i < json_array_size(ended); i++)
+		print_progress(u, replica_name_at(ended, i), "removed");
+
+	return r;
+}
+
+/* ---- a failure ------------------------------------------------------------- */
+
+/* Print the end of the log of a task that is about to be removed. */
+static void print_last_log_lines(const struct rolling_update *u, const char *name)
+{
+	AUTO_FREE char *log =
+		u->quiet || interrupted ? NULL : replica_engine_read_log(&u->set.service, name);
+
+	if (log)
+		fprintf(stderr, "%s: its log ends with:\n%s", name, log);
+}
+
+/* Remove the new tasks that have failed or are not ready, and end the drains. */
+static int remove_failed_tasks(struct rolling_update *u, struct err *e)
+{
+	const char *starting = replica_set_get_progress(&u->set, "starting");
+	AUTO_JSON json_t *unready = json_pack("[s*]", starting);
+	AUTO_JSON json_t *failed = replica_list_subtract(u->watch.failed, unready);
 	int r;
 
-	while (replica_list_has(u->set.running, number) || replica_list_has(u->set.ended, number))
-		number++;
-	defer_interrupts(true);
-	r = try_new_task(u, number, must_listen, e);
-	if (r == 0)
-		r = new_handshake_task(u, number, e);
-	else if (replica_set_recover(&u->set, &why) < 0 ||
-		 (stopped && restart_task(u, stopped, must_listen, &why) < 0))
-		notice_warn("%s", why.msg);
-	else if (stopped)
-		print_progress(u, stopped, "started again");
-	defer_interrupts(false);
+	if (starting && json_object_get(u->watch.tasks, starting))
+		print_last_log_lines(u, starting);
+	for (size_t i = 0; i < json_array_size(failed); i++) {
+		const char *name = replica_name_at(failed, i);
+		struct err ignored = { 0 };
 
-	return r == 0 && interrupted ? err_msg(e, EINTR, "interrupted") : r;
+		/* The task gets no more connections while it stops, even if the engine restarts it. */
+		if (replica_drain_hold(u->set.env, name, &ignored) == 0)
+			(void)service_drain_container(u->set.env, name, 0, &ignored);
+		print_last_log_lines(u, name);
+	}
+	r = replica_engine_remove(&u->set, failed, e);
+
+	return r < 0 ? r : replica_engine_recover(&u->set, e);
 }
 
-/* ---- an old task ----------------------------------------------------------- */
-
-static int stop_task(struct rolling_update *u, unsigned int number, struct err *e)
+/* Start the stopped old task again if its place is free.  It gets connections once it is ready. */
+static int restart_old_task(struct rolling_update *u, struct err *e)
 {
-	AUTO_FREE char *name = replica_get_name(&u->set.service, number);
+	struct replica_set *set = &u->set;
+	const char *name = replica_set_get_progress(set, "stopped");
+	struct err ignored = { 0 };
+	int r;
+
+	if (!replica_list_has(set->tasks.ended, name) ||
+	    json_array_size(set->tasks.running) >= u->replicas)
+		return 0;
+	r = replica_drain_hold(set->env, name, e);
+	if (u->keeps_drain)
+		replica_drain_unmark(set->env, name);
+	if (r == 0)
+		r = replica_engine_run_on(&set->service, "start", name, e);
+	if (r == 0) {
+		task_watch_clear(&u->watch);
+		task_watch_add(&u->watch, name, false);
+		(void)wait_until_ready(u, &ignored);
+		print_progress(u, name, "started again");
+	}
+	(void)replica_drain_release(set->env, name, &ignored);
+	if (r == 0)
+		r = replica_set_store_progress(set, "stopped", NULL, e);
+
+	return r < 0 ? r : replica_engine_list(set, e);
+}
+
+/* Clean up after the failure @r, and add to @e what it has left.  Return: @r. */
+static int handle_failure(struct rolling_update *u, int r, struct err *e)
+{
+	const struct err cause = *e;
+	struct replica_set *set = &u->set;
 	struct err why = { 0 };
-	int r = replica_set_store_progress(&u->set, "drained", number, e);
 
-	if (r < 0)
+	if (remove_failed_tasks(u, &why) < 0) {
+		notice_warn("%s", why.msg);
 		return r;
-	print_progress(u, number, "draining");
-	if (service_drain_container(u->set.env, name, u->drain_s, &why) < 0)
-		notice_warn("%s; stopping it anyway", why.msg);
-	print_progress(u, number, "stopping");
-	r = run_on_task(u, "stop", number, e);
+	}
+	if (restart_old_task(u, &why) < 0)
+		notice_warn("%s", why.msg);
+	/* Without the saved number, the next update would count a replaced task as well. */
+	if (json_array_size(set->tasks.running) == u->replicas &&
+	    json_array_size(set->tasks.ended) == 0)
+		(void)replica_set_store(set, "update", NULL, &why);
 
-	return r < 0 ? r : replica_set_store_progress(&u->set, "drained", 0, e);
+	return err_msg(e, -r,
+		       "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
+		       "here: run heddle service update again to continue, or with another command",
+		       set->service.name, cause.msg, json_array_size(set->outdated),
+		       json_array_size(set->tasks.running) - json_array_size(set->outdated));
 }
 
 /* ---- the update ------------------------------------------------------------ */
 
-/* Remove the stopped tasks, which the engine has done already for those with --rm. */
-static int remove_ended_tasks(struct rolling_update *u, struct err *e)
+static bool is_complete(const struct rolling_update *u)
 {
-	int r = replica_set_list(&u->set, e);
+	return json_array_size(u->set.outdated) == 0 &&
+	       json_array_size(u->set.tasks.running) >= u->replicas;
+}
 
-	if (r == 0)
-		r = replica_set_remove(&u->set, u->set.ended, e);
-	for (size_t i = 0; r == 0 && i < json_array_size(u->set.ended); i++)
-		print_progress(u, replica_number_at(u->set.ended, i), "removed");
-	if (r == 0)
-		(void)json_array_clear(u->set.ended);
+/* Return: the old task to replace next, for free(); or NULL. */
+static char *choose_old_task(const struct replica_set *set)
+{
+	const size_t left = json_array_size(set->outdated);
 
-	return r;
+	return left > 0 ? xstrdup(replica_name_at(set->outdated, left - 1)) : NULL;
+}
+
+/* Replace an old task; or only add or remove one, if too few or too many are running. */
+static int take_step(struct rolling_update *u, struct err *e)
+{
+	const size_t running = json_array_size(u->set.tasks.running);
+	const bool adds = running <= u->replicas, stops = running >= u->replicas;
+	AUTO_FREE char *old = choose_old_task(&u->set);
+	int r;
+
+	task_watch_set_predecessor(&u->watch, old);
+	r = test_existing_tasks(u, e);
+	if (r == 0 && stops && u->stop_first)
+		r = stop_old_task(u, old, e);
+	if (r == 0 && adds)
+		r = add_task(u, e);
+	if (r == 0 && stops && !u->stop_first)
+		r = stop_old_task(u, old, e);
+	if (r == 0)
+		r = replica_engine_list(&u->set, e);
+	/* A surplus task of another update can go before any task has proved this command. */
+	if (r < 0 || json_object_size(u->watch.tasks) == 0)
+		return r;
+
+	return commit_replacement(u, e);
 }
 
 /*
- * Tasks that do not run stay until a new one is ready, so that a failed update deletes none of them.
- * But one that the engine keeps restarting must release its volume, port or address.
+ * Get the image, and stop the tasks that the engine keeps restarting, which must release their volume,
+ * port or address.  They stay until a new task has replaced them, like all that do not run.
  */
-static int stop_ended_tasks(const struct rolling_update *u, struct err *e)
+static int prepare_stop_first(struct rolling_update *u, struct err *e)
 {
-	int r = 0;
+	const int r = replica_engine_ensure_image(&u->set.service, e);
 
-	for (size_t i = 0; r == 0 && i < json_array_size(u->set.ended); i++)
-		r = run_on_task(u, "stop", replica_number_at(u->set.ended, i), e);
-
-	return r;
+	return r < 0 ? r : replica_engine_stop(&u->set, u->set.tasks.ended, e);
 }
 
-/* Add a task, remove one, or with stop-first replace one.  Return: 1; 0 if nothing is left to do. */
-static int take_step(struct rolling_update *u, size_t replicas, struct err *e)
+static int check_fixed_name(const struct rolling_update *u, struct err *e)
 {
-	const struct replica_set *set = &u->set;
-	const size_t running = json_array_size(set->running), left = json_array_size(set->outdated);
-	const unsigned int old = replica_number_at(set->outdated, left - 1);
-	bool must_listen;
-	int r;
+	const char *name = replica_get_fixed_name(u->command);
+	const int r = replica_engine_check_name(&u->set, u->replicas, e);
 
-	if (left == 0 && running >= replicas)
-		return 0;
-	if (running > replicas) {
-		r = stop_task(u, old, e);
-	} else {
-		const bool replaces = u->stop_first && running == replicas;
+	if (r < 0 || u->stop_first || !replica_list_has(u->set.outdated, name))
+		return r;
 
-		must_listen = old && task_is_listening(set, json_text(u->service, "id"), old);
-		r = replaces ? stop_task(u, old, e) : 0;
-		if (r == 0)
-			r = add_task(u, must_listen, replaces ? old : 0, e);
-	}
-	if (r == 0)
-		r = remove_ended_tasks(u, e);
-
-	return r < 0 ? r : 1;
+	return err_msg(e, EEXIST,
+		       "the command has --name %s, which the old and the new task cannot share: "
+		       "use --order stop-first, or leave --name out",
+		       name);
 }
 
 int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e)
 {
-	const char *name = json_text(u->service, "name");
+	const char *name = json_text(u->service, "name"), *id = json_text(u->service, "id");
 	struct replica_set *set = &u->set;
-	int r = replica_set_open(env, json_text(u->service, "id"), name, set, e);
+	int r = replica_set_open(env, id, name, set, e);
 
 	if (r == 0 && !replica_commands_share_engine(set->service.command, u->command))
 		return err_msg(e, EINVAL,
@@ -266,79 +394,65 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 			       "started its tasks; to change the engine, run heddle service scale "
 			       "%s=0 first",
 			       name, name);
-	if (r == 0) {
-		set->service.command = u->command;
-		set->service.network = json_text(u->service, "network");
-		r = replica_check_names(&set->service, e);
-	}
 	if (r == 0)
-		r = replica_set_list(set, e);
-	if (r == -ENOENT && !set->doc)
-		r = 0;
-	if (r == 0 && json_array_size(set->running) + json_array_size(set->ended) == 0 &&
-	    replica_set_get_progress(set, "replicas") == 0)
+		r = replica_set_use_command(set, u->service, u->command, e);
+	if (r == 0)
+		r = replica_engine_list(set, e);
+	if (r < 0 && (r != -ENOENT || set->doc))
+		return r;
+	u->watch = (struct task_watch){ .service = &set->service, .env = env, .service_id = id };
+	u->replicas = (size_t)json_integer_value(
+		json_object_get(json_object_get(set->doc, "update"), "replicas"));
+	/* Stopped tasks count, so that an update can replace a version that crashes. */
+	if (u->replicas == 0)
+		u->replicas = json_array_size(set->tasks.all);
+	if (u->replicas == 0)
 		return err_msg(e, ENOENT,
 			       "cannot update %s: heddle has started none of its tasks on this "
 			       "host; run the command on their host, or start some with heddle "
 			       "service scale %s=1 -- COMMAND",
 			       name, name);
+	r = check_fixed_name(u, e);
 
-	return r;
-}
-
-/* Add to @e what the failure has left.  Return: @r. */
-static int describe_failure(struct rolling_update *u, size_t replicas, int r, struct err *e)
-{
-	const struct err cause = *e;
-	struct replica_set *set = &u->set;
-	struct err why = { 0 };
-
-	if (replica_set_recover(set, &why) < 0 || replica_set_list(set, &why) < 0)
-		return r;
-	/* Without the saved number, the next update would count a replaced task as well. */
-	if (json_array_size(set->running) == replicas && json_array_size(set->ended) == 0)
-		(void)replica_set_store_progress(set, "replicas", 0, &why);
-
-	return err_msg(e, -r,
-		       "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
-		       "here: run heddle service update again to continue, or with another command",
-		       set->service.name, cause.msg, json_array_size(set->outdated),
-		       json_array_size(set->running) - json_array_size(set->outdated));
+	return r < 0 ? err_wrap(e, r, "cannot update %s", name) : 0;
 }
 
 int rolling_update_run(struct rolling_update *u, struct err *e)
 {
 	struct replica_set *set = &u->set;
-	/* Stopped tasks count, so that an update can replace a version that crashes. */
-	const size_t replicas =
-		replica_set_get_progress(set, "replicas")
-			?: json_array_size(set->running) + json_array_size(set->ended);
+	/* Each step adds a new task or stops an old one. */
+	const size_t max_steps = u->replicas + json_array_size(set->tasks.all);
+	int r = replica_set_store_progress(set, "replicas", json_integer((json_int_t)u->replicas),
+					   e);
 	size_t steps = 0;
-	int r;
 
-	if ((r = replica_set_store_progress(set, "replicas", (unsigned int)replicas, e)) < 0 ||
-	    (r = replica_set_recover(set, e)) < 0 || (r = replica_set_list(set, e)) < 0 ||
-	    (u->stop_first && (r = stop_ended_tasks(u, e)) < 0))
-		return r;
-	/* Each task takes at most two steps, unless new ones end after they were ready. */
-	for (size_t limit = replicas + json_array_size(set->outdated);
-	     (r = take_step(u, replicas, e)) > 0 && ++steps <= limit;)
-		;
-	if (r > 0)
-		r = err_msg(e, EIO, "new tasks exit after they were ready");
-	if (r == 0 && json_array_size(set->ended) > 0)
-		r = remove_ended_tasks(u, e);
+	if (r == 0)
+		r = replica_engine_recover(set, e);
 	if (r < 0)
-		return describe_failure(u, replicas, r, e);
+		return r;
+	if (is_complete(u)) {
+		r = test_existing_tasks(u, e);
+		if (r == 0)
+			r = commit_replacement(u, e);
+	} else if (u->stop_first) {
+		r = prepare_stop_first(u, e);
+	}
+	for (; r == 0 && !is_complete(u) && steps < max_steps; steps++)
+		r = take_step(u, e);
+	if (r == 0 && !is_complete(u))
+		r = err_msg(e, EIO, "another program keeps changing its tasks");
+	if (r < 0)
+		return handle_failure(u, r, e);
 	if (!u->quiet)
 		fprintf(stderr, "%s: %zu of %zu tasks on this host %s this command\n",
-			set->service.name, replicas, replicas, steps > 0 ? "run" : "already run");
-	r = store_new_command(u, e);
+			set->service.name, u->replicas, u->replicas,
+			steps > 0 ? "run" : "already run");
 
-	return r < 0 ? r : replica_set_store_progress(set, "replicas", 0, e);
+	return replica_set_store(set, "update", NULL, e);
 }
 
 void rolling_update_clear(struct rolling_update *u)
 {
+	task_watch_clear(&u->watch);
 	replica_set_clear(&u->set);
 }

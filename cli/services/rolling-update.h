@@ -2,9 +2,10 @@
 /*
  * rolling-update - replace the tasks that heddle has started on this host, one at a time
  *
- * A new task begins as drained, and gets connections once it is ready (task-readiness.h).  One that
- * fails is removed.  Progress is stored (replica-set.h), so that the same command continues after
- * an interruption.
+ * A new task begins as drained, and gets connections once it is ready (task-readiness.h).  An old
+ * task is removed only after the new one has stayed healthy for UPDATE_MONITOR_S, and while all new
+ * ones still are.  A new task that fails is removed, and the old one is undrained or started again.
+ * Progress is stored (replica-set.h), so that the same command continues after an interruption.
  */
 #ifndef SERVICES_ROLLING_UPDATE_H
 #define SERVICES_ROLLING_UPDATE_H
@@ -13,22 +14,30 @@
 #include <stdbool.h>
 
 #include "cli/services/replica-set.h"
+#include "cli/services/task-readiness.h"
 
 #define UPDATE_PORT_WAIT_S 60 /* default time for a task without a health check to listen */
+#define UPDATE_MONITOR_S   5  /* for which a task must stay healthy once it is ready */
 
 struct rolling_update {
 	const json_t *service; /* netd's service.inspect */
 	json_t *command;       /* the new one */
 	bool stop_first;
-	unsigned int drain_s;	/* time limit for an old task's connections */
-	unsigned int start_s;	/* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
-	bool quiet;		/* print no progress */
-	struct replica_set set; /* zeroed by the caller, and freed by rolling_update_clear() */
+	unsigned int drain_s; /* time limit for an old task's connections */
+	unsigned int start_s; /* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
+	bool quiet;	      /* print no progress */
+	/* The rest is zeroed by the caller, and freed by rolling_update_clear(). */
+	struct replica_set set;
+	struct task_watch watch; /* of the tasks that run @command */
+	size_t replicas;	 /* the number of tasks to end with */
+	int64_t checked_at;	 /* ms of clock_ms(): the last look at @watch */
+	bool keeps_drain;	 /* the user had drained the old task that was stopped last */
 };
 
 /*
  * Lock the tasks, and check that the update is possible.  Changes nothing.  Return: 0; -ENOENT if
- * heddle has started no task here; -EINVAL for another engine; or as replica_set_open().
+ * heddle has started no task here; -EINVAL for another engine; -EEXIST if two containers would need
+ * the command's --name; or as replica_set_open().
  */
 int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e);
 

@@ -7,61 +7,74 @@
 #include <string.h>
 
 #include "cli/services/drain.h"
-#include "cli/services/replica-set.h"
+#include "cli/services/replica-engine.h"
 #include "host/base/netd-request.h"
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
-#include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 
-/* What the engine and netd know about a task. */
+/* What the engine and netd know about a task; all borrowed. */
 struct task_view {
-	json_t *inspect; /* the engine's */
-	json_t *service; /* netd's service.inspect */
-	json_t *task;	 /* borrowed from @service; NULL: netd does not list it yet */
+	const json_t *inspect; /* the engine's */
+	const json_t *service; /* netd's service.inspect */
+	json_t *task;	       /* in @service; NULL: netd does not list it */
 };
 
-static void task_view_clear(struct task_view *v)
+static struct task_view make_task_view(const json_t *inspect, const json_t *service)
 {
-	json_decref(v->inspect);
-	json_decref(v->service);
-}
-
-static int fetch_task_view(const struct replica_set *set, const char *service_id,
-			   unsigned int number, struct task_view *v, struct err *e)
-{
-	AUTO_JSON json_t *all = NULL;
-	AUTO_FREE char *text = NULL;
+	struct task_view v = { inspect, service, NULL };
 	json_t *task;
 	size_t i;
-	int r;
 
-	if ((r = replica_run_engine(replica_build_command(&set->service, "container inspect",
-							  number),
-				    &text, e)) < 0 ||
-	    (r = netd_request_send(set->env, "service.inspect",
-				   json_pack("{s:s}", "name", service_id), NETD_REQUEST_MS,
-				   &v->service, e)) < 0)
-		return r;
-	all = json_load_lenient(text, strlen(text), NULL);
-	v->inspect = json_incref(json_array_get(all, 0));
-	json_array_foreach(json_object_get(v->service, "tasks"), i, task)
-		if (strcmp(json_text(task, "container"), json_text(v->inspect, "Id")) == 0)
-			v->task = task;
+	json_array_foreach(json_object_get(service, "tasks"), i, task)
+		if (strcmp(json_text(task, "container"), json_text(inspect, "Id")) == 0)
+			v.task = task;
 
-	return 0;
+	return v;
 }
 
-bool task_is_listening(const struct replica_set *set, const char *service_id, unsigned int number)
+static int fetch_service(const struct task_watch *w, json_t **ret, struct err *e)
 {
-	AUTO(task_view_clear) struct task_view v = { 0 };
-	struct err e = { 0 };
+	return netd_request_send(w->env, "service.inspect",
+				 json_pack("{s:s}", "name", w->service_id), NETD_REQUEST_MS, ret,
+				 e);
+}
 
-	return fetch_task_view(set, service_id, number, &v, &e) == 0 && v.task &&
-	       (service_task_listens(set->env, v.task, "tcp", 0) ||
-		service_task_listens(set->env, v.task, "udp", 0));
+/* Return: the engine's `inspect` of one container, as a new reference; or NULL. */
+static json_t *inspect_task(const struct task_watch *w, const char *name)
+{
+	AUTO_JSON json_t *names = json_pack("[s]", name), *all = NULL;
+
+	(void)replica_engine_inspect(w->service, "container", names, &all, NULL);
+
+	return json_incref(json_array_get(all, 0));
+}
+
+static bool has_restarted(const struct task_watch *w, const json_t *inspect)
+{
+	return json_integer_value(json_object_get(inspect, "RestartCount")) > 0 &&
+	       replica_get_start_time(inspect) >= w->predecessor_started;
+}
+
+bool task_has_restarted(const struct task_watch *w, const char *name)
+{
+	AUTO_JSON json_t *inspect = inspect_task(w, name);
+
+	return has_restarted(w, inspect);
+}
+
+void task_watch_set_predecessor(struct task_watch *w, const char *name)
+{
+	AUTO_JSON json_t *inspect = name ? inspect_task(w, name) : NULL, *service = NULL;
+	json_t *task = NULL;
+
+	if (inspect && fetch_service(w, &service, NULL) == 0)
+		task = make_task_view(inspect, service).task;
+	w->predecessor_started = replica_get_start_time(inspect);
+	w->must_listen = task && (service_task_listens(w->env, task, "tcp", 0) ||
+				  service_task_listens(w->env, task, "udp", 0));
 }
 
 /* Put what the task waits for into @e.  Return: @state. */
@@ -72,10 +85,10 @@ static int awaits(enum task_readiness state, const char *what, struct err *e)
 	return (int)state;
 }
 
-static int check_ports(const struct new_task *t, const struct task_view *v, struct err *e)
+static int check_ports(const struct task_watch *w, const struct task_view *v, struct err *e)
 {
 	const json_t *ports = json_object_get(v->service, "ports"), *port;
-	const struct host_paths *env = t->set->env;
+	const struct host_paths *env = w->env;
 	size_t i;
 
 	json_array_foreach(ports, i, port) {
@@ -88,7 +101,7 @@ static int check_ports(const struct new_task *t, const struct task_view *v, stru
 		(void)err_msg(e, EAGAIN, "it does not listen on port %d/%s", target, proto);
 		return TASK_AWAITS_PORT;
 	}
-	if (json_array_size(ports) > 0 || !t->must_listen ||
+	if (json_array_size(ports) > 0 || !w->must_listen ||
 	    service_task_listens(env, v->task, "tcp", 0) ||
 	    service_task_listens(env, v->task, "udp", 0))
 		return TASK_READY;
@@ -96,33 +109,109 @@ static int check_ports(const struct new_task *t, const struct task_view *v, stru
 	return awaits(TASK_AWAITS_PORT, "it listens on no port", e);
 }
 
-int task_check_readiness(const struct new_task *t, struct err *e)
+/* @record: the task's entry in the watch.  Return: enum task_readiness, or -EIO if it has failed. */
+static int check_task(const struct task_watch *w, const struct task_view *v, json_t *record,
+		      struct err *e)
 {
-	AUTO(task_view_clear) struct task_view v = { 0 };
-	const char *in_netd, *status = "none";
-	const json_t *state;
-	int r = fetch_task_view(t->set, t->service_id, t->number, &v, e);
+	const bool is_established = json_is_true(json_object_get(record, "established"));
+	const json_t *state = json_object_get(v->inspect, "State");
+	const char *in_netd = json_text(v->task, "health"), *status = "none";
 
-	if (r < 0)
-		return r;
-	state = json_object_get(v.inspect, "State");
+	if (!json_object_get(record, "startedAt"))
+		(void)json_object_set(record, "startedAt", json_object_get(state, "StartedAt"));
 	if (!json_is_true(json_object_get(state, "Running")) ||
 	    json_is_true(json_object_get(state, "Restarting")) ||
-	    json_integer_value(json_object_get(v.inspect, "RestartCount")) > 0)
+	    (!is_established && has_restarted(w, v->inspect)) ||
+	    strcmp(json_text(record, "startedAt"), json_text(state, "StartedAt")) != 0)
 		return err_msg(e, EIO, "it has exited");
-	if (!v.task)
-		return awaits(TASK_AWAITS_PORT, "netd does not list it as a task", e);
-	in_netd = json_text(v.task, "health");
 	/* The engine is asked directly, because netd knows its result only while a watcher runs. */
-	if (json_object_get(json_object_get(v.service, "health"), "port"))
+	if (json_object_get(json_object_get(v->service, "health"), "port"))
 		status = *in_netd ? in_netd : "starting";
-	else if (json_is_true(json_object_get(v.service, "engineHealth")))
-		status = engine_health_get_status(v.inspect, t->history, engine_health_has_timers(),
-						  clock_ms());
+	else if (json_is_true(json_object_get(v->service, "engineHealth")))
+		status = engine_health_get_status(v->inspect, json_object_get(record, "history"),
+						  engine_health_has_timers(), clock_ms());
 	if (strcmp(status, "unhealthy") == 0)
 		return err_msg(e, EIO, "it is unhealthy");
+	if (json_object_get(record, "wasReady") || (is_established && !v->task))
+		return TASK_READY;
+	if (!v->task)
+		return awaits(TASK_AWAITS_PORT, "netd does not list it as a task", e);
 	if (strcmp(status, "starting") == 0 || (*in_netd && strcmp(in_netd, "healthy") != 0))
 		return awaits(TASK_AWAITS_CHECK, "it has not passed its health check", e);
 
-	return strcmp(status, "healthy") == 0 ? TASK_READY : check_ports(t, &v, e);
+	return is_established || strcmp(status, "healthy") == 0 ? TASK_READY : check_ports(w, v, e);
+}
+
+void task_watch_add(struct task_watch *w, const char *name, bool is_established)
+{
+	if (!w->tasks) {
+		w->tasks = json_object();
+		w->failed = json_array();
+	}
+	(void)json_object_set_new(w->tasks, name,
+				  json_pack("{s:b, s:{}}", "established", is_established,
+					    "history"));
+}
+
+void task_watch_clear(struct task_watch *w)
+{
+	json_decref(MOVE_PTR(w->tasks));
+	json_decref(MOVE_PTR(w->failed));
+}
+
+/* Inspect the containers with these @names.  One that has exited is gone if it ran with --rm. */
+static int inspect_watched_tasks(const struct task_watch *w, json_t *names, json_t **ret,
+				 struct err *e)
+{
+	const int r = replica_engine_inspect(w->service, "container", names, ret, e);
+	AUTO(replica_lists_clear) struct replica_lists found = { 0 };
+	AUTO_JSON json_t *gone = NULL;
+	AUTO_FREE char *text = NULL;
+
+	if (r != -EIO ||
+	    replica_engine_run(w->service, replica_build_list_command(w->service), &text, NULL) < 0)
+		return r;
+	found = replica_parse_list(w->service, text, names);
+	gone = replica_list_subtract(names, found.all);
+	if (json_array_size(gone) == 0)
+		return r;
+
+	return err_msg(e, EIO, "new task %s: it has exited", replica_name_at(gone, 0));
+}
+
+int task_watch_check(struct task_watch *w, struct err *e)
+{
+	AUTO_JSON json_t *names = json_array(), *containers = NULL, *service = NULL;
+	int r, result = TASK_READY;
+	const char *name;
+	json_t *record;
+	size_t i = 0;
+
+	json_object_foreach(w->tasks, name, record)
+		(void)json_array_append_new(names, json_string(name));
+	if (json_array_size(names) == 0)
+		return TASK_READY;
+	r = inspect_watched_tasks(w, names, &containers, e);
+	if (r == 0)
+		r = fetch_service(w, &service, e);
+	if (r < 0)
+		return r;
+	json_object_foreach(w->tasks, name, record) {
+		const struct task_view v = make_task_view(json_array_get(containers, i++), service);
+		const bool is_new = json_is_false(json_object_get(record, "established"));
+		struct err why = { 0 };
+
+		r = check_task(w, &v, record, &why);
+		if (r == TASK_READY)
+			(void)json_object_set_new(record, "wasReady", json_true());
+		if (r < 0 && is_new)
+			(void)json_array_append_new(w->failed, json_string(name));
+		if (r != TASK_READY && result >= 0) {
+			result = r;
+			(void)err_msg(e, why.sys, "%stask %s: %s", is_new ? "new " : "", name,
+				      why.msg);
+		}
+	}
+
+	return result;
 }

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * task-readiness - decide whether the new task of a rolling update can take connections
+ * task-readiness - decide whether the new tasks of a rolling update are ready, and stay healthy
  *
- * The first of these that applies decides: the service's health check; the engine's; whether the
+ * A task fails if it exits, restarts or becomes unhealthy.
+ *
+ * The first of these that applies decides whether it is ready:
+ * the service's health check; the engine's; whether the
  * task listens on the targets of the service's published ports; whether it listens on any port, if
  * the task that it replaces did.
  */
@@ -11,9 +14,11 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct err;
-struct replica_set;
+struct host_paths;
+struct replica_service;
 
 enum task_readiness {
 	TASK_READY,
@@ -21,23 +26,39 @@ enum task_readiness {
 	TASK_AWAITS_PORT,
 };
 
-struct new_task {
-	const struct replica_set *set;
+/* The tasks that an update watches.  @tasks and @failed are NULL at first. */
+struct task_watch {
+	const struct replica_service *service;
+	const struct host_paths *env;
 	const char *service_id;
-	unsigned int number;
-	bool must_listen; /* even if the service publishes no port */
-	json_t *history;  /* for engine_health_get_status() */
+	bool must_listen;	     /* even if the service publishes no port */
+	int64_t predecessor_started; /* the label heddle.started of the task to replace, or 0 */
+	json_t *tasks;		     /* {name: what earlier looks have found} */
+	json_t *failed;		     /* an array of names */
 };
 
-/**
- * task_check_readiness() - look at the task once
- *
- * Return: enum task_readiness, with what it waits for in @e; -EIO if the task has ended or is
- * unhealthy; or an error from netd.
+/*
+ * Watch a task.  @is_established: the task replaces no other, so that its earlier restarts and its
+ * ports do not count, and it is never added to @w->failed
  */
-int task_check_readiness(const struct new_task *t, struct err *e);
+void task_watch_add(struct task_watch *w, const char *name, bool is_established);
+void task_watch_clear(struct task_watch *w);
 
-/* Whether a running task listens on a TCP or UDP port that other containers can reach. */
-bool task_is_listening(const struct replica_set *set, const char *service_id, unsigned int number);
+/**
+ * task_watch_check() - look at all watched tasks once
+ *
+ * Return: enum task_readiness of a task that has not been ready yet, with what it waits for in @e;
+ * -EIO if tasks have failed, which are added to @w->failed; or an error from the engine or netd.
+ */
+int task_watch_check(struct task_watch *w, struct err *e);
+
+/* Whether the engine has restarted a task because it exited. */
+bool task_has_restarted(const struct task_watch *w, const char *name);
+
+/*
+ * Name the task that is replaced next, or NULL.  If it listens, so must a new one.  In a rollback, tasks
+ * are older than this one, and then their earlier restarts do not count.
+ */
+void task_watch_set_predecessor(struct task_watch *w, const char *name);
 
 #endif

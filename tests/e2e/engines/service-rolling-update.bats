@@ -232,6 +232,203 @@ deploy_update_and_drain() {
 	[[ $(containers a) == shop.3 ]]
 }
 
+saved() { on_host a sh -c 'cat /var/lib/heddle/services/*.json' | jq_true "$1"; }
+
+# crashing TEXT COMMAND: a script that serves TEXT, and exits after COMMAND
+crashing() { echo "trap 'exit 0' TERM; echo $1 >/tmp/index.html; httpd -h /tmp; $2; echo lost the database; exit 1"; }
+
+# hold_connection TASK: keeps the task from draining
+hold_connection() {
+	local address
+	address=$(service a ps --format '{{.Name}} {{.Address}}' shop | awk -v task="$1" '$1 == task { print $2 }')
+	engine a exec --detach "$1" busybox nc -ll -p 81 -e sleep 1000
+	engine a exec --detach "$1" sh -c "until busybox nc $address 81 -e sleep 1000; do sleep 0.1; done"
+	wait_for engine a exec "$1" sh -c 'busybox netstat -tn | busybox grep -q ":81 .*ESTABLISHED"'
+}
+
+# service_start ARGUMENT…: heddle service in the background, as $COMMAND
+service_start() {
+	host_background a env --default-signal=INT PATH="$PODMAN5_PATH:$PATH" "$HEDDLE" service "$@" 2>"$BATS_TEST_TMPDIR/said"
+	COMMAND=$!
+}
+has_said() { grep -q "$1" "$BATS_TEST_TMPDIR/said"; }
+service_interrupt() { kill -INT "$COMMAND"; not wait "$COMMAND"; }
+
+crash_keeps_old_task() {
+	cluster_with_engine a -- a
+	service a create --network web -p 8080:80 shop -- "$ENGINE" run bb sh -c "$(server one)"
+	wait_for answers_are one
+	local started
+	started=$(engine a inspect --format '{{.State.StartedAt}}' shop.1)
+	fails_with 'it has exited; 1 old and 0 new' service a update shop -- "$ENGINE" run bb sh -c "$(crashing two 'sleep 2')"
+	fails_with 'cannot use image absent' service a update --order stop-first shop -- "$ENGINE" run --pull never absent
+	fails_with 'connection refused' service a update --order stop-first shop -- "$ENGINE" run 127.0.0.1:5000/shop:2
+	[[ $(containers a) == shop.1 && $(engine a inspect --format '{{.State.StartedAt}}' shop.1) == "$started" ]]
+	saved '(.command[-1] | contains("echo one")) and .update == null'
+	answers_are one
+}
+
+late_crash_keeps_old_task() {
+	crash_keeps_old_task
+	local new=("$ENGINE" run bb sh -c "$(crashing two 'until busybox rm /tmp/crash 2>&-; do sleep 0.2; done')")
+	crash() { engine a exec --detach shop.2 busybox touch /tmp/crash; }
+	has_restarted() { [[ $(engine a inspect --format '{{.RestartCount}} {{.State.Status}}' shop.2) == '1 running' ]]; }
+	fails_with 'it has exited; 1 old and 0 new' service a update shop -- "$ENGINE" run --rm bb sh -c "$(crashing two 'sleep 3')"
+
+	hold_connection shop.1
+	service_start update -t 600 shop -- "${new[@]}"
+	wait_for has_said 'shop.1: draining'
+	crash
+	not wait "$COMMAND"
+	has_said 'lost the database'
+	states_are a Running
+	answers_are one
+
+	service_start update -t 600 shop -- "${new[@]}"
+	wait_for has_said 'shop.1: draining'
+	service_interrupt
+	crash
+	wait_for has_restarted
+	fails_with 'it has exited; 1 old and 0 new' service a update shop -- "${new[@]}"
+	states_are a Running
+	saved '.command[-1] | contains("echo one")'
+
+	# An earlier restart counts neither if there is nothing to replace, nor in a rollback.
+	service a update -t 0 shop -- "${new[@]}"
+	crash
+	wait_for has_restarted
+	service a update shop -- "${new[@]}"
+	service a scale shop=2 -- "$ENGINE" run bb sh -c "$(server three)"
+	service a update shop -- "${new[@]}"
+	[[ $(containers a) == 'shop.2 shop.3' ]]
+}
+
+@test "an update keeps the old task running if the new one crashes once it is ready, or has no image" {
+	need_dockerd
+	ENGINE=docker
+	crash_keeps_old_task
+}
+
+# bats test_tags=slow
+@test "an update notices a crash during the drain, or before it is repeated, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	late_crash_keeps_old_task
+}
+
+# bats test_tags=slow
+@test "an update notices a crash during the drain, or before it is repeated, with Podman" {
+	need_podman5
+	ENGINE=podman
+	late_crash_keeps_old_task
+}
+
+scale_recovers_and_stops_gracefully() {
+	cluster_with_engine a -- a
+	on_host a mkdir -p /run/project/data
+	on_host a env -C /run/project PATH="$PODMAN5_PATH:$PATH" "$HEDDLE" service create --network web shop -- \
+		"$ENGINE" container run --rm --network web --label heddle.service=other -v ./data:/data bb \
+		sh -c 'trap "echo saved >>/data/log; exit" TERM; sleep 1000 & wait' 3>&- 4>&-
+	fails_with no-such-program service a scale shop=2 -- "$ENGINE" run bb no-such-program
+	[[ $(containers a) == shop.1 ]]
+	service a scale shop=4
+	wait_for states_are a Running,Running,Running,Running
+
+	hold_connection shop.2
+	service a drain -t 0 shop.4
+	service_start scale -t 600 shop=1
+	wait_for states_are a Draining,Draining,Draining,Running
+	service a drain -t 0 shop.3
+	service_interrupt
+	service a scale shop=4
+	[[ $(service a ps --format '{{.Name}} {{.CurrentState}}' shop | grep Draining | xargs) == 'shop.3 Draining shop.4 Draining' ]]
+
+	service a scale -t 1 shop=1
+	on_host a mv /run/project /run/moved
+	service a rm shop
+	[[ -z $(containers a) && $(on_host a grep -c saved /run/moved/data/log) == 4 ]]
+	[[ -z $(on_host a ls -A /var/lib/heddle/services) ]]
+}
+
+@test "scale keeps a working command and its directory, recovers from Ctrl-C, and sends SIGTERM, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	scale_recovers_and_stops_gracefully
+}
+
+# bats test_tags=slow
+@test "scale keeps a working command and its directory, recovers from Ctrl-C, and sends SIGTERM, with Podman" {
+	need_podman5
+	ENGINE=podman
+	scale_recovers_and_stops_gracefully
+}
+
+named_task_is_managed() {
+	cluster_with_engine a -- a
+	local named=("$ENGINE" run --name Front_end bb sh -c)
+	fails_with '2 tasks cannot share' service a create --network web --replicas 2 shop -- "${named[@]}" true
+	service a create --network web -p 8080:80 shop -- "${named[@]}" "$(server one)"
+	fails_with '2 tasks cannot share' service a scale shop=2
+	fails_with 'use --order stop-first' service a update shop -- "${named[@]}" "$(server two)"
+	fails_with 'started again' service a update --order stop-first shop -- "${named[@]}" "$(crashing two 'sleep 3')"
+	[[ $(containers a) == Front_end && $(service a ls 2>&1) != *note:* ]]
+	answers_are one
+	service a update --order stop-first shop -- "$ENGINE" run --rm --name Front_end bb sh -c "$(server two)"
+	service a update --order stop-first shop -- "${named[@]}" "$(server three)"
+	[[ $(containers a) == Front_end ]]
+	answers_are three
+
+	service a scale shop=2 -- "$ENGINE" run bb sh -c "$(server four)"
+	engine a rename shop.1 mine
+	fails_with 'heddle does not manage' service a update shop -- "$ENGINE" run --name mine bb
+	service a rm shop
+	[[ $(containers a) == mine ]]
+}
+
+# bats test_tags=slow
+@test "a task keeps the command's --name through updates, and a renamed one is left alone, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	named_task_is_managed
+}
+
+# bats test_tags=slow
+@test "a task keeps the command's --name through updates, and a renamed one is left alone, with Podman" {
+	need_podman5
+	ENGINE=podman
+	named_task_is_managed
+}
+
+# bats test_tags=slow
+@test "tasks follow their service to another network, and those of a previous engine are still removed" {
+	need_dockerd
+	need_podman5
+	ENGINE=docker
+	cluster_with_engine a -- a
+	ENGINE=podman engine_start a
+	heddle a network create --driver overlay back
+	wait_for docker_has a back
+	# As if another host had removed the service.
+	move_to() {
+		netd_ask a service.remove '{"name": "shop"}'
+		service a create --network "$1" -p 8080:80 shop
+	}
+	service a create --network web shop -- docker run bb sh -c "$(server one)"
+	move_to back
+	service a scale shop=1
+	wait_for answers_are one
+	[[ $(containers a) == shop.2 ]]
+	move_to web
+	service a update shop -- docker run bb sh -c "$(server one)"
+	answers_are one
+	[[ $(containers a) == shop.1 ]]
+
+	[[ $(service a scale shop=1 -- env docker run bb 2>&1) != *'previous engine'* ]]
+	[[ $(service a scale shop=1 -- podman run bb sh -c "$(server two)" 2>&1) == *'previous engine'*'scale shop=0'* ]]
+	service a scale shop=0
+	[[ -z $(containers a) && -z $(ENGINE=podman containers a) ]]
+}
+
 # image_label_makes_no_replica: the image is committed from a replica, so it has all of that one's labels
 image_label_makes_no_replica() {
 	local command=("$ENGINE" run --stop-signal KILL copy sleep 1000)

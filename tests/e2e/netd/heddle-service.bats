@@ -70,6 +70,11 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	none() { [[ -z $(heddle a service ls -q) ]]; }
 	wait_for none
 	heddle a network rm web
+
+	heddle a network create --driver overlay --disable-dns plain
+	[[ $(heddle a service create --network plain hello 2>&1) == *'warning: network plain has no DNS'* ]]
+	heddle a network create --driver overlay named
+	[[ $(heddle a service create --network named other 2>&1) != *warning* ]]
 }
 
 @test "a script can name a service's network by ID, repeat a port, and reuse a VIP at once" {

@@ -70,17 +70,15 @@ static void engine_commands_are_built_for_replicas(void **state)
 
 	(void)state;
 	assert_command(
-		replica_build_run_command(&s, 3),
+		replica_build_run_command(&s, "hello.3"),
 		"podman --root /srv run --detach --name hello.3 --network web --network-alias "
 		"hello "
 		"--label heddle.service=hello --label heddle.command=e40e1bc3 "
 		"--label heddle.started=7 --restart always -e A=1 nginx --fast");
-	assert_command(replica_build_run_command(&t, 1),
+	assert_command(replica_build_run_command(&t, "hello.1"),
 		       "docker run --detach --name hello.1 --network web --network-alias hello "
 		       "--label heddle.service=hello --label heddle.command=3e96d8dc "
 		       "--label heddle.started=8 --rm nginx");
-	assert_command(replica_build_remove_command(&s, 12),
-		       "podman --root /srv rm --force hello.12");
 }
 
 static void only_options_before_the_image_suppress_the_restart_policy(void **state)
@@ -107,7 +105,7 @@ static void only_options_before_the_image_suppress_the_restart_policy(void **sta
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		AUTO_JSON json_t *command = split_command(rows[i].text);
 		const struct replica_service s = { "hello", "web", command };
-		AUTO_JSON json_t *run = replica_build_run_command(&s, 1);
+		AUTO_JSON json_t *run = replica_build_run_command(&s, "hello.1");
 		AUTO_FREE char *text = json_dumps(run, JSON_COMPACT);
 
 		if ((strstr(text, "\"--restart\",\"always\"") != NULL) != rows[i].restarts)
@@ -144,20 +142,64 @@ static void resources_that_two_tasks_cannot_share_are_found(void **state)
 
 static void the_replica_list_is_split_into_running_and_exited(void **state)
 {
+	static const char text[] =
+		"hello.10 running networks=back,web\nhello.2 exited\nhello.1 Up 2 seconds ago\n"
+		"hello.x running\nhello running\nhellos.4 running\n"
+		"hello.1-old exited\nhello.3.task running\nhello.04 running\n"
+		"front running networks=\nhello.5 running networks=web2\n";
 	const struct replica_service s = { "hello", "web", NULL };
-	AUTO_JSON json_t *running = NULL, *ended = NULL;
-	AUTO_FREE char *a = NULL, *b = NULL;
+	AUTO_JSON json_t *fixed = split_command("front");
+	AUTO(replica_lists_clear) struct replica_lists lists = replica_parse_list(&s, text, fixed);
 
 	(void)state;
-	replica_parse_list(&s,
-			   "hello.10 running\nhello.2 exited\nhello.1 Up 2 seconds ago\n"
-			   "hello.x running\nhello running\nhellos.4 running\n"
-			   "hello.1-old exited\nhello.3.task running\nhello.04 running\n",
-			   &running, &ended);
-	a = json_dumps(running, JSON_COMPACT);
-	b = json_dumps(ended, JSON_COMPACT);
-	assert_string_equal(a, "[1,10]");
-	assert_string_equal(b, "[2]");
+	assert_command(json_incref(lists.running), "front hello.1 hello.5 hello.10");
+	assert_command(json_incref(lists.ended), "hello.2");
+	assert_command(json_incref(lists.misplaced), "hello.5");
+}
+
+static void a_pull_has_the_image_and_the_registry_options_of_run(void **state)
+{
+	static const char *const rows[][2] = {
+		{ "docker container run -it -e A=1 app:2 --pull never", "docker pull -- app:2" },
+		{ "docker --context container run -- app",
+		  "docker --context container pull -- app" },
+		{ "podman run --tls-verify=false --rm --authfile a.json app sh",
+		  "podman pull --tls-verify=false --authfile a.json -- app" },
+		{ "docker run --pull=never app", NULL },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i][0]);
+		const struct replica_service s = { "hello", "web", command };
+
+		if (rows[i][1])
+			assert_command(replica_build_pull_command(&s), rows[i][1]);
+		else
+			assert_null(replica_build_pull_command(&s));
+	}
+}
+
+static void the_cause_is_found_among_the_lines_of_an_engine(void **state)
+{
+	static const char *const rows[][2] = {
+		{ "Unable to find image 'a' locally\ndocker: denied\n\nRun 'docker run --help' for "
+		  "more\n",
+		  "docker: denied" },
+		{ "Trying to pull a...\nError: 2 errors:\n\t* one\n\t* two\n",
+		  "Error: 2 errors:; * one; * two" },
+		{ "unknown flag: --x\n\nUsage:  docker run\nSee 'docker run --help'.\n",
+		  "unknown flag: --x" },
+		{ "1\n2\n3\r\n4", "2; 3; 4" },
+		{ "", "" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_FREE char *cause = replica_parse_engine_error(rows[i][0]);
+
+		assert_string_equal(cause, rows[i][1]);
+	}
 }
 
 /* A directory occupies the file's path. */
@@ -175,8 +217,8 @@ static void a_failed_save_leaves_no_file_behind(void **state)
 	snprintf(file, sizeof(file), "%s/1.json", services);
 	assert_int_equal(mkdir(services, 0700), 0);
 	assert_int_equal(mkdir(file, 0700), 0);
-	assert_int_equal(replica_set_store_command(&set, "1", "hello", "web", command, &e),
-			 -EISDIR);
+	set.service = (struct replica_service){ "hello", "web", command };
+	assert_int_equal(replica_set_store_command(&set, "1", &e), -EISDIR);
 	assert_int_equal(rmdir(file), 0);
 	assert_int_equal(rmdir(services), 0);
 	assert_int_equal(rmdir(dir), 0);
@@ -199,9 +241,8 @@ static void an_id_or_name_that_is_a_path_or_an_option_is_refused(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
 
-		assert_int_equal(replica_set_store_command(&set, rows[i][0], rows[i][1], rows[i][2],
-							   command, &e),
-				 -EINVAL);
+		set.service = (struct replica_service){ rows[i][1], rows[i][2], command };
+		assert_int_equal(replica_set_store_command(&set, rows[i][0], &e), -EINVAL);
 	}
 	assert_int_equal(rmdir(dir), 0);
 }
@@ -214,6 +255,8 @@ int main(void)
 		cmocka_unit_test(only_options_before_the_image_suppress_the_restart_policy),
 		cmocka_unit_test(resources_that_two_tasks_cannot_share_are_found),
 		cmocka_unit_test(the_replica_list_is_split_into_running_and_exited),
+		cmocka_unit_test(a_pull_has_the_image_and_the_registry_options_of_run),
+		cmocka_unit_test(the_cause_is_found_among_the_lines_of_an_engine),
 		cmocka_unit_test(a_failed_save_leaves_no_file_behind),
 		cmocka_unit_test(an_id_or_name_that_is_a_path_or_an_option_is_refused),
 	};

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* replica-drain - see replica-drain.h */
+#include "cli/services/replica-drain.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/services/drain.h"
+#include "cli/services/replica-command.h"
+#include "host/base/netd-request.h"
+#include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+
+static char *get_marker_path(const struct host_paths *env, const char *name)
+{
+	return xasprintf("%s/services/.drained.%s", env->state_dir, name);
+}
+
+static int create_marker(const struct host_paths *env, const char *name, struct err *e)
+{
+	AUTO_FREE char *path = get_marker_path(env, name);
+	AUTO_FD int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	return fd < 0 ? err_sys(e, errno, "create %s", path) : 0;
+}
+
+void replica_drain_unmark(const struct host_paths *env, const char *name)
+{
+	AUTO_FREE char *path = get_marker_path(env, name);
+
+	(void)unlink(path);
+}
+
+bool replica_drain_is_temporary(const struct host_paths *env, const char *name)
+{
+	AUTO_FREE char *path = get_marker_path(env, name);
+
+	return access(path, F_OK) == 0;
+}
+
+/* Return: this node's "cluster" in netd's status, as a new reference; or NULL. */
+static json_t *fetch_node(const struct host_paths *env)
+{
+	AUTO_JSON json_t *status = NULL;
+
+	(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, NULL);
+
+	return json_incref(json_object_get(status, "cluster"));
+}
+
+/* Return: a new object {name: endpoints as from endpoint.drain} of the draining tasks on @node. */
+static json_t *fetch_draining_tasks(const struct host_paths *env, const char *service_id,
+				    const json_t *node)
+{
+	AUTO_JSON json_t *service = NULL;
+	json_t *ret = json_object(), *task;
+	size_t i;
+
+	(void)netd_request_send(env, "service.inspect", json_pack("{s:s}", "name", service_id),
+				NETD_REQUEST_MS, &service, NULL);
+	json_array_foreach(json_object_get(service, "tasks"), i, task) {
+		if (!json_is_true(json_object_get(task, "draining")) ||
+		    strcmp(json_text(task, "node"), json_text(node, "name")) != 0)
+			continue;
+		(void)json_object_set(task, "network", json_object_get(service, "network"));
+		(void)json_object_set_new(task, "services", json_pack("[s]", service_id));
+		(void)json_object_set_new(ret, json_text(task, "name"), json_pack("[O]", task));
+	}
+
+	return ret;
+}
+
+bool replica_drain_is_permanent(const struct host_paths *env, const char *service_id,
+				const char *name)
+{
+	AUTO_JSON json_t *node = fetch_node(env);
+	AUTO_JSON json_t *draining = fetch_draining_tasks(env, service_id, node);
+
+	return json_object_get(draining, name) && !replica_drain_is_temporary(env, name) &&
+	       !json_is_true(json_object_get(node, "draining"));
+}
+
+static int wait_for_connections(const struct host_paths *env, const char *name,
+				const json_t *endpoints, const struct drain_limit *limit,
+				struct err *e)
+{
+	int r;
+
+	notice_wait_begin("the connections of %s to close (--timeout %u)", name, limit->wait_s);
+	r = drain_wait_within(env, name, endpoints, limit, e);
+	notice_wait_end();
+
+	return r;
+}
+
+int replica_drain_tasks(const struct host_paths *env, const char *service_id, const json_t *names,
+			struct drain_limit *limit, struct err *e)
+{
+	AUTO_JSON json_t *node = fetch_node(env), *response = NULL;
+	AUTO_JSON json_t *draining = fetch_draining_tasks(env, service_id, node);
+	int r;
+
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = replica_name_at(names, i);
+
+		if (json_object_get(draining, name))
+			continue;
+		r = create_marker(env, name, e);
+		if (r < 0)
+			return r;
+		json_decref(MOVE_PTR(response));
+		if (drain_begin(env, name, &response, e) < 0)
+			notice_warn("%s; stopping it anyway", e->msg);
+		else
+			(void)json_object_set(draining, name,
+					      json_object_get(response, "endpoints"));
+	}
+	if (limit->wait_s == 0)
+		return 0;
+	if (response)
+		drain_wait_for_peers(response);
+	limit->deadline = clock_ms() + 1000 * (int64_t)limit->wait_s;
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = replica_name_at(names, i);
+		const json_t *endpoints = json_object_get(draining, name);
+
+		r = endpoints ? wait_for_connections(env, name, endpoints, limit, e) : 0;
+		if (r == -ECANCELED)
+			return r;
+		if (r < 0)
+			notice_warn("%s; stopping it anyway", e->msg);
+	}
+
+	return 0;
+}
+
+int replica_drain_permanently(const struct host_paths *env, const char *ref, unsigned int wait_s,
+			      struct err *e)
+{
+	struct drain_limit limit = { .wait_s = wait_s };
+	AUTO_JSON json_t *response = NULL;
+	const int r = drain_begin(env, ref, &response, e);
+	const json_t *endpoints = json_object_get(response, "endpoints"), *endpoint;
+	size_t i;
+
+	json_array_foreach(endpoints, i, endpoint)
+		replica_drain_unmark(env, json_text(endpoint, "name"));
+	if (r < 0 || wait_s == 0)
+		return r;
+	drain_wait_for_peers(response);
+	limit.deadline = clock_ms() + 1000 * (int64_t)wait_s;
+
+	return wait_for_connections(env, ref, endpoints, &limit, e);
+}
+
+int replica_drain_hold(const struct host_paths *env, const char *name, struct err *e)
+{
+	const int r = create_marker(env, name, e);
+
+	return r < 0 ? r : service_hold_container(env, name, true, e);
+}
+
+int replica_drain_release(const struct host_paths *env, const char *name, struct err *e)
+{
+	int r = service_hold_container(env, name, false, e);
+
+	if (r == 0 && replica_drain_is_temporary(env, name))
+		r = service_undrain_container(env, name, e);
+	if (r < 0 && e->cni != CNI_E_UNKNOWN)
+		return r;
+	replica_drain_unmark(env, name);
+
+	return 0;
+}

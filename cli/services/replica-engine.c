@@ -1,0 +1,457 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* replica-engine - see replica-engine.h */
+#include "cli/services/replica-engine.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/services/drain.h"
+#include "cli/services/replica-drain.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/json-lenient.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
+
+#define AUTO_REMOVE_MS 10000 /* for the engine to remove a stopped container that has --rm */
+#define POLL_MS	       300
+
+/* ---- running the engine ---------------------------------------------------- */
+
+/* Run @command in @directory, or in the current one if that is NULL or gone. */
+static int run_in_directory(const char *directory, const json_t *command, int timeout_s,
+			    struct subprocess_result *ret, struct err *e)
+{
+	AUTO_FREE const char **argv = xcalloc(json_array_size(command) + 1, sizeof(*argv));
+	AUTO_FREE char *origin_path = get_current_dir_name();
+	AUTO_FD int origin = open(".", O_PATH | O_CLOEXEC);
+	const bool has_moved = directory && chdir(directory) == 0;
+	int r;
+
+	for (size_t i = 0; i < json_array_size(command); i++)
+		argv[i] = json_string_value(json_array_get(command, i));
+	/* The engines resolve relative paths against $PWD, which may lead through a symlink. */
+	if (has_moved)
+		(void)setenv("PWD", directory, 1);
+	r = subprocess_run_within(argv, "", timeout_s, ret, e);
+	if (has_moved && fchdir(origin) == 0 && origin_path)
+		(void)setenv("PWD", origin_path, 1);
+
+	return r;
+}
+
+int replica_engine_run(const struct replica_service *s, json_t *command, char **ret, struct err *e)
+{
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO_JSON json_t *owned = command;
+	const char *engine = json_string_value(json_array_get(owned, 0));
+	const int r =
+		run_in_directory(s->directory, owned, ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
+
+	if (r < 0)
+		return r;
+	if (end.status != 0) {
+		AUTO_FREE char *cause = replica_parse_engine_error(end.errors);
+
+		return err_msg(e, EIO, "%s failed: %s", engine,
+			       *cause ? cause : "it printed no error");
+	}
+	if (ret)
+		*ret = MOVE_PTR(end.output);
+
+	return 0;
+}
+
+int replica_engine_run_on(const struct replica_service *s, const char *words, const char *name,
+			  struct err *e)
+{
+	AUTO_JSON json_t *names = json_pack("[s]", name);
+
+	return replica_engine_run(s, replica_build_command(s, words, names), NULL, e);
+}
+
+int replica_engine_inspect(const struct replica_service *s, const char *kind, json_t *names,
+			   json_t **ret, struct err *e)
+{
+	AUTO_FREE char *words = xasprintf("%s inspect --", kind), *text = NULL;
+	const int r = replica_engine_run(s, replica_build_command(s, words, names), &text, e);
+	AUTO_JSON json_t *all = NULL;
+
+	if (r < 0)
+		return r;
+	all = json_load_lenient(text, strlen(text), NULL);
+	if (json_array_size(all) != json_array_size(names))
+		return err_msg(e, EIO, "cannot parse the engine's output of `%s inspect`", kind);
+	*ret = MOVE_PTR(all);
+
+	return 0;
+}
+
+char *replica_engine_read_log(const struct replica_service *s, const char *name)
+{
+	AUTO_JSON json_t *names = json_pack("[s]", name);
+	AUTO_JSON json_t *command = replica_build_command(s, "logs --tail 10", names);
+	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+
+	if (run_in_directory(s->directory, command, ENGINE_COMMAND_TIMEOUT_S, &end, NULL) < 0 ||
+	    end.status != 0 || (!*end.output && !*end.errors))
+		return NULL;
+
+	return xasprintf("%s%s", end.output, end.errors);
+}
+
+int replica_engine_ensure_image(const struct replica_service *s, struct err *e)
+{
+	const char *image = replica_get_image(s->command);
+	int r = image ? replica_engine_run_on(s, "image inspect --", image, e) : 0;
+	json_t *pull;
+
+	if (r == 0)
+		return 0;
+	pull = replica_build_pull_command(s);
+	if (!pull)
+		return err_wrap(e, r, "cannot use image %s with --pull never", image);
+	notice_wait_begin("the engine to pull %s", image);
+	r = replica_engine_run(s, pull, NULL, e);
+	notice_wait_end();
+
+	return r < 0 ? err_wrap(e, r, "cannot pull %s", image) : 0;
+}
+
+/* ---- listing --------------------------------------------------------------- */
+
+/* Append to @foreign those of @names that have the service's label only from their image. */
+static int find_foreign_containers(const struct replica_service *s, json_t *names, json_t *foreign,
+				   struct err *e)
+{
+	AUTO_JSON json_t *containers = NULL, *images = json_object();
+	AUTO_FREE char *labelled = NULL;
+	int r = replica_engine_run(s, replica_build_list_images_command(s), &labelled, e);
+
+	/* Usually no image has the label, and nothing needs to be inspected. */
+	if (r == 0 && *labelled)
+		r = replica_engine_inspect(s, "container", names, &containers, e);
+	for (size_t i = 0; i < json_array_size(containers); i++) {
+		const json_t *container = json_array_get(containers, i);
+		const char *id = json_text(container, "Image");
+		AUTO_JSON json_t *ids = json_pack("[s]", id), *found = NULL;
+
+		if (!json_object_get(images, id)) {
+			r = replica_engine_inspect(s, "image", ids, &found, e);
+			if (r < 0)
+				return r;
+			(void)json_object_set(images, id, json_array_get(found, 0));
+		}
+		if (!replica_has_own_label(container, json_object_get(images, id)))
+			(void)json_array_append(foreign, json_array_get(names, i));
+	}
+
+	return r;
+}
+
+/* Run and release a @command that lists containers. */
+static int fetch_lists(const struct replica_set *set, json_t *command, struct replica_lists *ret,
+		       struct err *e)
+{
+	AUTO_FREE char *text = NULL;
+	const int r = replica_engine_run(&set->service, command, &text, e);
+
+	if (r == 0)
+		*ret = replica_parse_list(&set->service, text, json_object_get(set->doc, "names"));
+
+	return r;
+}
+
+int replica_engine_list(struct replica_set *set, struct err *e)
+{
+	AUTO(replica_lists_clear) struct replica_lists found = { 0 }, same = { 0 };
+	AUTO_JSON json_t *foreign = json_array(), *placed = NULL;
+	const struct replica_service *s = &set->service;
+	int r = fetch_lists(set, replica_build_list_command(s), &found, e);
+
+	if (r == 0 && json_array_size(found.all) > 0)
+		r = fetch_lists(set, replica_build_list_current_command(s), &same, e);
+	if (r == 0 && json_array_size(found.all) > 0)
+		r = find_foreign_containers(s, found.all, foreign, e);
+	if (r < 0)
+		return r;
+	replica_lists_clear(&set->tasks);
+	json_decref(set->current);
+	json_decref(set->outdated);
+	set->tasks = (struct replica_lists){
+		.all = replica_list_subtract(found.all, foreign),
+		.running = replica_list_subtract(found.running, foreign),
+		.ended = replica_list_subtract(found.ended, foreign),
+		.misplaced = replica_list_subtract(found.misplaced, foreign),
+	};
+	placed = replica_list_subtract(set->tasks.all, set->tasks.misplaced);
+	set->current = replica_list_intersect(placed, same.all);
+	set->outdated = replica_list_subtract(set->tasks.running, set->current);
+
+	return 0;
+}
+
+/* ---- names ----------------------------------------------------------------- */
+
+/* Whether a container has this name.  `inspect` also accepts the prefix of an ID. */
+static bool is_name_in_use(const struct replica_service *s, const char *name)
+{
+	AUTO_JSON json_t *names = json_pack("[s]", name), *found = NULL;
+	const char *actual;
+
+	(void)replica_engine_inspect(s, "container", names, &found, NULL);
+	actual = json_text(json_array_get(found, 0), "Name");
+
+	return strcmp(actual + (*actual == '/'), name) == 0;
+}
+
+int replica_engine_check_name(const struct replica_set *set, size_t count, struct err *e)
+{
+	const struct replica_service *s = &set->service;
+	const char *name = replica_get_fixed_name(s->command);
+	const int r = replica_check_count(s->command, count, e);
+
+	if (r < 0 || !name || count == 0 || replica_list_has(set->tasks.all, name) ||
+	    replica_command_has_option(s->command, "replace") || !is_name_in_use(s, name))
+		return r;
+
+	return err_msg(e, EEXIST,
+		       "the command has --name %s, but a container that heddle does not manage has "
+		       "that name: rename that container, or leave --name out",
+		       name);
+}
+
+static char *choose_numbered_name(const struct replica_set *set)
+{
+	for (unsigned int number = 1;; number++) {
+		AUTO_FREE char *name = xasprintf("%s.%u", set->service.name, number);
+
+		if (!replica_list_has(set->tasks.all, name))
+			return MOVE_PTR(name);
+	}
+}
+
+char *replica_engine_choose_name(const struct replica_set *set)
+{
+	const char *fixed = replica_get_fixed_name(set->service.command);
+
+	return fixed ? xstrdup(fixed) : choose_numbered_name(set);
+}
+
+/*
+ * Handle the failure @r of a call for containers that the engine may be removing itself, because
+ * of --rm.  Return: 0 once all of @names are gone; otherwise @r.
+ */
+static int wait_until_removed(struct replica_set *set, const json_t *names, int r)
+{
+	const int64_t deadline = clock_ms() + AUTO_REMOVE_MS;
+
+	while (clock_ms() < deadline && replica_engine_list(set, NULL) == 0) {
+		AUTO_JSON json_t *left = replica_list_intersect(names, set->tasks.all);
+
+		if (json_array_size(left) == 0)
+			return 0;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+
+	return r;
+}
+
+static int rename_task(struct replica_set *set, const char *from, const char *to, struct err *e)
+{
+	AUTO_JSON json_t *names = json_pack("[s, s]", from, to);
+	const int r = replica_engine_run(&set->service,
+					 replica_build_command(&set->service, "rename", names),
+					 NULL, e);
+
+	return r < 0 ? wait_until_removed(set, names, r) : replica_engine_list(set, e);
+}
+
+int replica_engine_vacate_name(struct replica_set *set, const char *name, struct err *e)
+{
+	AUTO_FREE char *spare = choose_numbered_name(set);
+	int r;
+
+	if (!replica_list_has(set->tasks.all, name))
+		return 0;
+	r = replica_set_store_progress(set, "renamedFrom", json_string(name), e);
+	if (r == 0)
+		r = replica_set_store_progress(set, "renamed", json_string(spare), e);
+
+	return r < 0 ? r : rename_task(set, name, spare, e);
+}
+
+/* Undo replica_engine_vacate_name(), unless a new task has the name. */
+static int restore_name(struct replica_set *set, struct err *e)
+{
+	const char *spare = replica_set_get_progress(set, "renamed");
+	const char *name = replica_set_get_progress(set, "renamedFrom");
+	int r = 0;
+
+	if (name && replica_list_has(set->tasks.all, spare)) {
+		if (replica_list_has(set->tasks.all, name))
+			return 0;
+		r = replica_set_store_name(set, name, e);
+		if (r == 0)
+			r = rename_task(set, spare, name, e);
+	}
+	if (r == 0)
+		r = replica_set_store_progress(set, "renamed", NULL, e);
+
+	return r < 0 ? r : replica_set_store_progress(set, "renamedFrom", NULL, e);
+}
+
+/* Delete the stored names that no task has, because the user may now give them to other containers. */
+static int prune_names(struct replica_set *set, struct err *e)
+{
+	/* The lists lack the tasks of other engines. */
+	if (json_object_get(set->doc, "engines"))
+		return 0;
+
+	return replica_set_store(set, "names",
+				 replica_list_intersect(json_object_get(set->doc, "names"),
+							set->tasks.all),
+				 e);
+}
+
+/* ---- starting and stopping ------------------------------------------------- */
+
+int replica_engine_start(struct replica_set *set, const char *name, struct err *e)
+{
+	int r = replica_set_store_name(set, name, e);
+
+	if (r < 0)
+		return r;
+	notice_wait_begin("the engine to start %s", name);
+	r = replica_engine_run(&set->service, replica_build_run_command(&set->service, name), NULL,
+			       e);
+	notice_wait_end();
+	if (r == 0)
+		(void)json_array_append_new(set->tasks.all, json_string(name));
+
+	return r;
+}
+
+static int run_stop(const struct replica_service *s, json_t *names, struct err *e)
+{
+	int r;
+
+	if (json_array_size(names) == 0)
+		return 0;
+	notice_wait_begin("%s%s to stop", replica_name_at(names, 0),
+			  json_array_size(names) > 1 ? " and other tasks" : "");
+	r = replica_engine_run(s, replica_build_command(s, "stop", names), NULL, e);
+	notice_wait_end();
+
+	return r;
+}
+
+int replica_engine_stop(struct replica_set *set, json_t *names, struct err *e)
+{
+	AUTO_JSON json_t *wanted = json_copy(names), *running = NULL;
+	const int r = run_stop(&set->service, wanted, e);
+
+	/* The call also fails for a container that is gone or paused, and then may have stopped none. */
+	if (r == 0 || replica_engine_list(set, NULL) < 0)
+		return r;
+	running = replica_list_intersect(wanted, set->tasks.running);
+
+	return run_stop(&set->service, running, e);
+}
+
+static int remove_by_force(struct replica_set *set, json_t *names, struct err *e)
+{
+	int r = replica_engine_run(&set->service,
+				   replica_build_command(&set->service, "rm --force", names), NULL,
+				   e);
+
+	r = r < 0 ? wait_until_removed(set, names, r) : replica_engine_list(set, e);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = replica_name_at(names, i);
+		struct err ignored = { 0 };
+
+		if (replica_drain_is_temporary(set->env, name))
+			(void)replica_drain_release(set->env, name, &ignored);
+	}
+
+	return prune_names(set, e);
+}
+
+int replica_engine_remove(struct replica_set *set, json_t *names, struct err *e)
+{
+	AUTO_JSON json_t *wanted = json_copy(names);
+	int r;
+
+	if (json_array_size(wanted) == 0)
+		return 0;
+	r = replica_engine_stop(set, wanted, e);
+
+	return r < 0 ? r : remove_by_force(set, wanted, e);
+}
+
+/* ---- recovery -------------------------------------------------------------- */
+
+static int remove_unready_task(struct replica_set *set, struct err *e)
+{
+	const char *name = replica_set_get_progress(set, "starting");
+	AUTO_JSON json_t *names = json_pack("[s*]", name);
+	struct err ignored = { 0 };
+	int r = 0;
+
+	/* If the start failed because the name is taken, that container is not in the list. */
+	if (replica_list_has(set->tasks.all, name))
+		r = remove_by_force(set, names, e);
+	if (r < 0 || !name)
+		return r;
+	replica_drain_unmark(set->env, name);
+	(void)service_hold_container(set->env, name, false, &ignored);
+
+	return replica_set_store_progress(set, "starting", NULL, e);
+}
+
+static int end_temporary_drains(struct replica_set *set, struct err *e)
+{
+	const char *unmarked = replica_set_get_progress(set, "drained");
+	const char *stopped = replica_set_get_progress(set, "stopped");
+	struct err why = { 0 };
+
+	for (size_t i = 0; i < json_array_size(set->tasks.all); i++) {
+		const char *name = replica_name_at(set->tasks.all, i);
+
+		if (replica_drain_is_temporary(set->env, name) &&
+		    replica_drain_release(set->env, name, &why) < 0)
+			notice_warn("cannot undrain %s: %s", name, why.msg);
+	}
+	if (stopped)
+		(void)replica_drain_release(set->env, stopped, &why);
+	if (unmarked) {
+		(void)service_hold_container(set->env, unmarked, false, &why);
+		(void)service_undrain_container(set->env, unmarked, &why);
+	}
+
+	return replica_set_store_progress(set, "drained", NULL, e);
+}
+
+int replica_engine_recover(struct replica_set *set, struct err *e)
+{
+	int r = replica_engine_list(set, e);
+
+	if (r == 0)
+		r = remove_unready_task(set, e);
+	if (r == 0)
+		r = end_temporary_drains(set, e);
+	if (r == 0)
+		r = restore_name(set, e);
+
+	return r < 0 ? r : prune_names(set, e);
+}

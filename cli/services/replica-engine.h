@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * replica-engine - list, start, stop and remove a service's tasks with the engine's command
+ *
+ * Unless noted, the functions return 0; -EIO with the engine's message in @e; or the errno of running
+ * the engine or of writing the stored file.  @names is a borrowed array of strings.
+ */
+#ifndef SERVICES_REPLICA_ENGINE_H
+#define SERVICES_REPLICA_ENGINE_H
+
+#include <jansson.h>
+
+#include "cli/services/replica-set.h"
+
+/* Run and release @command.  @ret: gets the output of a query, which has a time limit; else NULL */
+int replica_engine_run(const struct replica_service *s, json_t *command, char **ret, struct err *e);
+
+/* Run a subcommand, such as "start", for one container. */
+int replica_engine_run_on(const struct replica_service *s, const char *words, const char *name,
+			  struct err *e);
+
+/* @kind: "container" or "image".  @ret: gets a new array with an entry for each of @names */
+int replica_engine_inspect(const struct replica_service *s, const char *kind, json_t *names,
+			   json_t **ret, struct err *e);
+
+/* Return: the last lines of a container's log, for free(); NULL if there are none. */
+char *replica_engine_read_log(const struct replica_service *s, const char *name);
+
+/* Pull the command's image if the engine lacks it.  Fails if the command forbids that pull. */
+int replica_engine_ensure_image(const struct replica_service *s, struct err *e);
+
+/* Fill the lists of @set.  They omit a container that is renamed, or has the label from its image. */
+int replica_engine_list(struct replica_set *set, struct err *e);
+
+/* The functions below need filled lists, and may replace them. */
+
+/* Check that @count more tasks can start despite the command's --name.  Return: 0 or -EEXIST. */
+int replica_engine_check_name(const struct replica_set *set, size_t count, struct err *e);
+
+/* Return: the next task's name, for free(): the command's --name, or the lowest free number. */
+char *replica_engine_choose_name(const struct replica_set *set);
+
+/* Rename the stopped task that has @name, if there is one.  replica_engine_recover() undoes that. */
+int replica_engine_vacate_name(struct replica_set *set, const char *name, struct err *e);
+
+/* Start a task, and add it to @set->tasks.all. */
+int replica_engine_start(struct replica_set *set, const char *name, struct err *e);
+
+/* Stop tasks in one call, each with its own stop signal and timeout. */
+int replica_engine_stop(struct replica_set *set, json_t *names, struct err *e);
+
+/* Stop and remove tasks, but not their volumes, and list the others. */
+int replica_engine_remove(struct replica_set *set, json_t *names, struct err *e);
+
+/*
+ * Clean up after a command that has failed or was interrupted, and fill the lists: end its drains,
+ * remove the task that never became ready, and give a renamed task its name back.
+ */
+int replica_engine_recover(struct replica_set *set, struct err *e);
+
+#endif

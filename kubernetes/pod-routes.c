@@ -7,8 +7,10 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter_ipv4.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kubernetes/api/http-client.h"
 #include "kubernetes/node-cache.h"
@@ -49,7 +51,9 @@ struct pod_route {
 struct routes {
 	struct node *node;
 	struct ip_addr address;
+	struct link uplink; /* the interface that last had @address; zero if none had */
 	struct nl *route, *nft;
+	ev_io events;  /* rtnetlink notifications */
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
 	bool synced, changed;
 	ev_timer timer;
@@ -237,6 +241,69 @@ static int reconcile_pod_routes(struct nl *nl, const struct pod_route *desired, 
 	return first;
 }
 
+/* ---- rtnetlink events -------------------------------------------------------------------- */
+
+/*
+ * Whether routes may be missing after this event, and can be added again.  The kernel reports no IPv4
+ * route that it deletes with an address or a link, so the return of these counts too.  Pods' interfaces
+ * and other programs' routes change all the time, and do not count.
+ */
+static bool is_route_drift_event(const struct routes *s, const struct nlmsghdr *nlh)
+{
+	const size_t len = mnl_nlmsg_get_payload_len(nlh);
+	const struct ifaddrmsg *address = mnl_nlmsg_get_payload(nlh);
+	const struct ifinfomsg *link = mnl_nlmsg_get_payload(nlh);
+	const struct rtmsg *route = mnl_nlmsg_get_payload(nlh);
+
+	switch (nlh->nlmsg_type) {
+	case RTM_NEWADDR:
+		return len >= sizeof(*address) && address->ifa_scope < RT_SCOPE_LINK;
+	case RTM_NEWLINK:
+		return len >= sizeof(*link) && link->ifi_index == s->uplink.index &&
+		       (link->ifi_flags & IFF_UP);
+	case RTM_DELROUTE:
+		return len >= sizeof(*route) && route->rtm_protocol == ROUTES_PROTOCOL &&
+		       route->rtm_table == RT_TABLE_MAIN && nlh->nlmsg_pid != nl_port_id(s->route);
+	default:
+		return false;
+	}
+}
+
+/* Run the timer in at most @seconds.  It is never postponed, so a stream of events cannot starve it. */
+static void reconcile_within(struct routes *s, double seconds)
+{
+	if (ev_timer_remaining(s->node->loop, &s->timer) > seconds)
+		timer_restart(s->node->loop, &s->timer, seconds);
+}
+
+static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
+{
+	if (is_route_drift_event(data, nlh))
+		reconcile_within(data, SOON_S);
+}
+
+static void on_rtnetlink_readable(struct ev_loop *, ev_io *io, int)
+{
+	/* Lost events are most likely those of a routing daemon, so they are less urgent. */
+	if (nl_drain_events(io->fd, handle_rtnetlink_event, io->data) == -ENOBUFS)
+		reconcile_within(io->data, RETRY_S);
+}
+
+static int subscribe_to_rtnetlink(struct routes *s, struct err *e)
+{
+	const unsigned int groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
+				    RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
+	const int fd = nl_subscribe(NETLINK_ROUTE, groups);
+
+	if (fd < 0)
+		return err_sys(e, -fd, "subscribe to netlink events");
+	ev_io_init(&s->events, on_rtnetlink_readable, fd, EV_READ);
+	s->events.data = s;
+	ev_io_start(s->node->loop, &s->events);
+
+	return 0;
+}
+
 /* ---- masquerading ------------------------------------------------------------------------ */
 
 static const struct nft_table routes_table = { .family = NFPROTO_INET, .name = ROUTES_TABLE };
@@ -324,18 +391,20 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 
 /* ---- MTU --------------------------------------------------------------------------------- */
 
-/* Return: the MTU of the interface with this address; 0 if there is none; or a negative errno. */
-static int get_mtu_of_address(struct nl *nl, const struct ip_addr *address, struct err *e)
+/*
+ * Update @s->uplink.  It stays while no interface has the node's address, so that new pods keep their MTU.
+ * Return: its MTU; 0 if it is not known; or a negative errno.
+ */
+static int refresh_uplink(struct routes *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	struct link link = { 0 };
-	int r = addr_list_all(nl, 0, &all, e);
+	int r = addr_list_all(s->route, 0, &all, e);
 
 	for (size_t i = 0; r == 0 && i < all.n; i++)
-		if (ip_equal(&all.list[i].net.addr, address))
-			r = link_get_by_index(nl, all.list[i].index, &link, e);
+		if (ip_equal(&all.list[i].net.addr, &s->address))
+			r = link_get_by_index(s->route, all.list[i].index, &s->uplink, e);
 
-	return r < 0 ? r : (int)link.mtu;
+	return r < 0 ? r : (int)s->uplink.mtu;
 }
 
 /* ---- leaving netd's cluster after a switch from overlay mode --------------- */
@@ -427,7 +496,7 @@ static int remove_stale_gateway_addresses(struct nl *nl, int bridge, const json_
 
 static int ensure_bridge_and_conflist(struct routes *s, const json_t *ranges, struct err *e)
 {
-	int mtu = get_mtu_of_address(s->route, &s->address, e), r;
+	int mtu = refresh_uplink(s, e), r;
 	const struct bridge_conf conf = { .name = ROUTES_BRIDGE, .mtu = (uint32_t)mtu };
 	struct link link = { 0 };
 
@@ -523,6 +592,8 @@ int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 		r = nl_open(NETLINK_ROUTE, &s->route, e);
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &s->nft, e);
+	if (r == 0)
+		r = subscribe_to_rtnetlink(s, e);
 	if (r < 0) {
 		routes_mode_stop(s);
 		return r;
@@ -539,6 +610,10 @@ void routes_mode_stop(struct routes *s)
 	if (!s)
 		return;
 	ev_timer_stop(s->node->loop, &s->timer);
+	if (ev_is_active(&s->events)) {
+		ev_io_stop(s->node->loop, &s->events);
+		close(s->events.fd);
+	}
 	nl_close(s->route);
 	nl_close(s->nft);
 	json_decref(s->nodes);

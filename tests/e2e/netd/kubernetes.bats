@@ -444,6 +444,9 @@ why_db_says() { [[ $(on_host a "$HEDDLE" why shop/client shop/db:80 2>&1) == *"$
 	on_host a ip route del 10.244.2.0/24
 	wait_for container_reaches a pod 192.0.2.1
 	wait_for container_reaches a pod "$(container_address b pod 4)"
+	# The kernel deletes routes with their link.
+	on_host a sh -c 'ip link set eth0 down && ip link set eth0 up'
+	wait_for container_reaches a pod "$(container_address b pod 4)"
 	api DELETE nodes/b >/dev/null
 	gone() { ! on_host a ip route show proto 105 | grep -q 10.244.2.0/24; }
 	wait_for gone

@@ -4,6 +4,7 @@
  *
  *	heddle-firewalld {add|remove|query} ZONE [ADDRESS/LENGTH…]
  *	heddle-firewalld list ZONE
+ *	heddle-firewalld dump ZONE…
  *
  * The firewall plugin runs it on hosts with firewalld.  It is a separate program because the
  * plugins are linked statically, and only it needs libdbus.  add and remove are idempotent.  A
@@ -13,6 +14,13 @@
  * firewall-cmd --runtime-to-permanent also saves containers' sources.  So remove covers the
  * permanent configuration too, and list prints both, one source per line.
  *
+ * dump prints parts of the runtime configuration as a JSON object, with firewalld's own keys:
+ *
+ *	active		the interfaces and sources of each zone that has any
+ *	zones		the settings of each ZONE that exists
+ *	policies	the settings of each policy
+ *	ipsets		the entries of each source "ipset:NAME"
+ *
  * Exit status: 0; 1 with the reason on standard error; 2 if firewalld is not running; 3 from query,
  * naming the first address that is not a source of the zone; 4 if the bus or firewalld times out.
  * The next calls then use a short timeout.
@@ -21,6 +29,7 @@
  */
 #include <dbus/dbus.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -30,12 +39,15 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/well-known-paths.h"
 
 #define NAME	       "org.fedoraproject.FirewallD1"
 #define PATH	       "/org/fedoraproject/FirewallD1"
 #define ZONE	       NAME ".zone"
+#define POLICY	       NAME ".policy"
+#define IPSET	       NAME ".ipset"
 #define PERMANENT      NAME ".config"
 #define PERMANENT_PATH PATH "/config"
 
@@ -51,6 +63,7 @@ static const struct verb {
 	{ "remove", "removeSource", "UNKNOWN_SOURCE", "ZONE_CONFLICT" },
 	{ "query", "querySource", NULL },
 	{ "list", "getSources", NULL },
+	{ "dump", NULL, NULL },
 };
 
 /* ---- timeouts -------------------------------------------------------------- */
@@ -336,6 +349,170 @@ static int call_firewalld_source_method(DBusConnection *bus, const struct verb *
 	return r;
 }
 
+/* ---- the runtime configuration as JSON ------------------------------------- */
+
+static json_t *convert_value(DBusMessageIter *value);
+
+/* Convert the members of a D-Bus array or struct. */
+static json_t *convert_list(DBusMessageIter *member)
+{
+	json_t *array = json_array();
+
+	for (; dbus_message_iter_get_arg_type(member) != DBUS_TYPE_INVALID;
+	     dbus_message_iter_next(member))
+		json_array_append_new(array, convert_value(member));
+
+	return array;
+}
+
+/* Convert the entries of a D-Bus dictionary whose keys are strings. */
+static json_t *convert_dictionary(DBusMessageIter *entry)
+{
+	AUTO_JSON json_t *pairs = convert_list(entry);
+	json_t *object = json_object(), *pair;
+	size_t i;
+
+	json_array_foreach(pairs, i, pair)
+		json_object_set(object, json_string_value(json_array_get(pair, 0)),
+				json_array_get(pair, 1));
+
+	return object;
+}
+
+/* Convert a D-Bus value to JSON.  A type that firewalld's settings do not use becomes null. */
+static json_t *convert_value(DBusMessageIter *value)
+{
+	const int type = dbus_message_iter_get_arg_type(value);
+	DBusMessageIter inner;
+	DBusBasicValue basic;
+
+	switch (type) {
+	case DBUS_TYPE_STRING:
+		dbus_message_iter_get_basic(value, &basic);
+		return json_string(basic.str);
+	case DBUS_TYPE_BOOLEAN:
+		dbus_message_iter_get_basic(value, &basic);
+		return json_boolean(basic.bool_val);
+	case DBUS_TYPE_INT32:
+		dbus_message_iter_get_basic(value, &basic);
+		return json_integer(basic.i32);
+	}
+	if (!dbus_type_is_container(type))
+		return json_null();
+	dbus_message_iter_recurse(value, &inner);
+	if (type == DBUS_TYPE_VARIANT)
+		return convert_value(&inner);
+	if (type == DBUS_TYPE_ARRAY &&
+	    dbus_message_iter_get_element_type(value) == DBUS_TYPE_DICT_ENTRY)
+		return convert_dictionary(&inner);
+
+	return convert_list(&inner);
+}
+
+/* Call a method with one @argument or none.  Return: its result, or NULL after printing the error. */
+static json_t *query_as_json(DBusConnection *bus, const char *interface, const char *method,
+			     const char *argument)
+{
+	const struct firewalld_method m = { PATH, interface, method };
+	DBusError error = DBUS_ERROR_INIT;
+	DBusMessageIter value;
+	DBusMessage *reply;
+	json_t *result;
+
+	arm_dbus_timeout(&firewalld_peer);
+	reply = call_firewalld(bus, &m, argument, NULL, &error);
+	if (!reply) {
+		fprintf(stderr, "%s: %s\n", method, error.message);
+		dbus_error_free(&error);
+		return NULL;
+	}
+	result = dbus_message_iter_init(reply, &value) ? convert_value(&value) : json_null();
+	dbus_message_unref(reply);
+
+	return result;
+}
+
+/* Return: the settings of the NULL-terminated @wanted zones by name, or NULL on error. */
+static json_t *query_zones(DBusConnection *bus, char **wanted)
+{
+	/* firewalld would log an error for each request that names a missing zone. */
+	AUTO_JSON json_t *names = query_as_json(bus, ZONE, "getZones", NULL);
+	AUTO_JSON json_t *zones = json_object();
+	json_t *name;
+	size_t i;
+
+	json_array_foreach(names, i, name) {
+		for (char **zone = wanted; *zone; zone++) {
+			if (strcmp(*zone, json_string_value(name) ?: "") != 0)
+				continue;
+			if (json_object_set_new(zones, *zone,
+						query_as_json(bus, ZONE, "getZoneSettings2",
+							      *zone)) < 0)
+				return NULL;
+		}
+	}
+
+	return names ? json_incref(zones) : NULL;
+}
+
+/* Return: the settings of all policies by name, or NULL on error. */
+static json_t *query_policies(DBusConnection *bus)
+{
+	/* getActivePolicies omits a policy until its zone has a source or an interface. */
+	AUTO_JSON json_t *names = query_as_json(bus, POLICY, "getPolicies", NULL);
+	AUTO_JSON json_t *policies = json_object();
+	json_t *item;
+	size_t i;
+
+	json_array_foreach(names, i, item) {
+		const char *name = json_string_value(item);
+
+		if (json_object_set_new(policies, name,
+					query_as_json(bus, POLICY, "getPolicySettings", name)) < 0)
+			return NULL;
+	}
+
+	return names ? json_incref(policies) : NULL;
+}
+
+/* Return: the entries of the ipsets that are sources of the @active zones, or NULL on error. */
+static json_t *query_ipsets(DBusConnection *bus, json_t *active)
+{
+	static const char prefix[] = "ipset:";
+	AUTO_JSON json_t *ipsets = json_object();
+	json_t *zone, *item, *entries;
+	const char *name;
+	size_t i;
+
+	json_object_foreach(active, name, zone) {
+		json_array_foreach(json_object_get(zone, "sources"), i, item) {
+			const char *source = json_string_value(item) ?: "";
+
+			if (strncmp(source, prefix, strlen(prefix)) != 0)
+				continue;
+			entries = query_as_json(bus, IPSET, "getEntries", source + strlen(prefix));
+			if (json_object_set_new(ipsets, source, entries) < 0)
+				return NULL;
+		}
+	}
+
+	return json_incref(ipsets);
+}
+
+static int print_runtime_config(DBusConnection *bus, char **zones)
+{
+	AUTO_JSON json_t *active = query_as_json(bus, ZONE, "getActiveZones", NULL);
+	AUTO_JSON json_t *config = json_object();
+
+	if (json_object_set(config, "active", active) < 0 ||
+	    json_object_set_new(config, "zones", query_zones(bus, zones)) < 0 ||
+	    json_object_set_new(config, "policies", query_policies(bus)) < 0 ||
+	    json_object_set_new(config, "ipsets", query_ipsets(bus, active)) < 0)
+		return FAILED;
+
+	return json_dumpf(config, stdout, JSON_COMPACT) == 0 ? DONE : FAILED;
+}
+
 int main(int argc, char **argv)
 {
 	const struct verb *verb = NULL;
@@ -349,7 +526,8 @@ int main(int argc, char **argv)
 		if (strcmp(argv[1], verbs[i].name) == 0)
 			verb = &verbs[i];
 	if (!verb) {
-		fputs("usage: heddle-firewalld {add|remove|query|list} ZONE [ADDRESS/LENGTH...]\n",
+		fputs("usage: heddle-firewalld {add|remove|query|list} ZONE [ADDRESS/LENGTH...]\n"
+		      "       heddle-firewalld dump ZONE...\n",
 		      stderr);
 		return FAILED;
 	}
@@ -365,7 +543,7 @@ int main(int argc, char **argv)
 		fputs("firewalld is not on the system bus", stderr);
 		r = NOT_RUNNING;
 	}
-	for (int i = 3; i < argc && r == DONE; i++) {
+	for (int i = 3; verb->method && i < argc && r == DONE; i++) {
 		arm_dbus_timeout(&firewalld_peer);
 		r = call_firewalld_source_method(bus, verb, argv[2], argv[i]);
 	}
@@ -375,6 +553,8 @@ int main(int argc, char **argv)
 	} else if (r == DONE && strcmp(verb->name, "list") == 0) {
 		arm_dbus_timeout(&firewalld_peer);
 		print_firewalld_zone_sources(bus, argv[2]);
+	} else if (r == DONE && strcmp(verb->name, "dump") == 0) {
+		r = print_runtime_config(bus, argv + 2);
 	}
 	arm_dbus_timeout(NULL);
 	dbus_connection_unref(bus);

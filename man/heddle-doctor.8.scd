@@ -78,6 +78,9 @@ Each entry describes the state in which the check passes.
 	If firewalld is active, it has a zone for the bridges of netd's networks. Notes name _StrictForwardPorts=yes_ and
 	_IPv6_rpfilter=strict-forward_ if the host has ports or services that they limit.
 
+*firewalld-sources*
+	Notes each network whose containers must be sources of a firewalld zone, and why. See FIREWALLD in *heddle-firewall*(8).
+
 *host-firewall*
 	Reads the host's own rules for the notes of *reverse-path* and *firewalld*.
 

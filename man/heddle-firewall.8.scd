@@ -50,7 +50,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *backend* (string, default "")
 	"nftables": use the table _inet heddle_.++
 "iptables": see BACKEND IPTABLES.++
-"firewalld": use nftables, and also add each address to a firewalld zone; see FIREWALLD.++
+"firewalld": use nftables, and also add each address to a firewalld zone where that is needed; see FIREWALLD.++
 "": use "firewalld" if firewalld has rules in this network namespace and is on the system bus, and the plugin runs as root in the initial user namespace. Otherwise use "nftables".
 
 *ingressPolicy* (string, default "open")
@@ -141,7 +141,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	iptables rule for the old mark by hand.
 
 *firewalldZone* (string, default "trusted")
-	The firewalld zone to which the container's addresses are added as sources.
+	The firewalld zone to which the container's addresses are added as sources. With this key, they are always added; see FIREWALLD.
 
 *iptablesAdminChainName* (string, default "CNI-ADMIN")
 	With the iptables backend, the name of the chain for your own rules.
@@ -244,13 +244,27 @@ NetworkPolicies and the overlay's VXLAN filter. Audit mode does not record them,
 
 # FIREWALLD
 
-firewalld filters forwarded packets itself. The plugin therefore adds each container address as a source of _firewalldZone_ over D-Bus, and
-records the address in nftables. DEL and GC remove only the recorded sources. The sources are also removed from the permanent configuration
-if *firewall-cmd --runtime-to-permanent* has saved them there. With this backend, two containers cannot have the same address, even on
+firewalld filters forwarded packets itself. heddle installs the zone "heddle", which has the bridges _hb-+_ and accepts their traffic. The
+plugin changes nothing in firewalld if that zone treats the container as the zone "trusted" would. Otherwise it adds each container address as
+a source of _firewalldZone_ over D-Bus. It does so if:
+
+- the config sets _firewalldZone_, even to "trusted";
+- the running firewalld does not have the bridge in the zone "heddle", or also has it in another zone;
+- "heddle" was changed in more than its interfaces, or "trusted" in more than its interfaces and sources;
+- a policy names "trusted" or "heddle";
+- a policy for forwarded packets names ANY and has a positive priority, so that traffic within a zone bypasses it;
+- another zone has a source that covers the container. A source counts as covering it unless it is an address, an address with a prefix
+  length, or a non-empty ipset of those.
+
+With firewalld 2.0 to 2.4, each source makes the next start slower: 30 sources make about 9,000 rules. *heddle doctor* notes each network that
+needs sources, with the reason.
+
+The plugin records its sources in nftables. DEL and GC remove only the recorded sources. They are also removed from the permanent configuration
+if *firewall-cmd --runtime-to-permanent* has saved them there. Two containers with sources cannot have the same address, even on
 different bridges.
 
-firewalld loses the sources when it reloads or restarts. CHECK reports the missing sources, and *heddle repair* restores them. *heddle
-repair --watch* restores them immediately.
+firewalld loses the sources when it reloads or restarts. CHECK reports those that its configuration now needs, and *heddle repair* adds them.
+*heddle repair --watch* does that after each reload. After a change to the runtime configuration alone, run *heddle repair*.
 
 With the backend "firewalld", ADD fails with code 50 if firewalld is not running. DEL works without firewalld. If the system bus does not respond
 within 3 s, or firewalld within 10 s, the call fails with code 11. For 30 s after such a timeout, further calls wait only 1 s.

@@ -160,7 +160,7 @@ check: built
 # The tests that CI skips because they use more than 20 s of CPU, with CI's numbers of seeds and faults.
 .PHONY: test-slow
 test-slow: deps-test deps-engines
-	@tests/lib/bin/fetch cni-plugins docker-26
+	@tests/lib/bin/fetch cni-plugins docker-26 firewalld-2
 	+@HEDDLE_SLOW=only $(MAKE) --no-print-directory test \
 		TESTS="$$(grep -lE '^# bats (file|test)_tags=(.*,)?slow' $(E2E) | sort -r | xargs)"
 

@@ -8,6 +8,7 @@ CHECK("transit", doctor_check_transit_forwarding)
 CHECK("reverse-path", doctor_check_rp_filter)
 CHECK("dhcpcd", doctor_check_dhcpcd)
 CHECK("firewalld", doctor_check_firewalld)
+CHECK("firewalld-sources", doctor_check_firewalld_sources)
 CHECK("host-firewall", doctor_check_host_firewall) /* reports as reverse-path and firewalld */
 CHECK("nftables-service", doctor_check_nftables_service)
 CHECK("ports", doctor_check_published_ports)

@@ -408,7 +408,7 @@ int doctor_check_dhcpcd(struct doctor *d, struct err *e)
 /* ---- firewalld ------------------------------------------------------------------------------------------ */
 
 /*
- * Checks that firewalld has a zone for the bridges "hb-…". The plugins add their containers'
+ * Checks that firewalld has a zone for the bridges "hb-…". The plugins can add their containers'
  * addresses to a zone as sources, but Docker's containers and those of other hosts depend on the
  * zone that `make install` adds.
  */

@@ -84,6 +84,9 @@ NOTE(RPFILTER_NOTE, "reverse-path", ADVICE,
 NOTE(FIREWALLD_STRICT_FORWARD_NOTE, "firewalld", ADVICE,
      "with firewalld's IPv6_rpfilter=strict-forward, IPv6 clients of a service's port do not reach its tasks on other hosts",
      "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
+NOTE(FIREWALLD_SOURCES_NOTE, "firewalld-sources", ADVICE,
+     "network {1} adds its containers' addresses to firewalld as sources, because {2}: with firewalld 2.0 to 2.4, each source makes the next start slower",
+     "This matters with dozens of containers. FIREWALLD in heddle-firewall(8) says when no source is needed.")
 NOTE(FIREWALLD_STRICT_PORTS_NOTE, "firewalld", ADVICE,
      "with StrictForwardPorts=yes, firewalld rejects connections to services' VIPs, and to published ports that it does not forward itself",
      "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.")

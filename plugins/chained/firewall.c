@@ -143,7 +143,8 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 	struct forward_policy conf = { .admin_chain = "CNI-ADMIN", .zone = "" };
 	int r = jn_read_object_keys(&rq->conf, conf_keys, &conf, e);
 
-	if (!*conf.zone)
+	conf.has_zone_key = *conf.zone != '\0';
+	if (!conf.has_zone_key)
 		conf.zone = "trusted";
 	if (r == 0)
 		r = parse_firewall_acls(rq, &conf, e);
@@ -245,6 +246,7 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	r = forward_policy_choose_backend(nft, ret, e);
 	if (r < 0 || (r = lan_isolation_detect(nft, ret, e)) < 0)
 		return r;
+	forward_policy_skip_needless_sources(ret);
 	c = (struct coexist){ .nl = nft, .chain = "FORWARD" };
 	r = ruleset_get_mark(nft, ret->mark, &c.mark, e);
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families); i++) {
@@ -330,6 +332,8 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 	    (r = forward_policy_choose_backend(nft, &policy, e)) < 0 ||
 	    (cni_check_is_strict(rq) && (r = lan_isolation_detect(nft, &policy, e)) < 0))
 		return r;
+	if (cni_check_is_strict(rq))
+		forward_policy_skip_needless_sources(&policy);
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 	if (cni_check_is_strict(rq))
 		r = forward_policy_check(nft, &policy, e);

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* forward-policy-config - complete and validate an attachment's policy, see forward-policy.h. */
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
+#include "lib/base/well-known-paths.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/coexist/firewalld-zones.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/forward/forward-policy.h"
 
@@ -83,6 +88,27 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;
 
 	return 0;
+}
+
+void forward_policy_skip_needless_sources(struct forward_policy *policy)
+{
+	AUTO_JSON json_t *config = NULL;
+	AUTO_FREE char *reason = NULL;
+	char helper[PATH_MAX];
+
+	if (policy->backend != FORWARD_BACKEND_FIREWALLD || policy->has_zone_key ||
+	    !*policy->ifname || policy->n_addrs == 0 ||
+	    sibling_program_path(FIREWALLD_HELPER, helper, NULL) < 0)
+		return;
+	config = firewalld_zones_read(helper);
+	reason = firewalld_zones_find_source_reason(config, policy->ifname, policy->addrs,
+						    policy->n_addrs);
+	/* In a VLAN, packets between neighbours arrive on the bridge instead of the gateway. */
+	if (!reason && strcmp(policy->bridge, policy->ifname) != 0)
+		reason = firewalld_zones_find_source_reason(config, policy->bridge, policy->addrs,
+							    policy->n_addrs);
+	if (!reason)
+		policy->backend = FORWARD_BACKEND_NFTABLES;
 }
 
 int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)

@@ -831,6 +831,20 @@ int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct 
 
 /* ---- check ------------------------------------------------------------------------- */
 
+/* CHECK the sources before their records: both are missing if they were not needed at ADD. */
+static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
+			      const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements zoned = { 0 };
+	const int r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
+
+	if (r == 0)
+		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
+	list_firewalld_elements(&zoned, policy, false);
+
+	return r < 0 ? r : owned_elements_check(nl, rs, &zoned, policy->owner, e);
+}
+
 static int check_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, port = { 0 };
@@ -841,7 +855,6 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	rs.mark = policy->mark;
 	list_container_address_elements(&own, policy, false);
 	list_bridge_elements(&own, policy, true);
-	list_firewalld_elements(&own, policy, false);
 	list_bridge_port_elements(&port, policy, false);
 	r = list_router_element_if_free(nl, policy, &own, e);
 	if (r == 0)
@@ -852,10 +865,8 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 							&next),
 				   &next);
 	r = err_keep_first(r, e, lan_isolation_check(nl, policy, &next), &next);
-	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD) {
-		r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
-		return r != 0 ? (r < 0 ? r : 0) : err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
-	}
+	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD)
+		r = check_zone_sources(nl, &rs, policy, e);
 
 	return r;
 }

@@ -79,8 +79,9 @@ struct forward_policy {
 	bool keep_surplus;     /* a REPAIR without @prune, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
-	uint32_t mark;	  /* of accepted packets, 0: the host's current one */
-	const char *zone; /* of firewalld */
+	uint32_t mark;	   /* of accepted packets, 0: the host's current one */
+	const char *zone;  /* of firewalld */
+	bool has_zone_key; /* the config names @zone */
 	struct acl ingress, egress, routed_exempt;
 	const struct owner *owner;
 	const char *network;
@@ -121,6 +122,13 @@ void forward_policy_free_fields(struct forward_policy *policy);
  * or another errno.
  */
 int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e);
+
+/*
+ * Change the chosen backend from firewalld to nftables if the attachment needs no zone sources
+ * (firewalld-zones.h).  If firewalld cannot be asked, the backend stays, and reports the error later.
+ * Sources that the attachment already has stay until its DEL, or until firewalld reloads.
+ */
+void forward_policy_skip_needless_sources(struct forward_policy *policy);
 
 /* Refuses keys that exclude each other.  Return: 0, or -EINVAL with CNI_E_FIELD. */
 int forward_policy_validate_config(const struct forward_policy *policy, struct err *e);

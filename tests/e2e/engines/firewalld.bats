@@ -4,7 +4,7 @@
 # firewalld - the firewall plugin with a real firewalld, on a private D-Bus, in the host's namespace (see lib/firewall.bash for the
 # topology)
 #
-# covers: lib/firewall/coexist/firewalld.* libexec/heddle-firewalld.c cli/doctor/third-party.c init/firewalld/*
+# covers: lib/firewall/coexist/firewalld{,-zones}.* libexec/heddle-firewalld.c cli/doctor/{third-party,firewalld-sources}.c init/firewalld/*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -45,12 +45,14 @@ bus_start() {
 
 firewalld_runs() { firewall-cmd --state >/dev/null 2>&1; }
 
+# firewalld_start [ROOT]: the machine's firewalld, or the one that is unpacked in ROOT
 # A private mount namespace, since it writes to /run.  Not through in_ns, so that the PID is firewalld's.
 firewalld_start() {
 	local dir=$BATS_TEST_TMPDIR/firewalld
 	mkdir -p "$dir"
-	nsenter --net="$(netns_path host)" -- unshare -m bash -c 'mount -t tmpfs none /run && exec firewalld \
-		--nofork --nopid --system-config "$0" --log-target file --log-file "$0/log"' "$dir" >"$dir/out" 2>&1 3>&- &
+	nsenter --net="$(netns_path host)" -- unshare -m bash -ec 'mount -t tmpfs none /run
+		[[ -z $1 ]] || mount -t overlay usr -o "lowerdir=$1/usr:/usr" /usr
+		exec firewalld --nofork --nopid --system-config "$0" --log-target file --log-file "$0/log"' "$dir" "${1:-}" >"$dir/out" 2>&1 3>&- &
 	firewalld_pid=$!
 	lab_kill_later "$firewalld_pid"
 	wait_for 120 firewalld_runs
@@ -247,7 +249,6 @@ has_source() { [[ $(sources) == 10.55.0.*/32 ]]; }
 	[[ $(zone_fix) == 'firewall-cmd --reload' ]]
 	background host "${HEDDLE_CMD[@]}" repair --watch
 	in_ns host sh -ec "$(zone_fix)"
-	wait_for 30 has_source # the reload has dropped it, and doctor says so until it is repaired
 	! zone_fix || fail "it should be fixed"
 	[[ $(firewall-cmd --get-zone-of-interface=hb-+) == heddle ]]
 	wait_for reaches c1 203.0.113.2
@@ -265,7 +266,7 @@ zone_fix() { in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json | jq 
 	firewall-cmd --zone=trusted --remove-source="$(sources)"
 	why_says 1 "firewalld rejects the packet: $(netns_name c1) is in no zone that accepts it"
 	capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json
-	assert_json 'map([.check, .mend]) == [["firewalld", "heddle repair"]]'
+	assert_json 'map(select(.severity != "note") | [.check, .mend]) == [["firewalld", "heddle repair"]]'
 	in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair
 	why_says 0 "It connects: "
 }
@@ -274,10 +275,155 @@ why_says() {
 	[[ $status == "$1" && $out == "$2"* ]] || fail "it should say: $2"
 }
 
+install_zone() { install -D -m 644 "$TOP_DIR/init/firewalld/zone.xml" "$BATS_TEST_TMPDIR/firewalld/zones/heddle.xml"; }
+
+# write_config FILE XML: a file of the permanent configuration, such as zones/work
+write_config() { install -D -m 644 /dev/stdin "$BATS_TEST_TMPDIR/firewalld/$1.xml" <<<"$2"; }
+
+# write_policy TARGET FROM TO [PRIORITY]
+write_policy() {
+	write_config policies/mine "<policy target='$1' priority='${4:--1}'><ingress-zone name='$2'/><egress-zone name='$3'/></policy>"
+}
+
+host_heddle() { in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" "$@"; }
+firewalld_findings() { host_heddle doctor --json | jq -r '.[] | select(.check | startswith("firewalld")) | "\(.severity): \(.finding)"'; }
+
+# follows_reloads [ROOT]
+follows_reloads() {
+	local rules
+	heddle_setup
+	install_zone
+	firewalld_start "$@"
+	rules=$(in_ns host nft list table inet firewalld)
+	host_heddle network create --subnet 10.55.0.0/24 lan
+	host_heddle attach --network lan "$(netns_path c1)"
+	reaches c1 203.0.113.2
+	[[ $(in_ns host nft list table inet firewalld) == "$rules" && -z $(firewalld_findings) ]]
+
+	write_policy REJECT trusted ANY
+	firewall-cmd --reload
+	[[ $(firewalld_findings) == error:*'is not a source of zone "trusted"'* ]] || fail "$(firewalld_findings)"
+	background host "${HEDDLE_CMD[@]}" repair --watch
+	wait_for has_source
+	cannot_reach c1 203.0.113.2
+	[[ $(firewalld_findings) == 'note: network lan '*'the policy mine names the zone trusted'* ]] || fail "$(firewalld_findings)"
+
+	rm "$BATS_TEST_TMPDIR/firewalld/policies/mine.xml"
+	firewall-cmd --reload
+	host_heddle repair
+	reaches c1 203.0.113.2
+	[[ -z $(sources) && -z $(firewalld_findings) ]]
+
+	write_policy REJECT trusted ANY
+	firewall-cmd --reload
+	wait_for has_source
+	cannot_reach c1 203.0.113.2
+}
+
+@test "a container in the zone heddle is a source only while a policy needs that, which doctor notes" { follows_reloads; }
+
+@test "firewalldZone adds sources in the zone heddle too; DEL and GC remove them when none is needed any more" {
+	install_zone
+	firewalld_start
+	numbers[hb-a]=3
+	keys[hb-a]='.backend = "" | .firewalldZone = "trusted"'
+	firewall_attach c1 hb-a
+	firewall_attach c2 hb-a
+	keys[hb-a]='.backend = ""'
+	firewall_attach c3 hb-a
+	[[ $(sources | wc -l) == 4 ]]
+	firewall_leave c1 hb-a
+	[[ $(sources | wc -l) == 2 ]]
+	container_exit c2
+	cni_gc "$(firewall_conf hb-a)" c3/eth0
+	[[ -z $(sources)$(firewall_elements zoned4) ]]
+	assert_sees_outside c3
+}
+
+# Print 0 or 1 for a ping from c1 to the outside, from there to c1, and from c1 to the host: IPv4, then IPv6.
+verdicts() {
+	set -- c1 203.0.113.2 outside "$(joined_ip4 c1)" c1 203.0.113.1 c1 2001:db8::2 outside "$(joined_ip6 c1)" c1 2001:db8::1
+	while (($#)); do
+		if in_ns "$1" ping -c 1 -W 5 "$2" &>/dev/null; then printf 1; else printf 0; fi
+		shift 2
+	done
+}
+
+# assert_verdicts VERDICTS SOURCES: load the written files.  c1 gets so many sources by default, and these verdicts both by default and as
+# a source of trusted.  Then remove the files.
+assert_verdicts() {
+	firewall-cmd --reload
+	keys[hb-a]='.backend = ""'
+	firewall_admit c1 hb-a
+	assert_ok
+	[[ $(verdicts) == "$1" && $(sources | wc -l) == "$2" ]] || fail "by default: $(verdicts), sources: $(sources)"
+	keys[hb-a]+=' | .firewalldZone = "trusted"'
+	firewall_admit c1 hb-a
+	assert_ok
+	[[ $(verdicts) == "$1" ]] || fail "as a source: $(verdicts)"
+	firewall_leave c1 hb-a
+	rm "$BATS_TEST_TMPDIR"/firewalld/*/*.xml
+	install_zone
+}
+
+# keeps_verdicts [ROOT]
+keeps_verdicts() {
+	local trusts_uplink='<zone target="ACCEPT"><interface name="wan0"/><forward/></zone>'
+	local rejects='<rule family="ipv4"><source address="10.74.0.0/16"/><reject/></rule>'
+	install_zone
+	firewalld_start "$@"
+	route_from_outside
+	numbers[hb-a]=3
+	policies[hb-a]=open
+	firewall_join c1 hb-a
+	assert_verdicts 101101 0
+	write_config zones/trusted "$trusts_uplink"
+	assert_verdicts 111111 0
+	write_policy REJECT ANY ANY
+	assert_verdicts 001001 0
+	write_policy REJECT trusted ANY
+	assert_verdicts 001001 2
+	write_policy ACCEPT ANY trusted
+	assert_verdicts 111111 2
+	write_config zones/trusted "$trusts_uplink"
+	write_policy REJECT ANY ANY 100
+	assert_verdicts 111111 2
+	write_config zones/trusted "<zone target='ACCEPT'>$rejects<forward/></zone>"
+	assert_verdicts 100101 2
+	write_config zones/heddle "<zone target='ACCEPT'><interface name='hb-+'/>$rejects<forward/></zone>"
+	assert_verdicts 101101 2
+	write_config zones/dmz '<zone><interface name="hb-a0"/></zone>'
+	assert_verdicts 101101 2
+	write_config zones/work '<zone><source address="fd00::/8"/></zone>'
+	assert_verdicts 101101 2
+	write_config ipsets/office '<ipset type="hash:net"><entry>10.0.0.0/8</entry></ipset>'
+	write_config zones/work '<zone><source ipset="office"/></zone>'
+	assert_verdicts 101101 2
+	write_config ipsets/office '<ipset type="hash:net"><entry>172.16.0.0/12</entry></ipset>'
+	write_config zones/work '<zone><source ipset="office"/><source address="192.168.0.0/16"/></zone>'
+	assert_verdicts 101101 0
+}
+
+need_firewalld_2() { [[ -e $ENGINES_DIR/firewalld-2/complete ]] || skip "run tests/lib/bin/fetch firewalld-2"; }
+
+# bats test_tags=slow
+@test "packets get the verdicts of a source of trusted, whatever the zones and policies" { keeps_verdicts; }
+
+# bats test_tags=slow
+@test "firewalld 2: packets get the verdicts of a source of trusted" {
+	need_firewalld_2
+	keeps_verdicts "$ENGINES_DIR/firewalld-2"
+}
+
+# bats test_tags=slow
+@test "firewalld 2: a container is a source only while a policy needs that" {
+	need_firewalld_2
+	follows_reloads "$ENGINES_DIR/firewalld-2"
+}
+
 @test "the installed zone accepts traffic within heddle's bridges" {
 	br_netfilter 1
-	mkdir -p "$BATS_TEST_TMPDIR/firewalld/zones"
-	cp "$TOP_DIR/init/firewalld/zone.xml" "$BATS_TEST_TMPDIR/firewalld/zones/heddle.xml"
+	install_zone
 	numbers[hb-a]=3
 	netns_add c4
 	firewall_join c1 a

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* firewalld-sources - note the networks whose containers become sources of a firewalld zone, and why */
+#include <limits.h>
+#include <string.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/attachments/plugin-chain.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/firewall/coexist/firewalld-zones.h"
+#include "lib/firewall/coexist/firewalld.h"
+#include "lib/firewall/ruleset/ruleset.h"
+
+static bool has_recorded_source(const struct inventory_endpoint *ep)
+{
+	for (size_t i = 0; i < ep->elements.n; i++)
+		if (ep->elements.list[i].set == &ruleset_zoned4 ||
+		    ep->elements.list[i].set == &ruleset_zoned6)
+			return true;
+
+	return false;
+}
+
+static bool has_zone_key(const struct network *net)
+{
+	const json_t *plugin;
+	size_t i;
+
+	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
+		if (*json_text(plugin, "firewalldZone") ||
+		    *json_text(json_object_get(plugin, "firewall"), "firewalldZone"))
+			return true;
+
+	return false;
+}
+
+/* Return: why @ep needs its sources, owned by the caller; NULL if it no longer does. */
+static char *find_endpoint_reason(json_t *config, const struct network *net,
+				  const struct inventory_endpoint *ep)
+{
+	AUTO_FREE struct ip_addr *addrs = xcalloc(ep->n_ips, sizeof(*addrs));
+
+	if (has_zone_key(net))
+		return xstrdup("its config sets firewalldZone");
+	for (size_t i = 0; i < ep->n_ips; i++)
+		addrs[i] = ep->ips[i].addr;
+
+	return firewalld_zones_find_source_reason(config, net->link ?: ep->host_ifname, addrs,
+						  ep->n_ips);
+}
+
+int doctor_check_firewalld_sources(struct doctor *d, struct err *)
+{
+	const struct network *noted = NULL; /* a network's endpoints are adjacent */
+	AUTO_JSON json_t *config = NULL;
+	char helper[PATH_MAX];
+
+	if (!firewalld_bus_allowed() || plugin_find(d->env, FIREWALLD_HELPER, helper, NULL) < 0)
+		return 0;
+	for (size_t i = 0; i < d->inventory.n; i++) {
+		const struct inventory_endpoint *ep = d->inventory.v[i];
+		AUTO_FREE char *reason = NULL;
+		const struct network *net;
+
+		if (ep->state != INVENTORY_ALIVE || !has_recorded_source(ep))
+			continue;
+		net = store_network_by_name(&d->store, ep->network);
+		if (!net || net == noted)
+			continue;
+		if (!config)
+			config = firewalld_zones_read(helper);
+		/* A stopped firewalld has no sources, and CHECK reports one that does not answer. */
+		if (!config)
+			return 0;
+		reason = find_endpoint_reason(config, net, ep);
+		if (reason) {
+			doctor_report(d, CAUSE_FIREWALLD_SOURCES_NOTE, net->name, reason);
+			noted = net;
+		}
+	}
+
+	return 0;
+}

@@ -140,6 +140,22 @@ _/run/heddle/metrics.sock_
 _/run/heddle/netd.sock.answered_
 	Exists once netd has answered a CNI ADD or STATUS since boot; see *heddle-overlay*(8).
 
+# A STORE THAT DOES NOT OPEN
+
+If netd reports that _store.mdb_ is damaged, stop netd and restore a backup of the file. If you delete the file, the host begins as a new node,
+and must join the cluster again.
+
+*MDB_INVALID* can also mean an intact file in another format. LMDB 0.9 and 1.0 cannot read each other's files, nor can 32-bit and 64-bit
+programs. netd therefore compiles only with LMDB 0.9, unless you run *make ANY_LMDB=1*. To convert a store, stop netd, and use the *mdb_dump* of
+the LMDB that wrote it and the *mdb_load* of the new one:
+
+```
+cd /var/lib/heddle/netd && umask 077
+mv store.mdb store.old
+mdb_dump -n store.old | mdb_load -n store.mdb
+chown --reference=store.old store.mdb
+```
+
 # EXIT STATUS
 
 0 after SIGTERM or a successful command. 1 on failure, with a message on standard error.

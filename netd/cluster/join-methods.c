@@ -162,6 +162,11 @@ static int check_store_allows_leave(const struct cluster *c, struct err *e)
 {
 	const int r = store_test_write(c->d->store, e);
 
+	if (r < 0 && store_is_damaged(c->d->store))
+		return err_wrap(e, r,
+				"this node is still a member: stop netd, and run heddle node "
+				"forget on another host");
+
 	return r < 0 ? err_wrap(e, r,
 				"this node is still a member: free some disk space and try again, "
 				"or "

@@ -27,7 +27,13 @@
 #include "netd/loop/log.h"
 #include "netd/loop/metrics.h"
 
+#if MDB_VERSION_MAJOR != 0 && !defined(ANY_LMDB)
+#error "netd needs LMDB 0.9: other major versions cannot open existing stores. To build for new nodes only, run make ANY_LMDB=1"
+#endif
+
 #define LOG_AREA "store"
+
+#define DAMAGE_ADVICE "restore a backup of it, or delete it to begin as a new node"
 
 #define FORMAT	  1		/* of the file's contents */
 #define FILE_MODE 0600		/* the node's secret key is in it */
@@ -70,6 +76,7 @@ struct store {
 	void *pending;	       /* tsearch(3)'s tree of struct store_change */
 	int64_t pending_since; /* clock_ms() of the oldest pending change */
 	int last_error;	       /* errno of the last write or preallocation; 0: none */
+	bool is_damaged;       /* a damaged page has caused @last_error */
 	uint64_t reserved;     /* bytes preallocated on disk */
 	bool walking;	       /* store_each() is running */
 	struct store_counters counters;
@@ -92,9 +99,40 @@ static int lmdb_to_errno(int rc)
 	}
 }
 
+static bool is_damage(int rc)
+{
+	/* The cursor's stack overflows if pages refer to each other in a cycle. */
+	return rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_CURSOR_FULL;
+}
+
+/* Return: what to append to LMDB's message for @rc; may be empty. */
+static const char *explain_lmdb_error(int rc)
+{
+	if (is_damage(rc))
+		return ": the file is damaged: " DAMAGE_ADVICE;
+	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH)
+		return ": keep the file, which holds this node's key. If a netd with another LMDB "
+		       "version "
+		       "(0.9, 1.0) or word size wrote it, run that netd, or convert it with "
+		       "mdb_dump and "
+		       "mdb_load: see netd(8). Otherwise it is damaged: restore a backup of it";
+
+	return "";
+}
+
+/* Report a failed assertion, which is how LMDB notices some damaged pages.  LMDB cannot continue. */
+static void on_lmdb_assertion(MDB_env *env, const char *message)
+{
+	const struct store *s = mdb_env_get_userctx(env);
+
+	log_error("%s: %s%s", s->path, message, explain_lmdb_error(MDB_CORRUPTED));
+	_exit(EXIT_FAILURE);
+}
+
 static int set_lmdb_error(const struct store *s, int rc, const char *doing, struct err *e)
 {
-	int r = err_msg(e, lmdb_to_errno(rc), "store %s: %s: %s", s->path, doing, mdb_strerror(rc));
+	int r = err_msg(e, lmdb_to_errno(rc), "store %s: %s: %s%s", s->path, doing,
+			mdb_strerror(rc), explain_lmdb_error(rc));
 
 	if (e)
 		e->cni = CNI_E_IO;
@@ -177,6 +215,10 @@ static int store_open_lmdb_env(struct store *s)
 	if (rc)
 		return rc;
 	rc = mdb_env_set_mapsize(s->env, MAP_FIRST);
+	if (!rc)
+		rc = mdb_env_set_userctx(s->env, s);
+	if (!rc)
+		rc = mdb_env_set_assert(s->env, on_lmdb_assertion);
 	if (!rc)
 		rc = mdb_env_open(s->env, s->path, MDB_NOSUBDIR | MDB_NOLOCK | MDB_NORDAHEAD,
 				  FILE_MODE);
@@ -309,10 +351,8 @@ static int queue_store_write(struct store *s, const struct store_change *c, stru
 	struct store_change *copy, **slot;
 
 	if (s->counters.pending_bytes + store_write_size(c) > STORE_WAIT_MAX)
-		return err_msg(
-			e, ENOSPC,
-			"store %s: %u MiB of changes cannot be written: free some disk space",
-			s->path, STORE_WAIT_MAX >> 20);
+		return err_msg(e, ENOSPC, "store %s: %u MiB of changes cannot be written: %s",
+			       s->path, STORE_WAIT_MAX >> 20, store_get_write_advice(s));
 	if (!s->pending)
 		s->pending_since = clock_ms();
 	copy = xmemdup(c, sizeof(*copy));
@@ -384,10 +424,11 @@ static void update_store_write_error(struct store *s, int rc)
 {
 	int now = rc ? lmdb_to_errno(rc) : 0;
 
-	if (now && !s->last_error)
+	s->is_damaged = is_damage(rc);
+	if (now && now != s->last_error)
 		log_error("%s: %s: nothing new can be stored, but running containers are "
-			  "unaffected; free some disk space",
-			  s->path, mdb_strerror(rc));
+			  "unaffected; %s",
+			  s->path, mdb_strerror(rc), store_get_write_advice(s));
 	else if (!now && s->last_error)
 		log_info("%s: the disk is writable again", s->path);
 	s->last_error = now;
@@ -790,11 +831,8 @@ int store_open(struct ev_loop *loop, const char *dir, struct store **ret, struct
 		return set_lmdb_error(s, rc, "create", e);
 	rc = store_open_lmdb_env(s);
 	if (rc == MDB_CORRUPTED)
-		return err_msg(
-			e, EIO,
-			"%s is damaged: its end is missing: restore a backup of it, or delete "
-			"it to begin as a new node",
-			s->path);
+		return err_msg(e, EIO, "%s is damaged: its end is missing: " DAMAGE_ADVICE,
+			       s->path);
 	if (rc)
 		return set_lmdb_error(s, rc, "open", e);
 	r = store_check_format_version(s, e);
@@ -833,10 +871,26 @@ int store_last_error(const struct store *s)
 	return s->last_error;
 }
 
+bool store_is_damaged(const struct store *s)
+{
+	return s->is_damaged;
+}
+
+const char *store_get_write_advice(const struct store *s)
+{
+	if (s->is_damaged)
+		return "the store is damaged: stop netd, and " DAMAGE_ADVICE;
+
+	return "free some disk space";
+}
+
 int store_check_writable(const struct store *s, struct err *e)
 {
 	if (!s->last_error)
 		return 0;
+	if (s->is_damaged)
+		return err_cni(e, CNI_E_IO, "nothing can be added to %s: %s", s->path,
+			       store_get_write_advice(s));
 	(void)err_cni(e, CNI_E_IO,
 		      "the disk of %s is not writable (%s): nothing can be added until it is, but "
 		      "running containers are unaffected",

@@ -115,6 +115,12 @@ int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record
 /* Return: the positive errno of the last write or preallocation, or 0 if it succeeded. */
 int store_last_error(const struct store *s);
 
+/* Whether a damaged page, and not the disk, has caused store_last_error(). */
+bool store_is_damaged(const struct store *s);
+
+/* What the administrator must do after a failed write, as a clause for a message.  It is static. */
+const char *store_get_write_advice(const struct store *s);
+
 /* Check before adding a record.  Return: 0, or store_last_error()'s errno, negative, with CNI_E_IO. */
 int store_check_writable(const struct store *s, struct err *e);
 

@@ -98,6 +98,13 @@ list_files() { find "$@" ! -type d ! -name manifest -printf '%P %y %m %l\n' | so
 	[[ $out == *plugins/heddle-names* && $out != *plugins/heddle-firewalld* && $out == *'heddle-firewalld is left out'* ]]
 }
 
+@test "netd does not compile with another major version of LMDB, unless ANY_LMDB=1" {
+	printf '%s\n' '#include_next <lmdb.h>' '#undef MDB_VERSION_MAJOR' '#define MDB_VERSION_MAJOR 1' >"$BATS_TEST_TMPDIR/lmdb.h"
+	set -- "BUILD=$BUILD" "CPPFLAGS=-I$BATS_TEST_TMPDIR" "$BUILD/obj/netd/node/lmdb-store.o"
+	fails_with 'make ANY_LMDB=1' make "$@"
+	make ANY_LMDB=1 "$@"
+}
+
 @test "make deps-cni cni finds the libraries that it has just installed" {
 	local installed=$BATS_TEST_TMPDIR/installed
 	printf '#!/bin/sh\ntest -e %s && exec pkg-config "$@"\n' "$installed" >"$BATS_TEST_TMPDIR/pkg-config"

@@ -353,6 +353,91 @@ static void an_invalid_store_file_is_refused(void **state)
 	assert_int_equal(fclose(f), 0);
 	assert_true(store_open(lab->loop, lab->dir, &s, &err) < 0);
 	assert_non_null(strstr(err.msg, path));
+	assert_non_null(strstr(err.msg, "mdb_dump"));
+}
+
+#define N_SPREAD_KEYS 60 /* they fill several pages */
+
+static int put_spread_keys(struct store *s)
+{
+	static const uint8_t value[400];
+
+	for (uint8_t key = 0; key < N_SPREAD_KEYS; key++)
+		if (store_put(s, STORE_PLANE, &key, 1, value, sizeof(value), STORE_LAZY, &err) < 0)
+			return -1;
+
+	return store_flush(s, &err);
+}
+
+static int ignore_entry(void *, const void *, size_t, const void *, size_t)
+{
+	return 0;
+}
+
+/* Open the store, rewrite or read all keys, and exit.  Errors go to stderr. */
+static void use_store_and_exit(const struct lab *lab, bool rewrite)
+{
+	struct store *s;
+	int r = store_open(NULL, lab->dir, &s, &err);
+
+	if (r == 0)
+		r = rewrite ? put_spread_keys(s)
+			    : store_each(s, STORE_PLANE, ignore_entry, NULL, &err);
+	if (r < 0)
+		fputs(err.msg, stderr);
+	_exit(r < 0);
+}
+
+/* Return: whether a child process has failed to use the store, which it must blame on damage. */
+static bool child_reports_damage(const struct lab *lab, bool rewrite)
+{
+	char said[4096] = "";
+	int ends[2], status;
+	pid_t pid;
+
+	assert_int_equal(pipe(ends), 0);
+	pid = fork();
+	if (pid == 0) {
+		dup2(ends[1], STDERR_FILENO);
+		use_store_and_exit(lab, rewrite);
+	}
+	close(ends[1]);
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(read(ends[0], said, sizeof(said) - 1) >= 0);
+	close(ends[0]);
+	if (status != 0 &&
+	    (!WIFEXITED(status) || !strstr(said, "restore a backup") || strstr(said, "disk space")))
+		fail_msg("status %#x: %s", status, said);
+
+	return status != 0;
+}
+
+static void a_zeroed_page_is_reported_as_damage(void **state)
+{
+	static uint8_t intact[1 << 20], zeros[1 << 16];
+	const size_t page = (size_t)getpagesize();
+	struct lab *lab = *state;
+	struct store *s = open_store(lab);
+	int failed_reads = 0, failed_writes = 0;
+	AUTO_FD int fd = -1;
+	char path[128];
+	ssize_t size;
+
+	assert_int_equal(put_spread_keys(s), 0);
+	store_close(s);
+	snprintf(path, sizeof(path), "%s/store.mdb", lab->dir);
+	fd = open(path, O_RDWR);
+	size = read(fd, intact, sizeof(intact));
+	for (off_t at = 0; at < size; at += (off_t)page) {
+		if (memcmp(intact + at, zeros, page) == 0)
+			continue;
+		assert_int_equal(pwrite(fd, intact, (size_t)size, 0), size);
+		assert_int_equal(pwrite(fd, zeros, page, at), page);
+		failed_reads += child_reports_damage(lab, false);
+		failed_writes += child_reports_damage(lab, true);
+	}
+	/* The first two are the meta pages. */
+	assert_true(failed_reads > 2 && failed_writes > 2);
 }
 
 /* LMDB would read past the end, or treat an empty file as a new store. */
@@ -597,6 +682,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_file_grows_as_needed, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_newer_format_is_left_alone, setup, teardown),
 		cmocka_unit_test_setup_teardown(an_invalid_store_file_is_refused, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_zeroed_page_is_reported_as_damage, setup,
+						teardown),
 		cmocka_unit_test_setup_teardown(a_truncated_file_is_refused, setup, teardown),
 		cmocka_unit_test_setup_teardown(engine_records_are_restored, setup, teardown),
 		cmocka_unit_test_setup_teardown(

@@ -480,7 +480,7 @@ static json_t *query_ipsets(DBusConnection *bus, json_t *active)
 {
 	static const char prefix[] = "ipset:";
 	AUTO_JSON json_t *ipsets = json_object();
-	json_t *zone, *item, *entries;
+	json_t *zone, *item = NULL, *entries;
 	const char *name;
 	size_t i;
 

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* firewalld-sources - note the networks whose containers become sources of a firewalld zone, and why */
 #include <limits.h>
-#include <string.h>
 
 #include "cli/doctor/doctor.h"
 #include "host/attachments/plugin-chain.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/firewall/coexist/firewalld-zones.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/network/conflist.h"
 
 static bool has_recorded_source(const struct inventory_endpoint *ep)
 {
@@ -23,26 +22,13 @@ static bool has_recorded_source(const struct inventory_endpoint *ep)
 	return false;
 }
 
-static bool has_zone_key(const struct network *net)
-{
-	const json_t *plugin;
-	size_t i;
-
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
-		if (*json_text(plugin, "firewalldZone") ||
-		    *json_text(json_object_get(plugin, "firewall"), "firewalldZone"))
-			return true;
-
-	return false;
-}
-
 /* Return: why @ep needs its sources, owned by the caller; NULL if it no longer does. */
 static char *find_endpoint_reason(json_t *config, const struct network *net,
 				  const struct inventory_endpoint *ep)
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(ep->n_ips, sizeof(*addrs));
 
-	if (has_zone_key(net))
+	if (conflist_get_firewall(net->conf).has_firewalld_zone)
 		return xstrdup("its config sets firewalldZone");
 	for (size_t i = 0; i < ep->n_ips; i++)
 		addrs[i] = ep->ips[i].addr;

@@ -107,7 +107,7 @@ static char *find_settings_reason(json_t *config, const char *zone)
 static bool has_zone(const json_t *policy, const char *zone)
 {
 	static const char *const sides[] = { "ingress_zones", "egress_zones" };
-	const json_t *item;
+	const json_t *item = NULL;
 	size_t i;
 
 	for (size_t side = 0; side < ARRAY_SIZE(sides); side++)
@@ -180,7 +180,7 @@ static bool can_source_match(json_t *config, const char *source, const struct ip
 
 static char *find_other_source_reason(json_t *config, const struct ip_addr *addrs, size_t n)
 {
-	json_t *zone, *item;
+	json_t *zone, *item = NULL;
 	const char *name;
 	size_t i;
 

@@ -76,6 +76,15 @@ struct cluster_subscriber {
 	void *ctx;
 };
 
+/*
+ * Whether deferred calls should be retried at once after @ev.  After a denial they wait for their
+ * timer, because a retry would repeat the request, and with it the denial.
+ */
+static inline bool cluster_event_is_progress(const struct event *ev)
+{
+	return ev->kind != EVENT_BLOCK_DENIED;
+}
+
 /**
  * cluster_new() - create the cluster, and register its methods, metrics and status section
  * @d:		borrowed

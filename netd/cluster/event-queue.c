@@ -137,11 +137,16 @@ static struct queued *dequeue_gossip_event(struct cluster *c)
 	return q;
 }
 
-static void deliver_events_to_subscribers(struct cluster *c)
+/* Deliver the events that are queued now, but not those that the subscribers cause meanwhile. */
+static void deliver_queued_events(struct cluster *c)
 {
-	struct queued *q;
+	size_t remaining = 0;
 
-	while ((q = dequeue_gossip_event(c))) {
+	for (const struct queued *q = c->events; q; q = q->next)
+		remaining++;
+	for (; remaining > 0 && c->events; remaining--) {
+		struct queued *q = dequeue_gossip_event(c);
+
 		for (size_t i = 0; i < c->n_users; i++)
 			if (c->users[i].event)
 				c->users[i].event(c->users[i].ctx, &q->ev);
@@ -149,15 +154,18 @@ static void deliver_events_to_subscribers(struct cluster *c)
 	}
 }
 
-/* Subscribers may call the engine, which may queue more events. */
 void cluster_dispatch_events(struct cluster *c)
 {
-	do {
-		deliver_events_to_subscribers(c);
+	for (unsigned int round = 1; round <= CLUSTER_EVENT_ROUNDS; round++) {
+		deliver_queued_events(c);
+		if (c->events && round < CLUSTER_EVENT_ROUNDS)
+			continue;
 		for (size_t i = 0; i < c->n_users; i++)
 			if (c->users[i].before_sleep)
 				c->users[i].before_sleep(c->users[i].ctx);
-	} while (c->events);
+		if (!c->events)
+			return;
+	}
 }
 
 void cluster_drop_queued_events(struct cluster *c)

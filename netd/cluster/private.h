@@ -420,7 +420,15 @@ void cluster_renew_boot_id(struct cluster *c);
 
 /* ---- event-queue.c ---------------------------------------------------------------- */
 
+#define CLUSTER_EVENT_ROUNDS   8
+#define CLUSTER_EVENT_DELAY_MS 10
+
 void cluster_queue_event(struct cluster *c, const struct event *ev);
+/*
+ * Deliver the queued events, and call the subscribers' before_sleep().  Both may queue more events,
+ * which the next round delivers.  After CLUSTER_EVENT_ROUNDS the rest stays queued, and the loop
+ * returns to its sockets for up to CLUSTER_EVENT_DELAY_MS.
+ */
 void cluster_dispatch_events(struct cluster *c);
 void cluster_drop_queued_events(struct cluster *c);
 

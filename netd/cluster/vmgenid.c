@@ -18,13 +18,12 @@ static void on_vmgenid_uevent(struct ev_loop *, struct ev_io *w, int)
 		"NEW_VMGENID=1"; /* matched with its NUL, which ends each field */
 	struct cluster *c = w->data;
 	char text[4096];
-	ssize_t n;
+	const ssize_t n = recv(w->fd, text, sizeof(text), MSG_DONTWAIT);
 
-	while ((n = recv(w->fd, text, sizeof(text), MSG_DONTWAIT)) > 0)
-		if (c->engine && memmem(text, (size_t)n, word, sizeof(word))) {
-			log_info("this virtual machine was cloned, or rolled back to a snapshot");
-			cluster_renew_boot_id(c);
-		}
+	if (n > 0 && c->engine && memmem(text, (size_t)n, word, sizeof(word))) {
+		log_info("this virtual machine was cloned, or rolled back to a snapshot");
+		cluster_renew_boot_id(c);
+	}
 }
 
 /*

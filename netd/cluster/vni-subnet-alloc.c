@@ -384,23 +384,13 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 			       "the cluster's pools are divided into /%u subnets, and /%u is "
 			       "larger: specify a subnet",
 			       largest, len);
-	while (r == 0) {
-		r = explain_allocation_error(c, &s,
-					     blocks_alloc_address(cluster_block_allocator(c), &s.id,
-								  &number, cluster_now_ms(c), e),
-					     "subnets", e);
-		if (r == 0)
-			r = pool_subnet_at_index(&s, number, ret);
-		if (r < 0 || len == 0 || len >= ret->len)
-			break;
-		/*
-		 * Too small.  Releasing quarantines it, so the next allocation returns another one.
-		 */
-		(void)blocks_release_address(cluster_block_allocator(c), &s.id, number,
-					     cluster_now_ms(c));
-	}
+	if (r < 0)
+		return r;
+	r = blocks_alloc_address(cluster_block_allocator(c), &s.id, &number, cluster_now_ms(c), e);
+	if (r < 0)
+		return explain_allocation_error(c, &s, r, "subnets", e);
 
-	return r;
+	return pool_subnet_at_index(&s, number, ret);
 }
 
 static bool lookup_subnet_pool_index(struct cluster *c, const struct ip_net *net,

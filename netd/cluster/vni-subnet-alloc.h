@@ -33,8 +33,9 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 
 /*
  * Allocate a VNI, or a subnet of @family, that is unique in the cluster.  @len: the required prefix
- * length, or 0 for any; smaller subnets are skipped.  Return: 0; -EAGAIN: a request to other nodes
- * is pending, or the space is not known yet; errors of blocks_alloc_address().
+ * length, or 0 for any; if the pools differ in size, the subnet may be smaller.  Return: 0; -EINVAL:
+ * no pool has such subnets; -EAGAIN: a request to other nodes is pending, or the space is not known
+ * yet; errors of blocks_alloc_address().
  */
 int cluster_alloc_vni(struct cluster *c, uint32_t *ret, struct err *e);
 int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct ip_net *ret,

@@ -162,15 +162,22 @@ static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
 	return MNL_CB_OK;
 }
 
+/* Another program's `meta nftrace` rule can refill the socket as fast as it is read. */
+#define TRACE_READS_MAX 16384
+
 /* How far the packet has got. @ret_drop: the first rule that dropped it or its reply. */
 static enum trace_stage read_packet_trace_result(struct packet_trace *trace,
 						 struct trace_drop *ret_drop)
 {
 	uint8_t b[TRACE_BUFFER_SIZE];
-	ssize_t n;
 
-	while ((n = mnl_socket_recvfrom(trace->events, b, sizeof(b))) > 0)
+	for (unsigned int i = 0; i < TRACE_READS_MAX; i++) {
+		const ssize_t n = mnl_socket_recvfrom(trace->events, b, sizeof(b));
+
+		if (n <= 0)
+			break;
 		(void)mnl_cb_run(b, (size_t)n, 0, 0, handle_nft_trace_event, trace);
+	}
 	*ret_drop = trace->drop;
 
 	return trace->seen;

@@ -102,7 +102,7 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 	default:
 		break;
 	}
-	svcs->retry_calls = true;
+	svcs->retry_calls |= cluster_event_is_progress(ev);
 }
 
 static void on_local_endpoint_changed(void *ctx, const struct network_id *id, const uint8_t *key,

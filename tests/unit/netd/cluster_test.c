@@ -155,6 +155,49 @@ static void an_event_that_a_callback_causes_is_delivered_too(void **state)
 	assert_int_equal(t.n, 3);
 }
 
+struct livelock {
+	struct cluster cluster;
+	bool queues_before_sleep; /* otherwise each event queues the next */
+	unsigned int events, flushes;
+};
+
+static void handle_event_in_livelock(void *ctx, const struct event *ev)
+{
+	struct livelock *lock = ctx;
+
+	lock->events++;
+	assert_true(lock->events <= CLUSTER_EVENT_ROUNDS);
+	if (!lock->queues_before_sleep)
+		cluster_queue_event(&lock->cluster, ev);
+}
+
+static void flush_in_livelock(void *ctx)
+{
+	struct livelock *lock = ctx;
+
+	lock->flushes++;
+	if (lock->queues_before_sleep)
+		cluster_queue_event(&lock->cluster, &(struct event){ .kind = EVENT_BLOCK_DENIED });
+}
+
+static void one_turn_ends_although_each_event_causes_another(void **)
+{
+	for (int before_sleep = 0; before_sleep < 2; before_sleep++) {
+		struct livelock lock = { .queues_before_sleep = before_sleep };
+		const struct cluster_subscriber subscriber = { .event = handle_event_in_livelock,
+							       .before_sleep = flush_in_livelock,
+							       .ctx = &lock };
+
+		lock.cluster.events_end = &lock.cluster.events;
+		cluster_subscribe_to_events(&lock.cluster, &subscriber);
+		cluster_queue_event(&lock.cluster, &(struct event){ .kind = EVENT_BLOCK_DENIED });
+		cluster_dispatch_events(&lock.cluster);
+		assert_true(lock.flushes > 0);
+		assert_non_null(lock.cluster.events);
+		cluster_drop_queued_events(&lock.cluster);
+	}
+}
+
 static void a_dropped_event_is_not_delivered(void **state)
 {
 	struct cluster c;
@@ -302,6 +345,7 @@ int main(void)
 		cmocka_unit_test(suspend_and_clock_steps_are_detected),
 		cmocka_unit_test(a_queued_event_has_a_copy_of_its_data),
 		cmocka_unit_test(an_event_that_a_callback_causes_is_delivered_too),
+		cmocka_unit_test(one_turn_ends_although_each_event_causes_another),
 		cmocka_unit_test(a_dropped_event_is_not_delivered),
 		cmocka_unit_test(an_unpublished_keyring_version_is_rolled_back),
 		cmocka_unit_test(a_misbehaving_member_is_reported_once_per_violation),

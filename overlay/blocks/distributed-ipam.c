@@ -321,6 +321,10 @@ static void blocks_on_peer_digest(void *self, const struct origin *o, bool equal
 {
 	struct blocks *b = self;
 
+	if (equal) {
+		b->has_matched_peer = true;
+		b->has_unreplicated_share = false;
+	}
 	set_sync_on_peer_digest(&b->sync, o, equal, now);
 }
 

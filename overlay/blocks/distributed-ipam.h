@@ -9,7 +9,8 @@
  * The creator of a space owns all of it.  A node that runs low asks an owner, which donates half of
  * its largest free range in a signed grant (range-grant.h) and persists the grant before sending it.
  * Nodes prefetch, so they can keep allocating during a partition; an owner refuses a prefetch once
- * its free addresses drop below 1/8 of the space.
+ * its free addresses drop below 1/8 of the space.  A sole owner also gives a range away unasked
+ * (range-share.h).
  *
  * Three failures could cause a duplicate allocation:
  *

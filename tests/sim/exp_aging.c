@@ -7,8 +7,8 @@
  * reboot.  Some clocks say 1970, and some are a month ahead.
  *
  * No address may have two holders, a host that leaves may keep no range, no removed network may come
- * back, and all hosts must agree after each step.  In the end a new host joins, and must get an
- * address in every network.
+ * back, and all hosts must agree after each step.  Every network must keep two owners, by at most
+ * one share a step.  In the end a new host joins, and must get an address in every network.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@
 #include "overlay/base/bytes.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/blocks/grant-evidence.h"
+#include "overlay/blocks/range-share.h"
 #include "overlay/definitions/definitions.h"
 #include "overlay/members/members.h"
 #include "overlay/secure/keyring.h"
@@ -321,19 +322,25 @@ static void power_off(struct sim *s, uint32_t node)
 	sim_crash(s, node);
 }
 
+static bool owns_range_of(const struct sim *s, uint32_t node, const struct network *n)
+{
+	const struct blocks *any = host_of(s, world_of(s)->up[0])->blocks;
+	const struct range_map *map = ledger_get_range_map(blocks_get_grant_ledger(any), &n->space);
+
+	for (uint32_t i = 0; i < map->n_runs; i++)
+		if (node_id_equal(range_owner(&map->runs[i]), &s->nodes[node].id))
+			return true;
+
+	return false;
+}
+
 static bool owns_range(const struct sim *s, uint32_t node)
 {
 	const struct world *w = world_of(s);
 
-	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++) {
-		const struct range_map *map =
-			ledger_get_range_map(blocks_get_grant_ledger(host_of(s, w->up[0])->blocks),
-					     &n->space);
-
-		for (uint32_t i = 0; i < map->n_runs; i++)
-			if (node_id_equal(range_owner(&map->runs[i]), &s->nodes[node].id))
-				return true;
-	}
+	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++)
+		if (owns_range_of(s, node, n))
+			return true;
 
 	return false;
 }
@@ -401,6 +408,52 @@ static void use_cluster(struct sim *s, uint32_t newcomer)
 	}
 }
 
+/* Let every host offer a share of @n.  Return: how many were given. */
+static unsigned int offer_shares(struct sim *s, const struct network *n)
+{
+	const struct share_offer offer = { n->space, .margin = 16 };
+	const struct world *w = world_of(s);
+	unsigned int given = 0;
+
+	for (uint32_t i = 0; i < w->n_up; i++) {
+		enum share_result result = SHARE_NOT_READY;
+
+		for (const us_t limit = s->now + PATIENCE; s->now < limit;) {
+			result = share_give_if_needed(host_of(s, w->up[i])->blocks, &offer,
+						      now_of(s, w->up[i]));
+			if (result != SHARE_NOT_READY)
+				break;
+			sim_run_until(s, s->now + MS(200));
+		}
+		given += result == SHARE_GIVEN;
+	}
+
+	return given;
+}
+
+static unsigned int count_owners(const struct sim *s, const struct network *n)
+{
+	const struct world *w = world_of(s);
+	unsigned int owners = 0;
+
+	for (uint32_t i = 0; i < w->n_up; i++)
+		owners += owns_range_of(s, w->up[i], n);
+
+	return owners;
+}
+
+static void share_networks(struct sim *s)
+{
+	const struct world *w = world_of(s);
+
+	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++)
+		expect(s, offer_shares(s, n) <= (w->n_up >= 3 ? 1U : 0U),
+		       "too many shares were given");
+	wait_for_agreement(s, "the hosts disagree after a share");
+	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++)
+		expect(s, w->n_up < 3 || count_owners(s, n) >= 2, "a network has only one owner");
+}
+
 static void pass_one_host(struct sim *s, uint32_t size)
 {
 	const struct world *w = world_of(s);
@@ -412,6 +465,8 @@ static void pass_one_host(struct sim *s, uint32_t size)
 	wait_for_agreement(s, "the hosts disagree after a change");
 	if (!w->broke && w->n_up > size)
 		retire_host(s);
+	if (!w->broke)
+		share_networks(s);
 }
 
 static void check_new_host(struct run *r, struct sim *s)

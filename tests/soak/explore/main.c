@@ -23,6 +23,22 @@ struct walk {
 };
 
 static const struct walk holds[] = {
+	{ ALL_RULES,
+	  "two of three nodes give shares, one node dies, one is restored from a backup",
+	  { .nodes = 3,
+	    .sharers = 2,
+	    .links = 4,
+	    .deaths = 1,
+	    .restores = 1,
+	    .moves = TO_THE_END } },
+	{ ALL_RULES,
+	  "two of three nodes give shares, one node loses power, is forgotten, and returns",
+	  { .nodes = 3,
+	    .sharers = 2,
+	    .links = 4,
+	    .offs = 1,
+	    .forget_off = true,
+	    .moves = TO_THE_END } },
 	{ ALL_RULES, "four nodes, one dies", { .nodes = 4, .links = 3, .deaths = 1, .moves = 11 } },
 	{ ALL_RULES,
 	  "three nodes, one dies, one is restored from a backup",

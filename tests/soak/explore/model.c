@@ -380,6 +380,19 @@ static bool give(const struct world *w, struct move m)
 	return true;
 }
 
+/* Give the block unasked, also to a node that is down or has restarted without the giver knowing. */
+static bool share(const struct world *w, struct move m)
+{
+	const struct node *from = &w->s->nodes[m.a];
+
+	if (m.a >= w->bounds->sharers || m.a == m.b || is_gone(from, m.b, false) || !from->ready ||
+	    !uses(w->s, m.a) || !sign(w, m.a, m.b))
+		return false;
+	w->s->links[w->s->n_links - 1].life = (from->seen & BIT(m.b)) != 0;
+
+	return true;
+}
+
 static bool park(const struct world *w, struct move m)
 {
 	struct state *s = w->s;
@@ -750,6 +763,7 @@ static const struct kind {
 	{ unpark, NOTHING, NOTHING, "$a returns the block to the node that parked it" },
 	{ give, NODE, NOTHING,
 	  "$a gives the block to $b: the link is on $a's disk, nobody has heard of it yet" },
+	{ share, NODE, NOTHING, "$a gives the block to $b as a share, without a request" },
 	{ send_grant, NODE, LINK, "$a tells $b that $l" },
 	{ send_forgets, NODE, NOTHING, "$a tells $b which forgets there are" },
 	{ die, NOTHING, NOTHING, "$a dies, and its disk with it" },

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* range-share - see range-share.h */
+#include "overlay/blocks/range-share.h"
+
+#include <sys/param.h>
+
+#include "overlay/blocks/range-request.h"
+#include "overlay/members/gossip-engine.h"
+#include "overlay/members/member-profile.h"
+#include "overlay/members/members.h"
+
+#define SHARE_MIN_MEMBERS 3
+
+/* Return the grantee of @grant; NULL if that is this node, has left or was forgotten. */
+static const struct member *find_other_grantee(const struct blocks *b, const struct grant *grant)
+{
+	const struct members *members = engine_members(b->engine);
+	const uint32_t slot = members_find(members, &grant->body.to);
+
+	if (slot == MEMBER_NONE || node_id_equal(&grant->body.to, engine_id(b->engine)) ||
+	    members_at(members, slot)->state == MEMBER_LEFT ||
+	    ledger_owner_is_forgotten(&b->ledger, grant))
+		return NULL;
+
+	return members_at(members, slot);
+}
+
+static bool is_in_service(const struct member *member)
+{
+	return member->state == MEMBER_ALIVE && !member->profile->drained;
+}
+
+/* Whether another member owns a range within @bounds that is as good as a share. */
+static bool has_other_holder(const struct blocks *b, const struct range_map *map,
+			     struct span bounds, bool must_be_in_service)
+{
+	for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs; run++) {
+		const uint64_t first = MAX(run->first, bounds.first);
+		const uint64_t last = MIN(run->last, bounds.last);
+		const struct member *holder;
+
+		if (first > last || last - first + 1 < SHARE_MIN_ADDRESSES)
+			continue;
+		holder = find_other_grantee(b, run->by);
+		if (holder && (!must_be_in_service || is_in_service(holder)))
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether @member has ever been given a share.  NULL stands for any other member. */
+static bool has_had_share(const struct blocks *b, const struct range_map *map,
+			  const struct member *member)
+{
+	for (uint32_t i = 0; i < map->n_grants; i++) {
+		const struct member *grantee;
+
+		if (map->grants[i]->body.request != SHARE_REQUEST_ID)
+			continue;
+		grantee = find_other_grantee(b, map->grants[i]);
+		if (grantee && (!member || grantee == member))
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether this node owns more than single addresses, usable yet or not. */
+static bool has_own_range(const struct blocks *b, const struct range_map *map)
+{
+	for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs; run++)
+		if (run->first < run->last && node_id_equal(range_owner(run), engine_id(b->engine)))
+			return true;
+
+	return false;
+}
+
+/* Choose the member that has been alive longest, as it is the likeliest to stay; NULL if none. */
+static const struct member *choose_taker(const struct blocks *b, const struct range_map *map)
+{
+	const struct members *members = engine_members(b->engine);
+	const struct member *best = NULL;
+
+	for (uint32_t slot = 0; slot < members_slot_count(members); slot++) {
+		const struct member *member = members_at(members, slot);
+
+		if (!member->profile || !is_in_service(member) ||
+		    (best && member->since_s >= best->since_s))
+			continue;
+		if (node_id_equal(&member->profile->id, engine_id(b->engine)) ||
+		    ledger_is_forgotten(&b->ledger, &member->profile->id, member->generation,
+					false) ||
+		    has_had_share(b, map, member))
+			continue;
+		best = member;
+	}
+
+	return best;
+}
+
+/*
+ * Choose the upper end of the largest free range between the margins.  An address that was granted
+ * singly is a range of its own, and so too small.  Return: false if no range is large enough.
+ */
+static bool choose_range(const struct blocks *b, const struct space *space, uint64_t margin,
+			 ms_t now, struct span *ret)
+{
+	const uint64_t space_last = range_map_last(ledger_get_range_map(&b->ledger, &space->id));
+	uint64_t n_free = 0, size = 0, last = 0;
+	struct span own, gap;
+
+	if (space_last < 2 * margin)
+		return false;
+	for (uint32_t i = 0; next_usable_range(b, space, &i, &own); i++) {
+		const struct span inner = { MAX(own.first, margin),
+					    MIN(own.last, space_last - margin) };
+
+		n_free += own.last - own.first + 1 - pool_count_unavailable(&space->pool, own);
+		if (inner.first > inner.last ||
+		    !pool_largest_free_range(&space->pool, inner, now, &gap) ||
+		    gap.last - gap.first < size)
+			continue;
+		size = gap.last - gap.first + 1;
+		last = gap.last;
+	}
+	size = MIN(size, howmany(n_free, 4));
+	size = MIN(size, SHARE_MAX_ADDRESSES);
+	if (size < SHARE_MIN_ADDRESSES)
+		return false;
+	*ret = (struct span){ last - size + 1, last };
+
+	return true;
+}
+
+enum share_result share_give_if_needed(struct blocks *b, const struct share_offer *offer, ms_t now)
+{
+	const struct range_map *map = ledger_get_range_map(&b->ledger, &offer->space);
+	const struct id_set nobody = { 0 };
+	const struct member *taker;
+	uint32_t n_members, n_others;
+	struct space *space;
+	struct span range;
+
+	if (!map || !has_own_range(b, map))
+		return SHARE_NOT_NEEDED;
+	space = blocks_get_address_space(b, &offer->space);
+	if (has_other_holder(b, map, space->bounds, offer->is_for_drain))
+		return SHARE_NOT_NEEDED;
+	if (!offer->is_for_drain && has_had_share(b, map, NULL))
+		return SHARE_NOT_NEEDED;
+	n_members = count_required_members(b, &nobody, &n_others);
+	if (n_members < SHARE_MIN_MEMBERS)
+		return n_members == 1 ? SHARE_NOT_NEEDED : SHARE_FEW_MEMBERS;
+	taker = choose_taker(b, map);
+	if (!taker)
+		return SHARE_NO_TAKER;
+	/* An old disk that was trusted while no member answered may lack an earlier share. */
+	if (!b->ready || !b->has_matched_peer)
+		return SHARE_NOT_READY;
+	pool_expire_quarantine(&space->pool, now);
+	if (!choose_range(b, space, offer->margin, now, &range))
+		return SHARE_FEW_ADDRESSES;
+	if (blocks_transfer_range(b, range_map_lookup(map, range.first)->by, range,
+				  &taker->profile->id, taker->generation, SHARE_REQUEST_ID, false,
+				  now, NULL) < 0)
+		return SHARE_NOT_READY;
+	b->has_unreplicated_share = true;
+
+	return SHARE_GIVEN;
+}
+
+bool share_is_replicated(const struct blocks *b)
+{
+	return !b->has_unreplicated_share;
+}

@@ -110,6 +110,10 @@ standard output is a terminal.
 	_SECONDS_ (default: 60) it warns and exits with 0; *-t 0* does not wait. No container is stopped. A service's last healthy tasks keep
 	serving, with a warning. The drain lasts across reboots, until *--off*.
 
+	If no live, undrained node owns addresses of a network, VNIs or subnets, this node gives one a share of its own, so that the
+	others can start containers and create networks while it is off. If that is impossible within *-t*, or the cluster has only two
+	hosts, the command warns and still exits with 0.
+
 	The node refuses containers on cluster networks, unless one with the same ID or name has run here before. Docker does not identify
 	a container to its drivers, so Docker's containers are always admitted. If Kubernetes pods use a cluster network, Kubernetes marks
 	the drained node NotReady and evicts its pods after five minutes.
@@ -126,7 +130,8 @@ standard output is a terminal.
 	- The node is alive.
 	- The host or one of its containers still responds, for example because only netd is down, or because the host was reinstalled at
 	  the same address.
-	- The node owns container addresses and has been silent for less than three minutes.
+	- The node owns container addresses and has been silent for less than three minutes. The shares of a node without containers
+	  do not count.
 
 	To forget the only node with the cluster key, confirm with *y* at the terminal or pass *--without-key*. Once that node is forgotten, no
 	further host can join the cluster. A live node with the cluster key is always refused, because it would stay a member: run

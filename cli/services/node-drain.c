@@ -3,6 +3,7 @@
 #include "cli/services/node-drain.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 
 #include "cli/print/subcommand-args.h"
@@ -14,7 +15,11 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/text.h"
 #include "lib/cni/kubernetes-node.h"
+
+#define SHARE_POLL_MS  100
+#define UNSHARED_NAMED 5 /* further ones are only counted */
 
 /* Whether the connections of the service with this name stay on this node.  Warns if they do. */
 static bool keeps_serving(const struct host_paths *env, const char *name)
@@ -74,9 +79,9 @@ static json_t *select_moving_tasks(const struct host_paths *env, const json_t *e
 }
 
 /* All tasks drain at once, so they share the time limit.  Return: whether all have drained. */
-static bool wait_for_tasks(const struct host_paths *env, json_t *tasks, unsigned int wait_s)
+static bool wait_for_tasks(const struct host_paths *env, json_t *tasks, int64_t deadline,
+			   unsigned int wait_s)
 {
-	const int64_t deadline = clock_ms() + 1000 * (int64_t)wait_s;
 	const json_t *endpoints;
 	bool drained = true;
 	const char *id;
@@ -100,6 +105,58 @@ static bool wait_for_tasks(const struct host_paths *env, json_t *tasks, unsigned
 	return drained;
 }
 
+/* @spaces: its keys name the networks and pools that have no share because of @reason */
+static void warn_of_unshared(const char *reason, json_t *spaces)
+{
+	char list[1024] = "";
+	const json_t *unused;
+	const char *name;
+	size_t n = 0;
+
+	json_object_foreach(spaces, name, unused) {
+		if (n < UNSHARED_NAMED)
+			text_append(list, sizeof(list), ", ", "%s", name);
+		n++;
+	}
+	if (n > UNSHARED_NAMED)
+		text_append(list, sizeof(list), " ", "and %zu more", n - UNSHARED_NAMED);
+	notice_warn("cannot give another node a share of %s: %s. Other hosts may be unable to "
+		    "allocate from them while this host is off, so start the containers and create "
+		    "the networks that they need first",
+		    list, reason);
+}
+
+/* Have netd share the ranges that only this node can assign, until @deadline.  Warns of the rest. */
+static void share_ranges(const struct host_paths *env, int64_t deadline)
+{
+	AUTO_JSON json_t *state = NULL;
+	bool is_replicated = false;
+	struct err e = { 0 };
+	const char *reason;
+	json_t *spaces;
+	int r;
+
+	notice_wait_begin("another node to take a share of this node's addresses");
+	for (;;) {
+		json_decref(MOVE_PTR(state));
+		r = netd_request_send(env, "node.share", json_object(), NETD_REQUEST_MS, &state,
+				      &e);
+		is_replicated = json_is_true(json_object_get(state, "replicated"));
+		if (r < 0 || clock_ms() >= deadline ||
+		    (is_replicated && json_is_false(json_object_get(state, "waiting"))))
+			break;
+		(void)poll(NULL, 0, SHARE_POLL_MS);
+	}
+	notice_wait_end();
+	if (r < 0)
+		notice_warn("cannot give another node a share of this node's addresses: %s", e.msg);
+	else if (!is_replicated)
+		notice_warn("no other node has confirmed its share of this node's addresses yet: "
+			    "repeat this command before you stop this host");
+	json_object_foreach(json_object_get(state, "unshared"), reason, spaces)
+		warn_of_unshared(reason, spaces);
+}
+
 int command_node_drain(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	unsigned int wait_s = DRAIN_WAIT_S;
@@ -112,6 +169,7 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		{ 0 },
 	};
 	AUTO_JSON json_t *response = NULL, *tasks = NULL;
+	int64_t deadline;
 	int r;
 
 	command_parse_args(
@@ -133,9 +191,11 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		return 0;
 	}
 	tasks = select_moving_tasks(env, json_object_get(response, "endpoints"));
+	deadline = clock_ms() + 1000 * (int64_t)wait_s;
+	share_ranges(env, deadline);
 	if (wait_s > 0 && json_object_size(tasks) > 0) {
 		drain_wait_for_peers(response);
-		closed = wait_for_tasks(env, tasks, wait_s);
+		closed = wait_for_tasks(env, tasks, deadline, wait_s);
 	}
 	command_report_at_terminal(
 		line,

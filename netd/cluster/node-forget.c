@@ -61,14 +61,49 @@ struct liveness_check {
 
 /* ---- safety checks --------------------------------------------------------- */
 
+/* Whether node @id has an endpoint in @network; true if this node lacks that network's rows. */
+static bool may_have_endpoint(const struct cluster *c, const struct node_id *id,
+			      const struct network_id *network)
+{
+	AUTO_FREE struct owned_row *rows = rows_list_in_network(c->rows, network, ROWS_ALL);
+
+	for (const struct owned_row *at = rows; at->row; at++)
+		if (at->row->kind == ROW_ENDPOINT && node_id_equal(at->owner, id))
+			return true;
+
+	return !rows->row || !rows_initial_sync_is_done(c->rows, network);
+}
+
+/* Whether node @id may have had a container in any network when it was last heard. */
+static bool may_have_containers(const struct cluster *c, const struct node_id *id)
+{
+	static const struct network_id cluster_wide;
+	AUTO_FREE struct owned_row *rows = rows_list_in_network(c->rows, &cluster_wide, ROWS_ALL);
+	struct network_id network;
+
+	for (const struct owned_row *at = rows; at->row; at++) {
+		if (at->row->kind != ROW_PRESENCE || at->row->key_len != NETWORK_ID_LEN ||
+		    !node_id_equal(at->owner, id))
+			continue;
+		memcpy(network.b, at->row->bytes, NETWORK_ID_LEN);
+		if (may_have_endpoint(c, id, &network))
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether node @id owns addresses of a network.  The shares of an idle node do not count. */
 static bool node_owns_addresses(const struct cluster *c, const struct node_id *id)
 {
 	AUTO_JSON json_t *owned = cluster_owned_ranges_json(c, id);
+	const bool is_idle = !may_have_containers(c, id);
 	const json_t *range;
 	size_t i;
 
 	json_array_foreach(owned, i, range)
-		if (json_object_get(range, "network"))
+		if (json_object_get(range, "network") &&
+		    !(is_idle && json_object_get(range, "share")))
 			return true;
 
 	return false;

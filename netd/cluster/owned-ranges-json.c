@@ -8,7 +8,7 @@
 #include "netd/model/network-change.h"
 #include "netd/model/network-def.h"
 #include "netd/cluster/private.h"
-#include "overlay/blocks/distributed-ipam.h"
+#include "overlay/blocks/range-share.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
@@ -94,6 +94,8 @@ static json_t *owned_range_to_json(const struct space_info *u, const struct owne
 	struct ip_addr first = ip_net_first(&u->subnet), last = first;
 	char a[IP_STRLEN], b[IP_STRLEN];
 
+	if (run->by->body.request == SHARE_REQUEST_ID)
+		json_object_set_new(o, "share", json_true());
 	if (!u->is_subnet || !ip_add_offset(&first, run->first) || !ip_add_offset(&last, run->last))
 		return o;
 	json_object_set_new(o, "first", json_string(ip_str(&first, a)));

@@ -200,6 +200,19 @@ static int load_allocation_space(struct cluster *c, const char *name, struct spa
 	return 0;
 }
 
+size_t cluster_list_pool_spaces(struct cluster *c, struct grant_id *ret)
+{
+	static const char *const names[CLUSTER_POOL_SPACES] = { VNI, SUBNETS, SUBNETS6 };
+	struct space_def space;
+	size_t n = 0;
+
+	for (size_t i = 0; i < CLUSTER_POOL_SPACES; i++)
+		if (load_allocation_space(c, names[i], &space, NULL) == 0)
+			ret[n++] = space.id;
+
+	return n;
+}
+
 static int pool_subnet_at_index(const struct space_def *s, uint64_t number, struct ip_net *ret)
 {
 	for (size_t i = 0; i < s->n_pools; i++) {

@@ -50,6 +50,11 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
 			    bool (*is_wanted)(void *ctx, const struct ip_net *net), void *ctx);
 
+#define CLUSTER_POOL_SPACES 3
+
+/* List the spaces of VNIs and subnets whose definitions have arrived.  Return: their number. */
+size_t cluster_list_pool_spaces(struct cluster *c, struct grant_id *ret);
+
 /* List the IPv4 pools, CONFIG_POOLS_MAX at most.  Return: their number; 0: not known yet. */
 size_t cluster_list_subnet_pools(struct cluster *c, struct ip_net *ret);
 

@@ -102,6 +102,47 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 	return u;
 }
 
+const struct member *address_usage_find_dead_owner(const struct cluster_network *n,
+						   const struct network_subnet *s,
+						   const struct ip_addr *ip)
+{
+	const struct range_map *map = get_range_map(n, (size_t)(s - n->def.net.subnets));
+	const struct owned_range *range;
+	const struct member *owner;
+
+	if (!map || !ip_is_set(ip))
+		return NULL;
+	range = range_map_lookup(map, subnet_offset_of_ip(s, ip));
+	if (!range)
+		return NULL;
+	owner = cluster_find_member(n->nets->c, range_owner(range));
+
+	return owner && owner->state == MEMBER_DEAD ? owner : NULL;
+}
+
+/* Add the owners of subnet @i that cannot grant their addresses to the object @usage. */
+static void add_absent_owners(const struct cluster_network *n, size_t i, json_t *usage)
+{
+	const struct grant_id *space = &n->def.spaces[i];
+	const struct member *left = cluster_find_range_owner(n->nets->c, space, MEMBER_LEFT);
+	const struct member *dead = cluster_find_range_owner(n->nets->c, space, MEMBER_DEAD);
+	const struct member *refuser =
+		address_usage_find_dead_owner(n, &n->def.net.subnets[i], &n->refused_ip[i]);
+	char id[NODE_ID_TEXT], ip[IP_STRLEN];
+
+	if (left) {
+		json_object_set_new(usage, "leftOwner", json_string(left->profile->name));
+		json_object_set_new(usage, "leftOwnerId",
+				    json_string(node_id_text(&left->profile->id, id)));
+	}
+	if (dead)
+		json_object_set_new(usage, "deadOwner", json_string(dead->profile->name));
+	if (refuser)
+		json_object_set_new(usage, "refused",
+				    json_pack("{s:s, s:s}", "ip", ip_str(&n->refused_ip[i], ip),
+					      "owner", refuser->profile->name));
+}
+
 json_t *address_usage_json(const struct cluster_network *n)
 {
 	json_t *list = json_array();
@@ -111,18 +152,15 @@ json_t *address_usage_json(const struct cluster_network *n)
 		return list;
 	for (size_t i = 0; i < n->def.net.n_subnets && get_range_map(n, i); i++) {
 		const struct address_usage u = address_usage_count(n, i);
-		const struct member *left =
-			cluster_find_range_owner(n->nets->c, &n->def.spaces[i], MEMBER_LEFT);
-		char id[NODE_ID_TEXT];
+		json_t *usage = json_pack("{s:o, s:I, s:I, s:I, s:i}", "subnet",
+					  ip_net_json(&n->def.net.subnets[i].subnet), "inUse",
+					  (json_int_t)u.in_use, "available",
+					  (json_int_t)u.available, "quarantined",
+					  (json_int_t)u.quarantined, "quarantineSeconds",
+					  (int)u.quarantine_s);
 
-		json_array_append_new(
-			list, json_pack("{s:o, s:I, s:I, s:I, s:i, s:s*, s:s*}", "subnet",
-					ip_net_json(&n->def.net.subnets[i].subnet), "inUse",
-					(json_int_t)u.in_use, "available", (json_int_t)u.available,
-					"quarantined", (json_int_t)u.quarantined,
-					"quarantineSeconds", (int)u.quarantine_s, "leftOwner",
-					left ? left->profile->name : NULL, "leftOwnerId",
-					left ? node_id_text(&left->profile->id, id) : NULL));
+		add_absent_owners(n, i, usage);
+		json_array_append_new(list, usage);
 	}
 
 	return list;

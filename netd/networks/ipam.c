@@ -88,6 +88,16 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 	if (!owner)
 		return err_cni(e, CNI_E_CONFIG, "%s: it is in use in network %s", ip_str(ip, text),
 			       n->def.net.name);
+	n->refused_ip[s - n->def.net.subnets] = *ip;
+	if (address_usage_find_dead_owner(n, s, ip)) {
+		(void)err_cni(
+			e, CNI_E_CONFIG,
+			"%s: node %s assigns this address in network %s, and does not answer: "
+			"start that host, choose another address or, if the host is lost for "
+			"good, run heddle node forget %s",
+			ip_str(ip, text), owner, n->def.net.name, owner);
+		return -EADDRINUSE;
+	}
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "%s: node %s assigns this address in network %s and did not release it: it "
 		      "is in use there, was in use until just now, or the node does not answer",

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* address-shares - see address-shares.h */
+#include "netd/networks/address-shares.h"
+
+#include "netd/cluster/vni-subnet-alloc.h"
+#include "netd/loop/timer.h"
+#include "netd/networks/private.h"
+#include "overlay/blocks/range-share.h"
+
+#define LOG_AREA "networks"
+#include "netd/loop/log.h"
+
+/* A network that is removed at once, or that a second host uses at once, costs no grant. */
+#define DELAY_S 2
+
+/* Each grant is synced to disk on two hosts, and an upgraded cluster may need thousands. */
+#define GRANTS_PER_PASS 4
+#define NEXT_PASS_S	0.1
+
+/* Users tend to choose fixed addresses at the two ends of a subnet. */
+#define SUBNET_MARGIN 16
+
+/* One pass over all spaces. */
+struct share_pass {
+	struct networks *nets;
+	bool is_for_drain;
+	unsigned int n_given;
+	bool is_waiting;  /* a space cannot be shared yet */
+	json_t *unshared; /* for a drain: receives {reason: {"network NAME" or a pool: true}} */
+};
+
+/* Return why a needed share was not given; NULL if it was, or if none is needed. */
+static const char *explain_result(enum share_result result)
+{
+	switch (result) {
+	case SHARE_NOT_READY:
+		return "this node has not confirmed its ranges since netd started, or cannot write "
+		       "its store";
+	case SHARE_NO_TAKER:
+		return "the other nodes are down or drained, or have returned their shares";
+	case SHARE_FEW_MEMBERS:
+		return "a cluster of two hosts shares nothing";
+	case SHARE_FEW_ADDRESSES:
+		return "too few are free";
+	default:
+		return NULL;
+	}
+}
+
+/* @what: the name of the space for users */
+static void record_result(struct share_pass *pass, const char *what, enum share_result result)
+{
+	const char *reason = explain_result(result);
+
+	if (result == SHARE_GIVEN) {
+		log_debug("gave another node a share of %s", what);
+		pass->n_given++;
+	}
+	pass->is_waiting |= result == SHARE_NOT_READY;
+	if (!reason || !pass->unshared)
+		return;
+	if (!json_object_get(pass->unshared, reason))
+		(void)json_object_set_new(pass->unshared, reason, json_object());
+	(void)json_object_set_new(json_object_get(pass->unshared, reason), what, json_true());
+}
+
+static void share_space(struct share_pass *pass, const char *what, const struct grant_id *space,
+			uint64_t margin)
+{
+	const struct share_offer offer = { *space, margin, pass->is_for_drain };
+	const struct cluster *cluster = pass->nets->c;
+
+	record_result(pass, what,
+		      share_give_if_needed(cluster_block_allocator(cluster), &offer,
+					   cluster_now_ms(cluster)));
+}
+
+/* Whether the allocator knows all of this node's addresses in @n.  An old disk may lack some. */
+static bool has_all_addresses_marked(const struct cluster_network *n)
+{
+	if (n->awaits_ranges || !cluster_is_boot_ready(n->nets->c))
+		return false;
+
+	return n->n_unknown_ports == 0 ||
+	       rows_own_are_recovered(cluster_gossip_rows(n->nets->c), &n->id);
+}
+
+static void share_network(struct share_pass *pass, const struct cluster_network *n)
+{
+	char what[sizeof("network ") + DEFINITION_NAME_MAX];
+
+	if (n->removed || n->def.net.scope != NETWORK_SWARM)
+		return;
+	(void)snprintf(what, sizeof(what), "network %s", n->def.net.name);
+	if (!has_all_addresses_marked(n)) {
+		record_result(pass, what, SHARE_NOT_READY);
+		return;
+	}
+	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
+		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->c),
+						   &n->def.spaces[i],
+						   subnet_alloc_range(&n->def.net.subnets[i]),
+						   NULL);
+		share_space(pass, what, &n->def.spaces[i], SUBNET_MARGIN);
+	}
+}
+
+/* Share the spaces that need it, up to about GRANTS_PER_PASS, and schedule the rest. */
+static void run_pass(struct share_pass *pass)
+{
+	struct networks *nets = pass->nets;
+	struct grant_id pools[CLUSTER_POOL_SPACES];
+	size_t n_pools;
+
+	if (!nets->up || cluster_phase(nets->c) != CLUSTER_UP)
+		return;
+	n_pools = cluster_list_pool_spaces(nets->c, pools);
+	for (size_t i = 0; i < n_pools; i++)
+		share_space(pass, "the pools of VNIs and subnets", &pools[i], 0);
+	for (const struct cluster_network *n = nets->networks; n && pass->n_given < GRANTS_PER_PASS;
+	     n = n->next)
+		share_network(pass, n);
+	if (pass->n_given >= GRANTS_PER_PASS)
+		timer_restart(nets->d->loop, &nets->share_timer, NEXT_PASS_S);
+	else if (pass->is_waiting)
+		address_shares_schedule(nets);
+}
+
+static void on_share_timer(struct ev_loop *, struct ev_timer *timer, int)
+{
+	run_pass(&(struct share_pass){ .nets = timer->data });
+}
+
+void address_shares_schedule(struct networks *nets)
+{
+	if (!ev_is_active(&nets->share_timer))
+		timer_restart(nets->d->loop, &nets->share_timer, DELAY_S);
+}
+
+static void handle_node_share(void *ctx, struct control_call *call, const struct jnode *)
+{
+	struct share_pass pass = { .nets = ctx, .is_for_drain = true, .unshared = json_object() };
+	bool is_replicated;
+
+	run_pass(&pass);
+	is_replicated = !pass.nets->up ||
+			share_is_replicated(cluster_block_allocator(pass.nets->c));
+	control_reply(call, json_pack("{s:b, s:b, s:o}", "waiting", pass.is_waiting, "replicated",
+				      is_replicated, "unshared", pass.unshared));
+}
+
+void address_shares_init(struct networks *nets)
+{
+	static const struct control_method methods[] = {
+		{ "node.share", handle_node_share },
+		{ 0 },
+	};
+
+	ev_init(&nets->share_timer, on_share_timer);
+	nets->share_timer.data = nets;
+	control_register_methods(nets->d->control, methods, nets);
+}

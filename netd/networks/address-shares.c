@@ -17,9 +17,6 @@
 #define GRANTS_PER_PASS 4
 #define NEXT_PASS_S	0.1
 
-/* Users tend to choose fixed addresses at the two ends of a subnet. */
-#define SUBNET_MARGIN 16
-
 /* One pass over all spaces. */
 struct share_pass {
 	struct networks *nets;
@@ -65,9 +62,9 @@ static void record_result(struct share_pass *pass, const char *what, enum share_
 }
 
 static void share_space(struct share_pass *pass, const char *what, const struct grant_id *space,
-			uint64_t margin)
+			struct span within)
 {
-	const struct share_offer offer = { *space, margin, pass->is_for_drain };
+	const struct share_offer offer = { *space, within, pass->is_for_drain };
 	const struct cluster *cluster = pass->nets->c;
 
 	record_result(pass, what,
@@ -97,11 +94,14 @@ static void share_network(struct share_pass *pass, const struct cluster_network 
 		return;
 	}
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
+		const struct network_subnet *subnet = &n->def.net.subnets[i];
+		struct span inner = { 0 }; /* in a small subnet it stays so, and no share fits */
+
+		(void)subnet_get_inner_range(subnet, &inner);
 		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->c),
-						   &n->def.spaces[i],
-						   subnet_alloc_range(&n->def.net.subnets[i]),
+						   &n->def.spaces[i], subnet_alloc_range(subnet),
 						   NULL);
-		share_space(pass, what, &n->def.spaces[i], SUBNET_MARGIN);
+		share_space(pass, what, &n->def.spaces[i], inner);
 	}
 }
 
@@ -116,7 +116,8 @@ static void run_pass(struct share_pass *pass)
 		return;
 	n_pools = cluster_list_pool_spaces(nets->c, pools);
 	for (size_t i = 0; i < n_pools; i++)
-		share_space(pass, "the pools of VNIs and subnets", &pools[i], 0);
+		share_space(pass, "the pools of VNIs and subnets", &pools[i],
+			    (struct span){ 0, UINT64_MAX });
 	for (const struct cluster_network *n = nets->networks; n && pass->n_given < GRANTS_PER_PASS;
 	     n = n->next)
 		share_network(pass, n);

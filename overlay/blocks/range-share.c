@@ -100,21 +100,18 @@ static const struct member *choose_taker(const struct blocks *b, const struct ra
 }
 
 /*
- * Choose the upper end of the largest free range between the margins.  An address that was granted
+ * Choose the upper end of the largest free range in @within.  An address that was granted
  * singly is a range of its own, and so too small.  Return: false if no range is large enough.
  */
-static bool choose_range(const struct blocks *b, const struct space *space, uint64_t margin,
+static bool choose_range(const struct blocks *b, const struct space *space, struct span within,
 			 ms_t now, struct span *ret)
 {
-	const uint64_t space_last = range_map_last(ledger_get_range_map(&b->ledger, &space->id));
 	uint64_t n_free = 0, size = 0, last = 0;
 	struct span own, gap;
 
-	if (space_last < 2 * margin)
-		return false;
 	for (uint32_t i = 0; next_usable_range(b, space, &i, &own); i++) {
-		const struct span inner = { MAX(own.first, margin),
-					    MIN(own.last, space_last - margin) };
+		const struct span inner = { MAX(own.first, within.first),
+					    MIN(own.last, within.last) };
 
 		n_free += own.last - own.first + 1 - pool_count_unavailable(&space->pool, own);
 		if (inner.first > inner.last ||
@@ -159,7 +156,7 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!b->ready || !b->has_matched_peer)
 		return SHARE_NOT_READY;
 	pool_expire_quarantine(&space->pool, now);
-	if (!choose_range(b, space, offer->margin, now, &range))
+	if (!choose_range(b, space, offer->within, now, &range))
 		return SHARE_FEW_ADDRESSES;
 	if (blocks_transfer_range(b, range_map_lookup(map, range.first)->by, range,
 				  &taker->profile->id, taker->generation, SHARE_REQUEST_ID, false,

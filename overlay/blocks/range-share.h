@@ -20,7 +20,7 @@
 
 struct share_offer {
 	struct grant_id space;
-	uint64_t margin; /* the number of addresses at each end of the space that stay here */
+	struct span within; /* the addresses that may be shared */
 	/* This node is about to be switched off, so holders that are off or drained do not count. */
 	bool is_for_drain;
 };
@@ -37,7 +37,7 @@ enum share_result {
 /**
  * share_give_if_needed() - grant a quarter of this node's free addresses to another member
  *
- * The share lies within the bounds of blocks_set_allocation_bounds().  The caller must have marked
+ * The share also lies within the bounds of blocks_set_allocation_bounds().  The caller must have marked
  * all addresses that are in use on this node.  No member gets two shares of one space.
  */
 enum share_result share_give_if_needed(struct blocks *b, const struct share_offer *offer, ms_t now);

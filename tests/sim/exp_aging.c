@@ -411,7 +411,7 @@ static void use_cluster(struct sim *s, uint32_t newcomer)
 /* Let every host offer a share of @n.  Return: how many were given. */
 static unsigned int offer_shares(struct sim *s, const struct network *n)
 {
-	const struct share_offer offer = { n->space, .margin = 16 };
+	const struct share_offer offer = { n->space, .within = { 16, ADDRESSES - 17 } };
 	const struct world *w = world_of(s);
 	unsigned int given = 0;
 

@@ -229,7 +229,8 @@ is_cut_off() {
 @test "addresses that two nodes claim stay frozen until their owner settles them" {
 	local host owner loser free
 	cluster_start a b c
-	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
+	# This subnet is too small for a share, so a grants only on request.
+	heddle a network create --scope swarm --subnet 10.77.0.0/27 blau
 	network_everywhere blau a b c
 	for host in a b c; do on_host "$host" mkdir -p /run/netns; done
 	attach_by_name a blau c1
@@ -267,7 +268,7 @@ is_cut_off() {
 	will_reach "$loser" c1 "$(container_address a c1 4)"
 	will_reach "$loser" c1 "$(container_address "$owner" c1 4)"
 
-	free=10.77.0.200
+	free=10.77.0.20
 	cni_ip() { heddle "$1" attach --network "blau:ip=$free" c2; }
 	container_new "$owner" c2
 	fails_with "heddle node settle is run on node $owner" cni_ip "$owner"

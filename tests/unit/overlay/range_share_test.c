@@ -26,7 +26,7 @@ static void match_peer_ledger(void)
 
 static void create_subnet(uint64_t size)
 {
-	offer = (struct share_offer){ .margin = 16 };
+	offer = (struct share_offer){ .within = { 16, size - 17 } };
 	assert_int_equal(blocks_create_address_space(blocks, size, &offer.space, world->now, NULL),
 			 0);
 }

@@ -25,6 +25,11 @@
 #define SETTLE_MS      20 /* file times advance only with the kernel's tick */
 #define DIGEST_UNKNOWN 0  /* differs from every digest, and from itself */
 
+struct watched_path {
+	char *path;
+	int descriptor;
+};
+
 struct polled_path {
 	char *path;
 	uint32_t mask;
@@ -90,6 +95,14 @@ static void set_poll_interval(const struct file_watch *w, time_t seconds)
 	(void)timerfd_settime(w->timer, 0, &every, NULL);
 }
 
+static void stop_polling(struct file_watch *w, size_t i)
+{
+	free(w->polled[i].path);
+	w->polled[i] = w->polled[--w->n_polled];
+	if (w->n_polled == 0)
+		set_poll_interval(w, 0);
+}
+
 bool file_watch_poll_now(struct file_watch *w)
 {
 	if (w->n_polled == 0 || clock_ms() - w->polled_at < POLL_MIN_MS)
@@ -114,15 +127,55 @@ static void open_inotify(struct file_watch *w)
 		close(MOVE_FD(w->inotify));
 }
 
+static struct watched_path *find_watched_path(const struct file_watch *w, const char *path)
+{
+	for (size_t i = 0; i < w->n_watched; i++)
+		if (strcmp(w->watched[i].path, path) == 0)
+			return &w->watched[i];
+
+	return NULL;
+}
+
+/* End the watch of @watched, unless another path leads to the same file. */
+static void remove_inotify_watch(struct file_watch *w, struct watched_path *watched)
+{
+	const int descriptor = watched->descriptor;
+
+	free(watched->path);
+	*watched = w->watched[--w->n_watched];
+	for (size_t i = 0; i < w->n_watched; i++)
+		if (w->watched[i].descriptor == descriptor)
+			return;
+	(void)inotify_rm_watch(w->inotify, descriptor);
+}
+
+/* Store the @descriptor of @path, and end the watch of a file that had this path before. */
+static void record_inotify_watch(struct file_watch *w, const char *path, int descriptor)
+{
+	struct watched_path *former = find_watched_path(w, path);
+
+	if (former && former->descriptor == descriptor)
+		return;
+	if (former)
+		remove_inotify_watch(w, former);
+	w->watched = xreallocarray(w->watched, w->n_watched + 1, sizeof(*w->watched));
+	w->watched[w->n_watched++] = (struct watched_path){ xstrdup(path), descriptor };
+}
+
 /* Return: as file_watch_add(), where 1 means that the path has to be polled. */
 static int add_inotify_watch(struct file_watch *w, const char *path, uint32_t mask)
 {
+	int descriptor = -1;
+
 	if (w->inotify < 0 && access(path, F_OK) == 0)
 		open_inotify(w);
-	if (w->inotify >= 0 && inotify_add_watch(w->inotify, path, mask) >= 0)
-		return 0;
+	if (w->inotify >= 0)
+		descriptor = inotify_add_watch(w->inotify, path, mask);
+	if (descriptor < 0)
+		return errno == ENOENT || errno == ENOTDIR ? -ENOENT : 1;
+	record_inotify_watch(w, path, descriptor);
 
-	return errno == ENOENT || errno == ENOTDIR ? -ENOENT : 1;
+	return 0;
 }
 
 /* Stop polling the paths that inotify accepts by now, or that are gone. */
@@ -131,12 +184,9 @@ static void return_to_inotify(struct file_watch *w)
 	for (size_t i = w->n_polled; i-- > 0;) {
 		if (add_inotify_watch(w, w->polled[i].path, w->polled[i].mask) > 0)
 			continue;
-		free(w->polled[i].path);
-		w->polled[i] = w->polled[--w->n_polled];
+		stop_polling(w, i);
 		w->has_polled_change = true;
 	}
-	if (w->n_polled == 0)
-		set_poll_interval(w, 0);
 }
 
 /* ---- the watch ------------------------------------------------------------- */
@@ -162,6 +212,9 @@ void file_watch_close(struct file_watch *w)
 	cleanup_fd(&w->fd);
 	cleanup_fd(&w->inotify);
 	cleanup_fd(&w->timer);
+	while (w->n_watched > 0)
+		free(w->watched[--w->n_watched].path);
+	free(w->watched);
 	while (w->n_polled > 0)
 		free(w->polled[--w->n_polled].path);
 	free(w->polled);
@@ -184,6 +237,17 @@ int file_watch_add(struct file_watch *w, const char *path, uint32_t mask)
 	w->polled[w->n_polled++] = (struct polled_path){ xstrdup(path), mask, digest_path(path) };
 
 	return 1;
+}
+
+void file_watch_remove(struct file_watch *w, const char *path)
+{
+	struct watched_path *watched = find_watched_path(w, path);
+
+	if (watched)
+		remove_inotify_watch(w, watched);
+	for (size_t i = w->n_polled; i-- > 0;)
+		if (strcmp(w->polled[i].path, path) == 0)
+			stop_polling(w, i);
 }
 
 const struct inotify_event *file_watch_next_event(struct file_watch *w)

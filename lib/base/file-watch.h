@@ -19,6 +19,8 @@ struct err;
 struct file_watch {
 	int fd; /* an epoll set of the next two; if it is readable, call file_watch_next_event() */
 	int inotify, timer;
+	struct watched_path *watched;
+	size_t n_watched;
 	struct polled_path *polled;
 	size_t n_polled;
 	int64_t polled_at; /* ms */
@@ -48,6 +50,12 @@ void file_watch_close(struct file_watch *w);
  * Return: 0 if inotify watches it; 1 if it is polled; -ENOENT if it is missing, and not watched.
  */
 int file_watch_add(struct file_watch *w, const char *path, uint32_t mask);
+
+/*
+ * Stop watching @path, which may produce an IN_IGNORED event.  The kernel ends the watch of a deleted
+ * file by itself, but not that of a file in /proc.
+ */
+void file_watch_remove(struct file_watch *w, const char *path);
 
 /*
  * Return: the next event, valid until the next call; NULL if there is none.  A change that polling has

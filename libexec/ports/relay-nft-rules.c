@@ -68,6 +68,18 @@ static bool link_has_carrier(const struct rules *r, const struct published_link 
 	       (ioctl(nl_fd(r->nft), SIOCGIFFLAGS, &rq) == 0 && (rq.ifr_flags & IFF_RUNNING));
 }
 
+static void unwatch_unlisted_links(struct rules *r, const struct listing *now)
+{
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < r->n_links; i++) {
+		if (find_link_by_name(now->links, now->n, r->links[i].name))
+			continue;
+		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, r->links[i].name);
+		file_watch_remove(&r->sysctls, path);
+	}
+}
+
 bool relay_rules_are_needed(struct rules *r)
 {
 	struct listing now = { 0 };
@@ -87,6 +99,7 @@ bool relay_rules_are_needed(struct rules *r)
 		now.links[i].routed = before && before->routed;
 		now.alive |= link_has_carrier(r, &now.links[i]);
 	}
+	unwatch_unlisted_links(r, &now);
 	free(r->links);
 	r->links = now.links;
 	r->n_links = now.n;

@@ -165,6 +165,9 @@ has_server() { [[ -n $("${@:3}" ss -Hln "--$1" "sport = :$2") ]]; }
 # wait_for_server tcp|udp PORT COMMAND…: after every start of a server, as in: wait_for_server tcp 80 in_ns web
 wait_for_server() { wait_for has_server "$@"; }
 
+# is_watched FILE COMMAND…: a process has an inotify watch on the file, as it is seen where COMMAND enters
+is_watched() { grep -qs "^inotify .* ino:$(printf %x "$("${@:2}" stat -c %i "$1")") " /proc/[0-9]*/fdinfo/*; }
+
 # kill_and_wait PID…: kill returns immediately, but a process holds its sockets and locks until it has exited
 kill_and_wait() {
 	local pid

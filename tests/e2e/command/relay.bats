@@ -606,3 +606,18 @@ create_on_lan_bridge() {
 	assert_relayed
 	[[ $(ps -o uid= "$(relay_pid)") -eq 65534 ]]
 }
+
+@test "the relay watches a bridge that is created again, and keeps no inotify watch of a removed one" {
+	local keeper
+	has_watches() { [[ $(cat "/proc/$keeper"/fdinfo/* | grep -c '^inotify') == "$1" ]]; }
+	web
+	read -r keeper < <(ps -o ppid= "$(relay_pid)")
+	for _ in 1 2; do
+		create -o com.docker.network.bridge.name=job0 job
+		heddle_attach c2 job -p 9000:80
+		wait_for is_watched /proc/sys/net/ipv4/conf/job0/route_localnet in_ns host
+		heddle_ok detach c2
+		heddle_ok network rm job
+	done
+	wait_for has_watches 1
+}

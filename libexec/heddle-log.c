@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <linux/netlink.h>
+#include <malloc.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -274,6 +275,10 @@ static bool run_housekeeping(struct logger *l)
 		(void)rmdir(allow_log_dir());
 		return false;
 	}
+#ifdef __GLIBC__
+	/* glibc would keep the megabytes that reading a log's tables has needed. */
+	(void)malloc_trim(0);
+#endif
 	l->check_at_ms = clock_ms() + CHECK_MS;
 
 	return follow_binary(l);

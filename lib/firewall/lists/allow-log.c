@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -173,10 +174,28 @@ static void remove_log(const char *network)
 	(void)unlink(path);
 }
 
-/* Return: whether there is room for another log. */
-static bool evict_oldest_log(const struct strlist *in_use)
+/* The order in which logs are evicted. */
+enum eviction_rank {
+	RANK_NO_LIST, /* the network or its list was removed */
+	RANK_NO_BRIDGE, /* another node or program has removed the network, or it is an idle overlay */
+	RANK_EXISTING,
+};
+
+static enum eviction_rank get_eviction_rank(const char *network)
+{
+	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
+
+	if (allow_log_open(network, &log) < 0 || log.header.mode == ALLOW_LOG_NO_LIST)
+		return RANK_NO_LIST;
+
+	return if_nametoindex(log.header.source.bridge) ? RANK_EXISTING : RANK_NO_BRIDGE;
+}
+
+/* At the limit, delete the oldest log of the lowest rank.  Return: whether there is room for another. */
+static bool make_room_for_log(const struct strlist *in_use)
 {
 	AUTO(strlist_clear) struct strlist all = { 0 };
+	enum eviction_rank lowest = RANK_EXISTING;
 	int64_t oldest_us = INT64_MAX;
 	const char *oldest = NULL;
 
@@ -185,8 +204,12 @@ static bool evict_oldest_log(const struct strlist *in_use)
 		return true;
 	for (size_t i = 0; i < all.n; i++) {
 		const int64_t modified_us = get_modified_us(all.v[i]);
+		const enum eviction_rank rank = get_eviction_rank(all.v[i]);
 
-		if (modified_us < oldest_us && !strlist_has(in_use, all.v[i])) {
+		if (strlist_has(in_use, all.v[i]))
+			continue;
+		if (rank < lowest || (rank == lowest && modified_us < oldest_us)) {
+			lowest = rank;
 			oldest_us = modified_us;
 			oldest = all.v[i];
 		}
@@ -206,7 +229,7 @@ int allow_log_create(const char *network, const struct strlist *in_use, struct a
 
 	if (r != -ENOENT && r != -EBADMSG)
 		return r;
-	if (r == -ENOENT && !evict_oldest_log(in_use))
+	if (r == -ENOENT && !make_room_for_log(in_use))
 		return -EDQUOT;
 	r = file_replace(AT_FDCWD, &(struct file_new){ path, temp, &header, sizeof(header), 0600 });
 

@@ -318,3 +318,23 @@ log_warns() { heddle_ok network log agents && [[ $errout == *"$1" ]]; }
 	attach_with --allow-egress none
 	[[ -e $LOGS/agents.log && -e $LOGS/net2.log && ! -e $LOGS/oldest.log ]]
 }
+
+@test "the logs of removed networks make room before the older log of a network without containers" {
+	local i
+	attach_with --allow-egress none
+	not can_connect web 203.0.113.1 80
+	heddle_ok detach web
+	heddle_ok network create --allow-egress none job
+	heddle_attach next job
+	not can_connect next 203.0.113.1 80
+	heddle_ok detach next
+	heddle_ok network rm job
+	wait_for not pgrep -x heddle-log
+	touch -d '1 day ago' "$LOGS/agents.log"
+	for i in {3..64}; do cp "$LOGS/job.log" "$LOGS/job$i.log"; done
+
+	heddle_ok network create --allow-egress none last
+	heddle_attach next last
+	[[ -e $LOGS/last.log && ! -e $LOGS/job.log ]]
+	lines_have 'map(.Port) == [80]'
+}

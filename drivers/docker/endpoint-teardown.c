@@ -24,6 +24,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/docker-dns.h"
 
 #define ABANDONED_LOCK	  "docker-abandoned"
 #define ABANDONED_LOCK_MS 60000
@@ -103,6 +104,8 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
 	char ifname[IFNAMSIZ];
+	/* The container may need its DNS guard from the moment that DEL removes it from a zone. */
+	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
 	int r = store_load(d->env, NULL, &store, e);
 	const bool needs_placeholder = may_join_again && record &&
 				       placeholder_link_prepare(record, ifname);

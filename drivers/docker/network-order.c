@@ -215,6 +215,7 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
 	const struct file_new new = { .name = file, .temp = next, .mode = 0644 };
 	AUTO_JSON json_t *saved = NULL, *order = NULL;
+	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
 	bool affects_guard;
 	int r;
 

@@ -181,6 +181,7 @@ static json_t *map_owner_tags(const struct sandbox *s)
 /* The resolver reads the state's "names" and "external" (struct docker_dns_view). */
 static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err *e)
 {
+	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(s->path);
 	json_t *names = json_object();
 	int r;
 

@@ -79,7 +79,17 @@ enum docker_dns_mode docker_dns_get_mode(const char *sandbox);
  */
 int docker_dns_guard_sync(const char *sandbox, const json_t *order, struct err *e);
 
-/* Return: 0; -ESTALE (cni_check_report_mismatch()) if the guard is missing or surplus; an errno. */
+/*
+ * Announce a change of the container's state, order or zones, which docker_dns_guard_sync() will follow.
+ * Changes may overlap.  Return: a descriptor that the caller closes afterwards; or a negative errno, which
+ * it may ignore.
+ */
+int docker_dns_guard_begin_change(const char *sandbox);
+
+/*
+ * Compare the guard with the container's mode.  If they differ during a change, wait some seconds for that.
+ * Return: 0; -ESTALE (cni_check_report_mismatch()) if the guard is missing or surplus; an errno.
+ */
 int docker_dns_guard_check(const char *sandbox, struct err *e);
 
 #endif

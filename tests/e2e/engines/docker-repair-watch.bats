@@ -49,3 +49,31 @@ teardown() {
 	run grep 'cannot repair\|it was not there' "$log"
 	[[ -z $output ]]
 }
+
+@test "dockerd: a check waits for a disconnect that is about to block Docker's resolver" {
+	need_dockerd
+	local lock sandbox disconnect check
+	is_in_zone() { [[ $(heddle a names) == *open* ]]; }
+	docker_host a
+	network_new a listed -o allow-egress=none
+	network_new a open
+	run_on a web listed
+	docker a network connect open web
+	wait_for is_in_zone
+	sandbox=$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' web)
+
+	# This lock stops the driver between its DEL and its change of the guard.
+	exec {lock}<"/proc/${HOST_PIDS[a]}/root$(on_host a find /run -name "${sandbox##*/}.lock")"
+	flock "$lock"
+	host_background a "$DOCKER_BIN" -H unix:///run/docker.sock network disconnect open web
+	disconnect=$!
+	wait_for not is_in_zone
+	host_background a strace -f -e trace=fcntl -o "$BATS_TEST_TMPDIR/calls" "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --dry-run >"$BATS_TEST_TMPDIR/check"
+	check=$!
+	wait_for grep -qs 'F_OFD_SETLK.*EAGAIN' "$BATS_TEST_TMPDIR/calls"
+	flock --unlock "$lock"
+	wait "$disconnect"
+	wait "$check"
+	not grep resolver "$BATS_TEST_TMPDIR/check"
+	in_docker a web nft list table inet heddle-dns-guard
+}

@@ -5,7 +5,7 @@
 .PHONY: uninstall
 SYSTEMD_cni  := $(wildcard init/heddle-dhcp.*)
 SYSTEMD_netd := $(wildcard init/heddle-netd.*)
-SYSTEMD_cli  := $(filter-out $(SYSTEMD_cni) $(SYSTEMD_netd),$(wildcard init/*.service init/*.socket))
+SYSTEMD_cli  := $(filter-out $(SYSTEMD_cni) $(SYSTEMD_netd),$(wildcard init/*.service init/*.socket init/*.timer))
 # Create the unit's user, load the SELinux module and reload systemd, as a package's maintainer scripts would.
 of_this_system = $(and $(wildcard /run/systemd/system),$(filter /usr /usr/local,$(DESTDIR)$(PREFIX)))
 # The installed files and their checksums.  A package manager has its own list: MANIFEST= writes none.

@@ -14,7 +14,7 @@ heddle-doctor - check container networking on this host for problems
 # heddle doctor
 error    forwarding: the network home-network of web is incomplete: net.ipv4.ip_forward is 0
          heddle repair
-warning  garbage: 3 leftover resources belong to c1 eth0 of home-network: its namespace /run/netns/c1 is gone
+warning  garbage: 3 leftover resources belong to c1 eth0 of home-network: its namespace /run/netns/c1 is gone; if this recurs, run `systemctl enable --now heddle-gc.timer`
          heddle gc
 ```
 

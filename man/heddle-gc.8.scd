@@ -103,6 +103,18 @@ An engine that is killed during a CNI ADD does not call DEL for that container. 
 *LXC*
 	Run *lxc-stop -k* and then *gc*, because a killed monitor runs no hooks.
 
+# PERIODIC CLEANUP
+
+A container that ends without a DEL keeps its address and published ports until *gc* runs. If that happens regularly, as with
+*ctr run --detach*, enable the timer:
+
+```
+systemctl enable --now heddle-gc.timer
+```
+
+The timer runs *heddle gc --own* once the host has been up for 15 minutes, and then every hour. No installation enables it.
+*journalctl -u heddle-gc* shows what was removed. An engine's late DEL of a removed attachment still succeeds.
+
 # CONCURRENCY
 
 You and the engines can attach and detach containers while *gc* runs. Before it removes anything, *gc* takes the same per-container lock as
@@ -122,7 +134,7 @@ restarting a crashed container on that network.
 
 *--own*
 	Keep the attachments that only other projects' plugins made, and run neither CNI GC nor the cleanup of saved rules for other programs'
-	networks. The Debian package runs *gc* with this option.
+	networks. The packages and _heddle-gc.timer_ run *gc* with this option.
 
 *--json*
 	Print a JSON object with *dryRun* and the arrays *removed* and *kept*. Each item has *kind* (result, lease, element, interface, bridge,

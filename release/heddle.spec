@@ -94,7 +94,7 @@ else
 	/usr/lib/heddle/selinux-module remove
 fi
 systemctl -q disable heddle-netd.service heddle-repair.service heddle-docker.socket heddle-docker-sync.service \
-	heddle-dhcp.service heddle-users.service heddle-users.socket heddle-host-names.service
+	heddle-dhcp.service heddle-users.service heddle-users.socket heddle-host-names.service heddle-gc.timer
 exit 0
 
 %postun

@@ -184,7 +184,8 @@ WARN(BRIDGE_MTU, NULL, EDIT,
 /* ---- network-configs.c: files ------------------------------------------------------------------------------------- */
 
 WARN(LEFT_OVER, NULL, COMMAND, "{2} {3} is left over: {4}", "{1}")
-WARN(REMAINS, NULL, COMMAND, "{1} leftover resources belong to {2} {3} of {4}: {5}", "heddle gc")
+WARN(REMAINS, NULL, COMMAND,
+     "{1} leftover resources belong to {2} {3} of {4}: {5}; if this recurs, run `systemctl enable --now heddle-gc.timer`", "heddle gc")
 WARN(RESULT_GONE, NULL, REPAIR,
      "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
 NOTE(UNREACHABLE_NETNS, "attachments", ADVICE,

@@ -56,6 +56,8 @@ in_sandbox() {
 	grep -qx "ExecStart=$tmp/usr/sbin/netd" "$tmp/usr/lib/systemd/system/heddle-netd.service"
 	grep -qx "ExecStart=$tmp/usr/bin/heddle repair --watch" "$tmp/usr/lib/systemd/system/heddle-repair.service"
 	grep -qx "ExecStart=$tmp/usr/lib/heddle/cni/heddle-docker --watch" "$tmp/usr/lib/systemd/system/heddle-docker-sync.service"
+	grep -qx "ExecStart=$tmp/usr/bin/heddle gc --own" "$tmp/usr/lib/systemd/system/heddle-gc.service"
+	[ -f "$tmp/usr/lib/systemd/system/heddle-gc.timer" ]
 	[ -f "$tmp/usr/lib/sysusers.d/heddle.conf" ]
 	[ -f "$tmp/usr/share/doc/heddle/README.md" ]
 

@@ -3,7 +3,7 @@
 #
 # The static archive's install script on a host with a real systemd.
 #
-# covers: release/install init/install-tree init/*.{service,socket}
+# covers: release/install init/install-tree init/*.{service,socket,timer}
 
 # shellcheck disable=SC2016,SC2154 # for inner shells; tests/lib sets variables
 load ../../lib/cluster
@@ -39,6 +39,8 @@ teardown() {
 			[[ $(readlink "/proc/$(systemctl show -P MainPID $unit)/exe") == /usr/local/*bin/@(netd|heddle) ]]
 		done
 		ip netns exec one ping -c 1 -w 60 two
+		[[ $(systemctl is-enabled heddle-gc.timer) == disabled ]]
+		systemctl enable --now heddle-gc.timer
 
 		/opt/release/install --uninstall
 		[[ -z $(systemctl list-units --no-legend --state=active "heddle*") ]]

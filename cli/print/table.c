@@ -397,7 +397,7 @@ static int table_add_template_columns(struct libscols_table *t, const struct lis
 	json_object_foreach(json_array_get(rows, 0), key, member)
 		if (key[0] == '.')
 			add_map_key_headings(headings, key, rows);
-	r = template_render(template, headings, &text, e);
+	r = template_render_heading(template, headings, &text, e);
 	if (r < 0)
 		return r;
 	n = table_split_cells(text, cells);
@@ -434,13 +434,29 @@ static int table_print_template_columns(const struct listing *all, const char *t
 
 /* ---- choice of format ------------------------------------------------------ */
 
+/* Return: what follows the keyword "table" in @format; NULL if it is plain text, as in "table={{.Name}}". */
+static const char *find_table_template(const char *format)
+{
+	const char *rest;
+
+	if (strncmp(format, "table", strlen("table")) != 0)
+		return NULL;
+	rest = format + strlen("table");
+	if (*rest != ' ' && *rest != '{')
+		return NULL;
+
+	return rest + strspn(rest, " ");
+}
+
 static int table_print_rows(const struct listing *l, const json_t *rows, struct err *e)
 {
 	const char *format = l->style->format;
 
 	if (format && *format && strcmp(format, "table") != 0) {
-		if (strncmp(format, "table ", 6) == 0)
-			return table_print_template_columns(l, format + 6, rows, e);
+		const char *columns = find_table_template(format);
+
+		if (columns)
+			return table_print_template_columns(l, columns, rows, e);
 		if (strcmp(format, "json") != 0)
 			return table_print_template_lines(l, format, rows, e);
 		table_print_json_lines(l, rows);

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 
 #define WIDTH_MAX 1024 /* padding limit of pad and printf */
@@ -218,7 +219,55 @@ WRITER(println)
 	return 0;
 }
 
-/* Supports verbs of the form "%-12s" and "%.12s". */
+/* Print @text as a string literal of Go. */
+static void print_quoted(const char *text, FILE *out)
+{
+	static const char special[] = "\a\b\f\n\r\t\v\\\"", letters[] = "abfnrtv\\\"";
+	const char *end = text + strlen(text);
+
+	fputc('"', out);
+	while (text < end) {
+		const char *found = strchr(special, *text);
+		char escaped[ESCAPE_CHAR_SIZE];
+		const size_t len = escape_char(text, (size_t)(end - text), escaped);
+
+		if (found)
+			fprintf(out, "\\%c", letters[found - special]);
+		else if ((unsigned char)*text < ' ')
+			fprintf(out, "\\x%02x", (unsigned char)*text);
+		else
+			fputs(escaped, out);
+		text += len;
+	}
+	fputc('"', out);
+}
+
+/* Return: @value as the verb %v prints it, or as %q does; owned by the caller. */
+static char *format_value(const json_t *value, bool quotes)
+{
+	AUTO_FREE char *plain = quotes ? format_value(value, false) : NULL;
+	char *text = NULL;
+	size_t len;
+	FILE *out = xcheck_alloc(open_memstream(&text, &len));
+
+	if (quotes)
+		print_quoted(plain, out);
+	else
+		template_print_value(value, out);
+
+	return xcheck_alloc(fclose(out) == 0 ? text : NULL);
+}
+
+/* Print @fill as often as @text has fewer characters than @width. */
+static void print_padding(const char *text, int width, char fill, FILE *out)
+{
+	for (const char *c = text; *c; c++)
+		width -= (*c & 0xc0) != 0x80;
+	for (int i = 0; i < width; i++)
+		fputc(fill, out);
+}
+
+/* Supports verbs of the form "%-12s", "%05d" and "%.12s". */
 WRITER(printf)
 {
 	size_t used = 1;
@@ -226,16 +275,16 @@ WRITER(printf)
 	for (const char *c = json_string_value(args[0]); *c; c++) {
 		AUTO_FREE char *text = NULL;
 		int width = 0, precision = TEXT_MAX;
-		bool left;
-		FILE *one;
-		size_t len;
+		bool left = false, zeros = false;
 
 		if (*c != '%' || *++c == '%') {
 			fputc(*c, out);
 			continue;
 		}
-		left = *c == '-';
-		c += left;
+		for (; *c == '-' || *c == '0'; c++) {
+			left |= *c == '-';
+			zeros |= *c == '0';
+		}
 		if (isdigit((unsigned char)*c))
 			width = (int)decimal_scan(&c, 0, WIDTH_MAX);
 		if (*c == '.') {
@@ -254,13 +303,19 @@ WRITER(printf)
 		if (*c == 'd' && !json_is_integer(args[used]))
 			return err_msg(e, EINVAL, "%%d expects a number, not %s",
 				       template_type_name(args[used]));
-		one = xcheck_alloc(open_memstream(&text, &len));
-		fputs(*c == 'q' ? "\"" : "", one);
-		template_print_value(args[used++], one);
-		fputs(*c == 'q' ? "\"" : "", one);
-		(void)xcheck_alloc(fclose(one) == 0 ? text : NULL);
+		/* A number's sign precedes the zeros. */
+		if (zeros && !left && strchr("dv", *c) && json_is_integer(args[used])) {
+			fprintf(out, "%0*" JSON_INTEGER_FORMAT, width,
+				json_integer_value(args[used++]));
+			continue;
+		}
+		text = format_value(args[used++], *c == 'q');
 		text[measure_prefix(text, precision)] = '\0';
-		fprintf(out, left ? "%-*s" : "%*s", width, text);
+		if (!left)
+			print_padding(text, width, zeros ? '0' : ' ', out);
+		fputs(text, out);
+		if (left)
+			print_padding(text, width, ' ', out);
 	}
 
 	return used == n ? 0 : err_msg(e, EINVAL, "the format has fewer verbs than values");
@@ -444,10 +499,10 @@ static const struct format_function format_functions[] = {
 	{ "gt", "xx", .make = format_make_gt },
 	{ "index", "x", true, .make = format_make_index },
 	{ "join", "ls", .write = format_write_join },
-	{ "json", "x", .write = format_write_json },
+	{ "json", "x", .write = format_write_json, .keeps_heading = true },
 	{ "le", "xx", .make = format_make_le },
 	{ "len", "x", .make = format_make_len },
-	{ "lower", "s", .write = format_write_lower },
+	{ "lower", "s", .write = format_write_lower, .keeps_heading = true },
 	{ "lt", "xx", .make = format_make_lt },
 	{ "ne", "xx", .make = format_make_ne },
 	{ "not", "x", .make = format_make_not },
@@ -458,9 +513,9 @@ static const struct format_function format_functions[] = {
 	{ "println", "", true, .write = format_write_println },
 	{ "slice", "x", true, .make = format_make_slice },
 	{ "split", "ss", .make = format_make_split },
-	{ "title", "s", .write = format_write_title },
-	{ "truncate", "sn", .write = format_write_truncate },
-	{ "upper", "s", .write = format_write_upper },
+	{ "title", "s", .write = format_write_title, .keeps_heading = true },
+	{ "truncate", "sn", .write = format_write_truncate, .keeps_heading = true },
+	{ "upper", "s", .write = format_write_upper, .keeps_heading = true },
 };
 
 const struct format_function *format_function(const char *name, size_t len)

@@ -49,7 +49,8 @@ struct format {
 	struct format_variable *variables; /* the innermost last */
 	size_t n_variables, steps;
 	unsigned int depth;
-	bool skips; /* in a branch that is not taken */
+	bool skips; /* in a branch that is not taken, or an argument that is not needed */
+	bool is_heading;
 	struct err *e;
 	int r; /* the first error, which stops parsing */
 };
@@ -331,6 +332,8 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 	if (fn && (n < need || (n > need && !fn->more)))
 		return template_error(f, head->at, "%s expects %zu arguments%s, not %zu", fn->name,
 				      need, fn->more ? " or more" : "", n);
+	if (fn && fn->keeps_heading && f->is_heading && n > 0 && json_is_string(args[0]))
+		return json_incref(args[0]);
 	if (fn) {
 		ret = template_call_function(fn, args, n, &why);
 		return ret ? ret : template_error(f, head->at, "%s: %s", fn->name, why.msg);
@@ -351,16 +354,19 @@ static bool is_at_template_operand(const struct format *f)
 	       strncmp(f->at, "}}", 2) != 0 && strncmp(f->at, "-}}", 3) != 0;
 }
 
-/*
- * @piped: the value from before the
- *
- * at @bar, passed as the last argument; may be NULL
- */
+/* Whether the argument @value decides the result of @fn, so that the later ones are not evaluated. */
+static bool is_short_circuit(const struct format_function *fn, const json_t *value)
+{
+	return fn && strcmp(fn->name, template_is_truthy(value) ? "or" : "and") == 0;
+}
+
+/* @piped: the value from before the "|" at @bar, passed as the last argument; may be NULL */
 static json_t *eval_template_command(struct format *f, json_t *dot, json_t *piped, const char *bar)
 {
 	struct format_head head = { 0 };
 	AUTO_JSON json_t *first = NULL;
 	json_t *args[ARGS_MAX + 1], *ret = NULL;
+	const bool skips = f->skips;
 	size_t n = 0;
 
 	skip_whitespace(f);
@@ -376,7 +382,10 @@ static json_t *eval_template_command(struct format *f, json_t *dot, json_t *pipe
 			template_error(f, f->at, "more than %d arguments", ARGS_MAX);
 		else if ((args[n] = eval_template_operand(f, dot, &own)))
 			n++;
+		if (n > 0 && is_short_circuit(head.function, args[n - 1]))
+			f->skips = true;
 	}
+	f->skips = skips;
 	if (piped && !head.function && !head.field)
 		template_error(f, bar, "the text after | is not a function");
 	if (piped)
@@ -652,12 +661,14 @@ static enum format_end eval_template_body(struct format *f, json_t *dot)
 
 /* ---- entry points ---------------------------------------------------------- */
 
-int template_render(const char *template, const json_t *value, char **ret, struct err *e)
+static int render(const char *template, const json_t *value, bool is_heading, char **ret,
+		  struct err *e)
 {
 	struct format f = {
 		.template = template,
 		.at = template,
 		.root = (json_t *)(uintptr_t)value, /* only its reference count changes */
+		.is_heading = is_heading,
 		.e = e,
 	};
 	AUTO_JSON json_t *valid = json_string(template);
@@ -680,6 +691,16 @@ int template_render(const char *template, const json_t *value, char **ret, struc
 		*ret = MOVE_PTR(text);
 
 	return f.r;
+}
+
+int template_render(const char *template, const json_t *value, char **ret, struct err *e)
+{
+	return render(template, value, false, ret, e);
+}
+
+int template_render_heading(const char *template, const json_t *headings, char **ret, struct err *e)
+{
+	return render(template, headings, true, ret, e);
 }
 
 /* Return: a copy of @value with the control characters of its keys and strings escaped; owned. */

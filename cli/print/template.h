@@ -42,6 +42,10 @@ struct err;
  */
 int template_render(const char *template, const json_t *value, char **ret, struct err *e);
 
+/* The same for a table's heading, which functions such as truncate and lower leave unchanged. */
+int template_render_heading(const char *template, const json_t *headings, char **ret,
+			    struct err *e);
+
 /*
  * Prints the rendered template and a newline on stdout.  On a terminal, control characters from @value are
  * escaped.  Return: as template_render().
@@ -84,6 +88,7 @@ typedef json_t *format_maker(json_t *const *args, size_t n, struct err *e);
 struct format_function {
 	const char *name, *args;
 	bool more;
+	bool keeps_heading; /* in a table's heading, it returns a string argument unchanged */
 	format_writer *write;
 	format_maker *make;
 };

@@ -7,6 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+
+#define IGNORE_CASE	"(?i)"
 #define MAX_GROUP_DEPTH 50
 
 static const char too_large[] = "the pattern is too large once its repetitions are expanded: use "
@@ -146,12 +150,42 @@ const char *regex_reject_reason(const char *re)
 	return why;
 }
 
+/* Return: @re in POSIX syntax, owned by the caller.  @flags: for regcomp(); may get REG_ICASE */
+static char *translate_go_syntax(const char *re, int *flags)
+{
+	char *posix = xcalloc(strlen(re) + 1, sizeof("[^0-9]")), *to = posix;
+
+	if (*re == '^')
+		*to++ = *re++;
+	if (strncmp(re, IGNORE_CASE, strlen(IGNORE_CASE)) == 0) {
+		*flags |= REG_ICASE;
+		re += strlen(IGNORE_CASE);
+	}
+	while (*re) {
+		size_t len = *re == '\\' && re[1] ? 2 : 1;
+
+		if (*re == '[')
+			len = (size_t)(skip_bracket_expression(re) - re);
+		if (strncmp(re, "\\d", 2) == 0)
+			to = stpcpy(to, "[0-9]");
+		else if (strncmp(re, "\\D", 2) == 0)
+			to = stpcpy(to, "[^0-9]");
+		else
+			to = mempcpy(to, re, len);
+		re += strncmp(re, "(?:", 3) == 0 ? 3 : len;
+	}
+
+	return posix;
+}
+
 bool regex_matches(const char *re, const char *text)
 {
+	int flags = REG_EXTENDED | REG_NOSUB;
+	AUTO_FREE char *posix = translate_go_syntax(re, &flags);
 	regex_t compiled;
 	bool found;
 
-	if (regex_reject_reason(re) || regcomp(&compiled, re, REG_EXTENDED | REG_NOSUB) != 0)
+	if (regex_reject_reason(posix) || regcomp(&compiled, posix, flags) != 0)
 		return false;
 	found = regexec(&compiled, text, 0, NULL, 0) == 0;
 	regfree(&compiled);

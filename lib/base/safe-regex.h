@@ -23,7 +23,10 @@
  */
 const char *regex_reject_reason(const char *re);
 
-/* Whether the extended regular expression @re matches part of @text; false if @re is invalid. */
+/*
+ * Whether the extended regular expression @re matches part of @text; false if @re is invalid.  Of Go's
+ * syntax, @re may also have "(?i)" at its start, "(?:", and \d and \D outside brackets.
+ */
 bool regex_matches(const char *re, const char *text);
 
 #endif

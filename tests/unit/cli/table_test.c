@@ -169,6 +169,10 @@ static void templates_get_all_fields_as_text(void **state)
 		       "NAME                         INTERNAL   a\n"
 		       "lows                         true       1\n"
 		       "a-name-that-is-rather-long   false      \n");
+	assert_printed((struct table_style){ .format = "table{{truncate .Name 2 | lower | json}}" },
+		       "NAME\n\"lo\"\n\"a-\"\n");
+	assert_printed((struct table_style){ .format = "table={{.Internal}}" },
+		       "table=true\ntable=false\n");
 }
 
 static void a_bad_template_prints_nothing(void **state)

@@ -29,6 +29,12 @@ static void usual_patterns_match(void **state)
 		{ "a{,3}", "b", true },
 		{ "\\+$", "a+", true },
 		{ "(x(y(z)+)+)+", "xyzzyz", true },
+		{ "(?i)^WEB", "web-1", true },
+		{ "^(?i)web", "Web-1", true },
+		{ "WEB", "web-1", false },
+		{ "^(?:db|web)\\D\\d+$", "web-12", true },
+		{ "\\d", "d", false },
+		{ "^[(?:]+\\\\d$", "?:\\d", true },
 		{ "[", "[", false },
 		{ "(", "(", false },
 	};

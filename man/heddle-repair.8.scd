@@ -203,6 +203,10 @@ containers within a second. The watcher recreates a macvlan, ipvlan or VLAN inte
 does not undo changes inside a container; *heddle repair* does. It also applies a network's file when that changes (see EDITED NETWORKS).
 While a file is a symlink, the watcher reads the files every five seconds.
 
+The watcher logs a line that begins with _repaired_ for each piece of damage. If it applies a network's new settings, the line begins with
+_updated_. A deleted chain or set of one network's allow-lists makes the watcher check that network's containers. A deleted table, or a
+shared chain that is still in use, makes it check all containers.
+
 On a host with the option _fastpath_, the watcher also turns the flowtable and the BPF programs off and on as other tools' rules and qdiscs
 come and go. *heddle repair* does the same, and replaces the programs of another build.
 

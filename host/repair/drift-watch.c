@@ -18,14 +18,18 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
+#include "host/repair/nft-deletion.h"
+#include "lib/base/allow-list.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/cni/del-marker.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/fastpath/fastpath-filters.h"
 #include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
@@ -47,14 +51,20 @@
 #define NFT_GROUPS (1u << (NFNLGRP_NFTABLES - 1))
 
 struct drift_watch {
-	int rtnl, nft;	  /* netlink notification sockets */
-	struct nl *links; /* to look up interfaces by index */
+	int rtnl, nft;	    /* netlink notification sockets */
+	struct nl *links;   /* to look up interfaces by index */
+	struct nl *ruleset; /* to look up the users of deleted chains */
+	uint32_t mark;	    /* that the ruleset set when it was last read */
 	bool all;
+	bool host;    /* only what belongs to no attachment may need a repair */
 	bool filters; /* rules or qdiscs that the fast path depends on have changed */
 	char names[NAMES_MAX][IFNAMSIZ];
 	size_t n_names;
 	char closed[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
 	size_t n_closed;
+	struct strlist lists; /* "allow_HASH_" of the networks that lost a part of their lists */
+	/* Deleted or flushed, and not yet given to nft_deletion_is_harmless(). */
+	struct strlist inet_chains, other_objects;
 	struct addr_list subnets; /* the host's addresses that may be a network's gateway */
 	bool subnets_changed;
 };
@@ -85,9 +95,15 @@ bool drift_affects_all_attachments(const struct drift_watch *watch)
 	return watch->all;
 }
 
+bool drift_affects_lists(const struct drift_watch *watch)
+{
+	return watch->lists.n > 0;
+}
+
 void drift_watch_reset(struct drift_watch *watch)
 {
-	watch->all = watch->filters = false;
+	watch->all = watch->host = watch->filters = false;
+	strlist_clear(&watch->lists);
 	watch->n_names = watch->n_closed = 0;
 	memset(watch->names, 0, sizeof(watch->names));
 }
@@ -340,8 +356,63 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 
 /* ---- nfnetlink -------------------------------------------------------------------------- */
 
+static void record_name(struct drift_watch *watch, struct strlist *names, const char *name)
+{
+	if (watch->all || strlist_has(names, name))
+		return;
+	if (names->n == NAMES_MAX)
+		watch->all = true;
+	else
+		strlist_add(names, name);
+}
+
+/* Records the network whose lists have an object with the name or comment @text. */
+static void record_drifted_lists(struct drift_watch *watch, const char *text)
+{
+	AUTO_FREE char *prefix = xstrndup(text, allow_bridge_measure_prefix(text));
+
+	record_name(watch, &watch->lists, prefix);
+}
+
+/* Records that our chain or set @name, or a rule of that chain, was deleted. */
+static void record_deleted_object(struct drift_watch *watch, const char *name, bool is_inet_chain)
+{
+	/* The chains of a host access device are named DEVICE-PURPOSE. */
+	AUTO_FREE char *device = xstrndup(name, strnlen(name, IFNAMSIZ - 1));
+
+	if (allow_bridge_measure_prefix(name) > 0)
+		record_drifted_lists(watch, name);
+	else if (is_heddle_ifname(device))
+		record_drifted_link(watch, device);
+	else
+		record_name(watch, is_inet_chain ? &watch->inet_chains : &watch->other_objects,
+			    name);
+}
+
+static void classify_shared_deletions(struct drift_watch *watch)
+{
+	const uint32_t former_mark = watch->mark;
+
+	if (watch->inet_chains.n + watch->other_objects.n == 0 && !watch->all)
+		return;
+	/* Chains that were recreated with another mark are complete, but other rules must follow them. */
+	if (ruleset_get_mark(watch->ruleset, 0, &watch->mark, NULL) < 0 ||
+	    watch->mark != former_mark)
+		watch->all = true;
+	for (size_t i = 0; i < watch->inet_chains.n && !watch->all; i++)
+		watch->all =
+			!nft_deletion_is_harmless(watch->ruleset, watch->inet_chains.v[i], true);
+	for (size_t i = 0; i < watch->other_objects.n && !watch->all; i++)
+		watch->all =
+			!nft_deletion_is_harmless(watch->ruleset, watch->other_objects.v[i], false);
+	watch->host = true;
+	strlist_clear(&watch->inet_chains);
+	strlist_clear(&watch->other_objects);
+}
+
 struct deleted_elements {
-	struct drift_watch *l;
+	struct drift_watch *watch;
+	const char *set;
 	bool published;
 };
 
@@ -349,11 +420,15 @@ struct deleted_elements {
 static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 {
 	const struct deleted_elements *all = data;
-	struct drift_watch *watch = all->l;
+	struct drift_watch *watch = all->watch;
 	const char *id = strchr(owner_tag_description(elem->comment), ' ');
 	char name[IFNAMSIZ];
 
-	if (!*elem->comment)
+	if (allow_bridge_measure_prefix(elem->comment) > 0)
+		record_drifted_lists(watch, elem->comment);
+	else if (!*elem->comment && allow_bridge_measure_prefix(all->set) > 0)
+		record_drifted_lists(watch, all->set);
+	else if (!*elem->comment)
 		watch->all |= !del_ran_recently();
 	else if (owner_tag_to_ifname(elem->comment, strlen(elem->comment), name))
 		record_drifted_link(watch, name);
@@ -370,6 +445,23 @@ static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 	return 0;
 }
 
+/* Whether @set is an allow_name_set(), whose elements heddle-names renews by deleting and adding them. */
+static bool is_name_set(const char *set)
+{
+	return allow_bridge_measure_prefix(set) > 0 && strstr(set, "name_");
+}
+
+static void handle_element_deletion(struct drift_watch *watch, const struct nlmsghdr *nlh)
+{
+	const char *set = get_string_attr(nlh, sizeof(struct nfgenmsg), NFTA_SET_ELEM_LIST_SET);
+	struct deleted_elements elems = { .watch = watch, .set = set };
+
+	elems.published = strcmp(set, ruleset_published4.name) == 0 ||
+			  strcmp(set, ruleset_published6.name) == 0;
+	if (strcmp(set, ruleset_established_cache.name) != 0 && !is_name_set(set))
+		(void)nft_parse_elem_message(nlh, handle_deleted_set_element, &elems);
+}
+
 /*
  * Our rules share the FORWARD and INPUT chains with other software, which drops containers' packets
  * as soon as dockerd starts or ufw is enabled.  Docker's and firewalld's own chains change all the
@@ -378,11 +470,11 @@ static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 {
 	struct drift_watch *watch = data;
-	const size_t header = sizeof(struct nfgenmsg);
-	struct deleted_elements elems = { .l = watch };
+	const struct nfgenmsg *message = mnl_nlmsg_get_payload(nlh);
+	const size_t header = sizeof(*message);
 	uint16_t type = NFNL_MSG_TYPE(nlh->nlmsg_type);
-	const char *table, *set, *chain;
-	bool is_filter, is_shared;
+	const char *table, *chain;
+	bool is_ours, is_filter, is_shared;
 
 	if (NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < header)
@@ -394,16 +486,13 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 				type == NFT_MSG_DELRULE || type == NFT_MSG_NEWRULE
 					? NFTA_RULE_CHAIN
 					: NFTA_CHAIN_NAME);
+	is_ours = strcmp(table, ruleset_inet.table->name) == 0;
 	is_filter = strcmp(table, "filter") == 0;
 	is_shared = strcmp(chain, "FORWARD") == 0 || strcmp(chain, "INPUT") == 0;
 	switch (type) {
 	case NFT_MSG_DELSETELEM:
-		set = get_string_attr(nlh, header, NFTA_SET_ELEM_LIST_SET);
-		elems.published = strcmp(set, ruleset_published4.name) == 0 ||
-				  strcmp(set, ruleset_published6.name) == 0;
-		if (strcmp(table, ruleset_inet.table->name) == 0 &&
-		    strcmp(set, ruleset_established_cache.name) != 0)
-			(void)nft_parse_elem_message(nlh, handle_deleted_set_element, &elems);
+		if (is_ours)
+			handle_element_deletion(watch, nlh);
 		break;
 	case NFT_MSG_NEWCHAIN:
 		/* firewalld has started or reloaded, and forgotten the sources of its zones. */
@@ -416,13 +505,20 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 		watch->all |= is_filter && is_shared;
 		break;
 	case NFT_MSG_DELTABLE:
+		watch->all |= is_ours;
+		break;
 	case NFT_MSG_DELSET:
+		if (is_ours)
+			record_deleted_object(watch, get_string_attr(nlh, header, NFTA_SET_NAME),
+					      false);
+		break;
 	case NFT_MSG_DELCHAIN:
 	case NFT_MSG_DELRULE:
+		if (is_ours)
+			record_deleted_object(watch, chain, message->nfgen_family == NFPROTO_INET);
 		/* Other CNI plugins create their CNI-* chains with iptables. */
-		watch->all |= strcmp(table, ruleset_inet.table->name) == 0 ||
-			      ((is_filter || strcmp(table, "nat") == 0) &&
-			       (is_shared || strncmp(chain, "CNI-", 4) == 0));
+		watch->all |= (is_filter || strcmp(table, "nat") == 0) &&
+			      (is_shared || strncmp(chain, "CNI-", 4) == 0);
 		break;
 	default:
 		break;
@@ -443,11 +539,13 @@ bool drift_watch_read_events(struct drift_watch *watch)
 
 	if (nl_drain_events(watch->nft, handle_nftables_event, watch) < 0 || changes < 0)
 		watch->all = true;
+	classify_shared_deletions(watch);
 	if (watch->subnets_changed || changes < 0)
 		update_watched_subnets(watch);
 	watch->filters = watch->filters && fastpath_is_in_use();
 
-	return watch->all || watch->filters || watch->n_names > 0 || watch->n_closed > 0;
+	return watch->all || watch->host || watch->filters || watch->lists.n > 0 ||
+	       watch->n_names > 0 || watch->n_closed > 0;
 }
 
 void drift_watch_closep(struct drift_watch **watch)
@@ -457,6 +555,8 @@ void drift_watch_closep(struct drift_watch **watch)
 	cleanup_fd(&(*watch)->rtnl);
 	cleanup_fd(&(*watch)->nft);
 	nl_close((*watch)->links);
+	nl_close((*watch)->ruleset);
+	strlist_clear(&(*watch)->lists);
 	addr_list_clear(&(*watch)->subnets);
 	free(*watch);
 }
@@ -473,6 +573,8 @@ int drift_watch_open(struct drift_watch **ret, struct err *e)
 		return err_sys(e, watch->rtnl < 0 ? -watch->rtnl : -watch->nft,
 			       "listen to the kernel's notifications");
 	r = nl_open(NETLINK_ROUTE, &watch->links, e);
+	if (r == 0)
+		r = nl_open(NETLINK_NETFILTER, &watch->ruleset, e);
 	if (r < 0)
 		return r;
 	update_watched_subnets(watch);
@@ -493,6 +595,13 @@ static bool is_host_access_affected(const struct drift_watch *watch, const char 
 	return is_link_affected_by_drift(watch, name);
 }
 
+static bool are_lists_affected(const struct drift_watch *watch, const char *network)
+{
+	char prefix[ALLOW_OBJECT_STRLEN];
+
+	return strlist_has(&watch->lists, allow_object_name(network, "", prefix));
+}
+
 bool drift_affects_attachment(const struct drift_watch *watch, const struct cache_entry *entry)
 {
 	const bool publishes = json_array_size(cache_entry_port_mappings(entry)) > 0;
@@ -505,7 +614,8 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 		return false;
 	owner_init_attachment_tags(&shared, entry->network, "", "");
 	if (watch->all || is_link_affected_by_drift(watch, owner.host_ifname) ||
-	    is_link_affected_by_drift(watch, shared.host_ifname))
+	    is_link_affected_by_drift(watch, shared.host_ifname) ||
+	    are_lists_affected(watch, entry->network))
 		return true;
 	for (i = 0; publishes && i < watch->n_closed; i++)
 		if (strncmp(watch->closed[i], entry->container_id, strlen(watch->closed[i])) == 0)

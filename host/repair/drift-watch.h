@@ -6,6 +6,9 @@
  * own DEL are ignored, so a container that exits causes no work.  Changes inside containers are not
  * reported, but those of a container interface's parent are.  So is another program's route or routing
  * rule that takes a network's traffic.
+ *
+ * A deleted chain or set of one network affects only that network's attachments.  A shared one affects
+ * all, unless it had no user left (nft-deletion.h).
  */
 #ifndef REPAIR_DRIFT_WATCH_H
 #define REPAIR_DRIFT_WATCH_H
@@ -34,6 +37,9 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 
 /* Whether the recorded drift may affect every attachment. */
 bool drift_affects_all_attachments(const struct drift_watch *watch);
+
+/* Whether the recorded drift includes the allow-lists of some network. */
+bool drift_affects_lists(const struct drift_watch *watch);
 
 /* Forgets the recorded drift, once the caller has queued the repairs. */
 void drift_watch_reset(struct drift_watch *watch);

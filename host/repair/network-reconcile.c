@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <linux/netlink.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "host/attachments/applied-config.h"
 #include "host/attachments/container-attach.h"
@@ -36,6 +37,8 @@
 #define LOCK_MS (10 * 60 * 1000) /* the holder may be repairing thousands of containers */
 
 #define RECENT_S 10 /* an ADD that has read the former file may take this long to end */
+#define UPDATE_S                                                                                   \
+	60 /* an edit that is unapplied for longer is invalid or held, and not in progress */
 
 enum repair_attachments { ATTACHMENTS_NEVER, ATTACHMENTS_IF_CHANGED, ATTACHMENTS_ALWAYS };
 
@@ -571,6 +574,24 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 	return differs ? list_held_changes(env, net->name) : NULL;
 }
 
+static void mark_rows_as_edit(json_t *rows, const char *network)
+{
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row)
+		if (strcmp(json_text(row, "network"), network) == 0)
+			json_object_set_new(row, ROW_FOLLOWS_EDIT, json_true());
+}
+
+/* Whether the file is not recorded as applied, and differs from what was in effect. */
+static bool is_file_edited(const struct network_run *run)
+{
+	const json_t *former = run->record.conf ?: find_former_conflist(run);
+
+	return former && !json_equal(former, run->net->conf);
+}
+
 static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,
 				 const char *name, enum repair_attachments when, bool ignores_hold,
 				 struct update_verdict *verdict, struct reconcile_report *report,
@@ -580,6 +601,7 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 	struct network_run run = { .env = env, .report = report, .verdict = verdict };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
 	AUTO_FD int lock = report->how == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
+	bool marks_rows;
 	int r;
 
 	if (lock == -ETIMEDOUT)
@@ -588,8 +610,12 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 		return r;
 	if (!ignores_hold && is_network_held(&run))
 		return report->how == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
+	marks_rows = when == ATTACHMENTS_IF_CHANGED && is_file_edited(&run);
+	r = apply_network_file(&run, when, e);
+	if (marks_rows)
+		mark_rows_as_edit(report->repaired, name);
 
-	return apply_network_file(&run, when, e);
+	return r;
 }
 
 int network_reconcile(const struct host_paths *env, const char *name,
@@ -621,6 +647,41 @@ int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 					    NULL, report, e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
+}
+
+static bool is_edit_in_progress(const struct host_paths *env, const struct network *net,
+				const struct cache_entry *entry)
+{
+	struct stat st;
+
+	return has_conflist_file(net) && stat(net->file, &st) == 0 &&
+	       st.st_ctime + UPDATE_S > time(NULL) && network_has_unapplied_edit(env, net, entry);
+}
+
+/* An update needs the container's lock, so it cannot finish between the repair and the test for it. */
+int network_reconcile_container(const struct host_paths *env, const char *id,
+				struct reconcile_report *report, struct err *e)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	AUTO(cache_clear) struct cache c = { 0 };
+	AUTO_FD int lock = -1;
+	int r = cache_try_lock_container(env, &lock, id, e);
+
+	if (r <= 0)
+		return r;
+	r = cache_load_attachments(env, NULL, id, &c, e);
+	if (r == 0)
+		r = reconcile_cached_attachments(env, &c, report, e);
+	if (r < 0)
+		return r;
+	if (json_array_size(report->repaired) == 0 ||
+	    store_load_skip_bridge_subnet(env, &s, NULL) < 0)
+		return 1;
+	for (const struct cache_entry *entry = c.entries; entry < c.entries + c.n; entry++)
+		if (is_edit_in_progress(env, store_network_by_name(&s, entry->network), entry))
+			mark_rows_as_edit(report->repaired, entry->network);
+
+	return 1;
 }
 
 int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,

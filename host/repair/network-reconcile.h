@@ -47,9 +47,16 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 			     struct update_verdict *verdict, struct reconcile_report *report,
 			     struct err *e);
 
-/* The same for the watcher: a held network is left alone, and an unchanged file costs little. */
+/* A key of the watcher's repaired rows: the change has applied an edit of the network's file. */
+#define ROW_FOLLOWS_EDIT "followsEdit"
+
+/* As network_reconcile(), for the watcher: a held network is left alone, and an unchanged file costs little. */
 int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 				 struct reconcile_report *report, struct err *e);
+
+/* As reconcile_container(), for the watcher, whose repair may overtake an update: it sets ROW_FOLLOWS_EDIT. */
+int network_reconcile_container(const struct host_paths *env, const char *id,
+				struct reconcile_report *report, struct err *e);
 
 /*
  * Steps 2 to 4 for all networks, after the caller has repaired all attachments with @report.  A

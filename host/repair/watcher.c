@@ -121,7 +121,7 @@ static int run_repair_job(const struct host_paths *env, const char *key, int out
 	} else if (strncmp(key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0) {
 		r = network_reconcile_if_changed(env, key + strlen(KEY_NETWORK), &report, &e);
 	} else {
-		r = reconcile_container(env, key, &report, &e);
+		r = network_reconcile_container(env, key, &report, &e);
 		is_busy = r == 0;
 	}
 	doc = json_pack("{s:O, s:O, s:s, s:b}", "repaired", report.repaired, "failed",
@@ -144,6 +144,30 @@ static uint64_t hash_repair_report(const json_t *rows, const char *error)
 	       1;
 }
 
+/* Logs the rows of a job.  What an attachment lacked of its network's new settings was no damage. */
+static void log_repairs(const json_t *rows)
+{
+	AUTO_JSON json_t *repaired = json_array(), *updated = json_array();
+	const json_t *previous = NULL;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row) {
+		if (!json_object_get(row, ROW_FOLLOWS_EDIT)) {
+			json_array_append(repaired, row);
+			continue;
+		}
+		if (*json_text(row, "id"))
+			json_object_set_new(row, "why",
+					    json_string("the network has new settings"));
+		if (!json_equal(row, previous))
+			json_array_append(updated, row);
+		previous = row;
+	}
+	reconcile_print_report_rows(stdout, "updated", updated);
+	reconcile_print_report_rows(stdout, "repaired", repaired);
+}
+
 /* @doc: the worker's output, or NULL with @error. */
 static void finish_repair_job(struct watcher *w, struct work_item *item, const json_t *doc,
 			      const char *error)
@@ -164,7 +188,7 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 		if (strcmp(json_text(json_array_get(repaired, i), "container"), "bridge") == 0)
 			(void)json_array_remove(repaired, i);
 	w->has_made_bridges |= is_host;
-	reconcile_print_report_rows(stdout, "repaired", repaired);
+	log_repairs(repaired);
 	if (news.is_new_failure)
 		reconcile_print_report_rows(stderr, "heddle: cannot repair", failed);
 	if (news.is_new_failure && *error)
@@ -282,6 +306,24 @@ static void remove_attachment_key(struct attach_record_keys *keys, size_t i)
 	memmove(keys->v[i], keys->v[--keys->n], sizeof(*keys->v));
 }
 
+/* Removes the key of @entry from @keys.  Return: whether it has done so. */
+static bool remove_cached_key(struct attach_record_keys *keys, const struct cache_entry *entry)
+{
+	struct owner owner;
+
+	/* Repair skips an endpoint that dockerd is still configuring, so keep polling. */
+	if (strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0)
+		return false;
+	cache_entry_init_owner(entry, &owner);
+	for (size_t k = 0; k < keys->n; k++)
+		if (owner_tag_matches(&owner, keys->v[k], OWNER_KEY_LEN)) {
+			remove_attachment_key(keys, k);
+			return true;
+		}
+
+	return false;
+}
+
 /*
  * Queues the ADDs in @w->uncached that now have an entry in @all, and drops those that are too old.
  */
@@ -289,24 +331,27 @@ static void enqueue_newly_cached_containers(struct watcher *w, const struct cach
 {
 	struct attach_record_keys *keys = &w->uncached;
 
-	for (size_t i = 0; i < all->n && keys->n > 0; i++) {
-		const struct cache_entry *entry = &all->entries[i];
-		struct owner owner;
-
-		/* Repair skips an endpoint that dockerd is still configuring, so keep polling. */
-		if (strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0)
-			continue;
-		cache_entry_init_owner(entry, &owner);
-		for (size_t k = keys->n; k-- > 0;)
-			if (owner_tag_matches(&owner, keys->v[k], OWNER_KEY_LEN)) {
-				work_queue_add(&w->queue, entry->container_id, now);
-				remove_attachment_key(keys, k);
-			}
-	}
+	for (size_t i = 0; i < all->n && keys->n > 0; i++)
+		if (remove_cached_key(keys, &all->entries[i]))
+			work_queue_add(&w->queue, all->entries[i].container_id, now);
 	for (size_t k = keys->n; k-- > 0;)
 		if (!is_recent_cni_add(keys->v[k]))
 			remove_attachment_key(keys, k);
 	w->uncached_at = keys->n > 0 ? now + RESULT_POLL_MS : WORK_NEVER;
+}
+
+/* Starts to poll for the results of the ADDs without an entry in @all, and has lost results rebuilt. */
+static void await_uncached_results(struct watcher *w, const struct cache *all, int64_t now)
+{
+	enqueue_newly_cached_containers(w, all, now);
+	attach_record_keys_clear(&w->uncached);
+	attach_record_list(NULL, &w->uncached);
+	for (size_t i = 0; i < all->n; i++)
+		(void)remove_cached_key(&w->uncached, &all->entries[i]);
+	if (w->uncached.n == 0)
+		return;
+	work_queue_add(&w->queue, KEY_RESULTS, now);
+	w->uncached_at = now + RESULT_POLL_MS;
 }
 
 /* A cache that cannot be read counts as empty until the next poll. */
@@ -405,6 +450,8 @@ static void enqueue_drifted_containers(struct watcher *w)
 		attach_record_keys_clear(&w->uncached);
 		attach_record_list(NULL, &w->uncached);
 		enqueue_newly_cached_containers(w, &all, now);
+	} else if (drift_affects_lists(w->drift)) {
+		await_uncached_results(w, &all, now);
 	}
 	for (size_t i = 0; i < all.n; i++)
 		if (drift_affects_attachment(w->drift, &all.entries[i]))

@@ -198,6 +198,7 @@ struct actual {
 	struct strlist shared_sets;
 	struct owned_elements elements;
 	bool has_other_networks, has_mark_chain, has_old_mark_chain;
+	bool has_mark_rule;
 	bool is_partial; /* it has only what was asked for by name */
 };
 
@@ -243,6 +244,9 @@ static int actual_read(struct nl *nft, struct actual *s, struct err *e)
 	int r = nft_get_chain(nft, &allow_mark_chain, &state, e);
 
 	s->has_mark_chain = r > 0;
+	if (r > 0)
+		r = nft_count_rules(nft, &allow_mark_chain, e);
+	s->has_mark_rule = r > 0;
 	if (r >= 0)
 		r = nft_get_chain(nft, &allow_old_mark_chain, &state, e);
 	s->has_old_mark_chain = r > 0;
@@ -353,7 +357,7 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id) && !s->shared[id].installed)
 			return 0;
-	if (s->elements.n != d->elements.n)
+	if (s->elements.n != d->elements.n || (d->fails_closed && !s->has_mark_rule))
 		return 0;
 	for (size_t i = 0; i < d->elements.n; i++)
 		if (!has_element(&s->elements, &d->elements.list[i]))
@@ -382,6 +386,7 @@ static bool is_current_by_name(struct nl *nft, const struct desired *d)
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (ruleset_probe_installed(nft, &allow_rulesets[id], &s.shared[id], NULL) < 0)
 			return false;
+	s.has_mark_rule = nft_count_rules(nft, &allow_mark_chain, NULL) > 0;
 	owner_init_network(&owner, d->rules.lists->network);
 	for (const struct nft_set *const *set = allow_shared_sets; *set; set++) {
 		const struct nft_value key = *set == &allow_groups
@@ -444,9 +449,10 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id))
 			ruleset_build(b, &allow_rulesets[id], &s->shared[id]);
-	nft_ensure_chain(b, &allow_mark_chain, NULL);
-	nft_flush_chain(b, &allow_mark_chain);
-	nft_add_rules(b, &allow_mark_chain, allow_mark_rules, 0);
+	if (!s->has_mark_rule) {
+		nft_ensure_chain(b, &allow_mark_chain, NULL);
+		nft_add_rules(b, &allow_mark_chain, allow_mark_rules, 0);
+	}
 	if (allow_list_has_lan_names(&rules->lists->egress))
 		for (size_t i = 0; allow_container_link_sets[i]; i++)
 			nft_add_set(b, allow_container_link_sets[i]);
@@ -853,6 +859,49 @@ int allow_bridge_prune(struct nl *nft, struct err *e)
 			r = remove_lists(NULL, nft, NULL, owned.list[i].tag, e);
 
 	return r == -EOPNOTSUPP ? 0 : r;
+}
+
+size_t allow_bridge_measure_prefix(const char *text)
+{
+	return has_prefix(text) ? PREFIX_LEN : 0;
+}
+
+struct chain_search {
+	const char *suffix; /* NULL: any */
+	bool is_found;
+};
+
+static int note_network_chain(const char *name, const struct nft_chain_state *, void *data)
+{
+	struct chain_search *search = data;
+
+	if (has_prefix(name) && (!search->suffix || strcmp(name + PREFIX_LEN, search->suffix) == 0))
+		search->is_found = true;
+
+	return 0;
+}
+
+bool allow_bridge_is_shared_object_unused(struct nl *nft, const char *name)
+{
+	struct chain_search search = { 0 };
+	size_t n_users = 0;
+
+	if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 || has_prefix(name))
+		return false;
+	for (enum shared_ruleset id = 0; id < N_RULESETS; id++) {
+		const struct nft_set *users = allow_ruleset_users[id];
+
+		if (users && strcmp(name, allow_rulesets[id].chains->chain.name) == 0)
+			return nft_dump_elems_complete(nft, users, count_element, &n_users, NULL) >=
+				       0 &&
+			       n_users == 0;
+	}
+	/* This map is deleted with its hook, and leads to the networks' chains of the same name. */
+	if (strcmp(name, allow_second_in.name) == 0)
+		search.suffix = name + strlen(PREFIX);
+
+	return nft_each_chain(nft, &ruleset_inet_table, note_network_chain, &search, NULL) >= 0 &&
+	       !search.is_found;
 }
 
 int allow_bridge_filters_clients(struct nl *nft, const char *bridge)

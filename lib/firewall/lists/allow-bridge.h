@@ -23,6 +23,7 @@
 #define ALLOW_BRIDGE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct allow_lists;
 struct err;
@@ -67,6 +68,15 @@ int allow_bridge_remove(const char *network, const char *bridge, struct err *e);
 
 /* Remove the lists of bridges that no longer exist.  Return: 0 or a negative errno. */
 int allow_bridge_prune(struct nl *nft, struct err *e);
+
+/*
+ * Return: the length of the "allow_HASH_" with which the name of a network's chain or set begins, as does
+ * the comment of its elements in the shared sets; 0 for any other @text.
+ */
+size_t allow_bridge_measure_prefix(const char *text);
+
+/* Whether @name is a chain or set of allow-shared.h that no network's lists need.  False after an error. */
+bool allow_bridge_is_shared_object_unused(struct nl *nft, const char *name);
 
 /* Whether @bridge enforces an ingress list.  Return: 1, 0 or a negative errno. */
 int allow_bridge_filters_clients(struct nl *nft, const char *bridge);

@@ -4,7 +4,7 @@
 # heddle repair --watch as a work queue: pending work, blocking and retries.  tests/unit/host/work_queue_test.c covers
 # the timing.
 #
-# covers: host/repair/{drift-watch,watcher,work-queue}.* host/attachments/{applied-config,reconcile}.*
+# covers: host/repair/{drift-watch,nft-deletion,watcher,work-queue}.* host/attachments/{applied-config,reconcile}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -134,4 +134,90 @@ has_gateway() { [[ $(gateways 2>/dev/null) == "$1" ]]; }
 	heddle_ok repair
 	[[ $(shared) == "$edited" ]] || fail "the bridge is in: $(shared)"
 	heddle_ok check old
+}
+
+# create_and_attach NETNS OPTION…: a network and a container with that name
+create_and_attach() {
+	heddle_ok network create --disable-dns -o "com.docker.network.bridge.name=br-$1" "${@:2}" "net-$1"
+	heddle_attach "$1" "net-$1"
+}
+# The kernel does not announce a deleted lease, so it returns only if the watcher checks the container for another reason.
+drop_lease() { rm "$CACHE_DIR/networks/net-$1"/10.*; }
+has_lease() { compgen -G "$CACHE_DIR/networks/net-$1/10.*" >/dev/null; }
+# The watcher restores the bridge of an empty network only after all containers that are due.
+wait_for_idle_watcher() {
+	in_ns host ip link delete idle0
+	wait_for in_ns host ip link show idle0
+}
+start_idle_watcher() {
+	heddle_ok network create -o com.docker.network.bridge.name=idle0 idle
+	watcher_start
+	wait_for_idle_watcher
+}
+run_project() {
+	heddle_ok network create --disable-dns "$@" job
+	heddle_attach b job -p 9000:80/udp
+	heddle_ok network update --allow-egress dns,192.0.2.9 job
+	heddle_ok detach b
+	heddle_ok network rm job
+	wait_for_idle_watcher
+}
+
+@test "networks with lists come and go without a check of other networks, or a logged repair" {
+	netns_add c
+	create_and_attach a
+	start_idle_watcher
+	drop_lease a
+	# The first project takes all shared chains with it, and the second only those for ingress lists.
+	run_project --allow-egress dns,internet
+	create_and_attach c --allow-egress dns,internet
+	run_project --allow-ingress 192.0.2.0/24
+	network_write plain 10.55.0.0/24 '.firewall = {egress: [{cidr: "192.0.2.0/24"}]}'
+	heddle_attach b plain
+	heddle_ok detach b
+	wait_for_idle_watcher
+	not has_lease a
+	not grep -v '^updated \|idle0' "$LOG"
+}
+
+@test "damage to a network's lists repairs that network, and damage to a shared chain all networks" {
+	local damage chain
+	is_intact() { run_heddle check b && ((status == 0)); }
+	create_and_attach a
+	create_and_attach b -o icc=false --allow-egress dns,host --allow-ingress 192.0.2.0/24
+	chain=$(in_ns host nft list map inet heddle allow_out | grep -o 'allow_[0-9a-f]*_out')
+	start_idle_watcher
+	drop_lease a
+	for damage in "flush chain inet heddle $chain" 'flush map inet heddle allow_out' \
+		"flush map inet heddle allow_out; delete chain inet heddle $chain"; do
+		in_ns host nft "$damage"
+		wait_for is_intact
+	done
+	wait_for_idle_watcher
+	not has_lease a
+	grep '^repaired b .*allow-lists' "$LOG"
+	for damage in 'delete chain inet heddle '{forward,allow_forward,allow_postrouting} 'flush chain bridge heddle '{forward,allow_flag} \
+		'delete table inet heddle'; do
+		in_ns host nft "$damage"
+		wait_for has_lease a
+		wait_for is_intact
+		reaches b "$(in_ns b ip -j route show default | jq -r '.[0].gateway')"
+		wait_for_idle_watcher
+		drop_lease a
+	done
+}
+
+@test "new settings are logged as an update, also if the check of a container applies them" {
+	has_updates() { [[ $(grep -c '^updated web eth0 of lan: the network has new settings$' "$LOG") == "$1" ]]; }
+	network_write lan 10.55.0.0/24 '.firewall = {}'
+	engine_add lan web a
+	start_idle_watcher
+	sed -i 's/"firewall": {/&"internal": true/' "$CNI_CONF_DIR/zz-heddle-lan.conflist"
+	wait_for has_updates 1
+	# The watcher gets no event for a write through a hard link in another directory.
+	ln "$CNI_CONF_DIR/zz-heddle-lan.conflist" "$BATS_TEST_TMPDIR"
+	CNI_CONF_DIR=$BATS_TEST_TMPDIR network_write lan 10.55.0.0/24 '.firewall = {internal: true, ingressPolicy: "same-bridge"}'
+	in_ns host sh -ec 'ip address add 192.0.2.99/32 dev lan0; ip address delete 192.0.2.99/32 dev lan0'
+	wait_for has_updates 2
+	not grep '^repaired web' "$LOG"
 }

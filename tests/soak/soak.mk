@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging days pairs commands docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging churn days pairs commands docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -15,6 +15,12 @@ soak-sim:
 soak-aging:
 	$(SUBMAKE) $(SIM)
 	$(SIM) --full --first $(or $(SEED),$(shell date +%s)) --seeds $(or $(SEEDS),2) aging
+# SCALE is the percentage of the cycles, of the runs whose titles match RUNS.
+soak-churn: deps-test
+	tests/lib/bin/fetch docker-28
+	$(AGAIN) all $(BUILD)/ask
+	SCALE='$(SCALE)' HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
+		tests/run -l $(BUILD)/logs -t 86400 -f '$(or $(value RUNS),.)' tests/soak/churn/cycles.bats
 soak-days: test-days
 # SEEDS seeds, beginning with SEED.  All of them run, also after a failure.
 soak-pairs: deps-test

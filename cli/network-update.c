@@ -19,6 +19,7 @@
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
+#include "host/networks/cluster-network.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
@@ -140,11 +141,6 @@ static int check_fixed_flags(const struct network *net, const struct fixed_flags
 }
 
 /* ---- applying -------------------------------------------------------------- */
-
-static bool is_managed_by_netd(const struct network *net)
-{
-	return *json_text(json_object_get(net->conf, "heddle"), "netd");
-}
 
 static bool has_change(const struct update_job *job, enum network_change_kind kind)
 {

@@ -21,6 +21,7 @@
 #include "cli/network-update.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/engine-sync.h"
+#include "host/networks/cluster-obstacles.h"
 #include "host/networks/create.h"
 #include "host/networks/cri-default-network.h"
 #include "host/networks/container-references.h"
@@ -175,6 +176,8 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 	setting_warn_about_outbound_addresses(&new.net);
 	if (!is_draft_conf_dir(env))
 		engines_register_network(env, &new.net);
+	if (!new.net.config_only && is_cluster_network(env, &new.net))
+		obstacles_wait_and_warn(env, new.net.name);
 	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", new.net.id);
 
 	return COMMAND_OK;

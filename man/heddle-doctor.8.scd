@@ -221,6 +221,7 @@ Each entry describes the state in which the check passes.
 	- containers that were cut off when this host left the cluster
 	- containers whose address now belongs to another node, and addresses that two nodes claim
 	- networks whose name, VNI or subnet conflicts with that of an older network
+	- as notes: nodes where another network has a cluster network's name, or where Docker's entry is outdated
 	- services whose name or port is already in use
 	- as notes: services without a task, and those with fewer tasks on this host than *service scale* last asked for
 	- networks and services that netd cannot program into the kernel
@@ -246,6 +247,7 @@ Each entry describes the state in which the check passes.
 
 *docker*
 	No container with a restart policy is stopped because heddle has refused its start.
+	No entry in Docker is outdated, and no other network of Docker has the name of a cluster network.
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
 	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. heddle
 	knows the container of each running endpoint; if the driver is still waiting for it after ten seconds, that is a note. heddle can enter

@@ -77,6 +77,24 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *entries
 	}
 }
 
+static void check_obstacle(struct doctor *d, const json_t *entry)
+{
+	const struct network *net = NULL;
+	const enum obstacle obstacle = docker_mirror_find_obstacle(d->env, &d->store, entry, &net);
+	const char *text = obstacle_describe(obstacle), *name = json_text(entry, "Name");
+
+	if (obstacle == OBSTACLE_NONE)
+		return;
+	if (obstacle == OBSTACLE_DOCKER_NAME)
+		doctor_report(d, CAUSE_NETWORK_NAME_TAKEN, net->name, text, "docker");
+	else if (obstacle == OBSTACLE_DOCKER_LACKS_SUBNET)
+		doctor_report(d, CAUSE_DOCKER_MIRROR_INCOMPLETE, net->name, text, name);
+	else if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
+		doctor_report(d, CAUSE_DOCKER_MIRROR_OUTDATED, net->name, text, name);
+	else
+		doctor_report(d, CAUSE_DOCKER_ENTRY_OUTDATED, net->name, text, name);
+}
+
 /* Its unit stops with docker.service, and returns only if it is enabled and dockerd starts in that unit. */
 static void check_docker_watcher(struct doctor *d)
 {
@@ -151,6 +169,8 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	doctor_report_missing_database(d, entries);
 	doctor_report_missing_ports(d);
 	check_docker_network_mirrors(d, entries);
+	for (size_t i = 0; i < json_array_size(entries); i++)
+		check_obstacle(d, json_array_get(entries, i));
 	check_docker_watcher(d);
 	for (size_t i = 0; i < d->store.n; i++)
 		check_docker_created_networks(d, &d->store.networks[i], entries);

@@ -9,6 +9,7 @@
 #include "cli/doctor/option-labels.h"
 #include "host/networks/ownership.h"
 #include "host/networks/docker-id-map.h"
+#include "host/networks/docker-mirror.h"
 #include "host/networks/docker-options.h"
 #include "host/networks/host-access-option.h"
 #include "lib/base/cleanup.h"
@@ -38,12 +39,15 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 {
 	const struct network *net = find_linked_network(d, json_text(entry, "Id"));
 	json_t *options = json_object_get(entry, "Options"), *value;
+	const struct network *affected;
 	char ignored[512] = "";
 	const char *key;
 
 	if (!net)
 		return;
-	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
+	/* The check "docker" reports an outdated entry. */
+	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal &&
+	    docker_mirror_find_obstacle(d->env, &d->store, entry, &affected) == OBSTACLE_NONE)
 		text_append(ignored, sizeof(ignored), ", ", "--internal");
 	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
 	if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL) ||

@@ -309,7 +309,7 @@ static int sync_networks(struct driver *d)
 	dockerd_gate_set_typed();
 	(void)adopt_all_docker_networks(d);
 	fallback_names_replace(d);
-	if (engines_sync_networks(d->env, &e) == 0)
+	if (engines_sync_networks(d->env, &e) >= 0)
 		return EXIT_SUCCESS;
 	escape_print_line(stderr, "heddle: %s", e.msg);
 	if (*e.details)

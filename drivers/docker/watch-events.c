@@ -32,6 +32,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
+#include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-gate.h"
@@ -47,6 +48,7 @@
 #define RETRY_MS       1000
 #define FIRST_PAUSE_MS 2000  /* between retries; it doubles up to RESYNC_MS */
 #define RESYNC_MS      60000 /* full resync, in case a watched directory was recreated */
+#define RELEASE_MS     1000  /* from an event that may have removed an obstacle to the next sync */
 
 /*
  * {"type": ["container", "plugin", "network"],
@@ -157,17 +159,40 @@ static void retry_when_due(const struct driver *d, struct retry *retry)
 		retry_pending_work(d, retry);
 }
 
+/* When to sync the networks again. */
+struct network_sync {
+	int64_t at;		 /* ms */
+	bool has_outdated_entry; /* which may become unused */
+};
+
+static void sync_networks(const struct driver *d, struct network_sync *sync)
+{
+	struct err e;
+	const int r = engines_sync_networks(d->env, &e);
+
+	if (r < 0)
+		escape_print_line(stderr, "%s", e.msg);
+	sync->has_outdated_entry = r > 0;
+	sync->at = clock_ms() + RESYNC_MS;
+}
+
 /* @health: NULL if no service can exist */
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
-				bool *networks, struct retry *retry)
+				struct network_sync *sync, struct retry *retry)
 {
 	AUTO_JSON json_t *event = json_load_lenient(line, strlen(line), NULL);
 	const json_t *actor = json_object_get(event, "Actor");
 	const json_t *attributes = json_object_get(actor, "Attributes");
 	const char *type = json_text(event, "Type"), *action = json_text(event, "Action");
+	const bool is_removal = strcmp(action, "destroy") == 0;
 
+	if (sync->has_outdated_entry && (is_removal || strcmp(action, "disconnect") == 0))
+		sync->at = MIN(sync->at, clock_ms() + RELEASE_MS);
+	/* The removed network may have had the name of an overlay. */
+	if (health && is_removal && strcmp(type, "network") == 0)
+		sync->at = MIN(sync->at, clock_ms() + RELEASE_MS);
 	if (strcmp(type, "plugin") == 0)
-		*networks = true;
+		sync->at = 0;
 	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
 		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
@@ -192,11 +217,11 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			       .pause_ms = FIRST_PAUSE_MS,
 			       .changed_at = clock_ms() + FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
-	bool networks = true, adopted = false, reports_health = false;
-	int64_t synced_at = 0;
+	bool adopted = false, reports_health = false;
+	struct network_sync sync = { .at = 0 };
 	size_t size = 0;
+	int64_t next_at;
 	int wait_ms;
-	struct err e;
 
 	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
 	(void)stale_endpoints_remove(d, &retry.suspects);
@@ -205,32 +230,34 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	/* From here on, a container that blocks its inspection must not hold up the events. */
 	dockerd_set_timeout(ENGINE_DOCKER_TIMEOUT_MS);
 	for (;;) {
+		const bool networks = clock_ms() >= sync.at;
+
 		if (networks || (!adopted && adopt_can_read_netd_records(d))) {
 			adopted = adopt_all_docker_networks(d);
 			fallback_names_replace(d);
 		}
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->env, files);
-		if (networks && engines_sync_networks(d->env, &e) < 0)
-			escape_print_line(stderr, "%s", e.msg);
 		if (networks) {
-			synced_at = clock_ms();
+			sync_networks(d, &sync);
 			sandbox_restart_resolvers(d);
 			reports_health = can_have_services(d);
 		}
 		retry_when_due(d, &retry);
 		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
-		wait_ms = (int)MIN(wait_ms, MAX(MIN(retry.at, retry.changed_at) - clock_ms(), 0));
+		next_at = MIN(sync.at, MIN(retry.at, retry.changed_at));
+		wait_ms = (int)MIN(wait_ms, MAX(next_at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		if (fds[2].revents)
 			return;
-		networks = store_has_changed(files) || clock_ms() - synced_at >= RESYNC_MS;
+		if (store_has_changed(files))
+			sync.at = 0;
 		if (!fds[1].revents)
 			continue;
 		if (getline(&line, &size, events) <= 0)
 			return;
-		handle_docker_event(d, reports_health ? health : NULL, line, &networks, &retry);
+		handle_docker_event(d, reports_health ? health : NULL, line, &sync, &retry);
 	}
 }
 
@@ -240,9 +267,11 @@ static void watch_until_dockerd_stops(const struct driver *d, struct health_repo
 {
 	AUTO_FD int idle = dockerd_open_idle(d->dockerd);
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
+	AUTO_FD int reporting = -1;
 
 	if (!events)
 		return;
+	(void)lock_acquire_shared(&reporting, OBSTACLE_DOCKER_LOCK, OBSTACLE_LOCK_MS);
 	dockerd_gate_vouch(idle);
 	follow_docker_events(d, health, files, events, idle);
 	dockerd_gate_stop_vouching();

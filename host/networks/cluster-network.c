@@ -26,9 +26,18 @@
 #define ID_DIGITS  32
 #define TIMEOUT_MS 15000 /* netd asks other nodes for a VNI or a subnet, 500 ms each */
 
+bool is_managed_by_netd(const struct network *net)
+{
+	return *json_text(json_object_get(net->conf, "heddle"), "netd");
+}
+
 bool is_cluster_network(const struct host_paths *env, const struct network *net)
 {
 	AUTO(netd_closep) struct netd *netd = NULL;
+
+	/* It was created while netd was not running, and the cluster may have another of its name. */
+	if (net->scope == NETWORK_GLOBAL && net->file && !is_managed_by_netd(net))
+		return false;
 
 	return net->scope == NETWORK_SWARM ||
 	       (net->scope == NETWORK_GLOBAL && netd_connect(env->netd_socket, &netd, NULL) == 0);

@@ -18,7 +18,13 @@ struct network;
 struct pools;
 struct store;
 
-/* Whether netd manages @net: always for swarm scope, and for global scope if netd is running. */
+/* Whether netd has written the conflist of @net. */
+bool is_managed_by_netd(const struct network *net);
+
+/*
+ * Whether @net is created or removed through netd: always for swarm scope, and for global scope if netd
+ * is running, unless the network was stored without netd.
+ */
 bool is_cluster_network(const struct host_paths *env, const struct network *net);
 
 /* Whether @s has a network that can have services.  netd is not asked. */

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "host/engines/engine.h"
+#include "host/networks/cluster-network.h"
+#include "host/networks/cluster-obstacles.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
@@ -219,23 +221,39 @@ static const char *get_mirrored_network_name(const json_t *entry)
 	return json_string_value(json_object_get(json_object_get(entry, "Options"), "network"));
 }
 
-/* Ignores the order, because Docker always lists IPv4 first. */
-static bool mirror_has_same_subnets(const json_t *entry, const struct network *net)
+static const json_t *get_entry_subnets(const json_t *entry)
 {
-	const json_t *config = json_object_get(json_object_get(entry, "IPAM"), "Config"), *item;
-	size_t i;
+	return json_object_get(json_object_get(entry, "IPAM"), "Config");
+}
 
-	json_array_foreach(config, i, item) {
-		const struct network_subnet *own;
+static bool has_subnet(const struct network *net, const struct ip_net *subnet)
+{
+	const struct network_subnet *own = network_find_subnet(net, &subnet->addr);
+
+	return own && ip_net_same(&own->subnet, subnet);
+}
+
+/* Counts the entry's subnets that @net has too, in any order: Docker always lists IPv4 first. */
+static size_t count_common_subnets(const json_t *entry, const struct network *net)
+{
+	const json_t *item;
+	size_t i, count = 0;
+
+	json_array_foreach(get_entry_subnets(entry), i, item) {
 		struct ip_net subnet;
 
-		if (ip_net_parse(json_text(item, "Subnet"), &subnet) < 0 ||
-		    !(own = network_find_subnet(net, &subnet.addr)) ||
-		    !ip_net_same(&own->subnet, &subnet))
-			return false;
+		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
+		    has_subnet(net, &subnet))
+			count++;
 	}
 
-	return json_array_size(config) == net->n_subnets;
+	return count;
+}
+
+static bool mirror_has_same_subnets(const json_t *entry, const struct network *net)
+{
+	return json_array_size(get_entry_subnets(entry)) == net->n_subnets &&
+	       count_common_subnets(entry, net) == net->n_subnets;
 }
 
 static bool is_docker_mirror_current(const struct sync_pass *p, const json_t *entry,
@@ -286,6 +304,89 @@ static bool is_docker_mirror_of(const struct sync_pass *p, const json_t *entry, 
 	return linked && strcmp(linked, name) == 0 &&
 	       (strcmp(json_text(entry, "Name"), name) == 0 ||
 		!json_object_get(json_object_get(entry, "Options"), "network"));
+}
+
+/* ---- obstacles ------------------------------------------------------------- */
+
+/* Whether Docker allocates from a subnet that @net lacks.  Without --ipv6, it ignores IPv6 subnets. */
+static bool has_former_subnet(const json_t *entry, const struct network *net)
+{
+	const bool uses_ipv6 = json_is_true(json_object_get(entry, "EnableIPv6"));
+	struct ip_net subnet;
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(get_entry_subnets(entry), i, item)
+		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
+		    (subnet.addr.family == AF_INET || uses_ipv6) && !has_subnet(net, &subnet))
+			return true;
+
+	return false;
+}
+
+/* Compares an entry with its network.  One that only lacks `internal` works, as heddle enforces that. */
+static enum obstacle find_outdated_setting(const json_t *entry, const struct network *net)
+{
+	if (has_former_subnet(entry, net))
+		return OBSTACLE_DOCKER_OLD_SUBNET;
+	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
+		return OBSTACLE_DOCKER_INTERNAL;
+	/* A user's own entry may leave IPv6 out on purpose. */
+	if (count_common_subnets(entry, net) < net->n_subnets && get_mirrored_network_name(entry))
+		return OBSTACLE_DOCKER_LACKS_SUBNET;
+
+	return OBSTACLE_NONE;
+}
+
+enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const struct store *s,
+					  const json_t *entry, const struct network **ret)
+{
+	AUTO_FREE char *linked = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+	const char *mirrored = get_mirrored_network_name(entry), *target = mirrored ?: linked;
+	const struct network *net = target ? store_network_by_name_or_alias(s, target) : NULL;
+	const struct network *named = store_network_by_name(s, json_text(entry, "Name"));
+
+	/* Such an entry is being created, or has lost its network. */
+	if (!net && strstr(json_text(entry, "Driver"), "heddle"))
+		return OBSTACLE_NONE;
+	if (named && named != net && is_managed_by_netd(named)) {
+		*ret = named;
+		return OBSTACLE_DOCKER_NAME;
+	}
+	if (!net)
+		return OBSTACLE_NONE;
+	/* Another host can outdate a user's entry.  One of Docker's swarm is covered by its config-only mirror. */
+	if (!mirrored &&
+	    (!is_managed_by_netd(net) || strcmp(json_text(entry, "Driver"), "heddle") != 0))
+		return OBSTACLE_NONE;
+	*ret = net;
+
+	return find_outdated_setting(entry, net);
+}
+
+/* Reports one obstacle for each network to netd.  Return: whether any entry is outdated. */
+static bool report_obstacles(const struct sync_pass *p)
+{
+	AUTO_FREE enum obstacle *found = xcalloc(p->store.n, sizeof(*found));
+	bool has_outdated = false;
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(p->entries, i, entry) {
+		const struct network *net = NULL;
+		const enum obstacle obstacle =
+			docker_mirror_find_obstacle(p->env, &p->store, entry, &net);
+
+		if (obstacle == OBSTACLE_NONE)
+			continue;
+		/* dockerd lists its entries in a random order, which must not change the report. */
+		if (obstacle > found[net - p->store.networks])
+			found[net - p->store.networks] = obstacle;
+		has_outdated |= obstacle != OBSTACLE_DOCKER_NAME;
+	}
+	obstacles_report_to_netd(p->env, "docker", &p->store, found);
+
+	return has_outdated;
 }
 
 /* ---- changes ----------------------------------------------------------------------- */
@@ -363,6 +464,16 @@ static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
 		warn_once("cannot apply the option ports of network %s: %s", net->name, e.msg);
 }
 
+/* Asks dockerd, whose list of networks omits the containers.  Return: true also if it does not answer. */
+static bool has_running_containers(const json_t *entry)
+{
+	AUTO_JSON json_t *details = NULL;
+
+	return engine_inspect_network(ENGINE_DOCKER, json_text(entry, "Id"), &details) !=
+		       ENGINE_ANSWERED ||
+	       json_object_size(json_object_get(details, "Containers")) > 0;
+}
+
 /* Deletes a mirror whose network is gone or has changed. Return: whether it was deleted. */
 static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 {
@@ -378,12 +489,22 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 		return false;
 	if (references_check_docker_network(&p->refs, entry, &why) == 0)
 		return delete_docker_network(p, entry);
-	if (net)
+	if (!net)
+		return false;
+	if (why.sys != EBUSY || !docker_mirror_is_possible(net) ||
+	    count_common_subnets(entry, net) > 0 || has_running_containers(entry)) {
 		warn_once("Docker's entry for network %s is outdated, but is kept because %s; it "
 			  "will be replaced once it is unused",
 			  net->name, why.msg);
+		return false;
+	}
+	if (!delete_docker_network(p, entry))
+		return false;
+	notice_warn("network %s has other subnets now, so Docker's entry is replaced although %s; "
+		    "run `docker network connect %s CONTAINER` for each stopped container",
+		    net->name, why.msg, net->name);
 
-	return false;
+	return true;
 }
 
 /* In `docker network rm` dockerd hides its entry first, and the driver removes the network then. */
@@ -479,5 +600,5 @@ int docker_mirror_sync_networks(const struct host_paths *env, struct err *e)
 			create_docker_network(&p, net);
 	}
 
-	return 0;
+	return report_obstacles(&p);
 }

@@ -5,7 +5,8 @@
  * An entry is either the one of `docker network create -d heddle`, or a mirror: one that heddle has
  * created, with the label heddle.network.  Docker starts a container by the ID of its entry, and
  * entries cannot be changed.  So a mirror is replaced only if its subnets or `internal` are wrong,
- * and only while no container, running or stopped, refers to it.
+ * and only while no container, running or stopped, refers to it.  Stopped containers do not count if
+ * the network has none of the mirror's subnets, because they cannot start on it anyway.
  */
 #ifndef NETWORKS_DOCKER_MIRROR_H
 #define NETWORKS_DOCKER_MIRROR_H
@@ -13,9 +14,12 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "lib/network/obstacle.h"
+
 struct host_paths;
 struct err;
 struct network;
+struct store;
 
 /* Other tools' networks get no entry, nor does a macvlan with DHCP: Docker needs a subnet. */
 bool docker_mirror_is_possible(const struct network *net);
@@ -26,7 +30,17 @@ void docker_mirror_add_network(const struct host_paths *env, const struct networ
 /* Delete the entries of removed networks.  @names: an array of strings */
 void docker_mirror_remove_networks(const struct host_paths *env, const json_t *names);
 
-/* Reconcile all entries.  Return: 0, or as store_load(). */
+/**
+ * docker_mirror_find_obstacle() - whether an entry of dockerd's list is outdated, or has a cluster network's name
+ * @ret: receives the affected network of @s, unless the result is OBSTACLE_NONE
+ */
+enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const struct store *s,
+					  const json_t *entry, const struct network **ret);
+
+/*
+ * Reconcile all entries, and report the remaining obstacles to netd.
+ * Return: 1 if an outdated entry stays; otherwise 0, or as store_load().
+ */
 int docker_mirror_sync_networks(const struct host_paths *env, struct err *e);
 
 /* Whether netd.conf has "docker-socket = off": Docker is then not served on this host. */

@@ -21,7 +21,7 @@ void engines_register_network(const struct host_paths *env, const struct network
 /* Unregister removed networks. @names: an array of strings */
 void engines_unregister_networks(const struct host_paths *env, const json_t *names);
 
-/* Reconcile the lists of both engines with the store.  Return: 0, or as store_load(). */
+/* Reconcile the lists of both engines with the store.  Return: as docker_mirror_sync_networks(). */
 int engines_sync_networks(const struct host_paths *env, struct err *e);
 
 #endif

@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "host/networks/bridge.h"
+#include "host/networks/cluster-network.h"
+#include "host/networks/cluster-obstacles.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/netavark.h"
 #include "host/networks/create.h"
@@ -27,6 +29,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
 #include "lib/base/json.h"
+#include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/kernel/async-close.h"
@@ -304,8 +307,35 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 	return 0;
 }
 
+/* Whether the name of @net means another network to Podman. */
+static bool is_name_taken(const struct host_paths *env, const struct network *net)
+{
+	AUTO_JSON json_t *doc = load_podman_network(env->podman_dir, net->name);
+
+	if (!doc)
+		return false;
+
+	return !netavark_uses_heddle_driver(doc) ||
+	       strcmp(netavark_get_joined_network(doc) ?: "", net->name) != 0;
+}
+
+static void report_obstacles(const struct host_paths *env)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	AUTO_FREE enum obstacle *found = NULL;
+
+	if (store_load_skip_bridge_subnet(env, &s, NULL) < 0)
+		return;
+	found = xcalloc(s.n, sizeof(*found));
+	for (size_t i = 0; i < s.n; i++)
+		if (is_managed_by_netd(&s.networks[i]) && is_name_taken(env, &s.networks[i]))
+			found[i] = OBSTACLE_PODMAN_NAME;
+	obstacles_report_to_netd(env, "podman", &s, found);
+}
+
 static void run_podman_mirror_sync_loop(const struct host_paths *env)
 {
+	AUTO_FD int reporting = -1;
 	struct pollfd changes = { .events = POLLIN };
 	struct file_watch files;
 	struct err e;
@@ -313,11 +343,13 @@ static void run_podman_mirror_sync_loop(const struct host_paths *env)
 	if (file_watch_open(&files, &e) < 0)
 		notice_warn("%s", e.msg);
 	changes.fd = files.fd;
+	(void)lock_acquire_shared(&reporting, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
 		store_watch_conf_dirs(env, &files);
 		if (podman_mirror_sync_networks(env, &e) < 0)
 			notice_warn("cannot update Podman's networks: %s", e.msg);
+		report_obstacles(env);
 		while (poll(&changes, 1, RESYNC_MS) > 0 && !store_has_changed(&files))
 			;
 	}

@@ -28,7 +28,10 @@ void podman_mirror_delete_backup(const struct host_paths *env, const char *name)
 /* Reconcile all files.  Return: 0, or as store_lock() and store_load(). */
 int podman_mirror_sync_networks(const struct host_paths *env, struct err *e);
 
-/* Start a process that reconciles after each change in the two directories, and ends with this one. */
+/*
+ * Start a process that reconciles after each change in the two directories, and reports obstacles to
+ * netd.  It ends with this one.
+ */
 void podman_mirror_start_watch(const struct host_paths *env);
 
 #endif

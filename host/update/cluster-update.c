@@ -6,6 +6,7 @@
 
 #include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/networks/cluster-obstacles.h"
 #include "host/update/host-checks.h"
 #include "host/update/local-network.h"
 #include "lib/base/cleanup.h"
@@ -96,6 +97,7 @@ json_t *update_wait_for_nodes(const struct host_paths *env, const char *name)
 				      json_pack("{s:s, s:s}", "node", json_text(node, "node"),
 						"reason", json_text(node, "reason")));
 	}
+	obstacles_warn_of_other_nodes(name, response, pending);
 
 	return pending;
 }

@@ -31,11 +31,11 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 
 /*
  * Wait up to five seconds for the other nodes to apply the network's settings, and warn about those
- * that have not.  Return: a new array with them, [{"node": …, "reason": …}].
+ * that have not, or have an obstacle.  Return: a new array with them, [{"node": …, "reason": …}].
  */
 json_t *update_wait_for_nodes(const struct host_paths *env, const char *name);
 
-/* Explain a "reason" of that list, in words that follow "node NAME". */
+/* Explain a "reason" of netd's list "pending", in words that follow "node NAME". */
 const char *update_describe_pending(const char *reason);
 
 #endif

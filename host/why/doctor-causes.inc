@@ -362,6 +362,14 @@ WARN(DOCKER_LOST, NULL, COMMAND, "Docker created the network {1}, but no longer 
      "heddle network rm {1}")
 WARN(DOCKER_DANGLING, NULL, COMMAND, "Docker's network {1} refers to a heddle network that does not exist: its containers do not start",
      "docker network rm {2}")
+WARN(DOCKER_MIRROR_OUTDATED, NULL, ADVICE, "network {1} on this host: {2}",
+     "Run `docker network disconnect {3} CONTAINER` for each container in `docker ps -a --filter network={3}`. heddle replaces the "
+     "entry within a minute. Then connect them again.")
+NOTE(DOCKER_MIRROR_INCOMPLETE, NULL, ADVICE, "network {1} on this host: {2}",
+     "Run `docker network disconnect {3} CONTAINER` for each container in `docker ps -a --filter network={3}`. heddle replaces the "
+     "entry within a minute. Then connect them again.")
+WARN(DOCKER_ENTRY_OUTDATED, NULL, ADVICE, "network {1} on this host: {2}",
+     "Remove Docker's network {3} and its containers, and create them again with the settings that `heddle network inspect {1}` shows.")
 WARN(DOCKER_NAME_LOST, NULL, REPAIR, "Docker's endpoint {1} on the network {2} has no container in heddle: other containers may not resolve its names",
      "heddle repair")
 CAUSE(DOCKER_SANDBOX_CLOSED, NULL, ADVICE,
@@ -530,6 +538,9 @@ WARN(SETTINGS_NEED_UPGRADE, NULL, UPGRADE, "the settings of network {2} are not 
      "Upgrade heddle on {1}, and restart heddle-netd.service there.")
 WARN(SETTINGS_NEED_REPAIR, NULL, REPAIR_ADVICE, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle repair")
 WARN(SETTINGS_NOT_RECEIVED, NULL, ADVICE, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle doctor")
+NOTE(OBSTACLE_ON_NODE, NULL, ADVICE, "network {2} on node {1}: {3}", "On {1}: heddle doctor")
+NOTE(NETWORK_NAME_TAKEN, NULL, ADVICE, "cluster network {1} on this host: {2}",
+     "To use the cluster's network here, remove the other network's containers, and run `{3} network rm {1}` on this host.")
 WARN(UPDATE_DROPPED, NULL, ADVICE, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
      "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
 WARN(NETWORK_WITHOUT_IPV6, NULL, COMMAND, "{1}", "ip link show")

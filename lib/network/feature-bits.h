@@ -25,6 +25,8 @@ enum member_feature {
 	FEATURE_LARGE_LEDGER = 1 << 5,
 	/* Probes plain VXLAN, encrypted networks and the hop of their published ports separately. */
 	FEATURE_WAY_PROBES = 1 << 6,
+	/* Reports whether it has an obstacle to a new or changed network (obstacle.h). */
+	FEATURE_OBSTACLE_REPORTS = 1 << 7,
 };
 
 #endif

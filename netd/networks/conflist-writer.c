@@ -28,7 +28,9 @@
 #define LOG_AREA "networks"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/config-dir.h"
 #include "lib/cni/config-keys.h"
+#include "lib/network/conflist.h"
 #include "netd/loop/timer.h"
 #include "netd/networks/private.h"
 #include "netd/loop/log.h"
@@ -49,6 +51,7 @@ struct conflists {
 	struct ev_timer timer;
 	json_t *known; /* {FILE: conflist}: written by this process, or found correct */
 	json_t *local; /* as conflists_get_local_subnets() */
+	json_t *taken; /* {NAME: true}, as conflists_is_name_taken() */
 	bool local_changed;
 	bool failed;
 	struct log_ratelimit ratelimit;
@@ -131,7 +134,7 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 	}
 	if (!json_object_get(c->known, file) && !is_netd_conflist(found) &&
 	    fstatat(dir, file, &st, AT_SYMLINK_NOFOLLOW) == 0) {
-		c->counters.taken++;
+		json_object_set_new(c->taken, name, json_true());
 		log_ratelimited(&c->ratelimit, LOG_WARNING, LOG_AREA,
 				"%s/%s is a network of this host: the cluster's network %s cannot "
 				"be used here until that file is removed",
@@ -156,7 +159,20 @@ static void add_local_subnets(json_t *local, const json_t *doc)
 					  json_string(json_text(doc, "name")));
 }
 
-/* Remove netd's files of removed networks, and read the subnets of this host's own networks. */
+/*
+ * Whether @doc, in @file, hides one of netd's files @now: of two with one network name, engines use the
+ * first.  A config with the overlay plugin, such as the one for pods, leads to the cluster's network.
+ */
+static bool hides_cluster_network(const char *file, const json_t *doc, const json_t *now)
+{
+	AUTO_FREE char *own = xasprintf(NETWORK_FILE_NAME("%s"), json_text(doc, "name"));
+
+	return json_object_get(now, own) && strcmp(file, own) < 0 && !is_netd_conflist(doc) &&
+	       !conflist_find_plugin(doc, "overlay") &&
+	       strcmp(json_text(doc, "type"), "overlay") != 0;
+}
+
+/* Remove netd's files of removed networks, and read the names and subnets of this host's own networks. */
 static void scan_other_conflists(struct conflists *c, int dir, const json_t *now)
 {
 	AUTO_JSON json_t *local = json_object();
@@ -169,10 +185,13 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *now
 	while (d && (entry = readdir(d))) {
 		AUTO_JSON json_t *doc = NULL;
 
-		if (fnmatch(NETWORK_FILE_NAME("?*"), entry->d_name, 0) != 0 ||
-		    json_object_get(now, entry->d_name))
+		if (!is_cni_config_name(entry->d_name) || json_object_get(now, entry->d_name))
 			continue;
 		doc = load_conflist(dir, entry->d_name);
+		if (hides_cluster_network(entry->d_name, doc, now))
+			json_object_set_new(c->taken, json_text(doc, "name"), json_true());
+		if (fnmatch(NETWORK_FILE_NAME("?*"), entry->d_name, 0) != 0)
+			continue;
 		if (!is_netd_conflist(doc))
 			add_local_subnets(local, doc);
 		else if (unlinkat(dir, entry->d_name, 0) == 0)
@@ -220,11 +239,12 @@ void conflists_sync_to_disk(struct conflists *c)
 		log_ratelimited(&c->ratelimit, LOG_ERROR, LOG_AREA, "open %s: %s", c->dir,
 				strerror(-dir));
 	} else {
-		c->counters.taken = 0;
+		json_object_clear(c->taken);
 		wanted = c->wanted(c->ctx);
 		json_object_foreach(wanted, name, doc)
 			reconcile_conflist(c, dir, name, doc, now);
 		scan_other_conflists(c, dir, now);
+		c->counters.taken = json_object_size(c->taken);
 		/*
 		 * After a failure keep the old entries, so that the retry still counts as a
 		 * restore.
@@ -265,6 +285,7 @@ int conflist_writer_new(struct ev_loop *loop, const char *dir, json_t *(*wanted)
 	c->wanted = wanted;
 	c->ctx = ctx;
 	c->known = json_object();
+	c->taken = json_object();
 	ev_init(&c->timer, on_conflist_sync_timer);
 	c->timer.data = c;
 	ev_io_init(&c->io, on_conf_dir_change, c->files.fd, EV_READ);
@@ -283,6 +304,7 @@ void conflist_writer_free(struct conflists *c)
 	ev_timer_stop(c->loop, &c->timer);
 	file_watch_close(&c->files);
 	json_decref(c->known);
+	json_decref(c->taken);
 	json_decref(c->local);
 	free(c->dir);
 	free(c);
@@ -300,6 +322,11 @@ bool conflists_take_local_change(struct conflists *c)
 	c->local_changed = false;
 
 	return changed;
+}
+
+bool conflists_is_name_taken(const struct conflists *c, const char *name)
+{
+	return c->counters.taken > 0 && json_object_get(c->taken, name);
 }
 
 bool conflists_are_synced(const struct conflists *c)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* update-method - network.update, network.wait and network.repaired; see docs/internals/control.md */
+/* update-method - network.update, network.wait, network.repaired and network.checked; see docs/internals/control.md */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -121,6 +122,9 @@ static int poll_pending_nodes(struct deferred_op *op, struct err *)
 		    (strcmp(json_text(node, "reason"), "unrepaired") == 0 &&
 		     !json_is_true(json_object_get(node, "self"))))
 			return -EAGAIN;
+	/* Nodes confirm only recent revisions as free of obstacles. */
+	if (n && clock_ms() < n->check.started_at + WAIT_MS && !obstacle_reports_are_complete(n))
+		return -EAGAIN;
 
 	return 0;
 }
@@ -130,8 +134,10 @@ static void reply_to_network_wait(struct deferred_call *c, int, const struct err
 	const struct wait_call *call = (struct wait_call *)c;
 	const struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 
-	control_reply(c->call, json_pack("{s:o}", "pending",
-					 n ? network_pending_nodes_json(n) : json_array()));
+	control_reply(c->call,
+		      json_pack("{s:o, s:o}", "pending",
+				n ? network_pending_nodes_json(n) : json_array(), "obstacles",
+				n ? obstacle_reports_to_json(n) : json_array()));
 }
 
 static void free_network_wait_call(struct deferred_call *c)
@@ -147,6 +153,8 @@ static void handle_network_wait(void *ctx, struct control_call *call, const stru
 
 	if (!n)
 		return;
+	/* The network may have been created or changed in this very turn of the loop. */
+	obstacle_reports_publish(nets);
 	wait = xcalloc(1, sizeof(*wait));
 	*wait = (struct wait_call){ { { .step = poll_pending_nodes },
 				      call,
@@ -178,12 +186,25 @@ static void handle_network_repaired(void *ctx, struct control_call *call,
 	control_reply(call, NULL);
 }
 
+/* ---- network.checked ------------------------------------------------------- */
+
+static void handle_network_checked(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	struct err e = { 0 };
+
+	if (obstacle_reports_record(ctx, params, &e) < 0)
+		control_reply_error(call, &e);
+	else
+		control_reply(call, NULL);
+}
+
 void update_methods_register(struct networks *nets)
 {
 	static const struct control_method methods[] = {
 		{ "network.update", handle_network_update },
 		{ "network.wait", handle_network_wait },
 		{ "network.repaired", handle_network_repaired },
+		{ "network.checked", handle_network_checked },
 		{ 0 },
 	};
 

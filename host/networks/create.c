@@ -622,6 +622,17 @@ static void warn_if_mtu_is_below_ipv6(const struct network *net)
 			net->name, MTU_IPV6_MIN, MTU_IPV6_MIN, net->name);
 }
 
+/* Removes the option dns-servers from a network without DNS, which could have no conflist with it. */
+static void drop_unusable_dns_servers(struct network *net)
+{
+	if (net->dns || !driver_options_get(net).dns_servers)
+		return;
+	notice_warn("network %s has no DNS, so dns-servers is ignored: give its containers their "
+		    "servers with the engine's --dns",
+		    net->name);
+	network_pairs_remove(&net->options, "dns-servers");
+}
+
 /*
  * Completes the settings that do not depend on the host, for a network of any scope.  The template
  * comes first, because the defaults follow from its options.
@@ -638,6 +649,8 @@ static int complete_settings(struct network_request *n, struct store *s, struct 
 	drop_disabled_family_subnets(net);
 	if (n->names_default && !network_is_macvlan(net))
 		net->dns = driver_options_get(net).bridge_address;
+	if (n->names_default && net->config_from)
+		drop_unusable_dns_servers(net);
 	driver_options_derive_flags(net, NULL);
 	/* Running containers may depend on queries that bypass the listed interfaces. */
 	if (n->is_in_use)
@@ -692,8 +705,10 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 
 	if (r == 0)
 		r = complete_settings(n, &s, e);
-	if (r == 0)
-		r = network_check_overlap(&n->net, &s, e);
+	if (r < 0)
+		return r;
+	drop_unusable_dns_servers(&n->net);
+	r = network_check_overlap(&n->net, &s, e);
 	if (r == 0)
 		r = network_validate(&n->net, e);
 	if (r < 0)

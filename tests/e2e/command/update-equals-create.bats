@@ -89,7 +89,12 @@ choose_flags() {
 	done
 }
 
-create_directly() { network create "$@" web; }
+# Fails also if create ignores dns-servers, because update refuses that option then.
+create_directly() {
+	run network create "$@" web
+	echo "$output"
+	[[ $status == 0 && $output != *'dns-servers is ignored'* ]]
+}
 
 create_from_template() {
 	local flag own=() copied=()
@@ -100,7 +105,7 @@ create_from_template() {
 		esac
 	done
 	network create --config-only "${copied[@]}" template || return
-	network create --config-from template "${own[@]}" web
+	create_directly --config-from template "${own[@]}"
 }
 
 # The conflist of web, without what differs between any two networks.  Routes and exclusions are sets.
@@ -122,6 +127,7 @@ compare_seed() {
 	RANDOM=$3
 	choose_flags "$1"
 	if ! "$2" "${first[@]}"; then
+		remove_networks
 		[[ $2 == create_directly ]] || not create_directly "${first[@]}"
 		remove_networks
 		return
@@ -168,7 +174,9 @@ add_lan() {
 	compare bridge create_from_template {13..24}
 
 	# Containers could not reach the DNS server through a bridge without an address.
-	create_from_template --subnet=10.60.0.0/24 "$BRIDGE.inhibit_ipv4=true"
+	network create --config-only --subnet=10.60.0.0/24 "$BRIDGE.inhibit_ipv4=true" -o dns-servers=203.0.113.53 template
+	run network create --config-from template web
+	[[ $status == 0 && $output == *'dns-servers is ignored'* ]] || fail "$output"
 	conflist | jq_true '.plugins[0] | has("names") | not'
 }
 
@@ -199,9 +207,9 @@ add_lan() {
 	cluster_start a
 	compare overlay create_directly {1..8}
 
-	# netd could write no conflist for these settings, so the network would vanish from every host.
-	fails_with 'has no DNS' create_directly --driver overlay --disable-dns -o dns-servers=203.0.113.53
-	create_directly --driver overlay --disable-dns
+	# netd could write no conflist with this option, so the network would vanish from every host.
+	run network create --driver overlay --disable-dns -o dns-servers=203.0.113.53 web
+	[[ $status == 0 && $output == *'dns-servers is ignored'* ]] || fail "$output"
 	fails_with 'has no DNS' network update -o dns-servers=203.0.113.53 web
 	network inspect web
 }

@@ -226,6 +226,9 @@ is_settled() {
 # settle HOST…: wait for convergence after a change on one node.  HOST… must be all nodes of the cluster.
 settle() { wait_for is_settled "$@"; }
 
+# has_given_shares HOST: it gives the shares that are due without the usual delay, and a peer has their grants
+has_given_shares() { netd_ask "$1" node.share | jq_true '.replicated and (.waiting | not)' >/dev/null; }
+
 # cluster_start HOST…: start hosts with netd, and wait until they form a converged cluster
 cluster_start() {
 	local first=$1 name

@@ -40,7 +40,7 @@ clock_has_passed() { ((EPOCHSECONDS - 1767225600 > $1)); }
 
 	netd_stop b
 	wait_for sees a b dead
-	netd_ask a node.forget '{"node": "b", "dry_run": true}' | jq_true '.name == "b" and .owns == []'
+	netd_ask a node.forget '{"node": "b", "dry_run": true}' | jq_true '.name == "b" and all(.owns[]; .share)'
 	sees a b dead
 	netd_ask a node.forget '{"node": "b"}'
 	gone() { [[ $(nodes "$1") == $'a alive\nc alive' ]]; }

@@ -229,6 +229,8 @@ is_cut_off() {
 @test "addresses that two nodes claim stay frozen until their owner settles them" {
 	local host owner loser free
 	cluster_start a b c
+	# The old disk must record the pools' shares, or a would give those twice, too.
+	wait_for has_given_shares a
 	# This subnet is too small for a share, so a grants only on request.
 	heddle a network create --scope swarm --subnet 10.77.0.0/27 blau
 	network_everywhere blau a b c

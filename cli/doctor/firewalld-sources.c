@@ -28,7 +28,7 @@ static char *find_endpoint_reason(json_t *config, const struct network *net,
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(ep->n_ips, sizeof(*addrs));
 
-	if (conflist_get_firewall(net->conf).has_firewalld_zone)
+	if (*conflist_get_firewall(net->conf).firewalld_zone)
 		return xstrdup("its config sets firewalldZone");
 	for (size_t i = 0; i < ep->n_ips; i++)
 		addrs[i] = ep->ips[i].addr;

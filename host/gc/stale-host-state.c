@@ -186,14 +186,9 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 	if (r <= 0 || !firewalld_bus_allowed())
 		return r == -EOPNOTSUPP ? 0 : r < 0 ? r : 0;
 	for (size_t i = 0; i < s->store->n; i++) {
-		const json_t *plugin;
-		size_t k;
-
-		json_array_foreach(json_object_get(s->store->networks[i].conf, "plugins"), k,
-				   plugin)
-			if (*json_text(plugin, "firewalldZone"))
-				(void)json_object_set_new(zones, json_text(plugin, "firewalldZone"),
-							  json_true());
+		zone = conflist_get_firewall(s->store->networks[i].conf).firewalld_zone;
+		if (*zone)
+			(void)json_object_set_new(zones, zone, json_true());
 	}
 	r = 0;
 	json_object_foreach(zones, zone, value)

@@ -43,7 +43,7 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 		.wants_fastpath = fastpath && !json_is_false(fastpath),
 		.forces_fastpath = fastpath && !json_is_boolean(fastpath),
 		.uses_iptables = has_word(firewall, "backend", "iptables"),
-		.has_firewalld_zone = !has_word(firewall, "firewalldZone", ""),
+		.firewalld_zone = json_text(firewall, "firewalldZone"),
 	};
 
 	c.egress = parse_list(json_object_get(firewall, "egress"), c.is_audit);

@@ -56,7 +56,7 @@ struct firewall_conf {
 	bool wants_fastpath;	 /* "fastpath" is anything but false */
 	bool forces_fastpath;	 /* and not true either, as "force" */
 	bool uses_iptables;
-	bool has_firewalld_zone;
+	const char *firewalld_zone; /* "" without the key */
 };
 
 /* @firewall: the built-in object or the chained plugin's config; may be NULL.  The result borrows. */

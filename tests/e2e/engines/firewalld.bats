@@ -208,6 +208,12 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	firewall-cmd --reload
 	in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair
 	[[ $(sources) == 10.55.0.2/32$'\n'198.51.100.7/32 ]] || fail "sources: $(sources)"
+
+	host_heddle network create --subnet 10.56.0.0/24 office
+	edit_network office '.plugins[0].firewall.firewalldZone = "work"'
+	firewall-cmd --zone=work --add-source=10.56.0.77/32
+	host_heddle gc
+	[[ -z $(sources work) ]] || fail "sources: $(sources work)"
 }
 
 @test "heddle repair --watch restores sources when firewalld starts and when it reloads" {

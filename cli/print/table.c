@@ -442,7 +442,7 @@ static const char *find_table_template(const char *format)
 	if (strncmp(format, "table", strlen("table")) != 0)
 		return NULL;
 	rest = format + strlen("table");
-	if (*rest != ' ' && *rest != '{')
+	if (*rest != ' ' && strncmp(rest, "{{", 2) != 0)
 		return NULL;
 
 	return rest + strspn(rest, " ");

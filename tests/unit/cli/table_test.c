@@ -173,6 +173,8 @@ static void templates_get_all_fields_as_text(void **state)
 		       "NAME\n\"lo\"\n\"a-\"\n");
 	assert_printed((struct table_style){ .format = "table={{.Internal}}" },
 		       "table=true\ntable=false\n");
+	assert_printed((struct table_style){ .format = "table{a} {{.Internal}}" },
+		       "table{a} true\ntable{a} false\n");
 }
 
 static void a_bad_template_prints_nothing(void **state)

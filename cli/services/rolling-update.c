@@ -147,6 +147,22 @@ static int add_task(struct rolling_update *u, struct err *e)
 	return monitor_new_tasks(u, e);
 }
 
+/* Return: the old task to replace next, or else the one that an unfinished update has stopped; or NULL. */
+static const char *find_predecessor(const struct replica_set *set)
+{
+	const size_t left = json_array_size(set->outdated);
+	const char *stopped = replica_set_get_progress(set, "renamed")
+				      ?: replica_set_get_progress(set, "stopped");
+
+	if (left > 0)
+		return replica_name_at(set->outdated, left - 1);
+	/* In a rollback, the stopped task may have the command in use, and then is not an old one. */
+	if (!replica_list_has(set->tasks.all, stopped) || replica_list_has(set->current, stopped))
+		return NULL;
+
+	return stopped;
+}
+
 /*
  * Test the tasks that run the command, but that this process has not started.  Without an old task to
  * fall back on, they are all that the service has here, and so are kept even if they fail.
@@ -154,8 +170,7 @@ static int add_task(struct rolling_update *u, struct err *e)
 static int test_existing_tasks(struct rolling_update *u, struct err *e)
 {
 	const struct replica_set *set = &u->set;
-	const bool has_old = json_array_size(set->outdated) > 0 ||
-			     replica_set_get_progress(set, "stopped");
+	const bool has_old = find_predecessor(set) != NULL;
 	const size_t watched = json_object_size(u->watch.tasks);
 	int r;
 
@@ -340,7 +355,7 @@ static int take_step(struct rolling_update *u, struct err *e)
 	AUTO_FREE char *old = choose_old_task(&u->set);
 	int r;
 
-	task_watch_set_predecessor(&u->watch, old);
+	task_watch_set_predecessor(&u->watch, find_predecessor(&u->set));
 	r = test_existing_tasks(u, e);
 	if (r == 0 && stops && u->stop_first)
 		r = stop_old_task(u, old, e);
@@ -431,6 +446,7 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 	if (r < 0)
 		return r;
 	if (is_complete(u)) {
+		task_watch_set_predecessor(&u->watch, find_predecessor(set));
 		r = test_existing_tasks(u, e);
 		if (r == 0)
 			r = commit_replacement(u, e);

@@ -323,6 +323,31 @@ late_crash_keeps_old_task() {
 	late_crash_keeps_old_task
 }
 
+# bats test_tags=slow
+@test "a rollback after Ctrl-C keeps a working task that has restarted before the update" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a -- a
+	# A task with /tmp/linger survives the stop signal, so the update waits for its stop.
+	local old=(docker run --stop-timeout 600 bb sh -c
+		'trap "echo signalled; [ -e /tmp/linger ] || exit" TERM; until busybox rm /tmp/exit 2>&-; do sleep 0.5; done')
+	state_is() { [[ $(engine a inspect --format '{{.RestartCount}} {{.State.Status}}' "$1") == "$2" ]]; }
+	is_signalled() { [[ $(engine a logs shop.2) == signalled ]]; }
+	service a create --network web --replicas 2 shop -- "${old[@]}"
+	engine a exec shop.2 busybox touch /tmp/linger
+	engine a exec --detach shop.1 busybox touch /tmp/exit
+	wait_for state_is shop.1 '1 running'
+
+	service_start update --order stop-first -t 0 shop -- docker run bb sleep 1000
+	wait_for is_signalled
+	service_interrupt
+	engine a kill shop.2
+	wait_for state_is shop.2 '0 exited'
+	service a update shop -- "${old[@]}"
+	state_is shop.1 '1 running'
+	[[ $(containers a) == 'shop.1 shop.3' ]]
+}
+
 scale_recovers_and_stops_gracefully() {
 	cluster_with_engine a -- a
 	on_host a mkdir -p /run/project/data

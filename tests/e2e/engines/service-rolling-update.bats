@@ -66,7 +66,9 @@ server() {
 }
 CHECK=(--health-cmd 'busybox wget -q -O /dev/null http://127.0.0.1/' --health-interval 1s)
 
-request() { on_host a curl -sS -f -m 20 http://127.0.0.1:8080/ 2>&1; }
+# Prints the answer or the error.  curl takes several times as long to start.
+REQUEST=(timeout --verbose 20 busybox wget -q -Y off -O - http://127.0.0.1:8080/)
+request() { on_host a "${REQUEST[@]}" 2>&1; }
 answers_are() { [[ $(for _ in {1..30}; do request; done | sort -u | paste -sd ' ') == "$1" ]]; }
 states_are() { [[ $(service "$1" ps --format '{{.CurrentState}}' shop | sort | paste -sd ,) == "$2" ]]; }
 containers() { engine "$1" ps --all --format '{{.Names}}' | sort | paste -sd ' '; }
@@ -75,9 +77,9 @@ requests_start() {
 	host_background a sh -c '
 		for i in $(seq 20000); do
 			[ ! -e "$0/stop-requests" ] || exit 0
-			curl -sS -f -m 20 http://127.0.0.1:8080/ 2>&1
+			"$@" 2>&1
 			sleep 0.05
-		done; exit 1' "$BATS_TEST_TMPDIR" >"$BATS_TEST_TMPDIR/answers"
+		done; exit 1' "$BATS_TEST_TMPDIR" "${REQUEST[@]}" >"$BATS_TEST_TMPDIR/answers"
 	REQUESTS=$!
 }
 

@@ -22,8 +22,10 @@ from packets import Host, Path, two_hosts
 COUNTER = {"counter": {"packets": 0, "bytes": 0}}
 # nft 1.0.6 cannot read back a rule with a set of one allow-list, or the hash that chooses a task.  Only first packets meet those.
 UNCOUNTED = re.compile('"@allow_[0-9a-f]{12}_|"jhash"')
-# Sums are rounded down, so a few packets of gossip or a delayed ACK add nothing.
-UNITS = 200
+# Sums are rounded down, so a few packets of gossip or a delayed ACK add nothing.  A busy machine takes seconds to read the
+# counters, and the gossip of that time weighs more against a round trip than against a connection.
+ROUND_TRIPS = 2000
+CONNECTIONS = 200
 
 # ---- set-ups: each returns its hosts, and its paths by name -------------------------
 
@@ -132,13 +134,14 @@ def read_counters(hosts):
 def count_work(hosts, path, ends):
     """A cell for a round trip and one for a new connection.  Each is the least of three tries, because a cache may expire."""
     path.connect(ends)
-    for call, arguments in ((ends.round_trip, [x.fileno() for x in path.ends]), (ends.connection, (path.listener.fileno(), path.sockaddr))):
+    for call, arguments, count in ((ends.round_trip, [x.fileno() for x in path.ends], ROUND_TRIPS),
+                                   (ends.connection, (path.listener.fileno(), path.sockaddr), CONNECTIONS)):
         totals = []
-        for units in (5, UNITS, UNITS, UNITS):
+        for units in (5, count, count, count):
             if call(*arguments, units) < 0:
                 raise SystemExit(f"no response from {path.address}")
             totals.append(read_counters(hosts))
-        yield " / ".join(str(min(after - before for before, after in zip(column, column[1:])) // UNITS) for column in zip(*totals))
+        yield " / ".join(str(min(after - before for before, after in zip(column, column[1:])) // count) for column in zip(*totals))
 
 # ---- the report ---------------------------------------------------------------------
 

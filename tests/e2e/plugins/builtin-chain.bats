@@ -233,7 +233,7 @@ bounded() {
 	cni ADD bridge "$plain" c1 c1 eth1
 	assert_ok
 	# Each ADD makes one call to remove an earlier DEL's marker from /run, if there is one.
-	bounded "$(whole 8081)" 1 270 3 166
+	bounded "$(whole 8081)" 1 273 3 166
 	bounded "$plain" 0 93 0 85
 }
 

@@ -37,8 +37,8 @@
 #define LOCK_MS (10 * 60 * 1000) /* the holder may be repairing thousands of containers */
 
 #define RECENT_S 10 /* an ADD that has read the former file may take this long to end */
-#define UPDATE_S                                                                                   \
-	60 /* an edit that is unapplied for longer is invalid or held, and not in progress */
+/* An edit that is unapplied for longer is invalid or held, and not in progress. */
+#define UPDATE_S 60
 
 enum repair_attachments { ATTACHMENTS_NEVER, ATTACHMENTS_IF_CHANGED, ATTACHMENTS_ALWAYS };
 

@@ -551,10 +551,10 @@ NOTE(OVERLAY_OWNER_LEFT, NULL, COMMAND,
      "heddle node forget {4}")
 NOTE(OVERLAY_OWNER_DEAD, NULL, ADVICE,
      "network {1} has no free address in {2} on any live node: node {3} owns addresses there, and does not answer",
-     "Start {3}. Only if that host is lost for good, run heddle node forget {3}.")
+     "Start {3}. Run heddle node forget {3} only if that host is permanently lost.")
 NOTE(FIXED_ADDRESS_OWNER_DEAD, NULL, ADVICE,
      "a request for the fixed address {2} in network {1} was refused: node {3} owns that address, and does not answer",
-     "Start {3}, or choose another address. Only if that host is lost for good, run heddle node forget {3}.")
+     "Start {3}, or choose another address. Run heddle node forget {3} only if that host is permanently lost.")
 NOTE(LEDGER_SPACES, NULL, ADVICE, "this cluster has created {1} of the {2} overlay subnets that it can create in its lifetime",
      "Reuse networks in place of creating new ones, or plan a move to a new cluster.")
 NOTE(LEDGER_SPACES_OLD_NODE, NULL, UPGRADE,

@@ -93,8 +93,8 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 		(void)err_cni(
 			e, CNI_E_CONFIG,
 			"%s: node %s assigns this address in network %s, and does not answer: "
-			"start that host, choose another address or, if the host is lost for "
-			"good, run heddle node forget %s",
+			"start that host, choose another address or, if the host is permanently "
+			"lost, run heddle node forget %s",
 			ip_str(ip, text), owner, n->def.net.name, owner);
 		return -EADDRINUSE;
 	}

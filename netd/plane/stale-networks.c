@@ -71,7 +71,7 @@ static int remove_stale_network(struct plane *p, const struct network_id *id, st
 
 /*
  * Keep the device @vxlan, which may be NULL, of the network @id in the filter.  If a flush has removed
- * its members, it admits nobody.
+ * its members, it accepts packets from no VTEP.
  */
 static void keep_network(struct plane *p, const struct network_id *id, const struct link *vxlan)
 {

@@ -133,7 +133,7 @@ static bool choose_range(const struct blocks *b, const struct space *space, stru
 enum share_result share_give_if_needed(struct blocks *b, const struct share_offer *offer, ms_t now)
 {
 	const struct range_map *map = ledger_get_range_map(&b->ledger, &offer->space);
-	const struct id_set nobody = { 0 };
+	const struct id_set no_replies = { 0 };
 	const struct member *taker;
 	uint32_t n_members, n_others;
 	struct space *space;
@@ -146,7 +146,7 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 		return SHARE_NOT_NEEDED;
 	if (!offer->is_for_drain && has_had_share(b, map, NULL))
 		return SHARE_NOT_NEEDED;
-	n_members = count_required_members(b, &nobody, &n_others);
+	n_members = count_required_members(b, &no_replies, &n_others);
 	if (n_members < SHARE_MIN_MEMBERS)
 		return n_members == 1 ? SHARE_NOT_NEEDED : SHARE_FEW_MEMBERS;
 	taker = choose_taker(b, map);

@@ -19,6 +19,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/names/host-names.h"
@@ -42,8 +43,9 @@ static bool is_container_facing_link(const struct link *link)
 {
 	return is_heddle_ifname(link->name) || is_heddle_tunnel_ifname(link->name) ||
 	       word_in_list(" heddle-bridge heddle-pods heddle-shim ", link->name) ||
+	       bridge_is_set_up_by_heddle(link) ||
 	       (strcmp(link->kind, "bridge") == 0 &&
-		(link->arp_notify || engine_bridge_has_prefix(BRIDGE_OF_DOCKER, link->name)));
+		engine_bridge_has_prefix(BRIDGE_OF_DOCKER, link->name));
 }
 
 /*

@@ -22,8 +22,8 @@
 #include "lib/firewall/nft/nft-message.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/host-settings.h"
-#include "lib/kernel/lan-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -268,7 +268,8 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 		return;
 	run->net = net;
 	run->mtu = (uint32_t)network_mtu_of_conflist(net->conf) ?: ETH_DATA_LEN;
-	run->is_foreign = net->adopted || lan_bridge_is_foreign(&run->bridge);
+	run->is_foreign = !bridge_origin_is_heddle(
+		&(struct bridge_evidence){ .link = &run->bridge, .is_adopted = net->adopted });
 	run->restores = !run->is_foreign && run->report->how != REPAIR_DRY_RUN;
 	if (reconcile_bridge(run, &why) < 0)
 		reconcile_add_network_row(run->report->failed, net, "bridge", why.msg);

@@ -17,7 +17,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/owner-tag.h"
-#include "lib/kernel/host-settings.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -280,15 +280,17 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	return r < 0 ? r : network_mtu_set_gateway(p->host, &gateway, p->want, e);
 }
 
-/* A bridge that only a hand edit of the plugin's key names is not heddle's either. */
-static bool has_foreign_bridge(const struct network *net)
+/* Whether the bridge's MTU is heddle's to set.  A hand edit of the plugin's key claims no bridge. */
+static bool may_set_bridge_mtu(const struct network *net)
 {
+	struct bridge_evidence bridge = { .name = net->link, .is_adopted = net->adopted };
 	struct driver_options o;
 
-	if (net->adopted || driver_options_parse(net, &o, NULL) < 0)
-		return true;
+	if (driver_options_parse(net, &o, NULL) < 0)
+		return false;
+	bridge.is_claimed = o.bridge && strcmp(o.bridge, net->link) == 0;
 
-	return !is_heddle_ifname(net->link) && (!o.bridge || strcmp(o.bridge, net->link) != 0);
+	return bridge_origin_is_heddle(&bridge);
 }
 
 /*
@@ -439,7 +441,7 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 		return apply_to_macvlans(&p, attachments, e);
 	if (strcmp(type, "bridge") != 0)
 		return 0;
-	p.is_foreign_bridge = has_foreign_bridge(net);
+	p.is_foreign_bridge = !may_set_bridge_mtu(net);
 	set_fallback_mtu(&p, ETH_DATA_LEN);
 	for (size_t i = 0; r == 0 && i < attachments->n; i++)
 		r = plan_attachment(&p, &attachments->entries[i], e);

@@ -8,27 +8,16 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/kernel/sysctl.h"
 
-/*
- * The plugins create a bridge with no_linklocal_learn and without DAD, and netd gives it an alias.
- * spoofchk sets the first on any bridge, so it suffices only together with a generated name.
- */
 bool lan_bridge_is_foreign(const struct link *link)
 {
-	char dad[8];
-
-	if (strcmp(link->kind, "bridge") != 0 ||
-	    (is_heddle_ifname(link->name) && (link->guarded || *link->alias)))
-		return false;
-
-	return !link->guarded ||
-	       (sysctl_get(dad, sizeof(dad), "net/ipv6/conf/%s/accept_dad", link->name) >= 0 &&
-		strcmp(dad, "0") != 0);
+	return strcmp(link->kind, "bridge") == 0 &&
+	       !bridge_origin_is_heddle(&(struct bridge_evidence){ .link = link });
 }
 
 /*

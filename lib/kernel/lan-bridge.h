@@ -17,7 +17,7 @@ struct ip_addr;
 struct link;
 struct nl;
 
-/* Whether @link is a bridge that heddle did not create. */
+/* Whether @link is a bridge that heddle did not create, judged by its settings (bridge-origin.h). */
 bool lan_bridge_is_foreign(const struct link *link);
 
 /*

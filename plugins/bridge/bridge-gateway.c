@@ -14,6 +14,7 @@
 #include "lib/cni/cni.h"
 #include "lib/cni/attachment.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
@@ -80,8 +81,7 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 	if (r < 0 || !holder || (r = link_get_by_index(host, holder->index, &link, e)) < 0 ||
 	    strcmp(link.name, name) == 0)
 		return r;
-	/* arp_notify marks the bridges that bridge_ensure() created. */
-	if (strcmp(link.kind, "bridge") == 0 && link.arp_notify &&
+	if (bridge_is_set_up_by_heddle(&link) &&
 	    (r = bridge_count_ports(host, link.index, &ports, e)) < 0)
 		return r;
 	if (ports == 0) {
@@ -125,7 +125,7 @@ static int assign_gateway_addresses(struct nl *host, const struct link *gateway_
 }
 
 /*
- * Whether an earlier ADD has enabled IPv4 forwarding for a bridge that heddle made (arp_notify) and
+ * Whether an earlier ADD has enabled IPv4 forwarding for a bridge that heddle set up (arp_notify) and
  * that has containers.  Turning ip_forward off since would have cleared the bridge's setting, too.
  */
 static bool is_forwarding_enabled(const struct link *gateway, uint8_t family)

@@ -18,6 +18,7 @@
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -102,14 +103,13 @@ static const struct guarded_link *find_link_by_name(const struct guarded_links *
 }
 
 /*
- * Whether @link forwarded before heddle did, and is not a container bridge, which has arp_notify.
+ * Whether @link forwarded before heddle did, and is not a container bridge.
  * The kernel forwards by the input interface's setting, so such an interface got no packets from
  * those that did not forward.
  */
 static bool is_source(uint8_t family, const struct link *link)
 {
-	return !(link->arp_notify && strcmp(link->kind, "bridge") == 0) &&
-	       forwarding_was_preexisting(family, link->name);
+	return !bridge_is_set_up_by_heddle(link) && forwarding_was_preexisting(family, link->name);
 }
 
 /*

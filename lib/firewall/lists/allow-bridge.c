@@ -23,6 +23,7 @@
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/async-close.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -76,17 +77,6 @@ static bool has_prefix(const char *text)
 static bool has_lists(const struct allow_lists *l)
 {
 	return allow_lists_have_keywords(l) || acl_is_set(&l->plain);
-}
-
-/*
- * heddle sets no_linklocal_learn on its bridges, and records what it changes on the others.  A bridge
- * that has lists keeps them if that flag is cleared.
- */
-static bool is_created_by_heddle(const struct link *bridge)
-{
-	return is_heddle_ifname(bridge->name) || has_prefix(bridge->alias) ||
-	       (bridge->guarded &&
-		!host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, bridge->name));
 }
 
 /* A chain's name is too long for nft_build_key(). */
@@ -152,9 +142,14 @@ static int list_ports(const struct allow_bridge *a, uint32_t group, struct other
 /* Return: NULL, or why the bridge's traffic is not just this network's. */
 static const char *find_obstacle(const struct allow_bridge *a, const struct other_ports *others)
 {
+	/* A bridge that has lists keeps them, whatever becomes of its settings. */
+	const struct bridge_evidence bridge = { .link = a->link,
+						.is_claimed = has_prefix(a->link->alias),
+						.is_lenient = true };
+
 	if (!a->is_routed)
 		return "it is not the containers' gateway, or has VLANs";
-	if (!is_created_by_heddle(a->link))
+	if (!bridge_origin_is_heddle(&bridge))
 		return "heddle did not create it";
 	if (allow_lists_have_keywords(a->lists) ? others->has_containers && a->is_add
 						: others->has_foreign)

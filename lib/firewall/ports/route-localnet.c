@@ -11,6 +11,7 @@
 #include "lib/base/lock.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/bridge-origin.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -39,19 +40,14 @@ int localnet_enable(struct nl *nft, const char *ifname, struct err *e)
 					 : host_setting_set(SETTING_ROUTE_LOCALNET, ifname, "1", e);
 }
 
-static bool is_marked_bridge(const struct link *link)
-{
-	return strcmp(link->kind, "bridge") == 0 && link->arp_notify;
-}
-
 static bool is_localnet_set_by_heddle(const struct link_list *all, const struct link *link)
 {
-	if (is_heddle_ifname(link->name) || is_marked_bridge(link) ||
+	if (is_heddle_ifname(link->name) || bridge_is_set_up_by_heddle(link) ||
 	    host_setting_is_recorded(SETTING_ROUTE_LOCALNET, link->name))
 		return true;
 	for (size_t i = 0; strcmp(link->kind, "vlan") == 0 && i < all->n; i++)
 		if (all->list[i].index == link->peer)
-			return is_marked_bridge(&all->list[i]);
+			return bridge_is_set_up_by_heddle(&all->list[i]);
 
 	return false;
 }

@@ -8,7 +8,7 @@
 #	                        tv 203.0.113.128, pc 203.0.113.129 ┘
 #
 # covers: lib/firewall/forward/lan-isolation.* lib/firewall/ruleset/ruleset-lan.c lib/kernel/lan-bridge.*
-# covers: host/networks/foreign-bridge.*
+# covers: host/networks/foreign-bridge.* lib/kernel/bridge-origin.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -273,6 +273,25 @@ is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) 
 	heddle_attach tv lan
 	is_whole_bridge_internal
 	[[ -z $(lan_elements) ]]
+}
+
+@test "anti-spoofing does not make an uplink without DAD count as heddle's bridge" {
+	as_uplink
+	in_ns host sysctl -qw net.ipv6.conf.lan0.accept_dad=0
+	jq -n '{ cniVersion: "1.0.0", name: "lan", plugins: [{ type: "bridge", bridge: "lan0", capabilities: { ips: true },
+		ipam: { type: "host-local", subnet: "203.0.113.0/24", dataDir: $leases },
+		firewall: { ingressPolicy: "same-bridge", spoofchk: true } }] }' --arg leases "$BATS_TEST_TMPDIR/leases" >"$CNI_CONF_DIR/lan.conflist"
+	# Release 2.4.0 set the option without a record.  NEWS.md has the way out.
+	in_ns host ip link set lan0 type bridge no_linklocal_learn 1
+	heddle_attach tv lan --ip $TV
+	never_arrives app $FAR outside
+	in_ns host ip link set lan0 type bridge no_linklocal_learn 0
+	heddle_ok repair
+	[[ -e $(sed "s/IFINDEX/$(link_json host lan0 .ifindex)/; s/MAC/$(link_json host lan0 .address)/" "$TOP_DIR/tests/stored/foreign-bridge-1.txt") ]]
+	heddle_attach pc lan --ip $PC
+	others_work
+	never_arrives app $PC pc
+	nothing_to_repair
 }
 
 @test "automatic addresses skip those of the host and its routers, and requested ones do not" {

@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging churn days pairs commands docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging churn days pairs commands diagnosis docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -34,6 +34,11 @@ soak-commands: deps-test
 	$(AGAIN) all
 	turn=$(or $(TURN),$$(($$(date +%s) % 3))); echo "turn $$turn"; HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
 		tests/command-table/run.py --kinds '$(or $(value KINDS),.*)' --rows '$(or $(value ROWS),.*)' --turn $$turn
+soak-diagnosis: deps-test
+	$(AGAIN) plugins heddle
+	mkdir -p $(BUILD)/logs
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),100) \
+		--jobs $(or $(JOBS),5) --records $(BUILD)/logs/diagnosis.jsonl
 soak-docker-twins: deps-test
 	$(AGAIN) all
 	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)

@@ -35,6 +35,15 @@ because any address can send what they accept: path MTU errors, and WireGuard's 
 A suggested command for a container uses that container's engine. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
 
+The rule goes into the chain that dropped the packet. If that chain drops everything else, a second rule accepts the replies. A chain that
+runs before conntrack, as in the table *raw*, gets a rule that accepts the replies by the server's address and port.
+
+Two containers on different networks are advised to share one. If joining would put a container under other allow-lists, the advice is a
+new internal network, which takes over neither the default route nor published ports.
+
+If an ingress list refuses *outside*, the fix has the placeholder CLIENT; *heddle network log* shows the real clients. If the list allows
+another part of the LAN, the exit status is 2.
+
 Names in a suggested command are quoted for the shell. If a name cannot be made safe that way, as an nftables table with a semicolon in its
 name, the fix is a sentence instead. Control characters in names are printed as escapes.
 

@@ -486,21 +486,16 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 	return NULL;
 }
 
-/* A command that accepts packets with heddle's @mark in the chain that dropped the probe. */
-static char *suggest_mark_accept_rule(const struct trace_drop *d, uint32_t mark)
+/* Completes @rule to a command that accepts what comes from @bridge, and the replies. */
+static char *suggest_bridge_egress_rules(struct suggested_rule rule, const char *bridge)
 {
-	AUTO_FREE char *insert = format_insert_rule_command(d), *bits = xasprintf("0x%x", mark);
+	struct suggested_rule replies = rule;
 
-	if (strstr(insert, FIX_UNSAFE_CHAIN))
-		return MOVE_PTR(insert);
-	if (is_iptables_chain(d))
-		return xasprintf("%s -m mark --mark %s/%s -j ACCEPT", insert, bits, bits);
-	if (d->policy)
-		return fix_format("nft add rule {1} {2} {3} meta mark and {4} == {4} accept",
-				  nft_family_name(d->family), d->table, d->chain, bits);
+	rule.in = bridge;
+	replies.out = bridge;
+	replies.is_established = true;
 
-	return xasprintf("%s position %llu meta mark and %s == %s accept", insert,
-			 (unsigned long long)d->handle, bits, bits);
+	return rule_format_commands(&rule, &replies);
 }
 
 static int report_egress_failure(struct doctor *d, const struct network *net,
@@ -511,6 +506,10 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	const bool legacy = w->area && strcmp(w->area, "legacy-iptables") == 0;
 	const bool chain = drop->found && drop->netns_index == 1 && w->area &&
 			   strcmp(w->area, "forward-chains") == 0;
+	const struct trace_drop forward = rule_make_filter_chain(w->ip.family, "FORWARD");
+	struct suggested_rule rule = { .chain = legacy ? &forward : drop,
+				       .tool = legacy ? RULE_TOOL_LEGACY : RULE_TOOL_OF_CHAIN,
+				       .is_next_to_drop = true };
 	AUTO_FREE char *text = NULL, *accept = NULL;
 	char buf[IFNAMSIZ];
 	uint32_t mark;
@@ -524,15 +523,13 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 		doctor_add_finding(d, w->area, false, text, w->fix);
 	} else if (!conflist_get_firewall(net->conf).exists) {
 		/* Only the firewall plugin sets the mark. */
-		doctor_report(d, CAUSE_UNMARKED, net->name, network_gateway_ifname(net, buf));
-	} else if (legacy) {
-		accept = xasprintf("iptables-legacy -I FORWARD -m mark --mark 0x%x/0x%x -j ACCEPT",
-				   mark, mark);
-		doctor_report(d, CAUSE_LEGACY_DROPS, accept);
+		accept = suggest_bridge_egress_rules(rule, network_gateway_ifname(net, buf));
+		doctor_report(d, CAUSE_UNMARKED, accept, net->name);
 	} else {
-		accept = suggest_mark_accept_rule(drop, mark);
-		doctor_report(d, CAUSE_CHAIN_DROPS, accept, drop->chain,
-			      nft_family_name(drop->family), drop->table);
+		rule.mark = mark;
+		accept = rule_format_command(&rule);
+		doctor_report(d, legacy ? CAUSE_LEGACY_DROPS : CAUSE_CHAIN_DROPS, accept,
+			      drop->chain, nft_family_name(drop->family), drop->table);
 	}
 
 	return 0;
@@ -634,6 +631,20 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 
 /* ---- connectivity within a bridge, and to the name server ------------------ */
 
+/* A command that accepts the frames within @bridge in the chain that dropped the probe of @w. */
+static char *suggest_neighbour_rule(const struct why *w, const char *bridge)
+{
+	const struct suggested_rule rule = {
+		.chain = &w->packet.drop, .is_next_to_drop = true, .in = bridge, .out = bridge
+	};
+
+	/* The tables of heddle and firewalld take no rules from others. */
+	if (!w->area || strcmp(w->area, "forward-chains") != 0)
+		return xstrdup(w->fix);
+
+	return rule_format_command(&rule);
+}
+
 /* If it is set, frames within a bridge pass the FORWARD chain.  Docker and Kubernetes need it. */
 int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 {
@@ -656,9 +667,12 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 		if (w.packet.failure == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
 		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
-		    !is_allow_list_rule(&w.packet.drop))
-			doctor_report(d, CAUSE_BRIDGE_NETFILTER, net->link, from->name, to->name,
+		    !is_allow_list_rule(&w.packet.drop)) {
+			AUTO_FREE char *fix = suggest_neighbour_rule(&w, net->link);
+
+			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->name, to->name,
 				      net->name, w.cause);
+		}
 	}
 
 	return 0;

@@ -8,6 +8,7 @@
 
 #include "host/inventory/allow-refusals.h"
 #include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/other-networks.h"
 #include "host/why/tunnel-only.h"
@@ -96,6 +97,53 @@ static bool offer_lan_name(struct why *w, const struct network *net, const struc
 			 cause_arg_ip(&f->peer));
 }
 
+/* Whether @list would allow @f from some other address on the LAN of its client. */
+static bool allows_part_of_lan(const struct allow_list *list, const struct allow_flow *f)
+{
+	struct ip_net lan;
+
+	if (!is_on_host_subnet(&f->peer, &lan))
+		return false;
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++) {
+		const struct ip_addr edges[] = { ip_net_first(&x->cidr), ip_net_last(&x->cidr),
+						 ip_net_first_host(&lan) };
+
+		for (size_t i = 0; i < ARRAY_SIZE(edges); i++) {
+			struct allow_flow other = *f;
+
+			other.peer = edges[i];
+			if (ip_net_contains(&lan, &other.peer) && allow_list_permits(list, &other))
+				return true;
+		}
+	}
+
+	return false;
+}
+
+/* The ingress @list has refused the simulated client, and only the user knows the real one. */
+static bool blame_list_for_unknown_client(struct why *w, const struct network *net,
+					  const struct allow_list *list, const struct allow_flow *f)
+{
+	if (!allows_part_of_lan(list, f))
+		return why_blame(w, CAUSE_LAN_NOT_ON_ALLOW_LIST, net->name);
+	(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
+	w->end = WHY_UNKNOWN;
+
+	return true;
+}
+
+void note_ingress_list(struct why *w)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	const struct network *net = w->from_outside ? find_network_by_ip(w, &w->dnat_ip) : NULL;
+
+	if (!net || !w->outside.is_guessed || !w->published)
+		return;
+	allow_conf_get_list(net->conf, ALLOW_INGRESS, &list);
+	if (list.is_set && !conflist_get_firewall(net->conf).is_audit)
+		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
+}
+
 /* Ends the diagnosis with the change that would allow @f. */
 static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
 		       const struct allow_flow *f, const char *name)
@@ -109,9 +157,12 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	if (!list.is_set || !network_pairs_get(&net->options, option))
 		return why_blame(w, CAUSE_NOT_ON_ACL,
 				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name,
-				 cause_arg_ip(&f->peer),
+				 is_simulated_client(w, &f->peer) ? "CLIENT"
+								  : cause_arg_ip(&f->peer),
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
 				 net->file ?: "its config");
+	if (direction == ALLOW_INGRESS && is_simulated_client(w, &f->peer))
+		return blame_list_for_unknown_client(w, net, &list, f);
 	exception = allow_list_find_dnat_exception(&list, f);
 	if (exception)
 		return why_blame(w, CAUSE_ALLOW_LIST_EXCEPTS_TARGET, net->name,

@@ -34,4 +34,7 @@ bool diagnose_expired_address(
 	struct why *w); /* of w->host; before a lookup, which would renew it */
 bool diagnose_allow_list_filter(struct why *w); /* the tc filter drops everything after a flush */
 
+/* It connects from the simulated client: notes an ingress list, which may refuse the real one. */
+void note_ingress_list(struct why *w);
+
 #endif

@@ -8,20 +8,19 @@
 #include "host/why/blame-rule.h"
 
 #include <netinet/in.h>
-#include <ctype.h>
+#include <limits.h>
 #include <linux/netfilter.h>
+#include <linux/netfilter_ipv4.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host/why/causes.h"
-#include "host/why/fix-text.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft.h"
-#include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
@@ -29,18 +28,13 @@
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
 
-static bool has_safe_names(const struct trace_drop *d)
-{
-	return fix_is_safe_nft_name(d->table) && fix_is_safe_nft_name(d->chain);
-}
-
 char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 {
 	const char *const argv[] = {
 		"nft", option, "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
 	};
 
-	return has_safe_names(d) ? why_run_command(argv) : NULL;
+	return rule_has_safe_names(d) ? why_run_command(argv) : NULL;
 }
 
 char *format_rule_text(const struct trace_drop *d)
@@ -67,112 +61,137 @@ char *format_rule_text(const struct trace_drop *d)
 	return NULL;
 }
 
-bool is_iptables_chain(const struct trace_drop *d)
-{
-	static const char *const tables[] = { "filter", "raw", "mangle", "nat" };
+/* ---- suggested fixes ------------------------------------------------------- */
 
-	/* iptables' built-in chains are upper case; user-defined ones also accept nft's rules. */
-	for (size_t i = 0; i < ARRAY_SIZE(tables) && isupper((unsigned char)*d->chain); i++)
-		if ((d->family == NFPROTO_IPV4 || d->family == NFPROTO_IPV6) &&
-		    strcmp(d->table, tables[i]) == 0)
+bool is_simulated_client(const struct why *w, const struct ip_addr *ip)
+{
+	return w->outside.is_guessed && ip_equal(ip, &w->outside.ip);
+}
+
+bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
+{
+	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)addr_list_all(nl, 0, &own, NULL);
+	for (size_t i = 0; i < own.n; i++)
+		if (ip_net_contains(&own.list[i].net, ip)) {
+			*ret = (struct ip_net){ ip_net_first(&own.list[i].net),
+						own.list[i].net.len };
 			return true;
+		}
 
 	return false;
 }
 
-/* ---- suggested fixes ------------------------------------------------------- */
-
-char *format_insert_rule_command(const struct trace_drop *d)
+/* Formats @ip for a rule.  The simulated client stands for its LAN, or else is a placeholder. */
+static const char *format_address(const struct why *w, const struct ip_addr *ip,
+				  char buf[IP_NET_STRLEN])
 {
-	const bool other = strcmp(d->table, "filter") != 0;
+	struct ip_net lan;
 
-	if (!has_safe_names(d))
-		return xstrdup(FIX_UNSAFE_CHAIN);
-	if (is_iptables_chain(d))
-		return xasprintf("%s%s%s -I %s",
-				 d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables",
-				 other ? " -t " : "", other ? d->table : "", d->chain);
+	if (!is_simulated_client(w, ip))
+		return ip_str(ip, buf);
 
-	return fix_format("nft insert rule {1} {2} {3}", nft_family_name(d->family), d->table,
-			  d->chain);
+	return is_on_host_subnet(ip, &lan) ? ip_net_str(&lan, buf) : "CLIENT";
 }
 
-const char *match_local_source(const struct trace_drop *d)
-{
-	/* The family bridge has no fib expression, and its output hook sees only this host's frames. */
-	if (!d->local_origin || d->family == NFPROTO_BRIDGE)
-		return "";
-
-	return is_iptables_chain(d) ? " -m addrtype --src-type LOCAL" : " fib saddr type local";
-}
-
-char *format_source_at_rule(const struct why *w, const struct trace_drop *d)
+struct trace_headers get_request_at_rule(const struct why *w, const struct trace_drop *d)
 {
 	const struct packet *p = &w->packet;
+	struct trace_headers request = {
+		.from = p->from, .to = p->to, .proto = p->proto, .dport = p->port
+	};
+
+	if (!d->is_reply && d->headers.proto == p->proto)
+		return d->headers;
+	if (ip_is_set(&p->last_to) && !ip_equal(&p->last_to, &p->to)) {
+		request.to = p->last_to;
+		request.dport = p->last_port;
+	} else if (w->dnat_ip.family == p->to.family && ip_equal(&p->to, &w->ip)) {
+		request.to = w->dnat_ip;
+		request.dport = w->dnat_port;
+	}
 	/* The target's own firewall sees it after this host's SNAT. */
-	const bool is_behind_host = d->netns_index > 0 &&
-				    (size_t)d->netns_index < p->n_namespaces &&
-				    !netns_same(p->namespaces[d->netns_index], w->self);
-	const struct ip_addr *from = is_behind_host && ip_is_set(&p->last_from) ? &p->last_from
-										: &p->from;
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
-	char text[IP_NET_STRLEN];
+	if (d->netns_index > 0 && d->netns_index < p->n_namespaces &&
+	    !netns_same(p->namespaces[d->netns_index], w->self) && ip_is_set(&p->last_from))
+		request.from = p->last_from;
 
-	if (p->simulated_sender && w->outside.is_guessed && ip_equal(from, &w->outside.ip) &&
-	    nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)addr_list_all(nl, 0, &own, NULL);
-	for (size_t i = 0; i < own.n; i++) {
-		const struct ip_net lan = { ip_net_first(&own.list[i].net), own.list[i].net.len };
-
-		if (ip_equal(&own.list[i].net.addr, &w->ip) && ip_net_contains(&lan, from))
-			return xstrdup(ip_net_str(&lan, text));
-	}
-
-	return xstrdup(ip_str(from, text));
+	return request;
 }
 
-char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const char *inside)
+/* Whether the chain of @rule sees a packet before conntrack does. */
+static bool is_before_conntrack(const struct why *w, const struct suggested_rule *rule)
 {
-	const struct packet *p = &w->packet;
-	const bool iptables = is_iptables_chain(d), led = ip_is_set(&p->last_to);
-	const struct ip_addr *to = led ? &p->last_to : &p->to;
-	const unsigned int port = w->published && led ? p->last_port : p->port;
-	const char *proto = portmappings_proto_name(p->proto);
-	const char *family = to->family == AF_INET ? "ip" : "ip6";
-	AUTO_FREE char *insert = format_insert_rule_command(d), *from = format_source_at_rule(w, d);
-	AUTO_FREE char *match = NULL, *answers = NULL;
+	const struct trace_drop *d = rule->chain;
+	AUTO_FREE char *listing = NULL;
+	const char *hook;
+	char priority[16];
 
-	if (iptables) {
-		answers = xasprintf(
-			"%s%s -m conntrack --ctstate ESTABLISHED --ctorigsrc %s -j ACCEPT", inside,
-			insert, from);
-		match = xasprintf("-s %s -d %s -p %s --dport %u -j ACCEPT", from, cause_arg_ip(to),
-				  proto, port);
-	} else {
-		answers = xasprintf("%s%s ct state established ct original %s saddr %s accept",
-				    inside, insert, family, from);
-		match = xasprintf("%s saddr %s %s daddr %s %s dport %u accept", family, from,
-				  family, cause_arg_ip(to), proto, port);
+	if (d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
+	    strcmp(d->table, "raw") == 0)
+		return true;
+	if (w->hide_rules || rule->inside || is_iptables_chain(d))
+		return false;
+	listing = list_rules_of_chain(d, "--numeric-priority");
+	if (!listing)
+		return false;
+	hook = strstr(listing, " hook prerouting ") ?: strstr(listing, " hook output ");
+
+	return hook && sscanf(hook, " hook %*s priority %15s", priority) == 1 &&
+	       strtol(priority, NULL, 10) <= NF_IP_PRI_CONNTRACK;
+}
+
+/* Accepts the dropped reply by its headers, for a chain that cannot tell its connection. */
+static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_rule rule)
+{
+	const struct trace_headers *reply = &rule.chain->headers;
+	char from[IP_STRLEN], to[IP_NET_STRLEN];
+
+	rule.from = ip_str(&reply->from, from);
+	rule.to = format_address(w, &reply->to, to);
+	rule.proto = reply->proto;
+	rule.sport = reply->sport;
+	rule.excludes_syn = reply->proto == IPPROTO_TCP;
+
+	return rule_format_command(&rule);
+}
+
+char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, bool with_replies)
+{
+	const struct trace_drop *d = rule.chain;
+	const struct trace_headers request = get_request_at_rule(w, d);
+	char from[IP_NET_STRLEN], to[IP_STRLEN];
+	struct suggested_rule replies;
+
+	rule.family = request.to.family;
+	replies = rule;
+	rule.from = rule.from ?: format_address(w, &request.from, from);
+	rule.to = ip_str(&request.to, to);
+	rule.proto = request.proto;
+	rule.dport = request.dport;
+	/* ufw's own rules accept all replies. */
+	if (rule.tool == RULE_TOOL_UFW || (!d->is_reply && !with_replies))
+		return rule_format_command(&rule);
+	if (is_before_conntrack(w, &rule)) {
+		if (d->is_reply && d->headers.proto == request.proto)
+			return suggest_stateless_reply_rule(w, replies);
+		return rule_format_command(&rule);
 	}
-	if (d->is_reply)
-		return MOVE_PTR(answers);
+	replies.is_established = true;
+	replies.started_by = rule.from;
 
-	return xasprintf("%s%s%s%s %s", d->policy ? answers : "", d->policy ? " && " : "", inside,
-			 insert, match);
+	return d->is_reply ? rule_format_command(&replies) : rule_format_commands(&replies, &rule);
 }
 
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	const bool v4 = w->ip.family == AF_INET, iptables = is_iptables_chain(d);
-	AUTO_FREE char *insert = format_insert_rule_command(d);
-	AUTO_FREE char *fix =
-		xasprintf("%s %s", insert,
-			  iptables && v4 ? "-p icmp --icmp-type fragmentation-needed -j ACCEPT"
-			  : iptables	 ? "-p icmpv6 --icmpv6-type packet-too-big -j ACCEPT"
-			  : v4		 ? "icmp type destination-unreachable accept"
-					 : "icmpv6 type packet-too-big accept");
+	const struct suggested_rule rule = {
+		.chain = d, .family = w->ip.family, .proto = IPPROTO_ICMP, .is_pmtu_error = true
+	};
+	AUTO_FREE char *fix = rule_format_command(&rule);
 
 	return why_blame(w, CAUSE_ICMP_DROPPED, fix, cause_arg_int(bytes), d->chain, d->table);
 }
@@ -210,29 +229,21 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 }
 
 /* A command that exempts this connection, or that of any client, from the NAT rule @d. */
-static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d,
-				   const struct ip_addr *to, uint16_t port, bool any_client)
+static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d, bool any_client)
 {
-	AUTO_FREE char *insert = format_insert_rule_command(d);
-	AUTO_FREE char *from = any_client ? xstrdup(to->family == AF_INET ? "0.0.0.0/0" : "::/0")
-					  : format_source_at_rule(w, d);
-	const char *proto = portmappings_proto_name(w->packet.proto);
-	const char *family = to->family == AF_INET ? "ip" : "ip6";
+	struct suggested_rule rule = { .chain = d, .returns = true };
 
-	if (is_iptables_chain(d))
-		return xasprintf("%s -s %s -d %s -p %s --dport %u -j RETURN", insert, from,
-				 cause_arg_ip(to), proto, port);
+	if (any_client)
+		rule.from = w->packet.to.family == AF_INET ? "0.0.0.0/0" : "::/0";
 
-	return xasprintf("%s %s saddr %s %s daddr %s %s dport %u return", insert, family, from,
-			 family, cause_arg_ip(to), proto, port);
+	return suggest_connection_rule(w, rule, false);
 }
 
 bool diagnose_snat(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "snat", "masquerade");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->last_to, p->last_port, false)
-				: NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
 
 	return d &&
 	       why_blame(w, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->last_from), d->table, d->chain);
@@ -244,7 +255,7 @@ bool diagnose_dnat(struct why *w, enum cause cause)
 	const struct trace_drop *d = !ip_is_set(&p->last_to) || ip_equal(&p->last_to, &p->to)
 					     ? NULL
 					     : find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port, false) : NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
 
 	return d && why_blame(w, cause, fix, cause_arg_ip(&p->last_to), cause_arg_int(p->last_port),
 			      d->table, d->chain);
@@ -254,7 +265,7 @@ bool diagnose_hijacked_port(struct why *w, const char *container, bool any_clien
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, &p->to, p->port, any_client) : NULL;
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client) : NULL;
 
 	return d && why_blame(w, CAUSE_PORT_DIVERTED, fix, container, cause_arg_int(p->last_port),
 			      w->server.name, d->table, d->chain);
@@ -305,8 +316,7 @@ bool diagnose_notrack(struct why *w, bool any_client)
 
 	if (!d)
 		return false;
-	fix = any_client ? suggest_nat_exemption(w, d, &w->packet.to, w->packet.port, true)
-			 : suggest_accept_rule(w, d, "");
+	fix = suggest_nat_exemption(w, d, any_client);
 
 	return why_blame(w, CAUSE_NOT_TRACKED, fix, d->table, d->chain);
 }

@@ -6,8 +6,9 @@
 #include <stdbool.h>
 
 #include "host/why/causes.h"
+#include "host/why/rule-command.h"
+#include "lib/firewall/nft/nft-trace.h"
 
-struct trace_drop;
 struct why;
 
 /* Reports a rule that drops the ICMP error of path MTU discovery. @bytes: the size that passes. */
@@ -24,28 +25,26 @@ void note_source_blocklist(struct why *w);
 
 /* Return: what `nft @option list chain` prints for the chain of @d, owned by the caller; or NULL. */
 char *list_rules_of_chain(const struct trace_drop *d, const char *option);
-/*
- * The client's address as the rule @d sees it.  A guessed client stands for the LAN that it is in.
- * Return: owned by the caller.
- */
-char *format_source_at_rule(const struct why *w, const struct trace_drop *d);
 /* Finds the rule by its handle in nft's listing. Return: its text, owned by the caller, or NULL. */
 char *format_rule_text(const struct trace_drop *d);
-bool is_iptables_chain(const struct trace_drop *d);
+
+/* Whether @ip is the address that heddle chose for the client "outside".  No advice may name it. */
+bool is_simulated_client(const struct why *w, const struct ip_addr *ip);
+/* Whether @ip is in the subnet of one of this host's addresses.  @ret: that subnet. */
+bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret);
+
 /*
- * The start of a command that inserts a rule into the chain of @d, such as "iptables -I FORWARD".
- * Return: owned by the caller; the mark FIX_UNSAFE_CHAIN if the names of @d are not safe (fix-text.h).
+ * Returns the headers of the probe at the rule @d.  If the trace lacks them, they are those that a
+ * filter chain sees, after DNAT.
  */
-char *format_insert_rule_command(const struct trace_drop *d);
-/*
- * What follows that command, with a space before it, to match only the host's own packets, from any of its
- * addresses.  Return: a constant; "" if @d has dropped an incoming packet.
- */
-const char *match_local_source(const struct trace_drop *d);
-/*
- * A command that accepts only this connection. @inside: from netns_exec_prefix(), or "" for the host.
+struct trace_headers get_request_at_rule(const struct why *w, const struct trace_drop *d);
+/**
+ * suggest_connection_rule() - build the command that lets only the probe's connection pass a chain
+ * @rule:		the chain, tool and verdict; this function adds the matches, but keeps a source
+ * @with_replies:	the chain drops everything else, so the replies need a rule too
+ *
  * Return: owned by the caller.
  */
-char *suggest_accept_rule(const struct why *w, const struct trace_drop *d, const char *inside);
+char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, bool with_replies);
 
 #endif

@@ -127,6 +127,9 @@ CAUSE(ENGINE_KEEPS_APART, NULL, COMMAND, "a rule of {4} drops the packet (chain 
 CAUSE(CONNECT, NULL, COMMAND, "", "{1} network connect {2} {3}")
 CAUSE(CONNECT_AS, NULL, COMMAND, "", "{1} network connect --alias {4} {2} {3}")
 CAUSE(CONNECT_BOTH, NULL, COMMAND, "", "heddle network create NETWORK && {1} network connect NETWORK {2} && {3} network connect --alias {5} NETWORK {4}")
+CAUSE(CONNECT_INTERNAL, NULL, ADVICE, "",
+      "Only an internal network leaves their allow-lists in effect. Run `heddle network create --internal NETWORK && {1} network connect "
+      "NETWORK {2} && {3} network connect --alias {5} NETWORK {4}`, and connect to {5} by name.")
 
 /* ---- host-port.c: a port of this host that is not forwarded --------------------------------------------------------------- */
 
@@ -348,11 +351,8 @@ CAUSE(LARGE_PACKETS, NULL, COMMAND,
 
 /* ---- drop-counters.c: what no trace shows -------------------------------------------------------------------------------- */
 
-CAUSE(LEGACY_RULE, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {1}{5}",
-      "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT")
-CAUSE(LEGACY_POLICY, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {1} (default policy)",
-      "iptables-legacy -I {1} -s {2} -d {3} -p {proto} --dport {4} -j ACCEPT && iptables-legacy -I {1} -m conntrack --ctstate "
-      "ESTABLISHED --ctorigsrc {2} -j ACCEPT")
+CAUSE(LEGACY_RULE, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {2}{3}", "{1}")
+CAUSE(LEGACY_POLICY, "legacy-iptables", COMMAND, "iptables-legacy, whose rules nft does not show, drops the packet: {2} (default policy)", "{1}")
 CAUSE(QUEUE, NULL, COMMAND, "a tc qdisc on the interface {1} drops the packet: its queue is full", "tc qdisc del dev {1} root")
 CAUSE(RP_FILTER, "reverse-path", COMMAND, "this host drops packets that arrive on {1}, because the return route uses another interface (rp_filter)",
       "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
@@ -379,12 +379,16 @@ CAUSE(ICC_OFF, NULL, ADVICE, "the network {1} isolates its containers from each 
       "Connect both containers to a network without that option.")
 CAUSE(ARP_DROPPED, NULL, ADVICE, "ARP between {client} and {server} is dropped by a bridge filter rule",
       "Allow ARP; `nft list ruleset` and `ebtables -L` show the rules.")
-CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs",
-      "{in-server} ip6tables -I INPUT -s {1},fe80::/10 -p icmpv6 -j ACCEPT")
+CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs", "{1}")
 
 /* ---- allow-list-steps.c, and doctor's allow-lists.c ------------------------------------------------------------------- */
 
 CAUSE(NOT_ON_ALLOW_LIST, NULL, COMMAND, "the list {1} of network {2} has no entry that allows {3}", "heddle network update --{1}-add {3} {2}")
+CAUSE(LAN_NOT_ON_ALLOW_LIST, NULL, COMMAND,
+      "the list allow-ingress of network {1} has no entry that allows the LAN; `heddle network log {1}` shows the refused clients",
+      "heddle network update --allow-ingress-add CLIENT:{port}/{proto} {1}")
+CAUSE(LIST_DEPENDS_ON_CLIENT, NULL, ADVICE, "The answer depends on the client: the list allow-ingress of network {1} allows only some addresses",
+      "Find the client's address with `heddle network log {1}`, and run `heddle why ADDRESS {target}`.")
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, COMMAND, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")
 CAUSE(ALLOW_LIST_EXCEPTS_TARGET, NULL, COMMAND,
       "the published port is forwarded to {3}, which the list allow-egress of network {1} refuses by the entry {2}",
@@ -486,9 +490,7 @@ CAUSE(REMOTE_TASK_SILENT, NULL, ADVICE, "this host sends the packet to the task 
       "On {1}: heddle doctor")
 CAUSE(REMOTE_TASK_UNREACHABLE, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and netd's probes to that node are lost in {3}",
       "On {1}: heddle doctor")
-CAUSE(UFW, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})", "ufw allow proto {proto} from {6} to {2} port {3}")
-CAUSE(UFW_FORWARD, "forward-chains", COMMAND, "ufw {1} packets to port {3} of {5} (chain {4})",
-      "ufw route allow proto {proto} from {6} to {2} port {3}")
+CAUSE(UFW, "forward-chains", COMMAND, "ufw {2} packets to port {3} of {4} (chain {5})", "{1}")
 CAUSE(DOCKER_POLICY, "forward-chains", REPAIR, "Docker's policy \"drop\" of iptables' chain FORWARD drops {1}", "heddle repair")
 WARN(DOCKER_POLICY_LEFT, "docker-rules", ADVICE,
      "the policy \"drop\" of {1}' chain FORWARD cuts off Docker's own bridges: dockerd has the nftables backend, which adds no rules "

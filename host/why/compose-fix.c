@@ -31,8 +31,11 @@ enum { ARG_JOIN = 7, ARG_ENGINE, ARG_SERVICE, N_ARGS };
 #define UP	   ". Then run `{8} compose up -d`."
 #define DOWN_UP	   ". Then run `{8} compose down` and `{8} compose up -d`."
 #define NEW_SHARED "Run `heddle network create NETWORK`, and put both containers on it. {=7}" UP
-#define RECREATE   "Run `{8} compose up -d --force-recreate {9}` in the directory of compose.yaml."
-#define IPV6	   "Set enable_ipv6: true for the network" IN_FILE DOWN_UP
+#define NEW_INTERNAL                                                                               \
+	"Only an internal network leaves their allow-lists in effect. Run `heddle network create " \
+	"--internal NETWORK`, and put both containers on it. {=7}" UP
+#define RECREATE "Run `{8} compose up -d --force-recreate {9}` in the directory of compose.yaml."
+#define IPV6	 "Set enable_ipv6: true for the network" IN_FILE DOWN_UP
 
 static const struct compose_fix {
 	enum cause cause;
@@ -45,6 +48,8 @@ static const struct compose_fix {
 	  "{2}" },
 	{ CAUSE_CONNECT_BOTH, "{2}", NEW_SHARED, "NETWORK" },
 	{ CAUSE_CONNECT_BOTH, "{4}", NEW_SHARED, "NETWORK" },
+	{ CAUSE_CONNECT_INTERNAL, "{2}", NEW_INTERNAL, "NETWORK" },
+	{ CAUSE_CONNECT_INTERNAL, "{4}", NEW_INTERNAL, "NETWORK" },
 	{ CAUSE_DISCONNECTED, "{client}", "{=7}" UP, "{2}" },
 	{ CAUSE_INTERNAL, "{client}", "{=7}" UP, "NETWORK" },
 	{ CAUSE_PORT_INTERNAL, "{1}", "{=7}" UP, "NETWORK" },

@@ -14,6 +14,7 @@
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/docker-host-state.h"
+#include "host/why/fix-text.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
 #include "host/why/why.h"
@@ -25,6 +26,9 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
+#include "lib/network/allow-options.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
 
 #define BY_SIGNAL 128 /* plus the signal's number: an exit status */
 
@@ -214,8 +218,49 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 	return 0;
 }
 
+/* Return: the text of an allow-list of @network, which may be NULL or an engine's own; "all" without one. */
+static const char *get_list_text(const struct why *w, const char *network,
+				 enum allow_direction direction)
+{
+	const struct network *net = network ? store_network_by_name(&w->store, network) : NULL;
+	const char *text = net ? network_pairs_get(&net->options, allow_option_name(direction))
+			       : NULL;
+
+	return text ?: "all";
+}
+
+/*
+ * Whether other allow-lists may apply to @c once it has joined @network, which can take over its
+ * default route and published ports.  @network: not internal; NULL for a new one without lists.
+ */
+static bool would_change_lists(const struct why *w, const struct inventory_item *c,
+			       const char *network)
+{
+	static const enum allow_direction directions[] = { ALLOW_EGRESS, ALLOW_INGRESS };
+	const json_t *aliases;
+	const char *present;
+
+	json_object_foreach(c->networks, present, aliases)
+		for (size_t i = 0; i < ARRAY_SIZE(directions); i++)
+			if (strcmp(get_list_text(w, present, directions[i]),
+				   get_list_text(w, network, directions[i])) != 0 &&
+			    !inventory_get_network(w, c, present).internal)
+				return true;
+
+	return false;
+}
+
+static bool is_icc_off(const struct why *w, const char *network)
+{
+	const struct network *net = store_network_by_name(&w->store, network);
+	struct driver_options options;
+
+	return net && driver_options_parse(net, &options, NULL) == 0 && !options.icc;
+}
+
 /*
  * A network of @member that @joiner's engine can connect it to, internal only if there is no other.
+ * It lets the two reach each other, and leaves the allow-lists of @joiner in effect.
  * @name: must resolve to @member there; NULL: none.  Return: NULL if there is no such network.
  */
 static const char *find_joinable_network(const struct why *w, const struct inventory_item *member,
@@ -231,9 +276,12 @@ static const char *find_joinable_network(const struct why *w, const struct inven
 		    (name &&
 		     (!net.has_names || !inventory_has_name_on_network(member, network, name))))
 			continue;
-		if (!net.internal)
+		if (is_icc_off(w, network))
+			continue;
+		if (net.internal)
+			internal = network;
+		else if (!would_change_lists(w, joiner, network))
 			return network;
-		internal = network;
 	}
 
 	return internal;
@@ -322,6 +370,8 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 	const bool needs_alias = name && strcasecmp(name, target->name) != 0;
 	const char *network = find_joinable_network(w, target, client, name);
 	const char *const alias = needs_alias ? name : target->name;
+	enum cause cause;
+	bool has_lists;
 
 	*kind = FIX_COMMAND;
 	if (network)
@@ -335,13 +385,18 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 					(const char *const[]){ "", target->engine, network,
 							       target->name, alias },
 					kind);
+	has_lists = would_change_lists(w, client, NULL) || would_change_lists(w, target, NULL);
 	if (*target->node) {
 		*kind = FIX_ADVICE;
-		return xstrdup(
-			"Connect both containers to a cluster network that has DNS enabled.");
+		return xasprintf(
+			"Connect both containers to a cluster network that has DNS enabled.%s",
+			has_lists ? " Only an internal one leaves their allow-lists in effect."
+				  : "");
 	}
+	cause = has_lists ? CAUSE_CONNECT_INTERNAL : CAUSE_CONNECT_BOTH;
+	*kind = causes[cause].kind;
 
-	return cause_format_fix(CAUSE_CONNECT_BOTH, w,
+	return cause_format_fix(cause, w,
 				(const char *const[]){ "", client->engine, client->name,
 						       target->engine, target->name, alias },
 				kind);
@@ -359,6 +414,13 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 	    inventory_find_shared_network(client, server))
 		return false;
 	fix = suggest_network_connect(w, client, server, NULL, &kind);
+	/* Unless the client joins the server's network, the address that it uses stays out of reach. */
+	if (kind == FIX_COMMAND && !find_joinable_network(w, server, client, NULL)) {
+		AUTO_FREE char *command = MOVE_PTR(fix);
+
+		fix = fix_format("Run `{=1}`, and connect to {2} by name.", command, server->name);
+		kind = FIX_ADVICE;
+	}
 
 	return why_blame_as(w, kind, owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
 			    inventory_first_network(client), inventory_first_network(server), owner,

@@ -18,10 +18,9 @@ CAUSE(LEGACY_DROPS, "legacy-iptables", COMMAND,
       "this host",
       "{1}")
 CAUSE(UNMARKED, "forward-chains", COMMAND,
-      "{1} has no firewall plugin, and a chain that hooks forward drops by default: its containers reach nothing beyond this host",
-      "iptables -I FORWARD -i {2} -j ACCEPT && iptables -I FORWARD -o {2} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT")
-CAUSE(BRIDGE_NETFILTER, NULL, COMMAND, "{2} does not reach {3}, its neighbour on {4}: bridge-nf-call-iptables is 1, and {5}",
-      "iptables -I FORWARD -i {1} -o {1} -j ACCEPT")
+      "{2} has no firewall plugin, and a chain that hooks forward drops by default: its containers reach nothing beyond this host",
+      "{1}")
+CAUSE(BRIDGE_NETFILTER, NULL, COMMAND, "{2} does not reach {3}, its neighbour on {4}: bridge-nf-call-iptables is 1, and {5}", "{1}")
 CAUSE(NAMES_WRONG, NULL, REPAIR, "container {1} of network {2} queries {3} port 53 for its own name, and gets no address", "heddle repair")
 CAUSE(NAMES_INCOMPLETE, NULL, REPAIR,
       "container {1} of network {2} queries {3} port 53 for its own name, and gets no answer: the DNS server's setup is incomplete",

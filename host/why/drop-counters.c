@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
@@ -51,6 +52,20 @@ static void read_drop_counters(struct drop_counters *ret)
 	}
 }
 
+/* @text: the dropping rule after the name of its @chain; NULL for the chain's policy. */
+static bool blame_legacy_chain(struct why *w, const char *chain, const char *text)
+{
+	const struct trace_drop drop = rule_make_filter_chain(w->packet.to.family, chain);
+	const struct suggested_rule rule = { .chain = &drop, .tool = RULE_TOOL_LEGACY };
+	/* A counter does not show whether the request or the reply was dropped. */
+	AUTO_FREE char *fix = suggest_connection_rule(w, rule, true);
+
+	if (!text)
+		return why_blame(w, CAUSE_LEGACY_POLICY, fix, chain);
+
+	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->hide_rules ? "" : text);
+}
+
 /* Finds a dropping rule or policy of iptables-legacy whose counter has changed. */
 static bool diagnose_legacy_iptables(struct why *w, const struct drop_counters *before,
 				     struct drop_counters *after)
@@ -66,11 +81,8 @@ static bool diagnose_legacy_iptables(struct why *w, const struct drop_counters *
 		    (sscanf(line, "[%*u:%*u] -A %63s", chain) != 1 &&
 		     sscanf(line, ":%63s", chain) != 1))
 			continue;
-		return why_blame(w, policy ? CAUSE_LEGACY_POLICY : CAUSE_LEGACY_RULE, chain,
-				 cause_arg_ip(&w->packet.from), cause_arg_ip(&w->dnat_ip),
-				 cause_arg_int(w->dnat_port),
-				 policy || w->hide_rules ? ""
-							 : strstr(line, "-A ") + 3 + strlen(chain));
+		return blame_legacy_chain(w, chain,
+					  policy ? NULL : strstr(line, "-A ") + 3 + strlen(chain));
 	}
 
 	return false;

@@ -188,14 +188,13 @@ static bool diagnose_docker_policy(struct why *w, const char *it, const char *fi
 static bool blame_ufw(struct why *w, const char *verb)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *from = format_source_at_rule(w, d);
+	const struct suggested_rule rule = { .chain = d, .tool = RULE_TOOL_UFW };
+	const struct trace_headers request = get_request_at_rule(w, d);
+	AUTO_FREE char *fix = suggest_connection_rule(w, rule, false);
 
-	return why_blame(w, strcasestr(d->chain, "forward") ? CAUSE_UFW_FORWARD : CAUSE_UFW, verb,
-			 cause_arg_ip(&w->dnat_ip), cause_arg_int(w->dnat_port), d->chain,
-			 w->server.netns >= 0 && !w->server.is_container
-				 ? "this host"
-				 : cause_arg_ip(&w->dnat_ip),
-			 from);
+	return why_blame(w, CAUSE_UFW, fix, verb, cause_arg_int(request.dport),
+			 strcasestr(d->chain, "input") ? "this host" : cause_arg_ip(&request.to),
+			 d->chain);
 }
 
 /*
@@ -288,6 +287,18 @@ static bool diagnose_whole_mark(struct why *w)
 	return false;
 }
 
+/* Whether a line of `nft list` has no match before its statements. */
+static bool is_unconditional(const char *rule)
+{
+	static const char *const statements[] = { "drop", "reject", "log ", "xt target " };
+
+	for (size_t i = 0; i < ARRAY_SIZE(statements); i++)
+		if (strncmp(rule, statements[i], strlen(statements[i])) == 0)
+			return true;
+
+	return false;
+}
+
 bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->packet;
@@ -300,15 +311,19 @@ bool diagnose_dropping_rule(struct why *w)
 			? &w->server
 			: NULL;
 	AUTO_FREE char *text = NULL, *chain = NULL, *fix = NULL;
+	struct suggested_rule rule = { .chain = d };
 
 	if (d->tunnel || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
-	fix = suggest_accept_rule(w, d, at ? netns_exec_prefix(w, at) : "");
+	if (at)
+		rule.inside = netns_exec_prefix(w, at);
+	else if (!w->hide_rules)
+		text = format_rule_text(d);
+	fix = suggest_connection_rule(w, rule, d->policy || (text && is_unconditional(text)));
 	if (at)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, at->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->policy ? " (default policy)" : "");
-	text = w->hide_rules ? NULL : format_rule_text(d);
 	chain = w->hide_rules || !w->is_service ? NULL : list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||

@@ -14,9 +14,9 @@
 #include <string.h>
 
 #include "host/base/netd-request.h"
-#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
+#include "host/why/rule-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -182,7 +182,8 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const ch
 	const json_t *self = json_object_get(v->list, "self");
 	const char *const port = cause_arg_int(tunnel_port(self));
 	const struct trace_drop *d = &v->rules[asked].drop;
-	AUTO_FREE char *insert = NULL, *fix = NULL;
+	struct suggested_rule rule = { .chain = d, .proto = IPPROTO_UDP };
+	AUTO_FREE char *fix = NULL;
 
 	if (!v->rules[asked].tried)
 		v->rules[asked].found =
@@ -193,10 +194,12 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const ch
 	v->rules[asked].tried = true;
 	if (!v->rules[asked].found)
 		return false;
-	insert = format_insert_rule_command(d);
-	fix = xasprintf(is_iptables_chain(d) ? "%s%s -p udp --%cport %s -j ACCEPT"
-					     : "%s%s udp %cport %s accept",
-			insert, match_local_source(d), d->local_origin ? 's' : 'd', port);
+	rule.is_local_source = d->local_origin;
+	if (d->local_origin)
+		rule.sport = (uint16_t)tunnel_port(self);
+	else
+		rule.dport = (uint16_t)tunnel_port(self);
+	fix = rule_format_command(&rule);
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
 			 d->policy ? ", by its policy," : "", d->local_origin ? "from" : "to", port,

@@ -2,12 +2,14 @@
 /* neighbour-table - diagnose wrong MAC addresses, and failed ARP or neighbour discovery; see why.h */
 #include "host/why/neighbour-table.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
+#include "host/why/rule-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -100,6 +102,12 @@ static bool is_target_unresolved(const struct why *w)
 /* Neighbours and the gateway send it from an address of the subnet, or from a link-local one. */
 static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoint *server)
 {
+	const struct trace_drop input = rule_make_filter_chain(AF_INET6, "INPUT");
+	struct suggested_rule rule = { .chain = &input,
+				       .inside = netns_exec_prefix(w, &w->server),
+				       .family = AF_INET6,
+				       .proto = IPPROTO_ICMP };
+	AUTO_FREE char *sources = NULL, *fix = NULL;
 	struct ip_net subnet = { w->ip, 64 };
 	char text[IP_NET_STRLEN];
 
@@ -107,8 +115,11 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 		if (ip_equal(&server->ips[i].addr, &w->ip))
 			subnet.len = server->ips[i].len;
 	subnet.addr = ip_net_first(&subnet);
+	sources = xasprintf("%s,fe80::/10", ip_net_str(&subnet, text));
+	rule.from = sources;
+	fix = rule_format_command(&rule);
 
-	return why_blame(w, CAUSE_DISCOVERY_DROPPED, ip_net_str(&subnet, text));
+	return why_blame(w, CAUSE_DISCOVERY_DROPPED, fix);
 }
 
 static bool blame_duplicate_mac(struct why *w, const struct inventory_endpoint *ep)

@@ -446,6 +446,7 @@ bool diagnose_with_probe(struct why *w)
 			return true;
 		(void)diagnose_udp_reply_source(
 			w); /* only a note: the server may choose its source */
+		note_ingress_list(w);
 		note_source_blocklist(w);
 		note_asymmetric_routing(w);
 		w->end = WHY_CONNECTS;

@@ -28,6 +28,7 @@
 #include "host/why/probe-progress.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
+#include "host/why/rule-command.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -236,21 +237,20 @@ static bool diagnose_vxlan_filter(struct why *w)
 
 /* ---- rules that drop VXLAN, on either host --------------------------------- */
 
-/* A command that accepts VXLAN between the rule's host and @peer. */
-static char *suggest_vxlan_rule(const struct why *w, const struct trace_drop *d,
-				const struct ip_addr *peer)
+/* A command that accepts UDP between the rule's host and @peer.  @last_port: of a range, or 0. */
+static char *suggest_tunnel_rule(const struct trace_drop *d, const struct ip_addr *peer,
+				 uint16_t port, uint16_t last_port)
 {
-	AUTO_FREE char *insert = format_insert_rule_command(d);
+	const struct suggested_rule rule = { .chain = d,
+					     .family = peer->family,
+					     .is_local_source = d->local_origin,
+					     .from = d->local_origin ? NULL : cause_arg_ip(peer),
+					     .to = d->local_origin ? cause_arg_ip(peer) : NULL,
+					     .proto = IPPROTO_UDP,
+					     .dport = port,
+					     .last_dport = last_port };
 
-	if (is_iptables_chain(d))
-		return xasprintf("%s%s -%c %s -p udp --dport %d -j ACCEPT", insert,
-				 match_local_source(d), d->local_origin ? 'd' : 's',
-				 cause_arg_ip(peer), w->packet.tunnel_port);
-
-	return xasprintf("%s%s %s %s %s udp dport %d accept", insert, match_local_source(d),
-			 peer->family == AF_INET ? "ip" : "ip6",
-			 d->local_origin ? "daddr" : "saddr", cause_arg_ip(peer),
-			 w->packet.tunnel_port);
+	return rule_format_command(&rule);
 }
 
 bool diagnose_dropped_vxlan(struct why *w)
@@ -264,10 +264,17 @@ bool diagnose_dropped_vxlan(struct why *w)
 	if (!find_target_node(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_DROPPED, "nft list ruleset", "", "", "", d->chain,
 				 d->table);
-	fix = suggest_vxlan_rule(w, d, &host.ip);
+	fix = suggest_tunnel_rule(d, &host.ip, w->packet.tunnel_port, 0);
 
 	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->local_origin ? " to " : " from ",
 			 host.node, d->policy ? " (default policy)" : "", d->chain, d->table);
+}
+
+static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
+{
+	const struct suggested_rule rule = { .chain = d, .inside = "" };
+
+	return suggest_connection_rule(w, rule, d->policy);
 }
 
 static bool parse_remote_drop_report(const json_t *seen, struct trace_drop *ret)
@@ -341,7 +348,7 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 {
 	const struct ip_addr *peer = &host->ip;
 	const uint16_t first = get_wireguard_port(w);
-	AUTO_FREE char *insert = NULL, *fix = NULL;
+	AUTO_FREE char *fix = NULL;
 	struct port_listeners ports;
 	struct trace_drop d;
 	bool listens = false;
@@ -352,16 +359,7 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 			   ports.any;
 	if (!host->encrypted || !listens || !is_port_dropped_by_rule(w, host, first, &d))
 		return false;
-	insert = format_insert_rule_command(&d);
-	if (is_iptables_chain(&d))
-		fix = xasprintf("%s%s -%c %s -p udp --dport %d:%d -j ACCEPT", insert,
-				match_local_source(&d), d.local_origin ? 'd' : 's',
-				cause_arg_ip(peer), first, first + 1);
-	else
-		fix = xasprintf("%s%s %s %s %s udp dport %d-%d accept", insert,
-				match_local_source(&d), peer->family == AF_INET ? "ip" : "ip6",
-				d.local_origin ? "daddr" : "saddr", cause_arg_ip(peer), first,
-				first + 1);
+	fix = suggest_tunnel_rule(&d, peer, first, first + 1);
 
 	return why_blame(w, CAUSE_WIREGUARD_DROPPED, fix, host->network,
 			 d.local_origin ? "to" : "from", host->node, cause_arg_int(first), d.chain,
@@ -535,8 +533,8 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 
 		if (is_dropped_by_vxlan_filter(&d))
 			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
-		fix = d.tunnel ? suggest_vxlan_rule(w, &d, &host->own)
-			       : suggest_accept_rule(w, &d, "");
+		fix = d.tunnel ? suggest_tunnel_rule(&d, &host->own, w->packet.tunnel_port, 0)
+			       : suggest_remote_rule(w, &d);
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
 				 d.tunnel     ? packets
 				 : d.is_reply ? "the reply"

@@ -40,6 +40,7 @@
  *	mtu-black-hole.c		paths that drop large packets
  *	dropping-rule.c			who owns the rule that drops the probe
  *	blame-rule.c			a rule that drops or translates the probe, and a narrow fix
+ *	rule-command.c			the command that adds a rule to another program's firewall
  *	remote-node.c			a target on another host of the cluster
  *	remote-task.c			a service's task on another host
  *	host-firewall.c			reverse path filters, and firewalld's settings

@@ -35,6 +35,7 @@ soak-commands: deps-test
 	turn=$(or $(TURN),$$(($$(date +%s) % 3))); echo "turn $$turn"; HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
 		tests/command-table/run.py --kinds '$(or $(value KINDS),.*)' --rows '$(or $(value ROWS),.*)' --turn $$turn
 soak-diagnosis: deps-test
+	@$(call need,ufw)
 	$(AGAIN) plugins heddle
 	mkdir -p $(BUILD)/logs
 	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),100) \

@@ -124,6 +124,39 @@ static bool headers_match_probe(const struct trace_packet *p, const uint8_t *ip,
 	return memcmp(th + TRACE_SEQ, &p->seq, 4) == 0 || memcmp(th + TRACE_ACK, &answer, 4) == 0;
 }
 
+static struct trace_headers parse_headers(const uint8_t *ip, size_t ip_len, const uint8_t *th)
+{
+	const bool v4 = ip[0] >> 4 == 4;
+	const uint8_t family = v4 ? AF_INET : AF_INET6;
+	const size_t size = ip_size(family), source_offset = v4 ? 12 : 8;
+	struct trace_headers headers = { .from.family = family,
+					 .to.family = family,
+					 .proto = v4 ? ip[9] : ip[6],
+					 .sport = (uint16_t)(th[0] << 8 | th[1]),
+					 .dport = (uint16_t)(th[2] << 8 | th[3]) };
+
+	if (ip_len < source_offset + 2 * size)
+		return (struct trace_headers){ 0 };
+	memcpy(headers.from.b, ip + source_offset, size);
+	memcpy(headers.to.b, ip + source_offset + size, size);
+
+	return headers;
+}
+
+/*
+ * Finds the latest headers of the event's packet.  They need not be the latest of all: the event of
+ * a reject rule follows those of the error that it sends.  Return: NULL for an unknown packet.
+ */
+static const struct trace_headers *find_headers(const struct nftnl_trace *t,
+						const struct trace_view *v)
+{
+	for (unsigned int age = 1; age <= v->n && age <= TRACE_IDS; age++)
+		if (v->ids[(v->n - age) % TRACE_IDS] == nftnl_trace_get_u32(t, NFTNL_TRACE_ID))
+			return &v->headers[(v->n - age) % TRACE_IDS];
+
+	return NULL;
+}
+
 /* Only the first event of a chain has the packet's headers; later ones have just its trace ID. */
 bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet *p,
 			 struct trace_view *v)
@@ -137,14 +170,12 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 		if (ip_len < 20 || len < (p->proto == IPPROTO_TCP ? 12 : 8) ||
 		    !headers_match_probe(p, ip, th))
 			return false;
+		v->headers[v->n % TRACE_IDS] = parse_headers(ip, ip_len, th);
 		v->ids[v->n++ % TRACE_IDS] = id;
 		return true;
 	}
-	for (unsigned int i = 0; i < v->n && i < TRACE_IDS; i++)
-		if (v->ids[i] == id)
-			return true;
 
-	return false;
+	return find_headers(t, v) != NULL;
 }
 
 bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_packet *p,
@@ -156,6 +187,7 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 	const char *chain = nftnl_trace_get_str(t, NFTNL_TRACE_CHAIN);
 	const uint16_t tunnel = htons(p->tunnel_port);
 	const uint32_t answer = expected_ack_number(p);
+	const struct trace_headers *headers = find_headers(t, v);
 	uint32_t len;
 	const uint8_t *th = nftnl_trace_get_data(t, NFTNL_TRACE_TRANSPORT_HEADER, &len);
 
@@ -180,6 +212,8 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 				  : 0,
 		.mark = nftnl_trace_get_u32(t, NFTNL_TRACE_MARK),
 	};
+	if (headers)
+		ret->headers = *headers;
 	snprintf(ret->table, sizeof(ret->table), "%s", table ? table : "");
 	snprintf(ret->chain, sizeof(ret->chain), "%s", chain ? chain : "");
 

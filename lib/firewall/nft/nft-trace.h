@@ -14,6 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/base/ip.h"
+
 struct err;
 struct mnl_socket;
 struct nft_batch;
@@ -33,6 +35,13 @@ struct trace_packet {
 	uint16_t tunnel_port; /* VXLAN's, in host order */
 };
 
+/* A traced packet as it entered a base chain, and so after the NAT of earlier chains. */
+struct trace_headers {
+	struct ip_addr from, to;
+	uint8_t proto;	       /* 0: the headers are not known */
+	uint16_t sport, dport; /* of TCP and UDP, in host order */
+};
+
 /* The rule of a trace event, usually the one that dropped or rejected the probe. */
 struct trace_drop {
 	bool found, policy;	  /* policy: the chain's policy applied, not a rule */
@@ -44,6 +53,7 @@ struct trace_drop {
 	char table[64], chain[64];
 	uint64_t handle;
 	uint32_t mark; /* the packet's, at that rule */
+	struct trace_headers headers;
 };
 
 /* Generates a random table name, so that any number of probes can be traced at once. */
@@ -64,8 +74,9 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  * zero.
  */
 struct trace_view {
-	bool is_reply, tunnel, local_origin; /* as in struct trace_drop */
-	uint32_t ids[TRACE_IDS];	     /* the kernel's trace IDs for the probe */
+	bool is_reply, tunnel, local_origin;	 /* as in struct trace_drop */
+	uint32_t ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
+	struct trace_headers headers[TRACE_IDS]; /* for each of them */
 	unsigned int n;
 };
 

@@ -292,6 +292,13 @@ traced() {
 	run_fix
 	finds forward-chains error 'n has no firewall plugin'
 	assert_fixed
+
+	in_ns host nft 'table inet own { chain forward { type filter hook forward priority 0; policy drop; }; }'
+	doctor
+	assert_json '[.[].check] == ["bridge-netfilter", "forward-chains"]'
+	run_fix
+	finds forward-chains error 'n has no firewall plugin'
+	assert_fixed
 }
 
 @test "reports a modified heddle table" {

@@ -198,6 +198,56 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	in_ns host iptables-legacy -w -t mangle -S >/dev/null
 	fails a 192.0.2.1:80 "iptables-legacy, whose rules nft does not show, drops the packet: FORWARD (default policy)"
 	assert_fixed a 192.0.2.1:80
+	in_ns host iptables -F DOCKER-USER
+	fails outside :8080 iptables-legacy
+	assert_fixed 192.0.2.1 :8080
+}
+
+# echoes FROM ADDRESS: a real connection carries data both ways
+echoes() { [[ $(in_ns "$1" timeout 5 socat - "$2" <<<hello) == hello ]]; }
+
+@test "a suggested rule matches the packet at the dropping rule: before DNAT, before conntrack, and with its replies" {
+	in_ns host iptables -t raw -I PREROUTING -s 192.0.2.0/24 -j DROP
+	fails a 192.0.2.1:80 'drops the reply: table ip raw'
+	assert_fixed a 192.0.2.1:80
+	fails outside :8080 'drops the packet: table ip raw'
+	[[ $fix == *' -s 192.0.2.0/24 -d 192.0.2.10 -p tcp --dport 8080 '* ]]
+	assert_fixed outside :8080
+
+	in_ns host nft 'table inet own { chain early { type filter hook prerouting priority raw; ip saddr 192.0.2.1 drop; }; }'
+	fails a 192.0.2.1:80 'drops the reply: table inet own'
+	assert_fixed a 192.0.2.1:80
+	wait_for echoes a TCP:192.0.2.1:80
+	in_ns host nft 'delete table inet own; delete table ip raw'
+
+	serve b UDP-RECVFROM:80,fork
+	in_ns host nft 'table inet own { chain forward { type filter hook forward priority 0; counter reject; }; }'
+	fails outside :8080/udp 'rejects the packet: table inet own'
+	assert_fixed outside :8080/udp
+	wait_for echoes outside UDP:192.0.2.10:8080
+}
+
+@test "the advice for an ingress list names no simulated client" {
+	heddle_ok network update --allow-ingress 198.51.100.0/24 web
+	fails outside :8080 'has no entry that allows the LAN'
+	fix=${fix/CLIENT/192.0.2.1}
+	assert_fixed 192.0.2.1 :8080
+	wait_for echoes outside TCP:192.0.2.10:8080
+	why outside :8080
+	[[ $status == 2 && $out == *'depends on the client'* ]] || fail "the list allows a part of the LAN"
+	heddle_ok network update --allow-ingress 192.0.2.128/25 web
+	assert_connects outside :8080
+	[[ $out == *'depends on the client'* ]]
+}
+
+@test "the advice for containers on different networks leaves their allow-lists in effect" {
+	heddle_ok network update --allow-egress internet web
+	fails c 10.1.0.3:80 'are on different networks'
+	fix=$(cut -d'`' -f2 <<<"$fix")
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -c "${fix//NETWORK/both}"
+	wait_for echoes c "TCP:$(in_ns b ip -4 -json address show eth1 | jq -r '.[0].addr_info[0].local'):80"
+	wait_for echoes c TCP:192.0.2.1:80
+	fails b 192.0.2.1:80 'the list allow-egress of network web'
 }
 
 @test "firewalls inside containers" {

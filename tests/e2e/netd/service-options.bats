@@ -93,7 +93,7 @@ echoes() { [[ $(echo hi | on_host "$1" socat -t 1 - "$2:$3" 2>/dev/null) == hi ]
 	is_closed friend "[$(host_ip6 a)]:8081"
 	is_closed friend "[$(host_ip6 b)]:8080"
 	for at in a b; do
-		fails_with 'the list allow-ingress of network web has no entry' heddle "$at" why :8080
+		fails_with 'the list allow-ingress of network web allows only some addresses' heddle "$at" why :8080
 	done
 }
 

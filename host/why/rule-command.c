@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* rule-command - see rule-command.h */
+#include "host/why/rule-command.h"
+
+#include <netinet/in.h>
+#include <ctype.h>
+#include <inttypes.h>
+#include <linux/netfilter.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "host/why/fix-text.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft-trace.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ports/dnat.h"
+
+struct trace_drop rule_make_filter_chain(uint8_t family, const char *chain)
+{
+	struct trace_drop d = { .family = family == AF_INET ? NFPROTO_IPV4 : NFPROTO_IPV6,
+				.table = "filter" };
+
+	snprintf(d.chain, sizeof(d.chain), "%s", chain);
+
+	return d;
+}
+
+bool rule_has_safe_names(const struct trace_drop *d)
+{
+	return fix_is_safe_nft_name(d->table) && fix_is_safe_nft_name(d->chain);
+}
+
+bool is_iptables_chain(const struct trace_drop *d)
+{
+	static const char *const tables[] = { "filter", "raw", "mangle", "nat" };
+
+	/* iptables' built-in chains are upper case; user-defined ones also accept nft's rules. */
+	for (size_t i = 0; i < ARRAY_SIZE(tables) && isupper((unsigned char)*d->chain); i++)
+		if ((d->family == NFPROTO_IPV4 || d->family == NFPROTO_IPV6) &&
+		    strcmp(d->table, tables[i]) == 0)
+			return true;
+
+	return false;
+}
+
+static const char *get_proto_name(const struct suggested_rule *rule)
+{
+	if (rule->proto == IPPROTO_ICMP)
+		return rule->family == AF_INET ? "icmp" : "icmpv6";
+
+	return portmappings_proto_name(rule->proto);
+}
+
+static void write_interface(FILE *to, const char *keyword, const char *name)
+{
+	if (name)
+		fprintf(to, " %s %s", keyword,
+			fix_is_safe_nft_name(name) ? name : FIX_UNSAFE_VALUE);
+}
+
+static void write_iptables_command(FILE *to, const struct suggested_rule *rule)
+{
+	const struct trace_drop *d = rule->chain;
+
+	fputs(d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables", to);
+	if (rule->tool == RULE_TOOL_LEGACY)
+		fputs("-legacy", to);
+	if (strcmp(d->table, "filter") != 0)
+		fprintf(to, " -t %s", d->table);
+	fprintf(to, " -I %s", d->chain);
+	write_interface(to, "-i", rule->in);
+	write_interface(to, "-o", rule->out);
+	if (rule->is_local_source)
+		fputs(" -m addrtype --src-type LOCAL", to);
+	if (rule->from)
+		fprintf(to, " -s %s", rule->from);
+	if (rule->to)
+		fprintf(to, " -d %s", rule->to);
+	if (rule->proto)
+		fprintf(to, " -p %s", get_proto_name(rule));
+	if (rule->sport)
+		fprintf(to, " --sport %u", rule->sport);
+	if (rule->dport)
+		fprintf(to, " --dport %u", rule->dport);
+	if (rule->last_dport)
+		fprintf(to, ":%u", rule->last_dport);
+	if (rule->is_pmtu_error)
+		fprintf(to, " --%s-type %s", get_proto_name(rule),
+			rule->family == AF_INET ? "fragmentation-needed" : "packet-too-big");
+	if (rule->excludes_syn)
+		fputs(" ! --syn", to);
+	if (rule->is_established)
+		fputs(" -m conntrack --ctstate RELATED,ESTABLISHED", to);
+	if (rule->started_by)
+		fprintf(to, " --ctorigsrc %s", rule->started_by);
+	if (rule->mark)
+		fprintf(to, " -m mark --mark 0x%x/0x%x", rule->mark, rule->mark);
+	fputs(rule->returns ? " -j RETURN" : " -j ACCEPT", to);
+}
+
+static void write_nft_command(FILE *to, const struct suggested_rule *rule)
+{
+	const struct trace_drop *d = rule->chain;
+	const char *ip = rule->family == AF_INET ? "ip" : "ip6";
+
+	fprintf(to, "nft %s rule %s %s %s", rule->is_next_to_drop && d->policy ? "add" : "insert",
+		nft_family_name(d->family), d->table, d->chain);
+	if (rule->is_next_to_drop && !d->policy)
+		fprintf(to, " position %" PRIu64, d->handle);
+	write_interface(to, "iifname", rule->in);
+	write_interface(to, "oifname", rule->out);
+	/* The family bridge has no fib expression, and its output hook sees only this host's frames. */
+	if (rule->is_local_source && d->family != NFPROTO_BRIDGE)
+		fputs(" fib saddr type local", to);
+	if (rule->from)
+		fprintf(to, " %s saddr %s", ip, rule->from);
+	if (rule->to)
+		fprintf(to, " %s daddr %s", ip, rule->to);
+	if (rule->sport)
+		fprintf(to, " %s sport %u", get_proto_name(rule), rule->sport);
+	if (rule->dport)
+		fprintf(to, " %s dport %u", get_proto_name(rule), rule->dport);
+	if (rule->last_dport)
+		fprintf(to, "-%u", rule->last_dport);
+	if (rule->is_pmtu_error)
+		fprintf(to, " %s type %s", get_proto_name(rule),
+			rule->family == AF_INET ? "destination-unreachable" : "packet-too-big");
+	else if (rule->proto && !rule->sport && !rule->dport)
+		fprintf(to, " meta l4proto %s", get_proto_name(rule));
+	if (rule->excludes_syn)
+		fputs(" tcp flags ack,rst", to);
+	if (rule->is_established)
+		fputs(" ct state established,related", to);
+	if (rule->started_by)
+		fprintf(to, " ct original %s saddr %s", ip, rule->started_by);
+	if (rule->mark)
+		fprintf(to, " meta mark and 0x%x == 0x%x", rule->mark, rule->mark);
+	fputs(rule->returns ? " return" : " accept", to);
+}
+
+static void write_ufw_command(FILE *to, const struct suggested_rule *rule)
+{
+	const char *chain = rule->chain->chain;
+
+	fputs(strcasestr(chain, "forward") ? "ufw route" : "ufw", to);
+	/* ufw appends by default, which would be behind the administrator's own rule. */
+	if (strstr(chain, "-user-"))
+		fputs(" prepend", to);
+	fputs(strcasestr(chain, "output") ? " allow out" : " allow", to);
+	fprintf(to, " proto %s from %s to %s port %u", get_proto_name(rule), rule->from, rule->to,
+		rule->dport);
+}
+
+char *rule_format_command(const struct suggested_rule *rule)
+{
+	char *command = NULL;
+	size_t size;
+	FILE *to = xcheck_alloc(open_memstream(&command, &size));
+
+	fputs(rule->inside ?: "", to);
+	if (rule->tool == RULE_TOOL_UFW)
+		write_ufw_command(to, rule);
+	else if (!rule_has_safe_names(rule->chain))
+		fputs(FIX_UNSAFE_CHAIN, to);
+	else if (rule->tool == RULE_TOOL_LEGACY || is_iptables_chain(rule->chain))
+		write_iptables_command(to, rule);
+	else
+		write_nft_command(to, rule);
+
+	return xcheck_alloc(fclose(to) == 0 ? command : NULL);
+}
+
+char *rule_format_commands(const struct suggested_rule *first, const struct suggested_rule *second)
+{
+	AUTO_FREE char *head = rule_format_command(first), *tail = rule_format_command(second);
+
+	return xasprintf("%s && %s", head, tail);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * rule-command - the command that adds a rule to another program's firewall
+ *
+ * `heddle why` and `heddle doctor` describe the rule that they suggest, and only this file knows the
+ * syntax of nft, iptables and ufw.  The rule goes into the chain that dropped the packet, because an
+ * accept in one table cannot override a drop in another.
+ */
+#ifndef WHY_RULE_COMMAND_H
+#define WHY_RULE_COMMAND_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct trace_drop;
+
+enum rule_tool {
+	RULE_TOOL_OF_CHAIN, /* iptables for one of its chains, and nft for all others */
+	RULE_TOOL_LEGACY,   /* iptables-legacy */
+	RULE_TOOL_UFW,	    /* takes exactly a source, a destination, a protocol and a port */
+};
+
+struct suggested_rule {
+	const struct trace_drop *chain;
+	enum rule_tool tool;
+	const char *inside; /* from netns_exec_prefix(); "": another node; NULL: this host */
+	/* nft puts the rule directly before the drop, so that earlier rules still apply. */
+	bool is_next_to_drop;
+	bool returns; /* the verdict is return instead of accept */
+
+	/* The matches.  One that is zero or NULL is left out. */
+	uint8_t family;		/* AF_INET or AF_INET6; for addresses and ICMP */
+	const char *in, *out;	/* interfaces */
+	bool is_local_source;	/* any address of this host */
+	const char *from, *to;	/* addresses or subnets */
+	uint8_t proto;		/* TCP, UDP, or ICMP of either family */
+	uint16_t sport, dport;	/* in host order */
+	uint16_t last_dport;	/* makes @dport the start of a range */
+	bool is_pmtu_error;	/* of ICMP */
+	bool excludes_syn;	/* of TCP: anything but the first packet of a connection */
+	bool is_established;	/* or related, according to conntrack */
+	const char *started_by; /* with that: the source of its first packet */
+	uint32_t mark;		/* all of these bits are set */
+};
+
+/* Return: owned by the caller.  It has a mark of fix-text.h if a name is not safe in a command. */
+char *rule_format_command(const struct suggested_rule *rule);
+/* The same for two rules, joined by "&&". */
+char *rule_format_commands(const struct suggested_rule *first, const struct suggested_rule *second);
+
+/* Describes a @chain of iptables' table filter that no trace has shown.  @family: AF_INET or AF_INET6. */
+struct trace_drop rule_make_filter_chain(uint8_t family, const char *chain);
+/* Whether the table and chain of @d are safe as arguments of nft. */
+bool rule_has_safe_names(const struct trace_drop *d);
+bool is_iptables_chain(const struct trace_drop *d);
+
+#endif

@@ -395,13 +395,14 @@ const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
  *	103:	from SUBNET fwmark NODE lookup ENCRYPTED_TABLE			if it is encrypted
  *	103:	from SUBNET iif lo fwmark SOURCE_MARK lookup MESH_TABLE		likewise to SUBNET
  *	104:	fwmark NODE lookup MESH_TABLE
- *	105:	nop
+ *	105:	nop								unless 105 is taken
  *
  * NODE is MESH_MARK with any node's number, and SUBNET that of a service with ports.  The rules
  * precede all others except `local`, or a VPN's rule would capture the packets.
  *
  * With src_valid_mark, rp_filter looks up the source of a packet for the mesh with its mark, and
  * with the mesh as input interface.  The first rule leaves that lookup to the host's own rules.
+ * The nop never shares their priority, because `ip rule del priority N` could delete it instead.
  *
  * Rules with a subnet have RULE_PROTOCOL, or the plugins would take them for a second uplink's.
  */
@@ -449,11 +450,15 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int f,
 			     .mark = MESH_MARK,
 			     .mark_mask = ~MESH_MARK_NODE_MASK };
 	const struct hash_node *n = NULL;
+	bool needs_nop = true;
 
-	for (const struct rule *one = now->list; one < now->list + now->n; one++)
-		if ((one->src.addr.family == AF_INET6) == f && !is_mesh_ip_rule(one, f) &&
-		    one->priority > 0 && one->priority <= rule.priority)
-			rule.priority = one->priority - 1;
+	for (const struct rule *one = now->list; one < now->list + now->n; one++) {
+		if (one->src.addr.family != rule.src.addr.family || is_mesh_ip_rule(one, f) ||
+		    one->priority == 0 || one->priority > rule.priority + 1)
+			continue;
+		rule.priority = one->priority - 1;
+		needs_nop = false;
+	}
 	fib_rule_list_add(ret, &rule);
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
@@ -470,10 +475,11 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int f,
 	rule.target = rule.priority + 1;
 	rule.priority = rule.priority > 2 ? rule.priority - 2 : 0;
 	strcpy(rule.iifname, MESH_BRIDGE);
-	fib_rule_list_add(ret, &(struct rule){ .src = rule.src,
-					       .priority = rule.target,
-					       .protocol = LB_PROTOCOL,
-					       .nop = true });
+	if (needs_nop)
+		fib_rule_list_add(ret, &(struct rule){ .src = rule.src,
+						       .priority = rule.target,
+						       .protocol = LB_PROTOCOL,
+						       .nop = true });
 	fib_rule_list_add(ret, &rule);
 }
 

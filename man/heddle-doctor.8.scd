@@ -230,7 +230,8 @@ Each entry describes the state in which the check passes.
 *tunnels*
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
 	but that no packet of this host reaches, is reported as such. These checks use this node's address as their source. A path MTU that only
-	IPsec or an ICMP error has lowered gets a note. netd's probes are reported separately for plain networks, encrypted networks and their
+	IPsec or an ICMP error has lowered gets a note, also while only netd remembers it.
+	netd's probes are reported separately for plain networks, encrypted networks and their
 	published ports, with the UDP port and the route.
 
 *paths*

@@ -82,9 +82,12 @@ route to a host that is off. Where the hosts of an encrypted network differ in M
 up to 15 more bytes go to WireGuard's padding. *heddle-repair*(8) updates running containers within a second of a change. *heddle doctor*
 reports a host whose MTU is too small for IPv6.
 
-A smaller path MTU from IPsec or an ICMP error does not change the containers' MTU. It limits new TCP connections to services for an hour,
-and doctor has a note. An open connection to a VIP can hang. Large UDP datagrams to a VIP are lost, and where the hosts use IPv6, so are
-fragmented ones between containers. *-o mtu=* avoids all of that.
+A smaller path MTU to a node, from IPsec or an ICMP error, does not change the containers' MTU. For an hour it limits what published ports send
+to that node's tasks, and doctor has a note. An open connection to such a task can hang. Large UDP datagrams that a VIP sends there are lost,
+and where the hosts use IPv6, so are fragmented ones between containers. *-o mtu=* avoids all of that.
+
+The smallest such MTU also applies to new TCP connections to all VIPs, and to the replies of this host's tasks through all other hosts' published
+ports. A task learns it from its own host, so TCP adapts at once, but the first large UDP reply to each client is lost.
 
 With _net.bridge.bridge-nf-call-ip6tables_ = 1, the kernel reassembles a container's IPv6 fragments, and forwards the datagram whole if it
 fits the uplink. A smaller MTU further on then always drops it, because "packet too big" goes to the container, which already fragments.

@@ -587,6 +587,10 @@ NOTE(NODE_LEARNED_MTU, NULL, ADVICE,
      "network {1} has MTU {2} plus {3} bytes of encapsulation, but IPsec or an ICMP error has lowered the path MTU to node {4} to {5}: "
      "containers and services adapt, but large UDP datagrams and open connections to a VIP can be lost",
      "Raise the MTU between the hosts, or run `heddle network update -o mtu={6} {1}`.")
+NOTE(SERVICE_PATH_MTU, NULL, ADVICE,
+     "netd has learned that the path to node {1} carries services' packets of only {2} bytes: that limits published ports towards its "
+     "tasks, new TCP connections to all VIPs, and the replies of this host's tasks through all other hosts' ports",
+     "netd keeps the limit for an hour after the kernel has forgotten it. If the path is repaired, flush the route cache and restart netd.")
 CAUSE(TUNNEL_SILENT, NULL, COMMAND,
       "no packet from containers {1} arrives {2} by {3}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
       "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "

@@ -616,18 +616,19 @@ bool underlay_has_indirect_routes(const struct underlay *u)
 	return u->members.n > 0 && u->has_indirect_routes;
 }
 
-uint32_t underlay_find_path_mtu(struct underlay *u, uint16_t port)
+uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, uint16_t port)
 {
 	struct udp_path path;
-	uint32_t mtu = 0;
 
+	if (udp_path_find(&u->own, to, port, &path) < 0 || path.mtu >= u->own_mtu)
+		return 0;
 	/* Compare with the present route, whose change may still be unread. */
 	EACH(struct member_route, member, u->members)
-	if (udp_path_find(&u->own, &member->to, port, &path) == 0 && !member->is_unconfirmed &&
-	    path.mtu < (mtu ?: u->own_mtu) && path.mtu < find_member_route(u, &member->to).mtu)
-		mtu = path.mtu;
+	if (ip_equal(&member->to, to) && !member->is_unconfirmed &&
+	    path.mtu < find_member_route(u, to).mtu)
+		return path.mtu;
 
-	return mtu;
+	return 0;
 }
 
 /* ---- changes --------------------------------------------------------------------------------- */

@@ -144,10 +144,10 @@ bool underlay_has_unconfirmed_routes(const struct underlay *u);
 bool underlay_has_indirect_routes(const struct underlay *u);
 
 /*
- * Ask the kernel for the smallest path MTU to UDP port @port of a member, which IPsec or an ICMP error
+ * Ask the kernel for the path MTU to UDP port @port of the member at @to, which IPsec or an ICMP error
  * may have lowered.  Return: bytes; 0 unless it is below underlay_mtu().
  */
-uint32_t underlay_find_path_mtu(struct underlay *u, uint16_t port);
+uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, uint16_t port);
 
 /* A directly connected subnet, or a single address on it. */
 struct underlay_lan {

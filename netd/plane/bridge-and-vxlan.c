@@ -677,9 +677,9 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 
 /* ---- following the underlay ------------------------------------------------------------- */
 
-uint32_t plane_find_path_mtu(const struct plane *p, uint16_t port)
+uint32_t plane_find_path_mtu(const struct plane *p, const struct ip_addr *vtep, uint16_t port)
 {
-	const uint32_t mtu = p->underlay ? underlay_find_path_mtu(p->underlay, port) : 0;
+	const uint32_t mtu = p->underlay ? underlay_find_path_mtu(p->underlay, vtep, port) : 0;
 	const uint32_t overhead = plane_encap_overhead(p->vtep.family, false);
 
 	return mtu > overhead ? mtu - overhead : 0;

@@ -242,8 +242,8 @@ uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted);
 /* The name of the @i-th bridge of the served encrypted networks, borrowed; NULL at the end. */
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i);
 
-/* What fits into VXLAN to @port of all members, by underlay_find_path_mtu(); 0: no limit is known. */
-uint32_t plane_find_path_mtu(const struct plane *p, uint16_t port);
+/* What fits into VXLAN to @port of @vtep, by underlay_find_path_mtu(); 0: no limit is known. */
+uint32_t plane_find_path_mtu(const struct plane *p, const struct ip_addr *vtep, uint16_t port);
 
 /* Send from the VTEP address what WireGuard sends to members from @port and the next; 0: don't. */
 void plane_set_wireguard_source(struct plane *p, uint16_t port);

@@ -213,7 +213,7 @@ static void flush_load_balancer(void *ctx)
 
 	if (!svcs->up)
 		return;
-	if (svcs->services && lb_update_path_mtu(svcs->to))
+	if (svcs->services && lb_update_path_mtus(svcs->to))
 		for (struct service *s = svcs->services; s; s = s->next)
 			service_mark_dirty(s);
 	has_work = svcs->dirty || !svcs->complete;
@@ -283,12 +283,35 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 
 /* ---- construction ---------------------------------------------------------- */
 
+/* List the nodes whose path MTU limits services.  Without a service, it is not polled. */
+static json_t *narrow_paths_json(const struct services *svcs)
+{
+	AUTO_FREE struct node_id *peers = NULL;
+	const size_t n = svcs->services ? lb_list_mesh_peers(svcs->to, &peers) : 0;
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < n; i++) {
+		const uint32_t mtu = lb_get_path_mtu(svcs->to, &peers[i]);
+		char name[NODE_ID_TEXT + NODE_NAME_MAX];
+
+		if (!mtu)
+			continue;
+		(void)json_array_append_new(list,
+					    json_pack("{s:s, s:i}", "node",
+						      cluster_node_name(svcs->c, &peers[i], name),
+						      "mtu", (int)mtu));
+	}
+
+	return list;
+}
+
 static json_t *services_status_json(void *ctx)
 {
 	const struct services *svcs = ctx;
 
-	return json_pack("{s:i, s:i, s:s*}", "known", (int)svcs->n_services, "tasks",
-			 (int)svcs->n_tasks, "trouble", lb_last_error(svcs->to));
+	return json_pack("{s:i, s:i, s:s*, s:o}", "known", (int)svcs->n_services, "tasks",
+			 (int)svcs->n_tasks, "trouble", lb_last_error(svcs->to), "narrowPaths",
+			 narrow_paths_json(svcs));
 }
 
 struct services *services_manager_new(struct daemon *d, struct cluster *c, struct networks *nets,

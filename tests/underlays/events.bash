@@ -811,12 +811,17 @@ event_large_transfers() {
 	check_now doctor doctor_matches a 'has lowered the path MTU to node b'
 }
 
+# limit_path_to NODE BYTES: set the router's MTU towards that node
+limit_path_to() {
+	local route
+	route=$(on_underlay ip route get "${OWN[$1]}" | grep -oE '(via \S+ )?dev \S+')
+	# shellcheck disable=SC2086 # words
+	on_underlay ip route replace "${OWN[$1]}" $route mtu lock "$2"
+}
+
 # learns_mtu HOST NODE BYTES: the router's MTU towards that node is smaller, and a packet with DF teaches the host so
 learns_mtu() {
-	local route
-	route=$(on_underlay ip route get "${OWN[$2]}" | grep -oE '(via \S+ )?dev \S+')
-	# shellcheck disable=SC2086 # words
-	on_underlay ip route replace "${OWN[$2]}" $route mtu lock "$3"
+	limit_path_to "$2" "$3"
 	not on_host "$1" ping -q -c 1 -W 1 -M 'do' -s "$(($3 + 10))" "${OWN[$2]}"
 }
 
@@ -826,6 +831,14 @@ event_narrow_path() {
 	event_large_transfers
 }
 event_tiny_path() { event_narrow_path 1000; }
+
+# The client and the task must each get an ICMP error, and then send fragments.
+event_narrow_path_with_datagrams() {
+	event_narrow_path
+	datagram_service b 8443
+	on_host x ip route flush cache
+	check transfer echoes_datagram x "${OWN[a]}:8443" 1422 mtudiscover=1
+}
 
 # The hosts, the service and its clients use IPv6.
 event_narrow_path6() {
@@ -855,20 +868,39 @@ event_narrow_path6() {
 
 has_chain() { on_host "$1" nft list chain inet "$2" "$3" &>/dev/null; }
 
-# echoes_datagram HOST ADDRESS:PORT: QUIC's smallest, which must not be fragmented
-echoes_datagram() { [[ $(head -c 1200 /dev/zero | on_host "$1" socat -t 1 - "UDP:$2,mtudiscover=2" | wc -c) == 1200 ]]; }
+# echoes_datagram HOST ADDRESS:PORT BYTES [OPTION]: by default, the request must not be fragmented
+echoes_datagram() { [[ $(head -c "$3" /dev/zero | on_host "$1" socat -t 1 - "UDP:$2,${4:-mtudiscover=2}" | wc -c) == "$3" ]]; }
+
+# datagram_service HOST PORT: an echo service with one task, which is on that host
+datagram_service() {
+	container_attach "$1" "task$2" --network web --alias "echo$2"
+	daemon_start "$1" "echo$2" ip netns exec "task$2" socat UDP-RECVFROM:443,fork PIPE
+	heddle a service create --network web -p "$2:443/udp" "echo$2" >/dev/null
+}
 
 # Anybody can forge such an error.  It must not stop the datagrams for the tasks of other nodes.
 event_tiny_path_to_other() {
+	local held="the path to node c carries services' packets of only 950 bytes"
 	machines x
 	cable x eth0 outside 198.18.7.2/24
 	gateway x outside 198.18.7.1/24
-	container_attach b task --network web --alias shop
-	daemon_start b echo ip netns exec task socat UDP-RECVFROM:443,fork PIPE
-	heddle a service create --network web -p 8443:443/udp shop >/dev/null
-	wait_for echoes_datagram x "${OWN[a]}:8443"
+	datagram_service b 8443
+	wait_for echoes_datagram x "${OWN[a]}:8443" 1422
 	learns_mtu a c 1000
 	wait_for has_chain a heddle_services vip-segments
 	settle a b c
-	check_now transfer echoes_datagram x "${OWN[a]}:8443"
+	check transfer echoes_datagram x "${OWN[a]}:8443" 1422
+
+	# The path is repaired.  netd keeps the limit, which lets QUIC's smallest datagram pass, until its restart.
+	limit_path_to c 1500
+	on_host a ip route flush cache
+	check_now doctor doctor_matches a "$held"
+	datagram_service c 8444
+	check transfer echoes_datagram x "${OWN[a]}:8444" 1200
+	check_now transfer not echoes_datagram x "${OWN[a]}:8444" 1422
+	netd_stop a
+	node_start a
+	wait_for phase_is a up
+	check transfer echoes_datagram x "${OWN[a]}:8444" 1422 mtudiscover=3
+	check_now doctor not doctor_matches a "$held"
 }

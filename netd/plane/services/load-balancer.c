@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
@@ -17,10 +16,6 @@
 
 #define TCP4_HEADERS 40 /* bytes */
 #define TCP6_HEADERS 60
-
-#define PATH_MTU_POLL_MS 2000 /* the kernel has no event for it */
-#define PATH_MTU_NODE_MS 100  /* the interval is at least this for each node */
-#define PATH_MTU_HOLD_MS 3600000
 
 /* A service's next state, built completely before the current one is released. */
 struct service_build {
@@ -136,6 +131,25 @@ static void add_published_port_nft_elements(struct service_build *w, const struc
 		WANT(w, MAP_PORT + f, port->proto, port->published, choice);
 }
 
+static void add_narrow_task(struct kernel_service *s, const struct ip_addr *ip, uint32_t path_mtu)
+{
+	s->narrow_tasks =
+		xreallocarray(s->narrow_tasks, s->n_narrow_tasks + 1, sizeof(*s->narrow_tasks));
+	s->narrow_tasks[s->n_narrow_tasks++] = (struct narrow_task){ *ip, path_mtu };
+}
+
+static bool has_same_narrow_tasks(const struct kernel_service *a, const struct kernel_service *b)
+{
+	if (a->n_narrow_tasks != b->n_narrow_tasks)
+		return false;
+	for (size_t i = 0; i < a->n_narrow_tasks; i++)
+		if (!ip_equal(&a->narrow_tasks[i].ip, &b->narrow_tasks[i].ip) ||
+		    a->narrow_tasks[i].path_mtu != b->narrow_tasks[i].path_mtu)
+			return false;
+
+	return true;
+}
+
 /*
  * Map remote tasks to their node's fwmark and their MSS. Every packet needs the mark, so tasks that
  * get no new connections are included. If a container has taken over an address from a dead node,
@@ -145,15 +159,19 @@ static void add_remote_backend_fwmarks(struct service_build *w, int family, bool
 {
 	for (size_t i = 0; i < w->s->n_tasks; i++) {
 		const struct lb_task *task = &w->s->tasks[i];
+		uint32_t path_mtu;
 
 		if (task->local || !ip_is_set(&task->ips[family]) ||
 		    (task->rank != LB_RANK_NONE) != alive)
 			continue;
+		path_mtu = lb_get_path_mtu(w->b, &task->node);
+		if (path_mtu)
+			add_narrow_task(&w->now, &task->ips[family], path_mtu);
 		if (w->s->encrypted)
 			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
 		if (family == 0 && w->s->mtu > TCP4_HEADERS)
 			WANT(w, MAP_MSS, &task->ips[0],
-			     lb_limit_to_path_mtu(w->b, w->s->mtu, 0) - TCP4_HEADERS);
+			     lb_limit_to_path_mtu(w->s->mtu, path_mtu, 0) - TCP4_HEADERS);
 		WANT(w, MAP_AWAY + family, &task->ips[family],
 		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
 	}
@@ -177,6 +195,7 @@ static void release_service_nft_elements(struct load_balancer *lb, struct kernel
 	if (of->n_ports > 0)
 		routing_mesh_unref(lb);
 	free(of->tasks);
+	free(of->narrow_tasks);
 	free(of->ports);
 	free(of->restricted);
 	free(of->clients);
@@ -238,7 +257,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	lb_queue_conntrack_flushes(lb, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
-	if (now->n_ports != of->n_ports || now->mtu != of->mtu ||
+	if (now->n_ports != of->n_ports || now->mtu != of->mtu || !has_same_narrow_tasks(now, of) ||
 	    !ip_net_same(&now->subnets[0], &of->subnets[0]) ||
 	    !ip_net_same(&now->subnets[1], &of->subnets[1]) ||
 	    (s->encrypted && strcmp(now->bridge, of->bridge) != 0) ||
@@ -312,27 +331,6 @@ void lb_remove_service(struct load_balancer *lb, const struct definition_id *id)
 
 	if (s)
 		delete_lb_service(lb, s);
-}
-
-/* The kernel forgets a learned MTU after ten minutes, but an open connection keeps its MSS. */
-bool lb_update_path_mtu(struct load_balancer *lb)
-{
-	const int64_t now = clock_ms(), wait = (int64_t)lb->mesh.nodes.n * PATH_MTU_NODE_MS;
-	const uint32_t was = lb->path_mtu;
-	uint32_t mtu;
-
-	if (now < lb->path_mtu_poll_at || !lb->mesh.port || lb->mesh.nodes.n == 0)
-		return false;
-	lb->path_mtu_poll_at = now + (wait > PATH_MTU_POLL_MS ? wait : PATH_MTU_POLL_MS);
-	mtu = plane_find_path_mtu(lb->plane, lb->mesh.port);
-	if (was && (!mtu || mtu > was) && now < lb->path_mtu_until)
-		return false;
-	lb->path_mtu = mtu;
-	lb->path_mtu_until = now + PATH_MTU_HOLD_MS;
-	if (mtu != was)
-		lb->check_elements = lb->mesh.check = lb->changed = true;
-
-	return mtu != was;
 }
 
 void lb_end_startup_resync(struct load_balancer *lb)

@@ -143,10 +143,13 @@ size_t lb_list_mesh_peers(const struct load_balancer *lb, struct node_id **ret);
 const char *lb_get_mesh_limit(struct load_balancer *lb);
 
 /*
- * Poll the path MTU to the other nodes, if that is due.  It limits the mesh's routes and the MSS of
- * connections to VIPs.  Return: whether it has changed; all services must then be set again.
+ * Poll the path MTU to each other node, if that is due.  It limits the mesh's routes to that node's
+ * tasks.  The smallest one limits the mesh's route for replies, and the MSS of connections to VIPs.
+ * Return: whether one has changed; all services must then be set again.
  */
-bool lb_update_path_mtu(struct load_balancer *lb);
+bool lb_update_path_mtus(struct load_balancer *lb);
+/* Return the bytes that fit into VXLAN to a node, as of that poll; 0: no limit is known. */
+uint32_t lb_get_path_mtu(const struct load_balancer *lb, const struct node_id *id);
 
 /* Set whether the routing mesh needs its VXLAN device for WireGuard. */
 void lb_set_mesh_encryption(struct load_balancer *lb, bool on);

@@ -172,6 +172,8 @@ struct mesh_node {
 	uint16_t number; /* its conntrack zone and fwmark; 0: no ports are published */
 	struct element_list elements;
 	struct element_list encryption; /* its element for WireGuard, if the pair has switched */
+	uint32_t path_mtu;	/* inside VXLAN, by lb_update_path_mtus(); 0: no limit is known */
+	int64_t path_mtu_until; /* ms, of clock.h */
 };
 
 struct mesh {
@@ -198,6 +200,12 @@ struct backend_retention {
 	enum lb_keeps keeps;
 };
 
+/* A task of a published port, on a node to which a smaller path MTU was learned. */
+struct narrow_task {
+	struct ip_addr ip;
+	uint32_t path_mtu;
+};
+
 struct restricted_port {
 	struct lb_port port;
 	char chain[IFNAMSIZ]; /* the selector chain */
@@ -220,6 +228,8 @@ struct kernel_service {
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
+	struct narrow_task *narrow_tasks;
+	size_t n_narrow_tasks;
 	char *clients;		/* as in struct lb_service; NULL also without ports */
 	bool has_client_chains; /* this process has written them for @clients */
 };
@@ -231,12 +241,12 @@ struct load_balancer {
 	struct watch *watch;
 	struct hash_table services;
 	struct mesh mesh;
-	uint32_t path_mtu; /* inside VXLAN, by lb_update_path_mtu(); 0: no limit is known */
-	int64_t path_mtu_until, path_mtu_poll_at; /* ms, of clock.h */
-	struct element_list taken;		  /* ports with a local listener */
-	struct nft_element_table elements;	  /* of lb_maps */
-	struct nft_element_table vips;		  /* interface . address, see reconcile.c */
-	bool vips_are_addresses; /* IPv4 VIPs are addresses too, not local routes */
+	uint32_t path_mtu;		   /* the smallest of all nodes; 0: no limit is known */
+	int64_t path_mtu_poll_at;	   /* ms, of clock.h */
+	struct element_list taken;	   /* ports with a local listener */
+	struct nft_element_table elements; /* of lb_maps */
+	struct nft_element_table vips;	   /* interface . address, see reconcile.c */
+	bool vips_are_addresses;	   /* IPv4 VIPs are addresses too, not local routes */
 	struct selector_chains choices;
 	struct conntrack_flush forget;
 	bool check_elements, check_vips;
@@ -253,13 +263,12 @@ struct load_balancer {
 	struct lb_counters counters;
 };
 
-/* Lower @mtu to the path MTU, but not below @floor.  0 stays 0. */
-static inline uint32_t lb_limit_to_path_mtu(const struct load_balancer *lb, uint32_t mtu,
-					    uint32_t floor)
+/* Lower @mtu to @path_mtu, unless that is 0, but not below @floor.  An @mtu of 0 stays 0. */
+static inline uint32_t lb_limit_to_path_mtu(uint32_t mtu, uint32_t path_mtu, uint32_t floor)
 {
-	const uint32_t limit = lb->path_mtu > floor ? lb->path_mtu : floor;
+	const uint32_t limit = path_mtu > floor ? path_mtu : floor;
 
-	return lb->path_mtu && limit < mtu ? limit : mtu;
+	return path_mtu && limit < mtu ? limit : mtu;
 }
 
 int lb_start_reconciler(struct load_balancer *lb, struct err *e);

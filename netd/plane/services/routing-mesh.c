@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft-probe.h"
@@ -280,6 +281,67 @@ void routing_mesh_unref(struct load_balancer *lb)
 		deactivate_mesh_node(lb, n);
 }
 
+/* ---- path MTUs -------------------------------------------------------------------------- */
+
+#define PATH_MTU_POLL_MS 2000 /* the kernel has no event for it */
+#define PATH_MTU_NODE_MS 100  /* the interval is at least this for each node */
+/* The kernel forgets a learned MTU after ten minutes, but an open connection keeps its MSS. */
+#define PATH_MTU_HOLD_MS 3600000
+
+/* Poll the path MTU to one node.  Return: whether its limit has changed. */
+static bool update_node_path_mtu(const struct load_balancer *lb, struct mesh_node *n, int64_t now)
+{
+	const uint32_t mtu = plane_find_path_mtu(lb->plane, &n->vtep, lb->mesh.port);
+	char ip[IP_STRLEN];
+
+	if (n->path_mtu && (!mtu || mtu > n->path_mtu) && now < n->path_mtu_until)
+		return false;
+	n->path_mtu_until = now + PATH_MTU_HOLD_MS;
+	if (mtu == n->path_mtu)
+		return false;
+	n->path_mtu = mtu;
+	if (mtu)
+		log_info("IPsec or an ICMP error has lowered the path MTU to the node at %s: "
+			 "services allow for packets of %u bytes, for at least an hour",
+			 ip_str(&n->vtep, ip), mtu);
+	else
+		log_info("the path MTU to the node at %s no longer limits services",
+			 ip_str(&n->vtep, ip));
+
+	return true;
+}
+
+bool lb_update_path_mtus(struct load_balancer *lb)
+{
+	const int64_t now = clock_ms(), wait = (int64_t)lb->mesh.nodes.n * PATH_MTU_NODE_MS;
+	bool has_changed = false;
+	uint32_t smallest = 0;
+
+	if (now < lb->path_mtu_poll_at || !lb->mesh.port)
+		return false;
+	lb->path_mtu_poll_at = now + (wait > PATH_MTU_POLL_MS ? wait : PATH_MTU_POLL_MS);
+	for (struct mesh_node *n = next_mesh_node(&lb->mesh, NULL); n;
+	     n = next_mesh_node(&lb->mesh, n)) {
+		has_changed |= update_node_path_mtu(lb, n, now);
+		if (n->path_mtu && (!smallest || n->path_mtu < smallest))
+			smallest = n->path_mtu;
+	}
+	/* The node with the smallest one may have left. */
+	has_changed |= smallest != lb->path_mtu;
+	lb->path_mtu = smallest;
+	if (has_changed)
+		lb->check_elements = lb->mesh.check = lb->changed = true;
+
+	return has_changed;
+}
+
+uint32_t lb_get_path_mtu(const struct load_balancer *lb, const struct node_id *id)
+{
+	const struct mesh_node *n = find_mesh_node(&lb->mesh, id);
+
+	return n ? n->path_mtu : 0;
+}
+
 /* ---- the network of the mesh -------------------------------------------------------------- */
 
 /* Recompute the address families that published ports use. Return: whether they changed. */
@@ -523,8 +585,25 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 /* For a learned path MTU, which anybody can forge: QUIC's datagrams must still fit. */
 #define ROUTE_MTU_FLOOR 1280
 
+/* List a host route to each task of @s whose path MTU is below the MTU of @to_subnet. */
+static void list_narrow_task_routes(const struct kernel_service *s, const struct route *to_subnet,
+				    struct route_list *ret)
+{
+	for (size_t i = 0; i < s->n_narrow_tasks; i++) {
+		const struct narrow_task *task = &s->narrow_tasks[i];
+		struct route route = *to_subnet;
+
+		route.dst = ip_host_net(&task->ip);
+		route.mtu = lb_limit_to_path_mtu(to_subnet->mtu, task->path_mtu, ROUTE_MTU_FLOOR);
+		if (task->ip.family == to_subnet->dst.addr.family && route.mtu < to_subnet->mtu)
+			add_desired_mesh_route(ret, route);
+	}
+}
+
 /*
- * List a table's default route of family @f, and one for each service network with a smaller MTU.
+ * List a table's routes of family @f.  Replies take the default route.  Their destination does not
+ * tell the node, so that route has the smallest path MTU, which tasks learn from their own host.
+ * Requests take a route to the service's subnet or to the task, if they need another MTU.
  *
  * The ingress host must enforce that MTU: a "packet too big" from the task's host would bypass its
  * DNAT, and the client would ignore it. The bridge's MTU cannot serve, as it is never lowered.
@@ -532,16 +611,14 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int f,
 				     uint32_t table, struct route_list *ret)
 {
-	const uint32_t mtu = lb_limit_to_path_mtu(
-		lb,
-		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id),
-		ROUTE_MTU_FLOOR);
+	const uint32_t mtu =
+		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id);
 	struct route route = { .dst.addr.family = mesh_hop[f].family,
 			       .gw = mesh_hop[f],
 			       .index = bridge,
 			       .table = table,
 			       .priority = MESH_METRIC,
-			       .mtu = mtu,
+			       .mtu = lb_limit_to_path_mtu(mtu, lb->path_mtu, ROUTE_MTU_FLOOR),
 			       .scope = -1,
 			       .protocol = LB_PROTOCOL,
 			       .onlink = true,
@@ -552,10 +629,13 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
+		if (s->n_ports == 0 || !ip_is_set(&s->subnets[f].addr))
+			continue;
 		route.dst = s->subnets[f];
-		route.mtu = s->mtu;
-		if (s->mtu > 0 && s->mtu < mtu && ip_is_set(&route.dst.addr))
+		route.mtu = s->mtu > 0 && s->mtu < mtu ? s->mtu : mtu;
+		if (route.mtu < mtu || lb->path_mtu)
 			add_desired_mesh_route(ret, route);
+		list_narrow_task_routes(s, &route, ret);
 	}
 }
 

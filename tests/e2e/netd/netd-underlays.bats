@@ -83,7 +83,7 @@ teardown() { hosts_teardown; }
 	scenario mtu-narrow-path
 }
 
-@test "a tiny path MTU to one node stops no datagram of QUIC's size to another" {
+@test "a tiny path MTU to one node limits only the datagrams for its tasks, and doctor shows it" {
 	scenario mtu-tiny-other-path
 }
 

@@ -170,7 +170,7 @@ static void a_member_that_may_be_off_lowers_no_mtu(void **)
 		ev_run(loop, EVRUN_ONCE);
 	alarm(0);
 	assert_int_equal(underlay_mtu(u, &own), 1500);
-	assert_int_equal(underlay_find_path_mtu(u, 4789), 0);
+	assert_int_equal(underlay_find_path_mtu(u, &members[1].ip, 4789), 0);
 
 	/* At another position in the list, and as after a restart. */
 	underlay_set_members(u, &own, members + 1, 1);

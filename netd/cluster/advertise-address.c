@@ -136,9 +136,18 @@ static void save_address(struct cluster *c, const char *key, const struct ip_add
 
 void cluster_save_advertise_address(struct cluster *c)
 {
+	struct ip_addr last;
+
+	if (load_address(c, key_moved, &last) || load_address(c, key_address, &last))
+		c->has_changed_address |= !ip_equal(&last, &c->addr.ip);
 	if (!c->copy.moved)
 		save_address(c, key_address, &c->addr.ip);
 	save_address(c, key_moved, c->copy.moved ? &c->addr.ip : NULL);
+}
+
+bool cluster_has_changed_address(const struct cluster *c)
+{
+	return c->has_changed_address;
 }
 
 /* ---- selection ------------------------------------------------------------- */

@@ -149,6 +149,9 @@ bool cluster_is_boot_ready(const struct cluster *c);
  */
 const char *cluster_why_cannot_allocate_ips(struct cluster *c);
 
+/* Whether this process has advertised another address than the earlier process last did. */
+bool cluster_has_changed_address(const struct cluster *c);
+
 /* Append to @e, which may be NULL, the cause of a dead path to a member, if one is known.  Only while up. */
 void cluster_append_path_fault(const struct cluster *c, struct err *e);
 /* Return 'route "…"' to node @id, or "no route", owned by the caller; NULL in a cluster with a tunnel. */

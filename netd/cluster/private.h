@@ -221,6 +221,7 @@ struct cluster {
 	enum cluster_phase phase;
 	bool started;
 	struct node_addr addr;
+	bool has_changed_address; /* see cluster_has_changed_address() */
 	struct ip_addr
 		source; /* of gossip: that of @addr, or a candidate while the host lacks it */
 	struct ev_timer timer;

@@ -668,3 +668,27 @@ has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }
 	run_overlay ADD a secret c1
 	error_is 999 'network secret' 'wireguard-go' '/dev/net/tun does not exist'
 }
+
+@test "WireGuard stops sending from the former address as soon as netd advertises another" {
+	sets_source() { on_host b nft list chain inet heddle_overlay wireguard_source | grep -q 'saddr set 10.99.0.52'; }
+	host_start a b
+	on_host b ip address add 10.99.0.52/24 dev eth0
+	cluster_found a
+	netd_configure b 'advertise = 10.99.0.52'
+	cluster_join b a
+	heddle a network create --scope swarm --ipv6 -o encrypted vault
+	network_everywhere vault a b
+	container_attach a c1 --network vault
+	container_attach b c2 --network vault
+	wait_for all_say
+	wait_for sets_source
+
+	netd_stop b
+	on_host b ip address delete 10.99.0.52/24 dev eth0
+	netd_configure b "advertise = $(host_ip b)"
+	netd_start b
+	wait_for phase_is b up
+	settle a b
+	not sets_source
+	wait_for all_say
+}

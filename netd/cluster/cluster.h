@@ -159,6 +159,13 @@ char *cluster_describe_path_route(struct cluster *c, const struct node_id *id);
 /* Report whether probes through VXLAN from node @id are lost.  Only while up. */
 void cluster_set_path_vxlan_lost(struct cluster *c, const struct node_id *id, bool is_lost);
 
+enum path_check { PATH_CHECK_PASSED, PATH_CHECK_PENDING, PATH_CHECK_FAILED };
+
+/* Probe the member @id on netd's port until it answers.  Other nodes are ignored.  Only while up. */
+void cluster_check_path(struct cluster *c, const struct node_id *id);
+/* Get the result of the last such probes.  A cluster with a tunnel sends none, and always passes. */
+enum path_check cluster_get_path_check(struct cluster *c, const struct node_id *id);
+
 /* The clock to pass to the engine's modules: CLOCK_BOOTTIME in milliseconds. */
 ms_t cluster_now_ms(const struct cluster *c);
 

@@ -384,6 +384,16 @@ void cluster_check_path(struct cluster *c, const struct node_id *id)
 	doubt_path(c, get_path_by_id(c, id));
 }
 
+enum path_check cluster_get_path_check(struct cluster *c, const struct node_id *id)
+{
+	const struct member_path *p = get_path_by_id(c, id);
+
+	if (!p || (p->probes == 0 && *p->left_by))
+		return PATH_CHECK_PASSED;
+
+	return p->probes < SILENT_AFTER ? PATH_CHECK_PENDING : PATH_CHECK_FAILED;
+}
+
 void cluster_check_all_paths(struct cluster *c)
 {
 	for (uint32_t i = 0; i < members_slot_count(engine_members(c->engine)); i++)

@@ -516,8 +516,7 @@ bool cluster_read_member_answer(const struct cluster *c, const struct channel_in
 
 /* ---- path-fault.c --------------------------------------------------------------------- */
 
-/* Probe the member @id, or each member, until it answers.  Other nodes are ignored. */
-void cluster_check_path(struct cluster *c, const struct node_id *id);
+/* Call cluster_check_path() for each member. */
 void cluster_check_all_paths(struct cluster *c);
 void cluster_run_path_checks(struct cluster *c, ms_t now);
 /* Record a message of node @id, or its answer to a probe, whether or not that answer counts. */

@@ -15,7 +15,8 @@
  * traffic.  Large probes are sent each time until they arrive, then only when the peer asks.
  *
  * A node is unreachable on a way while even small probes fail in one direction, and services on that
- * way then avoid its tasks.  New results take several periods, so they are stored for the next process:
+ * way then avoid its tasks.  Ways without probes are dead if all others are, and netd's own port does
+ * not answer either.  New results take several periods, so they are stored for the next process:
  *
  *	STORE_CLUSTER, "unreachable-nodes": their IDs, concatenated
  *	STORE_CLUSTER, "unreachable-ways": a byte of dead ways for each; without it, all ways are dead
@@ -50,6 +51,8 @@
 /* A new hop of published ports is probed this often, for three attempts of WireGuard's handshake. */
 #define NEW_HOP_RETRY_S 0.5
 #define NEW_HOP_MS	12000
+
+#define ALL_WAYS ((1 << WAYS) - 1)
 
 static const char key_unreachable[] = "unreachable-nodes", key_ways[] = "unreachable-ways";
 
@@ -271,6 +274,31 @@ static bool is_peer_unreachable(const struct tunnels *t, const struct peer_tunne
 	       (tunnel->to == TUNNEL_NONE && tunnel->loss_reports >= LOSS_REPORTS);
 }
 
+/* Return the bits of a node's dead ways.  @v: its @n tunnels */
+static uint8_t evaluate_node_ways(const struct tunnels *t, const struct peer_tunnel *v, size_t n)
+{
+	const bool was_cut_off = unreachable_get_ways(&t->nets->unreachable, &v->node) == ALL_WAYS;
+	bool has_live_way = false;
+	enum path_check check;
+	uint8_t dead = 0;
+
+	for (const struct peer_tunnel *one = v; one < v + n; one++) {
+		if (is_peer_unreachable(t, one))
+			dead |= (uint8_t)(1 << one->way);
+		else if (!one->is_waiting)
+			has_live_way = true;
+	}
+	if (!dead || has_live_way)
+		return dead;
+	/* A firewall may block only WireGuard, which says nothing about plain VXLAN. */
+	check = cluster_get_path_check(t->nets->c, &v->node);
+	cluster_check_path(t->nets->c, &v->node);
+	if (check == PATH_CHECK_FAILED || (check == PATH_CHECK_PENDING && was_cut_off))
+		return ALL_WAYS;
+
+	return dead;
+}
+
 /* Report the nodes of @some that have other ways in @others.  Return: whether there is one. */
 static bool notify_reachability_changes(struct networks *nets, const struct unreachable_nodes *some,
 					const struct unreachable_nodes *others)
@@ -301,12 +329,11 @@ static void update_unreachable_nodes(struct tunnels *t)
 					 xcalloc(t->all.n + 1, sizeof(*now.ways)) };
 	bool has_changed;
 
-	for (const struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++) {
-		if (!is_peer_unreachable(t, one))
-			continue;
-		if (now.n == 0 || !node_id_equal(&now.ids[now.n - 1], &one->node))
-			now.ids[now.n++] = one->node;
-		now.ways[now.n - 1] |= (uint8_t)(1 << one->way);
+	for (size_t i = 0, n; i < t->all.n; i += n) {
+		n = count_node_tunnels(&t->all, i);
+		now.ways[now.n] = evaluate_node_ways(t, &t->all.v[i], n);
+		if (now.ways[now.n])
+			now.ids[now.n++] = t->all.v[i].node;
 	}
 	t->nets->unreachable = now;
 	has_changed = notify_reachability_changes(t->nets, &now, &was);
@@ -334,7 +361,7 @@ static void load_unreachable_nodes(struct tunnels *t)
 	if (store_get(t->nets->d->store, STORE_CLUSTER, key_ways, sizeof(key_ways), &ways, &len,
 		      NULL) < 0 ||
 	    len != all->n)
-		ways = memset(xreallocarray(ways, all->n + 1, 1), (1 << WAYS) - 1, all->n);
+		ways = memset(xreallocarray(ways, all->n + 1, 1), ALL_WAYS, all->n);
 	all->ways = ways;
 }
 

@@ -6,6 +6,7 @@
 # covers: netd/networks/tunnel-probe.c netd/plane/{vxlan-probe-frame,packet-socket}.*
 
 load ../../lib/cluster
+load answered-by
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
@@ -100,6 +101,34 @@ both_kinds() {
 	[[ $status -ne 0 && $output == *"arrives here by WireGuard of encrypted networks (UDP port 51840, $route)"* && $output != *'by VXLAN'* ]]
 	on_host a nft delete table inet shut
 	wait_for prints '' avoided vault
+}
+
+@test "a way without probes is dead if the node is cut off, but not if only WireGuard is blocked" {
+	local host
+	cluster_start a b c
+	heddle a network create --scope swarm open
+	heddle a network create --scope swarm -o encrypted vault
+	network_everywhere open b c
+	network_everywhere vault b
+	on_host a nft 'add table inet shut; add chain inet shut input { type filter hook input priority -10; }
+		add rule inet shut input udp dport 51840-51841 drop'
+	for host in a b; do container_attach "$host" vault --network vault; done
+	for host in b c; do
+		container_attach "$host" task --network open --alias shop
+		container_serve "$host" task "SYSTEM:echo $host"
+	done
+	heddle a service create --network open -p 8080:80 shop
+	wait_for prints 'encrypted unknown none' ways a
+	wait_for answered_by 'b c' 127.0.0.1/8080
+
+	on_host a nft add rule inet shut input ip saddr "$(host_ip b)" drop
+	wait_for prints b avoided shop
+	wait_for answered_by c 127.0.0.1/8080
+	[[ $(heddle a node ls --format '{{.Name}}: {{.Tunnel}}') == *'b: no WireGuard session'* ]]
+
+	on_host a nft 'flush chain inet shut input; add rule inet shut input udp dport 51840-51841 drop'
+	wait_for answered_by 'b c' 127.0.0.1/8080
+	prints 'encrypted unknown none' ways a
 }
 
 # bats test_tags=slow

@@ -7,6 +7,7 @@
 
 # shellcheck disable=SC2016,SC2154 # jq programs; bats and tests/lib set variables
 load ../../lib/cluster
+load answered-by
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
@@ -169,13 +170,6 @@ publish_vault() {
 	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
 	wait_for captured last
 	not captured secret
-}
-
-# answered_by HOSTS ADDRESS: 16 connections from host a all succeed, and the tasks of exactly these hosts answer
-answered_by() {
-	local all
-	all=$(on_host a bash -c 'for _ in {1..16}; do timeout 1 cat <"/dev/tcp/$0" || exit; done' "$2") &&
-		[[ $(sort -u <<<"$all" | xargs) == "$1" ]]
 }
 
 @test "a VIP and a published port each avoid a task only if their own way is dead" {

@@ -324,7 +324,8 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 
 		*ret_pending = !port_encryption_has_switched(nets, &m->profile->id);
 		return xasprintf("probes do not cross %s after its handshake: " ACCEPT_VXLAN
-				 " in both hosts' firewalls, and keep UDP ports %u and %u open",
+				 " in both hosts' firewalls, and keep UDP ports %u and %u open. A "
+				 "bridge firewall must accept IPv6 or EtherType 0x88b5",
 				 way, vxlan, port, port + 1);
 	}
 	*ret_pending = true;

@@ -51,6 +51,8 @@
 /* A new hop of published ports is probed this often, for three attempts of WireGuard's handshake. */
 #define NEW_HOP_RETRY_S 0.5
 #define NEW_HOP_MS	12000
+/* A hop of that age without a recent probe is also tested as port-hop-echo.h describes. */
+#define ECHO_AFTER_MS 2000
 
 #define ALL_WAYS ((1 << WAYS) - 1)
 
@@ -71,7 +73,8 @@ struct peer_tunnel {
 	uint32_t generation;	   /* of the peer's netd */
 	int64_t since;		   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
-	int64_t plain_echo_at; /* see port-hop-echo.h */
+	int64_t plain_echo_at;	   /* see port-hop-echo.h */
+	int64_t frame_received_at; /* the last probe that was not such an echo */
 	int64_t both_kinds_at; /* since when an earlier release could probe on either way; 0: it cannot */
 	uint8_t peer_flags;   /* of the node's last probe */
 	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
@@ -530,6 +533,14 @@ static bool is_large_probe_due(struct peer_tunnel *tunnel)
 			      : tunnel->peer_flags & PROBE_WANTS_LARGE;
 }
 
+/* Whether the peer's probes are missing on a hop of ports.  This host's firewall may drop only them. */
+static bool is_hop_echo_due(const struct tunnels *t, const struct peer_tunnel *tunnel)
+{
+	return tunnel->way == WAY_PORTS && !timestamp_is_within_ms(tunnel->since, ECHO_AFTER_MS) &&
+	       !timestamp_is_within_ms(tunnel->frame_received_at,
+				       tunnel_probe_timeout_ms(t, tunnel) / 2);
+}
+
 static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
 	const struct node_id *self = engine_id(cluster_gossip_engine(t->nets->c));
@@ -545,6 +556,8 @@ static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunn
 		hop_echo_send_requests(t->echo_fd, self, &tunnel->node);
 		return;
 	}
+	if (is_hop_echo_due(t, tunnel))
+		hop_echo_send_requests(t->echo_fd, self, &tunnel->node);
 	if (!timestamp_is_within_ms(tunnel->large_received_at,
 				    LARGE_WANTED_AFTER * tunnel_probe_period_ms(t, tunnel)))
 		p.flags |= PROBE_WANTS_LARGE;
@@ -611,6 +624,18 @@ static void record_tunnel_probe(struct peer_tunnel *tunnel, const struct probe *
 	tunnel->period_s = p->period_s;
 }
 
+/* Switch a waiting hop to WireGuard if it works in both directions.  Return: whether it has switched now. */
+static bool switch_working_hop(const struct tunnels *t, struct peer_tunnel *tunnel)
+{
+	if (!tunnel->is_waiting || !has_crossed_both_ways(t, tunnel))
+		return false;
+	port_encryption_switch_peer(t->nets, &tunnel->node);
+	tunnel->is_waiting = false;
+	tunnel->to = tunnel->from = TUNNEL_OK;
+
+	return true;
+}
+
 static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 {
 	struct tunnels *t = io->data;
@@ -624,11 +649,8 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 		if (!tunnel)
 			continue;
 		record_tunnel_probe(tunnel, &p);
-		if (tunnel->is_waiting && has_crossed_both_ways(t, tunnel)) {
-			port_encryption_switch_peer(t->nets, &tunnel->node);
-			tunnel->is_waiting = false;
-			tunnel->to = tunnel->from = TUNNEL_OK;
-		}
+		tunnel->frame_received_at = clock_ms();
+		(void)switch_working_hop(t, tunnel);
 		/* The reply makes the peer switch, so it asks for no further one. */
 		if (tunnel->way == WAY_PORTS && p.flags & PROBE_WANTS_REPLY)
 			send_tunnel_probes(t, tunnel);
@@ -653,7 +675,11 @@ static void receive_hop_echoes(struct ev_loop *, ev_io *io, int)
 				record_tunnel_probe(one, &round_trip);
 			else
 				one->plain_echo_at = clock_ms();
+			/* The probe reports the round trip, which makes the peer switch too. */
+			if (t->nets->up && switch_working_hop(t, one))
+				send_tunnel_probes(t, one);
 		}
+	port_encryption_save_peers(t->nets);
 }
 
 static void update_tunnel_results(struct tunnels *t)

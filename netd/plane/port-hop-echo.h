@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * port-hop-echo - test the encrypted hop of published ports to a node of 2.3.0, which does not probe it
+ * port-hop-echo - test the encrypted hop of published ports without the other node's probes
  *
- * That node's kernel answers a unicast neighbour solicitation for its mesh bridge, to the MAC in
+ * A node of 2.3.0 sends none there, and a bridge firewall on this host may drop their EtherType.
+ *
+ * The node's kernel answers a unicast neighbour solicitation for its mesh bridge, to the MAC in
  * the request.  One request takes WireGuard there and back.  Its firewall may drop solicitations, so
  * another takes plain VXLAN: silence proves a dead hop only while that one is answered.
  */

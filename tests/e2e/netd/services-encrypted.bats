@@ -172,6 +172,26 @@ publish_vault() {
 	not captured secret
 }
 
+@test "a pair switches and stays healthy although a bridge firewall drops the probes" {
+	# drops_probes COUNT: b sends one every five seconds, and a hop is dead after 17.5
+	drops_probes() { (($(on_host a nft -j list counter bridge wall probes | jq '.nftables[1].counter.packets') >= $1)); }
+	cluster_start a b
+	on_host a nft 'add table bridge wall; add chain bridge wall in { type filter hook input priority 0; policy drop; }
+		add counter bridge wall probes; add rule bridge wall in ether type { ip, ip6, arp } accept'
+	publish_vault
+	wait_for has_switched a
+	wait_for has_switched b
+	on_host a nft add rule bridge wall in ether type 0x88b5 counter name probes
+	wait_for drops_probes 5
+	has_switched a
+	has_switched b
+	capture_start
+	echoes secret TCP:127.0.0.1:8080 on_host a
+	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
+	wait_for captured last
+	not captured secret
+}
+
 @test "a VIP and a published port each avoid a task only if their own way is dead" {
 	local host vip port=127.0.0.1/8080
 	is_dead_way() { netd_ask a tunnel.list | jq_true --arg way "$1" '[.tunnels[].ways[] | select(.unreachable).way] == [$way]'; }

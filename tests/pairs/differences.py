@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""differences - read differences.tsv, which names the results that are meant to differ from the last release"""
+import fnmatch
+import pathlib
+from typing import NamedTuple
+
+import factors
+
+PATH = pathlib.Path(__file__).with_name("differences.tsv")
+
+Row = dict[str, str]
+
+
+class Difference(NamedTuple):
+    check: str
+    before: str
+    after: str
+
+    def __str__(self) -> str:
+        return f"{self.check}: {self.before}, now {self.after}"
+
+
+class Intended(NamedTuple):
+    combination: dict[str, list[str]]
+    pattern: str  # a shell pattern for the text of a Difference
+
+    def covers(self, row: Row, difference: Difference) -> bool:
+        return factors.contains(row, self.combination) and fnmatch.fnmatchcase(str(difference), self.pattern)
+
+
+def read_news_since(path: pathlib.Path, version: str) -> str:
+    """Returns the text above that version's heading, as one line."""
+    news, heading, _ = path.read_text().partition(f"\n## {version}\n")
+    if not heading:
+        raise ValueError(f"{path} has no heading for version {version}")
+    return " ".join(news.split())
+
+
+def read(path: pathlib.Path, news: str) -> list[Intended]:
+    """Returns the file's entries.  Raises ValueError if one is malformed, or quotes words that are not in the news."""
+    entries = []
+    for number, line in enumerate(path.read_text().splitlines(), 1):
+        if not line or line.startswith("#"):
+            continue
+        fields = line.split("\t")
+        if len(fields) != 3 or not fields[2].strip():
+            raise ValueError(f"{path}:{number}: expected a combination, a difference and words of NEWS.md, separated by tabs")
+        combination, pattern, words = fields
+        if words not in news:
+            raise ValueError(f'{path}:{number}: NEWS.md does not say "{words}" since that release: add the entry there, or delete this line')
+        entries.append(Intended(factors.parse(combination), pattern))
+    return entries

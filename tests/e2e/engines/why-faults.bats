@@ -445,6 +445,14 @@ fault_ufw_before_host_program() {
 	works web host.docker.internal:7000
 }
 
+fault_ufw_denies_outgoing() {
+	with_ufw a
+	on_host a ufw deny out "$NETD_PORT/tcp"
+	says 1 "host $(host_ip b):$NETD_PORT" "ufw drops packets to port $NETD_PORT of $(host_ip b)"
+	run_fix
+	on_host a socat -u /dev/null "TCP:$(host_ip b):$NETD_PORT,connect-timeout=10"
+}
+
 fault_ufw_before_netd() {
 	with_ufw a
 	says 1 ":$NETD_PORT" "ufw drops packets to port $NETD_PORT of this host"
@@ -489,7 +497,7 @@ one_host_up() {
 	engines_up
 	heddle a network create local >/dev/null
 	wait_for docker_has a local
-	try_faults ufw_before_host_program ufw_before_netd
+	try_faults ufw_before_host_program ufw_before_netd ufw_denies_outgoing
 }
 
 @test "faults between two hosts" {

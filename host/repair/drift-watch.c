@@ -31,6 +31,7 @@
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ports/reply-routing.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/host-access/device.h"
@@ -240,6 +241,15 @@ static void update_watched_subnets(struct drift_watch *watch)
 			record_if_diverted(watch, &all->list[i]);
 }
 
+/* Records all attachments if a VPN's new default route makes their ports need reply routing. */
+static void handle_new_default_route(struct drift_watch *watch)
+{
+	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
+
+	if (fib_rule_list_all(watch->links, &rules, NULL) == 0)
+		watch->all |= reply_routing_has_vpn_exemption(watch->links, &rules, NULL) > 0;
+}
+
 /* A route to a part of a subnet takes the traffic of only some containers, which their CHECK finds. */
 static void handle_policy_route_event(struct drift_watch *watch, const struct nlmsghdr *nlh)
 {
@@ -247,6 +257,8 @@ static void handle_policy_route_event(struct drift_watch *watch, const struct nl
 
 	if (watch->all || !route_event_is_in_policy_table(nlh, &dst))
 		return;
+	if (nlh->nlmsg_type == RTM_NEWROUTE && dst.len == 0)
+		handle_new_default_route(watch);
 	for (size_t i = 0; i < watch->subnets.n; i++) {
 		const struct addr *own = &watch->subnets.list[i];
 

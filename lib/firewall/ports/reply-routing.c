@@ -68,6 +68,43 @@ static const struct ruleset reply_routing_ruleset = {
 	.n_chains = 2,
 };
 
+static bool is_heddle_protocol(uint8_t protocol)
+{
+	return protocol == RULE_PROTOCOL || protocol == RULE_PROTOCOL_SERVICES;
+}
+
+static int record_default_route_outside_main(const struct route *route, void *data)
+{
+	bool *is_found = data;
+
+	*is_found |= route->dst.len == 0 && route->table != RT_TABLE_MAIN &&
+		     !is_heddle_protocol(route->protocol);
+
+	return 0;
+}
+
+/* Whether @rule is another program's `from ADDRESS lookup main` for an address of this host. */
+static bool is_host_address_rule_to_main(struct nl *route, const struct rule *rule)
+{
+	return rule->table == RT_TABLE_MAIN && !rule->inverted &&
+	       !is_heddle_protocol(rule->protocol) &&
+	       rule->src.len == ip_bits(rule->src.addr.family) &&
+	       route_is_local_address(route, &rule->src.addr, NULL) > 0;
+}
+
+int reply_routing_has_vpn_exemption(struct nl *route, const struct rule_list *rules, struct err *e)
+{
+	bool is_found = false;
+	int r = 0;
+
+	for (size_t i = 0; i < rules->n && r == 0 && !is_found; i++)
+		if (is_host_address_rule_to_main(route, &rules->list[i]))
+			r = route_each(route, rules->list[i].src.addr.family,
+				       record_default_route_outside_main, &is_found, e);
+
+	return r < 0 ? r : is_found;
+}
+
 /* Whether the host has routing rules that select a table by source address. */
 static int has_source_routing_rules(struct err *e)
 {
@@ -80,6 +117,8 @@ static int has_source_routing_rules(struct err *e)
 	for (size_t i = 0; i < l.n && r == 0; i++)
 		r = l.list[i].src.len > 0 && l.list[i].table != RT_TABLE_MAIN &&
 		    l.list[i].protocol != RULE_PROTOCOL;
+	if (r == 0)
+		r = reply_routing_has_vpn_exemption(route, &l, e);
 
 	return r;
 }

@@ -116,3 +116,49 @@ all_answer() {
 	heddle_ok doctor
 	all_answer
 }
+
+# The rules of wg-quick for IPv4, and of an exit node for IPv6.  up1 stands in for the tunnel.
+catch_all_rules_add() {
+	in_ns host ip rule add priority 200 lookup main suppress_prefixlength 0
+	in_ns host ip rule add priority 201 not fwmark 51820 lookup 101
+	in_ns host ip -6 route add throw 2001:db8:0::/64 table 101
+	in_ns host ip -6 rule add priority 201 lookup 101
+}
+has_reply_routing() { in_ns host nft list table inet heddle_answers >/dev/null 2>&1; }
+
+@test "behind a VPN, replies follow a source rule to main, and an ingress list keeps the port closed" {
+	catch_all_rules_add
+	in_ns host ip rule add priority 100 from 198.51.0.10 lookup main
+	attach
+	answers 198.51.0.10 203.0.113.7
+	not answers '[2001:db8:0::10]' '[2001:db8:7::7]' 1
+	in_ns host ip -6 rule add priority 100 from 2001:db8:0::10 lookup main
+	all_answer
+	heddle_ok check "$(netns_path web)"
+	heddle_ok ps
+	[[ $out == *'8080->80/tcp'* ]]
+	heddle_ok network update --allow-ingress 198.51.0.0/24 lan
+	answers 198.51.0.10 198.51.0.1
+	not answers 198.51.0.10 203.0.113.7 1
+}
+
+@test "a source rule to main counts only for an address of the host, and once another table has a default route" {
+	catch_all_rules_add
+	in_ns host ip rule add priority 100 from 198.51.0.77 lookup main
+	in_ns host ip rule add priority 100 from 198.51.0.0/24 lookup main
+	in_ns host ip rule add priority 300 not from 198.51.0.10 lookup main
+	attach
+	not has_reply_routing
+
+	in_ns host ip route flush table 101
+	in_ns host ip route add default via 198.51.1.1 table 102 protocol 105
+	in_ns host ip rule add priority 100 from 198.51.0.10 lookup main
+	# The watcher's first pass has something to repair, so its log shows when that has ended.
+	in_ns host nft flush ruleset
+	background host "${HEDDLE_CMD[@]}" repair --watch >"$BATS_TEST_TMPDIR/watch"
+	wait_for grep -q repaired "$BATS_TEST_TMPDIR/watch"
+	not has_reply_routing
+
+	in_ns host ip route add default via 198.51.1.1 table 101
+	wait_for answers 198.51.0.10 203.0.113.7 1
+}

@@ -4,6 +4,7 @@
 
 #include <linux/netlink.h>
 #include <net/if.h>
+#include <net/if_arp.h>
 #include <string.h>
 
 #include "host/base/progress-and-warnings.h"
@@ -11,6 +12,7 @@
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -35,6 +37,78 @@ bool tunnel_is_listed(const struct allow_list *list, const char *name)
 	return false;
 }
 
+/* Return: the route of @table with the longest prefix that contains @to; NULL if there is none. */
+static const struct route *find_route_in_table(const struct route_list *routes, uint32_t table,
+					       const struct ip_addr *to)
+{
+	const struct route *best = NULL;
+
+	for (size_t i = 0; i < routes->n; i++) {
+		const struct route *one = &routes->list[i];
+
+		if (one->table == table && ip_net_contains(&one->dst, to) &&
+		    (!best || one->dst.len > best->dst.len))
+			best = one;
+	}
+
+	return best;
+}
+
+/* Whether @rule selects its table for all packets from one of @net's IPv4 subnets. */
+static bool is_rule_for_network(const struct rule *rule, const struct network *net)
+{
+	if (!rule->plain || rule->src.addr.family != AF_INET)
+		return false;
+	for (size_t i = 0; i < net->n_subnets; i++)
+		if (rule->src.len <= net->subnets[i].subnet.len &&
+		    ip_net_contains(&rule->src, &net->subnets[i].subnet.addr))
+			return true;
+
+	return false;
+}
+
+/*
+ * Return: the index of the interface by which @net's containers reach the IPv4 address @to, or 0.  The
+ * kernel cannot look that up before the network's bridge exists, so this follows the source rules.
+ */
+static int find_network_oif(struct nl *route, const struct network *net, const struct ip_addr *to)
+{
+	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	const struct route *found = NULL;
+
+	if (fib_rule_list_all(route, &rules, NULL) < 0 ||
+	    route_list_all(route, AF_INET, &routes, NULL) < 0)
+		return 0;
+	for (size_t i = 0; i < rules.n && !found; i++)
+		if (is_rule_for_network(&rules.list[i], net))
+			found = find_route_in_table(&routes, rules.list[i].table, to);
+
+	return found ? found->index : 0;
+}
+
+/*
+ * Whether bound queries reach @server through a tunnel to which only @net is routed.  A bound IPv4
+ * socket without a route takes its peer to be on the link, which works where that needs no ARP.  IPv6
+ * has no such fallback.  A server on this host or on one of its links is not behind the tunnel.
+ */
+static bool is_source_routed(struct nl *route, const struct network *net,
+			     const struct allow_list *list, const struct allow_flow *server)
+{
+	struct link link;
+	int index;
+
+	if (!allow_conf_binds_dns(net->conf) || server->peer.family != AF_INET ||
+	    server->place == ALLOW_PLACE_HOST ||
+	    route_find_connected_link(route, &server->peer, NULL) > 0)
+		return false;
+	index = find_network_oif(route, net, &server->peer);
+
+	return index > 0 && link_get_by_index(route, index, &link, NULL) == 0 &&
+	       link.type != ARPHRD_ETHER && (link.flags & IFF_RUNNING) &&
+	       tunnel_is_listed(list, link.name);
+}
+
 enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
 					  struct allow_flow *ret)
 {
@@ -51,6 +125,8 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 		allow_flow_locate(route, ret, false);
 		if (tunnel_is_listed(&list, ret->device) && !tunnel_find_fault(route, ret->device))
 			return TUNNEL_DNS_ROUTED;
+		if (is_source_routed(route, net, &list, ret))
+			return TUNNEL_DNS_SOURCE_ROUTED;
 	}
 	if (!*ret->device)
 		strcpy(ret->device, ret->place == ALLOW_PLACE_HOST ? "lo" : "no interface");

@@ -18,6 +18,7 @@ bool tunnel_is_listed(const struct allow_list *list, const char *name);
 
 enum tunnel_dns {
 	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
+	TUNNEL_DNS_SOURCE_ROUTED, /* one is, but only for the containers and their bound queries */
 	TUNNEL_DNS_DOWN,    /* none is, but a listed interface is down, and may bring the route */
 	TUNNEL_DNS_OUTSIDE, /* none is, although all are up */
 };
@@ -26,7 +27,7 @@ enum tunnel_dns {
  * tunnel_locate_dns_servers() - look up this host's routes to the DNS servers in @net's conflist
  * @ret: unless they are routed, the first server as its peer, and that route's interface in words
  *
- * Routing rules that match only the containers' addresses are not seen.
+ * Routing rules that match the containers' interface or a mark are not seen.
  */
 enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
 					  struct allow_flow *ret);

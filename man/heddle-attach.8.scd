@@ -82,6 +82,7 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 *--alias* _NAME_
 	Give the container an additional DNS name; may be repeated. Several containers may share an alias. The network must have DNS enabled
 	(*--dns* in *heddle-network*(8)). When you attach to several networks, use *--network* _NETWORK_:alias=_NAME_ instead.
+	_NAME_ may be a wildcard such as \*.example.com; see *heddle-dnsname*(8).
 
 *--link* _NAME_:_ALIAS_
 	Make _ALIAS_ an additional DNS name for container _NAME_, visible only to the container being attached; may be repeated. _NAME_ does not

@@ -103,6 +103,8 @@ forward to their _resolv.conf_.
 :  the upstream record if there is one, otherwise the host's address on the client's network; not available on internal and macvlan networks, in pods or in rootless containers
 |  any other name in _domainName_, dns.podman or heddle.internal
 :  NXDOMAIN
+|  any other name below a wildcard alias, such as \*.example.com, in one of the client's networks
+:  the same as for an alias with a dot; see below for the exceptions
 |  a name in the egress list of one of the client's networks
 :  forwarded upstream. The response is held until its public addresses are allowed, and its TTLs are at most 60 seconds; SERVFAIL if they cannot be allowed
 |  anything else, if each of the client's networks is internal or has an egress list that does not let all names resolve
@@ -113,6 +115,10 @@ forward to their _resolv.conf_.
 A service's name precedes a container's. Its responses omit a task that is draining, fails its health probe or is unreachable from this host,
 unless no other is left. A name that heddle derives for Nomad or nerdctl never makes a container a task. A container called host.docker.internal
 or host.containers.internal overrides that name. The names of a dead host's containers get NXDOMAIN without an upstream query.
+
+Of several wildcard aliases that cover a name, the longest counts. No wildcard answers if the client itself has that one, or if the name ends in
+the name of one of the client's networks. A wildcard has no effect on a network of Podman's own driver, or if its domain is a single label other
+than test, localhost, lan or home.
 
 A response contains at most 1,024 addresses. The server's own negative responses have no SOA record, so that no resolver caches them: a
 container's name resolves as soon as it has started.

@@ -127,6 +127,9 @@ Each entry describes the state in which the check passes.
 	After *heddle install --host-names --write*, the server for the host answers, unless its unit is masked. A note says if the host's
 	resolver does not query it; to find out, the check looks up one container's name.
 
+*wildcard-aliases*
+	Notes each wildcard alias that has no effect, and each that covers a search domain of this host. Only root sees these notes.
+
 *crio-gc*
 	While CRI-O is running, each conflist with containers from *heddle attach* sets _disableGC_. Without _disableGC_, CRI-O detaches those
 	containers when it next starts.

@@ -206,14 +206,6 @@ static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
 	return false;
 }
 
-static bool is_in_domain(const char *name, const char *domain)
-{
-	const size_t len = strlen(name), end = strlen(domain);
-
-	return end > 0 && len > end && name[len - end - 1] == '.' &&
-	       strcmp(name + len - end, domain) == 0;
-}
-
 /* ---- Docker's order ------------------------------------------------------- */
 
 /* Return: the position of @zone among the container's networks; SIZE_MAX if it is not known yet. */
@@ -444,23 +436,40 @@ struct request {
 	bool *name_exists; /* see struct lookup_verdict */
 };
 
-/* Addresses come from @net alone.  Whether other types are forwarded depends on all networks. */
+static bool is_address_query(const struct dns_query *q)
+{
+	return q->type == DNS_A || q->type == DNS_AAAA || q->type == DNS_ANY;
+}
+
+/* Return: a view of all of the container's zones, in no particular order. */
+static struct dns_zone_view get_zone_view(struct lookup *l)
+{
+	return (struct dns_zone_view){ .nets = l->nets,
+				       .n = l->n,
+				       .is_alive = is_attachment_alive,
+				       .data = l,
+				       .rotation = l->rotation };
+}
+
+/*
+ * Addresses come from the exact names of @net alone, since a wildcard must not hide a name on a later
+ * network.  Whether other types are forwarded depends on all networks.
+ */
 static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone *net,
 					 const struct request *rq)
 {
-	const bool wants_addresses = rq->q.type == DNS_A || rq->q.type == DNS_AAAA ||
-				     rq->q.type == DNS_ANY;
-	const struct dns_zone_view view = { .nets = wants_addresses ? net : l->nets,
-					    .n = wants_addresses ? 1 : l->n,
-					    .is_alive = is_attachment_alive,
-					    .data = l,
-					    .rotation = l->rotation };
+	struct dns_zone_view view = get_zone_view(l);
 	struct dns_client asker = { .by_tcp = rq->by_tcp };
 	struct dns_route route;
 	enum dns_action kind;
 
 	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &asker))
 		return DNS_DROP;
+	if (is_address_query(&rq->q)) {
+		view.nets = net;
+		view.n = 1;
+		view.wildcards = DNS_WILDCARDS_OFF;
+	}
 
 	kind = dns_respond_and_route(&view, &asker, rq->packet, rq->len, rq->response,
 				     rq->response_len, &route);
@@ -493,7 +502,8 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 			/* Access lists of databases rely on Docker's reverse names, NAME.NETWORK. */
 			return rq->q.type == DNS_PTR ? LOOKUP_FALLBACK : LOOKUP_FOUND;
 		}
-		is_ours |= kind == DNS_RESPOND && is_in_domain(rq->q.name, zones[i].net->domain);
+		is_ours |= kind == DNS_RESPOND &&
+			   dns_name_is_below(rq->q.name, zones[i].net->domain);
 	}
 	if (with_fallback && respond_from_zone(l, with_fallback, rq) == DNS_FORWARD_WITH_FALLBACK)
 		return LOOKUP_FALLBACK;
@@ -685,6 +695,66 @@ static bool respond_to_lost_name(const struct lookup *l, const struct request *r
 	return true;
 }
 
+/* ---- wildcard aliases ----------------------------------------------------- */
+
+/* Whether @name has the form NAME.NETWORK for one of the container's networks, of any driver. */
+static bool has_docker_network_suffix(const struct lookup *l, const char *name)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+		if (dns_name_is_below(name, json_text(network, "name")))
+			return true;
+
+	return false;
+}
+
+/* Answer a name that no zone has from the longest wildcard.  Return: whether one has answered. */
+static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
+{
+	struct dns_zone_view view = get_zone_view(l);
+	struct dns_client client = { .by_tcp = rq->by_tcp };
+	AUTO_FREE struct ranked_zone *ranked = NULL;
+	AUTO_FREE struct dns_zone *nets = NULL; /* shallow copies, in Docker's order */
+	bool is_attached = false;
+
+	if (!responder_has_wildcard(&view) || !is_address_query(&rq->q) ||
+	    has_docker_network_suffix(l, rq->q.name))
+		return false;
+	ranked = xcalloc(l->n, sizeof(*ranked));
+	nets = xcalloc(l->n, sizeof(*nets));
+	(void)rank_dns_zones(l, ranked);
+	for (size_t i = 0; i < l->n; i++) {
+		nets[i] = *ranked[i].net;
+		is_attached |= find_client_attachment(l, &nets[i],
+						      json_object_get(rq->addresses, nets[i].name),
+						      &client);
+	}
+	view.nets = nets;
+	view.wildcards = DNS_WILDCARDS_FIRST_NETWORK;
+	if (!is_attached || dns_respond(&view, &client, rq->packet, rq->len, rq->response,
+					rq->response_len) != DNS_RESPOND)
+		return false;
+
+	return dns_rcode(rq->response) == DNS_OK && !is_query_for_docker(l, &rq->q);
+}
+
+/*
+ * Whether `docker inspect` may be about to reveal something that overrides a wildcard: a new neighbour's
+ * exact alias, or the networks and wildcards of a new client.
+ */
+static bool is_inspection_pending(const struct lookup *l)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (has_new_container(l, i))
+			return true;
+
+	return !l->order.doc && clock_ms() < l->state.loaded_at + ORDER_WAIT_MS;
+}
+
+/* ---- the whole lookup ----------------------------------------------------- */
+
 struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
 					      bool by_tcp, uint8_t *ret, size_t *ret_len)
 {
@@ -707,6 +777,9 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 		return v;
 	}
 	v = look_up_name(l, &rq);
+	if (v.result == LOOKUP_UNKNOWN && respond_from_wildcard(l, &rq))
+		return (struct lookup_verdict){ .result = LOOKUP_FOUND,
+						.is_premature = is_inspection_pending(l) };
 	v.is_premature = v.result == LOOKUP_UNKNOWN && may_ask_for_unread_alias(l, &rq);
 	v.name_exists = name_exists;
 	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))

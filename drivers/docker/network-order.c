@@ -173,8 +173,8 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 				      ? record->n_gateways
 				      : (size_t) !!*json_text(endpoint, "Gateway") +
 						!!*json_text(endpoint, "IPv6Gateway"),
-		.saved = json_pack("{s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "zone",
-				   has_zone ? record->network : NULL, "external",
+		.saved = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
+				   "zone", has_zone ? record->network : NULL, "external",
 				   is_external ? json_true() : NULL, "addresses",
 				   list_endpoint_addresses(endpoint), "names", names, "links",
 				   map_link_aliases(endpoint)),

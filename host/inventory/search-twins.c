@@ -26,14 +26,12 @@ static void add_domain(struct strlist *domains, char *word)
 	strlist_add(domains, word);
 }
 
-void search_twins_init(struct search_twins *ret, const char *network)
+void search_read_host_domains(struct strlist *domains)
 {
 	AUTO_FD int fd = open(HOST_RESOLV_CONF, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *text = NULL;
 	char *lines, *line, *words;
 
-	*ret = (struct search_twins){ 0 };
-	(void)zone_read(zone_dir(), network, &ret->zone, NULL);
 	if (fd < 0 || file_read(fd, RESOLV_CONF_BYTES, &text, NULL) < 0)
 		return;
 	for (lines = text; (line = strsep(&lines, "\n"));) {
@@ -42,8 +40,15 @@ void search_twins_init(struct search_twins *ret, const char *network)
 		if (!word || (strcmp(word, "search") != 0 && strcmp(word, "domain") != 0))
 			continue;
 		while ((word = strtok_r(NULL, SPACES, &words)))
-			add_domain(&ret->domains, word);
+			add_domain(domains, word);
 	}
+}
+
+void search_twins_init(struct search_twins *ret, const char *network)
+{
+	*ret = (struct search_twins){ 0 };
+	(void)zone_read(zone_dir(), network, &ret->zone, NULL);
+	search_read_host_domains(&ret->domains);
 }
 
 void search_twins_clear(struct search_twins *t)

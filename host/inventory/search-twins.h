@@ -23,6 +23,9 @@ struct search_twins {
 	struct dns_zone zone;	/* the network's own names */
 };
 
+/* Append the search domains of this host's resolv.conf, in lower case; none if it cannot be read. */
+void search_read_host_domains(struct strlist *domains);
+
 /* What cannot be read is left empty. */
 void search_twins_init(struct search_twins *ret, const char *network);
 void search_twins_clear(struct search_twins *t);

@@ -17,7 +17,7 @@ const char *tunnel_find_fault(struct nl *route, const char *name);
 bool tunnel_is_listed(const struct allow_list *list, const char *name);
 
 enum tunnel_dns {
-	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
+	TUNNEL_DNS_ROUTED, /* a server is behind a listed interface that is up, or there is none */
 	TUNNEL_DNS_SOURCE_ROUTED, /* one is, but only for the containers and their bound queries */
 	TUNNEL_DNS_DOWN,    /* none is, but a listed interface is down, and may bring the route */
 	TUNNEL_DNS_OUTSIDE, /* none is, although all are up */

@@ -59,6 +59,7 @@
 #include "lib/kernel/route.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/docker-dns.h"
+#include "lib/names/wildcard-alias.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
 
@@ -272,7 +273,8 @@ static bool blame_network_dns_server(struct why *w)
 
 		if (ip_parse(json_string_value(first) ?: "", &server) < 0)
 			continue;
-		code = why_query_dns_server(tunnel_choose_dns_probe_netns(w, net), &server, w->host, AF_INET);
+		code = why_query_dns_server(tunnel_choose_dns_probe_netns(w, net), &server, w->host,
+					    AF_INET);
 		if (code != DNS_OK)
 			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, ep->network,
 					 cause_arg_ip(&server), describe_dns_failure(code));
@@ -621,6 +623,25 @@ static bool choose_host_address(struct why *w)
 	       why_find_host_address(w, AF_INET6, &w->ip);
 }
 
+/* Prints the wildcard aliases that cover the target's name, of the container to which it has resolved. */
+static void print_wildcard_aliases(const struct why *w)
+{
+	const struct network *net = find_network_by_ip(w, &w->ip);
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
+	const struct zone_entry *entry;
+
+	if (!net || zone_read(zone_dir(), net->name, &zone, NULL) < 0)
+		return;
+	entry = zone_find_entry(&zone, NAMES_IP, &w->ip, &(size_t){ 0 });
+	for (size_t i = 0; entry && entry->names[i]; i++) {
+		const char *domain = wildcard_get_domain(entry->names[i]);
+
+		if (domain && dns_name_is_below(w->host, domain))
+			why_print_verbose(w, "%s has the wildcard alias %s", cause_arg_ip(&w->ip),
+					  entry->names[i]);
+	}
+}
+
 static bool resolve_target(struct why *w)
 {
 	struct resolver_result result = { 0 };
@@ -637,6 +658,8 @@ static bool resolve_target(struct why *w)
 	why_print_verbose(w, "%s is %s", w->host, cause_arg_ip(&w->ip));
 	w->from_hosts = ip_is_set(&result.listed);
 	w->from_dns = !w->from_hosts;
+	if (w->verbose && w->from_dns)
+		print_wildcard_aliases(w);
 	if (ip_is_unspecified(&w->ip))
 		return why_blame(w, CAUSE_NAME_BLOCKED,
 				 w->from_hosts ? "/etc/hosts" : "the DNS server");

@@ -98,6 +98,18 @@ NOTE(BOOT_FILE_FLUSHES, NULL, ADVICE,
      "connections",
      "Replace that line with one for each table of yours, such as: table inet filter; delete table inet filter")
 
+/* ---- wildcard-aliases.c ------------------------------------------------------------------------------------------------------ */
+
+NOTE(WILDCARD_UNSUPPORTED, NULL, ADVICE, "the alias {1} of container {2} on network {3} has no effect: heddle answers no wildcard of that form",
+     "Put at least two labels after the asterisk, as in *.example.com, or use *.test, *.localhost, *.lan or *.home.")
+NOTE(WILDCARD_RESERVED, NULL, ADVICE,
+     "the alias {1} of container {2} on network {3} has no effect: names that end in .{4} are reserved for the network's containers",
+     "Choose another domain, or give the container an alias for each name.")
+NOTE(WILDCARD_COVERS_SEARCH, NULL, ADVICE,
+     "the alias {1} of container {2} covers this host's search domain {4}: on network {3}, short names of other machines and of stopped "
+     "containers can resolve to {2}",
+     "Unless you intend that, use a narrower wildcard, such as *.apps.{4}.")
+
 /* ---- host-names.c, podman-dns.c ---------------------------------------------------------------------------------------------- */
 
 WARN(HOST_NAMES_SILENT, NULL, COMMAND, "this host cannot resolve its containers' names: their server on hv-host-names does not answer",

@@ -9,6 +9,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/names/wildcard-alias.h"
 #include "lib/names/zone-file.h"
 
 #define INTERNAL_SUFFIX "%int"
@@ -36,8 +37,9 @@ static void translate_aardvark_line(FILE *f, char *line, bool internal)
 	for (size_t i = 0; i < 2; i++)
 		while (entry.n_addrs < MAX_ITEMS && (item = strsep(&lists[i], ",")))
 			entry.n_addrs += ip_parse(item, &addrs[entry.n_addrs]) == 0;
+	/* aardvark-dns answers no wildcard, so none has an effect on its networks. */
 	while (n_names < MAX_ITEMS && (item = strsep(&lists[2], ",")))
-		if (dns_name_is_valid(item))
+		if (dns_name_is_valid(item) && !wildcard_get_domain(item))
 			names[n_names++] = item;
 	zone_print_entry(f, &entry);
 }

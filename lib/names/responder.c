@@ -5,13 +5,13 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/cni/container-name.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/dns-policy.h"
 #include "lib/names/host-names.h"
+#include "lib/names/wildcard-alias.h"
 
 #define MAX_ADDRESSES 1024     /* per name */
 #define TASKS	      "tasks." /* prefix that resolves a service to its containers */
@@ -23,7 +23,7 @@ struct lookup {
 	const char *name;      /* the query's name, or the target of a link alias */
 	bool is_known;	       /* a live container has the name */
 	bool is_inside;	       /* in a network's domain, a link alias or lost: never forwarded */
-	bool is_exact;	       /* matched without a suffix or "tasks." */
+	bool is_exact;	       /* matched without a suffix or "tasks.", or by a wildcard */
 	bool is_in_domain;     /* it ends in the domain of a network */
 	struct ip_addr *addrs; /* MAX_ADDRESSES entries */
 	size_t n;
@@ -157,14 +157,12 @@ static void lookup_service_or_container(struct lookup *s, const struct dns_zone 
 static void lookup_with_network_suffix(struct lookup *s, const struct dns_zone *net,
 				       const char *name)
 {
-	size_t len = strlen(name), end = strlen(net->name);
 	char before[DNS_NAME_SIZE];
 
 	lookup_service_or_container(s, net, name);
-	if (len <= end + 1 || name[len - end - 1] != '.' ||
-	    strcasecmp(name + len - end, net->name) != 0)
+	if (!dns_name_is_below(name, net->name))
 		return;
-	snprintf(before, sizeof(before), "%.*s", (int)(len - end - 1), name);
+	snprintf(before, sizeof(before), "%.*s", (int)(strlen(name) - strlen(net->name) - 1), name);
 	lookup_service_or_container(s, net, before);
 }
 
@@ -221,6 +219,86 @@ static const char *resolve_link_alias(struct lookup *s)
 	}
 
 	return NULL;
+}
+
+static bool is_name_of_host(const char *name)
+{
+	return strcmp(name, "host.docker.internal") == 0 ||
+	       strcmp(name, "host.containers.internal") == 0;
+}
+
+/* ---- wildcard aliases ------------------------------------------------------ */
+
+bool responder_has_wildcard(const struct dns_zone_view *view)
+{
+	if (view->wildcards == DNS_WILDCARDS_OFF)
+		return false;
+	for (size_t i = 0; i < view->n; i++)
+		if (view->nets[i].has_wildcard)
+			return true;
+
+	return false;
+}
+
+/* Whether the name has the form NAME.NETWORK for one of the client's networks. */
+static bool has_network_suffix(const struct lookup *s)
+{
+	for (size_t i = 0; i < s->view->n; i++)
+		if (dns_name_is_below(s->name, s->view->nets[i].name) &&
+		    is_client_on_network(s, &s->view->nets[i]))
+			return true;
+
+	return false;
+}
+
+/* Whether the client itself has @alias, on any of its networks. */
+static bool is_alias_of_client(const struct lookup *s, const char *alias)
+{
+	const struct zone_entry *entry;
+
+	for (size_t i = 0; i < s->view->n; i++) {
+		size_t at = 0;
+
+		while ((entry = zone_find_entry(&s->view->nets[i], NAMES_NAME, alias, &at)))
+			if (strcmp(entry->container, s->client->container) == 0 &&
+			    is_container_alive(s->view, entry))
+				return true;
+	}
+
+	return false;
+}
+
+static void collect_wildcard_addresses(struct lookup *s, const char *alias)
+{
+	for (size_t i = 0; i < s->view->n; i++) {
+		const struct dns_zone *net = &s->view->nets[i];
+
+		if (is_client_on_network(s, net))
+			collect_container_addresses(s, net, alias);
+		if (s->is_known && s->view->wildcards == DNS_WILDCARDS_FIRST_NETWORK)
+			return;
+	}
+}
+
+/*
+ * Look up the wildcards that cover the name, the longest first.  The search ends at one of the client's
+ * own: a proxy's backends may lie in its domain, and a shorter wildcard may be a proxy in front of it.
+ */
+static void lookup_wildcard_alias(struct lookup *s)
+{
+	char alias[1 + DNS_NAME_SIZE];
+
+	if (!responder_has_wildcard(s->view) || is_name_of_host(s->name) || has_network_suffix(s))
+		return;
+	for (const char *dot = strchr(s->name, '.'); dot && !s->is_known;
+	     dot = strchr(dot + 1, '.')) {
+		snprintf(alias, sizeof(alias), "*%s", dot);
+		if (is_alias_of_client(s, alias))
+			return;
+		if (wildcard_get_domain(alias))
+			collect_wildcard_addresses(s, alias);
+	}
+	s->is_exact = s->is_known;
 }
 
 /* ---- responses ------------------------------------------------------------- */
@@ -379,9 +457,10 @@ static enum dns_action respond_to_host_name(struct lookup *s, struct dns_respons
 	static const uint16_t types[] = { DNS_A, DNS_AAAA };
 	const struct zone_entry *entry;
 
-	if ((strcmp(s->q->name, "host.docker.internal") != 0 &&
-	     strcmp(s->q->name, "host.containers.internal") != 0) ||
-	    !(entry = find_entry_with_host_address(s)))
+	if (!is_name_of_host(s->q->name))
+		return DNS_FORWARD;
+	entry = find_entry_with_host_address(s);
+	if (!entry)
 		return DNS_FORWARD;
 	for (size_t i = 0; s->q->class == DNS_IN && i < ARRAY_SIZE(types); i++)
 		if (ip_is_set(&entry->host[i]) && (s->q->type == types[i] || s->q->type == DNS_ANY))
@@ -429,6 +508,8 @@ static enum dns_action respond_to_name_query(struct lookup *s, struct dns_respon
 	s->is_derived = !s->is_known;
 	if (s->is_derived)
 		lookup_name_in_client_networks(s);
+	if (!s->is_known && !s->is_inside)
+		lookup_wildcard_alias(s);
 	if (!s->is_known && is_tld_zone_query(s->q))
 		return DNS_FORWARD;
 	if (!s->is_known && !s->is_inside)

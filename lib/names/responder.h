@@ -14,6 +14,8 @@
  *	host.containers.internal       forwarded; without an upstream record, this host's address
  *	another name in a network's
  *	domain or in heddle.internal   NXDOMAIN
+ *	another name below a wildcard  as for an alias with a dot; the longest wildcard counts.  Not
+ *	alias (wildcard-alias.h)       for NAME.NETWORK, nor if the client has that wildcard itself
  *	any other name that none of the
  *	client's networks forwards     NXDOMAIN (dns-policy.h)
  *
@@ -32,6 +34,13 @@
 
 #define ANSWER_ROTATIONS 4096
 
+/* Which of the client's networks in a view answer for a wildcard alias that they have. */
+enum dns_wildcards {
+	DNS_WILDCARDS_ALL_NETWORKS,
+	DNS_WILDCARDS_FIRST_NETWORK,
+	DNS_WILDCARDS_OFF,
+};
+
 struct dns_zone_view {
 	const struct dns_zone *nets;
 	size_t n;
@@ -43,6 +52,7 @@ struct dns_zone_view {
 	 * NULL: addresses are not rotated.
 	 */
 	unsigned int *rotation;
+	enum dns_wildcards wildcards;
 };
 
 struct dns_client {
@@ -120,5 +130,8 @@ bool dns_query_is_single_label(const struct dns_query *q);
  * one has it too, such a name gets NXDOMAIN: a failover must not wait for the upstream servers.
  */
 bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *net);
+
+/* Whether a wildcard alias can answer in @view.  If not, a query costs no further lookups. */
+bool responder_has_wildcard(const struct dns_zone_view *view);
 
 #endif

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +22,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/wildcard-alias.h"
 #include "lib/names/zone-file-private.h"
 
 #define FIELDS	 6
@@ -283,8 +285,10 @@ static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *
 			ret->n_addrs++;
 	pool->addrs += ret->n_addrs;
 	while ((item = strsep(&field[5], ",")))
-		if (dns_name_is_valid(item))
+		if (dns_name_is_valid(item)) {
 			*pool->names++ = item;
+			net->has_wildcard |= wildcard_get_domain(item) != NULL;
+		}
 	*pool->names++ = NULL;
 	links = strsep(&line, " ");
 	if (links && *links)
@@ -541,6 +545,14 @@ bool dns_name_is_valid(const char *name)
 	}
 
 	return label > 0 && len < DNS_NAME_SIZE - 2 && strcmp(name, "-") != 0;
+}
+
+bool dns_name_is_below(const char *name, const char *domain)
+{
+	const size_t len = strlen(name), end = strlen(domain);
+
+	return end > 0 && len > end + 1 && name[len - end - 1] == '.' &&
+	       strcasecmp(name + len - end, domain) == 0;
 }
 
 static void print_lowercase(FILE *f, const char *name)

@@ -99,6 +99,7 @@ struct dns_zone {
 	size_t n_keys;
 	bool has_draining;  /* some entry is or was draining */
 	bool has_listed;    /* some entry has or had @listed */
+	bool has_wildcard;  /* some entry has or had a wildcard alias that answers */
 	ino_t ino;	    /* of the file */
 	size_t len;	    /* bytes of the file read so far */
 	void **allocations; /* allocations that hold the entries' strings and lists */
@@ -167,6 +168,9 @@ bool dns_is_server_address(const struct ip_addr *ip);
 
 /* Whether @name is usable in DNS: labels of at most 63 characters, without spaces and ','. */
 bool dns_name_is_valid(const char *name);
+
+/* Whether @name ends in a dot and @domain, in any case.  No name is below the domain "". */
+bool dns_name_is_below(const char *name, const char *domain);
 
 /**
  * zone_put_entry() - add or replace an attachment's entry, creating the zone file if necessary

@@ -54,10 +54,12 @@ pings() {
 @test "containers on three hosts resolve each other from ADD to DEL, excluding those of a dead host" {
 	names_start a b c
 	join a web
-	join b db --alias store
+	join b db --alias store --alias '*.db.test'
 	answers a <<-END
 		web db A soon: NOERROR $IP4_db
 		web db AAAA: NOERROR $IP6_db
+		web a.db.test A: NOERROR $IP4_db
+		web a.b.db.test AAAA: NOERROR $IP6_db
 		web db.heddle.internal A: NOERROR $IP4_db
 	END
 	join c cache --alias store

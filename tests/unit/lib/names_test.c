@@ -215,6 +215,102 @@ static void only_names_in_the_clients_networks_resolve(void **state)
 			 DNS_FORWARD_WITH_FALLBACK);
 }
 
+/* app and proxy are on both networks.  job has an egress list, and "old" is dead. */
+static const char wildcard_front_text[] =
+	"heddle-names 1 front.example.com\n"
+	"- hva br0 idapp 10.0.0.2 app nosuch:link.example.com\n"
+	"- hvb br0 idproxy 10.0.0.3,fd00::3 proxy,*.example.com,*.test,*.localhost,*.lan,*.home\n"
+	"- hvc br0 idwide 10.0.0.4 wide,*,*.org,*.internal,*x.example.net,*.docker.internal,"
+	"*.containers.internal,*.heddle.internal,*.dns.podman\n"
+	"- hvd br0 idjob 10.0.0.5 job,~derived.test - internal list=enforced listed=a.example.com\n"
+	"- gone br0 idold 10.0.0.6 old,*.old.example.com\n"
+	"- br0 - idfar@b 10.0.0.7 far,*.far.example.com\n";
+static const char wildcard_lan_text[] =
+	"heddle-names 1 -\n"
+	"- hve br1 idapp 10.1.0.2 app\n"
+	"- hvf br1 idproxy 10.1.0.3 proxy\n"
+	"- hvg br1 idapi 10.1.0.4 api,api.example.com,*.api.example.com,*.test\n"
+	"- hvh br1 idinner 10.1.0.5 inner,*.inner.test\n";
+
+static void a_wildcard_alias_answers_what_no_other_name_does(void **state)
+{
+	static const char app[] = "10.0.0.2", proxy[] = "10.1.0.3", job[] = "10.0.0.5",
+			  inner[] = "10.1.0.5";
+	static const uint16_t txt = 16;
+	const struct {
+		const char *from, *name;
+		uint16_t type;
+		const char *records; /* NULL: forwarded */
+	} cases[] = {
+		{ app, "a.example.com", DNS_A, "10.0.0.3" },
+		{ app, "X.y.Example.com", DNS_AAAA, "fd00::3" },
+		{ app, "example.com", DNS_A, NULL },
+		{ app, "a.notexample.com", DNS_A, NULL },
+		{ inner, "a.example.com", DNS_A, NULL },
+		/* An exact name wins, and then the longest wildcard, even without that family. */
+		{ app, "api.example.com", DNS_A, "10.1.0.4" },
+		{ app, "api.example.com", DNS_AAAA, "0" },
+		{ app, "derived.test", DNS_A, "10.0.0.5" },
+		{ app, "link.example.com", DNS_A, "3" },
+		{ app, "v1.api.example.com", DNS_A, "10.1.0.4" },
+		{ app, "v1.api.example.com", DNS_AAAA, "0" },
+		{ app, "a.far.example.com", DNS_A, "10.0.0.7" },
+		{ app, "a.old.example.com", DNS_A, "10.0.0.3" },
+		{ job, "api.example.com", DNS_A, "10.0.0.3" },
+		/* Top-level domains, and other forms. */
+		{ app, "a.test", DNS_A, "10.0.0.3 10.1.0.4" },
+		{ app, "a.localhost", DNS_A, "10.0.0.3" },
+		{ app, "a.home", DNS_A, "10.0.0.3" },
+		{ job, "a.lan", DNS_A, "10.0.0.3" },
+		{ app, "example.org", DNS_A, NULL },
+		{ app, "a.internal", DNS_A, NULL },
+		{ app, "nas", DNS_A, NULL },
+		{ app, "ax.example.net", DNS_A, NULL },
+		/* Reserved names. */
+		{ app, "a.docker.internal", DNS_A, "10.0.0.4" },
+		{ app, "host.docker.internal", DNS_A, NULL },
+		{ app, "host.containers.internal", DNS_A, NULL },
+		{ app, "a.heddle.internal", DNS_A, "3" },
+		{ app, "a.test.heddle.internal", DNS_A, "3" },
+		{ app, "a.dns.podman", DNS_A, "3" },
+		{ app, "front.example.com", DNS_A, "0" },
+		{ app, "a.front.example.com", DNS_A, "3" },
+		{ app, "api.lan", DNS_A, "10.1.0.4" },
+		{ app, "stopped.lan", DNS_A, NULL },
+		/* A client that has the wildcard itself. */
+		{ proxy, "a.example.com", DNS_A, NULL },
+		{ proxy, "a.test", DNS_A, NULL },
+		{ proxy, "a.inner.test", DNS_A, "10.1.0.5" },
+		{ inner, "a.inner.test", DNS_A, NULL },
+		/* Nothing is forwarded that a list forbids, or whose response would open an address. */
+		{ job, "a.example.com", DNS_A, "10.0.0.3" },
+		{ job, "secret.example.com", txt, "0" },
+	};
+	struct lab *lab = *state;
+
+	assert_false(responder_has_wildcard(&lab->view));
+	zone_clear(&lab->nets[0]);
+	zone_clear(&lab->nets[1]);
+	assert_int_equal(zone_parse(strdup(wildcard_front_text), "front", &lab->nets[0], NULL), 0);
+	assert_int_equal(zone_parse(strdup(wildcard_lan_text), "lan", &lab->nets[1], NULL), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const char *device = strncmp(cases[i].from, "10.0.", 5) == 0 ? "br0" : "br1";
+
+		assert_int_equal(send_query(lab, cases[i].from, device, cases[i].name,
+					    cases[i].type),
+				 cases[i].records ? DNS_RESPOND : DNS_FORWARD);
+		if (cases[i].records)
+			assert_string_equal(format_records(lab), cases[i].records);
+	}
+	assert_int_equal(send_query(lab, app, "br0", "_acme-challenge.example.com", txt),
+			 DNS_FORWARD_WITH_FALLBACK);
+	lab->view.wildcards = DNS_WILDCARDS_FIRST_NETWORK;
+	assert_int_equal(send_query(lab, app, "br0", "a.test", DNS_A), DNS_RESPOND);
+	assert_string_equal(format_records(lab), "10.0.0.3");
+	lab->view.wildcards = DNS_WILDCARDS_OFF;
+	assert_int_equal(send_query(lab, app, "br0", "a.test", DNS_A), DNS_FORWARD);
+}
+
 /*
  * The tasks of hello are web, on this host, and three remote ones.  10.0.0.7 is draining, and
  * 10.0.0.8 does not respond as a task of hello.
@@ -792,6 +888,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(only_names_in_the_clients_networks_resolve),
+		TEST(a_wildcard_alias_answers_what_no_other_name_does),
 		TEST(a_service_resolves_to_its_vip_and_tasks_to_their_addresses),
 		TEST(a_query_from_an_unknown_container_gets_no_response),
 		TEST(the_addresses_of_a_shared_name_are_rotated),

@@ -57,7 +57,7 @@ static void check_dns_servers(struct doctor *d, const struct network *net)
 		return;
 	(void)dns_servers_add_text(&servers, o.dns_servers, NULL);
 	for (size_t i = 0; i < servers.n; i++) {
-		if (why_query_dns_server(host, &servers.list[i], "localhost", AF_INET) !=
+		if (why_query_network_dns_server(host, net, &servers.list[i], "localhost") !=
 		    -ETIMEDOUT)
 			break;
 		report_address(d, CAUSE_NETWORK_SERVER_SILENT, net, &servers.list[i]);

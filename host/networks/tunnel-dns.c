@@ -5,6 +5,7 @@
 #include <linux/netlink.h>
 #include <net/if.h>
 #include <net/if_arp.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "host/base/progress-and-warnings.h"
@@ -15,6 +16,7 @@
 #include "lib/kernel/route.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 const char *tunnel_find_fault(struct nl *route, const char *name)
@@ -126,7 +128,7 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 		if (tunnel_is_listed(&list, ret->device) && !tunnel_find_fault(route, ret->device))
 			return TUNNEL_DNS_ROUTED;
 		if (is_source_routed(route, net, &list, ret))
-			return TUNNEL_DNS_SOURCE_ROUTED;
+			return TUNNEL_DNS_ROUTED;
 	}
 	if (!*ret->device)
 		strcpy(ret->device, ret->place == ALLOW_PLACE_HOST ? "lo" : "no interface");
@@ -135,6 +137,30 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 			return TUNNEL_DNS_DOWN;
 
 	return TUNNEL_DNS_OUTSIDE;
+}
+
+void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *server,
+			      char ret[IFNAMSIZ])
+{
+	const struct driver_options options = driver_options_get(net);
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	AUTO(nl_closep) struct nl *route = NULL;
+	struct allow_flow flow = { .peer = *server };
+
+	*ret = '\0';
+	if (!net->dns_bound || options.allow_audit || !options.allow_egress ||
+	    allow_list_parse(options.allow_egress, ALLOW_EGRESS, &list, NULL) < 0 ||
+	    nl_open(NETLINK_ROUTE, &route, NULL) < 0)
+		return;
+	allow_flow_locate(route, &flow, false);
+	for (size_t i = 0; i < list.n; i++) {
+		const struct allow_entry *entry = &list.entries[i];
+
+		if (entry->kind != ALLOW_DEV)
+			continue;
+		if (!*ret || tunnel_find_fault(route, ret) || strcmp(entry->name, flow.device) == 0)
+			snprintf(ret, IFNAMSIZ, "%.*s", IFNAMSIZ - 1, entry->name);
+	}
 }
 
 void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound)

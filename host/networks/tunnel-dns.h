@@ -3,10 +3,12 @@
 #ifndef NETWORKS_TUNNEL_DNS_H
 #define NETWORKS_TUNNEL_DNS_H
 
+#include <net/if.h>
 #include <stdbool.h>
 
 struct allow_flow;
 struct allow_list;
+struct ip_addr;
 struct network;
 struct nl;
 
@@ -17,20 +19,26 @@ const char *tunnel_find_fault(struct nl *route, const char *name);
 bool tunnel_is_listed(const struct allow_list *list, const char *name);
 
 enum tunnel_dns {
-	TUNNEL_DNS_ROUTED, /* a server is behind a listed interface that is up, or there is none */
-	TUNNEL_DNS_SOURCE_ROUTED, /* one is, but only for the containers and their bound queries */
+	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
 	TUNNEL_DNS_DOWN,    /* none is, but a listed interface is down, and may bring the route */
 	TUNNEL_DNS_OUTSIDE, /* none is, although all are up */
 };
 
 /**
- * tunnel_locate_dns_servers() - look up this host's routes to the DNS servers in @net's conflist
+ * tunnel_locate_dns_servers() - look up the routes to the DNS servers in @net's conflist
  * @ret: unless they are routed, the first server as its peer, and that route's interface in words
  *
  * Routing rules that match the containers' interface or a mark are not seen.
  */
 enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
 					  struct allow_flow *ret);
+
+/*
+ * Choose the interface to which heddle-names binds @net's queries to @server: the listed one that has the
+ * host's route, or else the first that is up.  Needs no conflist.  @ret: "" if the queries are not bound
+ */
+void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *server,
+			      char ret[IFNAMSIZ]);
 
 /* Warn if @net's servers are outside its tunnel.  Needs no conflist.  @is_bound: its dns_bound, once saved */
 void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound);

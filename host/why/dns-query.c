@@ -10,6 +10,7 @@
 #include <sys/mount.h>
 #include <sys/random.h>
 
+#include "host/networks/tunnel-dns.h"
 #include "host/why/probe.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -23,6 +24,7 @@
 struct probe_query {
 	const struct ip_addr *server;
 	uint16_t port;
+	char device[IFNAMSIZ]; /* to bind the socket to; "": none */
 	uint8_t packet[DNS_HEADER + DNS_NAME_SIZE + 6];
 	size_t len;
 };
@@ -35,7 +37,11 @@ static int send_dns_query(void *data, struct err *)
 	AUTO_FD int fd = socket(q->server->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	uint8_t answer[DNS_UDP_SIZE];
 
-	if (fd < 0 || connect(fd, (struct sockaddr *)&to, to_len) < 0)
+	if (fd < 0)
+		return -ETIMEDOUT;
+	if (*q->device && setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, q->device, IFNAMSIZ) < 0)
+		return -ETIMEDOUT;
+	if (connect(fd, (struct sockaddr *)&to, to_len) < 0)
 		return -ETIMEDOUT;
 	for (int i = 0; i < QUERY_ATTEMPTS; i++) {
 		struct pollfd wait = { .fd = fd, .events = POLLIN };
@@ -54,21 +60,17 @@ static int send_dns_query(void *data, struct err *)
 	return -ETIMEDOUT;
 }
 
-int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family)
+/* Fills in the zeroed packet of @q, and sends it from @netns. */
+static int query_name(int netns, struct probe_query *q, const char *name, int family)
 {
-	return why_query_dns_port(netns, server, 53, name, family);
-}
-
-int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
-		       int family)
-{
-	struct probe_query q = { .server = server, .port = port, .packet = { [2] = 1, [5] = 1 } };
-	uint8_t *at = q.packet + DNS_HEADER;
+	uint8_t *at = q->packet + DNS_HEADER;
 	size_t len;
 
 	if (strlen(name) >= DNS_NAME_SIZE - 2)
 		return DNS_NXDOMAIN;
-	(void)!getrandom(q.packet, 2, 0);
+	(void)!getrandom(q->packet, 2, 0);
+	q->packet[2] = 1; /* recursion desired */
+	q->packet[5] = 1; /* one question */
 	for (; *name; name += len + (name[len] == '.')) {
 		len = strcspn(name, ".");
 		if (len == 0 || len > DNS_LABEL_MAX)
@@ -80,9 +82,32 @@ int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, c
 	*at++ = 0;
 	dns_put16(at, family == AF_INET ? DNS_A : DNS_AAAA);
 	dns_put16(at + 2, DNS_IN);
-	q.len = (size_t)(at + 4 - q.packet);
+	q->len = (size_t)(at + 4 - q->packet);
 
-	return netns_run_inside(netns, send_dns_query, &q, NULL);
+	return netns_run_inside(netns, send_dns_query, q, NULL);
+}
+
+int why_query_dns_server(int netns, const struct ip_addr *server, const char *name, int family)
+{
+	return why_query_dns_port(netns, server, 53, name, family);
+}
+
+int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
+		       int family)
+{
+	struct probe_query q = { .server = server, .port = port };
+
+	return query_name(netns, &q, name, family);
+}
+
+int why_query_network_dns_server(int netns, const struct network *net, const struct ip_addr *server,
+				 const char *name)
+{
+	struct probe_query q = { .server = server, .port = 53 };
+
+	tunnel_choose_dns_device(net, server, q.device);
+
+	return query_name(netns, &q, name, AF_INET);
 }
 
 int why_query_own_name(int netns, const struct zone_entry *entry, struct ip_addr *ret_server)

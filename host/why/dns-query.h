@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 struct ip_addr;
+struct network;
 struct zone_entry;
 
 /*
@@ -16,6 +17,13 @@ int why_query_dns_server(int netns, const struct ip_addr *server, const char *na
 /* The same, to another port than 53. */
 int why_query_dns_port(int netns, const struct ip_addr *server, uint16_t port, const char *name,
 		       int family);
+
+/*
+ * Queries one of @net's own servers for an A record as heddle-names does, so only through the tunnel of a
+ * VPN-only network.  @netns: the host's.  Return: as why_query_dns_server().
+ */
+int why_query_network_dns_server(int netns, const struct network *net, const struct ip_addr *server,
+				 const char *name);
 
 /*
  * Queries heddle-names from a container for the first name of its @entry.  @ret_server: the address

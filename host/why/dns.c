@@ -273,8 +273,7 @@ static bool blame_network_dns_server(struct why *w)
 
 		if (ip_parse(json_string_value(first) ?: "", &server) < 0)
 			continue;
-		code = why_query_dns_server(tunnel_choose_dns_probe_netns(w, net), &server, w->host,
-					    AF_INET);
+		code = why_query_network_dns_server(w->self, net, &server, w->host);
 		if (code != DNS_OK)
 			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, ep->network,
 					 cause_arg_ip(&server), describe_dns_failure(code));

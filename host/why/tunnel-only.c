@@ -72,9 +72,8 @@ static bool blame_bound_servers(struct why *w, struct nl *route, const struct ne
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	AUTO_FREE char *devices = NULL;
 	struct allow_flow f;
-	const enum tunnel_dns place = tunnel_locate_dns_servers(route, net, &f);
 
-	if (place == TUNNEL_DNS_ROUTED || place == TUNNEL_DNS_SOURCE_ROUTED)
+	if (tunnel_locate_dns_servers(route, net, &f) == TUNNEL_DNS_ROUTED)
 		return false;
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
 	if (blame_tunnel_that_is_down(w, route, net, &list, &f))
@@ -101,16 +100,4 @@ bool diagnose_tunnel_dns(struct why *w)
 	}
 
 	return false;
-}
-
-int tunnel_choose_dns_probe_netns(const struct why *w, const struct network *net)
-{
-	AUTO(nl_closep) struct nl *route = NULL;
-	struct allow_flow server;
-
-	if (allow_conf_binds_dns(net->conf) && nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
-	    tunnel_locate_dns_servers(route, net, &server) == TUNNEL_DNS_SOURCE_ROUTED)
-		return w->client.netns;
-
-	return w->self;
 }

@@ -23,10 +23,4 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 /* w->host does not resolve.  Sends no query, which would leave beside the tunnel. */
 bool diagnose_tunnel_dns(struct why *w);
 
-/*
- * Return: the borrowed namespace from which to query @net's DNS servers.  That is the host's, unless only
- * the client's packets take the tunnel to them.
- */
-int tunnel_choose_dns_probe_netns(const struct why *w, const struct network *net);
-
 #endif

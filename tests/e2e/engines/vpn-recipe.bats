@@ -6,7 +6,7 @@
 #
 # Host b is a's router and its VPN server.  It also has the addresses of a site and of a visitor on the internet.
 #
-# covers: docs/allow-lists.md host/networks/tunnel-dns.* host/why/tunnel-only.* lib/firewall/ports/reply-routing.*
+# covers: docs/allow-lists.md host/networks/tunnel-dns.* host/why/dns-query.* lib/firewall/ports/reply-routing.*
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
@@ -74,7 +74,7 @@ takes_tunnel() {
 visit() { on_host b socat -u -T 5 "TCP:$1:8080,bind=$2,connect-timeout=2" -; }
 port_answers() { [[ $(visit "$(host_ip a)" $VISITOR) == *$VISITOR* && $(visit "[$(host_ip6 a)]" "[$VISITOR6]") == *$VISITOR6* ]]; }
 
-assert_closed() {
+assert_nothing_leaves() {
 	not connects app $SITE 80
 	not connects app $SITE6 80
 	[[ $(lookup app secret.example.com) == SERVFAIL ]]
@@ -111,7 +111,7 @@ assert_closed() {
 	wait_for takes_tunnel
 	wait_for port_answers
 	run -0 heddle a doctor
-	[[ $output != *wg0* ]]
+	[[ $output != *wg0* && $output != *$VPN_DNS* ]]
 	heddle a why app $SITE:80
 	run -1 heddle a why app 8-3.example.com:80
 	[[ $output == *"$VPN_DNS"*'does not know that name'* ]]
@@ -122,7 +122,8 @@ assert_closed() {
 		wait_for grep -q 'bytes from' "$BATS_TEST_TMPDIR/ping-$address-a.log"
 	done
 	type_on a 'wg-quick down wg0'
-	assert_closed
+	doctor_matches a 'wg0, but that interface does not exist'
+	assert_nothing_leaves
 	wait_for port_answers
 	daemon_stop a "ping-$SITE" "ping-$SITE6"
 

@@ -54,3 +54,8 @@ typed() {
 @test "the rules that docs/nftables.md lists and removes exist" {
 	typed docs/nftables.md -s 'Read the rules' -s 'Remove rules by hand'
 }
+
+@test "a script updates an existing network, and a copy restores it, as docs/networks.md says" {
+	heddle host network create --subnet 192.168.9.0/24 jobs
+	TYPIST_DIR=$BATS_TEST_TMPDIR typed docs/networks.md -s 'Create a network from a script' -s 'Back up a network'
+}

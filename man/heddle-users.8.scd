@@ -91,7 +91,7 @@ container starts.
 ## Names
 
 Alice's container _db_ is named _db.alice.users_, both in DNS and in *heddle ps*, so it cannot take the name of anyone else's container.
-Aliases also get the suffix _.alice.users_. The Podman driver adds _alice.users_ to the container's search domains, so Alice's containers
+Aliases, including wildcards, also get the suffix _.alice.users_. The Podman driver adds _alice.users_ to the container's search domains, so Alice's containers
 resolve each other by their short names. If a user name is not valid in DNS, the UID is used instead.
 *heddle attach* writes these DNS settings to the container's _/etc/resolv.conf_, unless that file already lists a server.
 

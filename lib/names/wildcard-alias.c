@@ -6,16 +6,18 @@
 
 #include "lib/base/cleanup.h"
 
-#define WILDCARD_PREFIX "*."
+size_t wildcard_measure_prefix(const char *alias)
+{
+	return alias[0] == '*' && alias[1] == '.' && alias[2] != '\0' ? 2 : 0;
+}
 
 const char *wildcard_get_domain(const char *alias)
 {
 	static const char *const private_tlds[] = { "test", "localhost", "lan", "home" };
-	const char *domain;
+	const char *domain = alias + wildcard_measure_prefix(alias);
 
-	if (strncmp(alias, WILDCARD_PREFIX, strlen(WILDCARD_PREFIX)) != 0)
+	if (domain == alias)
 		return NULL;
-	domain = alias + strlen(WILDCARD_PREFIX);
 	for (size_t i = 0; i < ARRAY_SIZE(private_tlds); i++)
 		if (strcmp(domain, private_tlds[i]) == 0)
 			return domain;

@@ -7,6 +7,11 @@
 #ifndef NAMES_WILDCARD_ALIAS_H
 #define NAMES_WILDCARD_ALIAS_H
 
+#include <stddef.h>
+
+/* Return: the length of the "*." with which @alias begins; 0 if it has none, or nothing after it. */
+size_t wildcard_measure_prefix(const char *alias);
+
 /*
  * Return: the domain of @alias, as a pointer into it.  NULL if @alias is no wildcard, or one that must
  * not answer because it would cover a whole top-level domain other than test, localhost, lan or home.

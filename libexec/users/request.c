@@ -19,6 +19,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/names/wildcard-alias.h"
 
 static int parse_object_strictly(const struct jnode *obj, const struct jn_key *keys, void *ret,
 				 struct err *e)
@@ -53,6 +54,14 @@ static int validate_identifier(const char *word, size_t size, const char *what, 
 	return cni_validate_id(word, what, CNI_E_CONFIG, e);
 }
 
+/* An alias may be a wildcard.  Like any other, it gets the user's domain as a suffix. */
+static int validate_alias(const char *alias, size_t size, struct err *e)
+{
+	const size_t prefix = wildcard_measure_prefix(alias);
+
+	return validate_identifier(alias + prefix, size - prefix, "aliases", e);
+}
+
 static int validate_request_lists(const struct request *rq, struct err *e)
 {
 	int r = 0;
@@ -61,7 +70,7 @@ static int validate_request_lists(const struct request *rq, struct err *e)
 	    rq->n_ports > REQUEST_PORTS)
 		return err_cni(e, CNI_E_CONFIG, "a list is too long");
 	for (size_t i = 0; r == 0 && i < rq->n_aliases; i++)
-		r = validate_identifier(rq->aliases[i], sizeof(rq->aliases[i]), "aliases", e);
+		r = validate_alias(rq->aliases[i], sizeof(rq->aliases[i]), e);
 	for (size_t i = 0; r == 0 && i < rq->n_ips; i++)
 		if (rq->ips[i].family != AF_INET && rq->ips[i].family != AF_INET6)
 			r = err_cni(e, CNI_E_CONFIG, "ips: invalid address");

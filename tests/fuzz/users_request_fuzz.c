@@ -11,6 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "libexec/users/request.h"
+#include "lib/names/wildcard-alias.h"
 
 static void must_be_safe_name(const char *text, size_t max)
 {
@@ -36,8 +37,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		must_be_safe_name(rq.name, REQUEST_NAME_SIZE);
 	if (*rq.network || rq.method == REQUEST_ATTACH || rq.method == REQUEST_NETWORK)
 		must_be_safe_name(rq.network, 128);
-	for (size_t i = 0; i < rq.n_aliases; i++)
-		must_be_safe_name(rq.aliases[i], REQUEST_NAME_SIZE);
+	for (size_t i = 0; i < rq.n_aliases; i++) {
+		const size_t prefix = wildcard_measure_prefix(rq.aliases[i]);
+
+		must_be_safe_name(rq.aliases[i] + prefix, REQUEST_NAME_SIZE - prefix);
+	}
 	MUST(rq.n_ips <= REQUEST_LIST_SIZE && rq.n_ports <= REQUEST_PORTS);
 	MUST(strlen(rq.target) <= REQUEST_TARGET_SIZE && (*rq.target || rq.method != REQUEST_WHY));
 	MUST(strlen(rq.ifname) < 16 && !strchr(rq.ifname, '/'));

@@ -203,10 +203,10 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 
 	# Her wildcards stay in her domain.
 	as alice heddle detach one
-	as alice heddle attach --network web --name one --alias '*' --alias '*.example.com' --alias '*.bob.users' "$(pid_of one)"
+	as alice heddle attach --network web --name one --alias '*.example.com' --alias '*.bob.users' "$(pid_of one)"
 	on_host a sh -c ': >/run/none && mount --bind /run/none /etc/resolv.conf'
 	root_asks() { on_host a ip netns exec db "$PY_DIR/dns.py" lookup "$1" A; }
-	[[ $(root_asks any.alice.users) == "NOERROR $(ip_of one)" ]]
+	[[ $(root_asks www.example.com.alice.users) == "NOERROR $(ip_of one)" ]]
 	[[ $(root_asks www.example.com) == SERVFAIL && $(root_asks db.bob.users) == SERVFAIL ]]
 }
 

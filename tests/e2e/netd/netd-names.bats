@@ -74,7 +74,7 @@ pings() {
 	for host in a b c; do
 		[[ $(heddle "$host" names --format '{{.Addresses}} {{.Names}}' warp | sort) == "$(sort <<-END
 			$IP4_web, $IP6_web web
-			$IP4_db, $IP6_db db, store
+			$IP4_db, $IP6_db db, store, *.db.test
 			$IP4_cache, $IP6_cache cache, store
 		END
 		)" ]]

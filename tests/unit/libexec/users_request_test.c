@@ -145,6 +145,8 @@ static void everything_else_is_refused_with_the_reason(void **state)
 		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"ips\":\"10.0.0.1\""), "not a list" },
 		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"ips\":[\"10.0.0\"]"), "10.0.0" },
 		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"aliases\":[\"a b\"]"), "aliases" },
+		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"aliases\":[\"*.\"]"), "aliases" },
+		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"aliases\":[\"*.a,b\"]"), "aliases" },
 		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"aliases\":[1]"), "a string" },
 		{ ATTACH("\"network\":\"web\",\"id\":\"x\",\"aliases\":[" MANY "\"a\"]"), "16" },
 		{ ATTACH("\"network\":\"../web\",\"id\":\"x\""), "network" },

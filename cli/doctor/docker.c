@@ -45,16 +45,6 @@ static void report_missing_docker_driver(struct doctor *d, const char *network)
 		doctor_report(d, CAUSE_DOCKER_NO_DRIVER, network, path);
 }
 
-/* The network may be newer than the doctor's list. */
-static bool store_has_network(const struct doctor *d, const char *name)
-{
-	AUTO(store_clear) struct store now = { 0 };
-
-	return name && (store_network_by_name(&d->store, name) ||
-			(store_load_skip_bridge_subnet(d->env, &now, NULL) == 0 &&
-			 store_network_by_name(&now, name)));
-}
-
 static void check_docker_network_mirrors(struct doctor *d, const json_t *entries)
 {
 	const bool is_served = !docker_mirror_is_disabled() && is_docker_driver_listening();
@@ -71,7 +61,7 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *entries
 			break;
 		}
 		name = docker_ids_resolve_network(d->env, json_text(entry, "Id"), NULL);
-		if (!store_has_network(d, name))
+		if (!name || !store_network_by_name(&d->store, name))
 			doctor_report(d, CAUSE_DOCKER_DANGLING, json_text(entry, "Name"),
 				      json_text(entry, "Id"));
 	}

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/cluster-checks.h"
+#include "cli/doctor/recheck.h"
 #include "cli/print/subcommand-args.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -21,26 +22,11 @@
 #define WRAP_MIN_COLUMNS 40
 #define WRAP_INDENT	 11
 
-static const struct doctor_check {
-	const char *name;
-	int (*run)(struct doctor *d, struct err *e);
-} checks[] = {
+static const struct doctor_check checks[] = {
 #define CHECK(name, function) { name, function },
 #include "cli/doctor/checks.inc"
 #undef CHECK
 };
-
-static bool has_only_notes(const struct doctor *d)
-{
-	const json_t *finding;
-	size_t i;
-
-	json_array_foreach(d->findings, i, finding)
-		if (strcmp(json_text(finding, "severity"), "note") != 0)
-			return false;
-
-	return true;
-}
 
 static void doctor_clear(struct doctor *d)
 {
@@ -49,16 +35,6 @@ static void doctor_clear(struct doctor *d)
 	inventory_clear_attachments(&d->inventory);
 	store_clear(&d->store);
 	json_decref(d->findings);
-}
-
-/* A check that fails is reported as a finding; the others continue. */
-static void run_check(struct doctor *d, const struct doctor_check *check)
-{
-	struct err why = { 0 };
-
-	d->check = check->name;
-	if (check->run(d, &why) < 0)
-		doctor_fail_check(d, why.msg);
 }
 
 /* Print @text escaped.  On a terminal it is wrapped between words, and indented deeper than a fix. */
@@ -99,7 +75,7 @@ void doctor_print_findings(const json_t *findings)
 
 static void print_summary(const struct doctor *d)
 {
-	if (has_only_notes(d))
+	if (doctor_has_only_notes(d, 0))
 		printf("%zu checks, nothing found%s", ARRAY_SIZE(checks),
 		       json_array_size(d->findings) > 0 ? " apart from these notes" : "");
 	else if (d->n_skipped > 0)
@@ -129,7 +105,7 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)
 		for (size_t k = 0; k < ARRAY_SIZE(names); k++)
 			if (strcmp(checks[i].name, names[k]) == 0)
-				run_check(&d, &checks[i]);
+				recheck_run_once(&d, &checks[i]);
 	doctor_report_suspect_nodes(&d, nodes);
 	*ret = MOVE_PTR(d.findings);
 
@@ -154,14 +130,14 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		return r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)
-		run_check(&d, &checks[i]);
+		recheck_run_until_confirmed(&d, &checks[i]);
 
 	if (line->json) {
 		command_print_json(d.findings, JSON_INDENT(2));
-		return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
+		return doctor_has_only_notes(&d, 0) ? COMMAND_OK : COMMAND_FAILED;
 	}
 	doctor_print_findings(d.findings);
 	print_summary(&d);
 
-	return has_only_notes(&d) ? COMMAND_OK : COMMAND_FAILED;
+	return doctor_has_only_notes(&d, 0) ? COMMAND_OK : COMMAND_FAILED;
 }

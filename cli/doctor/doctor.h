@@ -29,6 +29,8 @@ struct doctor {
 	const char *check;	/* name of the running check */
 	bool is_full; /* doctor_check_state_dirs_writable() has found that nothing can be written */
 	bool is_cluster_status; /* for `heddle cluster status`, which members of the control group run */
+	bool has_changed;	/* containers or networks have changed since the first check */
+	bool notes_only; /* set by a check: its next findings may be deliberate, so they are notes */
 	const char *last_skipped; /* name of the last check that could not run */
 	size_t n_skipped;
 	json_t *findings;
@@ -58,8 +60,14 @@ int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e);
 /* Whether containers of @net get a default route through this host. */
 bool doctor_network_has_egress(const struct network *net);
 
+/* Whether the cause in @w is a rule or a policy of iptables-legacy. */
+bool doctor_is_legacy_drop(const struct why *w);
+
 /* Whether a check of @names, which end with NULL, has found an error; NULL: any check. */
 bool doctor_has_error(const struct doctor *d, const char *const *names);
+
+/* Whether all findings from the index @first on are notes. */
+bool doctor_has_only_notes(const struct doctor *d, size_t first);
 
 /* The checks. Return: 0, or a negative errno if the check could not run. */
 #define CHECK(name, function) int function(struct doctor *d, struct err *e);

@@ -28,6 +28,15 @@ bool doctor_has_error(const struct doctor *d, const char *const *names)
 	return false;
 }
 
+bool doctor_has_only_notes(const struct doctor *d, size_t first)
+{
+	for (size_t i = first; i < json_array_size(d->findings); i++)
+		if (strcmp(json_text(json_array_get(d->findings, i), "severity"), "note") != 0)
+			return false;
+
+	return true;
+}
+
 static void add_finding(struct doctor *d, const char *check, const char *severity, const char *text,
 			const char *fix)
 {
@@ -39,6 +48,8 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 	json_array_foreach(d->findings, i, finding)
 		if (json_equal(json_object_get(finding, "finding"), message))
 			return;
+	if (d->notes_only)
+		severity = "note";
 	json_array_append_new(d->findings,
 			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",
 					check ? check : d->check, "severity", severity, "finding",

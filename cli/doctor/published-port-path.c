@@ -2,12 +2,11 @@
 /*
  * published-port-path - whether published ports lead to their containers; see container-sample.h
  *
- * A simulated neighbour on the LAN sends one SYN or datagram to the port.  The packet is traced through
- * the host's rules and dropped behind the last one, so no program receives it and no connection is
- * completed.  A rule that filters it is the administrator's decision, and no finding.
+ * A simulated client sends one SYN or datagram to the port.  The packet is traced through the host's
+ * rules and dropped behind the last one, so no program receives it and no connection is completed.
+ * A rule for certain addresses or ports is the administrator's decision, and no finding.
  */
 #include <errno.h>
-#include <ifaddrs.h>
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -15,13 +14,22 @@
 
 #include "cli/doctor/container-sample.h"
 #include "cli/doctor/doctor.h"
+#include "cli/doctor/probe-peers.h"
 #include "host/why/blame-rule.h"
+#include "host/why/drop-counters.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/allow-list.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/nft/nft.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/port-relay-policy.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -36,6 +44,9 @@ struct prober {
 	struct doctor *d;
 	struct why w;	       /* has the simulated client, from the first probe on */
 	struct ip_addr uplink; /* the address for ports that are published on all; unset: none */
+	int uplink_index;
+	uint8_t family;
+	bool has_noted_drop;
 	unsigned int probes[SAMPLE_ENGINES];
 };
 
@@ -45,50 +56,53 @@ static void port_prober_clear(struct prober *p)
 	cleanup_fd(&p->w.self);
 }
 
-/* The source address of the default route, or else the first one that is on no container network. */
-static struct ip_addr find_uplink_address(const struct store *store)
+/* Find the uplink of @p->family, and open the host's namespace.  Return: 0 or a negative errno. */
+static int port_prober_open(struct prober *p, struct err *e)
 {
-	const struct ip_addr outside = simulated_host_ip(AF_INET);
-	struct ip_addr found = { 0 };
-	struct ifaddrs *all = NULL;
+	AUTO(addr_list_clear) struct addr_list all = { 0 };
+	const int r = addr_list_all(p->d->route, 0, &all, e);
 
-	if (why_find_source_address(&outside, 9, &found, NULL) == 0 || getifaddrs(&all) < 0)
-		return found;
-	for (const struct ifaddrs *a = all; a && !ip_is_set(&found); a = a->ifa_next) {
-		const struct ip_addr ip = ip_from_sockaddr(a->ifa_addr, NULL);
-		bool is_usable = ip.family == AF_INET && !ip_is_loopback(&ip) &&
-				 !ip_is_link_local(&ip);
+	if (r < 0)
+		return r;
+	p->uplink = peers_find_host_address(p->d, p->family);
+	for (size_t i = 0; i < all.n; i++)
+		if (ip_equal(&all.list[i].net.addr, &p->uplink))
+			p->uplink_index = all.list[i].index;
+	p->w.self = netns_open_self(e);
 
-		for (size_t i = 0; is_usable && i < store->n; i++)
-			is_usable = !network_find_subnet(&store->networks[i], &ip);
-		if (is_usable)
-			found = ip;
-	}
-	freeifaddrs(all);
-
-	return found;
+	return p->w.self < 0 ? p->w.self : 0;
 }
 
-/* Return: 1 if the client exists; 0 if this host has no LAN for it; a negative errno. */
-static int open_simulated_lan_client(struct prober *p, struct err *e)
+/*
+ * Send a probe from @client, which arrives on the interface @in_ifindex, or with 0 on that of the route to it.
+ * Return: 1; 0 if this host has no such route; or a negative errno.
+ */
+static int send_from_client(struct why *w, const struct ip_addr *client, int in_ifindex,
+			    struct err *e)
 {
-	struct why *w = &p->w;
 	int r;
 
-	if (w->self >= 0)
-		return w->outside.index > 0;
-	w->self = netns_open_self(e);
-	if (w->self < 0)
-		return w->self;
-	p->uplink = find_uplink_address(&p->d->store);
-	if (!ip_is_set(&p->uplink))
-		return 0;
-	w->outside.ip = pick_lan_neighbour_ip(&p->uplink);
-	r = simulated_host_create(w, &w->outside.ip, e);
-	w->client.netns = w->outside.netns;
+	if (!w->outside.index || !ip_equal(&w->outside.ip, client) ||
+	    w->outside.in_ifindex != in_ifindex) {
+		simulated_host_destroy(w);
+		w->outside.ip = *client;
+		w->outside.in_ifindex = in_ifindex;
+		r = simulated_host_create(w, client, e);
+		if (r < 0) {
+			simulated_host_destroy(w);
+			return r == -ENETUNREACH ? 0 : r;
+		}
+		w->client.netns = w->outside.netns;
+	}
+	why_prepare_probe(w);
+	w->packet.ms = PROBE_TIMEOUT_MS;
+	w->packet.ends_here = true;
+	r = why_send_probe(&w->packet, e);
 
-	return r == -ENETUNREACH ? 0 : r < 0 ? r : 1;
+	return r < 0 ? r : 1;
 }
+
+/* ---- other programs' DNAT -------------------------------------------------- */
 
 /*
  * The port may lead to another interface of the container, such as docker_gwbridge's.  It may also
@@ -100,7 +114,7 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct ip_addr *own = inventory_find_ip(d->inventory.v[i], AF_INET);
+		const struct ip_addr *own = inventory_find_ip(d->inventory.v[i], ip->family);
 
 		if (own && ip_equal(own, ip) && json_array_size(d->inventory.v[i]->ports) > 0)
 			return true;
@@ -110,32 +124,16 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 	       route_is_local_address(nl, ip, NULL) != 0;
 }
 
-static int probe_published_port(struct prober *p, const struct sample_container *c,
-				const struct inventory_endpoint *ep,
-				const struct publish_port *port, struct err *e)
+/* Report a rule that has sent the last probe elsewhere, or has exempted it from conntrack. */
+static void check_dnat_target(struct prober *p, const struct sample_container *c,
+			      const struct inventory_endpoint *ep)
 {
 	struct why *w = &p->w;
 	const struct packet *seen = &w->packet;
-	const struct network *net = store_network_by_name(&p->d->store, ep->network);
 	bool is_translated;
-	/* A list would record the probe as a client that it has refused. */
-	int r = net && conflist_get_firewall(net->conf).ingress.is_allow_list
-			? 0
-			: open_simulated_lan_client(p, e);
 
-	if (r <= 0)
-		return r;
-	w->ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
-	w->port = port->host_port;
-	w->proto = port->proto;
-	if (route_is_local_address(p->d->route, &w->ip, NULL) <= 0)
-		return 0;
-	why_prepare_probe(w);
-	w->packet.ms = PROBE_TIMEOUT_MS;
-	w->packet.ends_here = true;
-	r = why_send_probe(&w->packet, e);
-	if (r < 0 || !ip_is_set(&seen->last_to) || is_expected_dnat_target(p->d, c, &seen->last_to))
-		return r;
+	if (!ip_is_set(&seen->last_to) || is_expected_dnat_target(p->d, c, &seen->last_to))
+		return;
 	is_translated = !ip_equal(&seen->last_to, &w->ip) || seen->last_port != w->port;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&seen->last_to));
 	if (is_translated ? diagnose_hijacked_port(w, ep->name, true) : diagnose_notrack(w, true))
@@ -144,6 +142,175 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	else if (is_translated)
 		doctor_report(p->d, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->port), ep->name,
 			      cause_arg_int(seen->last_port), cause_arg_ip(&seen->last_to));
+}
+
+/* ---- firewalls that drop by default ---------------------------------------- */
+
+/* Return: words for the chain that has dropped the last probe by default, owned by the caller; or NULL. */
+static char *find_default_drop(struct why *w)
+{
+	const struct trace_drop *drop = &w->packet.drop;
+	AUTO_FREE char *rule = NULL;
+
+	if (!drop->found) {
+		w->area = NULL;
+		if (w->packet.reply != PACKET_DELIVERED && w->packet.reply != PACKET_ACCEPTED &&
+		    reprobe_with_drop_counters(w) && doctor_is_legacy_drop(w))
+			return xstrdup("iptables-legacy");
+		return NULL;
+	}
+	/* The check "host-firewall" notes the settings with which firewalld closes published ports. */
+	if (is_heddle_table(drop->table) || strcmp(drop->table, "firewalld") == 0)
+		return NULL;
+	rule = format_rule_text(drop);
+	if (!drop->policy && (!rule || strstr(rule, "addr ") || strstr(rule, "dport ")))
+		return NULL;
+
+	return xasprintf("chain %s of table %s %s", drop->chain, nft_family_name(drop->family),
+			 drop->table);
+}
+
+/* Note such a chain, once for each family.  @cause: one of the two that take these arguments */
+static void check_default_drop(struct prober *p, struct why *w, enum cause cause,
+			       const struct inventory_endpoint *ep)
+{
+	AUTO_FREE char *chain = p->has_noted_drop ? NULL : find_default_drop(w);
+
+	if (!chain)
+		return;
+	p->has_noted_drop = true;
+	doctor_report(p->d, cause, chain, ep->name, cause_arg_target(&w->ip),
+		      cause_arg_int(w->port), portmappings_proto_name(w->proto));
+}
+
+/* Return: whether heddle-ports relays @client to the IPv4 address and port @ret. */
+static bool find_relay_target(const struct prober *p, const struct ip_addr *client,
+			      struct relay_target *ret)
+{
+	const struct relay_client relayed = { .proto = p->w.proto,
+					      .from = *client,
+					      .target = p->w.ip,
+					      .port = p->w.port,
+					      .outside = true };
+	char chain[FORWARD_FILTER_STRLEN];
+	const int filter = forward_filter_find_drop(p->d->nft, chain, NULL);
+
+	return filter >= 0 &&
+	       relay_find_container_target(p->d->nft, p->d->route, &relayed,
+					   (enum forward_filter)filter, ret) == 0 &&
+	       ret->ip.family == AF_INET;
+}
+
+/* Probe the relay's own connection, from this host to the container. */
+static int probe_from_relay(struct prober *p, const struct inventory_endpoint *ep,
+			    const struct relay_target *target, struct err *e)
+{
+	struct why w = p->w;
+	int r;
+
+	w.from_outside = w.published = false;
+	w.client.netns = w.self;
+	w.ip = target->ip;
+	w.port = target->port;
+	why_prepare_probe(&w);
+	r = why_send_probe(&w.packet, e);
+	if (r == 0)
+		check_default_drop(p, &w, CAUSE_RELAY_BEHIND_FIREWALL, ep);
+
+	return r;
+}
+
+/* ---- the route of replies -------------------------------------------------- */
+
+/* Whether @client would arrive on the uplink, while some table routes it through another interface. */
+static bool has_competing_route(const struct prober *p, const struct ip_addr *client)
+{
+	const bool is_public = allow_get_scope(client) == ALLOW_SCOPE_PUBLIC;
+	const struct ip_addr routed_to_veth = simulated_host_ip(p->family);
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	bool by_uplink = false, by_other = false;
+	char name[IFNAMSIZ];
+
+	(void)route_list_all(p->d->route, p->family, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++) {
+		const struct route *route = &routes.list[i];
+
+		if (!ip_net_contains(&route->dst, client))
+			continue;
+		if (route->index == p->uplink_index)
+			by_uplink |= is_public || route->dst.len > 0;
+		else if (if_indextoname((unsigned int)route->index, name))
+			by_other |= !is_heddle_ifname(name);
+	}
+
+	return by_uplink && by_other && !ip_equal(client, &routed_to_veth);
+}
+
+/*
+ * Note replies to @client that leave by another interface than the uplink, as into a VPN.  Conntrack marks may
+ * select their route, so this SYN goes on to the container's kernel, whose reply is dropped behind the last rule.
+ */
+static void check_reply_route(struct prober *p, const struct inventory_endpoint *ep,
+			      const struct ip_addr *client)
+{
+	const struct packet *seen = &p->w.packet;
+	char uplink[IFNAMSIZ];
+	int r;
+
+	if (!has_competing_route(p, client) ||
+	    !if_indextoname((unsigned int)p->uplink_index, uplink))
+		return;
+	/* The first probe proves that no other rule forwards this client's SYN to another machine. */
+	if (send_from_client(&p->w, client, p->uplink_index, NULL) <= 0 || seen->drop.found)
+		return;
+	if (seen->reply == PACKET_SILENT &&
+	    route_lookup_input(p->d->route, p->uplink_index, client, inventory_get_ip(ep), NULL) ==
+		    -EXDEV)
+		doctor_report(p->d, CAUSE_PORTS_FAIL_RP_FILTER, uplink);
+	if (seen->reply != PACKET_DELIVERED ||
+	    !ip_equal(&seen->last_to, inventory_find_ip(ep, p->family)))
+		return;
+	p->w.keep_on_host = false;
+	r = send_from_client(&p->w, client, p->uplink_index, NULL);
+	p->w.keep_on_host = true;
+	if (r > 0 && *seen->reply_out && strcmp(seen->reply_out, uplink) != 0)
+		doctor_report(p->d, CAUSE_PORT_REPLIES_DIVERTED, uplink, seen->reply_out);
+}
+
+/* ---- the check ------------------------------------------------------------- */
+
+static int probe_published_port(struct prober *p, const struct sample_container *c,
+				const struct inventory_endpoint *ep,
+				const struct publish_port *port, struct err *e)
+{
+	const struct network *net = store_network_by_name(&p->d->store, ep->network);
+	const bool needs_relay = !inventory_find_ip(ep, p->family);
+	struct ip_addr clients[PEERS_MAX_CLIENTS];
+	const size_t n_clients = peers_list_clients(p->d, net, &p->uplink, port, clients);
+	struct relay_target target = { 0 };
+	struct why *w = &p->w;
+	int r;
+
+	w->ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
+	w->port = port->host_port;
+	w->proto = port->proto;
+	if (n_clients == 0 || route_is_local_address(p->d->route, &w->ip, NULL) <= 0 ||
+	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
+		return 0;
+	/* Nobody may use the port over IPv6, or from the address that was picked from a list. */
+	p->d->notes_only = p->family == AF_INET6 ||
+			   (net && conflist_get_firewall(net->conf).ingress.is_allow_list);
+	r = send_from_client(w, &clients[0], 0, e);
+	if (r <= 0)
+		return r;
+	if (!needs_relay)
+		check_dnat_target(p, c, ep);
+	check_default_drop(p, w, CAUSE_PORT_BEHIND_FIREWALL, ep);
+	if (needs_relay)
+		return probe_from_relay(p, ep, &target, e);
+	if (w->proto == IPPROTO_TCP && ip_equal(&w->ip, &p->uplink))
+		for (size_t i = 0; i < n_clients; i++)
+			check_reply_route(p, ep, &clients[i]);
 
 	return 0;
 }
@@ -165,28 +332,37 @@ static void check_container_port_listener(struct doctor *d, const struct sample_
 static int check_endpoint_published_ports(struct prober *p, const struct sample_container *c,
 					  const struct inventory_endpoint *ep, struct err *e)
 {
+	const size_t limit = p->family == AF_INET ? PORTS_PER_CONTAINER : 1;
 	size_t n = 0, checked = 0;
-	AUTO_FREE struct publish_port *ports =
-		inventory_find_ip(ep, AF_INET) ? inventory_published_ports(ep, &n) : NULL;
-	int r = 0;
+	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
 
-	for (size_t i = 0; r == 0 && i < n && checked < PORTS_PER_CONTAINER; i++) {
-		if (ports[i].host_ip.family != AF_INET || ports[i].proto == IPPROTO_SCTP)
+	if (p->family == AF_INET && !inventory_find_ip(ep, AF_INET))
+		return 0;
+	for (size_t i = 0; i < n && checked < limit; i++) {
+		int r = 0;
+
+		if (ports[i].host_ip.family != p->family || ports[i].proto == IPPROTO_SCTP)
 			continue;
 		checked++;
-		check_container_port_listener(p->d, c, ep, &ports[i]);
-		if (!ip_is_loopback(&ports[i].host_ip) &&
+		if (p->family == AF_INET)
+			check_container_port_listener(p->d, c, ep, &ports[i]);
+		if (ip_is_set(&p->uplink) && !ip_is_loopback(&ports[i].host_ip) &&
 		    p->probes[c->engine]++ < PROBES_PER_ENGINE)
 			r = probe_published_port(p, c, ep, &ports[i], e);
+		if (r < 0)
+			return r;
+		p->d->notes_only = false;
 	}
 
-	return r;
+	return 0;
 }
 
-int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e)
+static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8_t family,
+				 struct err *e)
 {
 	AUTO(port_prober_clear)
 	struct prober p = { .d = d,
+			    .family = family,
 			    .w = { .env = d->env,
 				   .store = d->store,
 				   .inventory = d->inventory,
@@ -195,11 +371,21 @@ int check_published_port_paths(struct doctor *d, const struct sample *s, struct 
 				   .from_outside = true,
 				   .published = true,
 				   .keep_on_host = true } };
-	int r = 0;
+	int r = port_prober_open(&p, e);
 
 	for (size_t i = 0; r == 0 && i < s->n; i++)
 		for (size_t k = 0; r == 0 && k < s->v[i].n_endpoints; k++)
 			r = check_endpoint_published_ports(&p, &s->v[i], s->v[i].endpoints[k], e);
 
 	return r;
+}
+
+int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e)
+{
+	const int r = check_ports_of_family(d, s, AF_INET, e);
+
+	if (r < 0 || doctor_has_error(d, NULL))
+		return r;
+
+	return check_ports_of_family(d, s, AF_INET6, e);
 }

@@ -23,6 +23,7 @@
 #include "host/attachments/netns-target.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
+#include "cli/doctor/probe-peers.h"
 #include "cli/doctor/unreachable-netns.h"
 #include "host/attachments/result-cache.h"
 #include "host/inventory/container-view.h"
@@ -41,6 +42,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
+#include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/forward/transit-filter.h"
@@ -459,6 +461,11 @@ int doctor_check_bridges(struct doctor *d, struct err *)
 
 /* ---- outbound connectivity ------------------------------------------------- */
 
+bool doctor_is_legacy_drop(const struct why *w)
+{
+	return w->area && strcmp(w->area, "legacy-iptables") == 0;
+}
+
 static bool can_send_probe(const struct inventory_endpoint *ep)
 {
 	AUTO_FD int netns = netns_open(ep->netns, NULL);
@@ -503,7 +510,7 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 				 struct err *e)
 {
 	const struct trace_drop *drop = &w->packet.drop;
-	const bool legacy = w->area && strcmp(w->area, "legacy-iptables") == 0;
+	const bool legacy = doctor_is_legacy_drop(w);
 	const bool chain = drop->found && drop->netns_index == 1 && w->area &&
 			   strcmp(w->area, "forward-chains") == 0;
 	const struct trace_drop forward = rule_make_filter_chain(w->ip.family, "FORWARD");
@@ -566,10 +573,13 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 				struct err *e)
 {
 	const struct inventory_endpoint *ep = NULL;
+	struct allow_flow to;
 
+	if (!peers_find_destination(d, net, family, &to))
+		return 0;
 	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
 		AUTO(why_release_namespaces) struct why w;
-		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, family, &w, e);
+		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, &to, &w, e);
 
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
@@ -603,23 +613,34 @@ bool doctor_network_has_egress(const struct network *net)
 	       !is_without_default_route(net) && is_gateway_network(net);
 }
 
-int doctor_check_egress(struct doctor *d, struct err *e)
+/* Note a missing IPv4 default route, if the host has an uplink and a container could use it. */
+static void check_host_default_route(struct doctor *d)
 {
-	/* An error of these checks already explains a failure here. */
-	static const char *const others[] = { "forwarding",	  "firewalld",
-					      "tables",		  "bridges",
-					      "forward-chains",	  "allow-lists",
-					      "changed-settings", NULL };
+	const struct ip_addr outside = simulated_host_ip(AF_INET);
+	struct ip_addr own = peers_find_host_address(d, AF_INET);
+
+	if (!ip_is_set(&own) ||
+	    why_find_source_address(&outside, TRIAL_PORT, &own, NULL) != -ENETUNREACH)
+		return;
+	for (size_t i = 0; i < d->store.n; i++) {
+		const struct network *net = &d->store.networks[i];
+		const struct inventory_endpoint *ep = next_running_attachment(d, net, NULL);
+
+		if (ep && inventory_find_ip(ep, AF_INET) && doctor_network_has_egress(net))
+			doctor_report(d, CAUSE_HOST_LACKS_DEFAULT_ROUTE);
+	}
+}
+
+/* Probe the networks that have an egress list, or those that have none. */
+static int check_egress_of_networks(struct doctor *d, bool with_list, struct err *e)
+{
 	int r = 0;
 
-	if (doctor_has_error(d, others))
-		return 0;
 	for (size_t i = 0; i < d->store.n && r == 0; i++) {
 		const struct network *net = &d->store.networks[i];
 
-		/* A list would record the probe as a connection that it has refused. */
 		if (!doctor_network_has_egress(net) ||
-		    conflist_get_firewall(net->conf).egress.is_allow_list)
+		    conflist_get_firewall(net->conf).egress.is_allow_list != with_list)
 			continue;
 		r = check_network_egress(d, net, AF_INET, e);
 		if (r == 0)
@@ -627,6 +648,28 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 	}
 
 	return r;
+}
+
+int doctor_check_egress(struct doctor *d, struct err *e)
+{
+	/* An error of these checks already explains a failure here. */
+	static const char *const others[] = { "forwarding",	  "firewalld",
+					      "tables",		  "bridges",
+					      "forward-chains",	  "allow-lists",
+					      "changed-settings", NULL };
+	int r;
+
+	if (doctor_has_error(d, others))
+		return 0;
+	r = check_egress_of_networks(d, false, e);
+	if (r < 0)
+		return r;
+	if (!doctor_has_error(d, NULL))
+		check_host_default_route(d);
+	/* The host's firewall may restrict a network further than its list does. */
+	d->notes_only = true;
+
+	return check_egress_of_networks(d, true, e);
 }
 
 /* ---- connectivity within a bridge, and to the name server ------------------ */
@@ -672,6 +715,9 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 
 			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->name, to->name,
 				      net->name, w.cause);
+		} else if (doctor_is_legacy_drop(&w)) {
+			doctor_report(d, CAUSE_BRIDGE_LEGACY_DROPS, from->name, to->name,
+				      net->name);
 		}
 	}
 
@@ -693,7 +739,7 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 		return;
 	if (r < 0 && dns_server_check(family, NULL) >= 0 &&
 	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
-	    w.packet.drop.found)
+	    (w.packet.drop.found || doctor_is_legacy_drop(&w)))
 		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->name, ep->network,
 			      cause_arg_ip(&server), w.cause);
 	else

@@ -4,6 +4,8 @@
 /* ---- cli/doctor/this-host.c: missing state, and failed probes ------------------------------------------------- */
 
 CAUSE(CANNOT_LOOK, NULL, ADVICE, "cannot run this check: {1}", "")
+NOTE(UNCONFIRMED, NULL, ADVICE, "containers or networks kept changing during this check, so this finding is not confirmed: {1}",
+     "Run heddle doctor again when no container is starting or stopping.")
 NOTE(CHECK_SKIPPED, NULL, ADVICE, "the check {1} could not run completely: {2}", "")
 WARN(BRIDGE_HAS_MORE, NULL, COMMAND,
      "{1} has {2} in addition to {3}, the gateway of {4}, and a container may be given {2}: reserve that address with --aux-address, or "
@@ -45,6 +47,10 @@ CAUSE(NEIGHBOUR_PINNED, NULL, COMMAND,
 
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 
+NOTE(BRIDGE_LEGACY_DROPS, NULL, ADVICE, "{1} does not reach {2}, its neighbour on {3}: bridge-nf-call-iptables is 1, and iptables-legacy drops the packet",
+     "If it should, `heddle why {1} {2}` prints a rule that accepts the connection.")
+NOTE(HOST_LACKS_DEFAULT_ROUTE, NULL, ADVICE, "this host has no IPv4 default route, so its containers reach only the subnets to which it has a route",
+     "If they should reach the internet, restore that route in the host's network configuration.")
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")
 CAUSE(ROUTE_ON_INTERNAL, "several-networks", COMMAND,
       "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
@@ -70,6 +76,18 @@ NOTE(RESOLVER_MOVED, "resolv-conf", ADVICE,
      "Put the container on networks without these options, or list 127.0.0.11 in its /etc/resolv.conf.")
 CAUSE(PORT_TAKEN_UNTRACED, "port-path", ADVICE, "port {1} is published for {2}, but a rule of this host sends its traffic to port {3} of {4} first",
       "Find the rule with nft list ruleset or iptables-legacy -t nat -S, and remove it or publish another port.")
+NOTE(PORT_BEHIND_FIREWALL, "port-path", ADVICE, "{1} drops outside clients of published ports, such as {3}:{4}/{5} of {2}",
+     "If the port should be open, `heddle why outside {3}:{4}/{5}` prints a rule that accepts them.")
+NOTE(RELAY_BEHIND_FIREWALL, "port-path", ADVICE, "{1} drops this host's connections to {2}, so heddle-ports cannot relay IPv6 clients to it",
+     "If its ports should be open to them, `heddle why host {3}:{4}/{5}` prints a rule that accepts those connections.")
+NOTE(PORT_REPLIES_DIVERTED, "port-path", ADVICE,
+     "clients that reach published ports through {1} may get no reply: this host routes the replies via {2}, as it does with a VPN",
+     "If the ports should be open there, mark the connections that arrive on {1}, and add a routing rule (ip rule) that sends their replies out "
+     "through {1}.")
+NOTE(PORTS_FAIL_RP_FILTER, "port-path", ADVICE,
+     "rp_filter drops clients that reach published ports through {1}: the route back to them uses another interface, as it does with a VPN",
+     "If the ports should be open there, set net.ipv4.conf.{1}.rp_filter to 2, and add a routing rule (ip rule) that sends their replies out "
+     "through {1}.")
 WARN(PORT_TO_LOOPBACK, "port-path", ADVICE, "{4} port {1} is published for {2}, whose program listens on port {3} of its loopback interface only",
      "Configure the program to listen on 0.0.0.0.")
 

@@ -20,10 +20,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/netns.h"
 #include "lib/network/network.h"
-
-#define TRIAL_PORT 443 /* the port that a firewall most likely allows */
 
 static int init_container_probe(const struct host_paths *env, const struct store *store,
 				const struct attachment_inventory *inventory,
@@ -49,20 +48,19 @@ static int init_container_probe(const struct host_paths *env, const struct store
 
 int why_probe_egress(const struct host_paths *env, const struct store *store,
 		     const struct attachment_inventory *inventory,
-		     const struct inventory_endpoint *from, uint8_t family, struct why *ret,
-		     struct err *e)
+		     const struct inventory_endpoint *from, const struct allow_flow *to,
+		     struct why *ret, struct err *e)
 {
 	struct ip_addr own;
-	size_t i = 0;
 	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
-	while (i < from->n_ips && from->ips[i].addr.family != family)
-		i++;
-	if (i == from->n_ips)
+	if (!inventory_find_ip(from, to->peer.family))
 		return err_msg(e, EAFNOSUPPORT, "%s has no address of that IP family", from->name);
-	ret->ip = ret->dnat_ip = simulated_host_ip(family);
+	ret->ip = ret->dnat_ip = to->peer;
+	ret->port = ret->dnat_port = to->port;
+	ret->proto = to->protocol;
 	ret->keep_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
 	if (why_find_source_address(&ret->ip, TRIAL_PORT, &own, NULL) < 0 &&

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+struct allow_flow;
 struct attachment_inventory;
 struct err;
 struct host_paths;
@@ -13,9 +14,12 @@ struct ip_addr;
 struct store;
 struct why;
 
+#define TRIAL_PORT 443 /* the port that a firewall most likely allows */
+
 /*
  * why_probe_egress() - whether a container reaches what is outside of this host
  * @inventory, @store:	borrowed
+ * @to:			the address, protocol and port of the probe
  * @ret:		the result; release it with why_release_namespaces()
  *
  * The packet is dropped after this host's last rule, so it does not leave.
@@ -24,8 +28,8 @@ struct why;
  */
 int why_probe_egress(const struct host_paths *env, const struct store *store,
 		     const struct attachment_inventory *inventory,
-		     const struct inventory_endpoint *from, uint8_t family, struct why *ret,
-		     struct err *e);
+		     const struct inventory_endpoint *from, const struct allow_flow *to,
+		     struct why *ret, struct err *e);
 /* Whether a UDP datagram reaches a local socket. @netns: the target's path; NULL: this host. */
 int why_probe_udp(const struct host_paths *env, const struct store *store,
 		  const struct attachment_inventory *inventory,

@@ -6,7 +6,7 @@
 #
 #	outside 203.0.113.2 -> host 203.0.113.1:8080 -> c1 10.1.0.2:80
 #
-# covers: cli/doctor/{container-sample,published-port-path,kernel-table-limits}.* host/why/probes-for-doctor-and-users.*
+# covers: cli/doctor/{container-sample,published-port-path,probe-peers,recheck,kernel-table-limits}.* host/why/probes-for-doctor-and-users.*
 
 # shellcheck disable=SC2016,SC2154 # jq programs; lib sets what it says
 load ../../lib/command
@@ -15,6 +15,7 @@ setup() {
 	lab_setup
 	heddle_setup
 	outside_add
+	in_ns host ip route add default via 203.0.113.2
 	netns_add c1
 	heddle_ok network create --subnet 10.1.0.0/24 web
 	heddle_ok attach --network web --name c1 -p 8080:80 -p 5353:53/udp "$(netns_path c1)"
@@ -91,6 +92,118 @@ packets_of() { in_ns "$1" nft -j list counter inet count seen | jq '.nftables[].
 	background c1 socat TCP-LISTEN:80,bind=10.1.0.2,fork,reuseaddr EXEC:cat
 	wait_for 30 eval '[[ $(in_ns c1 ss -Hltn src 10.1.0.2:80) ]]'
 	finds_nothing
+}
+
+# drop_by_default HOOK RULES: the administrator's only chain
+drop_by_default() {
+	in_ns host nft "table inet mine; delete table inet mine
+		table inet mine { chain $1 { type filter hook $1 priority 0; policy drop; ct state established accept; $2; }; }"
+}
+serve_c1() {
+	background c1 socat TCP-LISTEN:80,fork,reuseaddr 'EXEC:echo c1'
+	wait_for_server tcp 80 in_ns c1
+}
+# answers ADDRESS [OPTIONS]: the published port does, from outside
+answers() { [[ $(in_ns outside socat -u "TCP:$1:8080,connect-timeout=30${2:+,$2}" -) == c1 ]]; }
+
+# follow_why: run the heddle why that the only finding quotes, and then the fix that it prints
+follow_why() {
+	local words
+	read -ra words < <(jq -r '.[0].fix | split("`")[1]' <<<"$out")
+	run_heddle "${words[@]:1}" --json
+	in_ns host sh -ec "$(jq -r .fix <<<"$out")"
+}
+
+@test "a chain that closes all published ports or the IPv6 relay, and a missing default route, are notes" {
+	serve_c1
+	drop_by_default output 'meta l4proto != tcp accept'
+	finds port-path note "chain output of table inet mine drops this host's connections to c1"
+	follow_why
+	answers '[2001:db8::1]'
+	finds_nothing
+	in_ns host ip -6 address flush dev wan0
+	drop_by_default forward 'iifname "hb-*" accept; udp dport 53 accept'
+	finds port-path note 'chain forward of table inet mine drops outside clients of published ports'
+	follow_why
+	answers 203.0.113.1
+	in_ns host ip route del default
+	finds ways note 'no IPv4 default route'
+	((status == 0))
+}
+
+@test "doctor finds a firewall behind allow-lists, and no list refuses its probes" {
+	local list
+	in_ns host ip -6 address flush dev wan0
+	heddle_ok network update --allow-egress none --allow-ingress 192.0.2.7 web
+	finds_nothing
+	drop_by_default forward 'iifname "hb-*" accept'
+	finds port-path note 'table inet mine'
+	drop_by_default forward 'ct status dnat accept'
+	for list in internet lan example.com,192.0.2.0/24:123/udp; do
+		heddle_ok network update --allow-egress $list web
+		finds forward-chains note 'chain forward of table inet mine'
+	done
+	assert_fixed
+	heddle_ok network log --json web
+	[[ $out != *Probe* ]]
+}
+
+@test "doctor notes replies of published ports that enter a VPN, until a mark routes them back" {
+	serve_c1
+	in_ns outside ip address add 192.0.2.7/32 dev eth0
+	in_ns host ip -batch - <<-END
+		link add tun0 up type veth peer name tun1
+		link set tun1 up
+		address add 10.8.0.2/24 dev tun0
+		route add default dev tun0 table 51820
+		rule add priority 200 table 51820
+		rule add priority 100 table main suppress_prefixlength 0
+	END
+	in_ns host sysctl -qw net.ipv4.conf.{all,wan0}.rp_filter=1
+	finds port-path note 'rp_filter drops clients that reach published ports through wan0'
+	in_ns host sysctl -qw net.ipv4.conf.wan0.rp_filter=2
+	finds port-path note 'routes the replies via tun0'
+	in_ns host nft 'table ip mine { chain back { type filter hook prerouting priority mangle; iif wan0 ct mark set 1; ct mark 1 meta mark set 1; }; }'
+	in_ns host ip rule add priority 150 fwmark 1/1 table main
+	answers 203.0.113.1 bind=192.0.2.7
+	finds_nothing
+}
+
+@test "doctor names iptables-legacy where it drops DNS queries" {
+	in_ns host iptables-legacy -w -P INPUT DROP || skip "kernel: no legacy iptables"
+	finds names error iptables-legacy
+	in_ns host ip -6 address flush dev wan0
+	assert_fixed
+}
+
+# doctor_during COMMAND…: hold doctor in its first check, when it has listed the networks and containers, and run COMMAND
+doctor_during() {
+	local log=$BATS_TEST_TMPDIR/strace tracer
+	rm -f "$log"
+	background host "${HEDDLE_IN[@]}" env ASAN_OPTIONS=detect_leaks=0 strace -o "$log" -e trace=unshare -e inject=unshare:signal=STOP:when=1 \
+		"${HEDDLE_CMD[@]}" doctor --json >"$BATS_TEST_TMPDIR/found"
+	tracer=$!
+	wait_for grep -qs 'stopped by SIGSTOP' "$log"
+	"$@"
+	kill -CONT "$(pgrep -P "$tracer")"
+	status=0
+	wait "$tracer" || status=$?
+	out=$(<"$BATS_TEST_TMPDIR/found")
+}
+
+# move_c1 NETWORK: to a new one
+move_c1() {
+	heddle_ok detach c1
+	heddle_ok network create "$1"
+	heddle_ok attach --network "$1" --name c1 "$(netns_path c1)"
+}
+
+@test "containers and networks that change while doctor runs cause no finding, and hide no fault" {
+	doctor_during move_c1 second
+	assert_json 'length == 0'
+	drop_by_default forward 'ct status dnat accept'
+	doctor_during move_c1 third
+	assert_json 'map([.check, .severity]) == [["forward-chains", "error"]]'
 }
 
 # arp_cache ENTRIES REFUSED: fake the kernel's counters, for two CPUs

@@ -306,16 +306,24 @@ int command_serve_live_map(const struct host_paths *env, struct command_line *li
 	AUTO_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	const struct map_key key = generate_random_key();
 	socklen_t len = sizeof(at);
-	unsigned int port;
+	const int reuse = 1; /* the last run's connections may be in TIME_WAIT */
+	unsigned int port = 0;
+	const struct command_option options[] = {
+		{ "port", 0, "PORT", "Listen on this port of 127.0.0.1 (a free one)",
+		  .number = &port, .max = UINT16_MAX },
+		{ 0 },
+	};
 
 	command_parse_args(
-		line, NULL, NULL,
+		line, options, NULL,
 		"Show the networks of this host live, in a browser: who talks to whom, and "
 		"what is broken.  Prints the address of the page, and serves it until "
 		"Ctrl-C.");
-	if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
+	at.sin_port = htons((uint16_t)port);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) < 0 ||
+	    bind(fd, (struct sockaddr *)&at, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
-		return err_sys(e, errno, "serve a page at 127.0.0.1");
+		return err_sys(e, errno, "serve a page at 127.0.0.1:%u", port);
 	engine_cache_create();
 	dockerd_gate_set_unattended();
 	port = ntohs(at.sin_port);

@@ -6,7 +6,7 @@ heddle-map - show this host's container networks live in a browser
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *map*
+*heddle* [_GLOBAL OPTIONS_] *map* [*--port* _PORT_]
 
 # EXAMPLE
 
@@ -34,17 +34,20 @@ container has a card in each of its networks, with its address and published por
 a container, and _Outside_ stands for all other machines. The legend is at the bottom of the page.
 
 An arrow points from the client of a connection to its server. For a connection to a published port of this host, the arrow points to the
-container behind that port. An arrow is animated while data flows, pale if the connection closed in the last minute, and red if the
-connection is refused or gets no reply. An incomplete handshake is not drawn, until it is retransmitted or two refreshes within 10 seconds
+container behind that port. An arrow is animated while data flows, red if the connection is refused or gets no reply, and grey if an
+allow-list blocks it. It is pale if no connection is open and fewer than six have closed in the last minute.
+An incomplete handshake is not drawn, until it is retransmitted or two refreshes within 10 seconds
 see it; then it is red. Connections are read from the sockets in the containers' namespaces. UDP appears only for connected sockets, and is
 not animated. Its arrow does not prove that datagrams arrive: select the connection to test that.
+
+The header counts the open connections and those that have closed in the last minute. It finds closed ones by their sockets in TIME_WAIT,
+so it misses those that were reset, or that a machine outside closed first.
 
 ## Problems
 
 The list beside the map has these problems, with their causes and suggested fixes where they are known:
 
 - connections that are refused or get no reply; *heddle-why*(8) runs for the first ten, and for any other that you select;
-- connections that an allow-list refuses, with the entry that would allow them;
 - published ports without a listener;
 - leftovers of removed containers;
 - services with a task that is not ready, and cluster hosts that do not respond;
@@ -52,6 +55,9 @@ The list beside the map has these problems, with their causes and suggested fixe
 
 Below them are doctor's notes, and whatever the map cannot see. The page says "Nothing is broken" only if its data is fresh and complete.
 If the server stops, or does not respond for 10 seconds, the page turns grey and shows the time of its data.
+
+Connections that an allow-list refuses are no problems. They are listed under _Blocked by your lists_; select one to see the command that
+would allow it.
 
 ## Searching
 
@@ -100,6 +106,9 @@ The server listens only on 127.0.0.1. Every request for data needs the key that 
 generates a new key. Keep the URL private: it reveals whatever *heddle ps* shows to the user who started the command.
 
 # OPTIONS
+
+*--port* _PORT_
+	Listen on this port of 127.0.0.1, so that the same *ssh -L* serves every run. The key still changes. The default, 0, takes a free port.
 
 *--json*
 	Print the URL as JSON: _{"Url": "http://…"}_.

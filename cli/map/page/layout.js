@@ -178,7 +178,8 @@ function drawOutside() {
 }
 
 function drawCounts() {
+	const open = links.reduce((sum, l) => sum + l.open, 0), ended = links.reduce((sum, l) => sum + l.ended, 0);
 	const hosts = nodes.length > 1 ? nodes.map(n => [el('span', n.State === 'alive' ? 'yes' : 'no', n.State === 'alive' ? '● ' : '✕ '), n.Name + ' ']) : [hostName + ' '];
 	update($('count'), hosts.length > MAX_CHIPS ? `${hostName} · ${hosts.length} hosts ` : hosts, '· ', [plural(countContainers(cards), 'container'),
-		plural(unique(cards.map(c => c.network)).length, 'network'), plural(links.reduce((sum, l) => sum + l.open, 0), 'connection')].join(' · '));
+		plural(unique(cards.map(c => c.network)).length, 'network'), plural(open + ended, 'connection') + (ended ? ` in the last minute, ${open} open` : '')].join(' · '));
 }

@@ -6,6 +6,7 @@
  */
 const MANY_LINES = 150;  /* of more, those between networks are drawn only for the card in focus, and none is animated */
 const MAX_LINES = 1000;
+const STEADY_CONNECTIONS = 6; /* with so many short connections in the last minute, a link is drawn as an open one */
 const LANE = 6, TURN = 16; /* pixels from a card to a line that passes above or below it, and beside it */
 
 let pointed = null; /* the card under the pointer, or with the keyboard's focus */
@@ -76,6 +77,13 @@ function measureCards() {
 	return new Map([outside, ...cards].filter(c => c.el).map(c => [c, { ...measure(c.el), room: rooms.get(c.network) }]));
 }
 
+function classOfLine(link) {
+	if (link.failure) return link.failure.list ? 'blocked' : 'bad';
+	if (link.task) return 'task';
+	if (link.rate > 0) return 'busy';
+	return link.open || link.ended >= STEADY_CONNECTIONS ? '' : 'old';
+}
+
 /* Draws the links whose cards are both shown.  @isNear tells those to highlight, or is null. */
 function drawLines(isNear) {
 	const svg = $('links'), boxes = measureCards(), obstacles = [...boxes.values()];
@@ -84,18 +92,19 @@ function drawLines(isNear) {
 	const isSparse = l => !denseNetworks.has(l.from.network) && !denseNetworks.has(l.to.network);
 	const possible = links.filter(l => boxes.has(l.from) && boxes.has(l.to)), isCrowd = possible.filter(isSparse).length > MANY_LINES;
 	const isRoutine = l => !$('only').checked && isSparse(l) && (!isCrowd || l.from.network === l.to.network);
-	const priority = l => l.failure ? 3 : isNear?.(l) ? 2 : +isRoutine(l);
+	const isAlwaysDrawn = l => $('only').checked ? isBroken(l) : l.failure;
+	const priority = l => isAlwaysDrawn(l) ? 3 : isNear?.(l) ? 2 : +isRoutine(l);
 	svg.classList.toggle('crowd', isCrowd);
 	for (const link of possible.filter(priority).sort((a, b) => priority(b) - priority(a)).slice(0, MAX_LINES)) {
 		const path = old.get(link.key) || document.createElementNS(svg.namespaceURI, 'path');
-		const kind = link.failure ? 'bad' : link.task ? 'task' : link.rate > 0 ? 'busy' : link.open ? '' : 'old';
 		if (!old.delete(link.key)) svg[link.failure ? 'append' : 'prepend'](path);
 		path.dataset.key = link.key;
 		path.setAttribute('d', route(link, boxes.get(link.from), boxes.get(link.to), isClear));
-		path.setAttribute('class', `line ${kind} ${!isNear ? '' : isNear(link) ? 'near' : pointed || chosen ? 'dim' : ''}`);
+		path.setAttribute('class', `line ${classOfLine(link)} ${!isNear ? '' : isNear(link) ? 'near' : pointed || chosen ? 'dim' : ''}`);
 		path.style.setProperty('--pace', `${(3 / Math.max(1, Math.log10(link.rate + 1))).toFixed(1)}s`);
 	}
 	old.forEach(path => path.remove());
+	$('legend-blocked').hidden = !links.some(l => l.failure?.list);
 	$('legend-task').hidden = !links.some(l => l.task);
 }
 

@@ -81,6 +81,9 @@ function makeCards(rows) {
 
 /* ---- links ---- */
 
+/* Whether a link fails for another reason than an allow-list. */
+const isBroken = l => !!l.failure && !l.failure.list;
+
 /* Records the response of /refused, whose values are objects if an allow-list refused. */
 function takeRefusals(refused) {
 	for (const [key, by] of Object.entries(refused))
@@ -119,11 +122,12 @@ function makeLinks(keys, findCard, before, seconds) {
 	const found = new Map();
 	for (const key of keys) {
 		const [client, server, port] = key.replace('/tcp', '').split(' '), from = findCard(client, server), to = findCard(server, client);
-		const [connections = 0, unanswered = 0, bytes = 0] = sockets.get(key) || [], failure = failures.get(key);
+		const [connections = 0, unanswered = 0, bytes = 0, ended = 0] = sockets.get(key) || [], failure = failures.get(key);
 		if (from === to || !port) continue;
 		const id = [from.key, to.key, to !== outside || failure ? port : '', failure ? (to === outside ? server : 'fails') : ''].join('|');
-		const link = found.get(id) || { key: id, from, to, port, client, server, failure, open: 0, rate: 0, peers: new Set() };
+		const link = found.get(id) || { key: id, from, to, port, client, server, failure, open: 0, ended: 0, rate: 0, peers: new Set() };
 		link.open += connections - unanswered;
+		link.ended += ended;
 		link.rate += before.has(key) ? Math.max(0, bytes - before.get(key)[2]) / seconds : 0;
 		if (from === outside || to === outside) link.peers.add(from === outside ? client : server);
 		found.set(id, link);
@@ -133,7 +137,7 @@ function makeLinks(keys, findCard, before, seconds) {
 
 const makeTaskLinks = () => cards.filter(c => c.service).flatMap(from => cards.filter(to => to.network === from.network).flatMap(to => {
 	const task = from.service.tasks.find(t => isTaskOf(t, to));
-	return task ? [{ key: `${from.key}|${to.key}`, from, to, task, open: 0, rate: 0, peers: new Set() }] : [];
+	return task ? [{ key: `${from.key}|${to.key}`, from, to, task, open: 0, ended: 0, rate: 0, peers: new Set() }] : [];
 }));
 
 /*

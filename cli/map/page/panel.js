@@ -31,20 +31,23 @@ const showLists = net => showDetails(net.Name, listsOf(net).map(([option, entrie
 
 const isCommand = fix => !/^[A-Z`].*\.$/s.test(fix);
 
+/* Returns the label of a suggestion: "Check" for a single command that only shows something. */
+const labelOfFix = fix => /^(ping|journalctl|nft list|heddle (doctor|why)|ip (-\S+ )*\w+ (show|get))\b[^;&|]*$/.test(fix) ? 'Check' : 'Fix';
+
 function drawCommand(command) {
 	const copy = button('', () => navigator.clipboard.writeText(command).then(() => { copy.textContent = 'Copied'; }), 'Copy');
 	return el('div', 'fix', el('code', '', unbroken(command)), copy);
 }
 
 const drawCause = cause => cause && [el('h3', '', 'Cause'), el('p', '', unbroken(sentence(cause)))];
-const drawFix = fix => fix && [el('h3', '', 'Suggested fix'), isCommand(fix) ? drawCommand(fix) : el('p', '', unbroken(fix))];
+const drawFix = (fix, heading = `Suggested ${labelOfFix(fix).toLowerCase()}`) => fix && [el('h3', '', heading), isCommand(fix) ? drawCommand(fix) : el('p', '', unbroken(fix))];
 
 /* ---- one container ---- */
 
 function describeLink(l) {
 	if (l.task) return l.task.CurrentState?.toLowerCase();
 	if (l.failure) return l.failure.list ? 'blocked by a list' : l.failure.isRefused ? 'refused' : 'no answer';
-	return l.open ? `${l.open} open${l.rate ? `, ${formatBytes(l.rate)}/s` : ''}` : 'closed';
+	return [l.open && `${l.open} open`, l.rate && `${formatBytes(l.rate)}/s`, l.ended && `${l.ended} closed in the last minute`].filter(Boolean).join(', ') || 'closed';
 }
 
 /* Returns the name of a link's @end: a card's name, or the addresses behind Outside. */
@@ -66,7 +69,7 @@ function drawFacts(c) {
 }
 
 function showContainer() {
-	const drawPeer = (l, name) => button(l.failure ? 'no' : '', () => l.task ? select(l.to.id === chosen.id ? l.from : l.to) : testLink(l),
+	const drawPeer = (l, name) => button(isBroken(l) ? 'no' : '', () => l.task ? select(l.to.id === chosen.id ? l.from : l.to) : testLink(l),
 		el('span', '', name), el('span', 'faint', describeLink(l)));
 	const drawPeers = (heading, own, nameOf) => own.length && [
 		el('h3', '', heading), el('ul', '', own.sort((a, b) => !a.failure - !b.failure).map(l => el('li', '', drawPeer(l, nameOf(l)))))];
@@ -170,6 +173,6 @@ function testLink(l) {
 	const published = l.from === outside && cardsOf(l.to).flatMap(c => c.ports).find(p => p.to.replace('/tcp', '') === l.port);
 	if (!l.failure?.list && (l.to !== outside || l.from.node)) return testPair(l.from, l.to, l.from === outside ? published ? hostPort(published) : undefined : l.port);
 	setSelection(null, { from: l.from, to: l.to, port: l.port });
-	if (l.failure?.list) showPanel(title, drawAnswer({ ...l.failure.list, result: 'fault', verdict: 'An allow-list blocks it.' }));
+	if (l.failure?.list) showPanel(title, el('p', 'verdict', 'An allow-list blocks it.'), drawCause(l.failure.list.cause), drawFix(l.failure.list.fix, 'To allow it'));
 	else probe(title, l.from, withPort(l.server, l.port), null, []);
 }

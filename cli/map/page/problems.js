@@ -3,18 +3,17 @@
  * problems - lists what is broken, and what the map cannot see
  *
  * An entry is { level, text, cause, fix, cards, peers, show }.  `cards` are at fault and turn red, `peers` are affected, and show()
- * opens the panel.  The levels error and warning are problems; note and unseen are not.
+ * opens the panel.  The levels error and warning are problems; note, unseen and blocked (by an allow-list) are not.
  */
 const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 30000; /* `heddle why` runs unasked for so many failing links, and again after this time */
 const MAX_RUNNING_DIAGNOSES = 2; /* a browser opens six connections to a server, and the refresh needs one */
-const LEVELS = ['error', 'warning', 'unseen', 'note'];
+const LEVELS = ['error', 'warning', 'unseen', 'note', 'blocked'];
 
 const diagnoses = new Map(); /* by a link's key: { at, cause, fix } */
 let problems = [], brokenCards = new Set(), runningDiagnoses = 0;
 
 /* Returns the cause and fix of a failing link as far as they are known, and asks for them when that is due. */
 function diagnose(l) {
-	if (l.failure.list) return l.failure.list;
 	const known = diagnoses.get(l.key), isDue = known ? Date.now() - known.at > DIAGNOSIS_MS : diagnoses.size < MAX_DIAGNOSES;
 	if (isDue && l.from !== outside && !l.from.node && !staleReason && runningDiagnoses < MAX_RUNNING_DIAGNOSES) {
 		diagnoses.set(l.key, { ...known, at: Date.now() });
@@ -28,16 +27,20 @@ function diagnose(l) {
 }
 
 function findFailingLinks() {
-	const failing = links.filter(l => l.failure && !l.to.silent);
+	const failing = links.filter(l => isBroken(l) && !l.to.silent);
 	for (const key of diagnoses.keys())
 		if (!failing.some(l => l.key === key)) diagnoses.delete(key);
 	return failing.map(l => {
 		const { cause, fix } = diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
-		const text = l.failure.list ? `An allow-list blocks the connection from ${client} to ${server}.`
-			: l.failure.isRefused ? `The connection from ${client} to ${server} is refused.` : `${client} gets no answer from ${server}.`;
+		const text = l.failure.isRefused ? `The connection from ${client} to ${server} is refused.` : `${client} gets no answer from ${server}.`;
 		return { text, cause, fix, peers: [l.from, l.to], show: () => testLink(l) };
 	});
 }
+
+/* A list does what it was set up for, so only the panel says how to allow the connection. */
+const findBlockedLinks = () => links.filter(l => l.failure?.list).map(l => ({
+	level: 'blocked', text: `${nameOfEnd(l, l.from)} to ${nameOfServer(l)}`, cause: l.failure.list.cause, peers: [l.from, l.to], show: () => testLink(l),
+}));
 
 function findMissingTasks(c) {
 	const { running, wanted, tasks } = c.service, unready = tasks.filter(task => !isTaskReady(task));
@@ -83,7 +86,7 @@ function findUnseen() {
 const isProblem = p => p.level === 'error' || p.level === 'warning';
 
 function findProblems() {
-	problems = [...findFailingLinks(), ...findBrokenCards(), ...findHostProblems(), ...findUnseen()]
+	problems = [...findFailingLinks(), ...findBrokenCards(), ...findHostProblems(), ...findUnseen(), ...findBlockedLinks()]
 		.map(p => ({ level: 'error', cards: [], peers: [], ...p })).sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
 	brokenCards = new Set(problems.flatMap(p => p.cards));
 }
@@ -96,12 +99,15 @@ function summarize(count) {
 	return problems.some(p => p.level === 'unseen') ? ['', 'No problem found, but the map is incomplete.'] : ['yes', 'Nothing is broken.'];
 }
 
+/* Returns the entries under "Blocked by your lists", or all others. */
+const listEntries = isBlocked => problems.filter(p => (p.level === 'blocked') === isBlocked);
+
 function drawProblem(p, index) {
 	const inside = [el('b', '', unbroken(p.text)), p.cause && el('span', 'faint', 'Cause: ', unbroken(sentence(p.cause))),
-		p.fix && el('span', 'faint', 'Fix: ', el(isCommand(p.fix) ? 'code' : 'span', '', unbroken(p.fix)))];
+		p.fix && el('span', 'faint', `${labelOfFix(p.fix)}: `, el(isCommand(p.fix) ? 'code' : 'span', '', unbroken(p.fix)))];
 	/* An unchanged entry outlives this refresh, so it looks up its current data. */
 	const show = () => {
-		const { show, cards, peers, text, cause, fix } = problems[index];
+		const { show, cards, peers, text, cause, fix } = listEntries(p.level === 'blocked')[index];
 		[...cards, ...peers].find(c => c.el && c !== outside)?.el.scrollIntoView({ block: 'nearest' });
 		if (show) show();
 		else showDetails(isProblem(p) ? 'Problem' : 'Note', el('p', '', unbroken(text)), drawCause(cause), drawFix(fix));
@@ -113,7 +119,9 @@ function drawProblems() {
 	const count = problems.filter(isProblem).length, [colour, summary] = summarize(count);
 	$('summary').className = colour;
 	update($('summary'), summary);
-	update($('news'), problems.map(drawProblem));
+	update($('news'), listEntries(false).map(drawProblem));
+	update($('blocked'), listEntries(true).map(drawProblem));
+	$('blocked-title').hidden = !listEntries(true).length;
 	$('problems').classList.toggle('many', problems.length > 2);
 	document.title = (staleReason ? '(not live) ' : count ? `(${count}) ` : '') + 'heddle map';
 }

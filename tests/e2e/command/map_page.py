@@ -217,20 +217,30 @@ def test_blocked_client_that_retries(page):
     page.wait("#summary", "Nothing is broken.")
 
 
-def test_allow_list(page):
+def test_allow_list_and_short_connections(page):
     host = shop()
     fix = "heddle network update --allow-egress-add 192.168.1.20:22 shop_back"
     host.routes["/refused"] = {host.key("shop-worker-1", "192.168.1.20", 22): {
         "Network": "shop_back", "List": "allow-egress", "fix": fix,
         "cause": "the list allow-egress of network shop_back has no entry that allows 192.168.1.20:22"}}
     host.connect("shop-worker-1", "192.168.1.5", 25)
+    host.now["links"][host.key("shop-web-1", "shop-worker-1", 9000)] = [0, 0, 0, 120]
+    host.now["links"][host.key("shop-worker-1", "shop-cache-1", 6379)] = [0, 0, 0, 1]
+    host.routes["/doctor"] = [{"severity": "note", "finding": "node b is slow", "fix": "ping -c 3 10.0.0.2"}]
     page.open(host)
     page.wait(".room", "allow-egress api.example.com:443 10.0.0.0/8")
     page.wait(".room h2", "shop_front Docker's own 172.18.0.0/16 · project shop")
-    page.wait("#news li", "An allow-list blocks the connection from shop-worker-1 to 192.168.1.20:22.")
+    page.wait("#blocked li", "shop-worker-1 to 192.168.1.20:22 Cause: the list allow-egress")
+    page.wait("#problems", "Nothing is broken.")
+    page.wait("#problems", "Blocked by your lists")
+    page.wait("#news li", "Check: ping -c 3 10.0.0.2")
+    assert "Fix" not in page.texts("#problems")[0]
+    equal([len(page.each(f"path[data-key].{kind}", "1")) for kind in ("blocked", "bad", "old")], [1, 0, 1])
+    page.wait("#count", "133 connections in the last minute, 12 open")
     equal(page.texts("#outside small"), ["192.168.1.20", "203.0.113.1"])
     assert "this host" in page.texts(".card b")
-    page.click("//ul[@id='news']//button")
+    page.click("//ul[@id='blocked']//button")
+    equal(page.texts("#panel h3"), ["Cause", "To allow it"])
     equal(page.texts("#panel code"), [fix])
     page.picture("list")
     page.resize(390)

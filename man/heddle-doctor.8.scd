@@ -22,10 +22,14 @@ warning  garbage: 3 leftover resources belong to c1 eth0 of home-network: its na
 
 *heddle doctor* runs the checks below and prints their findings. Each finding has a severity, the name of its check, and a suggested
 fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later; a *note* is advice
-about a host that works. Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
+about a host that works, or names a restriction that may be deliberate.
+Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
 
 A check that lacks something that it needs, such as an answer from dockerd or Podman, gets a note with the reason. The last line counts the
 checks that could not run completely. *doctor* waits once for an engine that does not answer: 10 seconds for dockerd, and 15 for Podman.
+
+Containers and networks may come and go meanwhile. A check that finds an error or a warning about them runs again after a pause, and up to five
+times if they have changed. If it finds something else each time, a note quotes one such finding.
 
 *doctor* changes nothing on the host. Kernel features are tested in a temporary network namespace. To test connectivity, *doctor* sends
 a probe from a container and traces the probe as *heddle-why*(8) does. The probe is dropped before it leaves the host. Only a network's
@@ -69,7 +73,8 @@ Each entry describes the state in which the check passes.
 *reverse-path*
 	Reverse path filtering (_rp_filter_) lets through the replies of a container that is on two networks, and packets to published ports on
 	every uplink. On a host with a service's port or an encrypted network, a note names a strict filter in nftables or iptables that ignores the
-	packet mark, or runs elsewhere than in prerouting at a priority from -150 to 10.
+	packet mark, or runs elsewhere than in prerouting at a priority from -150 to 10. Where source rules select an uplink, a note names a strict
+	filter that runs after DNAT.
 
 *dhcpcd*
 	The host's DHCP client has not assigned addresses and routes to the host ends of containers' veth pairs.
@@ -85,8 +90,9 @@ Each entry describes the state in which the check passes.
 	Reads the host's own rules for the notes of *reverse-path* and *firewalld*.
 
 *nftables-service*
-	If nftables.service is enabled, its file and those that it includes have no table of heddle's that fails to load in an empty network
-	namespace, as it would at boot. A note names a _flush ruleset_, which can reset containers' connections at each reload.
+	If nftables.service is enabled, its file and those that it includes have no saved table of heddle's that keeps the file from loading in an
+	empty network namespace, as at boot. A table with only the chain _admin_ is not tested.
+	A note names a _flush ruleset_, which can reset containers' connections at each reload.
 
 *tables*
 	The nftables tables that running containers need exist, and no rule is missing from them.
@@ -202,6 +208,9 @@ Each entry describes the state in which the check passes.
 	drops everything else. *legacy-iptables* means iptables-legacy, whose rules nft does not show. Rules that block specific destinations are
 	not reported. A container whose default route is on another network is not probed for this one.
 
+	On a network with an egress list, the probe goes to an address that the list allows, and a finding is a note. A list of only names is not
+	probed. Another note says that the host has an IPv4 address but no IPv4 default route.
+
 *routed-subnets*
 	No subnet that this host routes through a container is open to the LAN, unless the network's option _block-routed-except_ names it. A
 	probe to TCP port 443 tests up to 4 subnets of each network, and does not leave the host.
@@ -235,7 +244,7 @@ Each entry describes the state in which the check passes.
 	but that no packet of this host reaches, is reported as such. These checks use this node's address as their source. A path MTU that only
 	IPsec or an ICMP error has lowered gets a note, also while only netd remembers it.
 	netd's probes are reported separately for plain networks, encrypted networks and their
-	published ports, with the UDP port and the route.
+	published ports, with the UDP port and the route. A note names a node whose first probe is still awaited.
 
 *paths*
 	With a cluster tunnel (*netd init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names
@@ -345,11 +354,16 @@ prefers containers on several networks, then takes some from each network. The f
 
 *port-path*
 	Connections to the container's published IPv4 ports reach the container. The check fails if another rule applies DNAT first or exempts the
-	connections from conntrack, or if the container's program listens only on loopback. Ports that a firewall blocks, or that have no listener,
-	are not reported. *doctor* examines up to 4 ports per container, and probes up to 8 per engine.
+	connections from conntrack, or if the container's program listens only on loopback. Ports that a rule blocks by address or port, or that have
+	no listener, are not reported.
 
-A probe is one SYN or UDP datagram from a simulated LAN neighbour, behind a temporary veth pair. The probe is dropped after the host's last rule,
-so no program receives it. *doctor* runs nothing from a container's image and writes nothing into the container. *doctor* reads
+	Notes name a chain that drops the connections by default, also those of the IPv6 relay; replies that leave by another interface than the
+	uplink, as into a VPN; and _rp_filter_ in that situation. A probe over IPv6, or from a client that an ingress list allows, yields only notes.
+	*doctor* examines up to 4 IPv4 ports and one IPv6 port per container, and probes up to 8 per engine and family.
+
+A probe is one SYN or UDP datagram from a simulated client, behind a temporary veth pair. The probe is dropped after the host's last rule,
+so no program receives it. If another interface also has a route to the client, a further SYN reaches the container's kernel, and the reply is
+dropped. *doctor* runs nothing from a container's image and writes nothing into the container. *doctor* reads
 _resolv.conf_ only if that is a regular file of at most 64 KiB, and resolves symbolic links inside the container's root. For _/etc/hosts_
 and Docker's list of servers, the limit is 1 MiB.
 

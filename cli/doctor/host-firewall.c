@@ -3,7 +3,8 @@
  * host-firewall - doctor's check for rules of the host that heddle's traffic cannot pass
  *
  * The mesh and the tunnels route by the packet mark.  A strict reverse path filter passes them only if it
- * uses the mark, and runs while that selects the route to the source (docs/nftables.md).
+ * uses the mark, and runs while that selects the route to the source (docs/nftables.md).  On a second
+ * uplink it must run before DNAT, because no source rule matches the container's address.
  */
 #include <net/if.h>
 #include <linux/netfilter.h>
@@ -76,18 +77,45 @@ static const struct listed_rule *find_caller(const struct listed_rules *all,
 	return NULL;
 }
 
+static bool has_chain(const struct doctor *d, const char *table, const char *name)
+{
+	const struct nft_table inet = { NFPROTO_INET, table };
+	struct nft_chain_state state;
+
+	return nft_get_chain(d->nft, &(struct nft_chain){ &inet, name }, &state, NULL) > 0;
+}
+
+static bool has_mesh_or_tunnel(void)
+{
+	return if_nametoindex(RULESET_MESH) || if_nametoindex("heddle-wg0") ||
+	       if_nametoindex("heddle-wg1");
+}
+
+/* Whether published ports reply by the host's source rules (reply-routing.h). */
+static bool has_reply_routing(const struct doctor *d)
+{
+	return has_chain(d, REPLY_ROUTING_TABLE, "prerouting");
+}
+
 static void check_filter(struct doctor *d, const struct listed_rules *all,
 			 const struct listed_rule *rule)
 {
 	const struct listed_rule *base = rule;
-	bool is_forward;
+	bool is_forward, is_after_dnat;
 
 	for (int i = 0; base && !*base->hook && i < MAX_JUMPS; i++)
 		base = find_caller(all, base);
-	/* A filter for one interface is taken to be for the uplink. */
-	if (!base || strstr(rule->text, "iifname \"") || strstr(rule->text, "iif \""))
+	if (!base)
 		return;
 	is_forward = strcmp(base->hook, "forward") == 0;
+	is_after_dnat = is_forward || (strcmp(base->hook, "prerouting") == 0 &&
+				       base->priority > NF_IP_PRI_NAT_DST);
+	if (is_after_dnat && has_reply_routing(d))
+		doctor_report(d, CAUSE_RPFILTER_AFTER_DNAT, rule->chain, rule->family, rule->table);
+	/* A filter for one interface is taken to be for the uplink. */
+	if (!has_mesh_or_tunnel() || strstr(rule->text, "iifname \"") ||
+	    strstr(rule->text, "iif \""))
+		return;
 	if (is_forward && !if_nametoindex(RULESET_MESH))
 		return;
 	if (is_forward && strcmp(rule->table, "firewalld") == 0)
@@ -108,8 +136,7 @@ static void check_reverse_path_filters(struct doctor *d)
 	struct listed_rules all = { 0 };
 	AUTO_FREE char *listing = NULL;
 
-	if (!if_nametoindex(RULESET_MESH) && !if_nametoindex("heddle-wg0") &&
-	    !if_nametoindex("heddle-wg1"))
+	if (!has_mesh_or_tunnel() && !has_reply_routing(d))
 		return;
 	listing = why_run_command(argv);
 	if (!listing)
@@ -119,14 +146,6 @@ static void check_reverse_path_filters(struct doctor *d)
 		if (is_strict_rpfilter_rule(all.list[i].text))
 			check_filter(d, &all, &all.list[i]);
 	free(all.list);
-}
-
-static bool has_chain(const struct doctor *d, const char *table, const char *name)
-{
-	const struct nft_table inet = { NFPROTO_INET, table };
-	struct nft_chain_state state;
-
-	return nft_get_chain(d->nft, &(struct nft_chain){ &inet, name }, &state, NULL) > 0;
 }
 
 /* firewalld has this chain only with StrictForwardPorts=yes. */

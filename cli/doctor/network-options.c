@@ -114,7 +114,10 @@ static void check_router_on_bridge(struct doctor *d, const struct network *net)
 	const char *setting = foreign_bridge_find_bypassed_setting(net);
 
 	if (setting)
-		doctor_report(d, CAUSE_ROUTER_ON_BRIDGE, setting, net->name, net->link);
+		doctor_report(d,
+			      foreign_bridge_confirm_router(net) ? CAUSE_ROUTER_ON_BRIDGE
+								 : CAUSE_ROUTER_POSSIBLE,
+			      setting, net->name, net->link);
 }
 
 /* Upstream's bridge has another default for preserveDefaultVlan. */

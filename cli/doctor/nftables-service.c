@@ -4,7 +4,7 @@
  *
  * nft loads a file in one transaction, so a table of heddle's that fails takes the host's firewall with
  * it.  Whether one does depends on the kernel and on nft, so `nft --check` tries each in an empty
- * network namespace.
+ * network namespace.  A table may depend on the rest of the file, so the whole file must fail there too.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -62,7 +62,7 @@ static char *find_boot_file(void)
 }
 
 struct trial {
-	const char *table;
+	const char *rules;
 	struct subprocess_result result;
 };
 
@@ -75,38 +75,73 @@ static int check_in_empty_netns(void *data, struct err *e)
 	if (unshare(CLONE_NEWNET) < 0)
 		return err_sys(e, errno, "make a network namespace");
 
-	return subprocess_run(argv, t->table, &t->result, e);
+	return subprocess_run(argv, t->rules, &t->result, e);
 }
 
-/* @start: a line of the file @path.  If it begins a table of heddle's as nft lists it, try that table. */
-static void check_table(struct doctor *d, const char *path, const char *start)
+/* Return: nft's first error for @rules in an empty namespace, owned by the caller; NULL if there is none. */
+static char *find_load_error(struct doctor *d, const char *rules)
 {
-	AUTO_FREE char *table = NULL, *reason = NULL;
-	char family[16], name[64], brace[2];
-	struct trial t = { 0 };
-	const char *end, *error;
-	AUTO_FD int self = -1;
+	struct trial t = { .rules = rules };
+	char *reason = NULL;
 	struct err e;
+	AUTO_FD int self = netns_open_self(&e);
 
-	if (sscanf(start, "table %15s %63s %1[{]", family, name, brace) != 3 ||
-	    !is_heddle_table(name) || !(end = strstr(start, "\n}")))
-		return;
-	table = xasprintf("%.*s\n}\n", (int)(end - start), start);
-	t.table = table;
-	self = netns_open_self(&e);
 	if (self < 0 || netns_run_inside(self, check_in_empty_netns, &t, &e) < 0) {
 		doctor_skip_check(d, e.msg);
 	} else if (t.result.status != 0) {
-		error = strstr(t.result.errors, "Error: ") ?: t.result.errors;
+		const char *error = strstr(t.result.errors, "Error: ") ?: t.result.errors;
+
 		reason = xstrndup(error, strcspn(error, "\n"));
-		doctor_report(d, CAUSE_BOOT_FILE_FAILS, path, family, name, reason);
 	}
 	subprocess_result_clear(&t.result);
+
+	return reason;
+}
+
+/* Whether a line of @table begins a chain other than admin, which only a saved copy of heddle's rules has. */
+static bool has_chain_of_heddle(const char *table)
+{
+	char name[64];
+
+	for (const char *at = strchr(table, '\n'); at; at = strchr(at, '\n')) {
+		at += strspn(at, " \t\n");
+		if (strncmp(at, "chain ", strlen("chain ")) == 0 &&
+		    sscanf(at, "chain %63[^ \t\n{]", name) == 1 && strcmp(name, "admin") != 0)
+			return true;
+	}
+
+	return false;
+}
+
+/*
+ * If the line @start begins a table of heddle's as nft lists it, try that table.
+ * @path: the file with that line; @boot_file, or one that it includes
+ */
+static void check_table(struct doctor *d, const char *boot_file, const char *path,
+			const char *start)
+{
+	AUTO_FREE char *table = NULL, *reason = NULL, *file_reason = NULL;
+	AUTO_FREE char *whole_file = xasprintf("include \"%s\"\n", boot_file);
+	const bool is_one_line = start[strcspn(start, "}\n")] == '}';
+	const char *end = strstr(start, "\n}");
+	char family[16], name[64], brace[2];
+
+	if (sscanf(start, "table %15s %63s %1[{]", family, name, brace) != 3 ||
+	    !is_heddle_table(name) || is_one_line || !end)
+		return;
+	table = xasprintf("%.*s\n}\n", (int)(end - start), start);
+	if (has_chain_of_heddle(table))
+		reason = find_load_error(d, table);
+	if (reason)
+		file_reason = find_load_error(d, whole_file);
+	if (file_reason)
+		doctor_report(d, CAUSE_BOOT_FILE_FAILS, path, family, name, reason);
 }
 
 /* Check the files that match @pattern, and those that they include. */
 /* NOLINTNEXTLINE(misc-no-recursion): at most MAX_INCLUDE_DEPTH deep */
-static void check_files(struct doctor *d, const char *pattern, unsigned int depth)
+static void check_files(struct doctor *d, const char *boot_file, const char *pattern,
+			unsigned int depth)
 {
 	/* nft searches /etc for a relative path. */
 	AUTO_FREE char *absolute = xasprintf("%s%s", *pattern == '/' ? "" : "/etc/", pattern);
@@ -124,11 +159,11 @@ static void check_files(struct doctor *d, const char *pattern, unsigned int dept
 		for (const char *at = text ?: ""; *(at += strspn(at, " \t\n"));
 		     at += strcspn(at, "\n")) {
 			if (strncmp(at, "table ", strlen("table ")) == 0)
-				check_table(d, files.gl_pathv[i], at);
+				check_table(d, boot_file, files.gl_pathv[i], at);
 			else if (strncmp(at, "flush ruleset", strlen("flush ruleset")) == 0)
 				doctor_report(d, CAUSE_BOOT_FILE_FLUSHES, files.gl_pathv[i]);
 			else if (*at == 'i' && sscanf(at, "include \"%255[^\"\n]", included) == 1)
-				check_files(d, included, depth + 1);
+				check_files(d, boot_file, included, depth + 1);
 		}
 	}
 }
@@ -138,7 +173,7 @@ int doctor_check_nftables_service(struct doctor *d, struct err *)
 	AUTO_FREE char *file = find_boot_file();
 
 	if (file)
-		check_files(d, file, 0);
+		check_files(d, file, file, 0);
 
 	return 0;
 }

@@ -8,28 +8,19 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/bridge.h"
 #include "lib/base/cleanup.h"
+#include "lib/interface/dad.h"
 #include "lib/kernel/lan-bridge.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-bool foreign_bridge_has_router(const struct network *net)
+static bool has_default_route_on_bridge(struct nl *nl, const struct network *net)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
-	struct driver_options o;
 	struct link bridge;
 	char name[IFNAMSIZ];
 
-	if (!net->link || !network_is_bridge(net) || driver_options_parse(net, &o, NULL) < 0 ||
-	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
-		return false;
-	for (size_t i = 0; !o.bridge_address && i < net->n_subnets; i++)
-		if (ip_is_set(&net->subnets[i].gateway) &&
-		    route_is_local_address(nl, &net->subnets[i].gateway, NULL) == 0)
-			return true;
 	if (link_find(nl, network_gateway_ifname(net, name), &bridge, NULL) > 0)
 		(void)route_list_all(nl, 0, &routes, NULL);
 	for (size_t i = 0; i < routes.n; i++)
@@ -37,6 +28,41 @@ bool foreign_bridge_has_router(const struct network *net)
 			return true;
 
 	return false;
+}
+
+/* @must_answer: a gateway counts only if it answers ARP or neighbour discovery */
+static bool find_router(const struct network *net, bool must_answer)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct driver_options o;
+	struct link bridge;
+
+	if (!net->link || !network_is_bridge(net) || driver_options_parse(net, &o, NULL) < 0 ||
+	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
+		return false;
+	for (size_t i = 0; !o.bridge_address && i < net->n_subnets; i++) {
+		struct ip_addr gateway = net->subnets[i].gateway;
+		struct dad_probe probe = {
+			.index = bridge.index, .mac = bridge.mac, .addrs = &gateway, .n_addrs = 1
+		};
+
+		if (ip_is_set(&gateway) && route_is_local_address(nl, &gateway, NULL) == 0 &&
+		    (!must_answer || dad_probe_run(&probe, NULL) > 0))
+			return true;
+	}
+
+	return has_default_route_on_bridge(nl, net);
+}
+
+bool foreign_bridge_has_router(const struct network *net)
+{
+	return find_router(net, false);
+}
+
+bool foreign_bridge_confirm_router(const struct network *net)
+{
+	return find_router(net, true);
 }
 
 const char *foreign_bridge_find_bypassed_setting(const struct network *net)
@@ -54,7 +80,14 @@ void foreign_bridge_warn_about_bypass(const struct network *net)
 {
 	const char *setting = foreign_bridge_find_bypassed_setting(net);
 
-	if (setting)
+	if (!setting)
+		return;
+	if (!foreign_bridge_confirm_router(net))
+		notice_warn("%s holds on network %s only while its bridge %s has no router; none "
+			    "answers "
+			    "at the network's gateway",
+			    setting, net->name, net->link);
+	else
 		notice_warn(
 			"%s does not hold on network %s: its bridge %s leads to a router, through "
 			"which its containers reach %s; give the network a bridge of its own",

@@ -13,6 +13,12 @@ struct network;
  */
 bool foreign_bridge_has_router(const struct network *net);
 
+/*
+ * The same, but the network's gateway must answer ARP or neighbour discovery, which takes up to 90 ms.
+ * heddle fills in a gateway also where no machine has that address.
+ */
+bool foreign_bridge_confirm_router(const struct network *net);
+
 /* The setting that containers can bypass through that router: "--internal", "icc=false", or NULL. */
 const char *foreign_bridge_find_bypassed_setting(const struct network *net);
 

@@ -474,6 +474,8 @@ CAUSE(POLICY, NULL, ADVICE, "a NetworkPolicy of the cluster {1} {2}: {3}",
       "Allow the connection in a NetworkPolicy: heddle why NAMESPACE/POD NAMESPACE/POD:PORT says more.")
 CAUSE(FIREWALLD, "firewalld", REPAIR, "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
 CAUSE(FIREWALLD_OWN_RULE, "firewalld", COMMAND, "firewalld {1} {2} before any zone sees it: chain {3}: {4}", "nft list chain inet firewalld {3}")
+CAUSE(FIREWALLD_POLICY, "firewalld", ADVICE, "a policy or a rich rule of firewalld {1} {2} (chain {3})",
+      "If that is not intended, change the policy or zone in the chain's name. firewall-cmd shows them with --list-all-policies and --list-all-zones.")
 CAUSE(FIREWALLD_RPFILTER, "firewalld", ADVICE,
       "firewalld's reverse path filter, IPv6_rpfilter, drops {1}: the route to its source does not use the interface on which it "
       "arrives (chain {2})",

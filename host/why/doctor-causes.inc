@@ -98,6 +98,10 @@ NOTE(RPFILTER_NOTE, "reverse-path", ADVICE,
      "encrypted network may lose packets when its keys change",
      "Let it use the mark (fib saddr . mark . iif, or --validmark), in prerouting at a priority from -150 to 10. A loose filter works too, "
      "but relaxes the test for the whole host.")
+NOTE(RPFILTER_AFTER_DNAT, "reverse-path", ADVICE,
+     "the strict reverse path filter in chain {1} of table {2} {3} runs after DNAT: it can drop the clients of published ports on an uplink "
+     "that only a source rule (ip rule from) selects",
+     "Move it to prerouting at priority -150. With firewalld, set IPv6_rpfilter to loose or no, which relaxes the test for the whole host.")
 NOTE(FIREWALLD_STRICT_FORWARD_NOTE, "firewalld", ADVICE,
      "with firewalld's IPv6_rpfilter=strict-forward, IPv6 clients of a service's port do not reach its tasks on other hosts",
      "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
@@ -274,6 +278,8 @@ WARN(USER_ADDRESSES, NULL, COMMAND, "/etc/heddle/users, line {1}: addresses={2} 
 
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
+NOTE(ROUTER_POSSIBLE, NULL, ADVICE, "a router on the bridge {3} would defeat {1} of the network {2}; none answers at the network's gateway",
+     "Make sure that no machine on that bridge forwards the containers' packets.")
 WARN(ROUTER_ON_BRIDGE, NULL, ADVICE, "{1} does not hold on the network {2}: its containers can bypass it through the router on the bridge {3}",
      "Create the network again on a bridge of its own, or remove that setting with heddle network update.")
 NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
@@ -621,11 +627,11 @@ NOTE(SERVICE_PATH_MTU, NULL, ADVICE,
      "netd has learned that the path to node {1} carries services' packets of only {2} bytes: that limits published ports towards its "
      "tasks, new TCP connections to all VIPs, and the replies of this host's tasks through all other hosts' ports",
      "netd keeps the limit for an hour after the kernel has forgotten it. If the path is repaired, flush the route cache and restart netd.")
-CAUSE(TUNNEL_SILENT, NULL, COMMAND,
-      "no packet from containers {1} arrives {2} by {3}, although gossip passes and netd finds no fault in this host's route: unless heddle doctor "
-      "on the other host names one, open the UDP port of VXLAN (4789, or vxlan-port in netd.conf) between the two hosts; if another "
-      "program uses that port, heddle doctor on that host names the program",
-      "nft list ruleset")
+CAUSE(TUNNEL_SILENT, NULL, ADVICE, "VXLAN is blocked: no packet from containers {1} arrives {2} by {3}",
+      "Open that UDP port between the two hosts. `heddle why CLIENT SERVER:PORT` names a rule that drops it, and heddle doctor on the other host "
+      "names a wrong route or a program that uses the port.")
+NOTE(TUNNEL_UNTESTED, NULL, ADVICE, "the path from node {1} is not tested yet: netd is still waiting for that node's probes",
+     "Run heddle doctor again in half a minute, or test a connection now with `heddle why CLIENT SERVER:PORT`.")
 CAUSE(PATH_FAULT, NULL, COMMAND, "{1}", "ip route get {2}")
 NOTE(PATH_FAULT_NOTE, NULL, COMMAND, "{1}", "ip route get {2}")
 CAUSE(TUNNEL_SMALL, NULL, COMMAND,

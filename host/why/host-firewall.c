@@ -27,6 +27,12 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 			       ? why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD)
 			       : why_blame(w, CAUSE_FIREWALLD_RPFILTER, it, chain);
 
+	/* The chains of a policy, and those with the rich rules of a zone. */
+	if (fnmatch("filter_*_policy_*", chain, 0) == 0 ||
+	    fnmatch("filter_*_deny", chain, 0) == 0 || fnmatch("filter_*_pre", chain, 0) == 0 ||
+	    fnmatch("filter_*_post", chain, 0) == 0)
+		return why_blame(w, CAUSE_FIREWALLD_POLICY, verb, it, chain);
+
 	/* A base chain's last rule rejects what no zone has accepted.  Its others have conditions. */
 	return rule && strchr(chain, '_') == strrchr(chain, '_') &&
 	       strncmp(rule, "reject", strlen("reject")) != 0 && strcmp(rule, "drop") != 0 &&

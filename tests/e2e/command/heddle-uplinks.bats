@@ -104,6 +104,25 @@ all_answer() {
 	heddle_ok check "$(netns_path web)"
 }
 
+# strict_filter PRIORITY: firewalld's IPv6_rpfilter
+strict_filter() {
+	in_ns host nft "table ip6 own; delete table ip6 own; table ip6 own { chain strict { type filter hook prerouting priority $1
+		meta l4proto ipv6-icmp accept; fib saddr . mark . iif oif missing drop; }; }"
+}
+
+@test "doctor notes a firewall's strict filter after DNAT, and its advice opens the port on the second uplink" {
+	rules_add
+	attach
+	strict_filter 10
+	! answers '[2001:db8:1::10]' '[2001:db8:7::7]' 1 || fail "the filter should drop it"
+	heddle_ok doctor --json
+	assert_json 'length == 1 and (.[0] | (.finding | contains("table ip6 own runs after DNAT")) and (.fix | contains("priority -150")))'
+	strict_filter -150
+	heddle_ok doctor --json
+	assert_json 'length == 0'
+	all_answer
+}
+
 @test "a strict filter on the second uplink: doctor finds it, and its fix opens the port there" {
 	rules_add
 	attach

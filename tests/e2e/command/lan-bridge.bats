@@ -141,6 +141,19 @@ isolates_only_containers() {
 	never_arrives tv 10.61.0.2 pc
 }
 
+@test "doctor fails for an internal network on a shared bridge only if its gateway answers" {
+	in_ns host ip address flush dev wan0
+	vm_add $ROUTER
+	ON_LAN=(-o com.docker.network.bridge.inhibit_ipv4=true --gateway "$ROUTER")
+	create_lan --internal
+	[[ $errout == *'only while its bridge lan0 has no router'* ]]
+	heddle_ok doctor
+	[[ $out == *'a router on the bridge lan0 would defeat --internal'* ]]
+	in_ns vm ip address add $ROUTER/24 dev eth0
+	run_heddle doctor
+	[[ $status == 1 && $out == *'--internal does not hold on the network lan'* ]]
+}
+
 # bats test_tags=br_netfilter
 @test "behind a router, --internal and icc=false get a warning, and harm nobody else" {
 	br_netfilter 1

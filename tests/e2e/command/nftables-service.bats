@@ -65,4 +65,11 @@ findings() { heddle a doctor --json | jq -r '.[] | select(.check == "nftables-se
 	on_host a nft list chain inet heddle admin | grep -q 'dport 25 drop'
 	on_host a nft list chain inet filter input | grep -q 'dport 23 drop'
 	heddle a doctor
+
+	# Hand-written rules can need a variable, or an interface that exists at boot.
+	printf '%s\n' 'define LAN = 192.168.1.0/24' 'table inet heddle {' 'chain own { ip daddr $LAN drop; }' '}' | write /etc/nftables.conf
+	[[ -z $(findings) ]]
+	printf '%s\n' 'table inet heddle { chain admin { }; }' 'table inet filter {' 'chain input { iif eth0 accept; }' '}' \
+		'table inet heddle {' 'chain admin { iif eth0 drop; }' '}' | write /etc/nftables.conf
+	[[ -z $(findings) ]]
 }

@@ -324,6 +324,8 @@ follows_reloads() {
 	firewall-cmd --reload
 	wait_for has_source
 	cannot_reach c1 203.0.113.2
+	capture host_heddle doctor --json
+	assert_json 'map(select(.check == "firewalld")) | length == 1 and (.[0] | (.finding | contains("policy_mine")) and (.fix | contains("repair") | not))'
 }
 
 @test "a container in the zone heddle is a source only while a policy needs that, which doctor notes" { follows_reloads; }

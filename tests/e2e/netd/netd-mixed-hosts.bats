@@ -211,7 +211,8 @@ stop_by_fix() {
 	on_host b ip link set "$(vxlan_of b)" down
 	take_port b
 	netd_signal b CONT
-	wait_for doctor_matches a 'no packet from containers.*at node b.*if another program uses that port, heddle doctor on that host names the program'
+	wait_for doctor_matches a 'no packet from containers.*at node b'
+	[[ $(finding a 'VXLAN is blocked') == *'heddle doctor on the other host names'*'a program that uses the port.' ]]
 	doctor_matches b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	stop_by_fix b
 	will_reach b c1 "$(container_address a c1 4)"

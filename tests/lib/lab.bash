@@ -152,6 +152,12 @@ outside_add() {
 	wait_for 30 is_up outside eth0
 }
 
+# outside_add_as_router: the same, with the host's IPv4 default route through it
+outside_add_as_router() {
+	outside_add
+	in_ns host ip route add default via 203.0.113.2
+}
+
 # ---- traffic -----------------------------------------------------------------
 
 # reaches NAMESPACE ADDRESS: one echo request is answered

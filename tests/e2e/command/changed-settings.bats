@@ -68,7 +68,7 @@ restores() {
 }
 
 @test "the same for a disabled, locked or silent port, a bridge without ARP, and a dormant table" {
-	outside_add
+	outside_add_as_router
 	web
 	restores 'is in the state disabled' b 10.60.0.2 bridge link set dev "$PORT" state 0
 	restores 'settings for flooding' b 10.60.0.2 ip link set "$PORT" type bridge_slave flood off mcast_flood off bcast_flood off

@@ -15,7 +15,7 @@ load ../../lib/command
 setup() {
 	lab_setup
 	heddle_setup
-	outside_add
+	outside_add_as_router
 	heddle_ok network create --ipv6 --subnet 10.55.0.0/24 --subnet fd00:55::/64 lan
 }
 teardown() { lab_teardown; }

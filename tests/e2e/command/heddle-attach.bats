@@ -456,7 +456,7 @@ ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 
 # As earlier releases wrote it.
 @test "a network whose mode routed opens all ports keeps them open, until doctor's command" {
-	outside_add
+	outside_add_as_router
 	mkdir -p "$CNI_CONF_DIR"
 	jq --arg leases "$CACHE_DIR/networks" '.plugins[0].ipam.dataDir = $leases' \
 		"$TOP_DIR/tests/stored/routed-1.conflist" >"$CNI_CONF_DIR/zz-heddle-front.conflist"

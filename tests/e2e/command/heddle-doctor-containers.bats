@@ -14,8 +14,7 @@ load ../../lib/command
 setup() {
 	lab_setup
 	heddle_setup
-	outside_add
-	in_ns host ip route add default via 203.0.113.2
+	outside_add_as_router
 	netns_add c1
 	heddle_ok network create --subnet 10.1.0.0/24 web
 	heddle_ok attach --network web --name c1 -p 8080:80 -p 5353:53/udp "$(netns_path c1)"

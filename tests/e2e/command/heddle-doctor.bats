@@ -251,7 +251,7 @@ traced() {
 	assert_fixed
 
 	# Its policy is accept, and its last rule rejects.
-	outside_add
+	outside_add_as_router
 	in_ns host nft -f - <<-'END'
 		flush table inet mine
 		add chain inet mine fw { policy accept; }
@@ -488,7 +488,7 @@ doctor_with_crio() {
 }
 
 @test "reports a source-based routing rule that diverts the host's packets from its containers" {
-	outside_add
+	outside_add_as_router
 	create --subnet 10.61.0.0/24 n
 	attach --network n -p 8080:80
 	in_ns host ip route add default via 203.0.113.2 table 101

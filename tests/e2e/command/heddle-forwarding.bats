@@ -20,7 +20,7 @@ setup() {
 	mkdir -p "$BATS_TEST_TMPDIR"/{state,var}
 	ln -s "$BATS_TEST_TMPDIR/state" "$BATS_TEST_TMPDIR/var/heddle"
 	HEDDLE_IN+=(unshare --mount --propagation private sh -c 'mount --bind "$0" /var/lib && exec "$@"' "$BATS_TEST_TMPDIR/var")
-	outside_add
+	outside_add_as_router
 	in_ns outside ip route add default via 203.0.113.1
 	vms_add
 	in_ns host sysctl -qw net.ipv4.ip_forward=0

@@ -34,7 +34,7 @@ fix_note() {
 }
 
 @test "an outbound address that the host does not have" {
-	outside_add
+	outside_add_as_router
 	heddle_ok network create --subnet 10.60.0.0/24 -o outbound_addr4=203.0.113.7 web
 	[[ $errout == *'203.0.113.7 of the network web is not an address of this host'* ]]
 	heddle_attach a web

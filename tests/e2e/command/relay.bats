@@ -378,6 +378,7 @@ create_on_lan_bridge() {
 
 @test "the relay's own port 14 serves no client directly, and can be published" {
 	local address
+	in_ns host ip route add default via "$OUTSIDE4"
 	web
 	# A neighbour routes the listeners' addresses to the host.
 	for address in 169.254.53.5{4,5}; do in_ns outside ip route add "$address" via "$WAN4"; done
@@ -518,6 +519,7 @@ create_on_lan_bridge() {
 }
 
 @test "the option relay turns it off, or forces it; why and doctor name the rule that stops it" {
+	in_ns host ip route add default via "$OUTSIDE4"
 	web
 	heddle_ok why outside "[$WAN6]:8080"
 	heddle_ok doctor --json
@@ -563,6 +565,7 @@ create_on_lan_bridge() {
 # bats test_tags=slow,soak
 @test "repair replaces the relay of release b131ae54, which has a client and holds port 53" {
 	local new=("${HEDDLE_CMD[@]}")
+	in_ns host ip route add default via "$OUTSIDE4"
 	need_release 2.0.0-4 plugins build/heddle
 	HEDDLE_CMD[0]=$OLD_BUILD/heddle HEDDLE_CMD[-1]=$OLD_BUILD/plugins
 	web

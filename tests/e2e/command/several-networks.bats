@@ -13,7 +13,7 @@ load ../../lib/command
 setup() {
 	lab_setup
 	heddle_setup
-	outside_add
+	outside_add_as_router
 	netns_add app
 	heddle_ok network create --subnet 10.61.0.0/24 front
 	heddle_ok network create --subnet 10.62.0.0/24 back

@@ -100,7 +100,7 @@ fits_window() {
 	wait_for 60 page_shows .card 'service :9000'
 	page_shows .card ':8080 :8081'
 	page_shows '.room h2' '· encrypted'
-	[[ $(page_text '#news li') == 'Port 8081 leads to shop-proxy-1, where no program listens on 8080/tcp.' ]]
+	[[ $(page_text '#news li:not(.note)') == 'Port 8081 leads to shop-proxy-1, where no program listens on 8080/tcp.' ]]
 	[[ $(js 'return new Set([...document.querySelectorAll(".room")].map(r => r.style.getPropertyValue("--hue"))).size') == 3 ]]
 
 	# One container, with Docker's ID, its service and all its networks.
@@ -139,8 +139,8 @@ fits_window() {
 	webdriver /refresh '{}'
 	wait_for 60 page_shows '#news' 'Host b is dead: 2 containers there are unreachable.'
 	# Once, also after doctor has reported it.
-	wait_for eval '[[ $(js "return findings.length") != 0 ]]'
-	[[ $(page_text '#news li' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
+	wait_for eval '[[ $(js "return findings.filter(f => f.severity != \"note\").length") != 0 ]]'
+	[[ $(page_text '#news li:not(.note)' | tr '|' '\n' | grep -vcE '^(Port 8081|[Ss]ervice api (refuses|has))') == 1 ]]
 	[[ $(page_text '.card.gone b' | tr '|' '\n' | sort | xargs) == 'shop-api-1 shop-mail-1' ]]
 
 	# A stack on Docker's own bridge, whose database listens only on its loopback address.

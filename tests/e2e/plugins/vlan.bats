@@ -18,7 +18,7 @@ setup() {
 	kernel_has_vlan_filtering || skip "kernel: bridges without VLAN filtering"
 	heddle_setup
 	netns_add c1 c2
-	outside_add
+	outside_add_as_router
 }
 teardown() { lab_teardown; }
 

@@ -25,7 +25,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=int, default=5, help="how many of them run at a time")
     parser.add_argument("--obstacles", nargs="*", choices=OBSTACLES, metavar="NAME", help="use these instead of the seed's own")
     parser.add_argument("--inspect", metavar="COMMAND", help="run this on the host after the obstacles, and score nothing")
-    parser.add_argument("--records", type=argparse.FileType("w"), metavar="FILE", help="write each host's commands and answers as a line of JSON")
+    parser.add_argument("--records", default=os.devnull, metavar="FILE", help="write each host's commands and answers as a line of JSON")
     parser.add_argument("--inside", type=int, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if min(arguments.seeds, arguments.jobs) < 1:
@@ -67,12 +67,11 @@ def main() -> int:
         return 0 if run_host(arguments.seed) else 1
     seeds, hosts = range(arguments.seed, arguments.seed + arguments.seeds), []
     print(f"seeds {seeds[0]} to {seeds[-1]}")
-    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool, open(arguments.records, "w") as records:
         for host in filter(None, pool.map(run_host, seeds)):
             hosts.append(host)
             score.print_disagreements(host)
-            if arguments.records:
-                print(json.dumps(host), file=arguments.records, flush=True)
+            print(json.dumps(host), file=records, flush=True)
     return 0 if score.print_table(hosts) and len(hosts) == len(seeds) else 1
 
 

@@ -43,7 +43,8 @@ static void run_diagnosis_steps(struct why *w)
 {
 	static bool (*const steps[])(struct why *) = {
 		diagnose_client_links,	 diagnose_name_resolution, diagnose_service_vip,
-		diagnose_target_address, diagnose_target_listener, diagnose_with_probe
+		diagnose_target_address, diagnose_dns_target,	   diagnose_target_listener,
+		diagnose_with_probe
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
@@ -69,7 +70,7 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 			     .proto = w->proto };
 	snprintf(ret->host, sizeof(ret->host), "%s", w->host);
 	if (!diagnose_service_vip(ret) && !diagnose_target_address(ret) &&
-	    !diagnose_target_listener(ret))
+	    !diagnose_dns_target(ret) && !diagnose_target_listener(ret))
 		(void)diagnose_with_probe(ret);
 	if (ret->server.netns >= 0)
 		close(ret->server.netns);
@@ -158,9 +159,22 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 				   six.host);
 	else if (four.end == WHY_CONNECTS) /* which may have a note and a fix already */
 		(void)why_blame_as(w, *four.fix ? four.fix_kind : six.fix_kind,
-				   CAUSE_ONLY_IPV4_CONNECTS, *four.fix ? four.fix : six.fix,
-				   six.cause, six.host, four.cause, *four.cause ? ". " : "");
+				   six.end == WHY_FAULT ? CAUSE_ONLY_IPV4_CONNECTS
+							: CAUSE_IPV6_UNKNOWN,
+				   *four.fix ? four.fix : six.fix, six.cause, six.host, four.cause,
+				   *four.cause ? ". " : "");
 	w->end = four.end;
+}
+
+/* Says which port of this host was tried, if the query has named a container's. */
+static void note_published_port(struct why *w)
+{
+	const enum why_end end = w->end;
+
+	if (w->outside.container_port)
+		(void)why_blame_as(w, w->fix_kind, CAUSE_PUBLISHED_AS, w->fix, w->cause,
+				   *w->cause ? ". " : "", cause_arg_int(w->outside.container_port));
+	w->end = end;
 }
 
 /* @connect: the target's program may see a connection */
@@ -178,6 +192,7 @@ static void diagnose_connection(struct why *w, bool connect)
 	if (w->end == WHY_CONNECTS && connect)
 		(void)diagnose_full_tcp_handshake(w);
 	diagnose_host_port_over_ipv6(w);
+	note_published_port(w);
 }
 
 /* ---- without root ---------------------------------------------------------- */

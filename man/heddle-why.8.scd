@@ -47,7 +47,18 @@ another part of the LAN, the exit status is 2.
 Names in a suggested command are quoted for the shell. If a name cannot be made safe that way, as an nftables table with a semicolon in its
 name, the fix is a sentence instead. Control characters in names are printed as escapes.
 
-If no cause is found, the output begins with "cannot tell why", says how far the packet got, and lists what has been ruled out.
+## Verdicts
+
+*It connects* (status 0)
+	The request has reached the server's socket, and the reply has returned to the client. For an external client, the reply has left by the
+	interface on which the request arrived. Where no UDP reply can be forged, as on another host of the cluster, arrival is enough.
+
+A cause (status 1)
+	The probe was dropped or refused, a TCP probe has timed out, or the configuration leaves no doubt. A route that takes a container's address
+	away from its bridge is reported before any firewall rule.
+
+*cannot tell* (status 2)
+	There is no such evidence, or no cause was found. The output says how far the packet got.
 
 ## Client and target
 
@@ -71,7 +82,11 @@ first published port. A name may have the form _NAME_._NETWORK_*.heddle.internal
 Specify a container by name, ID, alias or Compose service. *heddle why* also queries Docker and Podman. The command therefore finds
 containers that are stopped, that are on an engine's own network, or that share the network namespace of the host or of another container.
 netd supplies the containers of other hosts, including hosts that are down. If several containers match _TARGET_, those in the client's
-networks and Compose project are preferred. A _FROM_ that matches containers of several projects is an error.
+networks and Compose project are preferred. A _FROM_ that matches containers of several projects is an error. So is one
+on another host: the message names the node on which to run the command.
+
+From an external client, _CONTAINER_:_PORT_ means the port of this host that publishes it. If the port is not published, the container's own
+address is tried.
 
 For a container of Compose, a fix that changes its networks, ports or names is given as a change to _compose.yaml_, because the next
 *compose up* would undo a command.
@@ -85,17 +100,27 @@ If a container's SYN leaves this host and gets no reply, *heddle why* sends a se
 reveals problems with policy routing or masquerading.
 
 An external client is simulated, and the real machine receives nothing. The probe is created on this host and injected on the interface
-that routes to the client's address. The reply is dropped after this host's last rule. If a TCP probe from the LAN succeeds, the command
-also simulates a client beyond the LAN's router. The output has a note if *rp_filter* drops that client's packet, or if the reply leaves
-through another interface, such as a VPN's.
+that routes to the client's address; if only a default route covers the client, on the uplink that has the target address. The reply is
+dropped after this host's last rule. A reply that leaves by another interface has status 2, because asymmetric routing may work. It has status 1
+if that interface takes all traffic without having a default route in the main table, as a VPN's does.
+
+If a probe from the LAN succeeds, the command also simulates a client beyond the LAN's router. The output has a note if *rp_filter* drops
+that client's packet, or if the reply leaves through another interface.
+
+For a macvlan container, an external client's probe is injected on the parent interface, and passes only the container's firewall. For an IPv6
+client that *heddle-ports* relays, a second probe goes from this host to the container's IPv4 address.
 
 The sockets of a sandbox with its own network stack, such as gVisor's or Kata's, are invisible. Only a TCP probe to it gives a result.
 
 If you give no client address, the simulated client has an address on the LAN. If a chain on the path drops by source address, as a
 blocklist does, a note says that the result depends on the client.
 
-Without *--connect* the server program notices nothing: the TCP handshake is not completed, and a datagram for a local container is
-dropped just before its socket. *A UDP probe for another machine is delivered*, as an empty datagram. So is one for a local container
+For UDP port 53, a client on this host first sends a DNS query for *localhost*. Any response proves the connection. Other UDP servers
+rarely answer the probe, so silence from another machine has status 2.
+
+Apart from that query and *--connect*, the server program notices nothing: the TCP handshake is not completed, and a datagram for a local
+server is dropped just before its socket. The command then forges an empty reply, and traces that too.
+*A UDP probe for another machine is delivered*, as an empty datagram. So is one for a local container
 if it is still queued for ARP or neighbour discovery when the command ends, and the resolution then succeeds.
 
 ## Clusters
@@ -139,7 +164,7 @@ namespace as _FROM_ and an address as _TARGET_.
 *--connect*
 	If the TCP probe succeeds, also complete a connection, send nothing, and wait two seconds. If the server closes the connection in that
 	time, report the close and show the first bytes that the server sent. A simulated external client cannot complete a connection, so in that
-	case *--connect* connects from this host instead.
+	case *--connect* connects from this host instead, and has no effect for a target on a macvlan.
 
 *-v*, *--verbose*
 	Show what each step found.
@@ -149,13 +174,18 @@ namespace as _FROM_ and an address as _TARGET_.
 
 # EXIT STATUS
 
-0 if the connection works, 1 if it fails, 2 if the cause is unknown, 125 for a usage error.
+0 if the connection works, 1 if it fails, 2 if the result or its cause is unknown, 125 for a usage error.
 
 # LIMITS
 
 Rules that match on the sending user (*-m owner*) see the probe as root's.
 
-No application request is sent. A server that rejects the client only after reading a request counts as reachable, even with *--connect*.
+A simulated client tests nothing outside this host: neither a router's port forwarding, nor the path MTU, nor whether a switch or an access
+point accepts a macvlan's MAC address.
+
+A UDP port that a container forwards without a socket is reported as closed. For TCP, the probe decides.
+
+No application request is sent, except the DNS query. A server that rejects the client only after reading a request counts as reachable, even with *--connect*.
 
 Only the newest 1,024 containers of each engine are considered.
 

@@ -172,7 +172,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
 	     (name && offer_lan_name(w, net, f, name))))
 		return true;
-	if (!exception && direction == ALLOW_EGRESS && f->port == DNS_PORT && !ip_is_set(&w->ip))
+	if (!exception && direction == ALLOW_EGRESS && f->port == DNS_PORT && w->lost)
 		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
 				 allow_entry_format(&entry, text));
 

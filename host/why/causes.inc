@@ -56,6 +56,7 @@ CAUSE(NAME_HOST_NO_SERVER, NULL, ADVICE, "/etc/resolv.conf of this host lists no
 CAUSE(NAME_HOST_SERVER_FAILS, NULL, ADVICE, "the host's name server {1} answers the query for {host} with an error (RCODE {2})",
       "Fix that server, or list another one in /etc/resolv.conf of this host.")
 CAUSE(NAME_SERVER_SILENT, NULL, ADVICE, "the name server of {client}, {1}, does not answer its queries", "List another server in its resolv.conf.")
+CAUSE(NAME_SERVER_CUT_OFF, NULL, COMMAND, "the name server of {client}, {2}, does not answer its queries: {3}", "{1}")
 CAUSE(NAME_LED_AWAY, NULL, COMMAND, "a rule of this host redirects DNS queries to {2}, which cannot resolve {host}: table {4}, chain {5}", "{1}")
 CAUSE(NAME_HOST_SERVER_SILENT, NULL, ADVICE, "the host's name server {1} does not answer", "List another server in /etc/resolv.conf of this host.")
 CAUSE(NAME_BLOCKED, NULL, ADVICE, "{host} is blocked: {1} gives {client} the address {ip} for it, as Pi-hole and other ad blockers do",
@@ -170,7 +171,10 @@ CAUSE(PORT_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {1} only, f
 CAUSE(PORT_WITHOUT_IPV6, NULL, ADVICE, "port {port} is published for {1}, which has no IPv6 address, and heddle-ports does not relay this client",
       "Connect over IPv4, or give the container a network with IPv6. heddle-portmap(8) lists the clients that are relayed.")
 CAUSE(ONLY_IPV4_CONNECTS, NULL, COMMAND, "{4}{5}IPv6 clients do not connect to {3}: {2}", "{1}")
+CAUSE(IPV6_UNKNOWN, NULL, COMMAND, "{4}{5}The result for IPv6 clients of {3} is unknown: {2}", "{1}")
+CAUSE(PUBLISHED_AS, NULL, COMMAND, "{2}{3}The container's port {4} is published as port {port} of this host", "{1}")
 CAUSE(ONLY_IPV6_CONNECTS, NULL, COMMAND, "{2}. IPv6 clients do connect, to {3}", "{1}")
+CAUSE(BEHIND_RELAY, NULL, COMMAND, "{2}; that is on the way from heddle-ports, which relays this client, to {server}", "{1}")
 CAUSE(RELAY_FILTERED, NULL, ADVICE,
       "port {port} is published for a container without IPv6, and IPv6 clients are not relayed to it: they would bypass {1}, which can "
       "drop forwarded packets",
@@ -217,12 +221,15 @@ CAUSE(SUBNET_OF_LAN, NULL, COMMAND, "the network {1} has the subnet {2}, so this
 CAUSE(SUBNET_HIDES_LAN, NULL, ADVICE,
       "the network {1} ({2}) overlaps the LAN of {3} ({4}), so neither this host nor its containers reach {5} on the LAN",
       "Remove the network {1}, and create it with another --subnet.")
-CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {server} via {1}, which has the same subnet as the network {2}",
+CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {6} via {1}, which has the same subnet as the network {2}",
       "ip route replace {3} dev {4} src {5}")
-CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {server} via {1} instead of {2}, the bridge of its network",
+CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {4} via {1} instead of {2}, the bridge of its network",
       "ip route replace {3} dev {2}")
-CAUSE(SUBNET_TAKEN, NULL, COMMAND, "this host routes packets for {server} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
-      "ip rule add to {3} lookup main priority 1")
+CAUSE(SUBNET_TAKEN, NULL, COMMAND, "this host routes packets for {4} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
+      "ip {5} rule add to {3} lookup main priority 1")
+CAUSE(SUBNET_RULE_FIRST, NULL, REPAIR,
+      "this host routes packets for {4} via {1}: a routing rule (ip rule) overrides the route to the network {2}, at priority {3}",
+      "heddle repair")
 CAUSE(SOURCE_DIVERTED, NULL, REPAIR,
       "rule {4} of `ip rule` routes the address of {1} via {2}, so the egress list of network {3} drops its packets as spoofed",
       "heddle repair")
@@ -337,6 +344,9 @@ CAUSE(POLICY_ROUTED, NULL, COMMAND,
       "ip {3} rule add priority 1 from {4} to {ip} lookup main")
 CAUSE(MACHINE_SILENT, NULL, ADVICE, "the packet leaves this host normally{1}{2}, and {ip} does not answer",
       "Check that the machine is running, and that no firewall on the machine or on the path drops the packet.")
+CAUSE(UDP_UNANSWERED, NULL, ADVICE, "cannot tell whether it connects: the datagram leaves {1}{2}{3}, and {4}",
+      "Try the server's own client program, or capture the packets on {ip}.")
+CAUSE(UDP_SUSPICION, NULL, COMMAND, "{2}. If it fails, this may be why: {3}", "{1}")
 CAUSE(ANSWER_ASTRAY, NULL, COMMAND, "{ip} answers, but a routing rule (ip rule) of this host sends the reply via {1}, not to {client}",
       "ip {3} rule add to {2} lookup main priority 1")
 CAUSE(MACHINE_REFUSES, NULL, ADVICE, "{server} itself refuses: no program listens on its port {port}", "Start the program there.")
@@ -357,6 +367,12 @@ CAUSE(QUEUE, NULL, COMMAND, "a tc qdisc on the interface {1} drops the packet: i
 CAUSE(RP_FILTER, "reverse-path", COMMAND, "this host drops packets that arrive on {1}, because the return route uses another interface (rp_filter)",
       "sysctl -w net/ipv4/conf/{1}/rp_filter=2")
 
+CAUSE(NO_ROUTE_TO_CLIENT, NULL, COMMAND, "this host has no route to {client}, so no reply reaches that client", "ip route add default via ROUTER")
+CAUSE(REPLY_INTO_TUNNEL, NULL, ADVICE, "the request arrives on {1}, but {3} sends the reply via {2}, which takes all traffic as a VPN does",
+      "Mark the connections that arrive on {1}, and add a routing rule (ip rule) that sends their replies out through {1}.")
+CAUSE(REPLY_ASYMMETRIC, NULL, ADVICE,
+      "cannot tell whether it connects: the request arrives on {1} and reaches {server}, but {3} sends the reply via {2}",
+      "If the client gets no reply, add a routing rule (ip rule) that sends these replies out through {1}.")
 CAUSE(FAR_ASTRAY, NULL, ADVICE, "clients behind the router of {1} may fail: this host sends replies to them via {2}, as it does with a VPN",
       "Mark the connections that arrive on {1}, and add a routing rule (ip rule) that sends their replies out through {1}.")
 CAUSE(FAR_FILTERED, NULL, COMMAND,

@@ -609,3 +609,16 @@ bool inventory_all_networks_internal(const struct why *w, const struct inventory
 
 	return c && json_object_size(c->networks) > 0;
 }
+
+bool inventory_find_container_address(const struct inventory_item *c, uint8_t family,
+				      struct ip_addr *ret)
+{
+	const json_t *address;
+	size_t i;
+
+	json_array_foreach(c->addresses, i, address)
+		if (ip_parse(json_string_value(address) ?: "", ret) == 0 && ret->family == family)
+			return true;
+
+	return false;
+}

@@ -101,6 +101,10 @@ const struct inventory_item *inventory_find_container(const struct why *w, const
 /* The name, service or alias of which @word is probably a misspelling.  Return: NULL if none. */
 const char *inventory_find_similar_name(const struct why *w, const char *word);
 
+/* Its first address of @family.  Return: whether it has one. */
+bool inventory_find_container_address(const struct inventory_item *c, uint8_t family,
+				      struct ip_addr *ret);
+
 /* A network that both are on.  Either may be NULL.  Return: NULL if there is none. */
 const char *inventory_find_shared_network(const struct inventory_item *a,
 					  const struct inventory_item *b);

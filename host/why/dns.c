@@ -33,8 +33,8 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/dns-query.h"
-#include "host/why/dropping-rule.h"
 #include "host/why/engine-resolver-files.h"
+#include "host/why/external-client.h"
 #include "host/why/fix-text.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
@@ -211,21 +211,70 @@ bool dns_is_unknown_to_host(const char *name)
 
 /* ---- why resolution fails -------------------------------------------------- */
 
-/* Whether a rule drops queries to @server, or redirects them to another one. */
+/* Diagnoses the client's connection to port 53 of @server in @ret, which borrows from @w. */
+static void probe_dns_server(const struct why *w, const struct ip_addr *server, struct why *ret)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int container = -1;
+
+	*ret = *w;
+	ret->ip = ret->dnat_ip = *server;
+	ret->port = ret->dnat_port = 53;
+	ret->proto = IPPROTO_UDP;
+	ret->lost = "DNS queries";
+	if (ip_is_loopback(server))
+		ret->server = w->client;
+	else if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		 route_is_local_address(nl, server, NULL) > 0)
+		ret->server = (struct why_end_point){ .name = "this host", .netns = w->self };
+	else if (find_container_by_ip(w, server, &ret->server))
+		container = ret->server.netns;
+	else
+		(void)ip_str(server, ret->server.name);
+	(void)diagnose_with_probe(ret);
+	cleanup_fd(&container);
+	ret->server.netns = -1;
+}
+
+/* Whether something stops the queries to @server, or redirects those for a container's name (@is_known). */
 static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server, bool is_known)
 {
-	w->packet = (struct packet){ .to = *server,
-				     .port = 53,
-				     .proto = IPPROTO_UDP,
-				     .ms = 300,
-				     .namespaces = { w->client.netns, w->self },
-				     .n_namespaces = netns_same(w->client.netns, w->self) ? 1 : 2,
-				     .ends_here = true };
-	w->lost = "DNS queries";
+	struct why query;
 
-	return why_send_probe(&w->packet, NULL) == 0 &&
-	       (w->packet.drop.found ? diagnose_dropping_rule(w)
-				     : is_known && diagnose_dnat(w, CAUSE_NAME_LED_AWAY));
+	probe_dns_server(w, server, &query);
+	w->packet = query.packet;
+	if (query.packet.drop.found)
+		return why_blame_as(w, query.fix_kind, CAUSE_OF_AGENT, query.fix, query.cause);
+	if (is_known && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
+		return true;
+
+	/* Without a command, the caller's advice to choose another server is the better one. */
+	return query.end == WHY_FAULT && query.fix_kind != FIX_ADVICE &&
+	       why_blame_as(w, query.fix_kind, CAUSE_NAME_SERVER_CUT_OFF, query.fix,
+			    cause_arg_ip(server), query.cause);
+}
+
+bool diagnose_dns_target(struct why *w)
+{
+	static const char name[] = "localhost"; /* needs no upstream server (RFC 6761) */
+	char address[IP_STRLEN];
+
+	if (w->proto != IPPROTO_UDP || w->port != 53 || w->from_outside)
+		return false;
+	allow_logger_mark_probe(name, true);
+	allow_logger_mark_probe(ip_str(&w->ip, address), true);
+	w->has_unanswered_query = why_query_dns_server(w->client.netns, &w->ip, name, AF_INET) < 0;
+	allow_logger_mark_probe(address, false);
+	allow_logger_mark_probe(name, false);
+	if (!w->has_unanswered_query) {
+		w->packet.reply = PACKET_DELIVERED;
+		w->end = WHY_CONNECTS;
+		return true;
+	}
+
+	return why_is_heddle_dns_target(w) && (diagnose_blocked_dns(w, &w->ip, false) ||
+					       diagnose_incomplete_attachment(w, w->client.name) ||
+					       why_blame(w, CAUSE_NAME_SERVER_SILENT, address));
 }
 
 /* @code: from why_query_dns_server() */
@@ -670,12 +719,13 @@ bool diagnose_name_resolution(struct why *w)
 {
 	bool has_ended;
 
+	if (w->from_outside && *w->host && ip_parse(w->host, &w->ip) < 0 &&
+	    diagnose_name_for_external_client(w))
+		return true;
 	if (ip_parse(w->host, &w->ip) == 0)
 		return false;
 	if (!*w->host)
 		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
-	if (w->from_outside)
-		return why_blame(w, CAUSE_NAME_OUTSIDE);
 	if (diagnose_expired_address(w))
 		return true;
 	allow_logger_mark_probe(w->host, true);

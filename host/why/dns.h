@@ -23,4 +23,7 @@ bool dns_is_unknown_to_host(const char *name);
  */
 bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret);
 
+/* Sends a real query if the target is UDP port 53: any response proves the connection. */
+bool diagnose_dns_target(struct why *w);
+
 #endif

@@ -142,10 +142,13 @@ bool diagnose_rp_filter(struct why *w)
 	const char *device = *w->packet.reply_in ? w->packet.reply_in : w->packet.out;
 	const struct inventory_endpoint *ep;
 	const struct network *net;
+	char ingress[IFNAMSIZ];
 	size_t at = 0;
 
 	if (!w->rp_filtered || w->packet.to.family != AF_INET)
 		return false;
+	if (!*device && if_indextoname((unsigned int)w->outside.in_ifindex, ingress))
+		device = ingress;
 	ep = next_container_attachment(w, w->client.name, &at);
 	if (!*device && ep && store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
 	    net->link)

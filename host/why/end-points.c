@@ -8,6 +8,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/kernel/netns.h"
+#include "lib/names/zone-file.h"
 
 bool why_open_netns(struct why_end_point *point, const char *netns)
 {
@@ -33,6 +34,11 @@ const struct inventory_endpoint *next_container_attachment(const struct why *w, 
 	}
 
 	return NULL;
+}
+
+bool why_is_heddle_dns_target(const struct why *w)
+{
+	return w->client.is_container && w->port == 53 && dns_is_server_address(&w->ip);
 }
 
 bool why_client_is_pod(const struct why *w)

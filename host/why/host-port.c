@@ -122,19 +122,6 @@ void note_port_conflict(struct why *w)
 		w->end = WHY_CONNECTS;
 }
 
-static bool find_container_address(const struct inventory_item *c, uint8_t family,
-				   struct ip_addr *ret)
-{
-	const json_t *address;
-	size_t i;
-
-	json_array_foreach(c->addresses, i, address)
-		if (ip_parse(json_string_value(address) ?: "", ret) == 0 && ret->family == family)
-			return true;
-
-	return false;
-}
-
 /* @c runs and requests the port, but no rule translates it.  @is_held: a socket of the host has it */
 static bool explain_port_without_dnat(struct why *w, const struct inventory_item *c,
 				      const struct inventory_port *port, bool is_held)
@@ -160,7 +147,7 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_item
 		return why_blame(w, CAUSE_PORT_ON_MACVLAN, c->name, inventory_first_network(c));
 	if (!port->active)
 		return !is_held && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
-	if (host_is_rootless() || !find_container_address(c, w->ip.family, &ip))
+	if (host_is_rootless() || !inventory_find_container_address(c, w->ip.family, &ip))
 		return false;
 	/* Podman only reserves the port by its socket, whereas docker-proxy relays. */
 	if (strcmp(c->engine, "podman") == 0 && w->ip.family == AF_INET)
@@ -282,6 +269,8 @@ bool diagnose_host_port(struct why *w)
 		set_dnat_target(w, w->packet.last_to, w->packet.last_port);
 		return ep && is_diverted_by_foreign_dnat(w, ep);
 	}
+	if (why_is_heddle_dns_target(w))
+		return false;
 	if (diagnose_ipv6_relay(w, &to, &to_port))
 		return true;
 	if (ip_is_set(&to)) {

@@ -18,6 +18,7 @@
 #include "host/why/docker-host-state.h"
 #include "host/why/drop-counters.h"
 #include "host/why/dropping-rule.h"
+#include "host/why/external-client.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/mtu-black-hole.h"
 #include "host/why/neighbour-table.h"
@@ -30,8 +31,10 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
@@ -252,6 +255,7 @@ static bool diagnose_forwarding_disabled(struct why *w)
 	const bool v6 = w->ip.family == AF_INET6;
 
 	return w->server.netns < 0 && w->client.is_container && !*w->packet.out &&
+	       why_probe_was_seen_in(&w->packet, w->self) &&
 	       sysctl_equals("0", v6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward") &&
 	       why_blame(w, CAUSE_FORWARDS_NOTHING,
 			 v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
@@ -291,173 +295,277 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 									     : HOST_NO_REPLY;
 }
 
-/* Diagnoses a probe that left this host and got no reply. */
+/* Whether the probe's target is another machine, to which this host has routed it. */
+static bool has_left_host(const struct why *w)
+{
+	return w->server.netns < 0 && (!w->client.is_container || *w->packet.out);
+}
+
+/* The target is on-link, but does not answer ARP or neighbour discovery. */
+static bool diagnose_absent_machine(struct why *w)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+	struct dad_probe job = { .mac = link.mac, .addrs = &w->ip, .n_addrs = 1 };
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+		job.index = route_find_connected_link(nl, &w->ip, NULL);
+
+	/* A more specific route may hide the interface that has the machine. */
+	return job.index > 0 && !w->is_service && !w->to_host &&
+	       link_get_by_index(nl, job.index, &link, NULL) == 0 && !(link.flags & IFF_NOARP) &&
+	       dad_probe_run(&job, NULL) == 0 &&
+	       (diagnose_wrong_egress(w) || explain_unanswered_arp(w));
+}
+
+/* Compares a probe that got no reply from another machine with one from this host itself. */
 static bool diagnose_loss_beyond_host(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct link link;
-	struct dad_probe job = { .mac = link.mac, .addrs = &w->ip, .n_addrs = 1 };
-	enum host_trial trial;
 	struct packet own;
+	const enum host_trial trial = send_probe_from_host(w, &own);
 
-	if (w->server.netns >= 0 || (w->client.is_container && !*p->out))
-		return false;
-	if (diagnose_silent_remote_task(w) || diagnose_misrouted_reply(w))
-		return true;
-	trial = send_probe_from_host(w, &own);
 	if (trial == HOST_GETS_REPLY && strcmp(own.out, p->out) != 0)
 		return why_blame(w, CAUSE_POLICY_ROUTED, p->out, own.out,
 				 w->ip.family == AF_INET6 ? "-6" : "-4", cause_arg_ip(&p->from));
-	if (diagnose_wrong_egress(w) || diagnose_gateway_overlap(w))
+	if (diagnose_wrong_egress(w))
 		return true;
-	/* The target is on-link, but does not answer ARP or neighbour discovery. */
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		job.index = route_find_connected_link(nl, &w->ip, NULL);
-	if (job.index > 0 && link_get_by_index(nl, job.index, &link, NULL) == 0 &&
-	    dad_probe_run(&job, NULL) == 0)
-		return explain_unanswered_arp(w);
+	if (!w->client.is_container)
+		return false;
 	/* If the target ignores this host, too, masquerading would not help. */
-	if (w->client.is_container && ip_equal(&p->last_from, &p->from) && trial != HOST_NO_REPLY)
-		return explain_not_masqueraded(w, trial == HOST_GETS_REPLY);
-	if (w->client.is_container && !ip_equal(&p->last_from, &p->from) && nl &&
-	    route_is_local_address(nl, &p->last_from, NULL) == 0)
-		return diagnose_snat(w);
+	if (ip_equal(&p->last_from, &p->from))
+		return trial != HOST_NO_REPLY &&
+		       explain_not_masqueraded(w, trial == HOST_GETS_REPLY);
 
-	return why_blame(w, CAUSE_MACHINE_SILENT, *p->out ? ", via " : "", p->out);
+	return nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       route_is_local_address(nl, &p->last_from, NULL) == 0 && diagnose_snat(w);
 }
 
-/* DNAT to anything but a local container, which would be a published port. */
+static bool explain_silent_machine(struct why *w)
+{
+	return w->proto == IPPROTO_TCP &&
+	       why_blame(w, CAUSE_MACHINE_SILENT, *w->packet.out ? ", via " : "", w->packet.out);
+}
+
+/* Another program's DNAT, unless it publishes a local container's port. */
 static bool diagnose_foreign_dnat(struct why *w)
 {
-	return !w->server.is_container && diagnose_dnat(w, CAUSE_LED_AWAY);
+	return !(w->published && w->server.is_container) && diagnose_dnat(w, CAUSE_LED_AWAY);
 }
 
-/* No rule dropped the probe, and there was no reply: tries each explanation in turn. */
-static bool diagnose_probe_timeout(struct why *w)
+/* A drop that shows only in counters, or in the netdev and bridge families. */
+static bool diagnose_untraced_drop(struct why *w)
 {
-	return diagnose_forwarding_disabled(w) || diagnose_client_vpn(w) ||
-	       diagnose_wrong_neighbour_mac(w) || reprobe_with_drop_counters(w) ||
-	       (w->packet.drop.found && diagnose_dropping_rule(w)) || diagnose_route_conflict(w) ||
-	       diagnose_foreign_dnat(w) || diagnose_incomplete_endpoints(w) ||
-	       diagnose_neighbour_failure(w) ||
-	       (w->server.netns < 0 && diagnose_remote_target(w, 0)) || diagnose_rp_filter(w) ||
-	       diagnose_loss_beyond_host(w) || diagnose_forwarding_route(w) ||
-	       report_probe_progress(w);
+	return reprobe_with_drop_counters(w) || (w->packet.drop.found && diagnose_dropping_rule(w));
+}
+
+static bool diagnose_target_on_other_node(struct why *w)
+{
+	return w->server.netns < 0 && diagnose_remote_target(w, 0);
 }
 
 /* ---- ICMP errors and resets ------------------------------------------------ */
 
-static bool diagnose_icmp_error(struct why *w)
+static bool is_address_unreachable(const struct packet *p)
+{
+	return p->icmp.code ==
+	       (p->to.family == AF_INET ? ICMP_HOST_UNREACH : ICMP6_DST_UNREACH_ADDR);
+}
+
+static bool is_time_exceeded(const struct packet *p)
+{
+	return p->icmp.type == (p->to.family == AF_INET ? ICMP_TIME_EXCEEDED : ICMP6_TIME_EXCEEDED);
+}
+
+static bool explain_icmp_error(struct why *w)
 {
 	const struct packet *p = &w->packet;
-	const bool v4 = p->to.family == AF_INET;
 	const char *by = cause_arg_ip(&p->icmp.by);
-	AUTO(nl_closep) struct nl *nl = NULL;
 
-	if (p->icmp.type == (v4 ? ICMP_TIME_EXCEEDED : ICMP6_TIME_EXCEEDED))
+	if (is_time_exceeded(p))
 		return why_blame(w, CAUSE_TTL, by);
-	if (ip_equal(&p->icmp.by, &p->to) &&
-	    p->icmp.code == (v4 ? ICMP_PORT_UNREACH : ICMP6_DST_UNREACH_NOPORT))
-		return why_blame(w, CAUSE_MACHINE_REFUSES);
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    route_is_local_address(nl, &p->icmp.by, NULL) > 0 &&
-	    (diagnose_route_conflict(w) || diagnose_foreign_dnat(w) ||
-	     diagnose_forwarding_route(w)))
-		return true;
-	if (p->icmp.code == (v4 ? ICMP_HOST_UNREACH : ICMP6_DST_UNREACH_ADDR)) {
-		/* Also from the client's own kernel, about an interface of the client's. */
-		const bool is_local = ip_equal(&p->icmp.by, &p->from) ||
-				      (nl && route_is_local_address(nl, &p->icmp.by, NULL) > 0);
-
-		if (!is_local)
-			return why_blame(w, CAUSE_ROUTER_FINDS_NONE, by);
-		return diagnose_client_vpn(w) || diagnose_wrong_neighbour_mac(w) ||
-		       diagnose_incomplete_endpoints(w) || diagnose_neighbour_failure(w) ||
-		       (w->server.netns < 0 && diagnose_remote_target(w, 0)) ||
-		       diagnose_gateway_overlap(w) || explain_unanswered_arp(w);
-	}
+	if (is_address_unreachable(p))
+		return why_blame(w, CAUSE_ROUTER_FINDS_NONE, by);
 
 	return why_blame(w, p->icmp.code == 0 ? CAUSE_ROUTER_KNOWS_NO_WAY : CAUSE_ROUTER_REFUSES,
 			 by);
 }
 
-static bool diagnose_tcp_reset(struct why *w)
+static bool diagnose_untracked_port(struct why *w)
 {
-	if (w->server.netns >= 0)
-		return diagnose_wrong_neighbour_mac(w) || diagnose_notrack(w, false) ||
-		       (!w->published && diagnose_dnat(w, CAUSE_LED_AWAY)) ||
-		       diagnose_route_conflict(w) || diagnose_incomplete_endpoints(w) ||
-		       diagnose_missing_dnat(w);
+	return diagnose_notrack(w, false);
+}
 
-	return diagnose_foreign_dnat(w) ||
+/* A TCP reset from a server that is known to listen has another cause. */
+static bool diagnose_closed_port(struct why *w)
+{
+	return (w->server.netns < 0 || w->packet.reply == PACKET_REPORTED) &&
 	       why_blame(w, w->is_service ? CAUSE_TASKS_REFUSE : CAUSE_MACHINE_REFUSES,
 			 cause_arg_int(w->dnat_port));
 }
 
-/* ---- the step ------------------------------------------------------------------------------------------------------- */
+/* ---- the explanations of a failed probe ------------------------------------ */
 
-/* A UDP probe never reaches the server, so the return path is tested with a forged reply. */
-static bool check_udp_return_path(struct why *w)
+/* What was seen of a failed probe.  Several can apply. */
+enum symptom {
+	UNSENT = 1 << 0,	/* the client's kernel has not sent it */
+	DROPPED = 1 << 1,	/* a traced rule has dropped it or its reply */
+	SILENT = 1 << 2,	/* nothing has come back */
+	SILENT_BEYOND = 1 << 3, /* that, after this host has routed it to another machine */
+	REFUSED = 1 << 4,	/* a TCP reset, or the target's "port unreachable" */
+	REFUSED_HERE = 1 << 5,	/* that, for a server on this host */
+	ICMP_ERROR = 1 << 6,	/* any other ICMP error */
+	ICMP_OF_HOST = 1 << 7,	/* that, from this host */
+	UNRESOLVED =
+		1 << 8, /* that, for failed ARP or neighbour discovery of this host or the client */
+	ANY_SYMPTOM = (1 << 9) - 1,
+};
+
+/* The first one that applies is the cause.  Routes come first: a drop on a wrong path is only their effect. */
+static const struct explanation {
+	bool (*diagnose)(struct why *w);
+	unsigned int symptoms;
+	bool is_inferred; /* it concludes from the missing reply, and has no evidence of its own */
+} explanations[] = {
+	{ diagnose_diverted_source, DROPPED },
+	{ diagnose_route_conflict, ANY_SYMPTOM },
+	{ diagnose_probe_send_error, UNSENT },
+	{ diagnose_dropping_rule, DROPPED },
+	{ diagnose_allow_list_filter, ANY_SYMPTOM },
+	{ diagnose_forwarding_disabled, SILENT },
+	{ diagnose_client_vpn, SILENT | UNRESOLVED, .is_inferred = true },
+	{ diagnose_wrong_neighbour_mac, SILENT | UNRESOLVED | REFUSED_HERE },
+	{ diagnose_untraced_drop, SILENT },
+	{ diagnose_untracked_port, REFUSED_HERE },
+	{ diagnose_foreign_dnat, SILENT | ICMP_OF_HOST | REFUSED, .is_inferred = true },
+	{ diagnose_forwarding_route, ICMP_OF_HOST },
+	{ diagnose_incomplete_endpoints, SILENT | UNRESOLVED | REFUSED_HERE },
+	{ diagnose_missing_dnat, REFUSED_HERE },
+	{ diagnose_neighbour_failure, SILENT | UNRESOLVED },
+	{ diagnose_target_on_other_node, SILENT | UNRESOLVED },
+	{ diagnose_rp_filter, SILENT, .is_inferred = true },
+	{ diagnose_silent_remote_task, SILENT_BEYOND, .is_inferred = true },
+	{ diagnose_misrouted_reply, SILENT },
+	{ diagnose_gateway_overlap, SILENT_BEYOND | UNRESOLVED },
+	{ diagnose_absent_machine, SILENT_BEYOND },
+	{ diagnose_loss_beyond_host, SILENT_BEYOND, .is_inferred = true },
+	{ explain_silent_machine, SILENT_BEYOND },
+	{ diagnose_forwarding_route, SILENT, .is_inferred = true },
+	{ explain_unanswered_arp, UNRESOLVED },
+	{ explain_icmp_error, ICMP_ERROR },
+	{ diagnose_closed_port, REFUSED },
+};
+
+static unsigned int find_symptoms(const struct why *w)
 {
-	const struct packet sent = w->packet;
-	struct packet *p = &w->packet;
+	const struct packet *p = &w->packet;
+	const uint8_t no_port = p->to.family == AF_INET ? ICMP_PORT_UNREACH
+							: ICMP6_DST_UNREACH_NOPORT;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	bool is_of_host;
 
-	if (w->proto != IPPROTO_UDP || !w->server.is_container || w->from_outside ||
-	    sent.n_namespaces < 3)
-		return true;
-	*p = (struct packet){ .to = ip_is_set(&sent.last_from) ? sent.last_from : sent.from,
-			      .port = sent.from_port,
-			      .own_port = w->dnat_port,
-			      .own_ip = w->dnat_ip,
-			      .proto = w->proto,
-			      .ms = sent.ms,
-			      .namespaces = { w->server.netns, w->self, w->client.netns },
-			      .n_namespaces = 3,
-			      .ends_here = true };
-	if (why_send_probe(p, NULL) < 0 || !p->drop.found) {
-		*p = sent;
-		return true;
-	}
-	/* The suggested rule names the connection's source. */
-	p->from = sent.from;
-	p->last_from = sent.last_from;
-	p->drop.is_reply = true;
-	p->drop.netns_index = 2 - p->drop.netns_index;
-	memcpy(p->namespaces, sent.namespaces, sizeof(p->namespaces));
+	if (p->reply == PACKET_UNSENT && p->error != EPERM)
+		return UNSENT;
+	if (p->drop.found)
+		return DROPPED;
+	if (p->reply != PACKET_REFUSED && p->reply != PACKET_REPORTED)
+		return SILENT | (has_left_host(w) ? SILENT_BEYOND : 0);
+	if (p->reply == PACKET_REFUSED ||
+	    (ip_equal(&p->icmp.by, &p->to) && p->icmp.code == no_port))
+		return REFUSED | (w->server.netns >= 0 ? REFUSED_HERE : 0);
+	if (is_time_exceeded(p))
+		return ICMP_ERROR;
+	is_of_host = nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		     route_is_local_address(nl, &p->icmp.by, NULL) > 0;
+	if (is_address_unreachable(p) && (is_of_host || ip_equal(&p->icmp.by, &p->from)))
+		return UNRESOLVED | (is_of_host ? ICMP_OF_HOST : 0);
 
-	return !diagnose_dropping_rule(w);
+	return ICMP_ERROR | (is_of_host ? ICMP_OF_HOST : 0);
 }
 
-bool diagnose_with_probe(struct why *w)
+/* Whether a datagram has left for another machine, whose silence proves nothing. */
+static bool is_unanswered_datagram(const struct why *w)
+{
+	const struct packet *p = &w->packet;
+
+	return w->proto == IPPROTO_UDP && w->server.netns < 0 && p->reply == PACKET_SILENT &&
+	       !p->drop.found && (*p->out || !why_probe_was_seen_in(p, w->self));
+}
+
+/* Ends without a verdict.  @has_suspicion: keep the cause that is set, as a possible one. */
+static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
+{
+	AUTO_FREE char *cause = xstrdup(w->cause), *fix = xstrdup(w->fix);
+	const enum fix_kind kind = w->fix_kind;
+	const char *out = w->packet.out;
+
+	(void)why_blame(w, CAUSE_UDP_UNANSWERED, *out ? "this host" : w->client.name,
+			*out ? " via " : "", out,
+			w->has_unanswered_query ? "a DNS query gets no answer"
+						: "most UDP servers do not answer an empty one");
+	if (has_suspicion)
+		(void)why_blame_as(w, kind, CAUSE_UDP_SUSPICION, fix, w->cause, cause);
+	w->end = WHY_UNKNOWN;
+
+	return true;
+}
+
+static bool explain_failed_probe(struct why *w)
+{
+	const unsigned int symptoms = find_symptoms(w);
+	const bool may_work = is_unanswered_datagram(w);
+
+	for (size_t i = 0; i < ARRAY_SIZE(explanations); i++) {
+		if (!(explanations[i].symptoms & symptoms) || !explanations[i].diagnose(w))
+			continue;
+		if (may_work && explanations[i].is_inferred)
+			return report_unanswered_datagram(w, true);
+		return true;
+	}
+
+	return may_work ? report_unanswered_datagram(w, false) : report_probe_progress(w);
+}
+
+/* ---- the step ------------------------------------------------------------------------------------------------------- */
+
+/* Probes the connection up to the first socket, which may be the relay's.  Return: true. */
+static bool diagnose_leg(struct why *w)
 {
 	struct packet *p = &w->packet;
 	struct err e;
 
 	why_prepare_probe(w);
+	p->forges_reply = w->proto == IPPROTO_UDP && p->ends_here;
 	p->failure = why_send_probe(p, &e);
 	if (p->failure < 0)
 		return why_set_cause_unknown(w, e.msg);
-	if (p->reply == PACKET_UNSENT && p->error != EPERM)
-		return diagnose_probe_send_error(w);
-	if (p->reply == PACKET_ACCEPTED || p->reply == PACKET_DELIVERED) {
-		if (diagnose_wrong_neighbour_mac(w) || !check_udp_return_path(w) ||
-		    (!w->keep_on_host && diagnose_mtu_black_hole(w)))
-			return true;
-		(void)diagnose_udp_reply_source(
-			w); /* only a note: the server may choose its source */
-		note_ingress_list(w);
+	if (p->reply != PACKET_ACCEPTED && p->reply != PACKET_DELIVERED)
+		return explain_failed_probe(w);
+	if (diagnose_wrong_neighbour_mac(w) || diagnose_asymmetric_reply(w) ||
+	    (!w->keep_on_host && diagnose_mtu_black_hole(w)))
+		return true;
+	(void)diagnose_udp_reply_source(w); /* only a note: the server may choose its source */
+	note_ingress_list(w);
+	if (!w->outside.bypasses_host)
 		note_source_blocklist(w);
-		note_asymmetric_routing(w);
-		w->end = WHY_CONNECTS;
-		return true;
-	}
-	if (p->drop.found)
-		return diagnose_dropping_rule(w);
-	if (diagnose_allow_list_filter(w))
-		return true;
-	if (p->reply == PACKET_REPORTED)
-		return diagnose_icmp_error(w);
+	note_asymmetric_routing(w);
+	w->end = WHY_CONNECTS;
 
-	return p->reply == PACKET_REFUSED ? diagnose_tcp_reset(w) : diagnose_probe_timeout(w);
+	return true;
+}
+
+bool diagnose_with_probe(struct why *w)
+{
+	struct why leg = why_get_last_leg(w);
+
+	(void)diagnose_leg(w);
+	if (w->end != WHY_CONNECTS || !why_is_relayed(w))
+		return true;
+	(void)diagnose_leg(&leg);
+	if (leg.end != WHY_CONNECTS)
+		(void)why_blame_as(w, leg.fix_kind, CAUSE_BEHIND_RELAY, leg.fix, leg.cause);
+	w->end = leg.end;
+
+	return true;
 }

@@ -7,7 +7,7 @@
  * A SYN is sent from a port that this process binds but never connects.  The target's kernel
  * replies, and the sender's kernel resets the half-open connection, so the server program notices
  * nothing.  A UDP datagram for a local container is dropped after the last rule, before it reaches
- * the socket.  So is a probe that must not leave this host.
+ * the socket, and its reply is forged.  A probe that must not leave this host is dropped likewise.
  *
  * The tables are owned by netlink sockets, and disappear with this process.  They match the SYN's
  * sequence number, which NAT preserves, and therefore no other packet.
@@ -43,6 +43,7 @@
 
 #include "host/inventory/container-view.h"
 #include "host/why/causes.h"
+#include "host/why/forged-reply.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -79,7 +80,9 @@ struct probe_session {
 		struct mnl_socket *events; /* of the traced packet */
 		struct trace_view view;
 	} watches[PACKET_NAMESPACES];
-	unsigned int host, at; /* namespace indexes: the host, and the one being read */
+	unsigned int host, at;	      /* namespace indexes: the host, and the one being read */
+	unsigned int target;	      /* likewise, if the probe ends on this host */
+	struct trace_headers arrival; /* the probe as it has entered that namespace */
 	char table[TRACE_TABLE];
 	enum packet_reply traced_reply; /* the reply to a simulated sender, as traced */
 	enum packet_reply end;		/* the result when our final rules dropped the probe */
@@ -175,6 +178,8 @@ static void add_probe_containment_rules(struct nft_batch *b, const struct nft_ch
 			     proto, tcp ? seq : port);
 	if (run->p->simulated_sender && tcp)
 		nft_add_rule(b, chain, NULL, "meta l4proto %d @th,64,32 %u drop", proto, seq + 1);
+	if (run->p->simulated_sender && !tcp)
+		nft_add_rule(b, chain, NULL, TRACE_EMPTY_REPLY " drop", (int)port);
 	/* An ICMP error quotes the probe's headers after its own. */
 	if (run->p->simulated_sender)
 		nft_add_rule(b, chain, NULL, "meta l4proto %d @th,%d,16 %u drop",
@@ -215,7 +220,7 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host)
 		add_probe_containment_rules(&b, &chains[2], run);
-	if (p->proto == IPPROTO_UDP && p->ends_here && i + 1 == p->n_namespaces) {
+	if (p->proto == IPPROTO_UDP && p->ends_here && i == run->target) {
 		nft_add_chain(&b, &chains[3], NULL);
 		nft_add_rule(&b, &chains[3], NULL, "meta l4proto %d th sport %d drop", p->proto,
 			     ntohs(run->traced.sport));
@@ -254,8 +259,10 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 		if (nftnl_trace_is_set(t, NFTNL_TRACE_IIF))
 			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_IIF), p->reply_in);
 		if (nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) != NFPROTO_BRIDGE &&
-		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF))
-			(void)if_indextoname(nftnl_trace_get_u32(t, NFTNL_TRACE_OIF), p->reply_out);
+		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF)) {
+			p->reply_ifindex = (int)nftnl_trace_get_u32(t, NFTNL_TRACE_OIF);
+			(void)if_indextoname((unsigned int)p->reply_ifindex, p->reply_out);
+		}
 	}
 	/* The rest applies only to the probe. A UDP reply is recognized by its swapped ports. */
 	if (p->proto == IPPROTO_TCP
@@ -297,6 +304,9 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 
 		p->tunneled |= drop.tunnel && drop.local_origin;
 		p->seen[run->at] |= !drop.is_reply;
+		if (run->at == run->target && by_us && strcmp(drop.chain, "in") == 0 &&
+		    drop.headers.sport == p->from_port)
+			run->arrival = drop.headers;
 		if (run->at == run->host) {
 			record_traversed_chain(p, &drop);
 			record_traced_headers(run, t);
@@ -348,12 +358,17 @@ static int open_probe_sockets(void *data, struct err *e)
 	run->traced.sport = p->own_port ? htons(p->own_port)
 					: ((struct sockaddr_in *)&addr)->sin_port;
 	p->from_port = ntohs(run->traced.sport);
+	/* A closed port would answer the forged reply with an ICMP error to the server. */
+	if (p->own_port && p->forges_reply) {
+		len = ip_to_sockaddr(&p->from, p->own_port, &addr);
+		(void)!bind(run->holder, (struct sockaddr *)&addr, len);
+	}
 	run->raw = socket(p->to.family, SOCK_RAW | SOCK_CLOEXEC, p->proto);
 	run->icmp =
 		socket(p->to.family, SOCK_RAW | SOCK_CLOEXEC, v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
 	len = ip_to_sockaddr(&p->from, 0, &addr);
-	if (run->raw < 0 || run->icmp < 0 ||
-	    (ip_is_set(&p->own_ip) && bind(run->raw, (struct sockaddr *)&addr, len) < 0))
+	/* Routing rules for a source address apply only to a bound socket, as to a connected one. */
+	if (run->raw < 0 || run->icmp < 0 || bind(run->raw, (struct sockaddr *)&addr, len) < 0)
 		return err_sys(e, errno, "open a raw socket");
 	(void)setsockopt(run->raw, v4 ? IPPROTO_IP : IPPROTO_IPV6,
 			 v4 ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER, &probe, sizeof(probe));
@@ -500,6 +515,21 @@ static void wait_for_probe_result(struct probe_session *run)
 	}
 }
 
+/* Answers a datagram that has arrived.  It stays PACKET_DELIVERED unless that reply is lost. */
+static void trace_forged_reply(struct probe_session *run)
+{
+	struct packet *p = run->p;
+
+	if (!ip_is_set(&run->arrival.to) ||
+	    forged_reply_send(p->namespaces[run->target], &run->arrival) < 0)
+		return;
+	p->reply = run->end = PACKET_SILENT;
+	run->sent = monotonic_ms();
+	wait_for_probe_result(run);
+	if (p->reply == PACKET_ACCEPTED)
+		p->reply = PACKET_DELIVERED;
+}
+
 int why_send_probe(struct packet *p, struct err *e)
 {
 	struct probe_session run = {
@@ -508,7 +538,8 @@ int why_send_probe(struct packet *p, struct err *e)
 		.holder = -1,
 		.raw = -1,
 		.icmp = -1,
-		.host = p->n_namespaces > 1,
+		.host = p->n_namespaces > 1 && !p->starts_on_host,
+		.target = p->ends_at_sender ? 0 : (unsigned int)p->n_namespaces - 1,
 	};
 	const int *const fds[] = { &run.holder, &run.raw, &run.icmp };
 	int r;
@@ -519,6 +550,7 @@ int why_send_probe(struct packet *p, struct err *e)
 	p->n_passed = p->n_chains = 0;
 	memset(p->seen, 0, sizeof(p->seen));
 	p->out[0] = p->reply_in[0] = p->reply_out[0] = '\0';
+	p->reply_ifindex = 0;
 	p->reply_ms = 0;
 	p->last_from = p->last_to = (struct ip_addr){ 0 };
 	if (getrandom(&run.traced.seq, sizeof(run.traced.seq), 0) < 0)
@@ -538,6 +570,8 @@ int why_send_probe(struct packet *p, struct err *e)
 		send_raw_probe_packet(&run, false);
 		if (p->reply != PACKET_UNSENT || p->error == EPERM)
 			wait_for_probe_result(&run);
+		if (p->forges_reply && p->reply == PACKET_DELIVERED)
+			trace_forged_reply(&run);
 		if (p->simulated_sender && p->reply == PACKET_ACCEPTED)
 			send_raw_probe_packet(&run, true);
 		allow_logger_mark_probe(port, false);
@@ -558,7 +592,7 @@ int why_send_probe(struct packet *p, struct err *e)
 /*
  *	simulated host ── why<PID>  ╌╌> up0  this host
  *
- * tc redirects packets from why<PID> to the ingress of the interface that routes to that address, so
+ * tc redirects packets from why<PID> to the ingress of the interface on which that client arrives, so
  * its rules and sysctls apply.  The reply is dropped after this host's last rule, so a real machine
  * with that address notices nothing.  Only simulated_host_ip(), which no machine has, is routed to why<PID>
  * and receives replies.
@@ -620,7 +654,8 @@ static void put_static_neighbour(struct nl *nl, int index, const struct ip_addr 
 
 /* Configures the simulated host's address, and its default route via this host. */
 static int configure_simulated_host(struct nl *there, const struct ip_addr *ip,
-				    const struct link *link, struct link *peer, struct err *e)
+				    const uint8_t next_hop[MAC_LEN], struct link *peer,
+				    struct err *e)
 {
 	const struct ip_addr v4 = { .family = AF_INET, .b = { 169, 254, 0, 1 } },
 			     v6 = { .family = AF_INET6, .b = { 0xfe, 0x80, [15] = 1 } };
@@ -632,7 +667,7 @@ static int configure_simulated_host(struct nl *there, const struct ip_addr *ip,
 		return r;
 	link_put_flags(there, peer->index, IFF_UP, IFF_UP);
 	addr_put_add(there, peer->index, &own, ip->family == AF_INET6 ? IFA_F_NODAD : 0);
-	put_static_neighbour(there, peer->index, router, link->mac);
+	put_static_neighbour(there, peer->index, router, next_hop);
 	route_put_add(there, &(struct route){ .dst = all,
 					      .gw = *router,
 					      .index = peer->index,
@@ -696,7 +731,10 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	w->outside.index = link.index;
 	w->outside.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
-	if ((r = configure_simulated_host(there, ip, &link, &peer, e)) < 0 ||
+	if ((r = configure_simulated_host(there, ip,
+					  w->outside.bypasses_host ? w->outside.target_mac
+								   : link.mac,
+					  &peer, e)) < 0 ||
 	    (r = route_to_simulated_host(here, ip, &link, &peer, w->outside.in_ifindex, e)) < 0 ||
 	    (r = link_wait_up(here, link.index, e)) < 0)
 		return r;
@@ -716,8 +754,38 @@ void simulated_host_destroy(struct why *w)
 	w->outside.index = w->outside.netns = 0;
 }
 
+bool why_is_relayed(const struct why *w)
+{
+	return w->published && w->ip.family == AF_INET6 && w->dnat_ip.family == AF_INET;
+}
+
+struct why why_get_last_leg(const struct why *w)
+{
+	struct why leg = *w;
+
+	if (!why_is_relayed(w))
+		return leg;
+	leg.client = (struct why_end_point){ .name = "this host", .netns = w->self };
+	leg.outside = (typeof(leg.outside)){ 0 };
+	leg.from_outside = leg.published = leg.to_host = false;
+	leg.ip = w->dnat_ip;
+	leg.port = w->dnat_port;
+
+	return leg;
+}
+
+bool why_probe_was_seen_in(const struct packet *p, int netns)
+{
+	for (size_t i = 0; netns >= 0 && i < p->n_namespaces; i++)
+		if (p->seen[i] && netns_same(p->namespaces[i], netns))
+			return true;
+
+	return false;
+}
+
 void why_prepare_probe(struct why *w)
 {
+	const int server = why_is_relayed(w) ? w->self : w->server.netns;
 	const struct ip_addr simulated_sender = simulated_host_ip(w->ip.family);
 	struct packet *p = &w->packet;
 
@@ -729,14 +797,16 @@ void why_prepare_probe(struct why *w)
 			      .ms = w->ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
 			      .simulated_sender = w->from_outside &&
 						  !ip_equal(&w->outside.ip, &simulated_sender),
-			      .ends_here = w->server.netns >= 0,
+			      .ends_here = server >= 0,
+			      .ends_at_sender = server >= 0 && netns_same(server, w->client.netns),
+			      .starts_on_host = netns_same(w->client.netns, w->self),
 			      .keep_on_host = w->keep_on_host };
 	p->namespaces[p->n_namespaces++] = w->client.netns;
-	if (!netns_same(w->client.netns, w->self))
+	/* Where the probe bypasses this host, the server's namespace takes its place. */
+	if (!p->starts_on_host && !w->outside.bypasses_host)
 		p->namespaces[p->n_namespaces++] = w->self;
-	if (w->server.netns >= 0 && !netns_same(w->server.netns, w->self) &&
-	    !netns_same(w->server.netns, w->client.netns))
-		p->namespaces[p->n_namespaces++] = w->server.netns;
+	if (server >= 0 && !netns_same(server, w->self) && !p->ends_at_sender)
+		p->namespaces[p->n_namespaces++] = server;
 }
 
 void why_release_namespaces(struct why *w)

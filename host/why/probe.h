@@ -50,6 +50,9 @@ struct packet {
 	int namespaces[PACKET_NAMESPACES];
 	size_t n_namespaces;
 	bool ends_here;	       /* the target is in the last namespace */
+	bool ends_at_sender;   /* with @ends_here: it is in the first one instead */
+	bool starts_on_host;   /* the first namespace is this host's, although another follows */
+	bool forges_reply;     /* answer a datagram that arrives, and trace that reply too */
 	bool keep_on_host;     /* drop the probe before it leaves this host */
 	bool simulated_sender; /* simulated sender: drop the reply before it leaves this host */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
@@ -83,8 +86,16 @@ struct packet {
 	char out[IFNAMSIZ];	  /* egress interface; "": it did not leave */
 	char reply_in[IFNAMSIZ];  /* ingress interface of the reply; "": no reply */
 	char reply_out[IFNAMSIZ]; /* egress interface of the reply; "": none */
+	int reply_ifindex;	  /* the same, as an index */
 	double reply_ms;
 };
+
+/* Whether heddle-ports accepts the connection on this host, and opens another to the container. */
+bool why_is_relayed(const struct why *w);
+/* The connection that ends at the server: the relay's own, or else that of @w.  It borrows from @w. */
+struct why why_get_last_leg(const struct why *w);
+/* Whether the probe was traced in the namespace @netns, which may be -1. */
+bool why_probe_was_seen_in(const struct packet *p, int netns);
 
 /*
  * Initializes w->packet as the client would send it, traced in the client, the host and the server.

@@ -107,6 +107,7 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct inventory_endpoint *ep = next_container_attachment(w, w->from, &(size_t){ 0 });
 	const bool is_found = find_client(w, &found);
+	const struct inventory_item *remote;
 	const char *similar;
 	int r;
 
@@ -124,6 +125,11 @@ static int open_client_container_netns(struct why *w, struct err *e)
 				 found.owner_name ?: found.name);
 		return 0;
 	}
+	inventory_add_remote_containers(w);
+	remote = inventory_find_container(w, w->from, NULL);
+	if (remote && *remote->node)
+		return err_msg(e, ENOENT, "%s is on node %s: run this command there", w->from,
+			       remote->node);
 	similar = inventory_find_similar_name(w, w->from);
 	if (similar && strcmp(similar, w->from) != 0)
 		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from, similar);

@@ -128,7 +128,7 @@ bool diagnose_forwarding_route(struct why *w)
 	char device[IFNAMSIZ];
 	int index, r;
 
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+	if (!why_probe_was_seen_in(p, w->self) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	index = route_find_connected_link(nl, &p->from, NULL);
 	if (index <= 0 || !if_indextoname((unsigned int)index, device))
@@ -155,45 +155,115 @@ bool diagnose_forwarding_route(struct why *w)
 
 /* ---- routes to the target's network ---------------------------------------------------------------------- */
 
+static int copy_route(const struct route *route, void *ret)
+{
+	*(struct route *)ret = *route;
+
+	return 0;
+}
+
+struct route find_matching_route(struct nl *nl, const struct ip_addr *from,
+				 const struct ip_addr *to)
+{
+	struct route route = { 0 };
+
+	(void)route_each_match(nl, from, to, copy_route, &route, NULL);
+
+	return route;
+}
+
+/*
+ * Reports a route or rule that takes the container's address @ip away from its bridge.
+ * @traced: the interface to which a packet for it was routed; 0: look the route up
+ */
+static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct ip_addr *ip,
+				    int traced)
+{
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, ip);
+	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
+	const struct network_subnet *subnet = net && net->link ? network_find_subnet(net, ip)
+							       : NULL;
+	char buf[IFNAMSIZ], other[IFNAMSIZ], prefix[IP_NET_STRLEN];
+	struct route found;
+	struct link bridge;
+	struct rule rule;
+	bool has_route;
+	int taken;
+
+	/* A bridge that is down or gone has no route, and takes none. */
+	if (!subnet || link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0 ||
+	    !(bridge.flags & IFF_UP))
+		return false;
+	found = find_matching_route(nl, NULL, ip);
+	taken = traced ?: found.index;
+	if (taken == bridge.index || !if_indextoname((unsigned int)taken, other))
+		return false;
+	has_route = route_exists(nl,
+				 &(struct route){ .dst = subnet->subnet, .index = bridge.index },
+				 NULL) > 0;
+	(void)ip_net_str(&subnet->subnet, prefix);
+	if (route_find_connected_link(nl, ip, NULL) == taken) {
+		/* host-access has an interface of its own. */
+		if (!network_is_bridge(net))
+			return false;
+		if (!has_route)
+			return why_blame(w, CAUSE_SUBNET_TWICE, other, net->name, prefix,
+					 bridge.name, cause_arg_ip(&subnet->gateway), ep->name);
+	}
+	/* This host has no route to some networks on purpose. */
+	if (!has_route && (!traced || w->packet.drop.found))
+		return false;
+	if (!has_route || (found.index == taken && found.table == RT_TABLE_MAIN))
+		return why_blame(w, CAUSE_ROUTE_PAST, other, bridge.name, cause_arg_ip(ip),
+				 ep->name);
+	if (network_is_bridge(net) && ep->origin != ORIGIN_OTHER &&
+	    fib_rule_find_diverting(nl, bridge.index, &(struct ip_net){ *ip, subnet->subnet.len },
+				    &rule, NULL) > 0)
+		return why_blame(w, CAUSE_SUBNET_RULE_FIRST, other, net->name,
+				 cause_arg_int(rule.priority), ep->name);
+
+	return why_blame(w, CAUSE_SUBNET_TAKEN, other, net->name, prefix, ep->name,
+			 ip->family == AF_INET6 ? "-6" : "-4");
+}
+
+/* The interface to which this host has routed the probe for the server; 0 if the trace does not show it. */
+static int find_traced_egress(const struct why *w, struct nl *nl)
+{
+	const struct packet *p = &w->packet;
+	struct link link;
+
+	/* The output hook shows the interface from before DNAT, and the bridge family shows a port. */
+	if (!*p->out || !ip_equal(&p->last_to, &w->dnat_ip) ||
+	    (p->drop.found && p->drop.local_origin) || link_get(nl, p->out, &link, NULL) < 0 ||
+	    link.flags & IFF_LOOPBACK)
+		return 0;
+
+	return link.master ?: link.index;
+}
+
+/* Whether the client is on the target's network, so that this host's routes do not apply. */
+static bool is_target_on_client_network(const struct why *w)
+{
+	const struct network *net = find_network_by_ip(w, &w->ip);
+
+	return net && !w->published && w->client.is_container &&
+	       !netns_same(w->server.netns, w->self) && network_find_subnet(net, &w->packet.from);
+}
+
 bool diagnose_route_conflict(struct why *w)
 {
-	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->dnat_ip), *ours;
-	const struct network_subnet *subnet;
+	const struct packet *p = &w->packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
-	char buf[IFNAMSIZ], name[IFNAMSIZ], text[IP_NET_STRLEN];
-	const struct network *net;
-	struct route right;
-	struct link link;
-	const char *way;
-	size_t at = 0;
-	int index;
 
-	while ((ours = next_container_attachment(w, w->client.name, &at)))
-		if (ep && strcmp(ours->network, ep->network) == 0 && !w->published)
-			return false;
-	if (!ep || store_find_network(&w->store, ep->network, &net, NULL) < 0 || !net->link ||
-	    !(subnet = network_find_subnet(net, &w->dnat_ip)) ||
-	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+	if ((!p->starts_on_host && !why_probe_was_seen_in(p, w->self)) ||
+	    is_target_on_client_network(w) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
-	way = network_gateway_ifname(net, buf);
-	/* A bridge that is down or gone has no route, and takes none. */
-	if (link_get(nl, way, &link, NULL) < 0 || !(link.flags & IFF_UP))
-		return false;
-	index = route_find_connected_link(nl, &w->dnat_ip, NULL);
-	/* The route has a gateway. */
-	if (index == 0 && *w->packet.out && strcmp(w->packet.out, way) != 0)
-		return why_blame(w, CAUSE_ROUTE_PAST, w->packet.out, way,
-				 cause_arg_ip(&w->dnat_ip));
-	if (index <= 0 || !if_indextoname((unsigned int)index, name) || strcmp(name, way) == 0 ||
-	    !network_is_bridge(net))
-		return false;
-	right = (struct route){ .dst = subnet->subnet, .index = (int)if_nametoindex(way) };
+	if ((p->ends_at_sender || !why_probe_was_seen_in(p, w->server.netns)) &&
+	    blame_route_past_bridge(w, nl, &w->dnat_ip, find_traced_egress(w, nl)))
+		return true;
 
-	return why_blame(w,
-			 route_exists(nl, &right, NULL) > 0 ? CAUSE_SUBNET_TAKEN
-							    : CAUSE_SUBNET_TWICE,
-			 name, net->name, ip_net_str(&subnet->subnet, text), way,
-			 cause_arg_ip(&subnet->gateway));
+	/* Any response proves the route back. */
+	return p->reply == PACKET_SILENT && blame_route_past_bridge(w, nl, &p->from, 0);
 }
 
 bool diagnose_diverted_source(struct why *w)
@@ -335,7 +405,8 @@ void note_asymmetric_routing(struct why *w)
 	/*
 	 * Remote clients arrive on the interface that has the address, if it has a default route.
 	 */
-	if (!w->from_outside || w->proto != IPPROTO_TCP ||
+	if (!w->from_outside || w->outside.bypasses_host ||
+	    (w->proto == IPPROTO_UDP && !w->packet.forges_reply) ||
 	    !find_link_on_target_subnet(w, false, &link) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_each_on_link(nl, link.index, match_default_route, &w->ip.family, NULL) != -EEXIST)
 		return;
@@ -345,6 +416,7 @@ void note_asymmetric_routing(struct why *w)
 	if (simulated_host_create(&far, &far.outside.ip, NULL) == 0) {
 		far.client.netns = far.outside.netns;
 		why_prepare_probe(&far);
+		far.packet.forges_reply = w->packet.forges_reply;
 		(void)why_send_probe(&far.packet, NULL);
 		if (*far.packet.reply_out && strcmp(far.packet.reply_out, link.name) != 0)
 			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name, far.packet.reply_out);
@@ -387,16 +459,15 @@ bool diagnose_macvlan_to_port(struct why *w)
 	       diagnose_host_access_port(w, &link);
 }
 
-/* The interface of the server that has the address which is asked for. */
-static bool find_server_interface(const struct why *w, struct link *ret)
+bool find_link_with_address(int netns, const struct ip_addr *ip, struct link *ret)
 {
 	AUTO(nl_closep) struct nl *inside = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 
-	if (netns_nl_open(w->server.netns, NETLINK_ROUTE, &inside, NULL) == 0)
+	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
 		(void)addr_list_all(inside, 0, &all, NULL);
 	for (size_t i = 0; i < all.n; i++)
-		if (ip_equal(&all.list[i].net.addr, &w->ip))
+		if (ip_equal(&all.list[i].net.addr, ip))
 			return link_get_by_index(inside, all.list[i].index, ret, NULL) == 0;
 
 	return false;
@@ -419,8 +490,8 @@ bool diagnose_host_to_macvlan(struct why *w)
 	struct link link, parent;
 	struct ip_addr own;
 
-	if (!find_server_interface(w, &link) || strcmp(link.kind, "macvlan") != 0 ||
-	    !is_routed_by_host(w))
+	if (!find_link_with_address(w->server.netns, &w->ip, &link) ||
+	    strcmp(link.kind, "macvlan") != 0 || !is_routed_by_host(w))
 		return false;
 	if (diagnose_host_access_forwarding(w, &link))
 		return true;

@@ -8,7 +8,15 @@
 
 struct ip_addr;
 struct link;
+struct nl;
+struct route;
 struct why;
+
+/* The interface of the namespace @netns that has the address @ip.  Return: whether there is one. */
+bool find_link_with_address(int netns, const struct ip_addr *ip, struct link *ret);
+/* The route from the local address @from (NULL: any) to @to.  Return: all zero if there is none. */
+struct route find_matching_route(struct nl *nl, const struct ip_addr *from,
+				 const struct ip_addr *to);
 
 /* The client's egress interface for the target. Return: whether it has a route. */
 bool find_client_egress_link(const struct why *w, struct link *ret);
@@ -19,7 +27,7 @@ bool find_client_egress_link(const struct why *w, struct link *ret);
  */
 bool find_uplink_address(uint8_t family, struct ip_addr *ret);
 
-/* This host routes the target's subnet via another interface than its bridge. */
+/* This host routes the server's or the client's address via another interface than its bridge. */
 bool diagnose_route_conflict(struct why *w);
 /* heddle has dropped a container's packet because a foreign route or rule takes its address. */
 bool diagnose_diverted_source(struct why *w);

@@ -8,58 +8,29 @@
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/external-client.h"
 #include "host/why/host-port.h"
-#include "host/why/probe.h"
 #include "host/why/route.h"
 #include "host/why/service-vip.h"
 #include "host/why/subnet-overlap.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/err.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/network.h"
 
-/* Creates the simulated client, with the given address or one in the target's subnet. */
-static bool open_simulated_client(struct why *w)
-{
-	struct err e = { 0 };
-
-	if (ip_is_set(&w->outside.ip) && w->outside.ip.family != w->ip.family)
-		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
-	if (!ip_is_set(&w->outside.ip))
-		w->outside.ip = pick_lan_neighbour_ip(&w->ip);
-	if (!ip_is_loopback(&w->ip) && diagnose_lan_overlap(w, &w->outside.ip))
-		return true;
-	if (simulated_host_create(w, &w->outside.ip, &e) < 0)
-		return why_set_cause_unknown(w, e.msg);
-	w->client.netns = fcntl(w->outside.netns, F_DUPFD_CLOEXEC, 3);
-
-	return false;
-}
-
 /* The target may be the address of a Docker container's spare interface (drivers/docker/sandbox.h). */
 static bool diagnose_spare_address(struct why *w)
 {
-	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	AUTO(nl_closep) struct nl *inside = NULL;
 	struct link link;
 
 	/* The container itself reaches it, as any of its addresses. */
-	if (!netns_same(w->client.netns, w->server.netns) &&
-	    netns_nl_open(w->server.netns, NETLINK_ROUTE, &inside, NULL) == 0)
-		(void)addr_list_all(inside, 0, &addrs, NULL);
-	for (size_t i = 0; i < addrs.n; i++)
-		if (ip_equal(&addrs.list[i].net.addr, &w->ip) &&
-		    link_get_by_index(inside, addrs.list[i].index, &link, NULL) == 0 &&
-		    strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0)
-			return why_blame(w, CAUSE_SPARE_ADDRESS);
-
-	return false;
+	return !netns_same(w->client.netns, w->server.netns) &&
+	       find_link_with_address(w->server.netns, &w->ip, &link) &&
+	       strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0 && why_blame(w, CAUSE_SPARE_ADDRESS);
 }
 
 bool diagnose_target_address(struct why *w)

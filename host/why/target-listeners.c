@@ -10,6 +10,7 @@
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -236,13 +237,62 @@ static bool diagnose_sandbox_target(struct why *w)
 				     "its own, in which only TCP ports can be probed");
 }
 
-bool diagnose_target_listener(struct why *w)
+/* Return: whether the client's SYN reaches the server's namespace, and is accepted. */
+static bool probe_server_with_syn(const struct why *w)
+{
+	struct why leg = why_get_last_leg(w);
+
+	why_prepare_probe(&leg);
+
+	return why_send_probe(&leg.packet, NULL) == 0 && leg.packet.reply == PACKET_ACCEPTED &&
+	       why_probe_was_seen_in(&leg.packet, w->server.netns);
+}
+
+/* @p: the server's listeners, of which none has the port and address */
+static bool explain_missing_listener(struct why *w, const struct port_listeners *p)
 {
 	const uint8_t other_proto = w->proto == IPPROTO_TCP ? IPPROTO_UDP : IPPROTO_TCP;
-	const char *name = w->server.name;
-	struct port_listeners p, other;
 	char others[80] = "", lead[200] = "";
+	struct port_listeners other;
 	uint16_t behind;
+
+	if (w->published)
+		snprintf(lead, sizeof(lead), "port %u of this host is forwarded to %s, and ",
+			 w->port, w->server.name);
+	for (size_t i = 0; i < p->n_others && strlen(others) + 8 < sizeof(others); i++)
+		text_append(others, sizeof(others), ", ", "%u", p->others[i]);
+	/* The loopback address is the client itself. */
+	if (netns_same(w->client.netns, w->server.netns) && ip_is_loopback(&w->dnat_ip) &&
+	    !p->elsewhere)
+		return explain_localhost_target(w);
+	if (ip_is_set(&p->loopback))
+		return why_blame(w, CAUSE_ON_LOOPBACK, lead, cause_arg_int(w->dnat_port),
+				 cause_arg_ip(&p->loopback));
+	behind = container_port_for_host_port(w, w->port);
+	if (!w->published && behind)
+		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(behind));
+	if (w->published && p->n_others > 0)
+		return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port),
+				 cause_arg_int(p->others[0]), others);
+	if (p->elsewhere)
+		return why_blame(w, CAUSE_ON_OTHER_ADDRESS, lead, cause_arg_int(w->dnat_port));
+	if (why_find_listeners(w->server.netns, other_proto, w->dnat_port, &w->dnat_ip, &other,
+			       NULL) == 0 &&
+	    other.any)
+		return why_blame(w, CAUSE_PROGRAM_OTHER_PROTO, lead, cause_arg_int(w->dnat_port),
+				 portmappings_proto_name(other_proto));
+	if (p->n_others == 0 && diagnose_stale_address(w))
+		return true;
+	if (p->n_others > 0 && w->server.is_container && !w->is_service)
+		return explain_other_port(w, others, p->others[0]);
+
+	return why_blame(w, CAUSE_NO_PROGRAM, lead, cause_arg_int(w->dnat_port),
+			 *others ? ", but on " : "", others);
+}
+
+bool diagnose_target_listener(struct why *w)
+{
+	struct port_listeners p;
 
 	if (!w->port && w->server.netns >= 0 &&
 	    why_find_listeners(w->server.netns, w->proto, 0, &w->dnat_ip, &p, NULL) == 0 &&
@@ -250,7 +300,7 @@ bool diagnose_target_listener(struct why *w)
 		w->port = w->dnat_port = p.others[0];
 	if (!w->port)
 		return why_blame(w, CAUSE_NO_PORT);
-	if (w->server.netns < 0 ||
+	if (w->server.netns < 0 || why_is_heddle_dns_target(w) ||
 	    why_find_listeners(w->server.netns, w->proto, w->dnat_port, &w->dnat_ip, &p, NULL) < 0)
 		return false;
 	w->listens = p.any;
@@ -259,38 +309,11 @@ bool diagnose_target_listener(struct why *w)
 			       ? explain_paused_container(w)
 			       : p.full && why_blame(w, CAUSE_QUEUE_FULL,
 						     cause_arg_int(w->dnat_port));
-	if (w->server.is_container && why_is_sandbox(w, name))
+	if (w->server.is_container && why_is_sandbox(w, w->server.name))
 		return diagnose_sandbox_target(w);
-	if (w->published)
-		snprintf(lead, sizeof(lead), "port %u of this host is forwarded to %s, and ",
-			 w->port, name);
-	for (size_t i = 0; i < p.n_others && strlen(others) + 8 < sizeof(others); i++)
-		text_append(others, sizeof(others), ", ", "%u", p.others[i]);
-	/* The loopback address is the client itself. */
-	if (netns_same(w->client.netns, w->server.netns) && ip_is_loopback(&w->dnat_ip) &&
-	    !p.elsewhere)
-		return explain_localhost_target(w);
-	if (ip_is_set(&p.loopback))
-		return why_blame(w, CAUSE_ON_LOOPBACK, lead, cause_arg_int(w->dnat_port),
-				 cause_arg_ip(&p.loopback));
-	behind = container_port_for_host_port(w, w->port);
-	if (!w->published && behind)
-		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(behind));
-	if (w->published && p.n_others > 0)
-		return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port),
-				 cause_arg_int(p.others[0]), others);
-	if (p.elsewhere)
-		return why_blame(w, CAUSE_ON_OTHER_ADDRESS, lead, cause_arg_int(w->dnat_port));
-	if (why_find_listeners(w->server.netns, other_proto, w->dnat_port, &w->dnat_ip, &other,
-			       NULL) == 0 &&
-	    other.any)
-		return why_blame(w, CAUSE_PROGRAM_OTHER_PROTO, lead, cause_arg_int(w->dnat_port),
-				 portmappings_proto_name(other_proto));
-	if (p.n_others == 0 && diagnose_stale_address(w))
-		return true;
-	if (p.n_others > 0 && w->server.is_container && !w->is_service)
-		return explain_other_port(w, others, p.others[0]);
+	/* A container may forward the port without a socket, as a node of kind does. */
+	if (w->server.is_container && w->proto == IPPROTO_TCP && probe_server_with_syn(w))
+		return false;
 
-	return why_blame(w, CAUSE_NO_PROGRAM, lead, cause_arg_int(w->dnat_port),
-			 *others ? ", but on " : "", others);
+	return explain_missing_listener(w, &p);
 }

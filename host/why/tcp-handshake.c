@@ -56,7 +56,8 @@ bool diagnose_full_tcp_handshake(struct why *w)
 	char address[IP_STRLEN];
 	int r;
 
-	if (w->proto != IPPROTO_TCP)
+	/* This host cannot stand in for a client whose packets bypass it. */
+	if (w->proto != IPPROTO_TCP || w->outside.bypasses_host)
 		return false;
 	allow_logger_mark_probe(ip_str(&w->ip, address), true);
 	r = netns_run_inside(netns, tcp_connect_and_await_close, &h, NULL);

@@ -35,7 +35,9 @@
  *	ipv6-port-relay.c		IPv6 clients that heddle-ports relays to an IPv4-only container
  *	target-listeners.c		the program on the target's port
  *	probe.c				the traced probe, and the simulated external host
- *	probe-result.c			what a reply or a timeout means
+ *	forged-reply.c			the reply to a UDP probe
+ *	external-client.c		where a simulated client's packets arrive, and its replies leave
+ *	probe-result.c			the verdict on a probe, and the explanations of a failed one
  *	drop-counters.c			drops that nftrace cannot show
  *	mtu-black-hole.c		paths that drop large packets
  *	dropping-rule.c			who owns the rule that drops the probe
@@ -65,6 +67,7 @@
 #include "host/why/causes.h"
 #include "host/why/probe.h"
 #include "lib/base/ip.h"
+#include "lib/kernel/link.h"
 
 enum why_end { WHY_OPEN, WHY_CONNECTS, WHY_FAULT, WHY_UNKNOWN };
 
@@ -98,6 +101,12 @@ struct why {
 		bool is_guessed;   /* no address was given */
 		int netns, index;  /* its namespace and host-side veth; 0: none */
 		int in_ifindex;	   /* ingress ifindex; 0: that of the route to it */
+		int reply_ifindex; /* by which a reply must leave; 0: any */
+		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
+		bool bypasses_host;
+		uint8_t target_mac[MAC_LEN];
+		uint16_t
+			container_port; /* the query has named it in place of its published port; 0: no */
 	} outside;
 	struct ip_addr others[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
 	size_t n_others;
@@ -114,8 +123,9 @@ struct why {
 	bool published;	 /* the destination is a published port */
 
 	struct packet packet;
-	bool rp_filtered; /* rp_filter dropped the repeated probe */
-	const char *lost; /* what messages call the probe; NULL: "the packet" */
+	bool has_unanswered_query; /* the target is port 53, and has not answered a DNS query */
+	bool rp_filtered;	   /* rp_filter dropped the repeated probe */
+	const char *lost;	   /* what messages call the probe; NULL: "the packet" */
 	enum why_end end;
 	/*
 	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_ROUTE: the client's own
@@ -155,6 +165,9 @@ bool why_open_netns(struct why_end_point *point, const char *netns);
  */
 const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
 							   size_t *at);
+
+/* Whether a container asks for heddle's DNS server, whose socket BPF finds on another port. */
+bool why_is_heddle_dns_target(const struct why *w);
 
 /* Whether the client is "NAMESPACE/POD" and this host runs heddle's Kubernetes agent. */
 bool why_client_is_pod(const struct why *w);

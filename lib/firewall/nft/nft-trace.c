@@ -67,6 +67,7 @@ void trace_add_nftrace_rules(struct nft_batch *b, const struct nft_chain *chain,
 		     ntohs(p->sport));
 	nft_add_rule(b, chain, NULL, "meta l4proto %d th sport %d th dport %d" TRACED, p->proto,
 		     ntohs(p->dport), ntohs(p->sport));
+	nft_add_rule(b, chain, NULL, TRACE_EMPTY_REPLY TRACED, ntohs(p->sport));
 }
 
 void trace_add_tunnel_rules(struct nft_batch *b, const struct nft_chain *chain,
@@ -178,6 +179,18 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 	return find_headers(t, v) != NULL;
 }
 
+/* Whether the transport header @th acknowledges the SYN, or is that of an empty datagram to the sender. */
+static bool is_reply_header(const struct trace_packet *p, const uint8_t *th, uint32_t len)
+{
+	const uint16_t port_and_length[] = { p->sport, htons(8) };
+	const uint32_t answer = expected_ack_number(p);
+
+	if (p->proto == IPPROTO_TCP)
+		return len >= 12 && memcmp(th + TRACE_ACK, &answer, 4) == 0;
+
+	return memcmp(th, &p->sport, 2) != 0 && memcmp(th + 2, port_and_length, 4) == 0;
+}
+
 bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_packet *p,
 			    struct trace_view *v, struct trace_drop *ret)
 {
@@ -186,16 +199,13 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 	const char *table = nftnl_trace_get_str(t, NFTNL_TRACE_TABLE);
 	const char *chain = nftnl_trace_get_str(t, NFTNL_TRACE_CHAIN);
 	const uint16_t tunnel = htons(p->tunnel_port);
-	const uint32_t answer = expected_ack_number(p);
 	const struct trace_headers *headers = find_headers(t, v);
 	uint32_t len;
 	const uint8_t *th = nftnl_trace_get_data(t, NFTNL_TRACE_TRANSPORT_HEADER, &len);
 
 	if (th && len >= 8) {
 		v->tunnel = p->dport != tunnel && memcmp(th + 2, &tunnel, 2) == 0;
-		/* A reply acknowledges the SYN's sequence number. */
-		v->is_reply = p->proto == IPPROTO_TCP && len >= 12 &&
-			      memcmp(th + TRACE_ACK, &answer, 4) == 0;
+		v->is_reply = is_reply_header(p, th, len);
 		v->local_origin = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
 	}
 

@@ -25,6 +25,9 @@ struct nftnl_trace;
 #define TRACE_TABLE 24 /* bytes of a table's name */
 #define TRACE_IDS   16 /* the last ones are kept */
 
+/* Matches an empty datagram to the port %d, such as the forged reply to a UDP probe. */
+#define TRACE_EMPTY_REPLY "udp dport %d @th,32,16 8"
+
 /*
  * Identifies the probe: a SYN by its sequence number, which NAT preserves; a datagram by its ports.
  */

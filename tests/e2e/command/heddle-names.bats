@@ -166,7 +166,7 @@ resolv_of() { on_host a ip netns exec "$(netns_name "$1")" grep -v '^#' /etc/res
 	heddle_ok network create --disable-dns --subnet 10.82.0.0/24 plain
 	heddle_ok attach --network plain --dns 10.9.9.9 "$(netns_name own)"
 	capture on_host a "${HEDDLE_CMD[@]}" why "$(netns_name own)" www.example.com:80
-	[[ $status == 1 && $out == "the name server of $(netns_name own), 10.9.9.9, does not answer its queries."* ]] || fail "why should name the server"
+	[[ $status == 1 && $out == "the name server of $(netns_name own), 10.9.9.9, does not answer its queries"* ]] || fail "why should name the server"
 }
 
 @test "heddle why suggests the entry for a name server on the LAN that an egress list blocks" {

@@ -688,6 +688,95 @@ noted() {
 	[[ -n $1 && $fix == "$1"* || -z $1$fix ]] || fail "the note should be: $1"
 }
 
+# is_unknown FROM TARGET TEXT: there is no verdict, and the output contains TEXT
+is_unknown() {
+	why "$1" "$2"
+	[[ $status == 2 && $out == *"$3"* ]] || fail "$1 to $2 should be unknown: $3"
+}
+
+# serve_udp NAME PORT: log each datagram's length, and answer only those with data, as a DNS server would
+serve_udp() {
+	background "$1" python3 -c 'import socket, sys
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.bind(("", int(sys.argv[1])))
+for i in range(1000):
+    query, client = s.recvfrom(512)
+    print(len(query), file=open(sys.argv[2], "a"), flush=True)
+    if query:
+        s.sendto(query[:2] + bytes([0x81, 0x83]) + query[4:], client)' "$2" "$BATS_TEST_TMPDIR/received-$1-$2"
+	wait_for 30 serves "$1" "UDP:$2"
+}
+
+@test "UDP connects only if its reply returns, and another machine's silence proves nothing" {
+	serve_udp b 80
+	serve_udp host 514
+	serve_udp outside 53
+	serve_udp outside 123
+	is_unknown a 192.0.2.1:123/udp 'the datagram leaves this host via up0'
+	[[ $(sort -u "$BATS_TEST_TMPDIR/received-outside-123") == 0 ]]
+	fails a 192.0.2.77:123/udp 'no machine on the LAN has 192.0.2.77'
+	assert_connects a 192.0.2.1:53/udp
+	assert_connects a 169.254.53.53:53/udp
+	assert_connects b 192.0.2.10:8080/udp
+
+	in_ns outside nft 'table ip own { chain came { type filter hook prerouting priority 0; udp sport { 80, 8080 } counter; }; }'
+	assert_connects 192.0.2.1 192.0.2.10:8080/udp
+	broken host "nft 'table ip own { chain way { type filter hook forward priority 5; udp sport 80 drop; }; }'" \
+		'192.0.2.1 192.0.2.10:8080/udp' 'drops the reply'
+	# These fixes accept only established connections, which the forged reply must belong to.
+	broken b 'iptables -P OUTPUT DROP' 'host 10.1.0.3:80/udp' 'the firewall inside b drops the reply'
+	broken host 'iptables -A OUTPUT -p udp -j DROP' 'a 192.0.2.10:514/udp' 'drops the reply'
+	in_ns outside nft list ruleset | grep 'counter packets 0 bytes 0'
+	[[ ! -e $BATS_TEST_TMPDIR/received-b-80 && ! -e $BATS_TEST_TMPDIR/received-host-514 ]]
+}
+
+@test "an external client: behind the relay, behind a VPN, without a route, and to a macvlan" {
+	join d shop --publish 9090:80 --publish 9090:80/udp
+	serve d TCP-LISTEN:81,fork,reuseaddr
+	serve_udp d 80
+	in_ns d iptables -t nat -A PREROUTING -p tcp --dport 80 -j REDIRECT --to-port 81
+	assert_connects outside '[2001:db8:2::10]:9090'
+	assert_connects outside '[2001:db8:2::10]:9090/udp'
+	broken d 'iptables -P INPUT DROP' 'outside [2001:db8:2::10]:9090/udp' 'the firewall inside d drops the packet'
+	assert_connects outside b:80
+	[[ $out == *"port 80 is published as port 8080"* ]]
+
+	fails 203.0.113.5 192.0.2.10:8080 'this host has no route to 203.0.113.5'
+	do_and_connect "${fix/ROUTER/192.0.2.1}" 203.0.113.5 192.0.2.10:8080
+	in_ns host sh -ec 'ip link add vpn0 type bridge; ip link set vpn0 up; ip address add 10.8.0.2/24 dev vpn0
+		ip route add 128.0.0.0/1 dev vpn0; sysctl -qw net.ipv4.conf.all.rp_filter=2'
+	fails 203.0.113.5 192.0.2.10:8080 'arrives on up0, but this host sends the reply via vpn0'
+	assert_connects 10.8.0.7 192.0.2.10:8080
+	in_ns host sh -ec 'ip route del 128.0.0.0/1; ip route prepend default dev vpn0'
+	is_unknown 203.0.113.5 192.0.2.10:8080 'reaches b, but this host sends the reply via vpn0'
+
+	heddle_ok network create -d macvlan -o parent=up0 --subnet 192.0.2.0/24 --ip-range 192.0.2.128/28 lan
+	join m lan --ip 192.0.2.130
+	serve m TCP-LISTEN:80,fork,reuseaddr
+	in_ns host iptables -P FORWARD DROP
+	in_ns outside nft 'table ip own { chain came { type filter hook prerouting priority 0; ip saddr 192.0.2.130 counter; }; }'
+	assert_connects outside 192.0.2.130:80
+	broken m 'iptables -P INPUT DROP' '192.0.2.1 192.0.2.130:80' 'the firewall inside m drops the packet'
+	in_ns outside nft list ruleset | grep 'counter packets 0 bytes 0'
+}
+
+@test "a route or rule that takes a container's address is the cause for every client, also of DNS" {
+	local cause='this host routes packets for b via vpn0'
+	in_ns host sh -ec 'ip link add vpn0 type bridge; ip link set vpn0 up; ip route add 10.1.0.0/25 dev vpn0; iptables -P FORWARD DROP'
+	fails outside 192.0.2.10:8080 "$cause instead of"
+	fails host 127.0.0.1:8080 "$cause instead of"
+	fails b 169.254.53.53:53/udp "$cause instead of"
+	fails b 192.0.2.1:80 "$cause instead of"
+	in_ns host iptables -P FORWARD ACCEPT
+	assert_fixed b 192.0.2.1:80
+	in_ns host ip route del 10.1.0.0/25
+	broken host 'ip route add default dev vpn0 table 52; ip rule add from 10.1.0.0/24 lookup 52 priority 100' 'host 10.1.0.3:80' \
+		"$cause: a routing rule (ip rule) overrides the route to the network web, at priority 100"
+	broken host 'ip rule add iif up0 lookup 52 priority 10' 'outside 192.0.2.10:8080' "$cause: a routing rule"
+	[[ $told == *'rule add to 10.1.0.0/24'* ]]
+	broken host 'iptables-legacy -P INPUT DROP' 'b 169.254.53.53:53/udp' 'does not answer its queries: iptables-legacy'
+}
+
 @test "a host that forwards IPv6 ignores its router" {
 	in_ns outside sh -ec 'ip link set lo up; ip address add 2001:db8:5::5/128 dev lo; ip address add 2001:db8:2::1/64 dev up0 nodad'
 	serve outside TCP6-LISTEN:81,fork

@@ -102,6 +102,7 @@ assert_fixed() {
 	heddle b why host 10.30.0.102:80 | grep -q 'the firewall inside db drops the packet: chain INPUT'
 	why 1 'no program listens on its port 81' 10.30.0.102:81
 	why 1 '10.30.0.102 itself refuses: no program listens on its port 53' 10.30.0.102:53/udp
+	[[ $(heddle a why db web:80 2>&1) == *"db is on node b: run this command there"* ]]
 }
 
 @test "why suggests a command that works for an IPv6 target" {

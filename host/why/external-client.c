@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* external-client - see external-client.h */
+#include "host/why/external-client.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
+#include "host/why/probe.h"
+#include "host/why/route.h"
+#include "host/why/subnet-overlap.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+
+#define CATCH_ALL_LEN                                                                              \
+	1 /* OpenVPN overrides the default route by two routes of this prefix length */
+
+/* Finds the mapping of the queried container port, or else of that host port.  Return: NULL if there is none. */
+static const struct inventory_port *find_queried_mapping(const struct why *w,
+							 const struct inventory_item *c)
+{
+	const struct inventory_port *found = NULL;
+
+	for (size_t i = 0; i < c->n_ports; i++) {
+		if (!c->ports[i].active || c->ports[i].proto != w->proto)
+			continue;
+		if (!w->port || c->ports[i].port == w->port)
+			return &c->ports[i];
+		if (c->ports[i].host_port == w->port)
+			found = &c->ports[i];
+	}
+
+	return found;
+}
+
+bool diagnose_name_for_external_client(struct why *w)
+{
+	const struct inventory_item *c = inventory_find_container(w, w->host, NULL);
+	const struct inventory_port *mapping;
+	struct ip_addr ip;
+
+	if (!c)
+		return why_blame(w, CAUSE_NAME_OUTSIDE);
+	if (diagnose_stopped_container(w, c))
+		return true;
+	c = inventory_get_netns_owner(w, c);
+	mapping = find_queried_mapping(w, c);
+	if (mapping) {
+		w->outside.container_port = mapping->port;
+		w->port = mapping->host_port;
+		*w->host = '\0';
+		if (ip_is_set(&mapping->host_ip) && !ip_is_loopback(&mapping->host_ip))
+			(void)ip_str(&mapping->host_ip, w->host);
+		return false;
+	}
+	if (!inventory_find_container_address(c, w->outside.ip.family ?: AF_INET, &ip))
+		return why_blame(w, CAUSE_NAME_OUTSIDE);
+	(void)ip_str(&ip, w->host);
+
+	return false;
+}
+
+static int pick_client_address(void *data, struct err *)
+{
+	struct why *w = data;
+
+	if (!ip_is_set(&w->outside.ip))
+		w->outside.ip = pick_lan_neighbour_ip(&w->ip);
+
+	return 0;
+}
+
+/* If the target is on a macvlan, lets the client's frames arrive on its parent.  Return: whether it is. */
+static bool aim_at_macvlan(struct why *w)
+{
+	struct why_end_point target;
+	AUTO_FD int netns = find_container_by_ip(w, &w->ip, &target) ? target.netns : -1;
+	struct link link;
+
+	if (netns < 0 || !find_link_with_address(netns, &w->ip, &link) ||
+	    strcmp(link.kind, "macvlan") != 0)
+		return false;
+	w->outside.bypasses_host = true;
+	w->outside.in_ifindex = link.peer;
+	w->outside.reply_ifindex = link.index;
+	memcpy(w->outside.target_mac, link.mac, MAC_LEN);
+	(void)netns_run_inside(netns, pick_client_address, w, NULL);
+
+	return true;
+}
+
+/* Whether the interface @index has a route of at most @max_len bits to @to.  @table: 0 for any. */
+static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, unsigned int max_len,
+			   uint32_t table)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+
+	(void)route_list_all(nl, to->family, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++) {
+		const struct route *route = &routes.list[i];
+
+		if (route->index == index && route->dst.len <= max_len &&
+		    ip_net_contains(&route->dst, to) && (!table || route->table == table))
+			return true;
+	}
+
+	return false;
+}
+
+/*
+ * Finds the interface on which the client's packets arrive.  That is where its route points, unless the
+ * route catches all addresses, as a VPN's does: visitors still use the interface whose address they dial.
+ * Return: its index; 0 if there is none.
+ */
+static int find_ingress_interface(const struct why *w)
+{
+	const struct ip_addr *client = &w->outside.ip;
+	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct route back;
+	int index;
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return 0;
+	back = find_matching_route(nl, route_is_local_address(nl, &w->ip, NULL) > 0 ? &w->ip : NULL,
+				   client);
+	index = back.index;
+	if (back.dst.len > CATCH_ALL_LEN)
+		return index;
+	(void)addr_list_all(nl, 0, &own, NULL);
+	for (size_t i = 0; i < own.n; i++) {
+		if (ip_net_contains(&own.list[i].net, client))
+			return own.list[i].index;
+		if (ip_equal(&own.list[i].net.addr, &w->ip) &&
+		    has_wide_route(nl, own.list[i].index, client, 0, 0))
+			index = own.list[i].index;
+	}
+
+	return index;
+}
+
+bool open_simulated_client(struct why *w)
+{
+	struct err e = { 0 };
+	struct link own;
+	int r;
+
+	if (ip_is_set(&w->outside.ip) && w->outside.ip.family != w->ip.family)
+		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
+	if (find_link_with_address(w->self, &w->ip, &own) || !aim_at_macvlan(w)) {
+		(void)pick_client_address(w, NULL);
+		if (!ip_is_loopback(&w->ip) && diagnose_lan_overlap(w, &w->outside.ip))
+			return true;
+		w->outside.in_ifindex = w->outside.reply_ifindex = find_ingress_interface(w);
+	}
+	r = simulated_host_create(w, &w->outside.ip, &e);
+	if (r == -ENETUNREACH && !w->outside.is_guessed)
+		return why_blame(w, CAUSE_NO_ROUTE_TO_CLIENT);
+	if (r < 0)
+		return why_set_cause_unknown(w, e.msg);
+	w->client.netns = fcntl(w->outside.netns, F_DUPFD_CLOEXEC, 3);
+
+	return false;
+}
+
+/* Whether the interface @index takes all traffic without being an uplink in the main table. */
+static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
+{
+	return has_wide_route(nl, index, to, CATCH_ALL_LEN, 0) &&
+	       !has_wide_route(nl, index, to, 0, RT_TABLE_MAIN);
+}
+
+bool diagnose_asymmetric_reply(struct why *w)
+{
+	const struct packet *p = &w->packet;
+	const int netns = w->outside.bypasses_host ? w->server.netns : w->self;
+	const char *router = w->outside.bypasses_host ? w->server.name : "this host";
+	/* A reply that is forged where it is routed lacks the connection's mark, which may route it. */
+	const bool may_lack_mark = p->forges_reply && p->n_namespaces < PACKET_NAMESPACES;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link in, out;
+
+	if (!p->simulated_sender || !p->reply_ifindex || !w->outside.reply_ifindex ||
+	    p->reply_ifindex == w->outside.reply_ifindex ||
+	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    link_get_by_index(nl, w->outside.reply_ifindex, &in, NULL) < 0 ||
+	    link_get_by_index(nl, p->reply_ifindex, &out, NULL) < 0)
+		return false;
+	if (!may_lack_mark && is_full_tunnel(nl, out.index, &p->from))
+		return why_blame(w, CAUSE_REPLY_INTO_TUNNEL, in.name, out.name, router);
+	(void)why_blame(w, CAUSE_REPLY_ASYMMETRIC, in.name, out.name, router);
+	w->end = WHY_UNKNOWN;
+
+	return true;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* external-client - where a simulated client's packets arrive, and where its replies leave; see why.h */
+#ifndef WHY_EXTERNAL_CLIENT_H
+#define WHY_EXTERNAL_CLIENT_H
+
+#include <stdbool.h>
+
+struct why;
+
+/*
+ * Rewrites the target CONTAINER:PORT to what another machine would dial: the published port, or else
+ * the container's address.  Return: whether that has ended the diagnosis, as for any other name.
+ */
+bool diagnose_name_for_external_client(struct why *w);
+/*
+ * Creates the simulated client, with the given address or one in the target's subnet.  Return: whether
+ * that has ended the diagnosis.
+ */
+bool open_simulated_client(struct why *w);
+/* The reply has left by another interface than the one on which the request arrived. */
+bool diagnose_asymmetric_reply(struct why *w);
+
+#endif

@@ -193,15 +193,16 @@ _firewall_ of those two plugins, and no other network can use the bridge.
 If heddle did not create a bridge, and it has a port such as a NIC or a VM's tap device, _ingressPolicy_, _internal_ and _blockRoutedExcept_
 restrict only the containers. They apply to the whole bridge with the iptables backend, and on a kernel without nftables' bridge family, where ADD warns.
 
-- "same-bridge" isolates the containers, their floating addresses and the subnets behind them from other networks, but not from the bridge's machines.
-- With "isolated", the containers reach each other neither across the bridge nor through the host.
+- "same-bridge" isolates the containers and the subnets behind them from other networks, but not from the bridge's machines.
+- With "isolated", the containers reach each other neither across the bridge nor through the host. They still reach the bridge's machines.
 - With _internal_, the host routes nothing between the containers and its other interfaces.
 
-A router on the bridge defeats the last two. Where the host is the only router, both hold even if a container changes its address. With another
+A router on the bridge defeats the last two. Where the host is the only router, both prevent connections even if a container changes its address. With another
 MAC address, the container no longer reaches the host. The containers need distinct MAC addresses.
 
-A rule of yours that sets a packet's priority after heddle's forward chains, such as CLASSIFY, removes heddle's tag. Packets then reach
-the containers' floating addresses in spite of these keys, although no reply returns.
+Routed packets reach the containers' floating addresses in spite of these keys, but the replies are dropped. "isolated" also tags its
+containers' packets in their priority. If a rule of yours, such as CLASSIFY, sets the priority after heddle's forward chains, two such
+containers can connect between their floating addresses. docs/lan.md lists all limits.
 
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.

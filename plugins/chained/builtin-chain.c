@@ -212,6 +212,32 @@ void builtin_chain_send_early_requests(const struct cni_request *rq, const struc
 		policy_notify_agent_early(&p.list[POLICY].rq, res);
 }
 
+static bool has_early_restrictions; /* builtin_chain_restrict_early() may have added elements */
+
+int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_result *res,
+				 struct err *e)
+{
+	struct parts p;
+	const int r = find_configured_chained_plugins(rq, &p, e);
+
+	if (r < 0 || !p.list[FIREWALL].plugin || !*rq->has_foreign_bridge)
+		return r;
+	p.list[FIREWALL].rq.prev = res;
+	has_early_restrictions = true;
+
+	return firewall_restrict_early(&p.list[FIREWALL].rq, e);
+}
+
+/* Undoes what the parts have done during the main plugin's ADD, which has failed. */
+static void undo_early_steps(struct parts *p, const struct cni_result *res)
+{
+	policy_cancel_early_add(&p->list[POLICY].rq);
+	if (has_early_restrictions) {
+		p->list[FIREWALL].rq.prev = res;
+		(void)firewall_plugin.del(&p->list[FIREWALL].rq, NULL);
+	}
+}
+
 /* Masquerading, published ports and forwarding: in one transaction where that is possible. */
 static int install_nat_and_forward_rules(struct parts *p, const struct cni_result *res,
 					 struct err *e)
@@ -267,7 +293,7 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 	if (r >= 0)
 		builtin_chain_send_early_requests(rq, res);
 	else
-		policy_cancel_early_add(&p.list[POLICY].rq);
+		undo_early_steps(&p, res);
 	if (r >= 0 && ((r = run_chained_add(&p.list[TUNING], res, e)) < 0 ||
 		       (r = install_nat_and_forward_rules(&p, res, e)) < 0 ||
 		       (r = run_chained_add(&p.list[BANDWIDTH], res, e)) < 0 ||

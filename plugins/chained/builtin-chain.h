@@ -16,6 +16,7 @@
 struct cni_plugin;
 struct cni_request;
 struct cni_result;
+struct err;
 
 /**
  * builtin_chain_main() - cni_main() for an interface plugin and its built-in chained plugins
@@ -36,5 +37,17 @@ int builtin_chain_main(const struct cni_plugin *main_plugin);
  * For an interface plugin that is about to block.  May be called again with another result.
  */
 void builtin_chain_send_early_requests(const struct cni_request *rq, const struct cni_result *res);
+
+/**
+ * builtin_chain_restrict_early() - let the part firewall restrict a container on a LAN bridge
+ * @rq: the ADD, as the interface plugin received it
+ * @res: has the addresses and interfaces; the container's interface is not configured yet
+ *
+ * Until then a running container counts as another machine of the bridge.  A failed ADD undoes this.
+ *
+ * Return: 0 or a negative errno.
+ */
+int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_result *res,
+				 struct err *e);
 
 #endif

@@ -29,6 +29,12 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 			 struct err *e);
 
 /*
+ * Install only the restrictions of a container on a LAN bridge (lan-isolation.h), ahead of the ADD @rq.  The
+ * plugin's DEL removes them, also after a failure.  Return: 0 or a negative errno.
+ */
+int firewall_restrict_early(const struct cni_request *rq, struct err *e);
+
+/*
  * portmap, split up in the same way:
  *
  * 1. portmap_prepare_add() validates the config and detects port conflicts.

@@ -20,6 +20,7 @@
 #include "lib/firewall/forward/lan-isolation.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
@@ -261,6 +262,23 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	return r < 0 ? r : configure_fastpath(nft, rq, ret, e);
 }
 
+int firewall_restrict_early(const struct cni_request *rq, struct err *e)
+{
+	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
+	AUTO(nl_closep) struct nl *own = NULL;
+	struct nl *nft = NULL;
+	int r = firewall_conf_read(rq, &policy, e);
+
+	if (r < 0)
+		return r;
+	forward_policy_init(&policy, rq);
+	r = attachment_open_nft(rq, &own, &nft, e);
+	if (r == 0)
+		r = lan_isolation_detect(nft, &policy, e);
+
+	return r < 0 ? r : lan_isolation_add(nft, &policy, e);
+}
+
 /* Idempotent, so REPAIR uses it too. */
 static int install_forward_rules(const struct cni_request *rq, struct err *e)
 {
@@ -282,6 +300,16 @@ static int firewall_add(const struct cni_request *rq, struct cni_result *, struc
 
 /* ---- DEL ----------------------------------------------------------------- */
 
+/*
+ * Whether the interface plugin's DEL may still send a DHCP release through the port.  As a separate plugin
+ * of a chain, firewall does not know the IPAM.
+ */
+static bool may_need_port(const struct cni_request *rq)
+{
+	return !rq->whole ||
+	       strcmp(json_text(json_object_get(rq->whole->json, "ipam"), "type"), "dhcp") == 0;
+}
+
 static int firewall_del(const struct cni_request *rq, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *own = NULL;
@@ -293,6 +321,7 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 
 	(void)firewall_conf_read(rq, &policy, NULL);
 	forward_policy_init(&policy, rq);
+	policy.may_set_port_down = !may_need_port(rq);
 	r = attachment_open_nft(rq, &own, &nft, e);
 
 	return r < 0 ? r : forward_policy_del(nft, &policy, e);

@@ -68,13 +68,6 @@ static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingres
 						  &ruleset_routers, NULL };
 static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
 						    &ruleset_hairpin_ports, NULL };
-static const struct nft_set *const lan_sets[] = { &ruleset_lan_members,
-						  &ruleset_lan_internal,
-						  &ruleset_lan_isolated,
-						  &ruleset_lan_ports,
-						  &ruleset_lan_internal_ports,
-						  &ruleset_lan_macs,
-						  NULL };
 
 static bool has_hairpin(const struct forward_policy *policy)
 {
@@ -683,6 +676,8 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 			r = add_forward_elements(nl, policy, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
+	if (r == 0 && !policy->prune && !policy->keep_surplus)
+		r = lan_isolation_prune(nl, policy, e);
 	if (r == 0)
 		r = lan_isolation_remove_bridge_wide(nl, policy, e);
 	if (r == 0 && nftables)
@@ -708,19 +703,22 @@ static int find_forward_elements(struct nl *nl, struct element_filter filter,
 	if (r == 0)
 		r = owned_elements_find(nl, other_sets, filter, ret, e);
 	if (r == 0)
-		r = owned_elements_find(nl, lan_sets, filter, ret, e);
+		r = owned_elements_find(nl, lan_isolation_sets, filter, ret, e);
 
 	return r < 0 ? r : owned_elements_find(nl, antispoof_sets, filter, ret, e);
 }
 
-/* Remove the zone sources that @owned records, unless firewalld has stopped, and then @owned. */
+/*
+ * Remove the zone sources that @owned records, unless firewalld has stopped, and then @owned.
+ * @owned: after owned_elements_match() with @filter.
+ */
 static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 					     struct owned_elements *owned,
 					     struct element_filter filter, struct err *e)
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(owned->n + 1, sizeof(*addrs));
-	int r = owned_elements_match(nl, owned, filter, e);
 	size_t n = 0;
+	int r = 0;
 
 	for (size_t i = 0; i < owned->n; i++) {
 		const struct owned_element *one = &owned->list[i];
@@ -732,7 +730,7 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 		memcpy(addrs[n].b, one->key.b, ip_size(addrs[n].family));
 		n++;
 	}
-	if (r > 0 && n > 0 && firewalld_bus_allowed())
+	if (n > 0 && firewalld_bus_allowed())
 		r = firewalld_remove_sources(zone, addrs, n, e);
 
 	return r < 0 ? r : owned_elements_release(nl, owned, filter, e);
@@ -759,13 +757,18 @@ static int delete_forward_elements(struct nl *nl, const void *what, struct err *
 					      e)) < 0) {
 		return r;
 	}
+	r = owned_elements_match(nl, &owned, element_filter_by_owner(policy->owner), e);
+	if (r < 0)
+		return r;
+	if (policy->may_set_port_down)
+		lan_isolation_set_port_down(&owned);
 	own = release_elements_and_zone_sources(nl, policy->zone, &owned,
 						element_filter_by_owner(policy->owner), e);
 	/* Anti-spoofing elements with another MAC: a later plugin of the chain has changed it. */
 	if (own < 0 || (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
 		return own < 0 ? own : r;
 	own += r;
-	if ((r = owned_elements_prune(nl, &owned, lan_sets, policy->owner, e)) < 0)
+	if ((r = owned_elements_prune(nl, &owned, lan_isolation_sets, policy->owner, e)) < 0)
 		return r;
 
 	for (const struct acl *list = &policy->ingress; list;
@@ -797,6 +800,8 @@ static int gc_forward_elements(struct nl *nl, const void *what, struct err *e)
 	    shared = 0;
 
 	if (own == 0)
+		own = owned_elements_match(nl, &owned, element_filter_garbage(gc), e);
+	if (own >= 0)
 		own = release_elements_and_zone_sources(nl, gc->zone, &owned,
 							element_filter_garbage(gc), e);
 	if (own < 0 || (lists = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e)) < 0)

@@ -93,6 +93,7 @@ struct forward_policy {
 	const char *port;	 /* its port of that bridge, "" if there is none */
 	bool has_own_bridge;	 /* heddle is known to have created it */
 	bool on_lan_bridge;	 /* see lan_isolation_detect() */
+	bool may_set_port_down;	 /* a DEL after which nothing uses @port */
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
 	struct ip_addr *addrs;

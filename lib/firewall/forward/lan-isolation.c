@@ -12,9 +12,34 @@
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/nft/nft-probe.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ruleset/surplus-nft-elements.h"
 #include "lib/kernel/lan-bridge.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+
+/* The sets of table inet heddle that name the containers with one restriction. */
+struct restriction {
+	const struct nft_set *macs, *addresses4, *addresses6;
+};
+
+static const struct restriction internal = { &ruleset_lan_internal,
+					     RULESET_BOTH_FAMILIES(lan_internal) };
+static const struct restriction isolated = { &ruleset_lan_isolated,
+					     RULESET_BOTH_FAMILIES(lan_isolated) };
+
+static const struct nft_set *const admitted_sets[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
+
+const struct nft_set *const lan_isolation_sets[] = {
+	&ruleset_lan_members,
+	&ruleset_lan_internal,
+	RULESET_BOTH_FAMILIES(lan_internal),
+	&ruleset_lan_isolated,
+	RULESET_BOTH_FAMILIES(lan_isolated),
+	&ruleset_lan_ports,
+	&ruleset_lan_internal_ports,
+	&ruleset_lan_macs,
+	NULL,
+};
 
 static bool is_restricted(const struct forward_policy *policy)
 {
@@ -33,29 +58,56 @@ static bool has_bridge_family(struct nl *nl)
 	return false;
 }
 
-int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct err *e)
+enum bridge_kind { NO_LAN_BRIDGE, NEW_LAN_BRIDGE, KNOWN_LAN_BRIDGE /* it is in lan_bridges */ };
+
+/* Return: an enum bridge_kind, or a negative errno. */
+static int classify_bridge(struct nl *nl, const char *name, const char *ifname, struct err *e)
 {
-	const struct nft_value key =
-		nft_build_key(&ruleset_lan_bridges, policy->ifname, policy->ifname);
+	const struct nft_value key = nft_build_key(&ruleset_lan_bridges, ifname, ifname);
 	AUTO(nl_closep) struct nl *route = NULL;
 	struct nft_elem elem;
 	struct link bridge;
-	int r;
+	int r = nl_open(NETLINK_ROUTE, &route, e);
+
+	if (r == 0)
+		r = link_find(route, name, &bridge, e);
+	if (r <= 0 || !lan_bridge_is_foreign(&bridge))
+		return r < 0 ? r : NO_LAN_BRIDGE;
+	r = nft_get_elem(nl, &ruleset_lan_bridges, &key, &elem, e);
+	if (r != 0)
+		return r < 0 ? r : KNOWN_LAN_BRIDGE;
+	r = lan_bridge_detect(route, &bridge, e);
+	if (r < 0)
+		return r;
+
+	return r > 0 ? NEW_LAN_BRIDGE : NO_LAN_BRIDGE;
+}
+
+bool lan_isolation_is_lan_bridge(const char *bridge, const char *ifname)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	return nl_open(NETLINK_NETFILTER, &nl, NULL) == 0 &&
+	       classify_bridge(nl, bridge, ifname, NULL) > NO_LAN_BRIDGE;
+}
+
+int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct err *e)
+{
+	int kind;
 
 	if (policy->has_own_bridge || !*policy->port || !policy->has_mac ||
 	    policy->backend == FORWARD_BACKEND_IPTABLES ||
 	    (!is_restricted(policy) && !acl_is_set(&policy->routed_exempt)))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = link_find(route, policy->bridge, &bridge, e)) <= 0 ||
-	    !lan_bridge_is_foreign(&bridge))
-		return r < 0 ? r : 0;
-	r = nft_get_elem(nl, &ruleset_lan_bridges, &key, &elem, e);
-	if (r == 0 && (r = lan_bridge_detect(route, &bridge, e)) > 0 && is_restricted(policy))
-		r = has_bridge_family(nl);
-	policy->on_lan_bridge = r > 0;
+	kind = classify_bridge(nl, policy->bridge, policy->ifname, e);
+	if (kind < 0)
+		return kind;
+	if (kind == NEW_LAN_BRIDGE && is_restricted(policy))
+		policy->on_lan_bridge = has_bridge_family(nl);
+	else
+		policy->on_lan_bridge = kind != NO_LAN_BRIDGE;
 
-	return r < 0 ? r : 0;
+	return 0;
 }
 
 bool lan_isolation_applies(const struct forward_policy *policy)
@@ -63,8 +115,25 @@ bool lan_isolation_applies(const struct forward_policy *policy)
 	return policy->on_lan_bridge && is_restricted(policy);
 }
 
-static void list_mac_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			      bool all)
+static void list_restriction_elements(struct owned_elements *ret,
+				      const struct forward_policy *policy,
+				      const struct restriction *sets)
+{
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+
+	owned_elements_append(ret, sets->macs, policy->mac, policy->ifname);
+	owned_elements_append(ret, sets->addresses6, &link_local, policy->ifname);
+	for (size_t i = 0; i < policy->n_addrs; i++) {
+		const struct ip_addr *ip = &policy->addrs[i];
+
+		owned_elements_append(ret,
+				      ip->family == AF_INET ? sets->addresses4 : sets->addresses6,
+				      ip, policy->ifname);
+	}
+}
+
+static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
+			       bool all)
 {
 	if (!all && !lan_isolation_applies(policy))
 		return;
@@ -73,9 +142,9 @@ static void list_mac_elements(struct owned_elements *ret, const struct forward_p
 	owned_elements_append(ret, &ruleset_lan_members, policy->mac, policy->ifname);
 	ret->network = NULL;
 	if (all || policy->internal)
-		owned_elements_append(ret, &ruleset_lan_internal, policy->mac, policy->ifname);
+		list_restriction_elements(ret, policy, &internal);
 	if (all || policy->policy == INGRESS_ISOLATED)
-		owned_elements_append(ret, &ruleset_lan_isolated, policy->mac, policy->ifname);
+		list_restriction_elements(ret, policy, &isolated);
 }
 
 static void list_port_elements(struct owned_elements *ret, const struct forward_policy *policy,
@@ -94,37 +163,8 @@ void lan_isolation_list_elements(struct owned_elements *ret, const struct forwar
 {
 	if (!*policy->port || !policy->has_mac)
 		return;
-	list_mac_elements(ret, policy, all);
+	list_inet_elements(ret, policy, all);
 	list_port_elements(ret, policy, all);
-}
-
-int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct err *e)
-{
-	AUTO(owned_elements_clear) struct owned_elements macs = { 0 }, ports = { 0 };
-	int r;
-
-	if (!policy->on_lan_bridge)
-		return 0;
-	list_mac_elements(&macs, policy, false);
-	list_port_elements(&ports, policy, false);
-	/* The bridge's chains come first, since they remove the tags that the others set. */
-	r = owned_elements_acquire(nl, &ruleset_lan_bridge, &ports, policy->owner, e);
-
-	return r < 0 ? r : owned_elements_acquire(nl, &ruleset_lan_inet, &macs, policy->owner, e);
-}
-
-int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
-{
-	AUTO(owned_elements_clear) struct owned_elements macs = { 0 }, ports = { 0 };
-	int r;
-
-	if (!policy->on_lan_bridge)
-		return 0;
-	list_mac_elements(&macs, policy, false);
-	list_port_elements(&ports, policy, false);
-	r = owned_elements_check(nl, &ruleset_lan_bridge, &ports, policy->owner, e);
-
-	return r < 0 ? r : owned_elements_check(nl, &ruleset_lan_inet, &macs, policy->owner, e);
 }
 
 static bool is_heddle_tag(const char *tag, size_t len, const void *)
@@ -134,30 +174,182 @@ static bool is_heddle_tag(const char *tag, size_t len, const void *)
 	return owner_tag_to_ifname(tag, len, link);
 }
 
-static bool has_element_of(const struct owned_elements *owned, const char *tag)
+static const struct element_filter ours = { .match = is_heddle_tag };
+
+/* Returns the interface name with which the element's key ends. */
+static const char *get_key_ifname(const struct owned_element *el)
+{
+	return (const char *)el->key.b + el->key.len - IFNAMSIZ;
+}
+
+/* Returns the first element that has the same owner as @tag, or NULL. */
+static const struct owned_element *find_element_of(const struct owned_elements *owned,
+						   const char *tag)
 {
 	for (size_t i = 0; i < owned->n; i++)
 		if (strncmp(owned->list[i].tag, tag, OWNER_KEY_LEN) == 0)
-			return true;
+			return &owned->list[i];
 
-	return false;
+	return NULL;
+}
+
+/* Refills the restriction's sets of addresses from @macs, and from the same owners' @admitted elements. */
+static void refill_address_sets(struct nft_batch *b, const struct restriction *sets,
+				const struct owned_elements *macs,
+				const struct owned_elements *admitted)
+{
+	nft_flush_set(b, sets->addresses4);
+	nft_flush_set(b, sets->addresses6);
+	for (size_t i = 0; i < macs->n; i++) {
+		const struct owned_element *mac = &macs->list[i];
+		const struct ip_addr link_local = ip_link_local_from_mac(mac->key.b);
+		const struct nft_value key =
+			nft_build_key(sets->addresses6, &link_local, get_key_ifname(mac));
+
+		nft_add_elem(b, sets->addresses6, &key, NULL, mac->tag);
+	}
+	for (size_t i = 0; i < admitted->n; i++) {
+		const struct owned_element *address = &admitted->list[i];
+		const struct owned_element *mac = find_element_of(macs, address->tag);
+
+		if (mac && strcmp(get_key_ifname(mac), get_key_ifname(address)) == 0)
+			nft_add_elem(b,
+				     address->set == &ruleset_admitted4 ? sets->addresses4
+									: sets->addresses6,
+				     &address->key, NULL, mac->tag);
+	}
+}
+
+/*
+ * Replaces the chains of layout 29, which has the chain lan_networks and no sets of addresses.  The same
+ * transaction fills these sets for all running containers, which would otherwise be open until their repair.
+ * After a downgrade, programs of that layout miss lan_networks, and so install their own chains again.
+ *
+ * Return: 0, -ERESTART to retry, or another errno.
+ */
+static int try_upgrade_chains(struct nl *nl, struct err *e)
+{
+	static const struct nft_chain former = { &ruleset_inet_table, "lan_networks" };
+	AUTO(owned_elements_clear)
+	struct owned_elements admitted = { 0 }, internal_macs = { 0 }, isolated_macs = { 0 };
+	const struct nft_set *const internal_set[] = { internal.macs, NULL };
+	const struct nft_set *const isolated_set[] = { isolated.macs, NULL };
+	struct nft_chain_state state;
+	struct ruleset_state view;
+	struct nft_batch b;
+	uint32_t genid;
+	int r = nft_get_genid(nl, &genid, e);
+
+	if (r == 0)
+		r = nft_get_chain(nl, &former, &state, e);
+	if (r <= 0)
+		return r;
+	r = ruleset_probe_installed(nl, &ruleset_lan_inet, &view, e);
+	if (r == 0)
+		r = owned_elements_find(nl, admitted_sets, ours, &admitted, e);
+	if (r == 0)
+		r = owned_elements_find(nl, internal_set, ours, &internal_macs, e);
+	if (r == 0)
+		r = owned_elements_find(nl, isolated_set, ours, &isolated_macs, e);
+	if (r < 0)
+		return r;
+
+	/* A saved ruleset of layout 29 may have added its jumps to current chains. */
+	view.installed = false;
+	nft_begin_batch(&b, nl, genid);
+	ruleset_build(&b, &ruleset_lan_inet, &view);
+	nft_del_chain(&b, &former);
+	refill_address_sets(&b, &internal, &internal_macs, &admitted);
+	refill_address_sets(&b, &isolated, &isolated_macs, &admitted);
+
+	return nft_commit(&b, e);
+}
+
+static const struct ruleset *get_bridge_ruleset(const struct forward_policy *policy)
+{
+	return policy->policy == INGRESS_ISOLATED ? &ruleset_lan_bridge_tags : &ruleset_lan_bridge;
+}
+
+int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements inet = { 0 }, ports = { 0 };
+	int r = -ERESTART, tries = 0;
+
+	if (!policy->on_lan_bridge)
+		return 0;
+	while (nft_should_retry(&r, &tries, e))
+		r = try_upgrade_chains(nl, e);
+	if (r < 0)
+		return r;
+	list_inet_elements(&inet, policy, false);
+	list_port_elements(&ports, policy, false);
+	inet.network = &policy->of_network;
+	if (is_restricted(policy))
+		owned_elements_append(&inet, &ruleset_lan_bridges, policy->ifname, policy->ifname);
+	/* The bridge's chains come first, since they remove the tags that the others set. */
+	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
+
+	return r < 0 ? r : owned_elements_acquire(nl, &ruleset_lan_inet, &inet, policy->owner, e);
+}
+
+int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements inet = { 0 }, ports = { 0 };
+	int r;
+
+	if (!policy->on_lan_bridge)
+		return 0;
+	list_inet_elements(&inet, policy, false);
+	list_port_elements(&ports, policy, false);
+	r = owned_elements_check(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
+
+	return r < 0 ? r : owned_elements_check(nl, &ruleset_lan_inet, &inet, policy->owner, e);
+}
+
+int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	AUTO(owned_elements_clear) struct owned_elements found = { 0 }, wanted = { 0 };
+	const struct element_filter own = element_filter_by_owner(policy->owner);
+	int r;
+
+	if (!lan_isolation_applies(policy))
+		return 0;
+	r = owned_elements_find(nl, lan_isolation_sets, own, &found, e);
+	if (r < 0)
+		return r;
+	lan_isolation_list_elements(&wanted, policy, false);
+	surplus_elements_subtract(&found, &wanted);
+
+	return surplus_elements_remove(nl, &found, own, e);
+}
+
+void lan_isolation_set_port_down(const struct owned_elements *owned)
+{
+	for (size_t i = 0; i < owned->n; i++) {
+		const struct owned_element *el = &owned->list[i];
+		AUTO(nl_closep) struct nl *route = NULL;
+		struct link port;
+
+		if (el->set != &ruleset_lan_ports || el->state != OWNERSHIP_OURS ||
+		    nl_open(NETLINK_ROUTE, &route, NULL) < 0 ||
+		    link_find(route, get_key_ifname(el), &port, NULL) <= 0)
+			continue;
+		link_put_flags(route, port.index, 0, IFF_UP);
+		(void)nl_commit(route, NULL);
+	}
 }
 
 /* Return: 1 if a container of the bridge has no element of lan_ports, 0, or a negative errno. */
 static int find_unconverted_container(struct nl *nl, const char *bridge, struct err *e)
 {
-	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
 	static const struct nft_set *const converted[] = { &ruleset_lan_ports, NULL };
 	AUTO(owned_elements_clear) struct owned_elements all = { 0 }, ports = { 0 };
-	const struct element_filter ours = { .match = is_heddle_tag };
-	int r = owned_elements_find(nl, admitted, ours, &all, e);
+	int r = owned_elements_find(nl, admitted_sets, ours, &all, e);
 
 	if (r == 0)
 		r = owned_elements_find(nl, converted, ours, &ports, e);
 	for (const struct owned_element *el = all.list; r == 0 && el < all.list + all.n; el++)
-		r = strncmp((const char *)el->key.b + el->key.len - IFNAMSIZ, bridge, IFNAMSIZ) ==
-			    0 &&
-		    !has_element_of(&ports, el->tag);
+		r = strcmp(get_key_ifname(el), bridge) == 0 && !find_element_of(&ports, el->tag);
 
 	return r;
 }
@@ -166,7 +358,6 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 				     struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements wide = { 0 };
-	const struct element_filter ours = { .match = is_heddle_tag };
 	const char *bridge = policy->ifname;
 	int r;
 

@@ -4,8 +4,8 @@
  *
  * The sets shut, internal and isolated name whole interfaces, and would restrict the LAN and everything
  * that uses it as an uplink.  Such a bridge is in lan_bridges instead, and each container has elements
- * for its MAC and its port (ruleset-lan.c).  It stays there until its last container is gone, even if
- * the other machines leave first.
+ * for its MAC, its addresses and its port (ruleset-lan.c).  The bridge stays there until its last
+ * container is gone, even if the other machines leave first.
  *
  * Nothing here filters between a container and the bridge's other machines.  If one of them is a
  * router, a container can use it to leave an internal network, or to reach an isolated neighbour.
@@ -17,10 +17,20 @@
 
 struct err;
 struct forward_policy;
+struct nft_set;
 struct nl;
 struct owned_elements;
 
-/* All take a NETLINK_NETFILTER socket, and return 0 or a negative errno. */
+/* The sets of both tables that have elements of single attachments; NULL ends the array. */
+extern const struct nft_set *const lan_isolation_sets[];
+
+/*
+ * Whether @bridge is a LAN bridge, or still counts as one; false if that cannot be read.  @ifname: the host
+ * interface that routes to its containers, which differs in a VLAN.
+ */
+bool lan_isolation_is_lan_bridge(const char *bridge, const char *ifname);
+
+/* Below, @nl is a NETLINK_NETFILTER socket, and an int result is 0 or a negative errno. */
 
 /*
  * Set @policy->on_lan_bridge.  It stays false, with a warning, if the policy needs nftables' bridge family and
@@ -38,6 +48,15 @@ void lan_isolation_list_elements(struct owned_elements *ret, const struct forwar
 /* Install the chains and the attachment's elements, or CHECK them; the errors of owned-nft-elements.h. */
 int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct err *e);
 int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, struct err *e);
+
+/* Delete the attachment's elements that @policy does not list, such as those of an earlier MAC. */
+int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, struct err *e);
+
+/*
+ * Set a restricted container's port down before DEL removes its elements, without which it counts as another
+ * machine.  A failure is ignored, since the port is deleted next.  @owned: after owned_elements_match().
+ */
+void lan_isolation_set_port_down(const struct owned_elements *owned);
 
 /*
  * Remove the elements that restrict the whole bridge, once each of its containers has its own.  They are

@@ -349,11 +349,13 @@ static const struct nft_rule forward[] = {
 	  "ct state invalid " FLOATING6 "iifname @floating6 drop" },
 	{ "from a floating address", FLOATING4 "iifname @floating4 oifname != @foreign4" ACCEPT },
 	{ "from a floating address", FLOATING6 "iifname @floating6 oifname != @foreign6" ACCEPT },
-	/* A reply does not have the container's MAC yet. */
+	/* A reply does not have the container's MAC yet.  A LAN bridge is in `closed` or `reached`. */
 	{ "to a floating address: replies",
 	  "ct direction reply ct status snat oifname @shut" ACCEPT },
 	{ "to a floating address: replies",
 	  "ct direction reply ct status snat oifname @closed" ACCEPT },
+	{ "to a floating address: replies",
+	  "ct direction reply ct status snat oifname @reached" ACCEPT },
 
 	{ "from a subnet behind a container",
 	  IS_ROUTED FROM_ROUTER "meta nfproto ipv4 oifname != @foreign4" ACCEPT },
@@ -365,6 +367,8 @@ static const struct nft_rule forward[] = {
 	  IS_ROUTED "ct direction reply oifname @shut" ACCEPT },
 	{ "to a subnet behind a container: replies",
 	  IS_ROUTED "ct direction reply oifname @closed" ACCEPT },
+	{ "to a subnet behind a container: replies",
+	  IS_ROUTED "ct direction reply oifname @reached" ACCEPT },
 
 	/* This host has not seen the request.  A segment with ACK opens no connection. */
 	{ "to another host's container: TCP replies",
@@ -376,28 +380,32 @@ static const struct nft_rule forward[] = {
 	 * by the sender or the receiver, other_traffic must return its packets.
 	 */
 	{ "cache a pair of unrestricted interfaces",
-	  "ct state established oifname != @shut oifname != @closed oifname != @internal "
-	  "iifname != @internal iifname . oifname != @isolated oifname . oifname != @spanning_tcp "
-	  "add @ways_by_index { " OPEN_PAIR " }" },
+	  "ct state established oifname != @shut oifname != @closed oifname != @reached "
+	  "oifname != @internal iifname != @internal iifname . oifname != @isolated "
+	  "oifname . oifname != @spanning_tcp add @ways_by_index { " OPEN_PAIR " }" },
 	{ 0 },
 };
 
 /*
  * Accepts other programs' established connections, without a mark.  Containers may use the same two
  * interfaces, and come and go without a flush of the cache, so each packet is tested.  Theirs return,
- * and so does whatever RULESET_RELAY_GUARD may drop.  An address that is in direct4 or listed4 but not in
- * admitted4 does not count: its own packets get no mark, so the host's firewall must accept its connections.
+ * and so does whatever RULESET_RELAY_GUARD may drop.  An address that is in listed4 but not in admitted4
+ * does not count: it has the iptables backend, whose chains accept its established connections.
  */
 static const struct nft_rule other_traffic[] = {
 	{ "of a subnet behind a container", IS_ROUTED "return" },
 	{ "from a subnet behind a container: replies", "ct direction reply " FROM_ROUTER "return" },
 	{ "from a container", "ip saddr . iifname @admitted4 return" },
 	{ "to a container", "ip daddr . oifname @admitted4 return" },
+	{ "to a published port, untranslated",
+	  "ip daddr . meta l4proto . th dport @direct4 return" },
 	{ "from a floating address", FLOATING4 "iifname @floating4 return" },
 	{ "of no container",
 	  "ip saddr != " RULESET_RELAY_SOURCE4 " ip daddr != " RULESET_RELAY_SOURCE4 " accept" },
 	{ "from a container", "ip6 saddr . iifname @admitted6 return" },
 	{ "to a container", "ip6 daddr . oifname @admitted6 return" },
+	{ "to a published port, untranslated",
+	  "ip6 daddr . meta l4proto . th dport @direct6 return" },
 	{ "to a link-local address, which may be in listed6", "ip6 daddr fe80::/10 return" },
 	{ "from a floating address", FLOATING6 "iifname @floating6 return" },
 	{ "of no container",

@@ -3,9 +3,13 @@
  * ruleset-lan - the optional chains for networks on a LAN bridge, see ruleset.h
  *
  * Table inet heddle sees the bridge, and not the port.  So it knows a sender by its MAC, to which table
- * bridge heddle holds the ports of internal and isolated containers.  The receiver is known only when
- * the bridge has chosen a port: the packet is tagged with its origin, and dropped at a container's port.
- * That also covers floating addresses and the subnets behind containers.
+ * bridge heddle holds the ports of internal and isolated containers, and a receiver by its assigned
+ * addresses.  A packet to a floating address looks like one to another machine, and passes.  The reply
+ * is dropped, because it has a container's MAC.
+ *
+ * That does not separate two containers on LAN bridges that both use floating addresses.  So an isolated
+ * container's packets are tagged, and dropped if the bridge chooses a forbidden port.  No other packet
+ * is tagged, since the tag replaces the class that a traffic shaper has given it.
  *
  * These base chains are stateless, and independent of the cache in `forward`: between the same two
  * interfaces, one connection leads to a container and the next one to the internet.
@@ -17,11 +21,15 @@
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
-/* The tag is the top byte of the packet's priority, which selects no route.  Origins can be combined. */
-#define OF_OTHER_INTERFACE "0x79000000"
-#define OF_OTHER_NETWORK   "0x7a000000"
-#define OF_NEIGHBOUR	   "0x7c000000"
-#define TAG(origin)	   "meta priority set meta priority | " origin
+/*
+ * The tag is the top byte of the packet's priority, which selects no route.  Only layout 29 sets the
+ * first one, and its programs rely on our chain of the bridge table after a downgrade.
+ */
+#define OF_OTHER_INTERFACE "0x79"
+#define OF_OTHER_NETWORK   "0x7a"
+#define OF_NEIGHBOUR	   "0x7c"
+/* The mask includes the tag's bits, because nft lists it that way once it has loaded a saved ruleset. */
+#define TAG(origin) "meta priority set meta priority & " origin "ffffff | " origin "000000"
 
 #define FROM_LAN     "iifname . iifname @lan_bridges "
 #define TO_LAN	     "oifname . oifname @lan_bridges "
@@ -41,31 +49,43 @@ static const struct nft_rule lan_forward[] = {
 	" daddr . oifname != @admitted" v " rt " ip " nexthop . oifname @admitted" v               \
 	" oifname . oifname vmap @lan_routed"
 
+#define TO_NO_NETWORK(ip, v)                                                                       \
+	"oifname != @shut " ip " daddr . oifname != @admitted" v " rt " ip                         \
+	" nexthop . oifname != @admitted" v
+
 static const struct nft_rule lan_policy[] = {
 	{ "the operator's rules", "jump admin" },
-	{ "from an isolated container",
-	  "ct status ! dnat " WITHIN_LAN SENT_BY("lan_isolated") TAG(OF_NEIGHBOUR) },
-	{ "from an isolated container, to a published port",
-	  WITHIN_LAN "oifname != @isolated_hairpin " SENT_BY("lan_isolated") TAG(OF_NEIGHBOUR) },
+	{ "from an isolated container", WITHIN_LAN SENT_BY("lan_isolated") "goto lan_neighbours" },
 	{ "within the bridge", WITHIN_LAN "return" },
 	{ "out of an internal network, or into it", SENT_BY("lan_internal") "drop" },
-	{ "from another interface", TO_LAN TAG(OF_OTHER_INTERFACE) },
+	{ "out of an internal network, or into it",
+	  TO_LAN "rt ip nexthop . oifname @lan_internal4 drop" },
+	{ "out of an internal network, or into it",
+	  TO_LAN "rt ip6 nexthop . oifname @lan_internal6 drop" },
 	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip", "4") },
 	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6") },
 	{ "a published port", "ct status dnat return" },
-	{ "from an isolated network", "iifname @shut " TO_LAN "goto lan_networks" },
-	{ "from an isolated network", SENT_BY("lan_members") "goto lan_networks" },
-	{ "from an isolated network", FROM_LAN "ip saddr . iifname @admitted4 goto lan_networks" },
-	{ "from an isolated network", FROM_LAN "ip6 saddr . iifname @admitted6 goto lan_networks" },
+	{ "maybe to another network's floating address",
+	  SENT_BY("lan_isolated") TO_LAN TAG(OF_OTHER_NETWORK) },
+
+	/* What does not return here is for an isolated network. */
+	{ "to an unrestricted interface",
+	  "oifname != @shut oifname . oifname != @lan_bridges return" },
+	{ "to another machine", TO_NO_NETWORK("ip", "4") " return" },
+	{ "to another machine", TO_NO_NETWORK("ip6", "6") " return" },
+	{ "another network", "iifname @shut " TO_LAN "drop" },
+	{ "another network", SENT_BY("lan_members") "drop" },
+	{ "another network", FROM_LAN "ip saddr . iifname @admitted4 drop" },
+	{ "another network", FROM_LAN "ip6 saddr . iifname @admitted6 drop" },
 	{ 0 },
 };
 
-/* A known container's packets are dropped here, before conntrack confirms an entry for them. */
-static const struct nft_rule lan_networks[] = {
-	{ "another network", "oifname @shut drop" },
-	{ "another network", TO_LAN "ip daddr . oifname @admitted4 drop" },
-	{ "another network", TO_LAN "ip6 daddr . oifname @admitted6 drop" },
-	{ "from another network", TO_LAN TAG(OF_OTHER_NETWORK) },
+/* The drops by address hold even if another program overwrites the tag. */
+static const struct nft_rule lan_neighbours[] = {
+	{ "a published port", "ct status dnat oifname @isolated_hairpin return" },
+	{ "isolated from its neighbours", "ip daddr . oifname @lan_isolated4 drop" },
+	{ "isolated from its neighbours", "ip6 daddr . oifname @lan_isolated6 drop" },
+	{ "maybe to a neighbour's floating address", TAG(OF_NEIGHBOUR) },
 	{ 0 },
 };
 
@@ -88,7 +108,7 @@ static const struct ruleset_chain inet_chains[] = {
 	{ { &ruleset_inet_table, "lan_forward", "filter", NF_INET_FORWARD, NF_IP_PRI_FILTER - 11 },
 	  .lines = lan_forward },
 	{ { &ruleset_inet_table, "lan_policy" }, .lines = lan_policy },
-	{ { &ruleset_inet_table, "lan_networks" }, .lines = lan_networks },
+	{ { &ruleset_inet_table, "lan_neighbours" }, .lines = lan_neighbours },
 	{ { &ruleset_inet_table, "lan_input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_FILTER - 11 },
 	  .lines = lan_input },
 };
@@ -110,7 +130,7 @@ static const struct nft_rule bridge_input[] = {
 	{ 0 },
 };
 
-#define HAS_TAG(origin) "meta priority & " origin " " origin " "
+#define HAS_TAG(origin) "meta priority & " origin "000000 " origin "000000 "
 
 static const struct nft_rule bridge_postrouting[] = {
 	{ "not tagged", "meta priority & 0xf8000000 != 0x78000000 accept" },
@@ -132,6 +152,14 @@ static const struct ruleset_chain bridge_chains[] = {
 };
 
 const struct ruleset ruleset_lan_bridge = {
+	.table = &ruleset_bridge_table,
+	.comment = RULESET_INET_COMMENT,
+	.sets = ruleset_bridge_sets,
+	.chains = bridge_chains,
+	.n_chains = 1,
+};
+
+const struct ruleset ruleset_lan_bridge_tags = {
 	.table = &ruleset_bridge_table,
 	.comment = RULESET_INET_COMMENT,
 	.sets = ruleset_bridge_sets,

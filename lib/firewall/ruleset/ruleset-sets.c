@@ -127,6 +127,8 @@ MAP(lan_routed, NFT_TYPE_VERDICT,
 SET(lan_members, "sees no other network: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(lan_internal, "is not routed: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(lan_isolated, "does not see its neighbours: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
+SETS(lan_internal, "nothing is routed to it: container address . interface", IFNAME);
+SETS(lan_isolated, "its neighbours do not see it: container address . interface", IFNAME);
 SET(internal, "bridges that nothing enters or leaves", IFNAME);
 SET(strict, "shut bridges that do not see open ones either", IFNAME);
 SET(reached, "shut bridges whose unpublished ports are open", IFNAME);
@@ -231,6 +233,8 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_lan_members,
 	&ruleset_lan_internal,
 	&ruleset_lan_isolated,
+	TWINS(lan_internal),
+	TWINS(lan_isolated),
 	TWINS(foreign),
 	&ways_by_name,
 	&ruleset_established_cache,
@@ -241,7 +245,7 @@ bool ruleset_set_invalidates_cache(const struct nft_set *set)
 {
 	return set == &ruleset_shut || set == &ruleset_isolated || set == &ruleset_internal ||
 	       set == &ruleset_strict || set == &ruleset_lan_bridges || set == &ruleset_shut_own ||
-	       set == &ruleset_closed || set == &ruleset_spanning_tcp;
+	       set == &ruleset_closed || set == &ruleset_reached || set == &ruleset_spanning_tcp;
 }
 
 /* ---- table bridge heddle ---------------------------------------------------------------------- */

@@ -23,7 +23,7 @@
 
 #include "lib/firewall/nft/nft.h"
 
-#define RULESET_LAYOUT	   29u
+#define RULESET_LAYOUT	   30u
 #define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
 #define RULESET_CHAINS	   16 /* in one table, at most */
 
@@ -124,6 +124,8 @@ extern const struct ruleset ruleset_elsewhere;
 extern const struct ruleset ruleset_elsewhere_tcp;
 /* Optional chains of both tables, for networks on a LAN bridge (lan-isolation.h). */
 extern const struct ruleset ruleset_lan_inet, ruleset_lan_bridge;
+/* ruleset_lan_bridge, and the chain that tests and removes the tags of isolated containers' packets. */
+extern const struct ruleset ruleset_lan_bridge_tags;
 /* The administrator's chain in `inet heddle`. */
 extern const struct nft_chain ruleset_admin_chain;
 
@@ -208,6 +210,9 @@ extern const struct nft_set ruleset_shut, ruleset_shut_own, ruleset_isolated;
 extern const struct nft_set ruleset_lan_bridges, ruleset_lan_routed;
 /* These containers, MAC . host interface: all, the internal ones, and those with the policy "isolated". */
 extern const struct nft_set ruleset_lan_members, ruleset_lan_internal, ruleset_lan_isolated;
+/* The assigned and link-local addresses of the last two kinds: container address . host interface. */
+extern const struct nft_set ruleset_lan_internal4, ruleset_lan_internal6;
+extern const struct nft_set ruleset_lan_isolated4, ruleset_lan_isolated6;
 /* In table bridge heddle: their ports, those of the internal ones, and port . MAC. */
 extern const struct nft_set ruleset_lan_ports, ruleset_lan_internal_ports, ruleset_lan_macs;
 /* Bridges of `isolated` whose containers reach each other's published ports. */

@@ -237,6 +237,34 @@ assert_connections() {
 	assert_connections stall
 }
 
+@test "on the host's own bridge with open unpublished ports, replies reach a floating address and a subnet behind a container" {
+	create_host_bridge
+	create web br0 60
+	set_firewall web '{ingressPolicy: "same-bridge", unpublished: "open", routedSources: true}'
+	attach_a
+	add_addresses a lo "${BEHIND[@]}"
+	in_ns host ip route add "${BEHIND[0]}" via "${A[0]}"
+	in_ns host ip route add "${BEHIND[1]}" via "${A[1]}"
+	drop_by_default
+	warm_cache
+	talks a "${FLOATING[@]}" "${OUTSIDE[@]}"
+	talks a "${BEHIND[@]}" "${OUTSIDE[@]}"
+}
+
+@test "beside a VM, a routed port of a network without the firewall plugin keeps its marks" {
+	create_host_bridge
+	create other br1 61
+	heddle_attach b other
+	create web br0 60 --opt=com.docker.network.bridge.gateway_mode_ipv{4,6}=routed
+	edit_network web 'del(.plugins[0].firewall)'
+	heddle_attach a web --ip "${A[0]}" --ip6 "${A[1]}" -p 7000:7000
+	serve a
+	drop_by_default
+	forward_rule "${A[@]}" -s
+	warm_cache
+	talks outside "${OUTSIDE[@]}" "${A[@]}"
+}
+
 @test "a network that becomes internal ends the connections of a cached pair" {
 	create_open_network
 	open_connections a "${A[@]}" "${OUTSIDE[@]}"

@@ -401,7 +401,7 @@ static void a_new_policy_flushes_learned_elements(void **state)
 
 	assert_done(ruleset_ensure(nl, &ruleset_inet, &lab_err));
 	lab_expect(ADD_PATH, "");
-	take_bridge(nl, &ruleset_reached);
+	take_bridge(nl, &ruleset_isolated_hairpin);
 	assert_int_equal(lab_number(N_PATHS), 1);
 	take_bridge(nl, &ruleset_shut);
 	assert_int_equal(lab_number(N_PATHS), 0);

@@ -88,7 +88,7 @@ subnet therefore does not put the old gateway address back on the bridge. *repai
 to restart it.
 
 If several conflists have containers on one bridge, the strictest value of *internal*, *ingressPolicy*, *strict*, *hairpin* and *unpublished*
-applies to all of them.
+applies to all of them. On a bridge with other machines, conflists that differ in *internal* or *ingressPolicy* each keep their own.
 
 While a file is missing, is not valid JSON, or has a value that the plugins refuse, containers are repaired by the version that was last applied.
 An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the network's other containers too.

@@ -15,6 +15,7 @@
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
+#include "host/networks/foreign-bridge.h"
 #include "host/networks/store.h"
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
@@ -176,20 +177,21 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 
 /* ---- the config of one attachment -------------------------------------------- */
 
-/* Return: whether another network has containers on @net's bridge. */
+/* Return: whether other networks have containers on @net's bridge, and @conf now covers all their settings. */
 static bool tighten_for_shared_bridge(const struct host_paths *env, const struct store *s,
 				      const struct network *net, json_t *conf)
 {
-	bool is_shared = false;
+	bool is_shared = false, covers_all = true;
 
 	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
 		if (other != net && live_settings_share_firewall(conf, other->conf) &&
 		    cache_has_network_entries(env, other->name, NULL) > 0) {
-			live_settings_tighten(conf, other->conf);
+			covers_all &= live_settings_tighten(conf, other->conf,
+							    foreign_bridge_is_lan(net));
 			is_shared = true;
 		}
 
-	return is_shared;
+	return is_shared && covers_all;
 }
 
 void attachment_config_load(const struct host_paths *env, const struct store *s,

@@ -209,7 +209,7 @@ bool live_settings_share_firewall(json_t *conf, json_t *other)
 	       !own.uses_iptables && !theirs.uses_iptables;
 }
 
-void live_settings_tighten(json_t *conf, const json_t *other)
+bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge)
 {
 	const struct firewall_conf a = conflist_get_firewall(conf);
 	const struct firewall_conf b = conflist_get_firewall(other);
@@ -217,6 +217,10 @@ void live_settings_tighten(json_t *conf, const json_t *other)
 	json_t *own = conflist_find_plugin(conf, "firewall");
 	const json_t *theirs = conflist_find_plugin(other, "firewall");
 
+	if (!has_same_json_value(own, theirs, "fastpath") || (a.wants_fastpath && b.is_internal))
+		(void)json_object_set_new(own, "fastpath", json_false());
+	if (is_lan_bridge && (a.isolation != b.isolation || a.is_internal != b.is_internal))
+		return false;
 	if (b.isolation > a.isolation)
 		(void)json_object_set_new(own, "ingressPolicy",
 					  json_string(json_text(theirs, "ingressPolicy")));
@@ -227,8 +231,8 @@ void live_settings_tighten(json_t *conf, const json_t *other)
 		(void)json_object_set_new(own, "internal", json_true());
 	if (b.is_strict)
 		(void)json_object_set_new(own, "strict", json_true());
-	if (!has_same_json_value(own, theirs, "fastpath"))
-		(void)json_object_set_new(own, "fastpath", json_false());
+
+	return true;
 }
 
 /* ---- what may be removed --------------------------------------------------------- */

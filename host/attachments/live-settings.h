@@ -40,8 +40,13 @@ json_t *live_settings_merge(const struct cache_entry *entry, const struct networ
 /* Whether two conflists, each of which may be NULL, have a firewall for the same bridge and VLAN. */
 bool live_settings_share_firewall(json_t *conf, json_t *other);
 
-/* Gives each shared setting of @conf's firewall the stricter of its value and @other's. */
-void live_settings_tighten(json_t *conf, const json_t *other);
+/*
+ * Gives each shared setting of @conf's firewall the stricter of its value and @other's.  On a LAN bridge,
+ * "internal" and "ingressPolicy" apply to single containers, so conflists that differ in them share only "fastpath".
+ *
+ * Return: false in that case, in which @other needs elements for the bridge that @conf does not want.
+ */
+bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge);
 
 /**
  * live_settings_list_prunable() - the value of HEDDLE_PRUNE (lib/cni/plugin-env.h)

@@ -8,6 +8,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/bridge.h"
 #include "lib/base/cleanup.h"
+#include "lib/firewall/forward/lan-isolation.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/lan-bridge.h"
 #include "lib/kernel/nl.h"
@@ -93,6 +94,14 @@ void foreign_bridge_warn_about_bypass(const struct network *net)
 			"which its containers reach %s; give the network a bridge of its own",
 			setting, net->name, net->link,
 			net->internal ? "the outside" : "each other");
+}
+
+bool foreign_bridge_is_lan(const struct network *net)
+{
+	char ifname[IFNAMSIZ];
+
+	return net->link &&
+	       lan_isolation_is_lan_bridge(net->link, network_gateway_ifname(net, ifname));
 }
 
 void foreign_bridge_warn_about_mtu(const struct network *net)

@@ -25,6 +25,9 @@ const char *foreign_bridge_find_bypassed_setting(const struct network *net);
 /* Warn about such a setting of a new or updated network. */
 void foreign_bridge_warn_about_bypass(const struct network *net);
 
+/* Whether the firewall plugin takes the network's bridge for a LAN bridge (lan-isolation.h). */
+bool foreign_bridge_is_lan(const struct network *net);
+
 /* Warn if the containers of a new network would lower the MTU of the bridge that it has adopted. */
 void foreign_bridge_warn_about_mtu(const struct network *net);
 

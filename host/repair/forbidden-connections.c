@@ -23,7 +23,8 @@
 
 enum end_kind {
 	END_NETWORK,	   /* a container of the changed network */
-	END_HOST,	   /* an address of this host, or another machine on the network's bridge */
+	END_HOST,	   /* an address of this host */
+	END_LAN,	   /* a machine or another network's container on the same LAN bridge */
 	END_OTHER_NETWORK, /* a container of a network that has a firewall */
 	END_OUTSIDE,
 };
@@ -70,16 +71,17 @@ static bool is_overlay(const struct policy *p)
  * An entry does not show the exceptions: a service's port, the published ports of a routed network,
  * and the clients on an ingress list.  A network that may have them keeps these connections.
  */
-static bool is_closed_to_outside(const struct policy *p, const struct connection *c)
+static bool is_to_closed_port(const struct policy *p, const struct connection *c)
 {
 	const char *routed = c->server.addr.family == AF_INET ? "routedV4" : "routedV6";
 
-	if (is_overlay(p))
-		return false;
+	return !c->is_dnat && p->firewall.closes_unpublished &&
+	       !json_is_true(json_object_get(p->plugin, routed)) && !p->firewall.ingress.is_set;
+}
 
-	return p->firewall.is_internal ||
-	       (!c->is_dnat && p->firewall.closes_unpublished &&
-		!json_is_true(json_object_get(p->plugin, routed)) && !p->firewall.ingress.is_set);
+static bool is_closed_to_outside(const struct policy *p, const struct connection *c)
+{
+	return !is_overlay(p) && (p->firewall.is_internal || is_to_closed_port(p, c));
 }
 
 static bool is_forbidden(const struct policy *p, const struct connection *c)
@@ -95,6 +97,10 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 		       (!c->is_dnat && (p->firewall.is_strict || peer->is_strict ||
 					(p->firewall.isolation != FIREWALL_OPEN &&
 					 peer->isolation != FIREWALL_OPEN)));
+	case END_LAN:
+		/* A bridged connection has an entry only with br_netfilter, and then passes `unpublished`. */
+		return peer == &c->client && p->firewall.isolation == FIREWALL_ISOLATED &&
+		       is_to_closed_port(p, c);
 	case END_OUTSIDE:
 		return peer == &c->server ? p->firewall.is_internal : is_closed_to_outside(p, c);
 	default:
@@ -114,7 +120,7 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 						    c->is_dnat);
 
 	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
-	       c->client.kind != END_HOST &&
+	       c->client.kind != END_HOST && c->client.kind != END_LAN &&
 	       enforced_lists_forbid_ingress(&s->lists, (struct allow_flow){
 								c->client.addr, c->proto,
 								knows_port ? c->dialled_port : 0 });
@@ -122,29 +128,41 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 
 /* ---- conntrack --------------------------------------------------------------------------------- */
 
-/* On a LAN bridge, the network's subnet also has other machines, whose connections must stay. */
+static bool is_on_lan_bridge(const struct connection_search *s, const struct network *net)
+{
+	char ifname[IFNAMSIZ];
+
+	for (size_t i = 0; net->link && i < s->lan_bridges.n; i++)
+		if (strcmp((const char *)s->lan_bridges.list[i].key.b,
+			   network_gateway_ifname(net, ifname)) == 0)
+			return true;
+
+	return false;
+}
+
+/* On a LAN bridge, the network's subnet also has other machines, and maybe other networks' containers. */
 static bool is_container_of(const struct connection_search *s, const struct network *net,
 			    const struct ip_addr *ip)
 {
 	const struct nft_set *set = ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6;
-	char buf[IFNAMSIZ];
-	bool is_lan = false;
-	const char *ifname;
+	char ifname[IFNAMSIZ];
 	struct nft_value key;
+	struct owner owner;
 
 	if (!network_find_subnet(net, ip))
 		return false;
-	if (!net->link || s->lan_bridges.n == 0)
+	if (!is_on_lan_bridge(s, net))
 		return true;
-	ifname = network_gateway_ifname(net, buf);
-	key = nft_build_key(set, ip, ifname);
-	for (size_t i = 0; i < s->lan_bridges.n; i++)
-		is_lan |= strcmp((const char *)s->lan_bridges.list[i].key.b, ifname) == 0;
-	for (size_t i = 0; is_lan && i < s->admitted.n; i++)
-		if (nft_value_equal(&s->admitted.list[i].key, &key))
-			return true;
+	key = nft_build_key(set, ip, network_gateway_ifname(net, ifname));
+	owner_init_network(&owner, net->name);
+	for (size_t i = 0; i < s->admitted.n; i++) {
+		const struct owned_element *el = &s->admitted.list[i];
 
-	return !is_lan;
+		if (nft_value_equal(&el->key, &key))
+			return owner_tag_matches_network(&owner, el->tag, strlen(el->tag));
+	}
+
+	return false;
 }
 
 static bool matches_any_tag(const char *, size_t, const void *)
@@ -186,14 +204,14 @@ static struct connection_end classify_end(const struct connection_search *s,
 			continue;
 		end.isolation = firewall.isolation;
 		end.is_strict = firewall.is_strict;
-		end.kind = live_settings_share_firewall(s->net->conf, other->conf)
-				   ? END_NETWORK
-				   : END_OTHER_NETWORK;
+		if (!live_settings_share_firewall(s->net->conf, other->conf))
+			end.kind = END_OTHER_NETWORK;
+		else
+			end.kind = is_on_lan_bridge(s, s->net) ? END_LAN : END_NETWORK;
 	}
 
-	/* No rule of heddle's stands between a container and the machines on its bridge. */
 	if (end.kind == END_OUTSIDE && network_find_subnet(s->net, ip))
-		end.kind = END_HOST;
+		end.kind = END_LAN;
 
 	return end;
 }

@@ -176,7 +176,7 @@ static bool has_icc(const struct network *net)
 	return driver_options_parse(net, &o, NULL) < 0 || o.icc;
 }
 
-/* The strictest conflist of a bridge wins, so the user would wait in vain for such a change. */
+/* Except on a LAN bridge, the strictest conflist wins, so the user would wait in vain for such a change. */
 static void warn_about_stricter_networks(const struct host_paths *env, const struct store *s,
 					 const struct network *old, const struct network *new)
 {
@@ -188,7 +188,8 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 
 		if ((stays_internal || stays_isolated) && strcmp(other->name, old->name) != 0 &&
 		    live_settings_share_firewall(old->conf, other->conf) &&
-		    cache_has_network_entries(env, other->name, NULL) > 0)
+		    cache_has_network_entries(env, other->name, NULL) > 0 &&
+		    !foreign_bridge_is_lan(old))
 			notice_warn("network %s stays %s while network %s has containers on its "
 				    "bridge %s; change %s too",
 				    old->name, stays_internal ? "internal" : "isolated",

@@ -120,6 +120,13 @@ static void check_router_on_bridge(struct doctor *d, const struct network *net)
 			      setting, net->name, net->link);
 }
 
+static void check_icc_on_lan_bridge(struct doctor *d, const struct network *net)
+{
+	if (conflist_get_firewall(net->conf).isolation == FIREWALL_ISOLATED &&
+	    foreign_bridge_is_lan(net))
+		doctor_report(d, CAUSE_ICC_ON_LAN_BRIDGE, net->name, net->link);
+}
+
 /* Upstream's bridge has another default for preserveDefaultVlan. */
 static void check_default_vlan(struct doctor *d, const struct network *net)
 {
@@ -150,6 +157,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	for (i = 0; i < d->store.n; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
+		check_icc_on_lan_bridge(d, &d->store.networks[i]);
 		check_router_on_bridge(d, &d->store.networks[i]);
 	}
 

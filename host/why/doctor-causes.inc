@@ -284,6 +284,8 @@ WARN(ROUTER_ON_BRIDGE, NULL, ADVICE, "{1} does not hold on the network {2}: its 
      "Create the network again on a bridge of its own, or remove that setting with heddle network update.")
 NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
      "If you need these settings, remove both networks, and create the network again with them.")
+NOTE(ICC_ON_LAN_BRIDGE, NULL, ADVICE, "icc=false has limits on the network {1}: its containers are not isolated from the other machines of the bridge {2}, and a CLASSIFY rule in POSTROUTING would let them connect to each other at addresses that they add themselves",
+     "If that matters, create the network again on a bridge of its own.")
 WARN(LABEL_WITH_DOCKER, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
      "Create the network again with the option {2}. In Compose, put it into driver_opts as well.")
 WARN(LABEL_OTHER_DRIVER, NULL, ADVICE, "the label heddle.opt.{2}={3} of the network {1} is not in effect: its driver {4} ignores it",

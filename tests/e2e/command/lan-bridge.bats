@@ -12,6 +12,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
+load ../../lib/release
 
 HOST=203.0.113.1 ROUTER=203.0.113.2 FAR=198.51.100.7 VM=203.0.113.50 TV=203.0.113.128 PC=203.0.113.129 APP=10.60.0.2
 
@@ -70,7 +71,7 @@ as_gateway() {
 create_lan() { heddle_ok network create -o com.docker.network.bridge.name=lan0 "${ON_LAN[@]}" --subnet 203.0.113.0/24 "$@" lan; }
 start_both() { heddle_attach tv lan --ip $TV && heddle_attach pc lan --ip $PC; }
 
-echoes() { in_ns "$1" nstat -asz IcmpInEchos | awk '/IcmpInEchos/ { print $2 }'; }
+echoes() { in_ns "$1" nstat -asz IcmpInEchos Icmp6InEchos | awk '/InEchos/ { sum += $2 } END { print sum }'; }
 
 # never_arrives FROM ADDRESS TO: not even the request, which a dropped reply would hide
 never_arrives() {
@@ -112,10 +113,10 @@ isolates_only_containers() {
 	in_ns tv ip address add 10.200.0.1/32 dev eth0
 	in_ns host ip route add 10.200.0.0/24 via $TV
 	in_ns tv ip route add 10.60.0.0/24 via $HOST src 203.0.113.200
-	for address in $TV 203.0.113.200 10.200.0.1; do
-		reaches host "$address"
-		never_arrives app "$address" tv
-	done
+	for address in $TV 203.0.113.200 10.200.0.1; do reaches host "$address"; done
+	never_arrives app $TV tv
+	never_arrives app 10.200.0.1 tv
+	cannot_reach app 203.0.113.200
 	never_arrives tv $APP app
 	nothing_to_repair
 	heddle_ok detach tv
@@ -203,7 +204,7 @@ disguise() {
 	never_arrives outside $TV tv
 	disguise tv 203.0.113.60
 	never_arrives tv $FAR outside
-	never_arrives outside 203.0.113.60 tv
+	cannot_reach outside 203.0.113.60
 	disguise tv 203.0.113.61 02:00:00:00:00:77
 	never_arrives tv $FAR outside
 	heddle_ok detach tv
@@ -229,6 +230,220 @@ disguise() {
 		in_ns tv ip route add 203.0.113.62 via $HOST
 		never_arrives tv 203.0.113.62 pc
 	done
+}
+
+# add_ipv6: after as_gateway.  The bridge has fd09::/64.
+add_ipv6() {
+	in_ns host sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.lan0.accept_dad=0
+	in_ns host ip -batch - <<<$'address add fd09::1/64 dev lan0 nodad\naddress add 2001:db8::1/64 dev wan0 nodad\naddress add fe80::1/64 dev wan0 nodad'
+	in_ns outside ip -batch - <<<$'address add 2001:db8::2/64 dev eth0 nodad\nroute add default via 2001:db8::1'
+	ON_LAN+=(--ipv6 --subnet fd09::/64 --gateway fd09::1)
+}
+
+@test "a shaper's classes stay, and its rules open no assigned address" {
+	local address
+	as_gateway
+	add_ipv6
+	vm_add $HOST
+	create_lan
+	heddle_attach tv lan --ip $TV --ip6 fd09::128
+	heddle_attach pc lan --ip $PC --ip6 fd09::129
+	in_ns tv ip address add 10.200.0.1/32 dev eth0
+	in_ns host ip route add 10.200.0.1 via $TV
+	# Packets reach the VM only with the class that they got first.  Then all get another one.
+	in_ns host nft -f - <<-END
+		add table inet shaper
+		add chain inet shaper early { type filter hook forward priority mangle; }
+		add rule inet shaper early meta priority set 100:10
+		add chain inet shaper late { type filter hook postrouting priority mangle; }
+		add rule inet shaper late ip daddr $VM meta priority != 100:10 drop
+		add rule inet shaper late meta priority set 1:10
+	END
+	reaches outside $VM
+	reaches app $VM
+
+	edit_network lan '.plugins[0].firewall += {ingressPolicy: "isolated", unpublished: "open"}'
+	heddle_ok repair
+	in_ns tv ip route add $PC via $HOST
+	in_ns tv ip route add fd09::129 via fd09::1
+	for address in $TV fd09::128 10.200.0.1 $PC fd09::129 $VM; do reaches outside "$address"; done
+	for address in $PC fd09::129; do never_arrives tv "$address" pc; done
+
+	edit_network lan '.plugins[0].firewall.internal = true'
+	heddle_ok repair
+	for address in $TV fd09::128 10.200.0.1; do never_arrives outside "$address" tv; done
+	reaches outside $VM
+}
+
+@test "icc=false holds between floating addresses on two bridges with other machines" {
+	as_gateway
+	vm_add $HOST
+	in_ns host ip -batch - <<<$'link add lan1 up type bridge\nlink add vnet1 master lan1 type veth\naddress add 10.61.0.1/24 dev lan1'
+	heddle_ok network create -o com.docker.network.bridge.name=lan1 --subnet 10.61.0.0/24 --gateway 10.61.0.1 second
+	heddle_attach pc second
+	in_ns pc ip address add 10.61.0.200/24 dev eth0
+	create_lan -o icc=false
+	heddle_attach tv lan --ip $TV
+	disguise tv 203.0.113.60
+	reaches vm 10.61.0.200
+	never_arrives tv 10.61.0.200 pc
+	run_heddle doctor
+	[[ $out == *'icc=false has limits on the network lan'* ]] || fail 'doctor should name the limits'
+}
+
+# bats test_tags=br_netfilter
+@test "icc=false ends the open connections from the bridge's machines, and not those to them" {
+	has_connection_from() { in_ns host conntrack -L -p tcp -s "$1" --state ESTABLISHED 2>/dev/null | grep -q .; }
+	br_netfilter 1
+	as_gateway
+	vm_add $HOST
+	create_lan
+	heddle_attach tv lan --ip $TV
+	for name in tv vm; do
+		background $name socat TCP-LISTEN:80 PIPE
+		wait_for_server tcp 80 in_ns $name
+	done
+	background vm socat TCP:$TV:80 PIPE
+	background tv socat TCP:$VM:80 PIPE
+	wait_for has_connection_from $VM
+	wait_for has_connection_from $TV
+	heddle_ok network update -o icc=false lan
+	[[ $errout$out == *'ended 1 open connection'* ]]
+	not has_connection_from $VM
+	has_connection_from $TV
+	never_arrives vm $TV tv
+	reaches tv $VM
+
+	# The remedy of docs/lan.md.
+	edit_network lan '.plugins[0].firewall.egress = [{cidr: "198.51.100.0/24"}]'
+	heddle_ok repair
+	never_arrives tv $VM vm
+	reaches tv $FAR
+}
+
+@test "conflists that share the bridge keep their own restrictions through a repair" {
+	# write_conflist NAME ADDRESS FIREWALL
+	write_conflist() {
+		jq -n "{cniVersion: \"1.0.0\", name: \"$1\", plugins: [{type: \"bridge\", bridge: \"lan0\", firewall: $3, ipam: {type: \"static\",
+			addresses: [{address: \"$2/24\", gateway: \"$HOST\"}], routes: [{dst: \"0.0.0.0/0\"}]}}]}" >"$CNI_CONF_DIR/$1.conflist"
+	}
+	as_gateway
+	vm_add $HOST
+	write_conflist cameras $TV '{ingressPolicy: "isolated", internal: true, strict: true}'
+	heddle_attach tv cameras
+	for policy in open same-bridge; do
+		write_conflist apps $PC "{ingressPolicy: \"$policy\"}"
+		heddle_attach pc apps
+		nothing_to_repair
+		in_ns host nft flush ruleset
+		heddle_ok repair
+		nothing_to_repair
+		reaches pc $FAR
+		never_arrives tv $FAR outside
+		heddle_ok detach pc
+	done
+}
+
+# flood NAMESPACE ADDRESS: send a datagram to a closed port every half millisecond, whenever there is a route
+flood() {
+	background "$1" python3 -c 'import contextlib, socket, sys, time
+sock = socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET, socket.SOCK_DGRAM)
+for _ in range(1_000_000):
+    with contextlib.suppress(OSError):
+        sock.sendto(b"x", (sys.argv[1], 9))
+    time.sleep(0.0005)' "$2"
+}
+has_counted() { in_ns "$1" nstat -asz "${@:2}" | grep -qE '^[A-Z]\S+ +[1-9]'; }
+has_sent() { has_counted "$1" UdpOutDatagrams Udp6OutDatagrams; }
+has_received() { has_counted "$1" UdpNoPorts Udp6NoPorts; }
+
+@test "a running container sends nothing out of an internal network during ADD and DEL" {
+	as_gateway
+	vm_add $HOST
+	create_lan
+	edit_network lan '.plugins[0].firewall.internal = true' # so that containers get a default route
+	flood tv $FAR
+	for _ in 1 2 3 4 5; do
+		heddle_attach tv lan
+		wait_for has_sent tv
+		heddle_ok detach tv
+	done
+	not has_received outside
+
+	# Neither another MAC from tuning nor a failed ADD leaves an element.
+	edit_network lan '.plugins[0] |= (.tuning.mac = "02:00:00:00:00:77" | .firewall.ingressPolicy = "isolated")'
+	heddle_attach pc lan
+	reaches pc $HOST
+	heddle_ok detach pc
+	edit_network lan '.plugins[0].ipam.routes = [{dst: "10.200.0.0/24", gw: "10.201.0.1"}]'
+	heddle_refused 10.200.0.0 attach --network lan "$(netns_path pc)"
+	[[ -z $(lan_elements) ]]
+}
+
+# bats test_tags=slow
+@test "nothing opens during the upgrade from 2.4.0 and the downgrade" {
+	need_release 2.4.0 plugins build/heddle
+	local new=("$HEDDLE" "$PLUGINS") old=("$OLD_BUILD/heddle" "$OLD_BUILD/plugins") name address
+	install_release() {
+		HEDDLE=$1 PLUGINS=$2
+		heddle_setup
+	}
+	holds() {
+		never_arrives outside $TV tv
+		never_arrives tv 203.0.113.62 pc
+		reaches outside $VM
+		for name in tv pc outside; do not has_received $name || fail "a datagram has reached $name"; done
+	}
+	netns_add late
+	heddle_ok detach app
+	in_ns host nft flush ruleset
+	install_release "${old[@]}"
+	heddle_attach app app --ip $APP
+	as_gateway
+	add_ipv6
+	vm_add $HOST
+	create_lan -o icc=false --opt=com.docker.network.bridge.gateway_mode_ipv{4,6}=nat-unprotected
+	heddle_attach tv lan --ip $TV --ip6 fd09::128
+	heddle_attach pc lan --ip $PC --ip6 fd09::129
+	in_ns pc ip address add 203.0.113.62/24 dev eth0
+	for address in $TV fd09::128 $PC 203.0.113.62; do reaches outside "$address"; done
+	heddle_ok network update --internal lan
+	for address in $TV fd09::128 $PC; do flood outside "$address"; done
+	for address in $FAR $PC 203.0.113.62; do
+		in_ns tv ip route add "$address" via $HOST
+		flood tv "$address"
+	done
+	flood app $TV
+	for name in outside tv app; do wait_for has_sent $name; done
+	holds
+
+	# After each change of release, a container starts before the others are repaired.
+	install_release "${new[@]}"
+	heddle_attach late lan --ip 203.0.113.130
+	holds
+	heddle_ok repair --automatic
+	nothing_to_repair
+	holds
+
+	install_release "${old[@]}"
+	heddle_ok detach late
+	heddle_attach late lan --ip 203.0.113.131
+	never_arrives outside 203.0.113.131 late
+	holds
+	heddle_ok repair --automatic
+	nothing_to_repair
+	holds
+
+	# 2.4.0 has left the elements of the address that the VM now takes.
+	in_ns vm ip address add 203.0.113.130/24 dev eth0
+	in_ns host ip neighbour flush to 203.0.113.130
+	install_release "${new[@]}"
+	heddle_ok repair --automatic
+	reaches outside 203.0.113.130
+	never_arrives outside 203.0.113.131 late
+	holds
+	for name in tv pc late; do heddle_ok detach $name; done
+	[[ -z $(lan_elements) ]]
 }
 
 @test "block-routed-except closes the subnets behind containers, and not the uplink" {
@@ -342,5 +557,6 @@ is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) 
 	in_ns host nft list ruleset >"$BATS_TEST_TMPDIR/saved"
 	in_ns host nft "flush ruleset; include \"$BATS_TEST_TMPDIR/saved\""
 	others_work
-	never_arrives app 203.0.113.200 tv
+	never_arrives app $TV tv
+	cannot_reach app 203.0.113.200
 }

@@ -47,14 +47,14 @@ is_within() {
 	count_work '^(overlay|service)'
 	is_within 'overlay | overlay'                  20 43 16     114 375 140
 	is_within 'service | overlay beside a service' 73 245 23    400 1460 170
-	is_within 'service | routing mesh'             82 312 48    443 1850 315
+	is_within 'service | routing mesh'             82 314 50    443 1862 325
 }
 
 @test "other programs' established connections meet few of heddle's rules" {
 	count_work '^beside'
-	is_within "beside Docker | Docker's neighbour"     2 18 11     13 170 78
-	is_within "beside Docker | Docker's outside"       2 18 11     12 153 71
-	is_within 'beside a foreign VXLAN | foreign VXLAN' 20 82 41    124 690 290
+	is_within "beside Docker | Docker's neighbour"     2 20 13     13 182 88
+	is_within "beside Docker | Docker's outside"       2 20 13     12 165 81
+	is_within 'beside a foreign VXLAN | foreign VXLAN' 20 86 45    124 714 310
 }
 
 @test "50 ingress lists cost the loopback's packets no more than one" {

@@ -130,14 +130,14 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
 	AUTO_FREE struct ip_addr *skip = NULL; /* those in use on a LAN bridge, and then @avoid */
 	struct ip_addr ip, last;
-	size_t n_skip;
+	size_t n_skip, n_forbidden = 0;
 	struct lease_owner o;
 	int set, n_used, r;
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	n_used = r = net->adopted ? lan_bridge_list_used_addresses(net->link, &skip, e) : 0;
+	n_used = r = net->adopted ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e) : 0;
 	if (r < 0 || (r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
 	    (r = open_lease_store(net, &s, e)) < 0)
 		return r;
@@ -149,6 +149,8 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	if (set == -ENOSPC)
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used, &ip, e);
+	if (set == -ENOSPC)
+		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_forbidden, &ip, e);
 	if (set < 0)
 		return set == -ENOSPC ? err_msg(e, ENOSPC, "no available addresses on this pool")
 				      : set;

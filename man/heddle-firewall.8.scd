@@ -207,7 +207,8 @@ containers can connect between their floating addresses. docs/lan.md lists all l
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
 
-heddle's own host-local skips the addresses of the host and of its routers on the bridge. A requested address is not checked.
+heddle's own host-local skips the addresses of the host and of its routers on the bridge. It assigns a route's next hop only if the range has
+no other free address, and never that of a default route. A requested address is not checked.
 
 # YOUR OWN RULES
 

@@ -60,7 +60,26 @@ int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct
 	return r <= 0 ? r : lan_bridge_detect(route, ret, e);
 }
 
-int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, struct err *e)
+/* Copy the next hops of the default routes through @bridge, or of its other routes.  Return: how many. */
+static int copy_next_hops(const struct route_list *routes, const struct link *bridge,
+			  bool of_default_routes, struct ip_addr *ret)
+{
+	int n = 0;
+
+	for (size_t i = 0; i < routes->n; i++) {
+		const struct route *route = &routes->list[i];
+		const bool is_default = route->dst.len <= 1; /* VPNs split it into two halves */
+
+		if (route->index == bridge->index && ip_is_set(&route->gw) &&
+		    is_default == of_default_routes)
+			ret[n++] = route->gw;
+	}
+
+	return n;
+}
+
+int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, size_t *ret_n_forbidden,
+				   struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(addr_list_clear) struct addr_list own = { 0 };
@@ -74,9 +93,8 @@ int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, struc
 	*ret = xcalloc(own.n + routes.n + 1, sizeof(**ret));
 	for (size_t i = 0; i < own.n; i++)
 		(*ret)[n++] = own.list[i].net.addr;
-	for (size_t i = 0; i < routes.n; i++)
-		if (routes.list[i].index == bridge.index && ip_is_set(&routes.list[i].gw))
-			(*ret)[n++] = routes.list[i].gw;
+	n += copy_next_hops(&routes, &bridge, true, *ret + n);
+	*ret_n_forbidden = (size_t)n;
 
-	return n;
+	return n + copy_next_hops(&routes, &bridge, false, *ret + n);
 }

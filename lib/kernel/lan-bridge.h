@@ -30,12 +30,15 @@ int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e);
 int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct err *e);
 
 /**
- * lan_bridge_list_used_addresses() - the addresses that no container of a LAN bridge should be given
+ * lan_bridge_list_used_addresses() - the addresses that IPAM should avoid on a LAN bridge
  * @name: the bridge
  * @ret: those of this host, and the next hops of its routes through the bridge; the caller frees it
+ * @ret_n_forbidden: how many at the start of @ret no container may be given: the host's, and the next hops
+ *	of default routes.  The others are a last resort, since the host may route through a container
  *
- * Return: their number, 0 if it is no LAN bridge; or a negative errno.
+ * Return: their number; 0, with the outputs untouched, if it is no LAN bridge; or a negative errno.
  */
-int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, struct err *e);
+int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, size_t *ret_n_forbidden,
+				   struct err *e);
 
 #endif

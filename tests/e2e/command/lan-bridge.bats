@@ -533,6 +533,24 @@ is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) 
 	nothing_to_repair
 }
 
+@test "a route's next hop is assigned last, and a default route's never" {
+	as_uplink
+	in_ns host ip -batch - <<-END
+		route add default via 203.0.113.76 metric 9
+		route add 10.201.0.0/24 via 203.0.113.76
+		route add 10.200.0.0/24 via 203.0.113.77
+		route add 128.0.0.0/1 via 203.0.113.79 table 9
+	END
+	create_lan --ip-range 203.0.113.76/30
+	heddle_attach tv lan
+	[[ $(link_json tv eth0 '.addr_info[0].local') == 203.0.113.78 ]]
+	heddle_attach pc lan
+	in_ns pc ip address add 10.200.0.1/32 dev eth0
+	reaches host 10.200.0.1
+	netns_add late
+	heddle_refused 'no free address' attach --network lan "$(netns_path late)"
+}
+
 @test "create warns of an MTU that lowers the bridge's, or is too small for IPv6, and its fixes work" {
 	local fix
 	as_uplink

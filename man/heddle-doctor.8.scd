@@ -79,6 +79,10 @@ Each entry describes the state in which the check passes.
 *dhcpcd*
 	The host's DHCP client has not assigned addresses and routes to the host ends of containers' veth pairs.
 
+*network-managers*
+	No other program, such as ConnMan, has configured those interfaces. A default route through a container's bridge port is a warning, and an
+	address in 169.254.0.0/16 is a note.
+
 *firewalld*
 	If firewalld is active, it has a zone for the bridges of netd's networks. Notes name _StrictForwardPorts=yes_ and
 	_IPv6_rpfilter=strict-forward_ if the host has ports or services that they limit.

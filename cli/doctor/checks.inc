@@ -7,6 +7,7 @@ CHECK("forwarding", doctor_check_forwarding)
 CHECK("transit", doctor_check_transit_forwarding)
 CHECK("reverse-path", doctor_check_rp_filter)
 CHECK("dhcpcd", doctor_check_dhcpcd)
+CHECK("network-managers", doctor_check_network_managers)
 CHECK("firewalld", doctor_check_firewalld)
 CHECK("firewalld-sources", doctor_check_firewalld_sources)
 CHECK("host-firewall", doctor_check_host_firewall) /* reports as reverse-path and firewalld */

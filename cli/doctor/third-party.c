@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * third-party - checks of other programs: Docker, firewalld, dhcpcd, listeners on published ports,
+ * third-party - checks of other programs: Docker, firewalld, listeners on published ports,
  * and heddle's Kubernetes agent
  */
 #include <net/if.h>
@@ -23,7 +23,6 @@
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/netd-client.h"
-#include "lib/cni/owner-tag.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
@@ -361,48 +360,6 @@ int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e)
 	const struct publish all = { .ports = &vxlan, .n_ports = 1 };
 
 	return for_each_shadowed_listener(&all, report_vxlan_port_conflict, d, e);
-}
-
-/* ---- dhcpcd --------------------------------------------------------------------------------------------- */
-
-/*
- * Detects dhcpcd configuring the host ends of veths. No DHCP server answers there, so it assigns
- * IPv4LL addresses (169.254.0.0/16), with a subnet route and a default route. They survive its
- * restart, because its config says "persistent". heddle's own link-local addresses are never a /16.
- */
-int doctor_check_dhcpcd(struct doctor *d, struct err *e)
-{
-	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	/* A reload without a restart would drop the host's own lease. */
-	AUTO_FREE char *fix =
-		xstrdup("heddle install --engine dhcpcd --write && systemctl restart dhcpcd");
-	char name[IFNAMSIZ], first[IFNAMSIZ] = "";
-	int r, found = 0;
-
-	/* dhcpcd's run directory, or the PID file of versions before 9. */
-	if (access("/run/dhcpcd", F_OK) < 0 && access("/run/dhcpcd.pid", F_OK) < 0)
-		return 0;
-	r = addr_list_all(d->route, 0, &all, e);
-	for (size_t i = 0; i < all.n; i++) {
-		const struct ip_net *net = &all.list[i].net;
-		AUTO_FREE char *before = NULL;
-
-		if (net->addr.family != AF_INET || net->len != 16 ||
-		    !ip_is_link_local(&net->addr) ||
-		    !if_indextoname((unsigned int)all.list[i].index, name) ||
-		    strncmp(name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0 ||
-		    !is_heddle_ifname(name))
-			continue;
-		if (found++ == 0)
-			strcpy(first, name);
-		before = fix;
-		fix = fix_format("{=1} && ip address flush dev {2} to {3}", before, name,
-				 cause_arg_ip(&net->addr));
-	}
-	if (found > 0)
-		doctor_report(d, CAUSE_DHCPCD, fix, cause_arg_int(found), first);
-
-	return r;
 }
 
 /* ---- firewalld ------------------------------------------------------------------------------------------ */

@@ -276,6 +276,21 @@ WARN(USER_NETWORK, NULL, COMMAND, "/etc/heddle/users, line {1}: this host has no
 WARN(USER_ADDRESSES, NULL, COMMAND, "/etc/heddle/users, line {1}: addresses={2} is outside the subnets of network {3}",
      "sed -i '{1}s/^/# /' /etc/heddle/users")
 
+/* ---- network-managers.c --------------------------------------------------------------------------------------------- */
+
+WARN(DHCPCD, NULL, COMMAND,
+     "dhcpcd has given addresses and routes to interfaces of containers ({2}, such as {3}): without another default route, the host's "
+     "traffic is routed to containers",
+     "{1}")
+WARN(VETH_HAS_DEFAULT_ROUTE, NULL, ADVICE,
+     "this host's default route uses {1}, the bridge port of a container, so the host reaches nothing beyond its own subnets",
+     "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
+     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
+NOTE(VETH_HAS_IPV4LL, NULL, ADVICE,
+     "another program has given {1}, the interface of a container, an address in 169.254.0.0/16, and may move the host's default route there",
+     "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
+     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
+
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
 NOTE(ROUTER_POSSIBLE, NULL, ADVICE, "a router on the bridge {3} would defeat {1} of the network {2}; none answers at the network's gateway",
@@ -371,10 +386,6 @@ CAUSE(VXLAN_PORT, NULL, COMMAND,
       "{2} has UDP port {3} of this host, which VXLAN needs: containers here cannot reach other nodes; stop that program, or set another"
       " vxlan-port in netd.conf on all hosts",
       "{1}")
-WARN(DHCPCD, NULL, COMMAND,
-     "dhcpcd has given addresses and routes to interfaces of containers ({2}, such as {3}): without another default route, the host's "
-     "traffic is routed to containers",
-     "{1}")
 CAUSE(ZONE_NOT_LOADED, NULL, COMMAND,
       "firewalld has no zone for the bridges hb-+: it rejects packets of Docker's containers and of containers on other hosts",
       "firewall-cmd --reload")

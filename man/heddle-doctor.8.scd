@@ -164,6 +164,10 @@ Each entry describes the state in which the check passes.
 	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
 	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway.
 
+*hidden-servers*
+	The host does not send packets for its default router to a bridge that heddle created, as it can after it has joined another LAN. A name
+	server of _/etc/resolv.conf_ that is hidden in this way gets a note.
+
 *changed-settings*
 	No bridge, port or table has one of the CHANGED SETTINGS of *heddle-repair*(8); a change that hurts no container is a note. No container
 	of a bridge network is cut off by a blackhole, unreachable or prohibit route, or by a permanent neighbour entry with another MAC address.

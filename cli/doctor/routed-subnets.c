@@ -28,9 +28,8 @@ static bool is_container_address(const struct route_search *s, const struct ip_a
 		inventory_network_endpoints(&s->doctor->inventory, s->net->name, &n);
 
 	for (size_t i = 0; i < n; i++)
-		for (size_t k = 0; k < v[i]->n_ips; k++)
-			if (ip_equal(&v[i]->ips[k].addr, ip))
-				return true;
+		if (inventory_has_ip(v[i], ip))
+			return true;
 
 	return n > 0 && is_heddle_ifname(s->net->link) && ip_is_set(ip);
 }

@@ -90,6 +90,15 @@ static inline const char *inventory_get_engine_id(const struct inventory_endpoin
 	return ep->engine_id ? ep->engine_id : ep->container_id;
 }
 
+static inline bool inventory_has_ip(const struct inventory_endpoint *ep, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < ep->n_ips; i++)
+		if (ip_equal(&ep->ips[i].addr, ip))
+			return true;
+
+	return false;
+}
+
 /* The program whose `network connect` is right for the container.  @ep may be NULL. */
 static inline const char *inventory_get_connect_program(const struct inventory_endpoint *ep)
 {

@@ -291,6 +291,16 @@ NOTE(VETH_HAS_IPV4LL, NULL, ADVICE,
      "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
      "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
 
+/* ---- hidden-servers.c ----------------------------------------------------------------------------------------------- */
+
+WARN(ROUTER_HIDDEN, NULL, ADVICE,
+     "the subnet of network {1} contains {2}, this host's router on {3}: connections to the router itself, such as for DNS or a login page, "
+     "go to the network's bridge instead",
+     "Remove the network, and create it again with another subnet.")
+NOTE(NAME_SERVER_HIDDEN, NULL, ADVICE,
+     "the subnet of network {1} contains {2}, this host's name server: queries go to the network's bridge instead of {3}",
+     "Unless that server is a container, remove the network, and create it again with another subnet.")
+
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
 NOTE(ROUTER_POSSIBLE, NULL, ADVICE, "a router on the bridge {3} would defeat {1} of the network {2}; none answers at the network's gateway",

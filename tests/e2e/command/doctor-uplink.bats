@@ -3,7 +3,7 @@
 #
 # heddle doctor on a host that loses its own connectivity to a container's interface or subnet
 #
-# covers: cli/doctor/network-managers.c
+# covers: cli/doctor/{network-managers,hidden-servers}.c
 
 # shellcheck disable=SC2016,SC2154 # jq programs; the library sets them
 load ../../lib/command
@@ -31,4 +31,23 @@ teardown() { lab_teardown; }
 	heddle_attach c1 app
 	heddle_ok doctor
 	[[ $out != *ConnMan* ]]
+}
+
+@test "doctor names a subnet that hides the router or the name server of a wider LAN" {
+	printf 'nameserver %s\n' 10.48.0.2 10.48.0.53 >"$BATS_TEST_TMPDIR/resolv.conf"
+	HEDDLE_IN+=(unshare --mount sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$BATS_TEST_TMPDIR/resolv.conf")
+	run_heddle doctor
+	[[ $out != *'subnet of network'* ]] || fail "without such a LAN, the servers are containers"
+	in_ns outside ip address add 10.48.0.254/16 dev eth0
+	in_ns host ip address add 10.48.77.5/16 dev wan0
+	in_ns host ip route replace default via 10.48.0.254 dev wan0
+	cannot_reach host 10.48.0.254
+	run_heddle doctor
+	[[ $status == 1 && $out == *'contains 10.48.0.254'* && $out == *'contains 10.48.0.53'* && $out != *'contains 10.48.0.2,'* ]] ||
+		fail "it should name both, and not the container"
+	heddle_ok detach c1
+	heddle_ok network rm app
+	heddle_ok network create app
+	reaches host 10.48.0.254
+	heddle_ok doctor
 }

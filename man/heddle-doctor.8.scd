@@ -348,6 +348,7 @@ prefers containers on several networks, then takes some from each network. The f
 
 *default-route*
 	The container has a default route in some routing table, if one of its networks provides a gateway to the outside.
+	For a Docker container on a macvlan network, a missing route is a note.
 
 *resolv-conf*
 	The container's _/etc/resolv.conf_ lists a name server that responds. *doctor* queries only heddle's DNS server and Docker's resolver, and

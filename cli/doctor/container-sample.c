@@ -9,6 +9,7 @@
 #include "cli/doctor/doctor.h"
 #include "host/attachments/result-cache.h"
 #include "host/inventory/container-view.h"
+#include "host/repair/docker-route.h"
 #include "host/why/incomplete-attachment.h"
 #include "host/why/engine-resolver-files.h"
 #include "host/why/other-networks.h"
@@ -125,21 +126,41 @@ static bool lacks_default_route(const struct doctor *d, const struct sample_cont
 	       route_is_local_address(nl, ip, NULL) > 0;
 }
 
-static void check_default_route(struct doctor *d, const struct sample_container *c)
+static bool is_macvlan_with_gateway(const struct network *net)
+{
+	return network_is_macvlan(net) && docker_route_is_expected(net);
+}
+
+/* Reports @cause if @c lacks the default route of a network that @gives_route.  Return: whether it does. */
+static bool report_missing_default_route(struct doctor *d, const struct sample_container *c,
+					 bool (*gives_route)(const struct network *net),
+					 enum cause cause)
 {
 	for (size_t i = 0; i < c->n_endpoints; i++) {
 		const struct inventory_endpoint *ep = c->endpoints[i];
 		const struct network *net = store_network_by_name(&d->store, ep->network);
 		AUTO_FREE char *restart = NULL;
 
-		if (!net || !doctor_network_has_egress(net) ||
+		if (!net || !gives_route(net) ||
 		    cache_entry_omits_default_route(ep->entry, inventory_get_ip(ep)->family) ||
 		    !lacks_default_route(d, c, ep))
 			continue;
 		restart = why_format_restart_command(ep);
-		doctor_report(d, CAUSE_DEFAULT_ROUTE_MISSING, restart, ep->name, ep->network);
-		return;
+		doctor_report(d, cause, restart, ep->name, ep->network);
+		return true;
 	}
+
+	return false;
+}
+
+static void check_default_route(struct doctor *d, const struct sample_container *c)
+{
+	if (report_missing_default_route(d, c, doctor_network_has_egress, CAUSE_DEFAULT_ROUTE_MISSING))
+		return;
+	/* With other engines the route is in the cached result, so CHECK covers it. */
+	if (c->engine == SAMPLE_DOCKER)
+		(void)report_missing_default_route(d, c, is_macvlan_with_gateway,
+						   CAUSE_MACVLAN_ROUTE_MISSING);
 }
 
 /* The old server is not queried, and may still work. */

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
+#include "host/repair/docker-route.h"
 #include "host/repair/drift-watch.h"
 #include "host/attachments/applied-config.h"
 #include "host/attachments/reconcile.h"
@@ -123,6 +124,7 @@ static int run_repair_job(const struct host_paths *env, const char *key, int out
 	} else {
 		r = network_reconcile_container(env, key, &report, &e);
 		is_busy = r == 0;
+		docker_route_warn_if_missing(env, key, report.repaired);
 	}
 	doc = json_pack("{s:O, s:O, s:s, s:b}", "repaired", report.repaired, "failed",
 			report.failed, "error", r < 0 ? e.msg : "", "busy", is_busy);

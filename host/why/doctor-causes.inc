@@ -54,6 +54,10 @@ NOTE(HOST_LACKS_DEFAULT_ROUTE, NULL, ADVICE, "this host has no IPv4 default rout
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")
 CAUSE(ROUTE_ON_INTERNAL, "several-networks", COMMAND,
       "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
+NOTE(MACVLAN_ROUTE_MISSING, "default-route", COMMAND,
+     "container {2} has no default route, although its macvlan network {3} has a gateway. Unless that is deliberate, restart the container, "
+     "which interrupts its traffic",
+     "{1}")
 CAUSE(PORTS_ON_INTERNAL, "several-networks", COMMAND,
       "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}")
 CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", COMMAND, "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")

@@ -4,7 +4,7 @@
 # A Docker container on a heddle bridge and on a macvlan, Docker's or heddle's: its ports, its default route and its replies.
 # Host a runs dockerd.  Host b is the LAN's router, and the place far is a machine behind it.
 #
-# covers: drivers/docker/{reply-routes,sandbox-interfaces,default-route,dockerd-store}.* lib/firewall/ports/reply-mark.*
+# covers: drivers/docker/{reply-routes,sandbox-interfaces,default-route,dockerd-store}.* lib/firewall/ports/reply-mark.* host/repair/docker-route.*
 
 # shellcheck disable=SC2154 # the libraries set them
 
@@ -144,4 +144,18 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	wait_for routes_via four 10.7.1.1
 	docker a network connect direct four
 	routes_via four 10.7.1.1
+}
+
+@test "after a macvlan's parent has returned, the watcher and doctor name the restart that restores the default route" {
+	on_host a ip link add usb0 up type bridge
+	docker a network create -d heddle -o parent=usb0 --subnet 10.98.0.0/24 --gateway 10.98.0.1 usb
+	run_tracked filter usb --stop-signal KILL
+	on_host a ip link delete usb0
+	on_host a ip link add usb0 up type bridge
+	repair_watch a
+	wait_for grep -q 'docker restart filter' "$BATS_TEST_TMPDIR/repair-a"
+	run heddle a doctor
+	[[ $status == 0 && $output == *'filter has no default route'*'docker restart filter'* ]] || fail "there should be a note: $output"
+	docker a restart filter
+	[[ $(docker a exec filter ip route) == *'default via 10.98.0.1'* ]]
 }

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-route - see docker-route.h */
+#include "host/repair/docker-route.h"
+
+#include <linux/rtnetlink.h>
+
+#include "host/attachments/result-cache.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/store.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/conflist.h"
+
+bool docker_route_is_expected(const struct network *net)
+{
+	return !net->internal && net->n_subnets > 0 &&
+	       network_get_default_gateway(net, &net->subnets[0].subnet.addr);
+}
+
+/* Whether the container of @entry has no default route, although the entry's network would give one. */
+static bool check_lacks_default_route(const struct store *store, const struct cache_entry *entry)
+{
+	const struct network *net = store_network_by_name(store, entry->network);
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	if (!net || !docker_route_is_expected(net) || netns < 0 ||
+	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    route_list_all(nl, 0, &routes, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < routes.n; i++)
+		if (routes.list[i].dst.len == 0 && routes.list[i].table == RT_TABLE_MAIN)
+			return false;
+
+	return true;
+}
+
+void docker_route_warn_if_missing(const struct host_paths *env, const char *only_id,
+				  const json_t *repaired)
+{
+	AUTO_JSON json_t *unchecked = json_object(); /* by Docker's ID */
+	AUTO(store_clear) struct store store = { 0 };
+	AUTO(cache_clear) struct cache all = { 0 };
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach(repaired, i, row)
+		if (*json_text(row, "engineID"))
+			json_object_set_new(unchecked, json_text(row, "engineID"), json_true());
+	if (json_object_size(unchecked) == 0 ||
+	    store_load_skip_bridge_subnet(env, &store, NULL) < 0 ||
+	    cache_load_attachments(env, NULL, only_id, &all, NULL) < 0)
+		return;
+	for (const struct cache_entry *entry = all.entries; entry < all.entries + all.n; entry++) {
+		const char *id = cache_entry_docker_id(entry), *name = container_name(entry);
+
+		if (!json_object_get(unchecked, id) || !check_lacks_default_route(&store, entry))
+			continue;
+		json_object_del(unchecked, id);
+		notice_warn("container %s has no default route, and heddle cannot restore one that "
+			    "Docker has set: run `docker restart %s`",
+			    name, name);
+	}
+}

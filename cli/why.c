@@ -11,6 +11,7 @@
 
 #include "cli/commands.h"
 #include "host/users/users-daemon-client.h"
+#include "host/why/broadcast-relay.h"
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"
@@ -193,6 +194,7 @@ static void diagnose_connection(struct why *w, bool connect)
 		(void)diagnose_full_tcp_handshake(w);
 	diagnose_host_port_over_ipv6(w);
 	note_published_port(w);
+	note_filtered_broadcasts(w);
 }
 
 /* ---- without root ---------------------------------------------------------- */

@@ -151,6 +151,20 @@ load relay
 	wait_for 30 is_cut
 }
 
+@test "why names the rule that keeps broadcasts from a UDP port, and the option that relays them" {
+	in_ns host iptables -I FORWARD -s 198.51.100.9 -j DROP
+	web
+	is_unanswered outside broadcast 203.0.113.255 8080
+	heddle_ok why outside "$WAN4:8080/udp"
+	[[ $out == *roadcasts*'chain FORWARD'*relay=force* ]] || fail "why should name the chain"
+	heddle_ok detach c1
+	create -o relay=force forced
+	heddle_attach c1 forced -p 8080:80/udp
+	assert_answer "c1 80 $RELAYED by $WAN4" outside broadcast 203.0.113.255 8080
+	heddle_ok why outside "$WAN4:8080/udp"
+	[[ $out != *roadcasts* ]]
+}
+
 @test "Docker's own chains and policy do not disable the relay" {
 	local iptables
 	for iptables in iptables ip6tables; do

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* broadcast-relay - see broadcast-relay.h */
+#include "host/why/broadcast-relay.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+#include <netinet/in.h>
+
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/firewall/coexist/forward-drop-search.h"
+#include "lib/firewall/ports/port-relay-policy.h"
+#include "lib/kernel/nl.h"
+
+/* Whether only a forward rule keeps the relay from serving them.  @ret_chain: receives its chain. */
+static bool find_broadcast_filter(uint16_t port, char ret_chain[FORWARD_FILTER_STRLEN])
+{
+	const struct relay_client client = {
+		.proto = IPPROTO_UDP,
+		.target = { .family = AF_INET, .b = { 255, 255, 255, 255 } },
+		.port = port,
+		.outside = true,
+	};
+	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
+	struct relay_target target;
+	int r;
+
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 || nl_open(NETLINK_ROUTE, &route, NULL) < 0)
+		return false;
+	r = forward_filter_find_drop(nft, ret_chain, NULL);
+
+	return r > 0 && relay_find_container_target(nft, route, &client, (enum forward_filter)r,
+						    &target) == -EPERM;
+}
+
+void note_filtered_broadcasts(struct why *w)
+{
+	char chain[FORWARD_FILTER_STRLEN];
+
+	if (w->end != WHY_CONNECTS || !w->from_outside || !w->to_host ||
+	    w->proto != IPPROTO_UDP || w->ip.family != AF_INET ||
+	    !find_broadcast_filter(w->port, chain))
+		return;
+	/* An earlier note and its fix are kept. */
+	(void)why_blame_as(w, w->fix_kind, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,
+			   *w->cause ? ". " : "", chain);
+	w->end = WHY_CONNECTS;
+}

@@ -37,6 +37,7 @@ the address in use was explicitly requested, ADD fails with code 7. A device tha
 and cloud providers do, does not count as a conflict.
 
 ADD announces the new address to neighbours immediately. If the network has no IPv6, the container ignores router advertisements.
+For SLAAC, set *net.ipv6.conf.IFNAME.accept_ra* to 1 with *heddle-tuning*(8).
 
 The result lists the container's interface. ADD stores a tag that identifies the attachment (the owner tag) in the interface's alias, and
 DEL deletes only an interface with that tag. If the namespace is already gone, DEL just releases the addresses. GC searches all mounted

@@ -159,6 +159,9 @@ CAUSE(OWN_LINK_DOWN, NULL, ADVICE, "{1} of {client} is down", "Restart the conta
 CAUSE(LO_DOWN, NULL, INSIDE, "lo of {client} is down", "{in-client} ip link set lo up")
 CAUSE(NO_NETWORK, NULL, COMMAND, "{client} is on no network", "heddle attach --network NETWORK {client}")
 CAUSE(NO_PORT, NULL, ADVICE, "{target} needs a port", "Add the port, as in db:5432.")
+CAUSE(SLAAC_DISABLED, NULL, ADVICE, "{client} has no IPv6 address, and its interface {1} ignores the LAN's router advertisements",
+      "Give the network an IPv6 subnet, or start the container with the sysctl net.ipv6.conf.{1}.accept_ra=1 for SLAAC. Either opens its "
+      "ports to IPv6 clients.")
 CAUSE(NO_FAMILY, NULL, ADVICE, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
 CAUSE(PORT_UNPUBLISHED, NULL, ADVICE, "port {port} is not published, and no program of this host listens there",
       "Start the container with -p {port}:PORT.")

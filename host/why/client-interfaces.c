@@ -13,6 +13,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
 
 bool is_engine_link_kind(const char *kind)
 {
@@ -62,4 +63,26 @@ bool diagnose_client_links(struct why *w)
 	caution = why_format_reopening_caution(w->env, w->client.name);
 
 	return why_blame(w, CAUSE_LINK_DOWN, down, caution);
+}
+
+/* Runs in the container.  Return: 1 if the interface @ifname has accept_ra off, or 0. */
+static int is_accept_ra_off(void *ifname, struct err *)
+{
+	return sysctl_equals("0", "net/ipv6/conf/%s/accept_ra", (const char *)ifname);
+}
+
+bool diagnose_disabled_slaac(struct why *w)
+{
+	const struct inventory_endpoint *ep;
+	size_t at = 0;
+
+	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+		const char *ifname = ep->inside ? ep->inside : ep->ifname;
+
+		if (!*ep->host_ifname &&
+		    netns_run_inside(w->client.netns, is_accept_ra_off, (void *)ifname, NULL) > 0)
+			return why_blame(w, CAUSE_SLAAC_DISABLED, ifname);
+	}
+
+	return false;
 }

@@ -103,6 +103,8 @@ static bool diagnose_probe_send_error(struct why *w)
 		else
 			may_have_route = true;
 	}
+	if (!has_family && w->ip.family == AF_INET6 && diagnose_disabled_slaac(w))
+		return true;
 	if (has_family && !may_have_route)
 		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE, ip_family_name(w->ip.family),
 				 routeless, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");

@@ -450,12 +450,14 @@ static bool is_network_file_system(int dir)
 	return false;
 }
 
+/* The loopback plugin has a record too, whose addresses need no lease. */
 static bool all_lease_files_exist(const struct lease_store *s, const struct attach_record *record)
 {
 	char name[IP_STRLEN];
 
 	for (size_t i = 0; i < record->n_ips; i++)
-		if (faccessat(s->dir, ip_str(&record->ips[i], name), F_OK, 0) < 0)
+		if (!ip_is_loopback(&record->ips[i]) &&
+		    faccessat(s->dir, ip_str(&record->ips[i], name), F_OK, 0) < 0)
 			return false;
 
 	return true;

@@ -263,6 +263,16 @@ bounded() {
 	at_most "lease files of ADD" ' linkat\(.*"[0-9.]+"' 2
 }
 
+@test "the addresses of a loopback plugin earlier in the list get no leases" {
+	local plain
+	plain=$(conf bridge 'del(.ipMasq)')
+	cni ADD loopback "$(jq -c '{ cniVersion, name, type: "loopback" }' <<<"$plain")" c1 c1 eth0
+	assert_ok
+	cni ADD bridge "$plain" c1 c1 eth0
+	assert_ok
+	[[ -z $(find "$LEASES" -name 127.0.0.1 -o -name ::1) ]]
+}
+
 @test "a chained plugin with nothing to do opens no socket" {
 	local type
 	cni ADD bridge "$(whole 0 'del(.tuning, .portmap, .firewall, .bandwidth)')" c1 c1 eth0

@@ -103,7 +103,8 @@ static json_t *format_node_row(const json_t *node)
 		json_array_append_new(notes, json_sprintf("alone for %d s", (int)alone_s));
 	if (json_is_true(json_object_get(node, "drained")))
 		json_array_append_new(notes, json_string("drained"));
-	if (json_is_true(json_object_get(node, "admitter")))
+	if (json_is_true(json_object_get(node, "admitter")) &&
+	    strcmp(json_text(node, "state"), "left") != 0)
 		json_array_append_new(notes, json_string("cluster's key"));
 
 	for (size_t i = 0; i < ARRAY_SIZE(members); i++)

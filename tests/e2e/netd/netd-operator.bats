@@ -182,6 +182,10 @@ is_said_alone() { [[ $(notes "$1" "$1") == "alone for "* ]]; }
 	wait_for is_said_alone b
 	on_host b ip link set eth0 up
 	wait_for notes_are b b "cluster's key"
+	wait_for sees b a alive
+	netd_ask b leave
+	wait_for sees a b left
+	notes_are a b ""
 }
 
 nodes_are() { [[ $(nodes "$1" | xargs) == "$2" ]]; }

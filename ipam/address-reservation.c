@@ -137,7 +137,9 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	n_used = r = net->adopted ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e) : 0;
+	n_used = r = net->adopted
+			     ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e)
+			     : 0;
 	if (r < 0 || (r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
 	    (r = open_lease_store(net, &s, e)) < 0)
 		return r;

@@ -155,7 +155,8 @@ static bool report_missing_default_route(struct doctor *d, const struct sample_c
 
 static void check_default_route(struct doctor *d, const struct sample_container *c)
 {
-	if (report_missing_default_route(d, c, doctor_network_has_egress, CAUSE_DEFAULT_ROUTE_MISSING))
+	if (report_missing_default_route(d, c, doctor_network_has_egress,
+					 CAUSE_DEFAULT_ROUTE_MISSING))
 		return;
 	/* With other engines the route is in the cached result, so CHECK covers it. */
 	if (c->engine == SAMPLE_DOCKER)

@@ -37,9 +37,8 @@ void note_filtered_broadcasts(struct why *w)
 {
 	char chain[FORWARD_FILTER_STRLEN];
 
-	if (w->end != WHY_CONNECTS || !w->from_outside || !w->to_host ||
-	    w->proto != IPPROTO_UDP || w->ip.family != AF_INET ||
-	    !find_broadcast_filter(w->port, chain))
+	if (w->end != WHY_CONNECTS || !w->from_outside || !w->to_host || w->proto != IPPROTO_UDP ||
+	    w->ip.family != AF_INET || !find_broadcast_filter(w->port, chain))
 		return;
 	/* An earlier note and its fix are kept. */
 	(void)why_blame_as(w, w->fix_kind, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,

@@ -223,6 +223,10 @@ Each entry describes the state in which the check passes.
 	No subnet that this host routes through a container is open to the LAN, unless the network's option _block-routed-except_ names it. A
 	probe to TCP port 443 tests up to 4 subnets of each network, and does not leave the host.
 
+*next-hops*
+	On a bridge with other machines, a note names a route that _block-routed-except_ misses because its next hop is a container's floating
+	address. The check sees only next hops that are in the host's neighbour table.
+
 *garbage*
 	Removed attachments and networks have left nothing behind. See *heddle-gc*(8).
 

@@ -207,6 +207,9 @@ containers can connect between their floating addresses. docs/lan.md lists all l
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
 
+_blockRoutedExcept_ recognises a subnet behind a container by its route's next hop: an assigned address of the same family, or for IPv6 the
+link-local address that derives from the container's MAC. It does not close a subnet behind a floating address.
+
 heddle's own host-local skips the addresses of the host and of its routers on the bridge. It assigns a route's next hop only if the range has
 no other free address, and never that of a default route. A requested address is not checked.
 

@@ -295,6 +295,13 @@ NOTE(VETH_HAS_IPV4LL, NULL, ADVICE,
      "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
      "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
 
+/* ---- floating-next-hops.c ------------------------------------------------------------------------------------------- */
+
+NOTE(FLOATING_NEXT_HOP, NULL, ADVICE,
+     "block-routed-except of network {1} does not close {2}: the bridge has other machines, and the next hop {3} is an address that "
+     "container {4} has added itself",
+     "Route the subnet through the container's assigned address, which heddle ps shows.")
+
 /* ---- hidden-servers.c ----------------------------------------------------------------------------------------------- */
 
 WARN(ROUTER_HIDDEN, NULL, ADVICE,

@@ -30,15 +30,11 @@ static const struct restriction isolated = { &ruleset_lan_isolated,
 static const struct nft_set *const admitted_sets[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
 
 const struct nft_set *const lan_isolation_sets[] = {
-	&ruleset_lan_members,
-	&ruleset_lan_internal,
-	RULESET_BOTH_FAMILIES(lan_internal),
-	&ruleset_lan_isolated,
-	RULESET_BOTH_FAMILIES(lan_isolated),
-	&ruleset_lan_ports,
-	&ruleset_lan_internal_ports,
-	&ruleset_lan_macs,
-	NULL,
+	&ruleset_lan_next_hops6, &ruleset_lan_members,
+	&ruleset_lan_internal,	 RULESET_BOTH_FAMILIES(lan_internal),
+	&ruleset_lan_isolated,	 RULESET_BOTH_FAMILIES(lan_isolated),
+	&ruleset_lan_ports,	 &ruleset_lan_internal_ports,
+	&ruleset_lan_macs,	 NULL,
 };
 
 static bool is_restricted(const struct forward_policy *policy)
@@ -132,9 +128,21 @@ static void list_restriction_elements(struct owned_elements *ret,
 	}
 }
 
+/* Routing daemons use a link-local next hop for IPv6.  Containers with the same MAC share its element. */
+static void list_next_hop_element(struct owned_elements *ret, const struct forward_policy *policy)
+{
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+
+	ret->network = policy->owner;
+	owned_elements_append(ret, &ruleset_lan_next_hops6, &link_local, policy->ifname);
+	ret->network = NULL;
+}
+
 static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
 			       bool all)
 {
+	if (all || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt)))
+		list_next_hop_element(ret, policy);
 	if (!all && !lan_isolation_applies(policy))
 		return;
 	/* Another container may have the same MAC.  That is refused only if it would lift a restriction. */

@@ -44,9 +44,9 @@ static const struct nft_rule lan_forward[] = {
 	{ 0 },
 };
 
-#define TO_SUBNET_BEHIND(ip, v)                                                                    \
+#define TO_SUBNET_BEHIND(ip, v, next_hops)                                                         \
 	"ct state ! established,related,untracked iifname . oifname != @routed_blocked " ip        \
-	" daddr . oifname != @admitted" v " rt " ip " nexthop . oifname @admitted" v               \
+	" daddr . oifname != @admitted" v " rt " ip " nexthop . oifname @" next_hops               \
 	" oifname . oifname vmap @lan_routed"
 
 #define TO_NO_NETWORK(ip, v)                                                                       \
@@ -62,8 +62,9 @@ static const struct nft_rule lan_policy[] = {
 	  TO_LAN "rt ip nexthop . oifname @lan_internal4 drop" },
 	{ "out of an internal network, or into it",
 	  TO_LAN "rt ip6 nexthop . oifname @lan_internal6 drop" },
-	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip", "4") },
-	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6") },
+	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip", "4", "admitted4") },
+	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6", "admitted6") },
+	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6", "lan_next_hops6") },
 	{ "a published port", "ct status dnat return" },
 	{ "maybe to another network's floating address",
 	  SENT_BY("lan_isolated") TO_LAN TAG(OF_OTHER_NETWORK) },

@@ -124,6 +124,8 @@ SET(lan_bridges, "have other machines, so only containers are restricted: bridge
 MAP(lan_routed, NFT_TYPE_VERDICT,
     "bridge with other machines . itself : list of the subnets that are not closed", IFNAME,
     IFNAME);
+SET(lan_next_hops6, "subnets behind it are closed: container's link-local address . interface",
+    NFT_TYPE_IPV6, IFNAME);
 SET(lan_members, "sees no other network: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(lan_internal, "is not routed: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
 SET(lan_isolated, "does not see its neighbours: container's MAC . interface", NFT_TYPE_MAC, IFNAME);
@@ -230,6 +232,7 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_routed_exempt,
 	&ruleset_lan_bridges,
 	&ruleset_lan_routed,
+	&ruleset_lan_next_hops6,
 	&ruleset_lan_members,
 	&ruleset_lan_internal,
 	&ruleset_lan_isolated,

@@ -213,6 +213,8 @@ extern const struct nft_set ruleset_lan_members, ruleset_lan_internal, ruleset_l
 /* The assigned and link-local addresses of the last two kinds: container address . host interface. */
 extern const struct nft_set ruleset_lan_internal4, ruleset_lan_internal6;
 extern const struct nft_set ruleset_lan_isolated4, ruleset_lan_isolated6;
+/* Next hops, besides those in admitted6, to which lan_routed applies: link-local address . host interface. */
+extern const struct nft_set ruleset_lan_next_hops6;
 /* In table bridge heddle: their ports, those of the internal ones, and port . MAC. */
 extern const struct nft_set ruleset_lan_ports, ruleset_lan_internal_ports, ruleset_lan_macs;
 /* Bridges of `isolated` whose containers reach each other's published ports. */

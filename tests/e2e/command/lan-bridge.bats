@@ -8,7 +8,7 @@
 #	                        tv 203.0.113.128, pc 203.0.113.129 ┘
 #
 # covers: lib/firewall/forward/lan-isolation.* lib/firewall/ruleset/ruleset-lan.c lib/kernel/lan-bridge.*
-# covers: host/networks/foreign-bridge.* lib/kernel/bridge-origin.*
+# covers: host/networks/foreign-bridge.* lib/kernel/bridge-origin.* cli/doctor/floating-next-hops.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -458,6 +458,40 @@ has_received() { has_counted "$1" UdpNoPorts Udp6NoPorts; }
 	reaches app 10.201.0.1
 	never_arrives app 10.200.0.1 tv
 	nothing_to_repair
+}
+
+@test "block-routed-except closes a subnet behind a link-local next hop, and doctor names a floating one" {
+	local link_local subnet
+	as_gateway
+	in_ns host sysctl -qw net.ipv6.conf.lan0.accept_dad=0
+	vm_add $HOST
+	in_ns host ip address add fd09::1/64 dev lan0
+	in_ns host ip address add fd08::1/64 dev wan0 nodad
+	in_ns outside ip address add fd08::2/64 dev eth0 nodad
+	in_ns outside ip route add fd00::/16 via fd08::1
+	create_lan --ipv6 --subnet fd09::/64 --gateway fd09::1 -o block-routed-except=fd00:201::/64,10.199.0.0/24
+	heddle_attach tv lan --ip $TV
+	reaches tv fd09::1
+	link_local=$(link_json tv eth0 '.addr_info[] | select(.scope == "link").local')
+	for subnet in fd00:200:: fd00:201::; do
+		in_ns tv ip address add ${subnet}1/128 dev eth0 nodad
+		in_ns host ip route add $subnet/64 via "$link_local" dev lan0
+	done
+	reaches outside fd00:201::1
+	reaches host fd00:200::1
+	cannot_reach outside fd00:200::1
+
+	in_ns tv ip address add 203.0.113.200/32 dev eth0
+	in_ns tv ip address add 10.200.0.1/32 dev eth0
+	for subnet in 10.199.0.0 10.200.0.0; do in_ns host ip route add $subnet/24 via 203.0.113.200; done
+	reaches outside 10.200.0.1
+	run_heddle doctor
+	[[ $out == *'does not close 10.200.0.0/24'* && $out != *'does not close fd00'* ]] || fail "doctor should name the open subnet"
+	in_ns host ip route replace 10.200.0.0/24 via $TV
+	never_arrives outside 10.200.0.1 tv
+	nothing_to_repair
+	heddle_ok detach tv
+	[[ $(lan_elements) != *next_hops* ]]
 }
 
 is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) == *lan0* ]]; }

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * floating-next-hops - routes that block-routed-except misses on a LAN bridge; see doctor.h
+ *
+ * The rules tell a container from the LAN's routers by a route's next hop.  They know its assigned and
+ * link-local addresses, but none that it has added itself.  The neighbour table shows those that are in use.
+ */
+#include <linux/neighbour.h>
+#include <linux/rtnetlink.h>
+#include <strings.h>
+
+#include "cli/doctor/doctor.h"
+#include "host/networks/bridge.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/mac.h"
+#include "lib/kernel/lan-bridge.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/conflist.h"
+
+struct next_hop_search {
+	struct doctor *doctor;
+	const struct network *net;
+	const json_t *exemptions; /* the list blockRoutedExcept */
+	int gateway_index;
+	const struct route_list *routes;
+};
+
+static bool is_exempt(const json_t *exemptions, const struct ip_net *subnet)
+{
+	const json_t *entry;
+	struct ip_net exempt;
+	size_t i;
+
+	json_array_foreach(exemptions, i, entry)
+		if (ip_net_parse(json_text(entry, "cidr"), &exempt) == 0 &&
+		    exempt.len <= subnet->len && ip_net_contains(&exempt, &subnet->addr))
+			return true;
+
+	return false;
+}
+
+/* Return: the container that has @mac, if the rules do not know @ip as its address; or NULL. */
+static const struct inventory_endpoint *find_floating_owner(const struct next_hop_search *s,
+							    const struct ip_addr *ip,
+							    const uint8_t mac[MAC_LEN])
+{
+	const struct ip_addr link_local = ip_link_local_from_mac(mac);
+	char text[MAC_STRLEN];
+	size_t n;
+	struct inventory_endpoint *const *endpoints =
+		inventory_network_endpoints(&s->doctor->inventory, s->net->name, &n);
+
+	if (ip_equal(ip, &link_local))
+		return NULL;
+	(void)mac_str(mac, text);
+	for (size_t i = 0; i < n; i++)
+		if (strcasecmp(endpoints[i]->mac, text) == 0 && !inventory_has_ip(endpoints[i], ip))
+			return endpoints[i];
+
+	return NULL;
+}
+
+/* Reports the first route through a neighbour entry that should be closed, and is not. */
+static int check_next_hop(const struct nlmsghdr *nlh, void *data)
+{
+	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
+	const struct next_hop_search *s = data;
+	const struct inventory_endpoint *ep;
+	const struct nlattr *attr;
+	const uint8_t *mac = NULL;
+	struct ip_addr ip = { 0 };
+	char text[IP_NET_STRLEN];
+
+	mnl_attr_for_each(attr, nlh, sizeof(*ndm))
+		if (mnl_attr_get_type(attr) == NDA_DST)
+			nl_attr_ip(attr, ndm->ndm_family, &ip);
+		else if (mnl_attr_get_type(attr) == NDA_LLADDR &&
+			 mnl_attr_get_payload_len(attr) == MAC_LEN)
+			mac = mnl_attr_get_payload(attr);
+	if (ndm->ndm_ifindex != s->gateway_index || !mac || !ip_is_set(&ip))
+		return 0;
+	ep = find_floating_owner(s, &ip, mac);
+	for (size_t i = 0; ep && i < s->routes->n; i++) {
+		const struct route *route = &s->routes->list[i];
+
+		if (route->index != s->gateway_index || !ip_equal(&route->gw, &ip) ||
+		    is_exempt(s->exemptions, &route->dst))
+			continue;
+		doctor_report(s->doctor, CAUSE_FLOATING_NEXT_HOP, s->net->name,
+			      ip_net_str(&route->dst, text), cause_arg_ip(&ip), ep->name);
+		break;
+	}
+
+	return 0;
+}
+
+static int check_next_hops_of(struct doctor *d, const struct network *net, struct err *e)
+{
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	struct next_hop_search search = { .doctor = d, .net = net, .routes = &routes };
+	char gateway[IFNAMSIZ];
+	struct link bridge;
+	int r;
+
+	search.exemptions =
+		json_object_get(conflist_find_plugin(net->conf, "firewall"), "blockRoutedExcept");
+	if (!search.exemptions || !net->link)
+		return 0;
+	r = lan_bridge_find(d->route, net->link, &bridge, e);
+	if (r <= 0)
+		return r;
+	r = route_list_all(d->route, 0, &routes, e);
+	if (r < 0)
+		return r;
+	search.gateway_index = (int)if_nametoindex(network_gateway_ifname(net, gateway));
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETNEIGH, NLM_F_DUMP,
+						"list the neighbours"),
+					 sizeof(struct ndmsg));
+
+	return nl_query(d->route, check_next_hop, &search, e);
+}
+
+int doctor_check_floating_next_hops(struct doctor *d, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < d->store.n; i++)
+		r = check_next_hops_of(d, &d->store.networks[i], e);
+
+	return r;
+}

@@ -274,7 +274,8 @@ static void check_reply_route(struct prober *p, const struct inventory_endpoint 
 	r = send_from_client(&p->w, client, p->uplink_index, NULL);
 	p->w.keep_on_host = true;
 	if (r > 0 && *seen->reply_out && strcmp(seen->reply_out, uplink) != 0)
-		doctor_report(p->d, CAUSE_PORT_REPLIES_DIVERTED, uplink, seen->reply_out);
+		doctor_report(p->d, CAUSE_PORT_REPLIES_DIVERTED, uplink, seen->reply_out,
+			      cause_arg_ip(&p->uplink), p->family == AF_INET6 ? "-6" : "-4");
 }
 
 /* ---- the check ------------------------------------------------------------- */

@@ -147,7 +147,8 @@ follow_why() {
 	[[ $out != *Probe* ]]
 }
 
-@test "doctor notes replies of published ports that enter a VPN, until a mark routes them back" {
+@test "doctor notes replies of published ports that enter a VPN, until a mark or the suggested rule routes them back" {
+	local fix
 	serve_c1
 	in_ns outside ip address add 192.0.2.7/32 dev eth0
 	in_ns host ip -batch - <<-END
@@ -162,8 +163,13 @@ follow_why() {
 	finds port-path note 'rp_filter drops clients that reach published ports through wan0'
 	in_ns host sysctl -qw net.ipv4.conf.wan0.rp_filter=2
 	finds port-path note 'routes the replies via tun0'
+	fix=$(jq -r '.[0].fix | split("`")[1]' <<<"$out")
 	in_ns host nft 'table ip mine { chain back { type filter hook prerouting priority mangle; iif wan0 ct mark set 1; ct mark 1 meta mark set 1; }; }'
 	in_ns host ip rule add priority 150 fwmark 1/1 table main
+	answers 203.0.113.1 bind=192.0.2.7
+	finds_nothing
+	in_ns host nft delete table ip mine
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -ec "$fix"
 	answers 203.0.113.1 bind=192.0.2.7
 	finds_nothing
 }

@@ -27,8 +27,8 @@ struct candidate {
 
 static bool is_endpoint_running(const struct inventory_endpoint *ep)
 {
-	return ep->state == INVENTORY_ALIVE && ep->origin != ORIGIN_OTHER && *ep->netns &&
-	       ep->n_ips > 0 && inventory_is_endpoint_listed(ep);
+	return doctor_is_running(ep) && ep->origin != ORIGIN_OTHER && *ep->netns && ep->n_ips > 0 &&
+	       inventory_is_endpoint_listed(ep);
 }
 
 static enum sample_engine get_endpoint_engine(const struct inventory_endpoint *ep)

@@ -57,6 +57,9 @@ void doctor_fail_check(struct doctor *d, const char *reason);
 /* Reports another program that is bound to the VXLAN port. Return: 0 or a negative errno. */
 int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e);
 
+/* Whether @ep is alive, and is not still waiting for Docker to create its namespace. */
+bool doctor_is_running(const struct inventory_endpoint *ep);
+
 /* Whether containers of @net get a default route through this host. */
 bool doctor_network_has_egress(const struct network *net);
 

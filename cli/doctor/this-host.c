@@ -64,6 +64,11 @@
 #define HOST_UPLINKS 8
 #define HOST_PORT    9 /* needs no listener */
 
+bool doctor_is_running(const struct inventory_endpoint *ep)
+{
+	return ep->state == INVENTORY_ALIVE && strcmp(ep->netns, CACHE_NETNS_PENDING) != 0;
+}
+
 /* Whether it is a bridge network with a conflist, which is what most checks are about. */
 static bool is_bridge_network(const struct network *net)
 {
@@ -401,7 +406,7 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 		struct err why = { 0 };
 		int r;
 
-		if (v[i]->state != INVENTORY_ALIVE || !v[i]->entry || !v[i]->linked)
+		if (!doctor_is_running(v[i]) || !v[i]->entry || !v[i]->linked)
 			continue;
 		if (n > ALWAYS_CHECKED)
 			signature = group_compute_signature(d->route, net, &applied, &names, v[i]);
@@ -484,7 +489,7 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 	bool found = !after;
 
 	for (size_t i = 0; i < n; i++) {
-		if (found && v[i]->state == INVENTORY_ALIVE && v[i]->origin != ORIGIN_OTHER &&
+		if (found && doctor_is_running(v[i]) && v[i]->origin != ORIGIN_OTHER &&
 		    *v[i]->netns && v[i]->n_ips > 0 && can_send_probe(v[i]))
 			return v[i];
 		found = found || v[i] == after;

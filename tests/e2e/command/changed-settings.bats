@@ -29,6 +29,7 @@ port_of() { in_ns host ip -j link | jq -r --argjson index "$(link_json "$1" eth0
 
 # pings FROM ADDRESS: with a packet of the network's MTU, after a new neighbour discovery
 pings() {
+	in_ns a ip neigh flush all # its own delayed ARP probe would tell FROM its MAC address
 	in_ns "$1" ip neigh flush all
 	in_ns "$1" ping -c 1 -W 1 -M 'do' -s 1350 "$2" >/dev/null 2>&1
 }

@@ -96,7 +96,8 @@ const struct command_option network_option_flags[] = {
 	  "Where containers may connect: CIDRs, names, internet, lan, host; none or all",
 	  .read = parse_list_flag },
 	{ "allow-ingress", 0, "LIST",
-	  "Clients that may connect to published ports: CIDRs, any:PORT; none or all",
+	  "Clients that may connect to published ports: CIDRs, dev=INTERFACE, any:PORT; none or "
+	  "all",
 	  .read = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
 	  .read = parse_list_flag },

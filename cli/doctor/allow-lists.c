@@ -2,6 +2,7 @@
 /* allow-lists - doctor's check of the networks' allow-lists; a list that works is no finding */
 #include <linux/rtnetlink.h>
 #include <net/if_arp.h>
+#include <string.h>
 
 #include "cli/doctor/doctor.h"
 #include "host/networks/tunnel-dns.h"
@@ -78,6 +79,23 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND, net->name, devices);
 }
 
+static void check_ingress_interfaces(struct doctor *d, const struct network *net,
+				     const struct allow_list *ingress)
+{
+	AUTO_FREE char *devices = allow_list_format_devices(ingress);
+
+	for (char *rest = devices; rest;) {
+		const char *name = strsep(&rest, ",");
+		const char *fault = tunnel_find_fault(d->route, name);
+		struct link link;
+
+		if (!fault && link_find(d->route, name, &link, NULL) > 0 && link.master)
+			fault = "is a port of another one, so the entry matches nothing";
+		if (fault)
+			doctor_report(d, CAUSE_INGRESS_INTERFACE_UNUSABLE, net->name, name, fault);
+	}
+}
+
 static int check_network(struct doctor *d, const struct network *net, struct route_list *routes,
 			 struct err *e)
 {
@@ -93,6 +111,7 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 	if ((egress.is_set || ingress.is_set) && conflist_get_firewall(net->conf).is_audit)
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
+	check_ingress_interfaces(d, net, &ingress);
 	for (size_t i = 0; d->nft && i < egress.n; i++)
 		if (is_name_entry_full(d->nft, net->name, &egress.entries[i]))
 			doctor_report(d, CAUSE_ALLOW_NAME_FULL, net->name,

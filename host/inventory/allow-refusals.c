@@ -130,6 +130,8 @@ static struct allow_flow make_flow(const struct report *p, const struct allow_lo
 
 	if (x->kind == ALLOW_LOG_EGRESS)
 		allow_flow_locate(p->route, &f, false);
+	else
+		allow_flow_locate_client(p->route, &p->list, NULL, &f);
 	if (p->inventory)
 		allow_refusals_find_dnat_target(p->net, p->inventory, &f);
 
@@ -261,7 +263,10 @@ static void add_connection(struct report *p, const struct allow_log_entry *x)
 	if (allow_list_permits(&p->list, &f) || (!exception && has_name(&p->list, name, &f)) ||
 	    allow_list_find_recorded_name(&p->list, &p->addresses, &f))
 		return;
-	entry = allow_suggest_entry(&f, name);
+	if (p->direction == ALLOW_INGRESS)
+		entry = allow_suggest_client_entry(&p->list, &f);
+	else
+		entry = allow_suggest_entry(&f, name);
 	add_row(p, x, name, exception ?: &entry, false);
 	if (!exception)
 		suggest(p, &entry);

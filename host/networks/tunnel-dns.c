@@ -30,15 +30,6 @@ const char *tunnel_find_fault(struct nl *route, const char *name)
 	return r > 0 && !(link.flags & IFF_RUNNING) ? "is down" : NULL;
 }
 
-bool tunnel_is_listed(const struct allow_list *list, const char *name)
-{
-	for (size_t i = 0; i < list->n; i++)
-		if (list->entries[i].kind == ALLOW_DEV && strcmp(list->entries[i].name, name) == 0)
-			return true;
-
-	return false;
-}
-
 /* Return: the route of @table with the longest prefix that contains @to; NULL if there is none. */
 static const struct route *find_route_in_table(const struct route_list *routes, uint32_t table,
 					       const struct ip_addr *to)
@@ -108,7 +99,7 @@ static bool is_source_routed(struct nl *route, const struct network *net,
 
 	return index > 0 && link_get_by_index(route, index, &link, NULL) == 0 &&
 	       link.type != ARPHRD_ETHER && (link.flags & IFF_RUNNING) &&
-	       tunnel_is_listed(list, link.name);
+	       allow_list_has_device(list, link.name);
 }
 
 enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
@@ -125,7 +116,8 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 		if (ip_parse(json_string_value(json_array_get(servers, i)) ?: "", &ret->peer) < 0)
 			return TUNNEL_DNS_ROUTED;
 		allow_flow_locate(route, ret, false);
-		if (tunnel_is_listed(&list, ret->device) && !tunnel_find_fault(route, ret->device))
+		if (allow_list_has_device(&list, ret->device) &&
+		    !tunnel_find_fault(route, ret->device))
 			return TUNNEL_DNS_ROUTED;
 		if (is_source_routed(route, net, &list, ret))
 			return TUNNEL_DNS_ROUTED;

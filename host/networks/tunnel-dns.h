@@ -15,9 +15,6 @@ struct nl;
 /* Return: "does not exist" or "is down"; NULL if the interface @name is up, or on an error. */
 const char *tunnel_find_fault(struct nl *route, const char *name);
 
-/* Whether @list has the entry dev=@name. */
-bool tunnel_is_listed(const struct allow_list *list, const char *name);
-
 enum tunnel_dns {
 	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
 	TUNNEL_DNS_DOWN,    /* none is, but a listed interface is down, and may bring the route */

@@ -121,9 +121,10 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 
 	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
 	       c->client.kind != END_HOST && c->client.kind != END_LAN &&
-	       enforced_lists_forbid_ingress(&s->lists, (struct allow_flow){
-								c->client.addr, c->proto,
-								knows_port ? c->dialled_port : 0 });
+	       enforced_lists_forbid_ingress(&s->lists, c->is_dnat ? &c->dialled : NULL,
+					     (struct allow_flow){ c->client.addr, c->proto,
+								  knows_port ? c->dialled_port
+									     : 0 });
 }
 
 /* ---- conntrack --------------------------------------------------------------------------------- */

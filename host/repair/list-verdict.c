@@ -24,7 +24,8 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 		return 0;
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_conf_get_list(net->conf, d, &l->lists[d]);
-	if (!l->lists[ALLOW_EGRESS].is_set)
+	if (!l->lists[ALLOW_EGRESS].is_set &&
+	    !allow_list_has_kind(&l->lists[ALLOW_INGRESS], ALLOW_DEV))
 		return 0;
 	l->bridge = net->link ? (int)if_nametoindex(net->link) : 0;
 	if ((r = nl_open(NETLINK_ROUTE, &l->route, e)) < 0 ||
@@ -103,11 +104,13 @@ static bool is_mesh_address(const struct ip_addr *ip)
 	       ip_net_contains(&mesh, ip);
 }
 
-bool enforced_lists_forbid_ingress(const struct enforced_lists *l, struct allow_flow flow)
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *dialled,
+				   struct allow_flow flow)
 {
 	const struct allow_list *current = &l->lists[ALLOW_INGRESS];
 	const bool knows_port = flow.port != 0;
 
+	allow_flow_locate_client(l->route, current, dialled, &flow);
 	if (allow_list_permits(current, &flow) || is_mesh_address(&flow.peer))
 		return false;
 	for (size_t i = 0; !knows_port && i < current->n; i++) {

@@ -32,7 +32,9 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 /*
  * For a connection to a container from anything but the network and this host.  @flow.port: 0 if
  * another node has translated the published port; then only a client without any entry is forbidden.
+ * @dialled: as for allow_flow_locate_client().
  */
-bool enforced_lists_forbid_ingress(const struct enforced_lists *l, struct allow_flow flow);
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *dialled,
+				   struct allow_flow flow);
 
 #endif

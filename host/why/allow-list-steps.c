@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "host/inventory/allow-refusals.h"
+#include "host/networks/tunnel-dns.h"
 #include "host/why/address-owner.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
@@ -144,6 +145,32 @@ void note_ingress_list(struct why *w)
 		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
 }
 
+/* The ingress @list has refused @flow, and not by an exception. */
+static bool blame_unlisted_client(struct why *w, const struct network *net,
+				  const struct allow_list *list, struct allow_flow flow)
+{
+	AUTO(nl_closep) struct nl *route = NULL;
+	char text[ALLOW_ENTRY_STRLEN];
+	struct allow_entry entry;
+
+	if (allow_list_has_kind(list, ALLOW_DEV) && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
+		allow_flow_locate_client(route, list, NULL, &flow);
+	entry = allow_suggest_client_entry(list, &flow);
+	allow_entry_format(&entry, text);
+	for (size_t i = 0; route && entry.kind != ALLOW_DEV && i < list->n; i++) {
+		const struct allow_entry *listed = &list->entries[i];
+
+		if (listed->kind == ALLOW_DEV &&
+		    allow_entry_matches_port(listed, flow.protocol, flow.port))
+			return why_blame(w, CAUSE_INGRESS_OTHER_INTERFACE, net->name, listed->name,
+					 tunnel_find_fault(route, listed->name)
+						 ?: "is not the one by which this client arrives",
+					 text);
+	}
+
+	return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_INGRESS, net->name, text);
+}
+
 /* Ends the diagnosis with the change that would allow @f. */
 static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
 		       const struct allow_flow *f, const char *name)
@@ -168,11 +195,13 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 		return why_blame(w, CAUSE_ALLOW_LIST_EXCEPTS_TARGET, net->name,
 				 allow_entry_format(exception, text), cause_arg_ip(&f->dnat_ip));
 	exception = allow_list_find_exception(&list, f);
+	if (!exception && direction == ALLOW_INGRESS)
+		return blame_unlisted_client(w, net, &list, *f);
 	if (!exception &&
 	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
 	     (name && offer_lan_name(w, net, f, name))))
 		return true;
-	if (!exception && direction == ALLOW_EGRESS && f->port == DNS_PORT && w->lost)
+	if (!exception && f->port == DNS_PORT && w->lost)
 		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
 				 allow_entry_format(&entry, text));
 

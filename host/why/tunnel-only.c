@@ -49,7 +49,7 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 		       why_blame(w, CAUSE_TUNNEL_NOT_HOST, net->name, devices,
 				 cause_arg_ip(&f->peer));
 	/* It takes the tunnel, so only its port is missing. */
-	if (tunnel_is_listed(list, f->device)) {
+	if (allow_list_has_device(list, f->device)) {
 		struct allow_entry entry = allow_suggest_entry(f, NULL);
 
 		entry.kind = ALLOW_DEV;

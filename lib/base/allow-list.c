@@ -143,8 +143,8 @@ static const char *parse_where(const char *text, struct allow_entry *ret)
 
 static const char *validate_entry(const struct allow_entry *entry, enum allow_direction direction)
 {
-	if (direction == ALLOW_INGRESS && entry->kind > ALLOW_ANY)
-		return "a client is an IP address, a CIDR, except=CIDR or any";
+	if (direction == ALLOW_INGRESS && entry->kind > ALLOW_ANY && entry->kind != ALLOW_DEV)
+		return "a client is an IP address, a CIDR, except=CIDR, dev=INTERFACE or any";
 	if (direction == ALLOW_EGRESS && entry->kind == ALLOW_ANY)
 		return "any stands for clients: use internet, lan and host, or all for no list";
 	if (entry->kind == ALLOW_DNS && entry->protocol)
@@ -591,6 +591,15 @@ bool allow_list_resolves_all(const struct allow_list *list)
 {
 	return !list->is_set || allow_list_has_kind(list, ALLOW_DNS) ||
 	       allow_list_has_kind(list, ALLOW_INTERNET);
+}
+
+bool allow_list_has_device(const struct allow_list *list, const char *name)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (list->entries[i].kind == ALLOW_DEV && strcmp(list->entries[i].name, name) == 0)
+			return true;
+
+	return false;
 }
 
 bool allow_list_has_only_devices(const struct allow_list *list)

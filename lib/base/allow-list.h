@@ -41,7 +41,7 @@ enum allow_direction { ALLOW_EGRESS, ALLOW_INGRESS };
 enum allow_kind {
 	ALLOW_CIDR,
 	ALLOW_EXCEPT, /* refuses a CIDR, whatever the other entries allow */
-	ALLOW_ANY,    /* ingress only; the rest are egress only */
+	ALLOW_ANY,    /* ingress only; the rest are egress only, except ALLOW_DEV */
 	ALLOW_INTERNET,
 	ALLOW_LAN,
 	ALLOW_HOST,
@@ -116,6 +116,9 @@ int allow_list_from_json(const json_t *rules, enum allow_direction direction,
 
 /* Whether every name may be resolved: without a list, or with "dns" or an "internet" entry. */
 bool allow_list_resolves_all(const struct allow_list *list);
+
+/* Whether @list has a dev= entry for the interface @name, with any ports. */
+bool allow_list_has_device(const struct allow_list *list, const char *name);
 
 /* Whether @list has dev= entries, and no other but "dns". */
 bool allow_list_has_only_devices(const struct allow_list *list);

@@ -118,18 +118,33 @@ static const char *find_egress_obstacle(const struct network *net, const struct 
 	return NULL;
 }
 
+static const char *find_ingress_obstacle(const struct network *net,
+					 const struct allow_list *ingress)
+{
+	if (net->scope != NETWORK_LOCAL && allow_list_has_kind(ingress, ALLOW_DEV))
+		return "dev= in an ingress list needs a local network, because a cluster's nodes "
+		       "do not know by which interface a client has reached another node; list the "
+		       "clients' addresses";
+
+	return NULL;
+}
+
 int allow_options_validate(const struct network *net, const struct driver_options *o, struct err *e)
 {
-	AUTO(allow_list_clear) struct allow_list egress = { 0 };
+	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
 	const char *why;
 	int r;
 
 	if (!o->allow_egress && !o->allow_ingress)
 		return 0;
 	r = parse_value(OPTION_ALLOW_EGRESS, o->allow_egress, &egress, e);
+	if (r == 0)
+		r = parse_value(OPTION_ALLOW_INGRESS, o->allow_ingress, &ingress, e);
 	if (r < 0)
 		return r;
 	why = find_bridge_obstacle(net, o) ?: find_egress_obstacle(net, o, &egress);
+	if (!why)
+		why = find_ingress_obstacle(net, &ingress);
 
 	return why ? err_cni(e, CNI_E_CONFIG, "network %s cannot have this allow-list: %s",
 			     net->name, why)

@@ -262,7 +262,8 @@ static bool entry_covers(const struct allow_entry *wide, const struct allow_entr
 	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
 		return false;
 	if (wide->kind != narrow->kind || wide->is_lan != narrow->is_lan)
-		return wide->kind == ALLOW_ANY && narrow->kind == ALLOW_CIDR;
+		return wide->kind == ALLOW_ANY &&
+		       (narrow->kind == ALLOW_CIDR || narrow->kind == ALLOW_DEV);
 	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
 		return wide->cidr.len <= narrow->cidr.len &&
 		       ip_net_contains(&wide->cidr, &narrow->cidr.addr);

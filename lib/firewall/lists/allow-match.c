@@ -67,6 +67,19 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 				  is_container_network(&link, &f->peer);
 }
 
+void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
+			      const struct ip_addr *dialled, struct allow_flow *f)
+{
+	struct link link;
+	int index;
+
+	if (!allow_list_has_kind(list, ALLOW_DEV))
+		return;
+	index = route_lookup_oif(route, dialled, &f->peer, NULL);
+	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
+		memcpy(f->device, link.name, sizeof(f->device));
+}
+
 static bool matches_peer(const struct allow_entry *entry, const struct allow_flow *f)
 {
 	switch (entry->kind) {
@@ -178,6 +191,20 @@ struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *n
 		entry.first_port = entry.last_port = f->port;
 	} else if (f->protocol == IPPROTO_ICMP || f->protocol == IPPROTO_ICMPV6) {
 		entry.protocol = IPPROTO_ICMP;
+	}
+
+	return entry;
+}
+
+struct allow_entry allow_suggest_client_entry(const struct allow_list *list,
+					      const struct allow_flow *f)
+{
+	struct allow_entry entry = allow_suggest_entry(f, NULL);
+
+	if (allow_list_has_device(list, f->device)) {
+		entry.kind = ALLOW_DEV;
+		entry.cidr = (struct ip_net){ 0 };
+		memcpy(entry.name, f->device, sizeof(f->device));
 	}
 
 	return entry;

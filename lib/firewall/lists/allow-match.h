@@ -25,9 +25,9 @@ struct allow_flow {
 		peer; /* egress: the address that the container dialled; ingress: the client */
 	uint8_t protocol;
 	uint16_t port; /* as dialled */
-	/* Egress only, from allow_flow_locate(). */
+	/* From allow_flow_locate().  Ingress has only @device, from allow_flow_locate_client(). */
 	enum allow_place place;
-	char device[IFNAMSIZ];	   /* by which it leaves; "": none */
+	char device[IFNAMSIZ];	   /* by which it leaves or arrives; "": none */
 	bool is_container_network; /* a part of ALLOW_PLACE_LAN that lan= names do not open */
 	/* Egress to a published port: the destination after DNAT; unset if it is not known. */
 	struct ip_addr dnat_ip;
@@ -36,6 +36,14 @@ struct allow_flow {
 
 /* Set the members from @f->place on.  @is_dnat: the connection goes to a published port. */
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
+
+/*
+ * Set @f->device for the ingress @list, if that has dev= entries.  Neither conntrack nor the log has the
+ * input interface, so this takes that of the route back to the client.
+ * @dialled: the address of this host that the client has connected to, or NULL.
+ */
+void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
+			      const struct ip_addr *dialled, struct allow_flow *f);
 
 /* Return: the except= entry that refuses @f, before or after DNAT; or NULL. */
 const struct allow_entry *allow_list_find_exception(const struct allow_list *list,
@@ -65,5 +73,12 @@ const char *allow_list_find_recorded_name(const struct allow_list *list,
 
 /* The narrowest entry that allows @f, but never a lan= name.  @name: has resolved to @f->peer; or NULL. */
 struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *name);
+
+/*
+ * The entry to add to the ingress @list for @f.  A client behind a listed interface gets a dev= entry,
+ * because its address would be allowed on all interfaces.
+ */
+struct allow_entry allow_suggest_client_entry(const struct allow_list *list,
+					      const struct allow_flow *f);
 
 #endif

@@ -382,7 +382,8 @@ static const char *format_peer_match(const struct writer *w, const struct allow_
 
 	*buf = '\0';
 	if (entry->kind == ALLOW_DEV)
-		snprintf(buf, MATCH_STRLEN, "oifname \"%.15s\" ", entry->name);
+		snprintf(buf, MATCH_STRLEN, "%s \"%.15s\" ", is_egress ? "oifname" : "iifname",
+			 entry->name);
 	else if (entry->kind == ALLOW_HOST && w->is_translated)
 		snprintf(buf, MATCH_STRLEN, "ct status dnat ");
 	else if (entry->kind == ALLOW_NAME)
@@ -599,7 +600,7 @@ static void put_mesh_client_rules(const struct writer *w, const struct allow_lis
 	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN];
 
 	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		if (x->kind != ALLOW_EXCEPT && x->first_port)
+		if (x->kind != ALLOW_EXCEPT && x->kind != ALLOW_DEV && x->first_port)
 			RULE(w, allow_entry_format(x, comment), "iifname " RULESET_MESH " %sreturn",
 			     format_peer_match(w, x, x->cidr.addr.family, peer));
 	RULE(w, "not on the list", "iifname " RULESET_MESH " %s", w->refusal);

@@ -40,6 +40,7 @@ static void lists_have_one_canonical_text_that_survives_json(void **)
 		{ "PyPI.Example.:443,*.example.com", "pypi.example:443,*.example.com" },
 		{ "lan=Git.Corp.:22,git.corp:22,lan=git.corp:22/tcp,lan=nas.lan/udp",
 		  "lan=git.corp:22,git.corp:22,lan=nas.lan/udp" },
+		{ "dev=wg0,dev=eth0.10:53/udp", "dev=wg0,dev=eth0.10:53/udp", ALLOW_INGRESS },
 		{ "any:443,192.0.2.0/24,except=192.0.2.7", "any:443,192.0.2.0/24,except=192.0.2.7",
 		  ALLOW_INGRESS },
 	};
@@ -110,6 +111,7 @@ static void invalid_lists_are_refused_with_the_reason(void **)
 		{ "lan:1\u20132", "character 6 is U+2013 (a typographic dash" },
 		{ "internet", "a client is", ALLOW_INGRESS },
 		{ "example.com", "a client is", ALLOW_INGRESS },
+		{ "dev=wg*", "an interface name", ALLOW_INGRESS },
 		{ "everyone", "a client is", ALLOW_INGRESS },
 	};
 

@@ -215,7 +215,7 @@ static bool has_list_of_any_kind(const struct network *net)
 static bool names_restriction(const struct update_job *job)
 {
 	static const char *const options[] = { OPTION_ALLOW_EGRESS, OPTION_ALLOW_INGRESS,
-					       OPTION_ALLOW_MODE, "icc" };
+					       OPTION_ALLOW_MODE, "icc", DRIVER_OPTION_ICC_EXCEPT };
 
 	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
 		if (network_update_names(&job->request, &job->net, CHANGE_OPTION, options[i]))
@@ -241,6 +241,8 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	int r;
 
 	verdict->is_requested = names_restriction(job);
+	verdict->names_icc_except = network_update_names(&job->request, &job->net, CHANGE_OPTION,
+							 DRIVER_OPTION_ICC_EXCEPT);
 	if ((r = network_reconcile_update(env, job->net.name, verdict, report, e)) < 0 ||
 	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
 	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)

@@ -63,6 +63,7 @@ static const struct protection {
 	  true },
 	{ "inet heddle *-forward", "the filter of host-access", .is_default = true },
 	{ "inet heddle *-in", "the filter of host-access", .is_default = true },
+	{ "inet heddle icc_*", "icc=false" },
 	{ "bridge heddle forward", "icc=false", "isolated_ports", true },
 	{ "bridge heddle p*", "anti-spoofing", "pinned guarded", true },
 	{ "* " TRANSIT_TABLE " *", "the block on forwarding between the host's own networks",

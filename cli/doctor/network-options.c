@@ -13,6 +13,7 @@
 #include "host/networks/docker-options.h"
 #include "host/networks/host-access-option.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -22,6 +23,7 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
+#include "lib/network/icc-except.h"
 #include "lib/network/ip-range.h"
 
 /* Return: the network behind Docker's entry @id; NULL if that is not heddle's. */
@@ -109,6 +111,14 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
 }
 
+static void check_icc_except(struct doctor *d, const struct network *net)
+{
+	struct err why = { 0 };
+
+	if (!net->config_only && icc_except_check_addresses(net, &why) < 0)
+		doctor_report(d, CAUSE_ICC_EXCEPT_IGNORED, net->name, why.msg);
+}
+
 static void check_router_on_bridge(struct doctor *d, const struct network *net)
 {
 	const char *setting = foreign_bridge_find_bypassed_setting(net);
@@ -156,6 +166,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	option_labels_check_networks(d);
 	for (i = 0; i < d->store.n; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
+		check_icc_except(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
 		check_icc_on_lan_bridge(d, &d->store.networks[i]);
 		check_router_on_bridge(d, &d->store.networks[i]);

@@ -316,6 +316,13 @@ static int check_pools_match(const json_t *list, const struct network *net, stru
 				       "network %s does not have the subnet %s: give the one that "
 				       "heddle network inspect shows with --subnet",
 				       net->name, json_text(data, "Pool"));
+		if (network_pairs_get(&net->options, DRIVER_OPTION_ICC_EXCEPT) &&
+		    strcmp(json_text(data, "AddressSpace"), "heddle") != 0)
+			return err_msg(
+				e, EEXIST,
+				"network %s has icc-except, and Docker's own IPAM could give that "
+				"address to any container: use docker run --network %s",
+				net->name, net->name);
 		if (ip_is_set(&own->gateway) &&
 		    ip_net_parse(json_text(data, "Gateway"), &gateway) == 0 &&
 		    !ip_equal(&gateway.addr, &own->gateway))

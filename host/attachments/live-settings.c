@@ -156,8 +156,8 @@ static bool is_heddle_conflist(const json_t *conf)
 
 static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
 {
-	static const char *const keys[] = { "internal", "ingressPolicy", "unpublished",
-					    "fastpath" };
+	static const char *const keys[] = { "internal", "ingressPolicy", "unpublished", "fastpath",
+					    "iccExcept" };
 
 	if (!to || !from || !has_same_json_string(to, from, "backend"))
 		return;
@@ -227,6 +227,8 @@ bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge
 	(void)json_object_set_new(own, "unpublished", json_string(is_closed ? "closed" : "open"));
 	(void)json_object_set_new(own, "hairpin",
 				  json_boolean(!a.blocks_hairpin && !b.blocks_hairpin));
+	if (!has_same_json_value(own, theirs, "iccExcept"))
+		(void)json_object_del(own, "iccExcept");
 	if (b.is_internal)
 		(void)json_object_set_new(own, "internal", json_true());
 	if (b.is_strict)

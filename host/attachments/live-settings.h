@@ -7,7 +7,7 @@
  *	heddle's networks	all of the interface plugin, firewall, portmap, bandwidth and dnsname,
  *				except those that identify the attachment or shape its inside
  *	other conflists		what all containers of a bridge share: the firewall's internal,
- *				ingressPolicy, unpublished and fastpath
+ *				ingressPolicy, unpublished, fastpath and iccExcept
  *
  * forceAddress applies only to a gateway that is still configured.  No I/O.
  */

@@ -12,6 +12,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/fastpath/fastpath-table.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
@@ -20,6 +21,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -146,6 +148,10 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	    (r = allow_bridge_remove(net->name, net->link, e)) < 0 ||
 	    (!net->adopted && (r = delete_bridge(nl, net, users, e)) < 0) ||
 	    (r = restore_bridge_settings(nl, net, e)) < 0)
+		return r;
+	if (conflist_get_firewall(net->conf).icc_except && users->ports == 0)
+		r = icc_chain_remove(net->link, e);
+	if (r < 0)
 		return r;
 	/* A leftover route_localnet guard or set element is harmless, so errors are ignored. */
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)

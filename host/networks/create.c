@@ -38,6 +38,7 @@
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
+#include "lib/network/icc-except.h"
 #include "lib/network/network.h"
 #include "lib/network/validate.h"
 #include "lib/network/subnets.h"
@@ -676,6 +677,8 @@ static int complete_local_network(const struct host_paths *env, struct network_r
 		r = complete_subnets(env, n, s, e);
 	if (r == 0)
 		r = network_validate(&n->net, e);
+	if (r == 0 && n->creator == CREATOR_COMMAND)
+		r = icc_except_require_fixed_addresses(&n->net, e);
 	if (r == 0)
 		r = network_build_conflist(&n->net, leases, e);
 	if (r == 0)

@@ -153,20 +153,11 @@ int network_restore_host_access(const struct network *net, bool dry_run, struct 
 	return r == -EADDRINUSE ? 0 : r < 0 ? r : 1;
 }
 
-static bool is_aux_address(const struct network_subnet *subnet, const struct ip_addr *ip)
-{
-	for (size_t i = 0; i < subnet->n_aux; i++)
-		if (ip_equal(&subnet->aux[i].addr, ip))
-			return true;
-
-	return false;
-}
-
 bool network_can_docker_allocate(const struct network *net, const struct ip_addr *ip)
 {
 	const struct network_subnet *s = ip_is_set(ip) ? network_find_subnet(net, ip) : NULL;
 
-	return net->from_top && s && !is_aux_address(s, ip) &&
+	return net->from_top && s && !network_subnet_is_aux_address(s, ip) &&
 	       (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
 }
 
@@ -205,12 +196,6 @@ int network_check_host_access(const struct store *s, const struct network *old,
 	return r < 0 ? err_wrap(e, r, "cannot enable host-access for network %s", net->name) : 0;
 }
 
-static bool is_reserved(const struct network_subnet *subnet, const struct ip_addr *ip)
-{
-	return is_aux_address(subnet, ip) || ip_equal(&subnet->gateway, ip) ||
-	       ip_net_is_network(&subnet->subnet, ip) || ip_net_is_broadcast(&subnet->subnet, ip);
-}
-
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
 					   const struct network_subnet *subnet)
 {
@@ -224,7 +209,8 @@ struct ip_addr network_suggest_host_access(const struct store *s, const struct n
 	for (int i = 0; i < SUGGESTION_TRIES && ip_net_contains(range, &ip); i++) {
 		if (ip_is_set(&subnet->range.addr) && network_can_docker_allocate(net, &ip))
 			ip = ip_net_first(&subnet->range);
-		else if (!is_reserved(subnet, &ip) && !network_can_docker_allocate(net, &ip) &&
+		else if (!network_subnet_is_reserved(subnet, &ip) &&
+			 !network_can_docker_allocate(net, &ip) &&
 			 check_unused_by_networks(s, net, &ip, NULL) == 0 &&
 			 route_is_local_address(nl, &ip, NULL) == 0)
 			return ip;

@@ -34,6 +34,7 @@ struct connection_end {
 	enum end_kind kind;
 	enum firewall_isolation isolation; /* of END_OTHER_NETWORK */
 	bool is_strict;			   /* likewise */
+	bool is_icc_exempt;
 };
 
 struct connection {
@@ -55,7 +56,7 @@ struct connection_search {
 	struct policy policy;
 	struct enforced_lists lists;
 	struct addr_list local;
-	struct owned_elements lan_bridges, admitted; /* the latter only if there are such bridges */
+	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
 	struct conntrack_delete_queue to_delete;
 	int n_open; /* of these */
 };
@@ -90,8 +91,10 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 
 	switch (peer->kind) {
 	case END_NETWORK:
-		return c->is_dnat ? p->firewall.blocks_hairpin
-				  : p->firewall.isolation == FIREWALL_ISOLATED;
+		if (c->is_dnat)
+			return p->firewall.blocks_hairpin;
+		return p->firewall.isolation == FIREWALL_ISOLATED && !c->client.is_icc_exempt &&
+		       !c->server.is_icc_exempt;
 	case END_OTHER_NETWORK:
 		return p->firewall.is_internal ||
 		       (!c->is_dnat && (p->firewall.is_strict || peer->is_strict ||
@@ -171,16 +174,48 @@ static bool matches_any_tag(const char *, size_t, const void *)
 	return true;
 }
 
-static int find_lan_containers(struct nl *nft, struct connection_search *s, struct err *e)
+static int find_container_addresses(struct nl *nft, struct connection_search *s, struct err *e)
 {
 	static const struct nft_set *const bridges[] = { &ruleset_lan_bridges, NULL };
 	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
 	const struct element_filter any = { .match = matches_any_tag };
 	const int r = owned_elements_find(nft, bridges, any, &s->lan_bridges, e);
 
-	return r < 0 || s->lan_bridges.n == 0
-		       ? r
-		       : owned_elements_find(nft, admitted, any, &s->admitted, e);
+	if (r < 0 || (s->lan_bridges.n == 0 && !s->policy.firewall.icc_except))
+		return r;
+
+	return owned_elements_find(nft, admitted, any, &s->admitted, e);
+}
+
+static struct ip_addr get_admitted_address(const struct owned_element *element)
+{
+	struct ip_addr ip = { .family = element->set == &ruleset_admitted4 ? AF_INET : AF_INET6 };
+
+	memcpy(ip.b, element->key.b, ip_size(ip.family));
+
+	return ip;
+}
+
+/* Whether @ip belongs to the container of icc-except, which may name its address of the other family. */
+static bool is_icc_exempt(const struct connection_search *s, const struct ip_addr *ip)
+{
+	const char *owner = NULL;
+
+	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->admitted.n; i++) {
+		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
+
+		if (ip_equal(&admitted, ip))
+			owner = s->admitted.list[i].tag;
+	}
+	for (size_t i = 0; owner && i < s->admitted.n; i++) {
+		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
+
+		if (strncmp(s->admitted.list[i].tag, owner, OWNER_KEY_LEN) == 0 &&
+		    firewall_conf_is_icc_exempt(&s->policy.firewall, &admitted))
+			return true;
+	}
+
+	return false;
 }
 
 static struct connection_end classify_end(const struct connection_search *s,
@@ -194,6 +229,7 @@ static struct connection_end classify_end(const struct connection_search *s,
 		if (ip_equal(&own->net.addr, ip))
 			return end;
 	end.kind = is_container_of(s, s->net, ip) ? END_NETWORK : END_OUTSIDE;
+	end.is_icc_exempt = end.kind == END_NETWORK && is_icc_exempt(s, ip);
 	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n; i++) {
 		const struct network *other = &s->store->networks[i];
 		struct firewall_conf firewall;
@@ -257,10 +293,9 @@ static struct policy get_policy(const json_t *conf)
 
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
 {
-	static const char *const keys[] = {
-		"egress",	 "ingress",	"allowMode", "internal",
-		"ingressPolicy", "unpublished", "strict",    "hairpin"
-	};
+	static const char *const keys[] = { "egress",	"ingress",	 "allowMode",
+					    "internal", "ingressPolicy", "unpublished",
+					    "strict",	"hairpin",	 "iccExcept" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
 		if (conflist_firewall_key_differs(a, b, keys[i]))
@@ -284,7 +319,7 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
 	    (r = enforced_lists_init(&search.lists, net, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0 ||
-	    (r = find_lan_containers(ct, &search, e)) < 0)
+	    (r = find_container_addresses(ct, &search, e)) < 0)
 		return r;
 	conntrack_put_dump(ct);
 	r = nl_query(ct, queue_if_forbidden, &search, e);

@@ -30,6 +30,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/icc-chain.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -407,6 +408,20 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 	return allow_bridge_remove(net->name, net->link, e);
 }
 
+/* Removes the chain of a former icc-except, once all containers have the rules that replace it. */
+static int remove_unused_icc_chain(const struct network_run *run, struct err *e)
+{
+	const bool had_option = conflist_get_firewall(run->former).icc_except ||
+				(run->verdict && run->verdict->names_icc_except);
+
+	if (!had_option || conflist_get_firewall(run->net->conf).icc_except || !run->net->link ||
+	    run->report->how == REPAIR_DRY_RUN || has_failed_attachment(run) ||
+	    draft_network_is_shadowed(run->env, run->net))
+		return 0;
+
+	return icc_chain_remove(run->net->link, e);
+}
+
 /* The plugin only adds a host access device, and does not run for a network without containers. */
 static int remove_outdated_host_access(const struct network_run *run, bool is_changed,
 				       struct err *e)
@@ -501,6 +516,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		r = judge_connections(run, when, e);
 	if (r == 0 && is_changed && !former && run->report->how != REPAIR_DRY_RUN)
 		r = remove_unused_lists(run->net, e);
+	if (r == 0)
+		r = remove_unused_icc_chain(run, e);
 	r = err_keep_first(r < 0 ? r : 0, e,
 			   network_mtu_reconcile(run->net, &run->attachments,
 						 knows_mtus ? run->record.mtus : NULL, run->report,

@@ -36,7 +36,8 @@ int network_reconcile(const struct host_paths *env, const char *name,
 		      struct reconcile_report *report, struct err *e);
 
 struct update_verdict {
-	bool is_requested; /* judge the open connections, even if the file is unchanged */
+	bool is_requested;     /* judge the open connections, even if the file is unchanged */
+	bool names_icc_except; /* the update sets or removes that option */
 	/* Results */
 	int ended;	      /* connections */
 	int ended_by_watcher; /* if that has applied the file first */

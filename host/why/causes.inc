@@ -400,6 +400,10 @@ CAUSE(WRONG_MAC, NULL, INSIDE, "{client} has a wrong MAC address for {server}, {
 CAUSE(NO_ARP, NULL, INSIDE, "{1} of {server} answers no ARP request", "{in-server} ip link set {1} arp on")
 CAUSE(ICC_OFF, NULL, ADVICE, "the network {1} isolates its containers from each other: it was created with enable_icc=false",
       "Connect both containers to a network without that option.")
+CAUSE(ICC_NOT_EXEMPT, NULL, ADVICE, "the network {1} isolates its containers from each other, and neither of these has the address of icc-except={2}",
+      "If one of them is the proxy, give it that fixed address. Otherwise connect both to another network.")
+WARN(ICC_EXCEPT_IGNORED, NULL, ADVICE, "icc-except exempts no container of network {1} from icc=false: {2}",
+     "Create the network again, with a subnet that contains the address and an --ip-range (ip_range in compose.yaml) that does not.")
 CAUSE(ARP_DROPPED, NULL, ADVICE, "ARP between {client} and {server} is dropped by a bridge filter rule",
       "Allow ARP; `nft list ruleset` and `ebtables -L` show the rules.")
 CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs", "{1}")
@@ -413,7 +417,7 @@ CAUSE(LAN_NOT_ON_ALLOW_LIST, NULL, COMMAND,
 CAUSE(LIST_DEPENDS_ON_CLIENT, NULL, ADVICE, "The answer depends on the client: the list allow-ingress of network {1} allows only some addresses",
       "Find the client's address with `heddle network log {1}`, and run `heddle why ADDRESS {target}`.")
 CAUSE(INGRESS_OTHER_INTERFACE, NULL, ADVICE, "the list allow-ingress of network {1} allows this port through {2}, but that interface {3}",
-      "Connect through {2}, or allow this client on all interfaces with `heddle network update --allow-ingress-add {4} {1}`.")
+      "Test with the address of a client behind {2}. To allow this one on all interfaces, run `heddle network update --allow-ingress-add {4} {1}`.")
 NOTE(INGRESS_INTERFACE_UNUSABLE, NULL, ADVICE, "the ingress list of network {1} allows what arrives by {2}, but that interface {3}",
      "Start the interface, or correct the entry. In place of a port of a bridge or bond, list that bridge or bond.")
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, COMMAND, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")

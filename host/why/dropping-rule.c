@@ -16,6 +16,7 @@
 #include "host/why/container-state.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/host-firewall.h"
+#include "host/why/icc-steps.h"
 #include "host/why/macvlan-host-access.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
@@ -58,7 +59,7 @@ static bool diagnose_icc_off(struct why *w)
 		return false;
 	while ((client = next_container_attachment(w, w->client.name, &at)))
 		if (strcmp(client->network, net->name) == 0)
-			return why_blame(w, CAUSE_ICC_OFF, net->name);
+			return diagnose_icc_isolation(w, net);
 
 	return false;
 }

@@ -8,6 +8,7 @@
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/icc-steps.h"
 #include "host/why/probe.h"
 #include "host/why/rule-command.h"
 #include "host/why/why.h"
@@ -150,8 +151,8 @@ bool diagnose_neighbour_failure(struct why *w)
 	if (!is_target_unresolved(w))
 		return false;
 	if (store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
-	    driver_options_parse(net, &o, NULL) == 0 && !o.icc)
-		return why_blame(w, CAUSE_ICC_OFF, net->name);
+	    driver_options_parse(net, &o, NULL) == 0 && !o.icc && diagnose_icc_isolation(w, net))
+		return true;
 
 	return w->ip.family == AF_INET6 && netns_run_inside(w->server.netns, has_ip6_input_chain,
 							    NULL, NULL) > 0

@@ -17,12 +17,12 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/memory.h"
+#include "lib/base/plain-ifname.h"
 #include "lib/base/text.h"
 
 #define SEPARATORS  ", \t\r\n"
 #define DIGITS	    "0123456789"
 #define LOWER_CASE  "abcdefghijklmnopqrstuvwxyz"
-#define UPPER_CASE  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define LABEL_MAX   63
 #define OWN_NETWORK "network"
 
@@ -54,11 +54,9 @@ static const char *parse_cidr(const char *text, struct allow_entry *ret)
 		       : NULL;
 }
 
-/* The name is written into a rule, where a final * would match a prefix. */
 static const char *parse_interface(const char *text, struct allow_entry *ret)
 {
-	if (!*text || strlen(text) >= IFNAMSIZ ||
-	    text[strspn(text, LOWER_CASE UPPER_CASE DIGITS "_.-")])
+	if (!*text || strlen(text) >= IFNAMSIZ || !ifname_is_plain(text))
 		return "an interface name has 1 to 15 letters, digits, '_', '.' and '-'";
 	snprintf(ret->name, sizeof(ret->name), "%s", text);
 

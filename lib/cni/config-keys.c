@@ -33,7 +33,7 @@ static const char keys[][26] = {
 	"enabledad", "exclude", "externalSetMarkChain", "fastpath", "firewall", "firewalldZone",
 	"forceAddress", "from", "fromArg", "fromTop", "gateway", "gateways", "group", "gw",
 	"hairpin", "hairpinMode", "heddle", "hostAccess", "hostAccessForward", "hostIP",
-	"hwaddr", "id", "ingress",
+	"hwaddr", "iccExcept", "id", "ingress",
 	"ingressBurst", "ingressPolicy", "ingressRate", "internal", "ip", "ipam", "ipMasq",
 	"ipMasqBackend", "ipMasqSourceV4", "ipMasqSourceV6", "ipMasqSubnet", "ipRange", "ips",
 	"iptablesAdminChainName", "ipv4", "ipv6", "isDefaultGateway", "isGateway", "kernelpath",

@@ -53,10 +53,25 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 		c.isolation = FIREWALL_ISOLATED;
 	else if (has_word(firewall, "ingressPolicy", "same-bridge"))
 		c.isolation = FIREWALL_SAME_BRIDGE;
+	if (c.isolation == FIREWALL_ISOLATED)
+		c.icc_except = json_object_get(firewall, "iccExcept");
 	c.blocks_hairpin = c.isolation == FIREWALL_ISOLATED && !json_is_true(hairpin);
 	c.closes_unpublished = c.isolation == FIREWALL_OPEN
 				       ? has_word(firewall, "unpublished", "closed")
 				       : !c.opens_unpublished;
 
 	return c;
+}
+
+bool firewall_conf_is_icc_exempt(const struct firewall_conf *conf, const struct ip_addr *ip)
+{
+	struct ip_addr exempt;
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(conf->icc_except, i, item)
+		if (ip_parse(json_string_value(item) ?: "", &exempt) == 0 && ip_equal(&exempt, ip))
+			return true;
+
+	return false;
 }

@@ -15,6 +15,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+struct ip_addr;
+
 /*
  * The meanings of "has a list":
  *
@@ -48,6 +50,8 @@ struct firewall_conf {
 	bool is_internal;
 	bool is_external; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;
+	const json_t
+		*icc_except; /* the addresses that are exempt from FIREWALL_ISOLATED, or NULL */
 	bool is_strict;
 	bool has_hairpin_key;	 /* of any type */
 	bool blocks_hairpin;	 /* containers cannot reach each other's published ports */
@@ -61,5 +65,8 @@ struct firewall_conf {
 
 /* @firewall: the built-in object or the chained plugin's config; may be NULL.  The result borrows. */
 struct firewall_conf firewall_conf_parse(const json_t *firewall);
+
+/* Whether @ip is one of @conf->icc_except. */
+bool firewall_conf_is_icc_exempt(const struct firewall_conf *conf, const struct ip_addr *ip);
 
 #endif

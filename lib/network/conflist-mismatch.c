@@ -254,6 +254,11 @@ static bool has_other_exemption(const char *, const char *actual, const char *sh
 	return false;
 }
 
+static bool exempts_other_container(const char *key, const char *actual, const char *shown)
+{
+	return actual && has_other_exemption(key, actual, shown ?: "");
+}
+
 /* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
 static bool entry_covers(const struct allow_entry *wide, const struct allow_entry *narrow)
 {
@@ -318,6 +323,7 @@ static const struct mismatch_rule rules[] = {
 	{ NULL, { "firewall.internal", "firewall.hairpin", "ipMasq", "ipMasqSubnet" }, read_bool,
 	  .order = " true false " },
 	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .order = " false true " },
+	{ DRIVER_OPTION_ICC_EXCEPT, { "firewall.iccExcept" }, read_addresses, .is_looser = exempts_other_container },
 	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
 	  .order = " strict true false ", .must_be_named = true },
 	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,

@@ -19,6 +19,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist-metadata.h"
+#include "lib/network/icc-except.h"
 #include "lib/network/ip-range.h"
 #include "lib/network/network.h"
 
@@ -255,12 +256,13 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (!o->unpublished_reachable && strcmp(policy, "open") == 0)
 		unpublished = "closed";
 	add_builtin_chained_plugins(plugin, net, o,
-				    json_pack("{s:s, s:o*, s:o*, s:o*, s:s*}", "ingressPolicy",
-					      policy, "hairpin",
+				    json_pack("{s:s, s:o*, s:o*, s:o*, s:s*, s:o*}",
+					      "ingressPolicy", policy, "hairpin",
 					      o->icc || net->internal ? NULL : json_true(),
 					      "internal", net->internal ? json_true() : NULL,
 					      "strict", o->strict ? json_true() : NULL,
-					      "unpublished", unpublished));
+					      "unpublished", unpublished, "iccExcept",
+					      icc_except_to_json(net)));
 	if (o->block_routed_except)
 		json_object_set_new(json_object_get(plugin, "firewall"), "blockRoutedExcept",
 				    format_routed_exemptions(net, o->block_routed_except));
@@ -275,11 +277,7 @@ static bool is_aux_address(const struct network *net, const struct ip_addr *ip)
 {
 	const struct network_subnet *s = network_find_subnet(net, ip);
 
-	for (size_t i = 0; s && i < s->n_aux; i++)
-		if (ip_equal(&s->aux[i].addr, ip))
-			return true;
-
-	return false;
+	return s && network_subnet_is_aux_address(s, ip);
 }
 
 /* Adds the keys of host access, and keeps its addresses from IPAM. */
@@ -395,6 +393,9 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 	} else {
 		if ((r = driver_options_parse(net, &o, e)) < 0 ||
 		    (r = allow_options_validate(net, &o, e)) < 0)
+			return r;
+		r = icc_except_validate(net, &o, e);
+		if (r < 0)
 			return r;
 		if (o.dns_servers && !net->dns)
 			return err_cni(

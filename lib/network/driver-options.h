@@ -42,6 +42,7 @@ enum update_class {
 
 #define DRIVER_OPTION_BLOCK_TCP	   "block-unpublished-tcp"
 #define DRIVER_OPTION_BLOCK_ROUTED "block-routed-except"
+#define DRIVER_OPTION_ICC_EXCEPT   "icc-except"
 
 struct driver_options {
 	const char *bridge;   /* bridge name; NULL: derived from the network ID */
@@ -56,6 +57,7 @@ struct driver_options {
 	struct ip_addr host_ip;		    /* default address of published ports; unset: all */
 	struct ip_addr source4, source6;    /* SNAT addresses; unset: the egress interface's */
 	bool icc;			    /* inter-container communication within the network */
+	struct ip_addr icc_except[2];	    /* icc-except.h: IPv4, IPv6; unset: none */
 	bool isolate;			    /* block traffic from other networks */
 	bool strict;			    /* also isolate from networks that don't set @isolate */
 	bool masquerade;		    /* masquerade outbound traffic */

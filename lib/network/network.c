@@ -77,6 +77,21 @@ void network_copy(const struct network *net, struct network *ret)
 	}
 }
 
+bool network_subnet_is_aux_address(const struct network_subnet *subnet, const struct ip_addr *ip)
+{
+	for (size_t i = 0; i < subnet->n_aux; i++)
+		if (ip_equal(&subnet->aux[i].addr, ip))
+			return true;
+
+	return false;
+}
+
+bool network_subnet_is_reserved(const struct network_subnet *subnet, const struct ip_addr *ip)
+{
+	return network_subnet_is_aux_address(subnet, ip) || ip_equal(&subnet->gateway, ip) ||
+	       ip_net_is_network(&subnet->subnet, ip) || ip_net_is_broadcast(&subnet->subnet, ip);
+}
+
 struct network_subnet *network_add_subnet(struct network *net, const struct ip_net *subnet)
 {
 	net->subnets = xreallocarray(net->subnets, net->n_subnets + 1, sizeof(*net->subnets));

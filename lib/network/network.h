@@ -97,6 +97,10 @@ size_t network_count_subnets(const struct network *net, uint8_t family);
 /* Return: the subnet that contains @ip, or NULL. */
 struct network_subnet *network_find_subnet(const struct network *net, const struct ip_addr *ip);
 
+bool network_subnet_is_aux_address(const struct network_subnet *subnet, const struct ip_addr *ip);
+/* Whether @ip is the subnet's own address, or its broadcast, gateway or auxiliary address. */
+bool network_subnet_is_reserved(const struct network_subnet *subnet, const struct ip_addr *ip);
+
 /* Append a subnet without range or gateway. Return: the new element, for the caller to fill in. */
 struct network_subnet *network_add_subnet(struct network *net, const struct ip_net *subnet);
 void network_add_aux_address(struct network_subnet *s, const char *name,

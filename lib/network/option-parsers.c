@@ -221,10 +221,9 @@ int option_parse_macvlan_mode(const struct option_arg *arg, struct err *e)
 	return report_invalid_value(arg, e, "must be bridge, private, vepa or passthru");
 }
 
-int option_parse_host_access(const struct option_arg *arg, struct err *e)
+/* Stores at most one address of each family.  @syntax: the reason for refusing any other value. */
+static int parse_address_pair(const struct option_arg *arg, const char *syntax, struct err *e)
 {
-	static const char syntax[] = "must be an unused IPv4 address of the subnet, an IPv6 "
-				     "address, or both with a comma between them";
 	AUTO(strlist_clear) struct strlist list = { 0 };
 	struct ip_addr addrs[2] = { 0 }, ip;
 
@@ -243,6 +242,22 @@ int option_parse_host_access(const struct option_arg *arg, struct err *e)
 	memcpy(arg->to, addrs, sizeof(addrs));
 
 	return 0;
+}
+
+int option_parse_host_access(const struct option_arg *arg, struct err *e)
+{
+	return parse_address_pair(arg,
+				  "must be an unused IPv4 address of the subnet, an IPv6 "
+				  "address, or both with a comma between them",
+				  e);
+}
+
+int option_parse_icc_except(const struct option_arg *arg, struct err *e)
+{
+	return parse_address_pair(arg,
+				  "must be a container's fixed IPv4 address, its IPv6 "
+				  "address, or both with a comma between them",
+				  e);
 }
 
 int option_parse_local_bool(const struct option_arg *arg, struct err *e)

@@ -60,6 +60,7 @@ option_parser option_parse_snat_address6;
 
 /* Into two of them, for IPv4 and IPv6. */
 option_parser option_parse_host_access;
+option_parser option_parse_icc_except;
 
 /* Into a bool; refused for a cluster's network. */
 option_parser option_parse_local_bool;

@@ -84,6 +84,28 @@ static int firewall_read_fastpath(const struct jnode *n, void *data, struct err 
 	return 0;
 }
 
+/* Also turns anti-spoofing on: another container could otherwise draw the exempt one's traffic to itself. */
+static int firewall_read_icc_except(const struct jnode *n, void *data, struct err *e)
+{
+	struct forward_policy *policy = data;
+	int r = jn_array(n, e);
+
+	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
+		const struct jnode item = jn_item(n, i);
+		struct ip_addr ip;
+
+		r = jn_ip(&item, &ip, e);
+		if (r < 0)
+			return r;
+		if (ip_is_set(&policy->icc_except[ip.family == AF_INET6]))
+			return jn_error(n, e, "must have at most one address of each family");
+		policy->icc_except[ip.family == AF_INET6] = ip;
+		policy->spoofchk = true;
+	}
+
+	return r;
+}
+
 static const struct jn_key conf_keys[] = {
 	{ "backend", JN_WORD, offsetof(struct forward_policy, backend), FORWARD_BACKEND_NFTABLES,
 	  .words = "nftables iptables firewalld" },
@@ -100,6 +122,7 @@ static const struct jn_key conf_keys[] = {
 	{ "hairpin", JN_BOOL, offsetof(struct forward_policy, hairpin) },
 	{ "routedSources", JN_BOOL, offsetof(struct forward_policy, routed_sources) },
 	{ "spoofchk", JN_BOOL, offsetof(struct forward_policy, spoofchk) },
+	{ "iccExcept", JN_CALL, 0, .call = firewall_read_icc_except }, /* overrides spoofchk */
 	{ 0 },
 };
 

@@ -44,11 +44,14 @@ void antispoof_list_elements(struct owned_elements *ret, const struct antispoof 
 
 int antispoof_is_configured(const struct cni_request *rq, struct err *e)
 {
-	struct jnode firewall;
+	struct jnode firewall, exempt;
 	bool wanted = false;
-	int r = jn_get(&rq->conf, "firewall", &firewall)
-			? jn_get_bool(&firewall, "spoofchk", &wanted, e)
-			: 0;
+	int r;
+
+	if (!jn_get(&rq->conf, "firewall", &firewall))
+		return 0;
+	r = jn_get_bool(&firewall, "spoofchk", &wanted, e);
+	wanted |= jn_get(&firewall, "iccExcept", &exempt) && jn_count(&exempt) > 0;
 
 	return r < 0 ? r : wanted;
 }

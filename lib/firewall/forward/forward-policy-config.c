@@ -8,6 +8,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
+#include "lib/base/plain-ifname.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/attachment.h"
@@ -109,6 +110,25 @@ void forward_policy_skip_needless_sources(struct forward_policy *policy)
 							    policy->n_addrs);
 	if (!reason)
 		policy->backend = FORWARD_BACKEND_NFTABLES;
+}
+
+bool forward_policy_has_icc_except(const struct forward_policy *policy)
+{
+	if (!ip_is_set(&policy->icc_except[0]) && !ip_is_set(&policy->icc_except[1]))
+		return false;
+
+	return policy->policy == INGRESS_ISOLATED && policy->backend != FORWARD_BACKEND_IPTABLES &&
+	       !policy->on_lan_bridge && strcmp(policy->ifname, policy->bridge) == 0 &&
+	       ifname_is_plain(policy->bridge);
+}
+
+bool forward_policy_is_icc_exempt(const struct forward_policy *policy)
+{
+	for (const struct ip_addr *ip = policy->addrs; ip < policy->addrs + policy->n_addrs; ip++)
+		if (ip_equal(ip, &policy->icc_except[ip->family == AF_INET6]))
+			return forward_policy_has_icc_except(policy);
+
+	return false;
 }
 
 int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)

@@ -23,6 +23,7 @@
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/firewall/forward/lan-isolation.h"
+#include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/coexist/firewalld.h"
@@ -170,8 +171,9 @@ static void list_bridge_port_elements(struct owned_elements *ret,
 
 	if (*policy->port && (all || policy->spoofchk))
 		antispoof_list_elements(ret, &pin);
-	if (*policy->port && (all || (policy->backend != FORWARD_BACKEND_IPTABLES &&
-				      policy->policy == INGRESS_ISOLATED)))
+	if (*policy->port &&
+	    (all || (policy->backend != FORWARD_BACKEND_IPTABLES &&
+		     policy->policy == INGRESS_ISOLATED && !forward_policy_is_icc_exempt(policy))))
 		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
 	if (*policy->port && policy->has_mac && (all || has_hairpin(policy)))
 		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
@@ -215,7 +217,8 @@ static const struct nft_set *get_routed_acl_map(const struct forward_policy *pol
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
 	const bool open = policy->policy == INGRESS_OPEN;
-	const bool isolated = policy->policy == INGRESS_ISOLATED;
+	const bool isolated = policy->policy == INGRESS_ISOLATED &&
+			      !forward_policy_has_icc_except(policy);
 	const bool whole = !policy->on_lan_bridge; /* restrictions may name the whole interface */
 	/* The set shut blocks unpublished ports already. */
 	const bool closed = open ? policy->unpublished == UNPUBLISHED_CLOSED
@@ -607,6 +610,10 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	list_container_address_elements(&own, policy, false);
 	list_bridge_elements(&own, policy, true);
 	list_firewalld_elements(&zoned, policy, false);
+	if (forward_policy_has_icc_except(policy))
+		r = icc_chain_add(nl, policy->bridge, e);
+	if (r < 0)
+		return r;
 	/* A container that starts again without a DEL may have another MAC address. */
 	if (port.n > 0 &&
 	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e)) < 0 ||
@@ -870,6 +877,8 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 							&next),
 				   &next);
 	r = err_keep_first(r, e, lan_isolation_check(nl, policy, &next), &next);
+	if (r == 0 && forward_policy_has_icc_except(policy))
+		r = icc_chain_check(nl, policy->bridge, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD)
 		r = check_zone_sources(nl, &rs, policy, e);
 

@@ -12,6 +12,7 @@
  *  - isolated: in addition, none between the containers of this bridge
  *
  * With hairpin, the containers of an isolated bridge still reach each other's published ports.
+ * With icc_except, they also reach one exempt container, and it reaches them (icc-chain.h).
  *
  * With routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
  * They are accepted if this host routes their source back through the same bridge, and so are the
@@ -75,6 +76,7 @@ struct forward_policy {
 	bool hairpin;
 	bool routed_sources;
 	bool spoofchk;
+	struct ip_addr icc_except[2]; /* of the exempt container: IPv4, IPv6; unset: none */
 	bool prune; /* elements that the config no longer wants are differences (plugin-env.h) */
 	bool keep_surplus;     /* a REPAIR without @prune, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
@@ -130,6 +132,12 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
  * Sources that the attachment already has stay until its DEL, or until firewalld reloads.
  */
 void forward_policy_skip_needless_sources(struct forward_policy *policy);
+
+/* Whether the bridge is isolated, except for the container with an address of @policy->icc_except. */
+bool forward_policy_has_icc_except(const struct forward_policy *policy);
+
+/* Whether the attachment is that container. */
+bool forward_policy_is_icc_exempt(const struct forward_policy *policy);
 
 /* Refuses keys that exclude each other.  Return: 0, or -EINVAL with CNI_E_FIELD. */
 int forward_policy_validate_config(const struct forward_policy *policy, struct err *e);

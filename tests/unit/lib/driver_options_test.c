@@ -92,6 +92,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_true(parse_option("overlay", "multicast", "1").multicast);
 	assert_true(parse_option("overlay", NULL, NULL).antispoof);
 	assert_false(parse_option("overlay", "pin", "false").antispoof);
+	assert_int_equal(
+		parse_option("bridge", "icc-except", "fd00::a,10.2.0.10").icc_except[0].b[3], 10);
 	assert_non_null(parse_option("bridge", "block-routed-except", "10.2.0.0/24,fd00::/64")
 				.block_routed_except);
 	assert_true(parse_option("overlay", "block-unpublished-tcp", "true").block_unpublished_tcp);
@@ -116,6 +118,8 @@ static void an_invalid_option_is_refused_with_dockers_message(void **state)
 		{ "bridge", "mtu", "99999999999999999999", "failed to parse mtu value" },
 		{ "bridge", "vlan", "4095", "invalid VLAN: 4095" },
 		{ "overlay", "vni", "0", "invalid vxlan id value: 0" },
+		{ "bridge", "icc-except", "10.2.0.0/24", "must be a container's fixed" },
+		{ "bridge", "icc-except", "10.2.0.10,10.2.0.11", "must be a container's fixed" },
 		{ "bridge", "block-routed-except", "", "must be none, or subnets" },
 		{ "bridge", "block-routed-except", "none,10.2.0.0/24", "must be none, or subnets" },
 		{ "bridge", "block-routed-except", "10.2.0.1/24", "must be none, or subnets" },

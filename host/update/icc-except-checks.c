@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* icc-except-checks - see icc-except-checks.h */
+#include "host/update/icc-except-checks.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "host/engines/engine.h"
+#include "host/networks/docker-id-map.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/json.h"
+#include "lib/network/conflist.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/icc-except.h"
+#include "lib/network/network.h"
+#include "lib/network/update.h"
+
+int icc_except_check_update(const struct network *old, const struct network *new,
+			    const struct network_update *request, struct err *e)
+{
+	if (icc_except_check_addresses(old, NULL) < 0 &&
+	    !network_update_names(request, new, CHANGE_OPTION, DRIVER_OPTION_ICC_EXCEPT))
+		return 0;
+
+	return icc_except_require_fixed_addresses(new, e);
+}
+
+/* Checks the pools of Docker's @entry for @net, unless heddle's IPAM driver manages them. */
+static int check_docker_pools(const struct network *net, const json_t *entry, struct err *e)
+{
+	const json_t *ipam = json_object_get(entry, "IPAM"), *pool;
+	const struct driver_options o = driver_options_get(net);
+	size_t i;
+
+	if (strstr(json_text(ipam, "Driver"), "heddle"))
+		return 0;
+	json_array_foreach(json_object_get(ipam, "Config"), i, pool) {
+		const char *text =
+			json_text(pool, *json_text(pool, "IPRange") ? "IPRange" : "Subnet");
+		struct ip_net range;
+
+		if (ip_net_parse(text, &range) == 0 &&
+		    ip_net_contains(&range, &o.icc_except[range.addr.family == AF_INET6]))
+			return err_msg(e, EINVAL,
+				       "network %s cannot have this icc-except: Docker assigns the "
+				       "addresses of %s to any container, and cannot change that "
+				       "range; create Docker's network %s again, with an "
+				       "--ip-range that leaves the address out",
+				       net->name, text, json_text(entry, "Name"));
+	}
+
+	return 0;
+}
+
+int icc_except_check_docker(const struct host_paths *env, const struct network *old,
+			    const struct network *new, struct err *e)
+{
+	AUTO_JSON json_t *exempt = icc_except_to_json(new), *entries = NULL;
+	enum engine_reply reply;
+	const json_t *entry;
+	size_t i;
+	int r = 0;
+
+	if (!exempt || json_equal(exempt, conflist_get_firewall(old->conf).icc_except) ||
+	    !docker_ids_has_network(env, old->name))
+		return 0;
+	reply = engine_list_networks(ENGINE_DOCKER, &entries);
+	if (reply == ENGINE_ABSENT || reply == ENGINE_SILENT)
+		return err_msg(
+			e, EAGAIN,
+			"cannot set icc-except for network %s: Docker does not answer, so the "
+			"range of its automatic addresses is unknown; start Docker, and try again",
+			old->name);
+	json_array_foreach(entries, i, entry) {
+		AUTO_FREE char *name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+
+		if (r == 0 && name && strcmp(name, old->name) == 0)
+			r = check_docker_pools(new, entry, e);
+	}
+
+	return r;
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* icc-except - see icc-except.h */
+#include "lib/network/icc-except.h"
+
+#include <errno.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/ip-json.h"
+#include "lib/base/plain-ifname.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/ip-range.h"
+#include "lib/network/network.h"
+
+static bool has_option(const struct network *net)
+{
+	return network_pairs_get(&net->options, DRIVER_OPTION_ICC_EXCEPT);
+}
+
+static const char *find_network_obstacle(const struct network *net, const struct driver_options *o)
+{
+	if (o->icc)
+		return "all its containers reach each other; set icc=false, or remove icc-except";
+	if (net->adopted)
+		return "heddle did not create its bridge; omit the bridge's name";
+	if (o->vlan)
+		return "the networks of several VLANs share one bridge; omit the option vlan";
+	if (o->bridge && !ifname_is_plain(o->bridge))
+		return "the name of its bridge may have only letters, digits, '_', '.' and '-'";
+
+	return NULL;
+}
+
+int icc_except_validate(const struct network *net, const struct driver_options *o, struct err *e)
+{
+	const char *why = has_option(net) ? find_network_obstacle(net, o) : NULL;
+
+	if (why)
+		return err_cni(e, CNI_E_CONFIG, "network %s cannot have icc-except: %s", net->name,
+			       why);
+
+	return 0;
+}
+
+static const char *find_address_obstacle(const struct network *net, const struct ip_addr *ip)
+{
+	const struct network_subnet *subnet = network_find_subnet(net, ip);
+
+	if (!subnet)
+		return "is in none of the network's subnets";
+	if (network_subnet_is_reserved(subnet, ip))
+		return "is reserved, so no container can have it";
+	if (!ip_range_is_set(subnet))
+		return "could be assigned to any container, because heddle knows no --ip-range of "
+		       "its subnet";
+	if (ip_range_contains(subnet, ip))
+		return "could be assigned to any container, because it is in the network's "
+		       "--ip-range";
+
+	return NULL;
+}
+
+int icc_except_check_addresses(const struct network *net, struct err *e)
+{
+	const struct driver_options o = driver_options_get(net);
+	char text[IP_STRLEN];
+
+	for (size_t i = 0; i < ARRAY_SIZE(o.icc_except); i++) {
+		const struct ip_addr *ip = &o.icc_except[i];
+		const char *why = ip_is_set(ip) ? find_address_obstacle(net, ip) : NULL;
+
+		if (why)
+			return err_msg(e, EINVAL, "%s %s", ip_str(ip, text), why);
+	}
+
+	return 0;
+}
+
+int icc_except_require_fixed_addresses(const struct network *net, struct err *e)
+{
+	struct err why = { 0 };
+
+	if (icc_except_check_addresses(net, &why) == 0)
+		return 0;
+
+	return err_msg(e, EINVAL,
+		       "network %s cannot have this icc-except: %s; choose an address inside "
+		       "--subnet and outside --ip-range",
+		       net->name, why.msg);
+}
+
+json_t *icc_except_to_json(const struct network *net)
+{
+	struct driver_options o;
+	json_t *addresses;
+
+	if (!has_option(net) || icc_except_check_addresses(net, NULL) < 0)
+		return NULL;
+	o = driver_options_get(net);
+	addresses = json_array();
+	for (size_t i = 0; i < ARRAY_SIZE(o.icc_except); i++)
+		if (ip_is_set(&o.icc_except[i]))
+			json_array_append_new(addresses, ip_json(&o.icc_except[i]));
+
+	return addresses;
+}

@@ -192,6 +192,7 @@ Each entry describes the state in which the check passes.
 *allow-lists*
 	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
 	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
+	A note names an interface of an ingress list that is missing, down, or a port of another interface.
 	The check fails if a running Docker container has an *allow-* option of its own that its network lacks, because heddle ignores it.
 
 *foreign-rules*
@@ -305,6 +306,7 @@ Each entry describes the state in which the check passes.
 	No Docker network or container has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. No bridge config has *vlan* or *vlanTrunk* without
 	*preserveDefaultVlan*. No network has *icc=false* on a bridge with other machines, where that option has limits. The findings are notes.
+	A warning says why *icc-except* exempts no container.
 
 	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that
 	Docker Compose has created through Podman without such a label, because Podman drops its _driver_opts_.

@@ -80,6 +80,12 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	With the policy "isolated", let the bridge's containers reach their own and each other's published ports at the host's address. The server
 	sees the gateway's address. *heddle network create -o icc=false* sets it. Has no effect with the iptables backend.
 
+*iccExcept* (list of at most one IPv4 and one IPv6 address)
+	With the policy "isolated", exempt the container that has one of these addresses: it and the bridge's other containers reach each other.
+	Keep the addresses outside IPAM's automatic range. The key implies _spoofchk_, and adds the chain *icc\_*_BRIDGE_ to the table *inet heddle*.
+	It exempts nobody with the iptables backend, in a VLAN, on a bridge with other machines, or if the bridge's name has characters other than
+	letters, digits, underscores, dots and hyphens.
+
 *routedSources* (boolean, default false)
 	Accept packets that the container forwards from a subnet behind it, and their replies, if the host routes that subnet back through the
 	container's bridge. They are not masqueraded, and connections into the subnet are left to the host's firewall.

@@ -36,7 +36,7 @@ ANY, ROUTED, BRIDGE, OVERLAY = SCENARIO["kind"], ("bridge", "overlay"), ("bridge
 OPTIONS = {
     "internal": Option(ROUTED, {"yes": "--internal"}, is_live=True),
     "mtu": Option(ANY, {"1300": "-o mtu=1300"}, is_live=True),
-    "icc": Option(BRIDGE, {"no": "-o icc=false"}, is_live=True),
+    "icc": Option(BRIDGE, {"no": "-o icc=false", "except": "-o icc=false -o icc-except={fixed}"}, is_live=True),
     "masq": Option(ROUTED, {"no": "-o ip-masq=false"}, is_live=True),
     "block": Option(OVERLAY, {"yes": "-o block-unpublished-tcp=true"}, is_live=True),
     "behind": Option(BRIDGE, {"closed": "-o block-routed-except=none"}, is_live=True),
@@ -46,7 +46,7 @@ OPTIONS = {
     "egress": Option(ROUTED, {"none": "-o allow-egress=none", "internet": "-o allow-egress=internet",
                               "name": "-o allow-egress=*.example.com:443",
                               "lan-name": "-o allow-egress=*.example.com:443,lan=registry.example.net:443"}, is_live=True),
-    "ingress": Option(ROUTED, {"lan": "-o allow-ingress={lan}"}, is_live=True),
+    "ingress": Option(ROUTED, {"lan": "-o allow-ingress={lan}", "dev": "-o allow-ingress=dev=eth0"}, is_live=True),
     "audit": Option(ROUTED, {"yes": "-o allow-mode=audit"}, is_live=True),
     "servers": Option(ROUTED, {"yes": "-o dns-servers={name_server}"}, is_live=True),
     "fastpath": Option(ROUTED, {"yes": "-o fastpath=true", "force": "-o fastpath=force"}, is_live=True),
@@ -168,6 +168,10 @@ def why_unsupported(row):
 
     if row["bridge"] == "vms" and not row["egress"] == row["ingress"] == row["mtu"] == OFF:
         return "lists and the MTU need a bridge that heddle has created"
+    if row["bridge"] == "vms" and row["icc"] == "except":
+        return "icc-except needs a bridge that heddle has created"
+    if kind == "overlay" and row["ingress"] == "dev":
+        return "a cluster network refuses dev= in an ingress list"
     if kind == "overlay" and row["fastpath"] == "force":
         return "a cluster network refuses fastpath=force"
     if row["dns"] != OFF and (row["servers"] != OFF or row["egress"] in ("none", "name", "lan-name")):

@@ -37,6 +37,8 @@ class Model:
         self.egress = OFF if self.has("audit") else self.settings["egress"].removeprefix("lan-")
         self.lists_lan_name = self.settings["egress"] == "lan-name"
         self.has_ingress_list = self.has("ingress") and not self.has("audit")
+        # The far client arrives by the interface that ingress=dev lists.
+        self.refuses_far_client = self.has_ingress_list and self.settings["ingress"] != "dev"
 
     def has(self, factor):
         return self.settings[factor] != OFF
@@ -53,6 +55,9 @@ class Model:
                                                              self.outbound(container, family), self.inbound(container, family),
                                                              self.name_on_host(container, family)):
                     yield f"{who}-{name}{family}", expected, probe
+        if self.scenario.third:
+            for family, address in self.scenario.third.addresses(self.scenario.first.subnets).items():
+                yield f"app-to-third{family}", not self.has("icc"), Echo(self.app.netns, address.ip, PRIVATE_PORT)
         if self.settings["second"] in ("macvlan", "dockers"):
             for family, address in self.app.addresses(self.scenario.second.subnets).items():
                 yield f"second-macvlan{family}", True, Echo(self.bed.router, address.ip, PRIVATE_PORT, source=FAR[family])
@@ -88,7 +93,7 @@ class Model:
     def addressing(self, container, family):
         """--ip-range, --gateway and --aux-address.  outbound() finds a default route that is missing."""
         ip, plan, aux = ipaddress.ip_address(self.addresses[container][family].ip), self.scenario.plan_addresses(family), self.settings["aux"]
-        if self.has("range"):
+        if self.has("range") and not (self.scenario.third and ip == plan["fixed"]):
             yield "range", True, Fact(f"{ip} in --ip-range", ip in plan["range"], True)
         if self.has("aux"):
             yield "reserved", True, Fact(f"{ip} being reserved", ip in (plan["reserved"] if aux == "reserved" else [plan["router"]]), False)
@@ -106,8 +111,8 @@ class Model:
     def neighbour(self, container, other, family):
         address = self.addresses[other][family].ip
         yield "neighbour-name", self.has_dns or None, Lookup(container.netns, container.name_servers(), other.name, address)
-        yield "neighbour-tcp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "tcp", BULK)
-        yield "neighbour-udp", not self.has("icc"), Echo(container.netns, address, PRIVATE_PORT, "udp", FRAGMENTED)
+        yield "neighbour-tcp", self.settings["icc"] != "no", Echo(container.netns, address, PRIVATE_PORT, "tcp", BULK)
+        yield "neighbour-udp", self.settings["icc"] != "no", Echo(container.netns, address, PRIVATE_PORT, "udp", FRAGMENTED)
 
     def name_on_host(self, container, family):
         if not self.has("host_names"):
@@ -198,7 +203,7 @@ class Model:
 
         # "Overlays without masquerading" in docs/cluster.md.  The router's route names host a.
         is_behind_other_node = container.host != "a" and self.has("masq") and not self.has("block")
-        if (is_unprotected or is_behind_other_node) and not is_closed:
+        if (is_unprotected or is_behind_other_node) and not (self.is_internal or self.refuses_far_client):
             # heddle-firewall(8): "if the host's other rules allow it".  Docker's FORWARD policy does not.
             from_far = "docker" not in engines_of(self.settings) or None
         else:
@@ -232,14 +237,15 @@ class Model:
             return Echo(netns, address, int(self.settings["publish"]), protocol, BULK if protocol == "tcp" else 1000, source)
 
         yield "from-lan", works, echo(self.bed.router, host, ROUTER[family])
-        yield "from-far", (False if is_alone else None) if self.has_ingress_list else works, echo(self.bed.router, host, FAR[family])
+        yield "from-far", (False if is_alone else None) if self.refuses_far_client else works, echo(self.bed.router, host, FAR[family])
         # docs/networks.md: the host keeps the ports of a network that has become internal, until the container restarts.
         from_host = works or (None if self.is_internal and self.scenario.row["event"] == "update" else False)
         yield "from-host", from_host, echo(self.bed.host, host)
         if self.has("access") and not is_alone and works:
             yield "by-host-access", self.settings["access"] == "forward" or None, echo(self.peer.netns, HOST_ACCESS[family])
             yield "lan-by-host-access", False, echo(self.bed.router, HOST_ACCESS[family], ROUTER[family])
-        yield "from-stranger", works and not self.has_ingress_list or None, echo(self.bed.stranger.netns, host)
+        from_stranger = False if self.has_ingress_list and is_alone else works and not self.has_ingress_list or None
+        yield "from-stranger", from_stranger, echo(self.bed.stranger.netns, host)
         if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
             # ip-masq in heddle-network(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.
             yield "from-neighbour", is_alone or self.is_masqueraded and not self.has_ingress_list or None, echo(self.peer.netns, host)

@@ -4,6 +4,8 @@
 The row's options belong to the first network.  It has the containers `app`, which may publish a port and have a second network, and
 `peer`, which on an overlay is on the other host.  After the row's event come the model's probes, doctor and `repair --dry-run`.  Then
 everything is removed, and nothing may be left.
+
+With icc=except, the network also has --ip-range, `peer` has the exempt address, and `third` is a namespace that app must not reach.
 """
 import collections
 import ipaddress
@@ -30,12 +32,14 @@ class Scenario:
     def __init__(self, bed, row, patience, withheld=()):
         """patience(name) is how many seconds that check may take to pass.  Only the model learns of the withheld options."""
         self.bed, self.shell, self.patience = bed, bed.shell, patience
+        if row["icc"] == "except":
+            row = row | {"range": "yes"}
         self.row = row | dict.fromkeys(withheld, OFF)
         self.settings = dict(row)  # for the model; follows the event
         self.number = next(numbers)
         self.families = FAMILIES[row["family"]]
         self.engine = CONTAINERS[row["engine"]]
-        self.first = self.second = self.app = self.peer = None
+        self.first = self.second = self.app = self.peer = self.third = None
         self.traces_before = bed.traces
         self.warnings = ""  # of network disconnect
         self.problems = {}
@@ -85,10 +89,10 @@ class Scenario:
         return ipaddress.ip_network((subnet[128], 25) if subnet.version == 4 else (subnet[self.number << 16], 112))
 
     def plan_addresses(self, family):
-        """Returns the values for the options of PER_SUBNET.  They are addresses that the first containers would get otherwise."""
+        """Returns the values for the options of PER_SUBNET, which the first containers would get otherwise, and a fixed address."""
         subnet = self.first.subnets[family]
         pool = self.part_of(subnet) if self.settings["range"] != OFF or self.row["kind"] == "macvlan" else subnet
-        return {"range": self.part_of(subnet), "gateway": pool[4], "router": pool[2], "reserved": (pool[2], pool[3])}
+        return {"range": self.part_of(subnet), "gateway": pool[4], "router": pool[2], "reserved": (pool[2], pool[3]), "fixed": subnet[10]}
 
     def create_network(self, network, kind, index, flags):
         is_macvlan = kind in ("macvlan", "dockers")
@@ -151,11 +155,16 @@ class Scenario:
         self.app = self.engine(self.bed, "a", f"app{self.number}", flags)
         self.app.start()
         engine, host = (Namespace, "b") if self.row["kind"] == "overlay" else (self.engine, "a")
-        self.peer = engine(self.bed, host, f"peer{self.number}", ["--network", self.first.name])
+        flags = ["--network", self.first.name]
+        if self.settings["icc"] == "except":
+            self.third = Namespace(self.bed, "a", f"third{self.number}", flags)
+            self.third.start()
+            flags = [*flags, "--ip" if 4 in self.families else "--ip6", self.plan_addresses(self.families[0])["fixed"]]
+        self.peer = engine(self.bed, host, f"peer{self.number}", flags)
         self.peer.start()
 
     def remove(self):
-        for container in filter(None, (self.app, self.peer)):
+        for container in filter(None, (self.third, self.app, self.peer)):
             container.remove()
         self.settle()
         for network in filter(None, (self.first, self.second)):

@@ -121,13 +121,29 @@ static bool allows_part_of_lan(const struct allow_list *list, const struct allow
 	return false;
 }
 
+/* Return: the interface of the first dev= entry of @list that covers the port of @f, or NULL. */
+static const char *find_interface_for_port(const struct allow_list *list,
+					   const struct allow_flow *f)
+{
+	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
+		if (x->kind == ALLOW_DEV && allow_entry_matches_port(x, f->protocol, f->port))
+			return x->name;
+
+	return NULL;
+}
+
 /* The ingress @list has refused the simulated client, and only the user knows the real one. */
 static bool blame_list_for_unknown_client(struct why *w, const struct network *net,
 					  const struct allow_list *list, const struct allow_flow *f)
 {
-	if (!allows_part_of_lan(list, f))
+	const char *interface = find_interface_for_port(list, f);
+
+	if (allows_part_of_lan(list, f))
+		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
+	else if (interface)
+		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_INTERFACE, net->name, interface);
+	else
 		return why_blame(w, CAUSE_LAN_NOT_ON_ALLOW_LIST, net->name);
-	(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
 	w->end = WHY_UNKNOWN;
 
 	return true;
@@ -149,6 +165,7 @@ void note_ingress_list(struct why *w)
 static bool blame_unlisted_client(struct why *w, const struct network *net,
 				  const struct allow_list *list, struct allow_flow flow)
 {
+	const char *interface = find_interface_for_port(list, &flow), *fault;
 	AUTO(nl_closep) struct nl *route = NULL;
 	char text[ALLOW_ENTRY_STRLEN];
 	struct allow_entry entry;
@@ -157,18 +174,12 @@ static bool blame_unlisted_client(struct why *w, const struct network *net,
 		allow_flow_locate_client(route, list, NULL, &flow);
 	entry = allow_suggest_client_entry(list, &flow);
 	allow_entry_format(&entry, text);
-	for (size_t i = 0; route && entry.kind != ALLOW_DEV && i < list->n; i++) {
-		const struct allow_entry *listed = &list->entries[i];
+	if (!route || !interface || entry.kind == ALLOW_DEV)
+		return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_INGRESS, net->name, text);
+	fault = tunnel_find_fault(route, interface)
+			?: "is not the one by which this client arrives";
 
-		if (listed->kind == ALLOW_DEV &&
-		    allow_entry_matches_port(listed, flow.protocol, flow.port))
-			return why_blame(w, CAUSE_INGRESS_OTHER_INTERFACE, net->name, listed->name,
-					 tunnel_find_fault(route, listed->name)
-						 ?: "is not the one by which this client arrives",
-					 text);
-	}
-
-	return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_INGRESS, net->name, text);
+	return why_blame(w, CAUSE_INGRESS_OTHER_INTERFACE, net->name, interface, fault, text);
 }
 
 /* Ends the diagnosis with the change that would allow @f. */

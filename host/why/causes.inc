@@ -416,8 +416,10 @@ CAUSE(LAN_NOT_ON_ALLOW_LIST, NULL, COMMAND,
       "heddle network update --allow-ingress-add CLIENT:{port}/{proto} {1}")
 CAUSE(LIST_DEPENDS_ON_CLIENT, NULL, ADVICE, "The answer depends on the client: the list allow-ingress of network {1} allows only some addresses",
       "Find the client's address with `heddle network log {1}`, and run `heddle why ADDRESS {target}`.")
+CAUSE(LIST_DEPENDS_ON_INTERFACE, NULL, ADVICE, "The answer depends on the client: the list allow-ingress of network {1} allows this port through {2}",
+      "Run `heddle why ADDRESS {target}` with the client's address.")
 CAUSE(INGRESS_OTHER_INTERFACE, NULL, ADVICE, "the list allow-ingress of network {1} allows this port through {2}, but that interface {3}",
-      "Test with the address of a client behind {2}. To allow this one on all interfaces, run `heddle network update --allow-ingress-add {4} {1}`.")
+      "Connect through {2}, or allow this client on all interfaces with `heddle network update --allow-ingress-add {4} {1}`.")
 NOTE(INGRESS_INTERFACE_UNUSABLE, NULL, ADVICE, "the ingress list of network {1} allows what arrives by {2}, but that interface {3}",
      "Start the interface, or correct the entry. In place of a port of a bridge or bond, list that bridge or bond.")
 CAUSE(ALLOW_LIST_EXCEPTS, NULL, COMMAND, "the list {1} of network {2} refuses it by the entry {3}", "heddle network update --{1}-rm {3} {2}")

@@ -44,8 +44,11 @@ has_logged() { heddle a network log web | grep -F "$1"; }
 	add_vpn
 	answers_only_by_vpn
 	heddle a why 10.77.0.2 10.77.0.1:8080
+	fails_with 'depends on the client: the list allow-ingress of network web allows this port through vpn0' heddle a why outside "$(host_ip a):8080"
 	fails_with 'is not the one by which this client arrives' heddle a why "$(host_ip b)" "$(host_ip a):8080"
 	[[ $output == *"--allow-ingress-add $(host_ip b):8080 web"* ]]
+	heddle a network update --allow-ingress-add "$(host_ip b):8080" web
+	wait_for connects b "$(host_ip a)" 8080
 	fails_with '--allow-ingress-add dev=vpn0:8081 web' heddle a why 10.77.0.2 10.77.0.1:8081
 	not connects b 10.77.0.1 8081
 	wait_for has_logged 10.77.0.2

@@ -113,9 +113,10 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 
 static void check_icc_except(struct doctor *d, const struct network *net)
 {
+	const struct driver_options o = driver_options_get(net);
 	struct err why = { 0 };
 
-	if (!net->config_only && icc_except_check_addresses(net, &why) < 0)
+	if (!net->config_only && icc_except_check_addresses(net, &o, &why) < 0)
 		doctor_report(d, CAUSE_ICC_EXCEPT_IGNORED, net->name, why.msg);
 }
 

@@ -677,8 +677,11 @@ static int complete_local_network(const struct host_paths *env, struct network_r
 		r = complete_subnets(env, n, s, e);
 	if (r == 0)
 		r = network_validate(&n->net, e);
-	if (r == 0 && n->creator == CREATOR_COMMAND)
-		r = icc_except_require_fixed_addresses(&n->net, e);
+	if (r == 0 && n->creator == CREATOR_COMMAND) {
+		const struct driver_options o = driver_options_get(&n->net);
+
+		r = icc_except_require_fixed_addresses(&n->net, &o, e);
+	}
 	if (r == 0)
 		r = network_build_conflist(&n->net, leases, e);
 	if (r == 0)

@@ -20,11 +20,13 @@
 int icc_except_check_update(const struct network *old, const struct network *new,
 			    const struct network_update *request, struct err *e)
 {
-	if (icc_except_check_addresses(old, NULL) < 0 &&
+	const struct driver_options was = driver_options_get(old), o = driver_options_get(new);
+
+	if (icc_except_check_addresses(old, &was, NULL) < 0 &&
 	    !network_update_names(request, new, CHANGE_OPTION, DRIVER_OPTION_ICC_EXCEPT))
 		return 0;
 
-	return icc_except_require_fixed_addresses(new, e);
+	return icc_except_require_fixed_addresses(new, &o, e);
 }
 
 /* Checks the pools of Docker's @entry for @net, unless heddle's IPAM driver manages them. */
@@ -57,7 +59,8 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 int icc_except_check_docker(const struct host_paths *env, const struct network *old,
 			    const struct network *new, struct err *e)
 {
-	AUTO_JSON json_t *exempt = icc_except_to_json(new), *entries = NULL;
+	const struct driver_options o = driver_options_get(new);
+	AUTO_JSON json_t *exempt = icc_except_to_json(new, &o), *entries = NULL;
 	enum engine_reply reply;
 	const json_t *entry;
 	size_t i;

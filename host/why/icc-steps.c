@@ -28,11 +28,12 @@ static bool is_exempt(const struct why *w, const struct network *net, const char
 bool diagnose_icc_isolation(struct why *w, const struct network *net)
 {
 	const char *exempt = network_pairs_get(&net->options, DRIVER_OPTION_ICC_EXCEPT);
+	const struct driver_options o = driver_options_get(net);
 	struct err why = { 0 };
 
 	if (!exempt)
 		return why_blame(w, CAUSE_ICC_OFF, net->name);
-	if (icc_except_check_addresses(net, &why) < 0)
+	if (icc_except_check_addresses(net, &o, &why) < 0)
 		return why_blame(w, CAUSE_ICC_EXCEPT_IGNORED, net->name, why.msg);
 	if (is_exempt(w, net, w->client.name) || is_exempt(w, net, w->server.name))
 		return false;

@@ -262,7 +262,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 					      "internal", net->internal ? json_true() : NULL,
 					      "strict", o->strict ? json_true() : NULL,
 					      "unpublished", unpublished, "iccExcept",
-					      icc_except_to_json(net)));
+					      icc_except_to_json(net, o)));
 	if (o->block_routed_except)
 		json_object_set_new(json_object_get(plugin, "firewall"), "blockRoutedExcept",
 				    format_routed_exemptions(net, o->block_routed_except));

@@ -60,13 +60,13 @@ static const char *find_address_obstacle(const struct network *net, const struct
 	return NULL;
 }
 
-int icc_except_check_addresses(const struct network *net, struct err *e)
+int icc_except_check_addresses(const struct network *net, const struct driver_options *o,
+			       struct err *e)
 {
-	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
 
-	for (size_t i = 0; i < ARRAY_SIZE(o.icc_except); i++) {
-		const struct ip_addr *ip = &o.icc_except[i];
+	for (size_t i = 0; i < ARRAY_SIZE(o->icc_except); i++) {
+		const struct ip_addr *ip = &o->icc_except[i];
 		const char *why = ip_is_set(ip) ? find_address_obstacle(net, ip) : NULL;
 
 		if (why)
@@ -76,11 +76,12 @@ int icc_except_check_addresses(const struct network *net, struct err *e)
 	return 0;
 }
 
-int icc_except_require_fixed_addresses(const struct network *net, struct err *e)
+int icc_except_require_fixed_addresses(const struct network *net, const struct driver_options *o,
+				       struct err *e)
 {
 	struct err why = { 0 };
 
-	if (icc_except_check_addresses(net, &why) == 0)
+	if (icc_except_check_addresses(net, o, &why) == 0)
 		return 0;
 
 	return err_msg(e, EINVAL,
@@ -89,18 +90,16 @@ int icc_except_require_fixed_addresses(const struct network *net, struct err *e)
 		       net->name, why.msg);
 }
 
-json_t *icc_except_to_json(const struct network *net)
+json_t *icc_except_to_json(const struct network *net, const struct driver_options *o)
 {
-	struct driver_options o;
 	json_t *addresses;
 
-	if (!has_option(net) || icc_except_check_addresses(net, NULL) < 0)
+	if (!has_option(net) || icc_except_check_addresses(net, o, NULL) < 0)
 		return NULL;
-	o = driver_options_get(net);
 	addresses = json_array();
-	for (size_t i = 0; i < ARRAY_SIZE(o.icc_except); i++)
-		if (ip_is_set(&o.icc_except[i]))
-			json_array_append_new(addresses, ip_json(&o.icc_except[i]));
+	for (size_t i = 0; i < ARRAY_SIZE(o->icc_except); i++)
+		if (ip_is_set(&o->icc_except[i]))
+			json_array_append_new(addresses, ip_json(&o->icc_except[i]));
 
 	return addresses;
 }

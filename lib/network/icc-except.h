@@ -15,16 +15,20 @@ struct driver_options;
 struct err;
 struct network;
 
+/* In all functions, @o has the parsed options of @net. */
+
 /* Refuse the option if the network's other options or its bridge rule it out.  Return: 0 or -EINVAL. */
 int icc_except_validate(const struct network *net, const struct driver_options *o, struct err *e);
 
 /* Return: 0 without the option, or if its addresses can only be fixed ones; else -EINVAL with the reason. */
-int icc_except_check_addresses(const struct network *net, struct err *e);
+int icc_except_check_addresses(const struct network *net, const struct driver_options *o,
+			       struct err *e);
 
 /* The same with a message for a command that refuses the settings. */
-int icc_except_require_fixed_addresses(const struct network *net, struct err *e);
+int icc_except_require_fixed_addresses(const struct network *net, const struct driver_options *o,
+				       struct err *e);
 
 /* Return: the value of the firewall's key "iccExcept", as a new reference; NULL if nobody is exempt. */
-json_t *icc_except_to_json(const struct network *net);
+json_t *icc_except_to_json(const struct network *net, const struct driver_options *o);
 
 #endif

@@ -11,6 +11,7 @@
 #include "lib/network/conflist-mismatch.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.c" /* NOLINT(bugprone-suspicious-include) */
+#include "lib/network/ip-range.h"
 
 /* Each option is tried with those of these values that it accepts. */
 static const char *const values[] = {
@@ -67,6 +68,13 @@ static bool build_network(const char *driver, enum network_scope scope, const ch
 	/* The mode has no effect without a list. */
 	if (key && strcmp(key, OPTION_ALLOW_MODE) == 0)
 		network_pairs_set(&ret->options, OPTION_ALLOW_EGRESS, "none");
+	if (key && strcmp(key, DRIVER_OPTION_ICC_EXCEPT) == 0) {
+		struct ip_net range;
+
+		assert_int_equal(ip_net_parse("10.60.0.128/25", &range), 0);
+		ip_range_set_block(ret->subnets, range);
+		network_pairs_set(&ret->options, "icc", "false");
+	}
 	if (key && value)
 		network_pairs_set(&ret->options, key, value);
 

@@ -165,6 +165,9 @@ static void example_and_stored_conflists(void **)
 		{ "conf-examples/parts.conflist", "same-bridge closes" },
 		{ "conf-examples/podman/lows-network.conflist", "" },
 		{ "tests/stored/block-routed-1.conflist", "same-bridge closes" },
+		{ "tests/stored/icc-except-1.conflist",
+		  "ingress(set allow-list enforced restricts dns) has-allow-list isolated "
+		  "hairpin-key closes" },
 		{ "tests/stored/lenient-1.conflist", "same-bridge closes" },
 		{ "tests/stored/limits-1.conflist", "same-bridge closes" },
 		{ "tests/stored/routed-1.conflist", "same-bridge opens" },

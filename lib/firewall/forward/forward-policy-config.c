@@ -112,6 +112,15 @@ void forward_policy_skip_needless_sources(struct forward_policy *policy)
 		policy->backend = FORWARD_BACKEND_NFTABLES;
 }
 
+bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family)
+{
+	for (size_t i = 0; i < policy->n_addrs; i++)
+		if (policy->addrs[i].family == family)
+			return true;
+
+	return false;
+}
+
 bool forward_policy_has_icc_except(const struct forward_policy *policy)
 {
 	if (!ip_is_set(&policy->icc_except[0]) && !ip_is_set(&policy->icc_except[1]))

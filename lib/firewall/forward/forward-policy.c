@@ -52,15 +52,6 @@ bool forward_policy_uses_nftables(const struct forward_policy *policy)
 	return policy->backend != FORWARD_BACKEND_IPTABLES || has_acls(policy) || policy->spoofchk;
 }
 
-bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family)
-{
-	for (size_t i = 0; i < policy->n_addrs; i++)
-		if (policy->addrs[i].family == family)
-			return true;
-
-	return false;
-}
-
 /* ---- elements of one attachment -------------------------------------------- */
 
 static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingress),

@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging churn days pairs commands diagnosis docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms lint)
+SOAKS := $(addprefix soak-,sim aging churn days pairs commands diagnosis docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms coverage lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -62,6 +62,10 @@ soak-profiles: deps-test
 	tests/lib/bin/fetch docker-28 firewalld-2
 	$(AGAIN) plugins heddle netd
 	$(call run_rows,profiles.txt,profile.bats,2)
+# TESTS selects other tests than the first two tiers.
+soak-coverage: deps-test deps-fuzz
+	@$(call need,acl llvm)
+	env -u MAKEFLAGS -u HEDDLE_SOAK tests/soak/coverage/run $(TESTS)
 soak-fuzz: fuzz
 soak-faults: test-full
 soak-sanitizers:

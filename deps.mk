@@ -12,7 +12,7 @@ DEPS_UNITS := libcmocka-dev libcurl4-openssl-dev
 DEPS_QUICK := $(DEPS_DEMO) $(DEPS_UNITS) bats gojq python3 iptables conntrack strace netcat-openbsd tcpdump attr procps curl
 # Without these, fastpath has no BPF programs.
 DEPS_BPF := clang libbpf-dev
-DEPS_TOOLS := ethtool faketime bubblewrap systemd wireguard-go wireguard-tools busybox-static dnsmasq-base containernetworking-plugins mandoc zsh
+DEPS_TOOLS := shfmt ethtool faketime bubblewrap systemd wireguard-go wireguard-tools busybox-static dnsmasq-base containernetworking-plugins mandoc zsh
 DEPS_TEST := $(DEPS_QUICK) $(DEPS_BPF) $(DEPS_TOOLS) slirp4netns rootlesskit uidmap podman buildah runc crun lxc containerd
 # Under systemd these packages start services, and lxc's creates a bridge with NAT and enables forwarding.  On such
 # hosts the administrator has to install them.

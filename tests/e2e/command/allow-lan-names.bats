@@ -114,7 +114,8 @@ is_refused() { [[ $(in_container a c1 socat /dev/null "TCP:$1,connect-timeout=20
 	answers 192.168.50.1:443
 
 	coproc HELD { in_container a c1 socat - TCP:192.168.50.1:443 3>&-; }
-	echo before >&"${HELD[1]}" && read -rt 60 <&"${HELD[0]}"
+	echo before >&"${HELD[1]}"
+	read -rt 60 <&"${HELD[0]}"
 	heddle a network update --json --allow-egress-add dns web | jq_true '.endedConnections == 0'
 	echo after >&"${HELD[1]}"
 	read -rt 60 <&"${HELD[0]}"

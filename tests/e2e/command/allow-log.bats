@@ -82,7 +82,8 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	background far socat TCP-LISTEN:7000,reuseaddr PIPE
 	wait_for_server tcp 7000 in_ns far
 	coproc HELD { in_web socat - TCP4:bucket.example:7000 3>&-; }
-	echo before >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	echo before >&"${HELD[1]}"
+	read -rt 60 line <&"${HELD[0]}"
 	in_web "$JOB" run
 	on_host a sh -c 'mkdir -p "/etc/netns/$1" && cp "$2" "/etc/netns/$1/resolv.conf"' sh "$(netns_name web)" "$BATS_TEST_TMPDIR/job.conf"
 	run_heddle why --connect web other.example:443
@@ -94,7 +95,8 @@ log_group() { in_ns host nft list ruleset | sed -n 's/.* log prefix .* group \([
 	type_audit_step SuggestedEgress
 	type_audit_step LIST "$out"
 	in_web "$JOB" run
-	echo after >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	echo after >&"${HELD[1]}"
+	read -rt 60 line <&"${HELD[0]}"
 	[[ $line == after ]] || fail "the download should continue"
 	lists_have '.Refused == [] and .SuggestedEgress == .Egress and .Incomplete == []'
 	lines_have 'map(select(.Type == "connection" and .Verdict == "refused").Address) == ["203.0.113.66"]'

@@ -135,10 +135,12 @@ name_sets() { in_ns host nft -j list sets | jq -r '.nftables[].set.name // empty
 	wait_for_server tcp 7000 in_ns far
 	resolve 203.0.113.1 b.example
 	coproc HELD { in_ns web socat - TCP:203.0.113.1:7000 3>&-; }
-	echo before >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	echo before >&"${HELD[1]}"
+	read -rt 60 line <&"${HELD[0]}"
 	in_ns host nft flush set inet heddle "$set"
 	is_closed 203.0.113.1
-	echo after >&"${HELD[1]}" && read -rt 60 line <&"${HELD[0]}"
+	echo after >&"${HELD[1]}"
+	read -rt 60 line <&"${HELD[0]}"
 	[[ $line == after ]] || fail "the connection should stay"
 
 	in_ns host nft -f - <<<"add element inet heddle $set { $(printf '%s,' 198.18.{0..15}.{0..255}) }"

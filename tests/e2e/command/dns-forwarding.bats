@@ -58,7 +58,8 @@ teardown() {
 	assert_dns_answers <<<'web www.example.com A: NOERROR 192.0.2.1'
 
 	# A list in the conflist stops forwarding only if it is empty.
-	jq '.plugins[0].firewall.egress = []' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
+	jq '.plugins[0].firewall.egress = []' "$conf" >"$conf.new"
+	mv "$conf.new" "$conf"
 	heddle_ok repair
 	assert_dns_answers <<-END
 		web secret.example.com A: NXDOMAIN
@@ -66,7 +67,8 @@ teardown() {
 		web host.docker.internal A: NOERROR 10.81.0.1
 		web db A: NOERROR 10.81.0.3
 	END
-	jq '.plugins[0].firewall.egress = [{cidr: "169.254.53.53/32"}]' "$conf" >"$conf.new" && mv "$conf.new" "$conf"
+	jq '.plugins[0].firewall.egress = [{cidr: "169.254.53.53/32"}]' "$conf" >"$conf.new"
+	mv "$conf.new" "$conf"
 	heddle_ok repair
 	assert_dns_answers <<<'web www.example.com A: NOERROR 192.0.2.1'
 	! names_upstream_queries | grep -E 'secret|docker' || fail "a query has left"

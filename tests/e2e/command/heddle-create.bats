@@ -325,14 +325,20 @@ on() {
 
 	on near n1
 	[[ $(in_ns n1 ip -6 address show dev eth0) == *'inet6 fe80::'* ]]
-	on kept k1 && a=$ip && on kept k2
+	on kept k1
+	a=$ip
+	on kept k2
 	[[ -z $(in_ns k1 ip -6 address show dev eth0) ]] || fail "without IPv6 it should have no address of its own making"
 	[[ $(link_json k1 eth0 .mtu) == 1400 && $(link_json host "$(bridge_of kept)" .mtu) == 1400 ]]
 	reaches k2 "$a"
-	on apart a1 && b=$ip && on apart a2
+	on apart a1
+	b=$ip
+	on apart a2
 	cannot_reach a2 "$b" || fail "containers of a network with icc=false reach each other"
 	cannot_reach k1 "$b" || fail "containers of two networks reach each other"
-	on one o1 && a=$ip && on two t1
+	on one o1
+	a=$ip
+	on two t1
 	reaches t1 "$a" || fail "with isolate=false they should"
 
 	on inside i1

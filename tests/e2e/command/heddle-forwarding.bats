@@ -67,12 +67,15 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	wait_for is_closed
 	containers_reach_all
 	reaches vm1 10.8.0.3
-	cannot_reach vm1 203.0.113.2 && cannot_reach outside 10.8.0.2
+	cannot_reach vm1 203.0.113.2
+	cannot_reach outside 10.8.0.2
 	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "forwarding" and (.[0].finding | test("rule of table ip heddle_transit"))'
 	in_ns host sh -ec "$(jq -r '.[0].mend' <<<"$out")" >/dev/null
 	wait_for is_open
-	reaches vm1 203.0.113.2 && reaches outside 10.8.0.2 && containers_reach_all
+	reaches vm1 203.0.113.2
+	reaches outside 10.8.0.2
+	containers_reach_all
 	heddle_ok doctor
 }
 
@@ -117,7 +120,8 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	in_ns host sysctl -qw net.ipv4.ip_forward=0
 	in_ns host sysctl -qp "$BATS_TEST_TMPDIR/99-router.conf"
 	attach
-	forwards_for containers && [[ $(in_ns host sysctl -n net.ipv4.ip_forward) == 1 ]]
+	forwards_for containers
+	[[ $(in_ns host sysctl -n net.ipv4.ip_forward) == 1 ]]
 	reaches vm1 203.0.113.2 && containers_reach_all
 }
 

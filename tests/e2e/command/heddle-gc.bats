@@ -380,7 +380,7 @@ many_gone() {
 	kill_container c1
 	rm "$CNI_CONF_DIR/zz-heddle-n.conflist" "$RESULTS"/*
 	age_leases
-	{ echo 'flush ruleset' && in_ns host nft list ruleset; } >"$saved"
+	{ echo 'flush ruleset'; in_ns host nft list ruleset; } >"$saved"
 	# The kernel refuses to change a constant set that a rule uses.
 	sed '/set masq4 {/a flags constant' "$saved" >"$saved.constant"
 	in_ns host nft -f "$saved.constant"

@@ -578,7 +578,7 @@ dhcpcd_runs() {
 # dhcpcd_host SYSTEMCTL: a container on a host with that command, which has started dhcpcd
 dhcpcd_host() {
 	mkdir -p "$BATS_TEST_TMPDIR/bin"
-	{ echo '#!/bin/sh -e' && "$1"; } >"$BATS_TEST_TMPDIR/bin/systemctl"
+	{ echo '#!/bin/sh -e'; "$1"; } >"$BATS_TEST_TMPDIR/bin/systemctl"
 	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "$HEDDLE" "$PLUGINS" >"$BATS_TEST_TMPDIR/bin/heddle"
 	chmod +x "$BATS_TEST_TMPDIR/bin/"*
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH

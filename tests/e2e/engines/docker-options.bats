@@ -325,7 +325,7 @@ routers() { on_host a nft -j list set inet heddle routers | jq '.nftables[1].set
 	done
 
 	# The rule that heddle suggests for trusted_host_interfaces.
-	refusal=$(docker a network create -d heddle -o $BRIDGE.trusted_host_interfaces=eth0 bad 2>&1) && false
+	refusal=$(docker a network create -d heddle -o $BRIDGE.trusted_host_interfaces=eth0 bad 2>&1) && fail "the option was accepted"
 	[[ $(connect_briefly b 10.200.0.2 22) == nothing ]]
 	on_host b ip route add 10.7.1.0/24 via $HOST
 	[[ $(connect_briefly b 10.7.1.3 80) == nothing ]]

@@ -147,7 +147,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	local box
 	read -r box < <(as alice bwrap --unshare-user --unshare-net --bind / / --dev /dev --proc /proc \
 		sh -c 'read -r pid rest </proc/self/stat; echo $pid; exec sleep 600 >/dev/null 2>&1')
-	[[ -n $box ]] && PIDS+=" $box"
+	[[ -z $box ]] || PIDS+=" $box"
 	as alice heddle attach --network web --name box "$box"
 	on_host a nsenter --target "$box" --net ping -c 1 -W 10 10.90.0.1
 	kill -KILL "$box"

@@ -58,7 +58,8 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 
 	# A narrower list ends the connections that it forbids, and no others.
 	coproc KEPT { on_host friend socat - "TCP:$at:8081" 3>&-; }
-	echo one >&"${KEPT[1]}" && read -r -t 10 _ <&"${KEPT[0]}"
+	echo one >&"${KEPT[1]}"
+	read -r -t 10 _ <&"${KEPT[0]}"
 	mkfifo "$BATS_TEST_TMPDIR/in"
 	on_host stranger socat - "TCP:$at:8081" <>"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>/dev/null 3>&- &
 	NETD_PIDS[client]=$!
@@ -68,7 +69,8 @@ update() { heddle a network update "$@" web && wait_for is_applied; }
 	echo two >"$BATS_TEST_TMPDIR/in"
 	wait_for is_dead "${NETD_PIDS[client]}"
 	[[ $(<"$BATS_TEST_TMPDIR/out") == one ]]
-	echo two >&"${KEPT[1]}" && read -r -t 10 output <&"${KEPT[0]}"
+	echo two >&"${KEPT[1]}"
+	read -r -t 10 output <&"${KEPT[0]}"
 	[[ $output == two ]]
 	eval "exec ${KEPT[1]}>&-"
 	is_refused "$at:8081" on_host stranger

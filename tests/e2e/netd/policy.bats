@@ -453,7 +453,7 @@ ll() { in_ns "$1" ip -6 -o address show dev eth0 scope link | awk '{sub("/.*", "
 	agent_start
 	tell /api/v1/namespaces '{"metadata": {"name": "shop"}}'
 	for pod in db client other; do tell /api/v1/pods "$(pod_json "$pod")"; done
-	tell /api/v1/pods "$(ips=() pod_json new)"
+	tell /api/v1/pods "$(pod_json new | jq -c '.status.podIPs = []')"
 	policy out '{"podSelector": {"matchLabels": {"app": "new"}}, "policyTypes": ["Egress"]}'
 	tell whole
 	policy nothing "$NOTHING"

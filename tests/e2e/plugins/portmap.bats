@@ -1023,10 +1023,14 @@ assert_no_rules() {
 	ports="$(seq 8000 8019 | while read -r n; do port_mapping "$n" 80; done) $(port_mapping 5353 53 udp)"
 	for config in '.' '.snat = false' '.markMasqBit = 5' '.conditionsV4 = ["!", "-s", "10.9.0.0/16"]
 		| .conditionsV6 = ["-m", "comment", "--comment", "a \"b\" c"]'; do
-		in_ns host iptables -t nat -F && in_ns host iptables -t nat -X
-		in_ns host ip6tables -t nat -F && in_ns host ip6tables -t nat -X
-		in_ns host-reference iptables -t nat -F && in_ns host-reference iptables -t nat -X
-		in_ns host-reference ip6tables -t nat -F && in_ns host-reference ip6tables -t nat -X
+		in_ns host iptables -t nat -F
+		in_ns host iptables -t nat -X
+		in_ns host ip6tables -t nat -F
+		in_ns host ip6tables -t nat -X
+		in_ns host-reference iptables -t nat -F
+		in_ns host-reference iptables -t nat -X
+		in_ns host-reference ip6tables -t nat -F
+		in_ns host-reference ip6tables -t nat -X
 		add c1 "$ports" "$IPTABLES | $config"
 		assert_ok
 		capture feed "$(publishing "$ports" "$config | .cniVersion = \"1.0.0\" | .prevResult.cniVersion = \"1.0.0\"")" \

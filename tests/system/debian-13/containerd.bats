@@ -102,7 +102,8 @@ from_pod() { on_host a nsenter --target "$(pod_pid "$1")" --net -- "${@:2}"; }
 		pods+=("$pod")
 	done
 	cat "$BATS_FILE_TMPDIR/refused"
-	((${#pods[@]} >= 2 && ${#pods[@]} < 8)) && grep -F 'few' "$BATS_FILE_TMPDIR/refused"
+	((${#pods[@]} >= 2 && ${#pods[@]} < 8))
+	grep -F 'few' "$BATS_FILE_TMPDIR/refused"
 	note_callers
 	ready
 	for i in {1..10}; do

@@ -240,7 +240,7 @@ pod_answers() {
 	client_is() { [[ $(client "$1" "$2") == "$3" ]]; }
 	for ip in $(ips service/sctp '.spec.clusterIPs'); do
 		for n in n1 n3; do
-			wait_for 60 client_is "$n" "$ip" "${POD[$n $([[ $ip == *:* ]] && echo 6 || echo 4)]}" || { cat "$BATS_TEST_TMPDIR/why"; return 1; }
+			wait_for 60 client_is "$n" "$ip" "${POD["$n $([[ $ip == *:* ]] && echo 6 || echo 4)"]}" || { cat "$BATS_TEST_TMPDIR/why"; return 1; }
 		done
 	done
 	kubectl delete service sctp >/dev/null

@@ -44,7 +44,9 @@ policy_places() {
 	local cases=$PY_DIR/policy_cases.py fifo=$BATS_TEST_TMPDIR/lines unknown=
 	((MINOR >= 22)) || unknown=endPort
 	policy_pods | kubectl apply -f - >/dev/null
-	wait_for 300 running 3 -n x && wait_for 300 running 3 -n y && wait_for 300 running 3 -n z
+	wait_for 300 running 3 -n x
+	wait_for 300 running 3 -n y
+	wait_for 300 running 3 -n z
 	mkfifo "$fifo"
 	net n1 "$TESTS/tell.py" https://10.99.0.1:6443 "$CLUSTER/control/server.crt" admin-of-this-test <"$fifo" 3>&- &
 	POLICY_WITHOUT=$unknown POLICY_WAIT_S=60 "$cases" "$TESTS/policies.json" "$fifo" "$(policy_places)"

@@ -8,7 +8,7 @@
  *
  * Transfer ownership with MOVE_PTR() or MOVE_FD(), which leave
  * NULL or -1 behind.  Only memory and descriptors are released like this;
- * changes to the kernel or to files are undone explicitly, with goto.
+ * changes to the kernel or to files are undone explicitly, by their owner tag.
  */
 #ifndef CLEANUP_H
 #define CLEANUP_H

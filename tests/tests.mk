@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Demos, tests, fuzzers and lint. CONTRIBUTING.md describes the targets.
+# Demos, tests, fuzzers and lint. CONTRIBUTING.md and tests/long-runs.md describe the targets.
 
 # The recipes call make again: pkg-config is queried when make starts, and the packages may only just have been
 # installed.
@@ -25,7 +25,7 @@ tests_of    = $(call checked_shell,tests/lib/bin/changed '$(BUILD)' $(call quote
 ifdef CHANGED
 SINCE := $(if $(filter 1,$(CHANGED)),$(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD),$(CHANGED))
 CHANGED_FILES := $(call files_since,$(SINCE))
-ifneq ($(MAKECMDGOALS),lint)
+ifneq ($(filter-out lint format,$(or $(MAKECMDGOALS),all)),)
 TESTS := $(call tests_of,$(CHANGED_FILES))
 endif
 endif
@@ -332,6 +332,6 @@ lint: lint-prepare
 
 .PHONY: format
 format:
-	$(Q)clang-format -i $(C_FILES) $(H_FILES)
+	$(Q)echo $(call changed,$(C_FILES) $(H_FILES)) | xargs --no-run-if-empty clang-format -i
 
 include tests/soak/soak.mk

@@ -33,7 +33,8 @@ print_work() {
 		trace_plugin "$1" $network ADD
 		for verb in CHECK DEL; do trace_plugin "$1" $network $verb ".prevResult = $(<"$BATS_TEST_TMPDIR/ADD")"; done
 	done
-	on_host "$1" sh -ec 'nft --stateless --terse list ruleset; ip -4 rule; ip -6 rule; ip -4 route show table all' | sed 's/heddle layout [0-9]*//'
+	on_host "$1" sh -ec 'nft --stateless --terse list ruleset; ip -4 rule; ip -6 rule; ip -4 route show table all' |
+		sed -e 's/heddle layout [0-9]*//' -e '/set lan_next_hops6 /,/^$/d' # an empty set for LAN bridges, which 2.4.0 lacks
 }
 
 # bats test_tags=slow

@@ -20,6 +20,12 @@ trace_plugin() {
 	awk -v call="$2 $3:" '$2 ~ /^[0-9]/ && $1 != "total" { print call, $1, $2 }' "$BATS_TEST_TMPDIR/calls"
 }
 
+# Leaves out the sets and rules that differ from 2.4.0 for the sake of LAN bridges.  golden/rules.txt has them.
+omit_lan_changes() {
+	sed -E -e '/heddle layout/d' -e '/set lan_(next_hops|internal|isolated)[46] /,/^$/d' \
+		-e '/@direct[46] return|oifname @reached meta mark/d' -e 's/@closed oifname != @reached/@closed/'
+}
+
 # print_work HOST: the system calls, rules and routes for three networks
 print_work() {
 	local network verb number=0
@@ -34,7 +40,7 @@ print_work() {
 		for verb in CHECK DEL; do trace_plugin "$1" $network $verb ".prevResult = $(<"$BATS_TEST_TMPDIR/ADD")"; done
 	done
 	on_host "$1" sh -ec 'nft --stateless --terse list ruleset; ip -4 rule; ip -6 rule; ip -4 route show table all' |
-		sed -e 's/heddle layout [0-9]*//' -e '/set lan_next_hops6 /,/^$/d' # an empty set for LAN bridges, which 2.4.0 lacks
+		omit_lan_changes
 }
 
 # bats test_tags=slow
@@ -45,6 +51,8 @@ print_work() {
 	print_work new >"$BATS_TEST_TMPDIR/new"
 	grep 'isolated DEL: socket' "$BATS_TEST_TMPDIR/new"
 	# With any list, ADD and CHECK have one query that 2.4.0 lacks: for the rule of the chain allow_flag.
-	awk '/^listed (ADD|CHECK): sendto/ { $4 += 1 } /^listed (ADD|CHECK): recvmsg/ { $4 += 2 } { print }' "$BATS_TEST_TMPDIR/old" |
+	# DEL has one more batch of lookups, for the sets of LAN bridges.
+	awk '/DEL: sendto/ { $4 += 1 } /DEL: recvmmsg/ { $4 += 2 }
+		/^listed (ADD|CHECK): sendto/ { $4 += 1 } /^listed (ADD|CHECK): recvmsg/ { $4 += 2 } { print }' "$BATS_TEST_TMPDIR/old" |
 		diff - "$BATS_TEST_TMPDIR/new"
 }

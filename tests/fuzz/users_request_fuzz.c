@@ -10,8 +10,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "libexec/users/request.h"
 #include "lib/names/wildcard-alias.h"
+#include "libexec/users/request.h"
 
 static void must_be_safe_name(const char *text, size_t max)
 {

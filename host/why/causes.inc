@@ -381,7 +381,7 @@ CAUSE(REPLY_ASYMMETRIC, NULL, ADVICE,
       "cannot tell whether it connects: the request arrives on {1} and reaches {server}, but {3} sends the reply via {2}",
       "If the client gets no reply, add a routing rule (ip rule) that sends these replies out through {1}.")
 CAUSE(FAR_ASTRAY, NULL, ADVICE, "clients behind the router of {1} may fail: this host sends replies to them via {2}, as it does with a VPN",
-      "Mark the connections that arrive on {1}, and add a routing rule (ip rule) that sends their replies out through {1}.")
+      "Add a routing rule (ip rule) that sends these replies out through {1}. For a VPN, troubleshooting.md has the rules.")
 CAUSE(FAR_FILTERED, NULL, COMMAND,
       "clients behind the router of {1} fail: this host drops their packets, because the return route uses another interface "
       "(rp_filter)",

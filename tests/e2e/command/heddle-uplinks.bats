@@ -5,7 +5,7 @@
 #
 #	world 203.0.113.7, 2001:db8:7::7 ==== up0, up1 host 198.51.0.10, 198.51.1.10 ---- web, port 8080
 #
-# covers: lib/firewall/ports/reply-routing.* lib/kernel/fib-rule.c
+# covers: lib/firewall/ports/reply-routing.* lib/kernel/fib-rule.c docs/troubleshooting.md
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -180,4 +180,32 @@ has_reply_routing() { in_ns host nft list table inet heddle_answers >/dev/null 2
 
 	in_ns host ip route add default via 198.51.1.1 table 101
 	wait_for answers 198.51.0.10 203.0.113.7 1
+}
+
+# The commands of the manual's section, with this host's IPv4 address and table.
+print_vpn_commands() {
+	sed -n '/^## Published ports do not answer behind a VPN/,/^## /{/^ip /p}' "$TOP_DIR/docs/troubleshooting.md" |
+		sed 's/198.51.100.10/198.51.0.10/; s/51820/101/'
+}
+
+@test "behind wg-quick's rules, doctor and why refer to the manual, whose rules open a port in both families" {
+	local family
+	for family in -4 -6; do
+		in_ns host ip $family rule add priority 200 lookup main suppress_prefixlength 0
+		in_ns host ip $family rule add priority 201 not fwmark 51820 lookup 101
+	done
+	attach
+	not answers 198.51.0.10 203.0.113.7 1
+	heddle_ok doctor
+	[[ $out == *troubleshooting.md* ]]
+	heddle_ok why outside 198.51.0.10:8080
+	[[ $out == *troubleshooting.md* ]]
+
+	in_ns host sh -ec "$(print_vpn_commands)"
+	heddle_ok repair
+	all_answer
+	heddle_ok doctor
+	[[ $out != *VPN* ]]
+	heddle_ok why outside 198.51.0.10:8080
+	[[ $out != *VPN* ]]
 }

@@ -283,18 +283,19 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 
 /* ---- construction ---------------------------------------------------------- */
 
-/* List the nodes whose path MTU limits services.  Without a service, it is not polled. */
+/* List the nodes whose path MTU is below the MTU of a service's network. */
 static json_t *narrow_paths_json(const struct services *svcs)
 {
 	AUTO_FREE struct node_id *peers = NULL;
-	const size_t n = svcs->services ? lb_list_mesh_peers(svcs->to, &peers) : 0;
+	const size_t n = lb_list_mesh_peers(svcs->to, &peers);
+	const uint32_t needed = lb_find_largest_service_mtu(svcs->to);
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < n; i++) {
 		const uint32_t mtu = lb_get_path_mtu(svcs->to, &peers[i]);
 		char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
-		if (!mtu)
+		if (!mtu || mtu >= needed)
 			continue;
 		(void)json_array_append_new(list,
 					    json_pack("{s:s, s:i}", "node",

@@ -838,6 +838,11 @@ event_narrow_path_with_datagrams() {
 	datagram_service b 8443
 	on_host x ip route flush cache
 	check transfer echoes_datagram x "${OWN[a]}:8443" 1422 mtudiscover=1
+
+	# With IPsec the path stays narrow, so a network that fits it must end the note.
+	check_now doctor doctor_matches a "carries services' packets of only"
+	heddle a network update -o mtu=1300 web >/dev/null
+	check doctor not doctor_matches a "carries services' packets of only"
 }
 
 # The hosts, the service and its clients use IPv6.

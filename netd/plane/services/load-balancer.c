@@ -228,7 +228,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	memcpy(now->vips_of, s->vips, sizeof(now->vips_of));
 	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
 	memcpy(now->subnets, s->subnets, sizeof(now->subnets));
-	now->mtu = s->n_ports > 0 ? s->mtu : 0;
+	now->mtu = s->mtu;
 	now->encrypted = s->n_ports > 0 && s->encrypted;
 	if (s->n_ports > 0)
 		r = routing_mesh_ref(lb);
@@ -257,8 +257,8 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	lb_queue_conntrack_flushes(lb, of, now);
 	for (int f = 0; f < 2; f++)
 		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
-	if (now->n_ports != of->n_ports || now->mtu != of->mtu || !has_same_narrow_tasks(now, of) ||
-	    !ip_net_same(&now->subnets[0], &of->subnets[0]) ||
+	if (now->n_ports != of->n_ports || (now->n_ports > 0 && now->mtu != of->mtu) ||
+	    !has_same_narrow_tasks(now, of) || !ip_net_same(&now->subnets[0], &of->subnets[0]) ||
 	    !ip_net_same(&now->subnets[1], &of->subnets[1]) ||
 	    (s->encrypted && strcmp(now->bridge, of->bridge) != 0) ||
 	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
@@ -331,6 +331,21 @@ void lb_remove_service(struct load_balancer *lb, const struct definition_id *id)
 
 	if (s)
 		delete_lb_service(lb, s);
+}
+
+uint32_t lb_find_largest_service_mtu(const struct load_balancer *lb)
+{
+	uint32_t largest = 0;
+
+	for (const struct hash_node *n = hash_table_iterate(&lb->services, NULL); n;
+	     n = hash_table_iterate(&lb->services, n)) {
+		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
+
+		if (s->mtu > largest)
+			largest = s->mtu;
+	}
+
+	return largest;
 }
 
 void lb_end_startup_resync(struct load_balancer *lb)

@@ -150,6 +150,8 @@ const char *lb_get_mesh_limit(struct load_balancer *lb);
 bool lb_update_path_mtus(struct load_balancer *lb);
 /* Return the bytes that fit into VXLAN to a node, as of that poll; 0: no limit is known. */
 uint32_t lb_get_path_mtu(const struct load_balancer *lb, const struct node_id *id);
+/* Return the largest MTU of the services' networks, in bytes; 0 without a service. */
+uint32_t lb_find_largest_service_mtu(const struct load_balancer *lb);
 
 /* Set whether the routing mesh needs its VXLAN device for WireGuard. */
 void lb_set_mesh_encryption(struct load_balancer *lb, bool on);

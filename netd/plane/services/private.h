@@ -223,7 +223,7 @@ struct kernel_service {
 	char bridge[IFNAMSIZ];
 	struct ip_addr vips_of[2];
 	struct ip_net subnets[2];
-	uint32_t mtu;	   /* as in struct lb_service; 0 also without ports */
+	uint32_t mtu;	   /* as in struct lb_service */
 	bool encrypted;	   /* likewise */
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */

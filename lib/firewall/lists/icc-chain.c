@@ -14,6 +14,8 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 
+#define CHAIN_PREFIX "icc_"
+
 typedef int ruleset_operation(struct nl *nft, const struct ruleset *ruleset, struct err *e);
 
 /*
@@ -25,7 +27,7 @@ static int run_on_chain(ruleset_operation *operation, struct nl *nft, const char
 			struct err *e)
 {
 	static const struct nft_set *const sets[] = { &ruleset_isolated_hairpin, NULL };
-	AUTO_FREE char *name = xasprintf("icc_%s", bridge);
+	AUTO_FREE char *name = xasprintf(CHAIN_PREFIX "%s", bridge);
 	AUTO_FREE char *other_output = xasprintf("oifname != \"%s\" accept", bridge);
 	AUTO_FREE char *other_input = xasprintf("iifname != \"%s\" accept", bridge);
 	const struct nft_rule rules[] = {
@@ -57,6 +59,15 @@ int icc_chain_add(struct nl *nft, const char *bridge, struct err *e)
 int icc_chain_check(struct nl *nft, const char *bridge, struct err *e)
 {
 	return run_on_chain(ruleset_check, nft, bridge, e);
+}
+
+int icc_chain_exists(struct nl *nft, const char *bridge)
+{
+	AUTO_FREE char *name = xasprintf(CHAIN_PREFIX "%s", bridge);
+	const struct nft_chain chain = { &ruleset_inet_table, name };
+	struct nft_chain_state state;
+
+	return nft_get_chain(nft, &chain, &state, NULL);
 }
 
 int icc_chain_remove(const char *bridge, struct err *e)

@@ -24,6 +24,9 @@ int icc_chain_add(struct nl *nft, const char *bridge, struct err *e);
 /* Return: 0; -ESTALE with CNI_E_CHECK if the chain is missing or lacks rules; or another errno. */
 int icc_chain_check(struct nl *nft, const char *bridge, struct err *e);
 
+/* Whether @bridge has the chain, and so is isolated.  Return: 1, 0 or a negative errno. */
+int icc_chain_exists(struct nl *nft, const char *bridge);
+
 /* Delete the chain if it exists.  Return: 0 or a negative errno. */
 int icc_chain_remove(const char *bridge, struct err *e);
 

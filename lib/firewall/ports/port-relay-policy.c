@@ -11,6 +11,7 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/route.h"
 
@@ -147,6 +148,8 @@ static int check_relay_client_origin(struct nl *nft, char from[IFNAMSIZ], const 
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_isolated,
 				    nft_build_key(&ruleset_isolated, from, to));
+	if (r == 0 && strcmp(from, to) == 0)
+		r = icc_chain_exists(nft, from);
 	if (r == 0 && strcmp(from, to) == 0)
 		r = is_lan_without_hairpin(nft, from);
 	if (r == 0)

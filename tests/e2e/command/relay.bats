@@ -292,6 +292,23 @@ create_on_lan_bridge() {
 	is_unanswered c2 tcp fd00:76::1 8080
 }
 
+@test "icc-except does not let the relay connect isolated containers" {
+	local gateway
+	create --ipv6 --subnet 10.75.0.0/24 --gateway 10.75.0.1 --ip-range 10.75.0.128/25 -o icc=false -o icc-except=10.75.0.10 web
+	edit_network web 'del(.plugins[0].firewall.hairpin)'
+	heddle_attach c1 web -p 8080:80 -p 8080:80/udp
+	heddle_attach c2 web
+	ports_serve c1 80
+	wait_for_link_local c2 "$(bridge_of web)"
+	gateway=$(link_local_address host "$(bridge_of web)")%eth0
+	reaches c2 "$gateway"
+	is_unanswered c2 tcp 10.75.0.1 8080
+	is_unanswered c2 tcp "$gateway" 8080
+	is_unanswered c2 udp "$gateway" 8080
+	heddle_ok network update --opt-rm icc-except -o icc=true web
+	assert_answer "c1 80 100:0:0:1::8" c2 tcp "$gateway" 8080
+}
+
 @test "the relay obeys the ACLs of the client's and the server's networks" {
 	[[ -d /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	web -o relay=force

@@ -66,6 +66,12 @@ check_proxy_network() {
 	heddle a repair
 	reach_only_proxy
 
+	# A proxy that forwards is no way around the isolation.
+	in_container a proxy sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
+	in_container a one sh -ec 'ip route add 10.60.0.22 via 10.60.0.10; ip route add fd60::22 via fd60::10'
+	misses one two 22
+	in_container a one sh -ec 'ip route delete 10.60.0.22; ip route delete fd60::22'
+
 	# An app takes the proxy's addresses, and then its MAC.
 	in_container a one sh -ec 'ip address add 10.60.0.10/32 dev eth0; ip address add fd60::10/128 dev eth0 nodad'
 	route_by_host add 10

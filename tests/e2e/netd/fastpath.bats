@@ -268,6 +268,27 @@ has_cleartext() { grep -aq marked "$BATS_TEST_TMPDIR/$1"; }
 	[[ $output == *'timed out'* ]]
 }
 
+@test "with icc-except, only the proxy's connections take the fast path, until an update moves the exemption" {
+	local filter address
+	host_start a
+	relax_conntrack
+	heddle a network create --ipv6 --subnet 10.20.0.0/24 --gateway 10.20.0.1 --ip-range 10.20.0.128/25 \
+		-o fastpath=true -o icc=false -o icc-except=10.20.0.10 web
+	container_attach a c1 --network web --ip 10.20.0.10
+	container_attach a c2 --network web
+	container_attach a c3 --network web
+	serve a c2
+	IP4=$(container_address a c2 4) IP6=$(container_address a c2 6) SERVER=(a c2)
+	for filter in 1 0; do
+		filter_bridges $filter
+		for address in "$IP4" "$IP6"; do is_fast a "$(port a c2)" "$address"; done
+		for address in "$IP4" "[$IP6]"; do not in_container a c3 socat -u /dev/null "TCP:$address:7,connect-timeout=1"; done
+	done
+	talk
+	heddle a network update -o icc-except=10.20.0.11 web
+	wait_for is_cut
+}
+
 # bats test_tags=soak
 @test "bandwidth limits apply to every packet, even if they are added later" {
 	local ifb

@@ -305,7 +305,7 @@ Each entry describes the state in which the check passes.
 *options*
 	No Docker network or container has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
 	*enable_icc=false* with the stricter meaning of earlier releases. No bridge config has *vlan* or *vlanTrunk* without
-	*preserveDefaultVlan*. No network has *icc=false* on a bridge with other machines, where that option has limits. The findings are notes.
+	*preserveDefaultVlan*. No network has *--internal* or *icc=false* on a bridge with other machines, where these have limits. The findings are notes.
 	A warning says why *icc-except* exempts no container.
 
 	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that

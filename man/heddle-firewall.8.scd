@@ -206,9 +206,9 @@ restrict only the containers. They apply to the whole bridge with the iptables b
 A router on the bridge defeats the last two. Where the host is the only router, both prevent connections even if a container changes its address. With another
 MAC address, the container no longer reaches the host. The containers need distinct MAC addresses.
 
-Routed packets reach the containers' floating addresses in spite of these keys, but the replies are dropped. "isolated" also tags its
-containers' packets in their priority. If a rule of yours, such as CLASSIFY, sets the priority after heddle's forward chains, two such
-containers can connect between their floating addresses. docs/lan.md lists all limits.
+With "same-bridge" alone, other networks' packets reach the containers' floating addresses, but the replies are dropped. "isolated" and _internal_
+protect these addresses with a tag in the priority of packets to the bridge, which replaces a traffic shaper's class. A rule of yours that sets
+the priority after heddle's forward chains, such as CLASSIFY, removes that protection. docs/lan.md lists all limits.
 
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.

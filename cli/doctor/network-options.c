@@ -131,11 +131,29 @@ static void check_router_on_bridge(struct doctor *d, const struct network *net)
 			      setting, net->name, net->link);
 }
 
-static void check_icc_on_lan_bridge(struct doctor *d, const struct network *net)
+/* Whether ADD and DEL can restrict a container for as long as it can send. */
+static bool is_restricted_throughout(const struct network *net)
 {
-	if (conflist_get_firewall(net->conf).isolation == FIREWALL_ISOLATED &&
-	    foreign_bridge_is_lan(net))
+	const json_t *bridge = conflist_find_plugin(net->conf, "bridge");
+
+	return firewall_conf_parse(json_object_get(bridge, "firewall")).exists &&
+	       strcmp(json_text(json_object_get(bridge, "ipam"), "type"), "dhcp") != 0;
+}
+
+static void check_limits_on_lan_bridge(struct doctor *d, const struct network *net)
+{
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const bool is_isolated = firewall.isolation == FIREWALL_ISOLATED;
+
+	if ((!is_isolated && !firewall.is_internal) || firewall.uses_iptables ||
+	    !foreign_bridge_is_lan(net))
+		return;
+	if (is_isolated)
 		doctor_report(d, CAUSE_ICC_ON_LAN_BRIDGE, net->name, net->link);
+	if (firewall.is_internal)
+		doctor_report(d, CAUSE_INTERNAL_HIDES_CLASSES, net->name, net->link);
+	if (firewall.is_internal && !is_restricted_throughout(net))
+		doctor_report(d, CAUSE_INTERNAL_HAS_GAP, net->name, net->link);
 }
 
 /* Upstream's bridge has another default for preserveDefaultVlan. */
@@ -169,7 +187,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_icc_except(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
-		check_icc_on_lan_bridge(d, &d->store.networks[i]);
+		check_limits_on_lan_bridge(d, &d->store.networks[i]);
 		check_router_on_bridge(d, &d->store.networks[i]);
 	}
 

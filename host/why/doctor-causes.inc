@@ -318,7 +318,11 @@ WARN(ROUTER_ON_BRIDGE, NULL, ADVICE, "{1} does not hold on the network {2}: its 
      "Create the network again on a bridge of its own, or remove that setting with heddle network update.")
 NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
      "If you need these settings, remove both networks, and create the network again with them.")
-NOTE(ICC_ON_LAN_BRIDGE, NULL, ADVICE, "icc=false has limits on the network {1}: its containers are not isolated from the other machines of the bridge {2}, and a CLASSIFY rule in POSTROUTING would let them connect to each other at addresses that they add themselves",
+NOTE(ICC_ON_LAN_BRIDGE, NULL, ADVICE, "icc=false has limits on the network {1}: its containers are not isolated from the other machines of the bridge {2}, containers' packets to that bridge lose a traffic shaper's class, and a CLASSIFY rule in POSTROUTING would let its containers connect to each other at addresses that they add themselves",
+     "If that matters, create the network again on a bridge of its own.")
+NOTE(INTERNAL_HIDES_CLASSES, NULL, ADVICE, "the internal network {1} overwrites the priority of all packets that are routed to the bridge {2}, which has other machines",
+     "If a traffic shaper there classifies by priority, use a tc filter instead, or create the network again on a bridge of its own.")
+NOTE(INTERNAL_HAS_GAP, NULL, ADVICE, "a running container can send out of the internal network {1} while it is attached or detached: the bridge {2} has other machines, and the conflist has DHCP or a separate firewall plugin",
      "If that matters, create the network again on a bridge of its own.")
 WARN(LABEL_WITH_DOCKER, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
      "Create the network again with the option {2}. In Compose, put it into driver_opts as well.")

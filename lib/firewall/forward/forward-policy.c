@@ -195,6 +195,8 @@ static const struct nft_set *const shared_sets[] = { &ruleset_shut,
 						     &ruleset_routed_blocked,
 						     &ruleset_routed_exempt,
 						     &ruleset_lan_bridges,
+						     &ruleset_lan_with_internal,
+						     &ruleset_lan_with_isolated,
 						     &ruleset_lan_routed,
 						     NULL };
 
@@ -230,6 +232,8 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
 		{ get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
 		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
+		{ &ruleset_lan_with_internal, !whole && policy->internal },
+		{ &ruleset_lan_with_isolated, !whole && isolated },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)

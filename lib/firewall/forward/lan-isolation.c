@@ -17,14 +17,14 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 
-/* The sets of table inet heddle that name the containers with one restriction. */
+/* The sets of table inet heddle that name the containers with one restriction, and their bridges. */
 struct restriction {
-	const struct nft_set *macs, *addresses4, *addresses6;
+	const struct nft_set *macs, *bridges, *addresses4, *addresses6;
 };
 
-static const struct restriction internal = { &ruleset_lan_internal,
+static const struct restriction internal = { &ruleset_lan_internal, &ruleset_lan_with_internal,
 					     RULESET_BOTH_FAMILIES(lan_internal) };
-static const struct restriction isolated = { &ruleset_lan_isolated,
+static const struct restriction isolated = { &ruleset_lan_isolated, &ruleset_lan_with_isolated,
 					     RULESET_BOTH_FAMILIES(lan_isolated) };
 
 static const struct nft_set *const admitted_sets[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
@@ -228,9 +228,27 @@ static void refill_address_sets(struct nft_batch *b, const struct restriction *s
 	}
 }
 
+/* Refills the restriction's set of bridges with those elements of @bridges that have one of @macs. */
+static void refill_bridge_set(struct nft_batch *b, const struct restriction *sets,
+			      const struct owned_elements *macs,
+			      const struct owned_elements *bridges)
+{
+	nft_flush_set(b, sets->bridges);
+	for (size_t i = 0; i < bridges->n; i++) {
+		const char *ifname = get_key_ifname(&bridges->list[i]);
+		const struct nft_value key = nft_build_key(sets->bridges, ifname);
+
+		for (size_t k = 0; k < macs->n; k++)
+			if (strcmp(get_key_ifname(&macs->list[k]), ifname) == 0) {
+				nft_add_elem(b, sets->bridges, &key, NULL, bridges->list[i].tag);
+				break;
+			}
+	}
+}
+
 /*
- * Replaces the chains of layout 29, which has the chain lan_networks and no sets of addresses.  The same
- * transaction fills these sets for all running containers, which would otherwise be open until their repair.
+ * Replaces the chains of layout 29, which has the chain lan_networks and of a restriction only the MACs.  The same
+ * transaction fills the other sets for all running containers, which would otherwise be open until their repair.
  * After a downgrade, programs of that layout miss lan_networks, and so install their own chains again.
  *
  * Return: 0, -ERESTART to retry, or another errno.
@@ -240,6 +258,8 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 	static const struct nft_chain former = { &ruleset_inet_table, "lan_networks" };
 	AUTO(owned_elements_clear)
 	struct owned_elements admitted = { 0 }, internal_macs = { 0 }, isolated_macs = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements bridges = { 0 };
+	const struct nft_set *const bridge_set[] = { &ruleset_lan_bridges, NULL };
 	const struct nft_set *const internal_set[] = { internal.macs, NULL };
 	const struct nft_set *const isolated_set[] = { isolated.macs, NULL };
 	struct nft_chain_state state;
@@ -259,6 +279,8 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 		r = owned_elements_find(nl, internal_set, ours, &internal_macs, e);
 	if (r == 0)
 		r = owned_elements_find(nl, isolated_set, ours, &isolated_macs, e);
+	if (r == 0)
+		r = owned_elements_find(nl, bridge_set, ours, &bridges, e);
 	if (r < 0)
 		return r;
 
@@ -269,13 +291,17 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 	nft_del_chain(&b, &former);
 	refill_address_sets(&b, &internal, &internal_macs, &admitted);
 	refill_address_sets(&b, &isolated, &isolated_macs, &admitted);
+	refill_bridge_set(&b, &internal, &internal_macs, &bridges);
+	refill_bridge_set(&b, &isolated, &isolated_macs, &bridges);
 
 	return nft_commit(&b, e);
 }
 
 static const struct ruleset *get_bridge_ruleset(const struct forward_policy *policy)
 {
-	return policy->policy == INGRESS_ISOLATED ? &ruleset_lan_bridge_tags : &ruleset_lan_bridge;
+	const bool has_tags = policy->internal || policy->policy == INGRESS_ISOLATED;
+
+	return has_tags ? &ruleset_lan_bridge_tags : &ruleset_lan_bridge;
 }
 
 int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -294,6 +320,10 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 	inet.network = &policy->of_network;
 	if (is_restricted(policy))
 		owned_elements_append(&inet, &ruleset_lan_bridges, policy->ifname, policy->ifname);
+	if (policy->internal)
+		owned_elements_append(&inet, internal.bridges, policy->ifname);
+	if (policy->policy == INGRESS_ISOLATED)
+		owned_elements_append(&inet, isolated.bridges, policy->ifname);
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
 

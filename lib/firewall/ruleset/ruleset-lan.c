@@ -7,9 +7,9 @@
  * addresses.  A packet to a floating address looks like one to another machine, and passes.  The reply
  * is dropped, because it has a container's MAC.
  *
- * That does not separate two containers on LAN bridges that both use floating addresses.  So an isolated
- * container's packets are tagged, and dropped if the bridge chooses a forbidden port.  No other packet
- * is tagged, since the tag replaces the class that a traffic shaper has given it.
+ * That does not stop a reply through a router on the bridge, or one to another floating address.  So a
+ * packet that "internal" or "isolated" may forbid is also tagged with its origin, and dropped if the bridge
+ * chooses a forbidden port.  No other packet is tagged, since the tag replaces a traffic shaper's class.
  *
  * These base chains are stateless, and independent of the cache in `forward`: between the same two
  * interfaces, one connection leads to a container and the next one to the internet.
@@ -21,10 +21,7 @@
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
-/*
- * The tag is the top byte of the packet's priority, which selects no route.  Only layout 29 sets the
- * first one, and its programs rely on our chain of the bridge table after a downgrade.
- */
+/* The tag is the top byte of the packet's priority, which selects no route. */
 #define OF_OTHER_INTERFACE "0x79"
 #define OF_OTHER_NETWORK   "0x7a"
 #define OF_NEIGHBOUR	   "0x7c"
@@ -49,10 +46,6 @@ static const struct nft_rule lan_forward[] = {
 	" daddr . oifname != @admitted" v " rt " ip " nexthop . oifname @" next_hops               \
 	" oifname . oifname vmap @lan_routed"
 
-#define TO_NO_NETWORK(ip, v)                                                                       \
-	"oifname != @shut " ip " daddr . oifname != @admitted" v " rt " ip                         \
-	" nexthop . oifname != @admitted" v
-
 static const struct nft_rule lan_policy[] = {
 	{ "the operator's rules", "jump admin" },
 	{ "from an isolated container", WITHIN_LAN SENT_BY("lan_isolated") "goto lan_neighbours" },
@@ -62,22 +55,31 @@ static const struct nft_rule lan_policy[] = {
 	  TO_LAN "rt ip nexthop . oifname @lan_internal4 drop" },
 	{ "out of an internal network, or into it",
 	  TO_LAN "rt ip6 nexthop . oifname @lan_internal6 drop" },
+	{ "maybe to an internal network's floating address",
+	  TO_LAN "oifname @lan_with_internal " TAG(OF_OTHER_INTERFACE) },
 	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip", "4", "admitted4") },
 	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6", "admitted6") },
 	{ "to a subnet behind a container", TO_SUBNET_BEHIND("ip6", "6", "lan_next_hops6") },
 	{ "a published port", "ct status dnat return" },
-	{ "maybe to another network's floating address",
-	  SENT_BY("lan_isolated") TO_LAN TAG(OF_OTHER_NETWORK) },
+	{ "from an isolated network", "iifname @shut " TO_LAN "goto lan_crossing" },
+	{ "from an isolated network", SENT_BY("lan_members") "goto lan_crossing" },
+	{ "from an isolated network", FROM_LAN "ip saddr . iifname @admitted4 goto lan_crossing" },
+	{ "from an isolated network", FROM_LAN "ip6 saddr . iifname @admitted6 goto lan_crossing" },
+	{ 0 },
+};
 
-	/* What does not return here is for an isolated network. */
-	{ "to an unrestricted interface",
-	  "oifname != @shut oifname . oifname != @lan_bridges return" },
-	{ "to another machine", TO_NO_NETWORK("ip", "4") " return" },
-	{ "to another machine", TO_NO_NETWORK("ip6", "6") " return" },
-	{ "another network", "iifname @shut " TO_LAN "drop" },
-	{ "another network", SENT_BY("lan_members") "drop" },
-	{ "another network", FROM_LAN "ip saddr . iifname @admitted4 drop" },
-	{ "another network", FROM_LAN "ip6 saddr . iifname @admitted6 drop" },
+/* Packets that leave an isolated network.  OF_OTHER_NETWORK may replace OF_OTHER_INTERFACE: it closes more ports. */
+static const struct nft_rule lan_crossing[] = {
+	{ "another network", "oifname @shut drop" },
+	{ "to an unrestricted interface", "oifname . oifname != @lan_bridges return" },
+	{ "another network", "ip daddr . oifname @admitted4 drop" },
+	{ "another network", "ip6 daddr . oifname @admitted6 drop" },
+	{ "another network", "rt ip nexthop . oifname @admitted4 drop" },
+	{ "another network", "rt ip6 nexthop . oifname @admitted6 drop" },
+	{ "maybe to another network's floating address",
+	  SENT_BY("lan_isolated") TAG(OF_OTHER_NETWORK) },
+	{ "maybe to another network's floating address",
+	  "oifname @lan_with_isolated " TAG(OF_OTHER_NETWORK) },
 	{ 0 },
 };
 
@@ -109,6 +111,7 @@ static const struct ruleset_chain inet_chains[] = {
 	{ { &ruleset_inet_table, "lan_forward", "filter", NF_INET_FORWARD, NF_IP_PRI_FILTER - 11 },
 	  .lines = lan_forward },
 	{ { &ruleset_inet_table, "lan_policy" }, .lines = lan_policy },
+	{ { &ruleset_inet_table, "lan_crossing" }, .lines = lan_crossing },
 	{ { &ruleset_inet_table, "lan_neighbours" }, .lines = lan_neighbours },
 	{ { &ruleset_inet_table, "lan_input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_FILTER - 11 },
 	  .lines = lan_input },

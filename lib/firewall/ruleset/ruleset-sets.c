@@ -121,6 +121,8 @@ MAP(routed_exempt, NFT_TYPE_VERDICT, "bridge . itself : list of the subnets that
     IFNAME, IFNAME);
 SET(lan_bridges, "have other machines, so only containers are restricted: bridge . itself", IFNAME,
     IFNAME);
+SET(lan_with_internal, "bridges with other machines and internal containers", IFNAME);
+SET(lan_with_isolated, "bridges with other machines and isolated containers", IFNAME);
 MAP(lan_routed, NFT_TYPE_VERDICT,
     "bridge with other machines . itself : list of the subnets that are not closed", IFNAME,
     IFNAME);
@@ -231,6 +233,8 @@ const struct nft_set *const ruleset_inet_sets[] = {
 	&ruleset_routed_blocked,
 	&ruleset_routed_exempt,
 	&ruleset_lan_bridges,
+	&ruleset_lan_with_internal,
+	&ruleset_lan_with_isolated,
 	&ruleset_lan_routed,
 	&ruleset_lan_next_hops6,
 	&ruleset_lan_members,

@@ -124,7 +124,7 @@ extern const struct ruleset ruleset_elsewhere;
 extern const struct ruleset ruleset_elsewhere_tcp;
 /* Optional chains of both tables, for networks on a LAN bridge (lan-isolation.h). */
 extern const struct ruleset ruleset_lan_inet, ruleset_lan_bridge;
-/* ruleset_lan_bridge, and the chain that tests and removes the tags of isolated containers' packets. */
+/* ruleset_lan_bridge, and the chain that tests and removes the tags for "internal" and "isolated". */
 extern const struct ruleset ruleset_lan_bridge_tags;
 /* The administrator's chain in `inet heddle`. */
 extern const struct nft_chain ruleset_admin_chain;
@@ -213,6 +213,8 @@ extern const struct nft_set ruleset_lan_members, ruleset_lan_internal, ruleset_l
 /* The assigned and link-local addresses of the last two kinds: container address . host interface. */
 extern const struct nft_set ruleset_lan_internal4, ruleset_lan_internal6;
 extern const struct nft_set ruleset_lan_isolated4, ruleset_lan_isolated6;
+/* The LAN bridges that have these two kinds.  Packets that are routed to them may get a tag. */
+extern const struct nft_set ruleset_lan_with_internal, ruleset_lan_with_isolated;
 /* Next hops, besides those in admitted6, to which lan_routed applies: link-local address . host interface. */
 extern const struct nft_set ruleset_lan_next_hops6;
 /* In table bridge heddle: their ports, those of the internal ones, and port . MAC. */

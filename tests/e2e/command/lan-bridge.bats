@@ -204,7 +204,7 @@ disguise() {
 	never_arrives outside $TV tv
 	disguise tv 203.0.113.60
 	never_arrives tv $FAR outside
-	cannot_reach outside 203.0.113.60
+	never_arrives outside 203.0.113.60 tv
 	disguise tv 203.0.113.61 02:00:00:00:00:77
 	never_arrives tv $FAR outside
 	heddle_ok detach tv
@@ -272,7 +272,44 @@ add_ipv6() {
 	edit_network lan '.plugins[0].firewall.internal = true'
 	heddle_ok repair
 	for address in $TV fd09::128 10.200.0.1; do never_arrives outside "$address" tv; done
+
+	# Only an internal network costs other machines' packets their class.
+	edit_network lan '.plugins[0].firewall.internal = false'
+	heddle_ok repair
 	reaches outside $VM
+}
+
+@test "--internal and icc=false keep other networks from a floating address that replies through a router" {
+	br_netfilter 0 # which would intercept the reply on its way to the router
+	as_uplink
+	in_ns outside sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.{all,eth0}.send_redirects=0
+	create_lan
+	heddle_attach tv lan --ip $TV
+	in_ns tv ip address add 203.0.113.200/24 dev eth0
+	in_ns tv ip route add $HOST via $ROUTER
+	for setting in --internal --opt=icc=false; do
+		heddle_ok network update "$setting" lan
+		reaches host 203.0.113.200
+		reaches app $VM
+		cannot_reach app 203.0.113.200
+		heddle_ok network update --internal=false -o icc=true lan
+	done
+	reaches app 203.0.113.200 # the limit that docs/lan.md states
+}
+
+@test "doctor names the limits of --internal, and the gap with DHCP or a separate firewall plugin" {
+	local gap='can send out of the internal network lan'
+	as_gateway
+	vm_add $HOST
+	create_lan --internal
+	run_heddle doctor
+	[[ $out == *'network lan overwrites the priority'* && $out != *"$gap"* ]]
+	for edit in '.plugins[0].ipam.type = "dhcp"' \
+		'.plugins[0].ipam.type = "host-local" | .plugins += [.plugins[0].firewall + {type: "firewall"}] | del(.plugins[0].firewall)'; do
+		edit_network lan "$edit"
+		run_heddle doctor
+		[[ $out == *"$gap"* ]]
+	done
 }
 
 @test "icc=false holds between floating addresses on two bridges with other machines" {
@@ -408,7 +445,7 @@ has_received() { has_counted "$1" UdpNoPorts Udp6NoPorts; }
 	in_ns pc ip address add 203.0.113.62/24 dev eth0
 	for address in $TV fd09::128 $PC 203.0.113.62; do reaches outside "$address"; done
 	heddle_ok network update --internal lan
-	for address in $TV fd09::128 $PC; do flood outside "$address"; done
+	for address in $TV fd09::128 $PC 203.0.113.62; do flood outside "$address"; done
 	for address in $FAR $PC 203.0.113.62; do
 		in_ns tv ip route add "$address" via $HOST
 		flood tv "$address"
@@ -610,5 +647,5 @@ is_whole_bridge_internal() { [[ $(in_ns host nft list set inet heddle internal) 
 	in_ns host nft "flush ruleset; include \"$BATS_TEST_TMPDIR/saved\""
 	others_work
 	never_arrives app $TV tv
-	cannot_reach app 203.0.113.200
+	never_arrives app 203.0.113.200 tv
 }

@@ -105,8 +105,7 @@ static int check_next_hops_of(struct doctor *d, const struct network *net, struc
 	struct link bridge;
 	int r;
 
-	search.exemptions =
-		json_object_get(conflist_find_plugin(net->conf, "firewall"), "blockRoutedExcept");
+	search.exemptions = conflist_get_firewall(net->conf).routed_exempt;
 	if (!search.exemptions || !net->link)
 		return 0;
 	r = lan_bridge_find(d->route, net->link, &bridge, e);

@@ -33,6 +33,7 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	const json_t *fastpath = json_object_get(firewall, "fastpath");
 	struct firewall_conf c = {
 		.exists = firewall != NULL,
+		.routed_exempt = json_object_get(firewall, "blockRoutedExcept"),
 		.is_audit = has_word(firewall, "allowMode", "audit"),
 		.binds_dns = json_is_true(json_object_get(firewall, "bindDNS")),
 		.is_internal = json_is_true(internal),

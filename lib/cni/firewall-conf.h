@@ -44,9 +44,10 @@ enum firewall_isolation {
 struct firewall_conf {
 	bool exists; /* the config has a firewall; otherwise all members are 0 */
 	struct firewall_list egress, ingress;
-	bool has_allow_list; /* in either direction */
-	bool is_audit;	     /* "allowMode", even without a list */
-	bool binds_dns;	     /* "bindDNS", which takes effect only with a list of devices */
+	const json_t *routed_exempt; /* "blockRoutedExcept", borrowed; NULL without the key */
+	bool has_allow_list;	     /* in either direction */
+	bool is_audit;		     /* "allowMode", even without a list */
+	bool binds_dns;		     /* "bindDNS", which takes effect only with a list of devices */
 	bool is_internal;
 	bool is_external; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;

@@ -162,6 +162,9 @@ CAUSE(NO_PORT, NULL, ADVICE, "{target} needs a port", "Add the port, as in db:54
 CAUSE(SLAAC_DISABLED, NULL, ADVICE, "{client} has no IPv6 address, and its interface {1} ignores the LAN's router advertisements",
       "Give the network an IPv6 subnet, or start the container with the sysctl net.ipv6.conf.{1}.accept_ra=1 for SLAAC. Either opens its "
       "ports to IPv6 clients.")
+CAUSE(LAN_IPV6_DISABLED, NULL, ADVICE, "{client} has no IPv6 address, and IPv6 is disabled on its interface {1}",
+      "Give the network an IPv6 subnet, or start the container with IPv6 enabled for SLAAC. With Docker, give its endpoint the driver option "
+      "com.docker.network.endpoint.sysctls=net.ipv6.conf.IFNAME.disable_ipv6=0. Either opens its ports to IPv6 clients.")
 CAUSE(NO_FAMILY, NULL, ADVICE, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
 CAUSE(PORT_UNPUBLISHED, NULL, ADVICE, "port {port} is not published, and no program of this host listens there",
       "Start the container with -p {port}:PORT.")

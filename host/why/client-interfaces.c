@@ -71,6 +71,12 @@ static int is_accept_ra_off(void *ifname, struct err *)
 	return sysctl_equals("0", "net/ipv6/conf/%s/accept_ra", (const char *)ifname);
 }
 
+/* The same for disable_ipv6, which Docker sets on an IPv4-only network. */
+static int is_ipv6_off(void *ifname, struct err *)
+{
+	return sysctl_equals("1", "net/ipv6/conf/%s/disable_ipv6", (const char *)ifname);
+}
+
 bool diagnose_disabled_slaac(struct why *w)
 {
 	const struct inventory_endpoint *ep;
@@ -79,8 +85,11 @@ bool diagnose_disabled_slaac(struct why *w)
 	while ((ep = next_container_attachment(w, w->client.name, &at))) {
 		const char *ifname = ep->inside ? ep->inside : ep->ifname;
 
-		if (!*ep->host_ifname &&
-		    netns_run_inside(w->client.netns, is_accept_ra_off, (void *)ifname, NULL) > 0)
+		if (*ep->host_ifname)
+			continue;
+		if (netns_run_inside(w->client.netns, is_ipv6_off, (void *)ifname, NULL) > 0)
+			return why_blame(w, CAUSE_LAN_IPV6_DISABLED, ifname);
+		if (netns_run_inside(w->client.netns, is_accept_ra_off, (void *)ifname, NULL) > 0)
 			return why_blame(w, CAUSE_SLAAC_DISABLED, ifname);
 	}
 

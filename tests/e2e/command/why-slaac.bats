@@ -16,17 +16,7 @@ setup() {
 }
 teardown() { lab_teardown; }
 
-# One router advertisement with the prefix fd00:5::/64 for SLAAC (RFC 4861, sections 4.2 and 4.6.2).
-advertise_prefix() {
-	in_ns outside python3 -S - <<-'END'
-		import socket, struct
-		router = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
-		router.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
-		prefix = struct.pack("!BBBBIII", 3, 4, 64, 0xc0, 1800, 1800, 0) + socket.inet_pton(socket.AF_INET6, "fd00:5::")
-		router.sendto(struct.pack("!BBHBBHII", 134, 0, 0, 64, 0, 1800, 0, 0) + prefix, ("ff02::1", 0, 0, socket.if_nametoindex("eth0")))
-	END
-}
-gets_address() { advertise_prefix && [[ $(in_ns c1 ip -6 address show dev eth0 -tentative) == *fd00:5:* ]]; }
+gets_address() { in_ns outside python3 -S "$PY_DIR/advertise_prefix.py" && [[ $(in_ns c1 ip -6 address show dev eth0 -tentative) == *fd00:5:* ]]; }
 
 @test "why names the sysctl with which the container gets an address by SLAAC" {
 	in_ns outside ip address add fd00:5::1/64 dev eth0 nodad

@@ -159,3 +159,17 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	docker a restart filter
 	[[ $(docker a exec filter ip route) == *'default via 10.98.0.1'* ]]
 }
+
+gets_slaac_address() { on_host b python3 -S "$PY_DIR/advertise_prefix.py" && [[ $(at "$1" ip -6 address show dev eth0) == *fd00:5:* ]]; }
+
+# bats test_tags=slow
+@test "why names the endpoint's option with which a container on an IPv4-only macvlan gets an address by SLAAC" {
+	local option=com.docker.network.endpoint.sysctls=net.ipv6.conf.IFNAME.disable_ipv6=0
+	(($(docker_major a) >= 27)) || skip "Docker has sysctls of endpoints from version 27 on"
+	lan_new heddle
+	run_tracked plain lan
+	wait_for fails_with $option heddle a why plain '[fd00:5::1]:5540'
+	run_tracked matter "name=lan,driver-opt=$option"
+	wait_for gets_slaac_address matter
+	not gets_slaac_address plain
+}

@@ -162,7 +162,8 @@ Each entry describes the state in which the check passes.
 
 *routes*
 	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
-	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway.
+	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway;
+	that is a note until the bridge has taken the address.
 
 *hidden-servers*
 	The host does not send packets for its default router to a bridge that heddle created, as it can after it has joined another LAN. A name
@@ -373,7 +374,8 @@ prefers containers on several networks, then takes some from each network. The f
 	no listener, are not reported.
 
 	Notes name a chain that drops the connections by default, also those of the IPv6 relay; replies that leave by another interface than the
-	uplink, as into a VPN; and _rp_filter_ in that situation. A probe over IPv6, or from a client that an ingress list allows, yields only notes.
+	uplink, as into a VPN; and _rp_filter_ in that situation. A probe yields only notes if it uses IPv6, comes from a client that an
+	ingress list allows, or goes to the uplink's address while a VPN has the default route.
 	*doctor* examines up to 4 IPv4 ports and one IPv6 port per container, and probes up to 8 per engine and family.
 
 A probe is one SYN or UDP datagram from a simulated client, behind a temporary veth pair. The probe is dropped after the host's last rule,

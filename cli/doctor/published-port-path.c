@@ -19,6 +19,7 @@
 #include "host/why/drop-counters.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/probes-for-doctor-and-users.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -44,6 +45,7 @@ struct prober {
 	struct doctor *d;
 	struct why w;	       /* has the simulated client, from the first probe on */
 	struct ip_addr uplink; /* the address for ports that are published on all; unset: none */
+	struct ip_addr tunnel; /* the IPv4 address in a VPN that has the default route; or unset */
 	int uplink_index;
 	uint8_t family;
 	bool has_noted_drop;
@@ -61,10 +63,16 @@ static int port_prober_open(struct prober *p, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	const int r = addr_list_all(p->d->route, 0, &all, e);
+	const struct ip_addr outside = simulated_host_ip(p->family);
+	struct ip_addr source;
 
 	if (r < 0)
 		return r;
 	p->uplink = peers_find_host_address(p->d, p->family);
+	if (p->family == AF_INET &&
+	    why_find_source_address(&outside, TRIAL_PORT, &source, NULL) == 0 &&
+	    !ip_equal(&source, &p->uplink))
+		p->tunnel = source;
 	for (size_t i = 0; i < all.n; i++)
 		if (ip_equal(&all.list[i].net.addr, &p->uplink))
 			p->uplink_index = all.list[i].index;
@@ -144,6 +152,24 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 			      cause_arg_int(seen->last_port), cause_arg_ip(&seen->last_to));
 }
 
+/* The same for a new probe from the VPN.  Return: as send_from_client(). */
+static int check_dnat_from_tunnel(struct prober *p, const struct sample_container *c,
+				  const struct inventory_endpoint *ep,
+				  const struct publish_port *port, struct err *e)
+{
+	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->w.ip;
+	int r;
+
+	if (ip_is_unspecified(&port->host_ip))
+		p->w.ip = p->tunnel;
+	r = send_from_client(&p->w, &client, 0, e);
+	if (r > 0)
+		check_dnat_target(p, c, ep);
+	p->w.ip = target;
+
+	return r;
+}
+
 /* ---- firewalls that drop by default ---------------------------------------- */
 
 /* Return: words for the chain that has dropped the last probe by default, owned by the caller; or NULL. */
@@ -208,10 +234,9 @@ static int probe_from_relay(struct prober *p, const struct inventory_endpoint *e
 	struct why w = p->w;
 	int r;
 
-	w.from_outside = w.published = false;
-	w.client.netns = w.self;
-	w.ip = target->ip;
-	w.port = target->port;
+	w.dnat_ip = target->ip;
+	w.dnat_port = target->port;
+	w = why_get_last_leg(&w);
 	why_prepare_probe(&w);
 	r = why_send_probe(&w.packet, e);
 	if (r == 0)
@@ -298,9 +323,15 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	if (n_clients == 0 || route_is_local_address(p->d->route, &w->ip, NULL) <= 0 ||
 	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
 		return 0;
-	/* Nobody may use the port over IPv6, or from the address that was picked from a list. */
+	/* The port may have no users over IPv6, or none at the address picked from a list. */
 	p->d->notes_only = p->family == AF_INET6 ||
 			   (net && conflist_get_firewall(net->conf).ingress.is_allow_list);
+	if (ip_is_set(&p->tunnel) && !p->d->notes_only) {
+		r = check_dnat_from_tunnel(p, c, ep, port, e);
+		if (r < 0)
+			return r;
+		p->d->notes_only = true; /* the port may be meant only for the VPN's clients */
+	}
 	r = send_from_client(w, &clients[0], 0, e);
 	if (r <= 0)
 		return r;

@@ -281,11 +281,14 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE], own[IFNAMSIZ];
 
 	ip_net_str(&s->subnet, subnet);
-	if (router) {
+	if (router && route_is_local_address(d->route, &router->gw, NULL) > 0) {
 		doctor_report(d, CAUSE_ROUTER_ADDRESS_TAKEN, ip_str(&router->gw, other), net->name,
 			      subnet, get_route_ifname(router, ifname));
 		return;
 	}
+	if (router)
+		doctor_report(d, CAUSE_ROUTER_ADDRESS_AT_RISK, ip_str(&router->gw, other),
+			      net->name, get_route_ifname(router, ifname));
 	for (const struct route *route = routes->list; route < routes->list + routes->n; route++) {
 		if (route->dst.len < s->subnet.len || !ip_net_overlaps(&route->dst, &s->subnet) ||
 		    ip_is_link_local(&route->dst.addr))

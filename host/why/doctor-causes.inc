@@ -48,7 +48,7 @@ CAUSE(NEIGHBOUR_PINNED, NULL, COMMAND,
 /* ---- container-sample.c, resolv-conf.c, published-port-path.c: what programs in containers see ------------------------------------- */
 
 NOTE(BRIDGE_LEGACY_DROPS, NULL, ADVICE, "{1} does not reach {2}, its neighbour on {3}: bridge-nf-call-iptables is 1, and iptables-legacy drops the packet",
-     "If it should, `heddle why {1} {2}` prints a rule that accepts the connection.")
+     "If it should, `heddle why {1} {2}:PORT` prints a rule that accepts the connection.")
 NOTE(HOST_LACKS_DEFAULT_ROUTE, NULL, ADVICE, "this host has no IPv4 default route, so its containers reach only the subnets to which it has a route",
      "If they should reach the internet, restore that route in the host's network configuration.")
 CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")
@@ -207,6 +207,9 @@ WARN(ROUTE_OVERLAPS, NULL, COMMAND,
      "{1} of {2} overlaps with the route to {3} through {4}, and its containers do not reach hosts behind that route: change the "
      "network's subnet or the route",
      "ip route show {3}")
+NOTE(ROUTER_ADDRESS_AT_RISK, NULL, ADVICE,
+     "the gateway {1} of network {2} is this host's router on {3}: when a container starts there, the host takes that address and loses the router",
+     "Remove the network, and create it again with another subnet.")
 WARN(ROUTER_ADDRESS_TAKEN, NULL, COMMAND,
      "the gateway {1} of {2} ({3}) is this host's router on {4}: the host takes the router's address for the network's bridge, loses "
      "the router, and answers for it on the LAN; create the network again with another subnet",

@@ -51,3 +51,18 @@ teardown() { lab_teardown; }
 	reaches host 10.48.0.254
 	heddle_ok doctor
 }
+
+@test "a gateway with the router's address is a note until the network's first container starts" {
+	heddle_ok network create --subnet 10.49.0.0/24 idle
+	in_ns host ip link delete "$(bridge_of idle)" # as after a reboot
+	in_ns outside ip address add 10.49.0.1/16 dev eth0
+	in_ns host ip address add 10.49.77.5/16 dev wan0
+	in_ns host ip route replace default via 10.49.0.1
+	reaches outside 10.49.77.5
+	heddle_ok doctor
+	[[ $out == *'gateway 10.49.0.1 of network idle'* ]] || fail "there should be a note"
+	heddle_ok detach c1
+	heddle_attach c1 idle
+	run_heddle doctor
+	[[ $status == 1 && $out == *"takes the router's address"* ]] || fail "there should be a warning"
+}

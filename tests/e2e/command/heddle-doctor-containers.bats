@@ -174,6 +174,35 @@ follow_why() {
 	finds_nothing
 }
 
+@test "behind a VPN, another DNAT rule is an error at the VPN's address, and a note at the uplink's" {
+	in_ns host ip -batch - <<-END
+		link add tun0 up type veth peer name tun1
+		link set tun1 up
+		address add 10.8.0.2/24 dev tun0
+		route add 0.0.0.0/1 dev tun0
+		route add 128.0.0.0/1 dev tun0
+	END
+	in_ns host nft 'table ip other { chain early { type nat hook prerouting priority -150; ip daddr 203.0.113.1 tcp dport 8080 redirect to :81; }; }'
+	finds port-path note 'table other, chain early'
+	in_ns host nft 'flush table ip other; add rule ip other early ip daddr 10.8.0.2 tcp dport 8080 redirect to :81'
+	doctor
+	assert_json 'any(.severity == "error" and (.finding | contains("table other, chain early")))'
+}
+
+# bats test_tags=br_netfilter
+@test "doctor notes iptables-legacy where it drops the packets between neighbours" {
+	br_netfilter 1
+	netns_add c2
+	heddle_attach c2 web
+	serve_c1
+	in_ns host iptables-legacy -w -A FORWARD -i hb-+ -o hb-+ -j DROP || skip "kernel: no legacy iptables"
+	finds bridge-netfilter note 'iptables-legacy drops the packet'
+	run_heddle why c2 10.1.0.2:80 --json
+	((status == 1)) || fail "why should find the drop"
+	in_ns host sh -ec "$(jq -r .fix <<<"$out")"
+	[[ $(read_from c2 TCP:10.1.0.2:80) == c1 ]]
+}
+
 @test "doctor names iptables-legacy where it drops DNS queries" {
 	in_ns host iptables-legacy -w -P INPUT DROP || skip "kernel: no legacy iptables"
 	finds names error iptables-legacy

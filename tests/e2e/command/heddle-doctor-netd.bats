@@ -191,6 +191,15 @@ shut_port() {
 	finds tunnels error 'nft list ruleset' 'at [2001:db8::2]:4795' 'Connection refused'
 }
 
+@test "notes a node whose first probe netd still awaits" {
+	local tunnel='."tunnel.list".tunnels = [{name: "b", ways: [{way: "vxlan", to: $state, from: $state}]}]'
+	mock_netd "$tunnel" --arg state unknown
+	heddle_ok doctor
+	[[ $out == *'the path from node b is not tested yet'* ]]
+	mock_netd "$tunnel" --arg state ok
+	finds_nothing
+}
+
 @test "waits for an unresponsive node, then reports it" {
 	shut_port 4794
 	mock_netd "$(with_node b 203.0.113.2:4794 alive)"

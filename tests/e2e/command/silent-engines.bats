@@ -51,6 +51,16 @@ mock_podman() {
 	jq_true 'map(.check) == ["netd", "docker", "options", "fixed-addresses"] and all(.severity == "note" and (.finding | test("status 500")))' <<<"$out"
 }
 
+@test "an error that differs in each run while the networks keep changing is only a note" {
+	# Each request changes a conflist, and each response lists another network without a driver.
+	on_host a tee /etc/cni/net.d/zz.conflist <<<'{"cniVersion": "1.0.0", "name": "zz", "plugins": [{"type": "loopback", "last": "run-0"}]}'
+	mock_dockerd 'while read -r line && [ ${#line} -gt 1 ]; do :; done
+		sed -i "s/run-[0-9]*/run-$$/" /etc/cni/net.d/zz.conflist
+		printf "HTTP/1.0 200\r\n\r\n[{\"Name\": \"brief$$\", \"Id\": \"$$\", \"Driver\": \"heddle\"}]"'
+	capture heddle a doctor
+	[[ $status == 0 && $out == *'this finding is not confirmed: '*brief* ]] || fail "there should be a note"
+}
+
 @test "the last line counts checks that could not run, also beside an error" {
 	on_host a touch /run/docker.pid
 	on_host a sh -c 'echo "{" >/etc/cni/net.d/broken.conflist'

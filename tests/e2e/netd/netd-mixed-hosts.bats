@@ -216,7 +216,7 @@ stop_by_fix() {
 	doctor_matches b "socat (process $PROGRAM) has UDP port 4789 of this host"
 	stop_by_fix b
 	will_reach b c1 "$(container_address a c1 4)"
-	wait_for doctor_is_silent_of a 'port of VXLAN'
+	wait_for doctor_is_silent_of a 'VXLAN is blocked'
 }
 
 # moves_to HOST ADDRESS: change its address while it is unplugged

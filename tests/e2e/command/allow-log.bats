@@ -61,10 +61,10 @@ lists_have() {
 	assert_json ".[0].AllowLists | $1"
 }
 suggested() { heddle_ok network inspect -f '{{.AllowLists.SuggestedEgress}}' agents && tr , '\n' <<<"$out" | LC_ALL=C sort | xargs; }
-# type_audit_step TEXT [LIST]: runs the one command of the manual's "Audit a list" that contains TEXT
+# type_audit_step TEXT [LIST]: runs the one command of the manual's "Audit an allow-list" that contains TEXT
 type_audit_step() {
 	local command
-	command=$(sed -n '/^## Audit a list/,/^## /s/^\theddle //p' "$TOP_DIR/docs/allow-lists.md" | grep -F -e "$1")
+	command=$(sed -n '/^## Audit an allow-list/,/^## /s/^\theddle //p' "$TOP_DIR/docs/allow-lists.md" | grep -F -e "$1")
 	[[ $command != *$'\n'* ]] || fail "several commands contain $1"
 	eval "heddle_ok ${command/LIST/"${2-}"}"
 }

@@ -21,9 +21,9 @@ def describe_answer(answer: Record) -> str:
 def judge(host: Record) -> Iterator[tuple[str, bool, str]]:
     """Yields each observation's row, whether it is right, and a description."""
     for answer in host["answers"]:
-        right, wrong = (0, 1) if answer["works"] else (1, 0)
+        right = 0 if answer["works"] else 1
         text = f"{answer['question']} {'works' if answer['works'] else 'fails'}, but why has {describe_answer(answer)}"
-        yield CLAIM, answer["status"] != wrong, text
+        yield CLAIM, answer["status"] in (right, 2), text
         if not answer["is_remote_udp"]:
             yield VERDICT, answer["status"] == right, text
     for cure in host["cures"]:
@@ -60,5 +60,5 @@ def print_table(hosts: list[Record]) -> bool:
         print(f"| {title} | {format_share(results)} | {goal} %{'' if is_met else ', missed'} |")
     answers = [answer for host in hosts for answer in host["answers"]]
     print(f"| failures without a runnable command | {format_share([not answer['is_runnable'] for answer in answers if not answer['works']])} | |")
-    print(f"| verdicts that changed on repetition | {format_share([answer['status'] != answer['first_status'] for answer in answers])} | |")
+    print(f"| verdicts that changed on repetition | {format_share([answer['status'] != answer['last_status'] for answer in answers])} | |")
     return meets_all

@@ -111,13 +111,13 @@ class Trial:
         return drawn
 
     def ask(self, connection: Connection) -> Record:
-        """If the answer disagrees with the real connection, both are repeated."""
+        """If the answer disagrees with the real connection, both are repeated.  The first answer counts, since a user asks once."""
         is_remote_udp = connection.protocol == "udp" and connection.server in ("lan", "inet")
         answer, works = ask_why(connection), connection in self.working
-        first_status = answer["status"]
-        if first_status != int(not works) and not (is_remote_udp and first_status == 2):
-            works, answer = self.works(connection), ask_why(connection)
-        return answer | {"question": str(connection), "works": works, "is_remote_udp": is_remote_udp, "first_status": first_status}
+        last_status = answer["status"]
+        if last_status != int(not works) and not (is_remote_udp and last_status == 2):
+            works, last_status = self.works(connection), ask_why(connection)["status"]
+        return answer | {"question": str(connection), "works": works, "is_remote_udp": is_remote_udp, "last_status": last_status}
 
     def cure(self, connection: Connection) -> Record | None:
         """Runs why's commands until the connection works.  Returns None if an earlier cure has left nothing to run."""
@@ -138,7 +138,8 @@ class Trial:
         answers = {connection: self.ask(connection) for connection in asked}
         curable = [connection for connection, answer in answers.items() if answer["is_runnable"] and not answer["works"]]
         self.rng.shuffle(curable)
+        del curable[CURES:]
         # A repair comes last, because it would leave nothing for the other commands to cure.
         curable.sort(key=lambda connection: answers[connection]["fix"] == "heddle repair")
         self.record["answers"] = list(answers.values())
-        self.record["cures"] = list(filter(None, map(self.cure, curable[:CURES])))
+        self.record["cures"] = list(filter(None, map(self.cure, curable)))

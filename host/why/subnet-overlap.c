@@ -5,6 +5,7 @@
 #include <linux/netlink.h>
 #include <string.h>
 
+#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -64,7 +65,7 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 						 get_network_name_by_bridge(w, bridge.name),
 						 ip_net_str(gateway, ours), lan.name,
 						 ip_net_str(&all.list[k].net, theirs),
-						 cause_arg_ip(ip));
+						 is_simulated_client(w, ip) ? "the clients" : cause_arg_ip(ip));
 	}
 
 	return false;

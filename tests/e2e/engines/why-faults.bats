@@ -301,6 +301,7 @@ fault_lan_with_same_subnet() {
 	sh_a 'ip link add lan1 up type veth peer name lan2; ip link set lan2 up; ip address add 10.7.1.200/24 dev lan1 metric 100'
 	says 1 'host 10.7.1.77:22' 'the network front (10.7.1.1/24) overlaps the LAN of lan1 (10.7.1.200/24)'
 	says 1 '10.7.1.200:7000' 'the network front (10.7.1.1/24) overlaps the LAN of lan1'
+	[[ $answer == *'reach the clients on the LAN'* ]]
 }
 
 fault_macvlan_from_bridge() {

@@ -23,6 +23,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
 #include "lib/base/text.h"
+#include "lib/cni/container-name.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
@@ -180,13 +181,21 @@ static int check_container_name_unique(const struct why *w, const struct invento
 	return 0;
 }
 
+/* Whether the client's name only happens to begin the ID of @c, as that of the Compose service "db" can. */
+static bool is_accidental_id_prefix(const struct why *w, const struct inventory_item *c)
+{
+	return strncmp(container_id_strip_namespace(c->id), w->from, strlen(w->from)) == 0 &&
+	       !inventory_container_has_name(c, w->from) &&
+	       inventory_find_container(w, w->from, NULL);
+}
+
 int why_open_client_container(struct why *w, const char *id, struct err *e)
 {
 	const struct inventory_item *c = id ? inventory_get_container(w, id) : NULL;
 	const struct inventory_item *owner;
 	int r;
 
-	if (!c) {
+	if (!c || is_accidental_id_prefix(w, c)) {
 		c = inventory_find_container(w, w->from, NULL);
 		r = c ? check_container_name_unique(w, c, e) : -ENOENT;
 		if (r < 0)

@@ -57,6 +57,14 @@ fault_stopped() {
 	works shop-app-1 db:5432
 }
 
+fault_alias_like_id() {
+	local prefix
+	prefix=$(docker a inspect -f '{{.Id}}' shop-proxy-1 | cut -c1-11)
+	start docker twin --network front --network-alias "$prefix"
+	says 0 "$prefix app:80" 'It connects: twin'
+	says 0 "${prefix%?} app:80" 'It connects: shop-proxy-1'
+}
+
 fault_podman_stopped() {
 	undo 'podman start mon'
 	sh_a 'podman stop mon' >/dev/null
@@ -481,7 +489,7 @@ one_host_up() {
 	try_faults other_network other_network_by_service podman_on_other_network misspelled_alias stopped forgotten_network \
 		internal_network host_name_server_dead wrong_port listens_on_loopback host_port_between_containers unpublished localhost \
 		swapped_ports published_on_loopback host_docker_internal paused port_53 docker_user blocklist foreign_dnat \
-		lan_with_same_subnet unknown flushed_rules
+		lan_with_same_subnet alias_like_id unknown flushed_rules
 }
 
 # bats test_tags=slow

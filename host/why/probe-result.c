@@ -185,6 +185,25 @@ bool diagnose_incomplete_attachment(struct why *w, const char *container)
 	return blame_missing_part(w, container, false);
 }
 
+/* Whether a datagram has left for another machine, whose silence proves nothing. */
+static bool is_unanswered_datagram(const struct why *w)
+{
+	const struct packet *p = &w->packet;
+
+	return w->proto == IPPROTO_UDP && w->server.netns < 0 && p->reply == PACKET_SILENT &&
+	       !p->drop.found && (*p->out || !why_probe_was_seen_in(p, w->self));
+}
+
+/* Whether the client has sent the probe straight to the LAN, past this host's rules and routes. */
+static bool has_bypassed_host(struct why *w)
+{
+	struct link link;
+
+	return !why_probe_was_seen_in(&w->packet, w->self) && find_client_egress_link(w, &link) &&
+	       link.flags & IFF_RUNNING &&
+	       (strcmp(link.kind, "macvlan") == 0 || strcmp(link.kind, "ipvlan") == 0);
+}
+
 /* Checks both containers for missing state, such as flushed rules or a veth outside its bridge. */
 static bool diagnose_incomplete_endpoints(struct why *w)
 {
@@ -193,6 +212,8 @@ static bool diagnose_incomplete_endpoints(struct why *w)
 	/* It was forwarded and masqueraded, and no reply has come in: whatever is missing did not stop it. */
 	if (w->server.netns < 0 && !w->is_service && !p->tunneled && *p->out && !*p->reply_in &&
 	    !ip_equal(&p->last_from, &p->from))
+		return false;
+	if (is_unanswered_datagram(w) && has_bypassed_host(w))
 		return false;
 
 	return (w->client.is_container && blame_missing_part(w, w->client.name, true)) ||
@@ -484,15 +505,6 @@ static unsigned int find_symptoms(const struct why *w)
 		return UNRESOLVED | (is_of_host ? ICMP_OF_HOST : 0);
 
 	return ICMP_ERROR | (is_of_host ? ICMP_OF_HOST : 0);
-}
-
-/* Whether a datagram has left for another machine, whose silence proves nothing. */
-static bool is_unanswered_datagram(const struct why *w)
-{
-	const struct packet *p = &w->packet;
-
-	return w->proto == IPPROTO_UDP && w->server.netns < 0 && p->reply == PACKET_SILENT &&
-	       !p->drop.found && (*p->out || !why_probe_was_seen_in(p, w->self));
 }
 
 /* Ends without a verdict.  @has_suspicion: keep the cause that is set, as a possible one. */

@@ -758,6 +758,12 @@ for i in range(1000):
 	assert_connects outside 192.0.2.130:80
 	broken m 'iptables -P INPUT DROP' '192.0.2.1 192.0.2.130:80' 'the firewall inside m drops the packet'
 	in_ns outside nft list ruleset | grep 'counter packets 0 bytes 0'
+
+	# The rules of host-access are not on the path to the LAN.
+	heddle_ok network update -o host-access=192.0.2.250 lan
+	serve_udp outside 123
+	in_ns host nft flush ruleset
+	is_unknown m 192.0.2.1:123/udp 'the datagram leaves m'
 }
 
 @test "a route or rule that takes a container's address is the cause for every client, also of DNS" {

@@ -495,6 +495,8 @@ CAUSE(RULE_OF_HEDDLE, NULL, COMMAND, "a rule of heddle {1} {2}: table {3}, chain
 CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
       "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
 CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
+CAUSE(ADDRESS_ON_OTHER_NETWORK, NULL, ADVICE, "{ip} is the address of {server} on the network {1}, and {client} is not on that network",
+      "Connect to {server} by name, or by its address on the network {2}.")
 CAUSE(NOT_FROM_OUTSIDE, NULL, ADVICE, "heddle lets other machines reach {server} at published ports only, not at its own address {ip}",
       "Publish the port with -p, and connect to an address of this host.")
 CAUSE(NO_ENDPOINTS, NULL, COMMAND, "the Kubernetes Service {1}/{2} has no endpoints: no ready pod matches its selector",

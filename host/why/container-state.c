@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "host/networks/ownership.h"
+#include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/docker-host-state.h"
@@ -411,6 +412,16 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 				kind);
 }
 
+/* Both containers are on the network @shared, but @client dials the server's address on another one. */
+static bool diagnose_address_on_other_network(struct why *w, const struct inventory_item *client,
+					      const char *shared)
+{
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
+
+	return ep && !json_object_get(client->networks, ep->network) &&
+	       why_blame(w, CAUSE_ADDRESS_ON_OTHER_NETWORK, ep->network, shared);
+}
+
 bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain)
 {
 	const struct inventory_item *client = why_get_client_container(w);
@@ -418,10 +429,13 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
 	AUTO_FREE char *fix = NULL;
 	enum fix_kind kind;
+	const char *shared;
 
-	if (!client || !server || w->published || !*inventory_first_network(client) ||
-	    inventory_find_shared_network(client, server))
+	if (!client || !server || w->published || !*inventory_first_network(client))
 		return false;
+	shared = inventory_find_shared_network(client, server);
+	if (shared)
+		return diagnose_address_on_other_network(w, client, shared);
 	fix = suggest_network_connect(w, client, server, NULL, &kind);
 	/* Unless the client joins the server's network, the address that it uses stays out of reach. */
 	if (kind == FIX_COMMAND && !find_joinable_network(w, server, client, NULL)) {

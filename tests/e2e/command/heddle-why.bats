@@ -246,6 +246,8 @@ echoes() { [[ $(in_ns "$1" timeout 5 socat - "$2" <<<hello) == hello ]]; }
 	fix=$(cut -d'`' -f2 <<<"$fix")
 	PATH=$BATS_TEST_TMPDIR/bin:$PATH in_ns host sh -c "${fix//NETWORK/both}"
 	wait_for echoes c "TCP:$(in_ns b ip -4 -json address show eth1 | jq -r '.[0].addr_info[0].local'):80"
+	fails c 10.1.0.3:80 '10.1.0.3 is the address of b on the network web, and c is not on that network'
+	[[ $fix == *'its address on the network both.' ]]
 	wait_for echoes c TCP:192.0.2.1:80
 	fails b 192.0.2.1:80 'the list allow-egress of network web'
 }

@@ -187,7 +187,7 @@ bool diagnose_asymmetric_reply(struct why *w)
 	const struct packet *p = &w->packet;
 	const int netns = w->outside.bypasses_host ? w->server.netns : w->self;
 	const char *router = w->outside.bypasses_host ? w->server.name : "this host";
-	/* A reply that is forged where it is routed lacks the connection's mark, which may route it. */
+	/* A reply that is forged where it is routed lacks the mark of the server's socket, which may route it. */
 	const bool may_lack_mark = p->forges_reply && p->n_namespaces < PACKET_NAMESPACES;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link in, out;

@@ -40,7 +40,7 @@ static void put_conntrack_tuple(struct nlmsghdr *req, uint16_t type,
  * kernel confirms its entry, so a firewall would take the reply for a new connection.
  */
 static int add_conntrack_entry(int netns, const struct trace_headers *request,
-			       const struct trace_headers *reply)
+			       const struct trace_headers *reply, uint32_t mark)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct nfgenmsg *header;
@@ -56,6 +56,7 @@ static int add_conntrack_entry(int netns, const struct trace_headers *request,
 	put_conntrack_tuple(req, CTA_TUPLE_ORIG, request);
 	put_conntrack_tuple(req, CTA_TUPLE_REPLY, reply);
 	mnl_attr_put_u32(req, CTA_TIMEOUT, htonl(CONNTRACK_TIMEOUT_S));
+	mnl_attr_put_u32(req, CTA_MARK, htonl(mark));
 	r = nl_commit(nl, NULL);
 
 	return r == -EEXIST ? 0 : r;
@@ -84,13 +85,13 @@ static int send_empty_datagram(void *data, struct err *)
 	return 0;
 }
 
-int forged_reply_send(int netns, const struct trace_headers *request)
+int forged_reply_send(int netns, const struct trace_headers *request, uint32_t ct_mark)
 {
 	struct trace_headers reply = { .from = request->to,
 				       .to = request->from,
 				       .sport = request->dport,
 				       .dport = request->sport };
-	const int r = add_conntrack_entry(netns, request, &reply);
+	const int r = add_conntrack_entry(netns, request, &reply, ct_mark);
 
 	return r < 0 ? r : netns_run_inside(netns, send_empty_datagram, &reply, NULL);
 }

@@ -83,6 +83,7 @@ struct probe_session {
 	unsigned int host, at;	      /* namespace indexes: the host, and the one being read */
 	unsigned int target;	      /* likewise, if the probe ends on this host */
 	struct trace_headers arrival; /* the probe as it has entered that namespace */
+	uint32_t ct_mark;	      /* of its connection there */
 	char table[TRACE_TABLE];
 	enum packet_reply traced_reply; /* the reply to a simulated sender, as traced */
 	enum packet_reply end;		/* the result when our final rules dropped the probe */
@@ -222,6 +223,11 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 		add_probe_containment_rules(&b, &chains[2], run);
 	if (p->proto == IPPROTO_UDP && p->ends_here && i == run->target) {
 		nft_add_chain(&b, &chains[3], NULL);
+		/* Trace events show only the packet's mark. */
+		if (p->forges_reply)
+			nft_add_rule(&b, &chains[3], NULL,
+				     "meta l4proto %d th sport %d meta mark set ct mark", p->proto,
+				     ntohs(run->traced.sport));
 		nft_add_rule(&b, &chains[3], NULL, "meta l4proto %d th sport %d drop", p->proto,
 			     ntohs(run->traced.sport));
 	}
@@ -307,6 +313,8 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 		if (run->at == run->target && by_us && strcmp(drop.chain, "in") == 0 &&
 		    drop.headers.sport == p->from_port)
 			run->arrival = drop.headers;
+		if (dropped && by_us && strcmp(drop.chain, "last") == 0)
+			run->ct_mark = drop.mark;
 		if (run->at == run->host) {
 			record_traversed_chain(p, &drop);
 			record_traced_headers(run, t);
@@ -521,7 +529,7 @@ static void trace_forged_reply(struct probe_session *run)
 	struct packet *p = run->p;
 
 	if (!ip_is_set(&run->arrival.to) ||
-	    forged_reply_send(p->namespaces[run->target], &run->arrival) < 0)
+	    forged_reply_send(p->namespaces[run->target], &run->arrival, run->ct_mark) < 0)
 		return;
 	p->reply = run->end = PACKET_SILENT;
 	run->sent = monotonic_ms();

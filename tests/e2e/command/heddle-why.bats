@@ -725,6 +725,9 @@ for i in range(1000):
 	assert_connects 192.0.2.1 192.0.2.10:8080/udp
 	broken host "nft 'table ip own { chain way { type filter hook forward priority 5; udp sport 80 drop; }; }'" \
 		'192.0.2.1 192.0.2.10:8080/udp' 'drops the reply'
+	in_ns b nft 'table ip marks { chain came { type filter hook input priority 0; ct mark set 7; }
+		chain went { type filter hook output priority 0; udp sport 80 ct mark != 7 drop; }; }'
+	assert_connects host 10.1.0.3:80/udp
 	# These fixes accept only established connections, which the forged reply must belong to.
 	broken b 'iptables -P OUTPUT DROP' 'host 10.1.0.3:80/udp' 'the firewall inside b drops the reply'
 	broken host 'iptables -A OUTPUT -p udp -j DROP' 'a 192.0.2.10:514/udp' 'drops the reply'

@@ -65,7 +65,8 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 						 get_network_name_by_bridge(w, bridge.name),
 						 ip_net_str(gateway, ours), lan.name,
 						 ip_net_str(&all.list[k].net, theirs),
-						 is_simulated_client(w, ip) ? "the clients" : cause_arg_ip(ip));
+						 is_simulated_client(w, ip) ? "the clients"
+									    : cause_arg_ip(ip));
 	}
 
 	return false;

@@ -21,9 +21,12 @@ warning  garbage: 3 leftover resources belong to c1 eth0 of home-network: its na
 # DESCRIPTION
 
 *heddle doctor* runs the checks below and prints their findings. Each finding has a severity, the name of its check, and a suggested
-fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later; a *note* is advice
-about a host that works, or names a restriction that may be deliberate.
-Running a suggested command never interrupts traffic that currently works. Where a fix needs your decision, the suggested command only shows more information.
+fix. An *error* means that something is broken now; a *warning* is a leftover, or something that may break later; a *note* is advice,
+or names something that may be deliberate or harmless on your host. Notes do not change the exit status, but read them when something fails:
+a Compose service whose name does not resolve, for example, gets only a note.
+
+Read a suggested command before you run it. *Some commands interrupt traffic*, such as *systemctl restart docker*, *docker compose down* or the
+restart of a container. Where a fix needs your decision, the suggested command only shows more information.
 
 A check that lacks something that it needs, such as an answer from dockerd or Podman, gets a note with the reason. The last line counts the
 checks that could not run completely. *doctor* waits once for an engine that does not answer: 10 seconds for dockerd, and 15 for Podman.
@@ -91,7 +94,8 @@ Each entry describes the state in which the check passes.
 	Notes each network whose containers must be sources of a firewalld zone, and why. See FIREWALLD in *heddle-firewall*(8).
 
 *host-firewall*
-	Reads the host's own rules for the notes of *reverse-path* and *firewalld*.
+	The host's own firewall has no reverse path filter or firewalld setting that blocks heddle's traffic. The findings are notes, and appear
+	under the names *reverse-path* and *firewalld*, which are described above.
 
 *nftables-service*
 	If nftables.service is enabled, its file and those that it includes have no saved table of heddle's that keeps the file from loading in an
@@ -191,9 +195,10 @@ Each entry describes the state in which the check passes.
 	If _bridge-nf-call-iptables_ is 1, containers on the same network can still reach each other.
 
 *allow-lists*
-	No network is cut off by the tc filter of its allow-list, as after a flush of nftables. A warning says that a default route without a
-	gateway defeats the keywords _internet_ and _lan_, and a note names each network in audit mode. What a list refuses is no finding.
-	A note names an interface of an ingress list that is missing, down, or a port of another interface.
+	Each allow-list has its nftables rules. If they are lost, as after *nft flush ruleset*, a tc filter cuts the network off, so that it is
+	never unrestricted. A warning says that the keywords _internet_ and _lan_ do not work because the host's default route has no
+	gateway. A note names each network in audit mode. Connections that an allow-list refuses are not reported.
+	A note names an interface of an ingress allow-list that is missing, down, or a port of another interface.
 	The check fails if a running Docker container has an *allow-* option of its own that its network lacks, because heddle ignores it.
 
 *foreign-rules*
@@ -204,13 +209,17 @@ Each entry describes the state in which the check passes.
 	For each overlay with _ip-masq=false_, a note says which unpublished ports are open to machines that route to it.
 
 *fastpath*
-	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. A warning names the
-	chain, sysctl or plugin that prevents the programs, gives the loader's error, or says that the state has not followed a change of rules.
+	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. There is a warning if
+	a firewall chain, a sysctl or a plugin prevents the use of the BPF programs, or if they fail to load. There is also one if the
+	firewall rules have changed, and heddle has not yet turned the fast path on or off to match.
 
 *several-networks*
-	No container has its default route or its published ports on a network that has become internal, while a restart would move them to
-	another of its networks. Ports at a loopback address still work and do not count, nor does what the network's list *none* closes anyway.
-	A note names each container that can bypass an egress list, through a network that has none and is not internal.
+	No container has lost its default route or its published ports because one of its networks was updated to be internal. The check reports
+	this only if restarting the container would move the route or the ports to another of its networks. It ignores ports that are published on a
+	loopback address, because they still work. It also ignores a direction in which the network's allow-list is *none*, because that
+	traffic was already blocked.
+
+	A note names each container that can bypass an egress allow-list through a second network, which has no such allow-list and is not internal.
 
 *ways*
 	A container on each network with a gateway can send to the outside, over IPv4 and IPv6. If *doctor* can tell which firewall drops its
@@ -218,8 +227,8 @@ Each entry describes the state in which the check passes.
 	drops everything else. *legacy-iptables* means iptables-legacy, whose rules nft does not show. Rules that block specific destinations are
 	not reported. A container whose default route is on another network is not probed for this one.
 
-	On a network with an egress list, the probe goes to an address that the list allows, and a finding is a note. A list of only names is not
-	probed. Another note says that the host has an IPv4 address but no IPv4 default route.
+	On a network with an egress allow-list, the probe goes to an address that is allowed, and a finding is a note. If the allow-list has only DNS names, no
+	probe is sent. Another note says that the host has an IPv4 address but no IPv4 default route.
 
 *routed-subnets*
 	No subnet that this host routes through a container is open to the LAN, unless the network's option _block-routed-except_ names it. A
@@ -257,11 +266,11 @@ Each entry describes the state in which the check passes.
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
 	but that no packet of this host reaches, is reported as such. These checks use this node's address as their source. A path MTU that only
 	IPsec or an ICMP error has lowered gets a note, also while only netd remembers it.
-	netd's probes are reported separately for plain networks, encrypted networks and their
+	netd's probes are reported separately for unencrypted networks, encrypted networks and encrypted networks'
 	published ports, with the UDP port and the route. A note names a node whose first probe is still awaited.
 
 *paths*
-	With a cluster tunnel (*netd init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names
+	With a cluster tunnel (*heddle cluster init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names
 	the NAT or firewall in the way, and explains how to open a path. To find a local rule that drops WireGuard's packets, *doctor* exchanges
 	probes with a simulated external host.
 
@@ -276,7 +285,7 @@ Each entry describes the state in which the check passes.
 	No container with a restart policy is stopped because heddle has refused its start.
 	No entry in Docker is outdated, and no other network of Docker has the name of a cluster network.
 	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
-	network that Docker created still exists in Docker. Docker containers that an earlier release of netd attached pass CNI CHECK. heddle
+	network that Docker created still exists in Docker. Docker containers that were attached by netd itself, and not by the driver, pass CNI CHECK. heddle
 	knows the container of each running endpoint; if the driver is still waiting for it after ten seconds, that is a note. heddle can enter
 	each running container, and the driver has finished each start and teardown. Notes report that the driver does not find dockerd's
 	database, and each running container whose published ports neither dockerd nor heddle has allocated.
@@ -296,7 +305,7 @@ Each entry describes the state in which the check passes.
 	docker_gwbridge or its subnet. Those containers' traffic does not cross docker_gwbridge, so a rule for that bridge would not match it.
 
 *docker-dns*
-	Notes each Docker container whose *--dns* or *--link* has no effect, because its network has DNS servers or an egress list, or has
+	Notes each Docker container whose *--dns* or *--link* has no effect, because its network has DNS servers or an egress allow-list, or has
 	become internal. Also notes each container that lacks the name of its Compose service, as after a move without *docker compose down*.
 
 *docker-swarm*
@@ -304,8 +313,9 @@ Each entry describes the state in which the check passes.
 	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).
 
 *options*
-	No Docker network or container has an option that heddle or its IPAM driver ignores. No network has *host_binding_ipv4=0.0.0.0* or
-	*enable_icc=false* with the stricter meaning of earlier releases. No bridge config has *vlan* or *vlanTrunk* without
+	No Docker network or container has an option that heddle or its IPAM driver ignores. No network's conflist is stricter than its options:
+	*host_binding_ipv4=0.0.0.0* does not close published ports to IPv6 clients, and *enable_icc=false* does not keep containers from each
+	other's published ports. No bridge config has *vlan* or *vlanTrunk* without
 	*preserveDefaultVlan*. No network has *--internal* or *icc=false* on a bridge with other machines, where these have limits. The findings are notes.
 	A warning says why *icc-except* exempts no container.
 
@@ -326,7 +336,8 @@ Each entry describes the state in which the check passes.
 	bridge network have one MAC address. The findings are notes.
 
 *host-access*
-	No network's host access is withdrawn (*heddle-macvlan*(8)); that is a warning. A note names an address that Docker's own IPAM may give
+	The host still has its address on each macvlan network with the option *host-access* (*heddle-macvlan*(8)). heddle gives that address up
+	if another machine or a container takes it, and the check then warns. A note says if Docker's own IPAM could assign the address
 	to a container.
 
 *attachments*
@@ -374,8 +385,8 @@ prefers containers on several networks, then takes some from each network. The f
 	no listener, are not reported.
 
 	Notes name a chain that drops the connections by default, also those of the IPv6 relay; replies that leave by another interface than the
-	uplink, as into a VPN; and _rp_filter_ in that situation. A probe yields only notes if it uses IPv6, comes from a client that an
-	ingress list allows, or goes to the uplink's address while a VPN has the default route.
+	uplink, as into a VPN; and _rp_filter_ in that situation. A probe yields only notes if it uses IPv6, comes from a client on an
+	ingress allow-list, or goes to the uplink's address while a VPN has the default route.
 	*doctor* examines up to 4 IPv4 ports and one IPv6 port per container, and probes up to 8 per engine and family.
 
 A probe is one SYN or UDP datagram from a simulated client, behind a temporary veth pair. The probe is dropped after the host's last rule,

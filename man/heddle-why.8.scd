@@ -6,7 +6,7 @@ heddle-why - explain why a connection fails, and suggest a fix
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *why* [*--connect*] [*--json*] [*--verbose*] _FROM_ _TARGET_[*:*_PORT_[*/udp*]]
+*heddle* [_GLOBAL OPTIONS_] *why* [*--connect*] [*--json*] [*--verbose*] [_FROM_] _TARGET_[*:*_PORT_[*/udp*]]
 
 # EXAMPLE
 
@@ -30,18 +30,18 @@ It connects: a machine outside → web (192.0.2.10), in 0.2 ms.
 # DESCRIPTION
 
 *heddle why* tests one connection and prints the first cause that explains its failure, with a suggested fix on the next line. A
-suggested firewall rule allows only that connection, and names its source: for the client *outside*, the LAN's subnet. Two have none,
-because any address can send what they accept: path MTU errors, and WireGuard's packets from nodes behind NAT.
+suggested firewall rule allows only that connection, and matches its source address. For the client *outside*, the rule matches the LAN's subnet.
+The rules for path MTU errors and for WireGuard packets from hosts behind NAT match no source address, because such packets can come from anywhere.
 A suggested command for a container uses that container's engine. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
 
 The rule goes into the chain that dropped the packet. If that chain drops everything else, a second rule accepts the replies. A chain that
 runs before conntrack, as in the table *raw*, gets a rule that accepts the replies by the server's address and port.
 
-Two containers on different networks are advised to share one. If joining would put a container under other allow-lists, the advice is a
+If two containers are on different networks, the advice is to connect them to a common network. If joining would put a container under other allow-lists, the advice is a
 new internal network, which takes over neither the default route nor published ports.
 
-If an ingress list refuses *outside*, the fix has the placeholder CLIENT; *heddle network log* shows the real clients. If the list allows
+If an ingress allow-list refuses *outside*, the fix has the placeholder CLIENT; *heddle network log* shows the real clients. If the allow-list covers
 another part of the LAN, the exit status is 2.
 
 Names in a suggested command are quoted for the shell. If a name cannot be made safe that way, as an nftables table with a semicolon in its
@@ -112,23 +112,24 @@ client that *heddle-ports* relays, a second probe goes from this host to the con
 
 The sockets of a sandbox with its own network stack, such as gVisor's or Kata's, are invisible. Only a TCP probe to it gives a result.
 
-If you give no client address, the simulated client has an address on the LAN. If a chain on the path drops by source address, as a
-blocklist does, a note says that the result depends on the client.
+If you give no client address, the simulated client has an address on the LAN. If one of the host's own firewall chains drops by source address, as a
+blocklist does, a note says that the result depends on the client. The same note appears for a published port whose network enforces an ingress
+allow-list. To test a particular client, give its address as _FROM_.
 
 For UDP port 53, a client on this host first sends a DNS query for *localhost*. Any response proves the connection. Other UDP servers
 rarely answer the probe, so silence from another machine has status 2.
 
 Apart from that query and *--connect*, the server program notices nothing: the TCP handshake is not completed, and a datagram for a local
 server is dropped just before its socket. The command then forges an empty reply, and traces that too.
-*A UDP probe for another machine is delivered*, as an empty datagram. So is one for a local container
-if it is still queued for ARP or neighbour discovery when the command ends, and the resolution then succeeds.
+*A UDP probe for another machine is delivered*, as an empty datagram. A local container can also receive the probe, in one case:
+the kernel is still resolving the container's MAC address when the command ends, and succeeds afterwards.
 
 ## Clusters
 
 For a target on another host, *netd* on that host traces the probe and reports the rule that drops it. netd does not enter containers, so
 if the cause may be inside the target, the output gives the command to run on that host.
 
-With a cluster tunnel (*netd init --tunnel*), traffic may be relayed or use the TCP fallback. The output then explains why there is no
+With a cluster tunnel (*heddle cluster init --tunnel*), traffic may be relayed or use the TCP fallback. The output then explains why there is no
 direct path and how to open one, even if the connection works.
 
 ## Without root

@@ -158,9 +158,9 @@ its own.
 Global options go before the command.
 
 *--cni-conf-dir*=_DIR_
-	The CNI config directory. Default: $NETCONFPATH, or _/etc/cni/net.d_. If _DIR_ is not $NETCONFPATH, _/etc/cni/net.d_ or netd's
-	*cni-conf-dir*, then *network create* only writes the network's file. In that case the bridge is created when the first container is
-	attached.
+	The CNI config directory. Default: $NETCONFPATH, or _/etc/cni/net.d_. *network create* sets up the network's bridge at once only if
+	_DIR_ is one of those two directories, or netd's *cni-conf-dir*. With any other directory, it only writes the network's file, and the
+	bridge is created when the first container is attached.
 
 *--cni-plugin-path*=_DIR_[*:*_DIR_...]
 	The search path for CNI plugins. Default: $CNI_PATH. If CNI_PATH is unset, *heddle* searches the directory where its own plugins were

@@ -646,14 +646,14 @@ upgrade_each_node() {
 	done
 }
 
-# To 2.2.0 with the command of docs/upgrade.md.
+# To 2.2.0 with the command of docs/old-releases.md.
 downgrade_each_node() {
 	local host
 	for host in a b; do
 		netd_stop "$host"
 		node_start "$host"
 		if has_option 2.2.0; then
-			does "$host" "$(grep '^nft .*heddle_overlay postrouting' "$TOP_DIR/docs/upgrade.md")"
+			does "$host" "$(grep '^nft .*heddle_overlay postrouting' "$TOP_DIR/docs/old-releases.md")"
 			check_now filter not on_host "$host" nft list chain inet heddle_overlay postrouting
 		fi
 		settle a b
@@ -703,7 +703,7 @@ event_downgrade_steps() {
 	netd_stop a
 	node_start a
 	wait_for phase_is a up
-	does a "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/upgrade.md")"
+	does a "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/old-releases.md")"
 	check_now filter not grep -E 'vip-segments|wireguard_(mark|source)|0x84000000' <<<"$(on_host a nft list ruleset)"
 	heddle a network create --scope swarm by-old >/dev/null
 	network_everywhere by-old b

@@ -632,7 +632,7 @@ static void put_in_chain(struct writer *w)
 
 /*
  * Accepts what the list's first test never sees.  Tunnels and IPsec leave an input interface on their packets.
- * `second_in` needs the first two rules after the downgrade step of docs/upgrade.md, which jumps to it without a map.
+ * `second_in` needs the first two rules after the downgrade step of docs/old-releases.md, which jumps to it without a map.
  */
 static void put_recheck_start(const struct writer *w)
 {

@@ -108,7 +108,7 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	# Without the step 2.3.0 fails closed.
 	fails_with 'Device or resource busy' old container_attach a early --network web
 	holds
-	step=$(sed -n '/^for list in .*_second_in/,/^heddle repair/p' "$TOP_DIR/docs/upgrade.md")
+	step=$(sed -n '/^for list in .*_second_in/,/^heddle repair/p' "$TOP_DIR/docs/old-releases.md")
 	on_host a sh -ec "${step%heddle repair}"
 	holds
 	old with_heddle sh -ec "$step"

@@ -225,7 +225,7 @@ takes_transactions() {
 	# shellcheck disable=SC2034 # read by the library
 	PLUGINS=$OLD_BUILD/plugins HEDDLE=$OLD_BUILD/heddle
 	CNI_PATH=$PLUGINS driver_start a
-	sed -n '/^for set in floating4/,/^heddle repair/p' "$TOP_DIR/docs/upgrade.md" |
+	sed -n '/^for set in floating4/,/^heddle repair/p' "$TOP_DIR/docs/old-releases.md" |
 		on_host a env PATH="$OLD_BUILD:$PATH" CNI_PATH="$PLUGINS" sh -e
 	[[ $(count_elements) == 0 ]]
 	connects b "$(host_ip a)" 8080

@@ -715,7 +715,7 @@ assert_served_by() {
 
 	# The command for a downgrade leaves the ports open, and only elements that 2.2.0 knows.
 	CNI_ARGS=$POD_ARGS add c1 "$ports"
-	in_ns host sh -ec "$(grep '^for set in pod4' "$TOP_DIR/docs/upgrade.md")"
+	in_ns host sh -ec "$(grep '^for set in pod4' "$TOP_DIR/docs/old-releases.md")"
 	assert_served_by c1 8080
 	[[ $(in_ns host nft -j list sets inet | jq '[.nftables[].set | select(.name // "" | test("pod")) | .elem[]?] | length') == 0 ]]
 }

@@ -30,9 +30,9 @@ switch() {
 	check_cluster
 }
 
-# remove_later_routing NODE: with the commands of docs/upgrade.md
+# remove_later_routing NODE: with the commands of docs/old-releases.md
 remove_later_routing() {
-	on_host "$1" sh -ec "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/upgrade.md")"
+	on_host "$1" sh -ec "$(sed -n '/^for chain in mesh-mark /,/^ip rule flush/p' "$TOP_DIR/docs/old-releases.md")"
 	wait_for has_only_rules_of_2_3_0 "$1"
 }
 

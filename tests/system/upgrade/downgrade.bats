@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The section "To 2.3.0" of docs/upgrade.md, typed as a whole on one node of a cluster under traffic, and then the upgrade again.
+# The section "To 2.3.0" of docs/old-releases.md, typed as a whole on one node of a cluster under traffic, and then the upgrade again.
 #
 # The new release creates everything.  Besides the cluster's networks and services, the node n1 has
 #
@@ -27,7 +27,7 @@ teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
 
 # ---- the page -------------------------------------------------------------------------------
 
-print_section() { sed -n '/^### To 2\.3\.0$/,/^### /p' "$TOP_DIR/docs/upgrade.md"; }
+print_section() { sed -n '/^### To 2\.3\.0$/,/^### /p' "$TOP_DIR/docs/old-releases.md"; }
 
 # type_blocks SED-COMMAND: on n1, the code blocks that this command leaves of the section
 type_blocks() {

@@ -42,7 +42,7 @@ and enter this token. …
 heddle-join-1-qk0…
 node2# heddle cluster join - 10.0.0.1
 Token: heddle-join-1-qk0…
-node2# heddle network create --scope swarm --subnet 10.20.0.0/16 web
+node2# heddle network create --driver overlay --subnet 10.20.0.0/16 web
 ```
 
 # DESCRIPTION
@@ -62,23 +62,25 @@ standard output is a terminal.
 	shows how to join with it. Otherwise, and with *--json*, it creates none.
 
 *cluster join*
-	Join a cluster through the members at these addresses or host names. One of them must hold the cluster key. *-* reads the token from
-	standard input, which keeps it out of the shell history. At a terminal, *-* may be left out before a single _ADDRESS_.
-	The name of a _FILE_ must contain a slash, such as _./token_. The command
-	waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0. It does so too
-	if a member does not answer at the address that it advertises, and names the route. Add that route; hosts behind NAT need a new
-	cluster, made with *cluster init --tunnel*. *--name* overrides the node name of *netd.conf*(5). In a cluster with a tunnel, the
-	command returns once another node has responded through it.
+	Join a cluster through the hosts at these addresses or host names. One of them must hold the cluster key. *-* reads the token from
+	standard input, which keeps it out of the shell history. At a terminal, *-* may be left out before a single _ADDRESS_. The name of a
+	_FILE_ must contain a slash, such as _./token_. *--name* overrides the node name of *netd.conf*(5). In a cluster with a tunnel, the
+	command returns once another host has responded through the tunnel.
+
+	The command waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0.
+
+	The command also warns and exits with 0 if another host does not respond at the address that it advertises. The warning names the route
+	that you need to add. If the cause is NAT between the hosts, create a new cluster with *cluster init --tunnel* instead.
 
 	If netd is not running, *cluster init* and *cluster join* run *systemctl enable --now heddle-netd*. Without systemd, start netd first.
 
 *cluster leave*
-	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this
-	host. If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the containers keep
-	running but are cut off, even after a new join, until you restart or reconnect them; *heddle doctor* lists them. The last node with the
-	cluster key also needs *-f*. A node cannot hand over its address ranges if no other node is alive, or if none has responded since
-	its last reboot. The command then succeeds with a warning, which names the networks and the *node forget* that frees their ranges. If
-	netd's store cannot be written, the command fails and changes nothing, also with *-f*.
+	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this host.
+	If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the containers keep running but
+	are cut off, even after a new join, until you restart or reconnect them; *heddle doctor* lists them. You also need *-f* if this host
+	holds the cluster key and other hosts are alive, but none of them holds the key. A node cannot hand over its address ranges if no other
+	node is alive, or if none has responded since its last reboot. The command then succeeds with a warning, which names the networks and the
+	*node forget* that frees their ranges. If netd's store cannot be written, the command fails and changes nothing, also with *-f*.
 
 *cluster status*
 	Show the holders of the cluster key, the next step of a key rotation, the nodes, and the findings of *heddle-doctor*(8) about the
@@ -88,14 +90,15 @@ standard output is a terminal.
 # NODES
 
 *node ls*
-	List the nodes. STATE is *alive*, *suspect* (not responding), *dead*, *left*, or *forgotten* (running, but not a full member; see
-	*node forget*). A dead node's containers are omitted from DNS and
-	from listings. Packets are still forwarded to a dead node's containers, because often only netd is down and the containers still run.
+	List the nodes. STATE is *alive*, *suspect* (not responding), *dead*, *left*, or *forgotten* (running, but not a full member; see *node
+	forget*). A dead node's containers are omitted from DNS, but *heddle service ps* and *heddle map* still show them. Packets are still
+	forwarded to a dead node's containers, because often only netd is down and the containers still run.
 
-	TUNNEL shows whether container traffic passes between this node and the listed one. The value is *ok*, or says which packets are lost
-	in which direction; it is the worst of plain networks, encrypted networks and their published ports. *-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted networks is
-	being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay in use, and *over TCP* means that UDP is blocked. With
-	*--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
+	TUNNEL shows whether container traffic passes between this node and the listed one. The value is *ok*, or says which packets are lost in
+	which direction. netd tests unencrypted networks, encrypted networks and the published ports of encrypted networks separately, and the
+	column shows the worst result. *-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted
+	networks is being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay host in use, and *over TCP* means that UDP is blocked.
+	With *--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
 
 	NOTES marks drained nodes, forgotten ones and holders of the cluster key. For the local node, NOTES also shows how long the node has been isolated, and any
 	reason why the node refuses new containers.
@@ -115,14 +118,14 @@ standard output is a terminal.
 	hosts, the command warns and still exits with 0.
 
 	The node refuses containers on cluster networks, unless one with the same ID or name has run here before. Docker does not identify
-	a container to its drivers, so Docker's containers are always admitted. If Kubernetes pods use a cluster network, Kubernetes marks
+	a container to its drivers, so Docker's containers are never refused. If Kubernetes pods use a cluster network, Kubernetes marks
 	the drained node NotReady and evicts its pods after five minutes.
 
 *node forget*
 	Remove a permanently lost node and take over its address ranges. Every remaining node must acknowledge the removal first, because any of
 	them may have received ranges from the lost node. The command returns once all nodes have acknowledged, apart from nodes that are also
-	being forgotten. *--wait* limits the wait (default: 60 seconds). *--dry-run* only lists the ranges. Forget one node at a time. If several
-	nodes have the same name, the command picks the dead one.
+	being forgotten. *--wait* limits the wait (default: 60 seconds). *--dry-run* changes nothing, and prints the node's record as JSON,
+	including its ranges. Forget one node at a time. If several nodes have the same name, the command picks the dead one.
 
 	Do not forget a host that is only powered off or partitioned: its containers' addresses would be given to other containers. The
 	command therefore requires *--force* in these cases:
@@ -137,10 +140,12 @@ standard output is a terminal.
 	further host can join the cluster. A live node with the cluster key is always refused, because it would stay a member: run
 	*cluster leave* there.
 
-	The host keeps the gossip key, and becomes a member again if it starts before the next rotation. It gets no new key, so that rotation
-	locks it out. *node ls*, *cluster status* and *heddle doctor* report such a node on all nodes, and *key rotate* names it. A node that
-	is locked out refuses new containers; *cluster leave -f* and *cluster join* with a new token make its host a new node. In a cluster with
-	a tunnel, forgetting removes the host's WireGuard peer, which locks it out at once.
+	A forgotten host still has the gossip key, so it rejoins the cluster if it starts before the next key rotation. *node ls*, *cluster
+	status* and *heddle doctor* then report it on all hosts, and *key rotate* names it. The next rotation locks the host out, because a
+	forgotten host is not given the new key. In a cluster with a tunnel, *node forget* removes the host's WireGuard peer, which locks the
+	host out at once.
+
+	A host that is locked out refuses new containers. To add it as a new node, run *cluster leave -f* on it, and then *cluster join* with a new token.
 
 	Nodes exchange no container traffic with a forgotten node that is dead, even if only its netd is down. If a replacement has taken its
 	name, messages give its ID.

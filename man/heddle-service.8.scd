@@ -48,8 +48,9 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 	*published=*_8080_*,target=*_80_*,protocol=*_tcp_*,mode=*_ingress_. With *mode=host* the port is published only on hosts that run a
 	task. Repeatable, up to 64 ports.
 
-	On an encrypted network, WireGuard carries the port's traffic between two hosts once a probe has crossed that hop; from then on it is
-	never unencrypted. The command waits up to 7 seconds for the probes, and warns of each node to which the hop is unencrypted.
+	On an encrypted network, the port's traffic between two hosts is unencrypted until netd's test packets have passed through WireGuard
+	between them. From then on, that traffic is never sent unencrypted. The command waits up to 7 seconds for these tests, and warns of each
+	host to which the traffic is still unencrypted.
 
 	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
 	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs
@@ -119,9 +120,10 @@ heddle service create --network web --replicas 3 hello-world -- podman run IMAGE
 heddle service scale hello-world=5
 ```
 
-_COMMAND_ is *podman run* or *docker run*, with any options. heddle adds a container name such as _hello-world.1_, the network, the alias
-and the labels _heddle.service_, _heddle.command_ and _heddle.started_. heddle also adds *--restart always* unless the command has *--restart*
-or *--rm* before the image. It never stops a container that has these labels only from its image, or that you have renamed.
+_COMMAND_ is *podman run* or *docker run* with its options. You can omit *--network*: heddle adds a container name such as
+_hello-world.1_, the network, the alias and the labels _heddle.service_, _heddle.command_ and _heddle.started_. heddle also adds
+*--restart always* unless the command has *--restart* or *--rm* before the image. It never stops a container that has these labels only
+from its image, or that you have renamed.
 
 With *--name* in _COMMAND_, the container has that name instead. heddle then refuses to start a second task, and an update that keeps the name needs
 *--order stop-first*.
@@ -147,9 +149,9 @@ If the service was created again on another network, *scale* and a rolling updat
 
 # LS, PS, INSPECT
 
-*service ls* lists services, and *service ps* lists a service's tasks. REPLICAS is the number of healthy tasks, and of all that are not
-draining. Tasks on a dead node count among the latter, and are listed as _Lost_, until the node returns or is forgotten.
-If this host runs fewer tasks than *service scale* last asked of it, *service ls* says so on standard error.
+*service ls* lists services, and *service ps* lists a service's tasks. REPLICAS shows two numbers, such as 2/3: the healthy tasks, and the
+total of all tasks that are not draining. Tasks on a dead host count towards the total, and are listed as _Lost_, until the host returns
+or is forgotten. If this host runs fewer tasks than *service scale* last asked of it, *service ls* says so on standard error.
 
 *-f*, *--filter* _KEY=VALUE_
 	Keys for *ls*: _id_, _label_, _mode_, _name_. Keys for *ps*: _desired-state_ (running or shutdown), _id_, _name_, _node_.
@@ -199,9 +201,10 @@ has such tasks; the command is never sent to other nodes.
 heddle service update hello-world -- podman run IMAGE:2
 ```
 
-heddle starts one task, which gets no connections until it is ready. Once that task has stayed healthy for another 5 seconds, heddle drains,
-stops and removes an old task, and repeats this. A task is ready once it is healthy. Without a health check, it is ready once it listens on the target ports of the service. If the service
-publishes none, any port will do, and none is needed if the old task listens on none.
+heddle starts one task, which gets no connections until it is ready. Once that task has stayed healthy for another 5 seconds, heddle
+drains, stops and removes an old task, and repeats this. A task is ready once it is healthy. Without a health check, it is ready once it
+listens on the target ports of the service. If the service publishes no port, the new task must listen on at least one port, of any
+number. That condition is dropped if the old task does not listen on any port either.
 
 heddle watches all new tasks until the update ends. If one exits, restarts, becomes unhealthy or is not ready in time, heddle prints the end of its
 log, removes it, and fails. The old task that was being replaced is undrained or started again; nothing else is rolled back. The saved command changes when
@@ -245,9 +248,10 @@ After *heddle install --drain*, Podman, Docker and containerd drain a container 
 A failed host is _suspect_ after 1 to 4 seconds, and its tasks are excluded half a second later. A connection that was being set up goes to
 another task when the client retransmits its SYN. If all tasks are on suspect hosts, they stay in use until those are dead.
 
-A host counts another as unreachable after about 20 seconds without a probe, or up to 40 if only its own packets are lost. Open connections
-stay, and _tasks.NAME_ omits that host's tasks while another is healthy and not draining. Plain networks are probed only between hosts that
-share one.
+Hosts send each other test packets. Host A considers host B unreachable when it has received none from B for about 20 seconds. If only the
+packets from A to B are lost, this takes up to 40 seconds. Open connections are kept. On A, the DNS name _tasks.NAME_ then omits B's
+tasks, provided that another task is healthy and not draining. The unencrypted path between two hosts is tested only if they have an
+unencrypted network in common.
 
 If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
 

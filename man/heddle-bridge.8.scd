@@ -126,7 +126,7 @@ DEL and GC need neither the namespace nor a previous result.
 *names* (string, default none)
 	Let containers resolve each other by name, as the plugin *heddle-dnsname*(8) does. The value is that plugin's _domainName_ and may be
 	empty. If the DNS server cannot run, containers start without name resolution, unless the network has _dnsServers_ or an egress
-	list that affects DNS.
+	allow-list that affects DNS.
 
 *dnsServers* (list of IP addresses, default the host's servers)
 	With _names_: the same as this key of *heddle-dnsname*(8).

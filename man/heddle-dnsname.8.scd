@@ -51,7 +51,7 @@ The network needs a subnet and an interface on the host, which *bridge*, *ptp* a
 the names of containers on the other hosts.
 
 If the program heddle-names is not in the plugin directory, *ADD* warns, and the container starts without these names. With _dnsServers_ or an
-egress list that affects DNS, *ADD* fails instead.
+egress allow-list that affects DNS, *ADD* fails instead.
 
 *DEL* removes the names.
 
@@ -105,9 +105,9 @@ forward to their _resolv.conf_.
 :  NXDOMAIN
 |  any other name below a wildcard alias, such as \*.example.com, in one of the client's networks
 :  the same as for an alias with a dot; see below for the exceptions
-|  a name in the egress list of one of the client's networks
+|  a name in the egress allow-list of one of the client's networks
 :  forwarded upstream. The response is held until its public addresses are allowed, and its TTLs are at most 60 seconds; SERVFAIL if they cannot be allowed
-|  anything else, if each of the client's networks is internal or has an egress list that does not let all names resolve
+|  anything else, if each of the client's networks is internal or has an egress allow-list that does not let all names resolve
 :  NXDOMAIN
 |  anything else, including single-label names such as *nas*
 :  forwarded upstream
@@ -126,7 +126,7 @@ container's name resolves as soon as it has started.
 A network is internal if its config contains *"firewall": {"internal": true}*. If _firewall.internal_ is not set at all, the server treats
 the network as internal when the CNI result has no routes.
 
-An egress list affects DNS if it is empty or has keywords, and only if *firewall* is an object in the same plugin's config.
+An egress allow-list affects DNS if its key _egress_ is empty or has keywords, and only if *firewall* is an object in the same plugin's config.
 
 ## Forwarding
 
@@ -198,7 +198,7 @@ Other queries go to Docker's resolver, and leave the container as on Docker's br
 container's own. They go to heddle-names instead, so that *docker run --dns* has no effect, in these cases:
 
 - One of the container's networks has _dnsServers_. Nothing then resolves while heddle's resolver is down.
-- One has a list in audit mode, without *internet* and *dns*.
+- One has an allow-list in audit mode, without *internet* and *dns*.
 - All forward only listed names or nothing, unless the container joined while its network was internal. The table _inet heddle-dns-guard_ then
   blocks Docker's resolver, so *--link* and the names on Docker's own internal networks do not work either.
 
@@ -243,10 +243,10 @@ _/run/heddle/names/INODE/NETWORK_
 	The names of a network's containers. INODE identifies the host's network namespace: *stat -Lc %i /proc/self/ns/net*.
 
 _/run/cni/heddle.lookups/INODE/NETWORK_
-	Up to 1,024 outside names that the containers of a network with an egress list have looked up. It is removed with the network.
+	Up to 1,024 outside names that the containers of a network with an egress allow-list have looked up. It is removed with the network.
 
 _/run/cni/heddle.lookups/INODE/NETWORK_:addresses
-	The public addresses that these lookups have returned, from which the sets of the list's names are refilled. It has at most 3.3 MiB,
+	The public addresses that these lookups have returned, from which the sets of the allow-list's names are refilled. It has at most 3.3 MiB,
 	and is removed with the network.
 
 # SEE ALSO

@@ -213,7 +213,7 @@ long as the endpoint exists. If that wait is killed, *heddle doctor* reports the
 reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
 for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
 
-Under an egress list, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
+Under an egress allow-list, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
 has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
 answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve. A neighbour that never gets a second
 name, such as one whose name is not valid in DNS, causes the same wait in the four seconds after any container joins or leaves that network.
@@ -253,10 +253,10 @@ Docker 26 and earlier
 
 *heddle-docker-sync.service*
 	Runs *heddle-docker --watch*. If it is enabled, it starts with dockerd. It stops before dockerd, and restarts with it.
-	If you start dockerd outside its unit, start the watcher too. *heddle doctor* notes a dockerd that runs without it.
+	If you start dockerd outside its unit, start this service too. *heddle doctor* notes a dockerd that runs without it.
 
-After *systemctl stop docker*, any connection to _docker.socket_ starts dockerd again. The driver, the watcher, *heddle repair --watch* and
-*heddle map* therefore wait for a starting dockerd without connecting, and send nothing to one that is stopping or stopped. That is certain
+After *systemctl stop docker*, any connection to _docker.socket_ starts dockerd again. The driver, *heddle-docker --watch*,
+*heddle repair --watch* and *heddle map* therefore wait for a starting dockerd without connecting, and send nothing to one that is stopping or stopped. That is certain
 only while *heddle-docker-sync.service* runs, and only for a stop through systemd. A command that you type can still start dockerd.
 
 Without systemd, start *heddle-docker* and *heddle-docker --watch* before dockerd, and stop them after it.
@@ -265,8 +265,8 @@ Run by hand without arguments, *heddle-docker* only prints its version if the ho
 runs every program in the plugin directory. It never replaces a socket that accepts connections.
 
 *heddle-netd-docker.socket* is an alias for *heddle-docker.socket*, and *heddle-docker-names.service* for *heddle-docker-sync.service*. The
-program *heddle-docker-names* is equivalent to *heddle-docker --watch* as the command of a unit, and on a host without systemd where no
-watcher runs. Otherwise it prints its version, and how to start the watcher.
+program *heddle-docker-names* is equivalent to *heddle-docker --watch* as the command of a unit, and on a host without systemd where
+*heddle-docker --watch* is not running yet. Otherwise it prints its version, and how to start that program.
 
 # ENVIRONMENT
 
@@ -291,7 +291,7 @@ _/run/docker.sock_
 _/run/docker.pid_, _/run/snap.docker/docker.pid_
 	dockerd's PID. If dockerd has a mount namespace of its own, as Docker's snap does, heddle opens containers' namespaces and dockerd's
 	files within that process's root. The file must belong to root. Without it, heddle cannot enter such containers: they have no names,
-	those with published ports bypass egress lists, and *heddle doctor* fails.
+	those with published ports bypass egress allow-lists, and *heddle doctor* fails.
 
 _/var/lib/docker_
 	dockerd's data root, or the one that its command line or config file names. With _userns-remap_ it is the subdirectory _UID.GID_ whose

@@ -120,12 +120,13 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	ACL of the destinations that the containers may connect to. See ACLS.
 
 *allowMode* ("enforce" or "audit", default "enforce")
-	With "audit", lists with keywords only record what they would refuse. See ACLS. The program heddle-log keeps the record in both modes. If
-	it is not in the plugin directory, ADD warns, and the lists apply without a log.
+	With "audit", allow-lists only record what they would refuse. ACLS says which rules make an allow-list.
+	The program heddle-log keeps the record in both modes. If
+	it is not in the plugin directory, ADD warns, and the allow-lists apply without a log.
 
 *bindDNS* (boolean, default false)
 	If *egress* has only *dev=* and *dns* rules and is enforced, queries to the network's _dnsServers_ leave by those interfaces, or fail.
-	*heddle network create* and *update* set it together with such a list.
+	*heddle network create* and *update* set it together with such an allow-list.
 
 *spoofchk* (boolean, default false)
 	Enable anti-spoofing on the container's bridge port. The port then drops:
@@ -250,8 +251,8 @@ The plugin cannot see the chains of iptables-legacy. On a host with iptables-leg
 *ip6tables*.
 
 NetBird's accept rule in heddle's chains lets its peers bypass the protection of unpublished ports, _internal_, ACLs, the chain _admin_,
-NetworkPolicies and the overlay's VXLAN filter. Audit mode does not record them, and a peer that an ingress list refuses may get a timeout.
-*heddle doctor* warns about that rule only if it lifts _internal_, "isolated", a list or a NetworkPolicy.
+NetworkPolicies and the overlay's VXLAN filter. Audit mode does not record them, and a peer that an ingress allow-list refuses may get a timeout.
+*heddle doctor* warns about that rule only if it lifts _internal_, "isolated", an allow-list, an ACL or a NetworkPolicy.
 
 # FIREWALLD
 

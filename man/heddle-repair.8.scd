@@ -40,7 +40,8 @@ plugin finds something missing, *repair* reports it, and you have to restart the
 ## A DNS server that does not answer
 
 Without a target, *repair* queries *heddle-names* from up to three containers. If the queries arrive and none gets an answer, *repair* stops the
-server and starts another with new sockets. It does so once, and prints a line "left ..." if that has not helped. The watcher sends no queries.
+server and starts another with new sockets. It does so once, and prints a line "left ..." if that has not helped. The watcher
+(*heddle repair --watch*) sends no queries.
 
 ## Read-only disks
 
@@ -195,7 +196,7 @@ If another project's plugin made the interface and heddle's chained plugins, suc
 
 # WATCH MODE
 
-The systemd unit *heddle-repair* runs *heddle repair --watch*. The Debian package starts this unit. After *make install*, run
+The systemd unit *heddle-repair* runs *heddle repair --watch*, called the _watcher_. The Debian package starts this unit. After *make install*, run
 *systemctl enable --now heddle-repair*.
 
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected

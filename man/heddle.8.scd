@@ -26,7 +26,7 @@ heddle network rm web
 
 *heddle* manages container networks that several engines can share. A network is a conflist in the CNI config directory, so CNI runtimes
 such as Podman 4, nerdctl, containerd and CRI-O use it directly. Docker and Podman 5 use it through heddle's network drivers. *heddle*
-itself attaches *runc* and *crun* bundles, LXC containers and plain network namespaces. *heddle* can also list and use the networks that Podman
+itself attaches *runc* and *crun* bundles, LXC containers and bare network namespaces. *heddle* can also list and use the networks that Podman
 and nerdctl created.
 
 Single-host networks need no central daemon, and only the package heddle. Each command reads its state from files and from the kernel, runs the CNI plugins as an engine

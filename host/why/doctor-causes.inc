@@ -84,7 +84,7 @@ NOTE(PORT_BEHIND_FIREWALL, "port-path", ADVICE, "{1} drops outside clients of pu
      "If the port should be open, `heddle why outside {3}:{4}/{5}` prints a rule that accepts them.")
 NOTE(RELAY_BEHIND_FIREWALL, "port-path", ADVICE, "{1} drops this host's connections to {2}, so heddle-ports cannot relay IPv6 clients to it",
      "If its ports should be open to them, `heddle why host {3}:{4}/{5}` prints a rule that accepts those connections.")
-NOTE(PORT_REPLIES_DIVERTED, "port-path", ADVICE,
+NOTE(PORT_REPLIES_DIVERTED, "port-path", REPAIR_ADVICE,
      "clients that reach published ports through {1} may get no reply: this host routes the replies via {2}, as it does with a VPN",
      "To open all ports of {3} to those clients, also the host's own, run `ip {4} rule add from {3} lookup main && heddle repair`. For wg-quick, see troubleshooting.md.")
 NOTE(PORTS_FAIL_RP_FILTER, "port-path", ADVICE,

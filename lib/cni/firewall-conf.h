@@ -51,8 +51,8 @@ struct firewall_conf {
 	bool is_internal;
 	bool is_external; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;
-	const json_t
-		*icc_except; /* the addresses that are exempt from FIREWALL_ISOLATED, or NULL */
+	/* The addresses that are exempt from FIREWALL_ISOLATED, or NULL. */
+	const json_t *icc_except;
 	bool is_strict;
 	bool has_hairpin_key;	 /* of any type */
 	bool blocks_hairpin;	 /* containers cannot reach each other's published ports */

@@ -665,7 +665,7 @@ NOTE(NODE_LEARNED_MTU, NULL, ADVICE,
 NOTE(SERVICE_PATH_MTU, NULL, ADVICE,
      "netd has learned that the path to node {1} carries services' packets of only {2} bytes: that limits published ports towards its "
      "tasks, new TCP connections to all VIPs, and the replies of this host's tasks through all other hosts' ports",
-     "netd keeps the limit for an hour after the kernel has forgotten it. If the path is repaired, flush the route cache and restart netd.")
+     "The limit stays for an hour after the kernel has forgotten it. If the path is repaired, flush the route cache and restart netd.")
 CAUSE(TUNNEL_SILENT, NULL, ADVICE, "VXLAN is blocked: no packet from containers {1} arrives {2} by {3}",
       "Open that UDP port between the two hosts. `heddle why CLIENT SERVER:PORT` names a rule that drops it, and heddle doctor on the other host "
       "names a wrong route or a program that uses the port.")

@@ -36,7 +36,10 @@ struct experiment {
 	unsigned int metrics;
 	unsigned int points[2]; /* in the quick and in the full set; 0: not in it */
 	unsigned int seeds[2];
-	/* Regression seeds that are always run, terminated by 0.  The others start at --first. */
+	/*
+	 * Regression seeds that are always run, terminated by 0.  The others start at --first.
+	 * NULL: the figures are compared between runs, so the seeds always start at 1.
+	 */
 	const uint64_t *failed;
 	/* Return: 0, or -1 when an invariant broke; run_fail() said which. */
 	int (*run)(struct run *r);

@@ -546,12 +546,15 @@ static void report(const struct results *r, FILE *md, const char *)
 	}
 }
 
+static const uint64_t no_failed[] = { 0 };
+
 static struct experiment aging = {
 	.name = "aging",
 	.title = "Aging: a cluster with a history",
 	.metrics = METRICS,
 	.points = { 1, 2 },
 	.seeds = { 2, 1 },
+	.failed = no_failed,
 	.run = run,
 	.report = report,
 };

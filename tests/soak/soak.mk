@@ -14,7 +14,7 @@ soak-sim:
 	$(SUBMAKE) explore
 soak-aging:
 	$(SUBMAKE) $(SIM)
-	$(SIM) --full --first $(or $(SEED),$(shell date +%s)) --seeds $(or $(SEEDS),2) aging
+	$(SIM) --full --first $(or $(SEED),$(shell date +%s)) --seeds $(or $(SEEDS),2) --jobs $(or $(JOBS),1) aging
 # SCALE is the percentage of the cycles, of the runs whose titles match RUNS.
 soak-churn: deps-test
 	tests/lib/bin/fetch docker-28

@@ -59,7 +59,7 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 		tried++;
 		if (found ||
 		    why_probe_udp(env, store, inventory, ep, &server, 53, NULL, &w, NULL) < 0 ||
-		    (w.end != WHY_CONNECTS && w.packet.failure != -ENOSYS))
+		    (!w.packet.has_arrived && w.packet.failure != -ENOSYS))
 			continue;
 		/* A busy server gets more time. */
 		if (why_query_own_name(netns, entry, &server) >= 0)

@@ -554,7 +554,7 @@ int why_send_probe(struct packet *p, struct err *e)
 
 	p->tunnel_port = run.traced.tunnel_port = find_vxlan_port(p->namespaces[run.host]);
 	p->reply = PACKET_SILENT;
-	p->drop.found = p->tunneled = false;
+	p->drop.found = p->tunneled = p->has_arrived = false;
 	p->n_passed = p->n_chains = 0;
 	memset(p->seen, 0, sizeof(p->seen));
 	p->out[0] = p->reply_in[0] = p->reply_out[0] = '\0';
@@ -578,7 +578,8 @@ int why_send_probe(struct packet *p, struct err *e)
 		send_raw_probe_packet(&run, false);
 		if (p->reply != PACKET_UNSENT || p->error == EPERM)
 			wait_for_probe_result(&run);
-		if (p->forges_reply && p->reply == PACKET_DELIVERED)
+		p->has_arrived = p->reply == PACKET_DELIVERED;
+		if (p->forges_reply && p->has_arrived)
 			trace_forged_reply(&run);
 		if (p->simulated_sender && p->reply == PACKET_ACCEPTED)
 			send_raw_probe_packet(&run, true);

@@ -64,6 +64,7 @@ struct packet {
 	int failure; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
 	/* Output of why_send_probe(). */
 	enum packet_reply reply;
+	bool has_arrived; /* the datagram reached its target, even if the forged reply was lost */
 	int error;
 	struct ip_addr from;
 	uint16_t from_port;

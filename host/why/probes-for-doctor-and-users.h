@@ -30,7 +30,7 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 		     const struct attachment_inventory *inventory,
 		     const struct inventory_endpoint *from, const struct allow_flow *to,
 		     struct why *ret, struct err *e);
-/* Whether a UDP datagram reaches a local socket. @netns: the target's path; NULL: this host. */
+/* Traces a UDP datagram to a local socket, and its reply. @netns: the target's path; NULL: this host. */
 int why_probe_udp(const struct host_paths *env, const struct store *store,
 		  const struct attachment_inventory *inventory,
 		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,

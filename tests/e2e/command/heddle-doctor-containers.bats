@@ -195,7 +195,8 @@ follow_why() {
 	netns_add c2
 	heddle_attach c2 web
 	serve_c1
-	in_ns host iptables-legacy -w -A FORWARD -i hb-+ -o hb-+ -j DROP || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -S >/dev/null || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -A FORWARD -i hb-+ -o hb-+ -j DROP
 	finds bridge-netfilter note 'iptables-legacy drops the packet'
 	run_heddle why c2 10.1.0.2:80 --json
 	((status == 1)) || fail "why should find the drop"
@@ -204,7 +205,8 @@ follow_why() {
 }
 
 @test "doctor names iptables-legacy where it drops DNS queries" {
-	in_ns host iptables-legacy -w -P INPUT DROP || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -S >/dev/null || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -P INPUT DROP
 	finds names error iptables-legacy
 	in_ns host ip -6 address flush dev wan0
 	assert_fixed

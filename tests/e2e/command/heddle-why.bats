@@ -193,7 +193,8 @@ nothing_left() { [[ $(tables) == "$1" && -z $(in_ns host ip -o route show 198.51
 	in_ns host iptables -I DOCKER-USER -d 192.0.2.1 -j REJECT
 	fails a 192.0.2.1:80 "an administrator's rule rejects the packet: table ip filter, chain DOCKER-USER"
 	assert_fixed a 192.0.2.1:80
-	in_ns host iptables-legacy -w -P FORWARD DROP 2>/dev/null || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -S >/dev/null || skip "kernel: no legacy iptables"
+	in_ns host iptables-legacy -w -P FORWARD DROP
 	in_ns host iptables-legacy -w -t nat -S >/dev/null
 	in_ns host iptables-legacy -w -t mangle -S >/dev/null
 	fails a 192.0.2.1:80 "iptables-legacy, whose rules nft does not show, drops the packet: FORWARD (default policy)"

@@ -83,7 +83,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *iccExcept* (list of at most one IPv4 and one IPv6 address)
 	With the policy "isolated", exempt the container that has one of these addresses: it and the bridge's other containers reach each other.
 	Keep the addresses outside IPAM's automatic range. The key implies _spoofchk_, and adds the chain *icc\_*_BRIDGE_ to the table *inet heddle*.
-	It exempts nobody with the iptables backend, in a VLAN, on a bridge with other machines, or if the bridge's name has characters other than
+	It exempts no container with the iptables backend, in a VLAN, on a bridge with other machines, or if the bridge's name has characters other than
 	letters, digits, underscores, dots and hyphens.
 
 *routedSources* (boolean, default false)

@@ -10,7 +10,7 @@ struct network_update;
 
 /*
  * Check the addresses against the ranges of @new, which @request makes of @old.  A network whose option
- * already exempts nobody accepts updates of other settings.  Return: 0 or -EINVAL.
+ * already exempts no container accepts updates of other settings.  Return: 0 or -EINVAL.
  */
 int icc_except_check_update(const struct network *old, const struct network *new,
 			    const struct network_update *request, struct err *e);

@@ -32,7 +32,7 @@ bool bridge_origin_is_heddle(const struct bridge_evidence *evidence);
  */
 void bridge_origin_record_foreign(const struct link *bridge);
 
-/* Whether @link is a bridge that heddle has set up for containers, whoever created it. */
+/* Whether @link is a bridge that heddle has set up for containers, even if another program created it. */
 bool bridge_is_set_up_by_heddle(const struct link *link);
 
 #endif

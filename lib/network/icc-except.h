@@ -3,7 +3,7 @@
  * icc-except - the option that exempts one container, such as a reverse proxy, from icc=false
  *
  * The option names the container by a fixed address.  If IPAM could give that address to any container, the
- * conflist lacks the key "iccExcept", and nobody is exempt.  That is no error here, because Docker reveals a
+ * conflist lacks the key "iccExcept", and no container is exempt.  That is no error here, because Docker reveals a
  * network's range only after the driver has accepted the network.  No I/O.
  */
 #ifndef NETWORK_ICC_EXCEPT_H
@@ -28,7 +28,7 @@ int icc_except_check_addresses(const struct network *net, const struct driver_op
 int icc_except_require_fixed_addresses(const struct network *net, const struct driver_options *o,
 				       struct err *e);
 
-/* Return: the value of the firewall's key "iccExcept", as a new reference; NULL if nobody is exempt. */
+/* Return: the value of the firewall's key "iccExcept", as a new reference; NULL if no container is exempt. */
 json_t *icc_except_to_json(const struct network *net, const struct driver_options *o);
 
 #endif

@@ -8,7 +8,7 @@ from trial import Record
 
 CLAIM = "`why` makes no false claim"
 VERDICT = "`why` gives the right verdict, not counting UDP to another machine"
-CURE = "its commands cure the connection"
+CURE = "its commands fix the connection"
 FINDING = "doctor names a fault that it looks for and that breaks a connection"
 SILENCE = "doctor is silent on a healthy host"
 GOALS = {CLAIM: 99.5, VERDICT: 95, CURE: 95, FINDING: 97, SILENCE: 100}  # in percent

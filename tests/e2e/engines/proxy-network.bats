@@ -45,7 +45,7 @@ check_traffic() {
 	not connects b "$(host_ip a)" 443
 }
 
-@test "Compose: the manual's proxy network, also with a recreated proxy; without Docker's range nobody is exempt" {
+@test "Compose: the manual's proxy network, also with a recreated proxy; without Docker's range no container is exempt" {
 	need_dockerd
 	need_compose
 	docker_host a
@@ -71,7 +71,7 @@ check_traffic() {
 	heddle a network update --label team=blue whole
 }
 
-@test "Podman: apps reach only the proxy, whose port answers by one interface; without a range nobody is exempt" {
+@test "Podman: apps reach only the proxy, whose port answers by one interface; without a range no container is exempt" {
 	need_podman5
 	podman5_host a
 	podman5 a network create --driver heddle "${OPTIONS[@]}" proxy

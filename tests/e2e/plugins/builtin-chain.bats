@@ -205,7 +205,7 @@ at_most() {
 	local n
 	n=$(grep -cE "$2" "$BATS_TEST_TMPDIR/trace" || :)
 	echo "$1: $n, at most $3"
-	((n <= $3)) || fail "$1: $n, and at most $3 are expected"
+	((n <= $3)) || fail "$1: $n, and at most $3 are expected:"$'\n'"$(grep -E "$2" "$BATS_TEST_TMPDIR/trace" | cut -c 1-120)"
 }
 
 # bounded CONFIG TRANSACTIONS CALLS: upper bounds for ADD, then for DEL, on top of a process that does nothing

@@ -36,7 +36,7 @@ struct description {
 /* A single allocation, of which a plugin typically touches one page. */
 struct nl {
 	struct mnl_socket *sock;
-	bool strict;	    /* NETLINK_GET_STRICT_CHK is on, which only dumps need */
+	bool needs_strict;  /* NETLINK_GET_STRICT_CHK must be turned on before the next dump */
 	bool has_unread;    /* a cancelled dump has unread messages */
 	uint32_t first_seq; /* of the queued messages; they count up from it */
 	uint32_t next_seq;
@@ -68,6 +68,7 @@ int nl_open(int bus, struct nl **ret, struct err *e)
 	/* Leave the buffers untouched, to avoid page faults. */
 	memset(nl, 0, offsetof(struct nl, inline_what));
 	nl->sock = sock;
+	nl->needs_strict = bus != NETLINK_SOCK_DIAG; /* which ignores the option */
 	nl->first_seq = nl->next_seq = 1;
 	nl->buf = nl->inline_buf;
 	nl->size = sizeof(nl->inline_buf);
@@ -357,9 +358,9 @@ static int nl_send(struct nl *nl, struct err *e)
 	ssize_t n;
 
 	/* Kernels without strict checking ignore dump filters, so callers filter too. */
-	if (nl->last && (nl->last->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP && !nl->strict) {
+	if (nl->last && (nl->last->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP && nl->needs_strict) {
 		(void)mnl_socket_setsockopt(nl->sock, NETLINK_GET_STRICT_CHK, &one, sizeof(one));
-		nl->strict = true;
+		nl->needs_strict = false;
 	}
 	nl_finish_last_message(nl);
 

@@ -26,6 +26,9 @@ published_world() {
 	wait_for passes far 192.0.2.10:8080
 }
 
+# The kernel deletes the tables of doctor's probes a moment after the command has ended.
+has_no_probe_table() { [[ $(on_host a nft list tables) != *heddle_why_* ]]; }
+
 # findings SEVERITY: those about foreign rules, one a line
 findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check == "foreign-rules" and .severity == $is).finding'; }
 
@@ -51,6 +54,7 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 	run findings warning
 	[[ ${#lines[@]} -eq 2 && $output == *'admin'*'unpublished ports: `iifname "vpn0" accept` in inet heddle forward'* ]] || fail "$output"
 	[[ $output == *'filter of host-access'* && $(findings note) == *'"vpn0" accept` in '*allow_forward* ]]
+	wait_for has_no_probe_table
 	before=$(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0)
 	heddle a repair
 	[[ $(on_host a nft -as list chains; on_host a nft -as list ruleset | grep vpn0) == "$before" ]]

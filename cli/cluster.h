@@ -5,7 +5,7 @@
 
 #include "cli/print/subcommand-args.h"
 
-/* ---- cluster.c -------------------------------------------------------------- */
+/* ---- node-rows.c ------------------------------------------------------------ */
 
 /*
  * Convert the @nodes of node.list to table rows, and add the state of the tunnels.  Return: owned

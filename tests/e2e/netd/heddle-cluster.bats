@@ -4,7 +4,7 @@
 # heddle cluster init, join, status and leave, and what the cluster's commands print at a terminal.
 #
 # covers: cli/cluster* cli/print/terminal-report.* cli/doctor/cluster-checks.h host/inventory/cut-off-endpoint.* lib/cni/netd-join.*
-# covers: netd/cluster/join-methods.c
+# covers: netd/cluster/join-methods.c cli/node-rows.c
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 

@@ -3,7 +3,7 @@
 #
 # Operator commands, valid and invalid, and their output.
 #
-# covers: overlay/blocks/* overlay/rows/endpoint-count-query.*
+# covers: overlay/blocks/* overlay/rows/endpoint-count-query.* cli/node-rows.c
 # covers: netd/cluster/{method-params,node-*,owned-ranges-json,split-brain,vni-subnet-alloc}.*
 # covers: netd/networks/{dead-endpoint-reclaim,ipam,network-methods}.c cli/{,doctor/}cluster.*
 

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* node-rows - the table rows of `heddle node ls` and `heddle cluster status`; see cluster.h */
+#include <string.h>
+
+#include "cli/cluster.h"
+#include "host/base/netd-request.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+
+/* Maps netd's keys to template field names, and adds notes for the operator. */
+static json_t *format_node_row(const json_t *node)
+{
+	static const struct {
+		const char *from, *to;
+	} members[] = {
+		{ "id", "ID" },
+		{ "name", "Name" },
+		{ "state", "State" },
+		{ "address", "Address" },
+		{ "self", "Self" },
+		{ "generation", "Generation" },
+		{ "state_for_s", "StateFor" },
+		{ "drained", "Drained" },
+		{ "admitter", "ClusterKey" },
+		{ "alone_s", "AloneFor" },
+	};
+	/* With a cluster tunnel, show the outer address: the inner one means nothing to users. */
+	static const struct {
+		const char *from, *to;
+	} texts[] = { { "by", "By" },
+		      { "over", "Over" },
+		      { "outside", "Address" },
+		      { "version", "Version" } };
+	json_int_t alone_s = json_integer_value(json_object_get(node, "alone_s"));
+	const char *why = json_string_value(json_object_get(node, "why"));
+	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
+	const bool is_forgotten = json_is_true(json_object_get(node, "forgotten"));
+	const bool has_returned = is_forgotten && strcmp(json_text(node, "state"), "alive") == 0;
+	AUTO_JSON json_t *row = json_object();
+	AUTO_JSON json_t *notes = json_array();
+
+	if (is_locked_out)
+		json_array_append_new(notes, json_string("locked out"));
+	else if (has_returned)
+		json_array_append_new(notes, json_string("the next key rotation locks it out"));
+	else if (is_forgotten)
+		json_array_append_new(notes, json_string("forgotten"));
+	if (why && !is_locked_out)
+		json_array_append_new(notes, json_sprintf("no new containers: %s", why));
+	if (alone_s > 0)
+		json_array_append_new(notes, json_sprintf("alone for %d s", (int)alone_s));
+	if (json_is_true(json_object_get(node, "drained")))
+		json_array_append_new(notes, json_string("drained"));
+	if (json_is_true(json_object_get(node, "admitter")) &&
+	    strcmp(json_text(node, "state"), "left") != 0)
+		json_array_append_new(notes, json_string("cluster's key"));
+
+	for (size_t i = 0; i < ARRAY_SIZE(members); i++)
+		if (json_object_set(row, members[i].to, json_object_get(node, members[i].from)) < 0)
+			return NULL;
+	/* "alive" would pass it off as a full member. */
+	if (has_returned || is_locked_out)
+		(void)json_object_set_new(row, "State", json_string("forgotten"));
+	(void)json_object_set_new(row, "Version", json_string("unknown"));
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+		if (json_is_string(json_object_get(node, texts[i].from)))
+			(void)json_object_set(row, texts[i].to,
+					      json_object_get(node, texts[i].from));
+	(void)json_object_set(row, "Notes", notes);
+
+	return MOVE_PTR(row);
+}
+
+/* Describes packet loss in one direction; NULL if there is none, or it is unknown. */
+static const char *describe_tunnel_loss(const json_t *tunnel, const char *direction)
+{
+	const char *state = json_string_value(json_object_get(tunnel, direction));
+
+	if (!state || strcmp(state, "ok") == 0 || strcmp(state, "unknown") == 0)
+		return NULL;
+
+	return strcmp(state, "small") == 0 ? "only small arrive" : "none arrive";
+}
+
+static bool is_tunnel_direction_ok(const json_t *tunnel, const char *direction)
+{
+	const char *state = json_string_value(json_object_get(tunnel, direction));
+
+	return state && strcmp(state, "ok") == 0;
+}
+
+/* "ok by pub1": relayed by that node; "ok over TCP": UDP is blocked. */
+static json_t *format_tunnel_status(const json_t *tunnel, const json_t *row)
+{
+	const char *by = json_string_value(json_object_get(row, "By"));
+	const char *over = json_string_value(json_object_get(row, "Over"));
+	const char *to = describe_tunnel_loss(tunnel, "to");
+	const char *from = describe_tunnel_loss(tunnel, "from");
+	AUTO_JSON json_t *state = NULL;
+
+	if (json_is_false(json_object_get(tunnel, "session")))
+		state = json_string("no WireGuard session");
+	else if (to && from)
+		state = json_sprintf("%s there, %s here", to, from);
+	else if (to || from)
+		state = json_sprintf("%s %s", to ? to : from, to ? "there" : "here");
+	else if (is_tunnel_direction_ok(tunnel, "to") && is_tunnel_direction_ok(tunnel, "from"))
+		state = json_string("ok");
+	else
+		state = json_string("-");
+	if (!by && !over)
+		return MOVE_PTR(state);
+
+	return json_sprintf("%s %s %s", json_string_value(state), by ? "by" : "over",
+			    by ? by : over);
+}
+
+static const json_t *find_tunnel_to_node(const json_t *tunnels, const json_t *node)
+{
+	const json_t *tunnel;
+	size_t i;
+
+	json_array_foreach(tunnels, i, tunnel)
+		if (json_equal(json_object_get(tunnel, "id"), json_object_get(node, "ID")))
+			return tunnel;
+
+	return NULL;
+}
+
+static void add_lan_overlap_note(const json_t *net, json_t *row)
+{
+	const char *name = json_string_value(json_object_get(net, "name"));
+	const json_t *lan;
+	size_t i;
+
+	json_array_foreach(json_object_get(net, "lans"), i, lan)
+		if (json_is_true(json_object_get(lan, "refuses")) &&
+		    json_equal(json_object_get(lan, "node"), json_object_get(row, "Name"))) {
+			(void)json_array_append_new(
+				json_object_get(row, "Notes"),
+				json_sprintf("no containers of %s: it would hide the LAN %s",
+					     name ? name : "",
+					     json_string_value(json_object_get(lan, "lan"))));
+			return;
+		}
+}
+
+/* How packets get to @node. In a cluster with a tunnel, "outside" is null without a direct path. */
+static json_t *format_node_path(const json_t *node, const json_t *tunnel)
+{
+	if (json_is_true(json_object_get(node, "self")) ||
+	    strcmp(json_text(node, "state"), "alive") != 0)
+		return json_string("-");
+	if (json_object_get(node, "by"))
+		return json_sprintf("relayed by %s", json_text(node, "by"));
+	if (json_object_get(node, "over"))
+		return json_sprintf("over %s", json_text(node, "over"));
+	if (!json_object_get(node, "outside") &&
+	    (json_object_get(node, "fault") ||
+	     json_is_true(json_object_get(tunnel, "unreachable"))))
+		return json_string("none");
+
+	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");
+}
+
+json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nodes)
+{
+	AUTO_JSON json_t *tunnels = NULL, *networks = NULL;
+	json_t *rows = json_array();
+	const json_t *node, *net;
+	size_t i, k;
+
+	/* Optional: an older netd doesn't have this method. */
+	(void)netd_request_send(env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels, NULL);
+	(void)netd_request_send(env, "network.list", json_object(), NETD_REQUEST_MS, &networks,
+				NULL);
+	json_array_foreach(nodes, i, node) {
+		json_t *row = format_node_row(node);
+		const json_t *tunnel =
+			find_tunnel_to_node(json_object_get(tunnels, "tunnels"), row);
+		const json_t *age_s = json_object_get(tunnel, "handshake_s");
+
+		if (!row)
+			continue;
+		(void)json_object_set_new(row, "Tunnel", format_tunnel_status(tunnel, row));
+		/* The same in two columns, for heddle cluster status. */
+		(void)json_object_set_new(row, "Traffic", format_tunnel_status(tunnel, NULL));
+		(void)json_object_set_new(row, "Path", format_node_path(node, tunnel));
+		(void)json_object_set_new(row, "Handshake",
+					  age_s && json_integer_value(age_s) >= 0
+						  ? json_integer(json_integer_value(age_s))
+						  : json_string("-"));
+		json_array_foreach(json_object_get(networks, "networks"), k, net)
+			add_lan_overlap_note(net, row);
+		(void)json_array_append_new(rows, row);
+	}
+
+	return rows;
+}

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -21,7 +20,6 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shell-word.h"
 #include "lib/base/strlist.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
@@ -155,19 +153,6 @@ static char *podman_find_prefix_network_dir(void)
 
 /* ---- engines ------------------------------------------------------------------------ */
 
-static void append_format(char **text, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-
-static void append_format(char **text, const char *fmt, ...)
-{
-	AUTO_FREE char *before = *text, *more = NULL;
-	va_list ap;
-
-	va_start(ap, fmt);
-	more = xvasprintf(fmt, ap);
-	va_end(ap);
-	*text = xasprintf("%s%s", before, more);
-}
-
 int install_find_own_binary(struct install_options *o, struct err *e)
 {
 	const ssize_t len = readlink("/proc/self/exe", o->program, sizeof(o->program) - 1);
@@ -177,25 +162,6 @@ int install_find_own_binary(struct install_options *o, struct err *e)
 	o->program[len] = '\0';
 
 	return 0;
-}
-
-/* Returns the plugin path as a TOML list, with heddle's directory first. */
-char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o)
-{
-	char *list = xasprintf("[\"%s\"", o->plugin_dir);
-	const char *dir = env->plugin_path;
-
-	while (*dir) {
-		const size_t len = strcspn(dir, ":");
-
-		if (len > 0 &&
-		    (strlen(o->plugin_dir) != len || strncmp(dir, o->plugin_dir, len) != 0))
-			append_format(&list, ", \"%.*s\"", (int)len, dir);
-		dir += len + (dir[len] == ':');
-	}
-	append_format(&list, "]");
-
-	return list;
 }
 
 /* Adds a TOML drop-in to the plan; fails if a later file would override it. */
@@ -230,14 +196,6 @@ static bool file_exists_in_root(const struct install_options *o, const char *fil
 	AUTO_FREE char *path = xasprintf("%s%s", o->root, file);
 
 	return access(path, F_OK) == 0;
-}
-
-/* --drain --undo keeps the network settings, which may predate --drain. */
-void install_note_network_settings_kept(struct install_plan *p, const char *engine)
-{
-	install_plan_add_note(
-		p, "the network settings are kept: heddle install --engine %s --undo removes them",
-		engine);
 }
 
 /* ---- Podman, and Buildah ------------------------------------------------------ */
@@ -524,47 +482,6 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 }
 
 /* ---- LXC --------------------------------------------------------------------------- */
-
-/* Returns @dirs with absolute paths, owned by the caller: a hook runs in another directory. */
-static char *make_dirs_absolute(const char *dirs, const char *separator)
-{
-	AUTO_FREE char *copy = xstrdup(dirs), *cwd = getcwd(NULL, 0);
-	char *ret = xstrdup(""), *rest = copy;
-
-	while (rest) {
-		const char *dir = strsep(&rest, separator);
-
-		if (cwd && *dir && *dir != '/')
-			append_format(&ret, "%s/", cwd);
-		append_format(&ret, "%s%s", dir, rest ? separator : "");
-	}
-
-	return ret;
-}
-
-char *install_format_hook_command(const struct host_paths *env, const struct install_options *o)
-{
-	const struct {
-		const char *option, *separator, *value, *default_value;
-	} dirs[] = {
-		{ "--cni-conf-dir", "", env->conf_dir, DEFAULT_CNI_CONF_DIR },
-		{ "--cni-plugin-path", ":", env->plugin_path,
-		  env->default_plugins ? env->plugin_path : DEFAULT_CNI_PLUGIN_PATH },
-		{ "--state-dir", "", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
-		{ "--cache-dir", "", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
-	};
-	char *ret = shell_word_quote(o->program);
-
-	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
-		AUTO_FREE char *path = make_dirs_absolute(dirs[i].value, dirs[i].separator);
-		AUTO_FREE char *word = shell_word_quote(path);
-
-		if (strcmp(dirs[i].value, dirs[i].default_value) != 0)
-			append_format(&ret, " %s %s", dirs[i].option, word);
-	}
-
-	return ret;
-}
 
 static int plan_lxc_config(const struct host_paths *env, const struct install_options *o,
 			   struct install_plan *p, struct err *e)

@@ -95,6 +95,9 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 int install_plan_host_names(const struct host_paths *env, const struct install_options *o,
 			    struct install_plan *p, struct err *e);
 
+/* Appends to the allocated string *@text, which it replaces. */
+void append_format(char **text, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
 /* The plugin path as a TOML list, with heddle's directory first.  Return: owned by the caller. */
 char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o);
 

@@ -22,7 +22,7 @@ trace_plugin() {
 
 # Leaves out the sets and rules that differ from 2.4.0 for the sake of LAN bridges.  golden/rules.txt has them.
 omit_lan_changes() {
-	sed -E -e '/heddle layout/d' -e '/set lan_(next_hops|internal|isolated)[46] /,/^$/d' \
+	sed -E -e '/heddle layout/d' -e '/set lan_(next_hops|internal|isolated)[46] /,/^$/d' -e '/set lan_with_(internal|isolated) /,/^$/d' \
 		-e '/@direct[46] return|oifname @reached meta mark/d' -e 's/@closed oifname != @reached/@closed/'
 }
 
@@ -52,7 +52,9 @@ print_work() {
 	grep 'isolated DEL: socket' "$BATS_TEST_TMPDIR/new"
 	# With any list, ADD and CHECK have one query that 2.4.0 lacks: for the rule of the chain allow_flag.
 	# DEL has one more batch of lookups, for the sets of LAN bridges.
-	awk '/DEL: sendto/ { $4 += 1 } /DEL: recvmmsg/ { $4 += 2 }
+	# ADD looks for obsolete elements of its bridge in two more sets, lan_with_internal and lan_with_isolated, because the bridge may have
+	# been a LAN bridge.  These lookups join an existing batch, but recvmmsg() reads only three replies, so two networks need another call.
+	awk '/DEL: sendto/ { $4 += 1 } /DEL: recvmmsg/ { $4 += 2 } /^(plain|listed) ADD: recvmmsg/ { $4 += 1 }
 		/^listed (ADD|CHECK): sendto/ { $4 += 1 } /^listed (ADD|CHECK): recvmsg/ { $4 += 2 } { print }' "$BATS_TEST_TMPDIR/old" |
 		diff - "$BATS_TEST_TMPDIR/new"
 }

@@ -84,8 +84,9 @@ the list of valid attachments for CNI GC. *gc* then skips CNI GC for that networ
 An engine that is killed during a CNI ADD does not call DEL for that container. Clean up as follows:
 
 *Podman*
-	Run *podman rm*, which may complain about mounts once. The namespace stays mounted in _/run/netns_, and *gc* treats it as in use until you
-	*umount* it or reboot.
+	Run *podman rm*, which may complain about mounts once. Podman leaves the container's namespace mounted in _/run/netns_, so the container
+	keeps its addresses and published ports until the next reboot. To free them now, *umount* the path that *heddle ps --wide* shows for the
+	container under NETNS, and run *gc*.
 
 *containerd's CRI*
 	Start the container again; a kubelet stops and removes the pod. Nothing remains.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Podman 5 with heddle's driver on a macvlan network, and in a build
+# Podman 5 with heddle's driver on a macvlan network, in a build, and after a crash
 #
 #	host a 10.99.0.1     outside 10.99.0.2
 #
@@ -62,4 +62,26 @@ teardown() {
 	run podman5 a build --pull=never --network web "$context"
 	[[ $status -eq 0 && $output == *'10.81.0.3 to 10.81.0.2'*"$(host_ip a) to $OUTSIDE"* ]] || { echo "$output"; return 1; }
 	podman5 a run --rm --network web:ip=10.81.0.3 bb nc -w 20 db 80
+}
+
+@test "if Podman is killed right after the network's setup, the steps of heddle-gc(8) free the container's port" {
+	local start=(run --replace --detach --name db --network crash --publish 8080:80 bb) helpers=$BATS_TEST_TMPDIR
+	podman5 a network create --driver heddle crash
+	cat >"$helpers/netavark" <<-END
+		#!/bin/sh
+		'$PODMAN5_DIR/lib/podman/netavark' "\$@" || exit
+		case " \$* " in *' setup '*) kill -KILL \$PPID ;; esac
+	END
+	chmod +x "$helpers/netavark"
+	CONTAINERS_HELPER_BINARY_DIR=$helpers not podman5 a "${start[@]}"
+	[[ $(podman5 a inspect --format '{{.State.Status}}:{{.NetworkSettings.SandboxKey}}' db) == created: ]]
+	fails_with 'port 8080/tcp of the host is taken by container' podman5 a "${start[@]}"
+
+	on_host a umount "$(heddle a ps --wide | grep -o '/run/netns/[^ ]*')"
+	heddle a gc
+	podman5 a "${start[@]}"
+	PLACE_PIDS[db]=$(podman5 a inspect --format '{{.State.Pid}}' db)
+	listen db 80
+	connects outside "$(host_ip a)" 8080
+	[[ $(heddle a ps --format '{{.Name}}') == db ]]
 }

@@ -242,10 +242,20 @@ end_unrecorded_conmon() {
 	[[ $state != 'created 0 '* ]] || wait_for none_runs_for "${state##* }"
 }
 
+# Podman records the container's namespace only after the network's setup.  If it is killed in between, it never tears that namespace
+# down, which keeps the published ports, also on Podman's own bridge.  These are the steps of heddle-gc(8); podman5-driver.bats
+# forces the moment.
+remove_unrecorded_namespace() {
+	[[ $(vfs_podman container inspect --format '{{.State.Status}}:{{.NetworkSettings.SandboxKey}}' db 2>/dev/null) == created: ]] || return 0
+	on_machine a sh -ec 'for path in /run/netns/netns-*; do ! mountpoint -q "$path" || umount "$path"; done'
+	on_machine a heddle gc
+}
+
 KILLED_RUN=(--storage-driver vfs run --replace --detach --name db --network web -p 8080:80 bb:latest /usr/bin/busybox httpd -f)
 start_is_killed() {
 	on_machine a timeout --signal KILL "0.$((RANDOM % 9 + 1))" podman "${KILLED_RUN[@]}" 3>&- || :
 	end_unrecorded_conmon
+	remove_unrecorded_namespace
 }
 # The moment that start_is_killed meets only by chance.  Podman knows what a runtime supports by its file name.
 start_is_killed_before_conmon_is_recorded() {

@@ -18,8 +18,8 @@ Attach the namespace _web_ with a published port, and the namespace of process 4
 # ip netns add web
 # heddle attach --network home-network -p 8080:80 web
 NETWORK        INTERFACE   IP ADDRESS         MAC ADDRESS         PORTS
-home-network   eth0        192.168.1.129/24   1a:7f:60:0c:55:e1   8080->80/tcp
-# heddle attach --name box --network home-network:ip=192.168.1.9 --network back-end 4711
+home-network   eth0        10.33.1.129/24     1a:7f:60:0c:55:e1   8080->80/tcp
+# heddle attach --name box --network home-network:ip=10.33.1.9 --network back-end 4711
 # heddle check web
 NETWORK        INTERFACE   STATE   WHY
 home-network   eth0        ok

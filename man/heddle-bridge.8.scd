@@ -20,8 +20,8 @@ A masqueraded network on the bridge home0, which assigns addresses from the uppe
     "capabilities": { "ips": true, "mac": true },
     "ipam": {
       "type": "host-local",
-      "subnet": "192.168.1.0/24",
-      "ipRange": "192.168.1.128/25"
+      "subnet": "10.33.1.0/24",
+      "ipRange": "10.33.1.128/25"
     }
   }]
 }
@@ -156,7 +156,7 @@ with its name to the config:
   "ipMasq": true,
   "ipMasqBackend": "heddle",
   "capabilities": { "ips": true, "mac": true, "portMappings": true, "bandwidth": true },
-  "ipam": { "type": "host-local", "subnet": "192.168.1.0/24" },
+  "ipam": { "type": "host-local", "subnet": "10.33.1.0/24" },
   "portmap": {},
   "firewall": { "ingressPolicy": "same-bridge" },
   "bandwidth": {}

@@ -14,9 +14,9 @@ See what would be removed, and what would be kept and why:
 
 ```
 # heddle gc --dry-run
-would remove lease 192.168.1.130 of home-network c1 eth0: its namespace /run/netns/c1 is gone
+would remove lease 10.33.1.130 of home-network c1 eth0: its namespace /run/netns/c1 is gone
 would remove bridge hb-6eb91c8f3018
-kept lease 192.168.1.131 of home-network c2 eth0: its lease is less than a minute old: it may be starting
+kept lease 10.33.1.131 of home-network c2 eth0: its lease is less than a minute old: it may be starting
 ```
 
 # DESCRIPTION

@@ -6,7 +6,7 @@ host-local - CNI IPAM plugin that allocates addresses from ranges and stores the
 
 # EXAMPLE
 
-This network is 192.168.1.0/24 with the gateway 192.168.1.1. Addresses are allocated in sequence from 192.168.1.128. A container can also
+This network is 10.33.1.0/24 with the gateway 10.33.1.1. Addresses are allocated in sequence from 10.33.1.128. A container can also
 request any other address in the subnet, except .5 and .6, which are reserved for other machines.
 
 ```
@@ -19,10 +19,10 @@ request any other address in the subnet, except .5 and .6, which are reserved fo
     "capabilities": { "ips": true },
     "ipam": {
       "type": "host-local",
-      "subnet": "192.168.1.0/24",
-      "gateway": "192.168.1.1",
-      "ipRange": "192.168.1.128/25",
-      "exclude": ["192.168.1.5", "192.168.1.6"]
+      "subnet": "10.33.1.0/24",
+      "gateway": "10.33.1.1",
+      "ipRange": "10.33.1.128/25",
+      "exclude": ["10.33.1.5", "10.33.1.6"]
     }
   }]
 }
@@ -34,7 +34,7 @@ For dual stack, give one range set per address family:
 "ipam": {
   "type": "host-local",
   "ranges": [
-    [{ "subnet": "192.168.1.0/24" }],
+    [{ "subnet": "10.33.1.0/24" }],
     [{ "subnet": "fd00:1::/64" }]
   ],
   "routes": [{ "dst": "0.0.0.0/0" }, { "dst": "::/0" }]
@@ -148,7 +148,7 @@ as the first ADD after a reboot does, it removes the leases from earlier boots o
 attribute, and leases on NFS, SMB, AFS, Ceph, 9p, GFS2 and OCFS2. To keep a lease across reboots:
 
 ```
-setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/home-network/192.168.1.130
+setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/home-network/10.33.1.130
 ```
 
 A container or a minimal system without systemd may have no _/etc/machine-id_. Its leases get no attribute, so those of containers that

@@ -66,7 +66,7 @@ To share the same hook lines among many containers, set each container's network
 spaces:
 
 ```
-lxc.environment = HEDDLE_NETWORK=home-network:ip=192.168.1.7
+lxc.environment = HEDDLE_NETWORK=home-network:ip=10.33.1.7
 lxc.environment = HEDDLE_PUBLISH=8080:80 8443:443
 ```
 

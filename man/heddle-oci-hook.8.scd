@@ -47,7 +47,7 @@ The mounted file gets the SELinux label of the one that it covers.
 # ANNOTATIONS
 
 *io.heddle.networks*
-	The networks, separated by ';' or whitespace, in the syntax of *heddle attach --network*: _home-network:ip=192.168.1.5; back-end_
+	The networks, separated by ';' or whitespace, in the syntax of *heddle attach --network*: _home-network:ip=10.33.1.5; back-end_
 
 *io.heddle.ports*
 	The ports to publish, separated by ',' or whitespace, in the syntax of *heddle attach --publish*: _8080:80, 53:53/udp_

@@ -15,11 +15,11 @@ static - CNI IPAM plugin that assigns fixed addresses
     "ipam": {
       "type": "static",
       "addresses": [
-        { "address": "192.168.1.5/24", "gateway": "192.168.1.1" },
+        { "address": "10.33.1.5/24", "gateway": "10.33.1.1" },
         { "address": "fd00:1::5/64" }
       ],
       "routes": [{ "dst": "0.0.0.0/0" }],
-      "dns": { "nameservers": ["192.168.1.1"] }
+      "dns": { "nameservers": ["10.33.1.1"] }
     }
   }]
 }

@@ -14,7 +14,7 @@ Create a network, attach a network namespace with a published port, then detach 
 
 ```
 heddle network create --driver bridge --attachable --scope local \\
-	--subnet 192.168.1.0/24 --ip-range 192.168.1.128/25 web
+	--subnet 10.33.1.0/24 --ip-range 10.33.1.128/25 web
 ip netns add c1
 heddle attach --network web -p 8080:80 c1
 heddle network inspect web

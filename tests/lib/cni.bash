@@ -22,14 +22,16 @@
 # ---- configs ----------------------------------------------------------------
 
 # conf NAME [FILTER [JQ-ARGUMENT…]]: a config from conf-examples as a runtime passes it to the first plugin of the list,
-# with leases in the test's directory; FILTER edits it.
+# with leases in the test's directory; FILTER edits it.  The example `bridge`, lows-network, gets 192.168.1.0/24 as in all other tests.
 conf() {
-	local name=$1 filter=${2:-.}
+	local list filter=${2:-.}
+	list=$(<"$TOP_DIR/conf-examples/$1.conflist") || return
+	[[ $1 != bridge ]] || list=${list//10.33.1./192.168.1.}
 	shift $(($# > 1 ? 2 : 1))
 	jq -c --arg leases "$LEASES" \
 		'{cniVersion, name} + .plugins[0]
 		 | if .ipam.type == "host-local" then .ipam.dataDir = $leases else . end
-		 | '"$filter" "$TOP_DIR/conf-examples/$name.conflist" "$@"
+		 | '"$filter" "$@" <<<"$list"
 }
 
 # with_prev CONF: the config with the last result as its prevResult, for CHECK and DEL

@@ -56,6 +56,6 @@ typed() {
 }
 
 @test "a script updates an existing network, and a copy restores it, as docs/networks.md says" {
-	heddle host network create --subnet 192.168.9.0/24 jobs
+	heddle host network create --subnet 10.33.9.0/24 jobs
 	TYPIST_DIR=$BATS_TEST_TMPDIR typed docs/networks.md -s 'Create a network from a script' -s 'Back up a network'
 }

@@ -5,7 +5,7 @@
 # and on limited file systems
 #
 # covers: ipam/{host-local,lease,lease-index,range,requested-ips,static,delegate}.* plugins/{host-local,static}.c
-# covers: lib/base/{clock,file,lock}.*
+# covers: lib/base/{clock,file,lock}.* ipam/host-local-conf.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* host-local-conf - parse and validate host-local's config; see host-local.h */
+#include <stdlib.h>
+
+#include "ipam/host-local.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
+#include "lib/base/well-known-paths.h"
+#include "lib/cni/cni.h"
+
+const char *host_local_data_dir(const struct cni_request *rq)
+{
+	struct jnode ipam, dir;
+
+	if (jn_get(&rq->conf, "ipam", &ipam) && jn_get(&ipam, "dataDir", &dir) &&
+	    json_string_length(dir.json) > 0)
+		return json_string_value(dir.json);
+
+	return DEFAULT_LEASE_DIR;
+}
+
+/* Parse a list of range sets or, in the legacy form, the keys of a single range. */
+static int parse_range_sets(const struct jnode *n, bool legacy, struct host_local_conf *conf,
+			    struct err *e)
+{
+	int r = legacy ? 0 : jn_array(n, e);
+
+	for (size_t i = 0; r == 0 && i < (legacy ? 1 : jn_count(n)); i++) {
+		const struct jnode set = legacy ? *n : jn_item(n, i);
+
+		if (!legacy && (r = jn_array(&set, e)) < 0)
+			break;
+		conf->sets = xreallocarray(conf->sets, conf->n + 1, sizeof(*conf->sets));
+		r = range_set_parse_config(&set, &conf->sets[conf->n], e);
+		conf->n += r == 0;
+	}
+
+	return r;
+}
+
+static int validate_range_sets(const struct cni_request *rq, const struct host_local_conf *conf,
+			       struct err *e)
+{
+	size_t n_ipv4 = 0;
+	char text[2][256];
+	int r;
+
+	for (size_t i = 0; i < conf->n; i++)
+		n_ipv4 += range_set_family(&conf->sets[i]) == AF_INET;
+	r = requested_ips_check_cni_version(rq, n_ipv4, conf->n - n_ipv4, e);
+	if (r < 0)
+		return r;
+	for (size_t i = 1; i < conf->n; i++) {
+		for (size_t k = 0; k < i; k++) {
+			const struct range_set *a = &conf->sets[k], *b = &conf->sets[i];
+
+			if (range_set_overlaps(a, b))
+				return err_cni(e, CNI_E_CONFIG,
+					       "range set %zu, %s, overlaps range set %zu, %s; an "
+					       "address may be in one set only",
+					       i, range_set_str(b, text[0], sizeof(text[0])), k,
+					       range_set_str(a, text[1], sizeof(text[1])));
+		}
+	}
+
+	return 0;
+}
+
+int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *conf, struct err *e)
+{
+	struct jnode n;
+	int r = jn_get(ipam, "subnet", &n) ? parse_range_sets(ipam, true, conf, e) : 0;
+
+	if (r == 0 && jn_get(ipam, "ranges", &n))
+		r = parse_range_sets(&n, false, conf, e);
+	if (r == 0 && conf->n == 0)
+		r = jn_error(ipam, e, "no address range is configured; set subnet or ranges");
+
+	return r;
+}
+
+int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *ret, struct err *e)
+{
+	static const struct jn_key keys[] = {
+		{ "dataDir", JN_STR, offsetof(struct host_local_conf, data_dir) },
+		{ "resolvConf", JN_STR, offsetof(struct host_local_conf, resolv_conf) },
+		{ "fromTop", JN_BOOL, offsetof(struct host_local_conf, from_top) },
+		{ 0 },
+	};
+	AUTO(host_local_conf_clear) struct host_local_conf conf = { 0 };
+	struct jnode ipam, parent, sets;
+	struct cni_args args = { 0 };
+	int r;
+
+	if (!jn_get(&rq->conf, "ipam", &ipam))
+		return jn_error(&rq->conf, e, "the key ipam is missing");
+	r = jn_read_object_keys(&ipam, keys, &conf, e);
+	if (r < 0)
+		return r;
+	/* Order matters: a set's index names its last_reserved_ip file. */
+	r = 0;
+	if (cni_get_runtime_config(rq, "ipRanges", &parent, &sets))
+		r = parse_range_sets(&sets, false, &conf, e);
+	if (r == 0)
+		r = host_local_read_ranges(&ipam, &conf, e);
+	if (r < 0 || (r = validate_range_sets(rq, &conf, e)) < 0)
+		return r;
+	if (!conf.data_dir || !*conf.data_dir)
+		conf.data_dir = DEFAULT_LEASE_DIR;
+	if (*conf.data_dir != '/')
+		return jn_error(&ipam, e,
+				"dataDir: \"%s\" must begin with '/': a relative path would depend "
+				"on the caller's working directory",
+				conf.data_dir);
+	if (conf.resolv_conf && !*conf.resolv_conf)
+		conf.resolv_conf = NULL;
+
+	r = cni_args_parse(rq->args, &args, e);
+	if (r == 0)
+		r = requested_ips_from_env(&args, false, &conf.requested, e);
+	cni_args_clear(&args);
+	if (r < 0 || (r = requested_ips_from_args(rq, false, &conf.requested, e)) < 0 ||
+	    (r = requested_ips_from_runtime(rq, false, &conf.requested, e)) < 0)
+		return r;
+	*ret = conf;
+	conf = (struct host_local_conf){ 0 };
+
+	return 0;
+}
+
+void host_local_conf_clear(struct host_local_conf *conf)
+{
+	for (size_t i = 0; i < conf->n; i++)
+		range_set_clear(&conf->sets[i]);
+	free(conf->sets);
+	requested_ips_clear(&conf->requested);
+	*conf = (struct host_local_conf){ 0 };
+}

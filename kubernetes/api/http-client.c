@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* http-client - HTTP requests; see http-client.h. Source: libcurl-multi(3), "multi_socket". */
+/* http-client - HTTP requests; see http-client.h */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "kubernetes/api/private.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
-#include "lib/base/ip.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -36,13 +34,6 @@ struct api_transfer {
 	bool finished; /* @result is valid */
 	CURLcode result;
 	char error[CURL_ERROR_SIZE];
-};
-
-/* A socket of libcurl's that the loop watches. */
-struct api_socket {
-	struct api *api;
-	struct api_socket *next, **at;
-	ev_io io;
 };
 
 /* ---- responses ------------------------------------------------------------- */
@@ -210,7 +201,7 @@ static void complete_http_transfer(struct api_transfer *t)
 }
 
 /* Runs outside libcurl, which must not be reentered from its own callbacks. */
-static void dispatch_curl_transfer_events(struct api *a)
+void dispatch_curl_transfer_events(struct api *a)
 {
 	struct api_transfer *t;
 	CURLMsg *m;
@@ -233,82 +224,6 @@ static void dispatch_curl_transfer_events(struct api *a)
 		else
 			complete_http_transfer(t);
 	}
-}
-
-/* ---- event loop integration ------------------------------------------------ */
-
-static void on_curl_socket_ready(struct ev_loop *, ev_io *w, int events)
-{
-	struct api_socket *s = w->data;
-	struct api *a = s->api;
-	int running, what = ((events & EV_READ) ? CURL_CSELECT_IN : 0) |
-			    ((events & EV_WRITE) ? CURL_CSELECT_OUT : 0);
-
-	curl_multi_socket_action(a->multi, w->fd, what, &running);
-	dispatch_curl_transfer_events(a);
-}
-
-static void on_curl_timeout(struct ev_loop *, ev_timer *w, int)
-{
-	struct api *a = w->data;
-	int running;
-
-	curl_multi_socket_action(a->multi, CURL_SOCKET_TIMEOUT, 0, &running);
-	dispatch_curl_transfer_events(a);
-}
-
-static int set_curl_timer(CURLM *, long ms, void *ctx)
-{
-	struct api *a = ctx;
-
-	ev_timer_stop(a->loop, &a->timer);
-	if (ms >= 0) {
-		ev_now_update(a->loop);
-		ev_timer_set(&a->timer, (double)ms / 1000., 0.);
-		ev_timer_start(a->loop, &a->timer);
-	}
-
-	return 0;
-}
-
-static void unwatch_curl_socket(struct api_socket *s)
-{
-	ev_io_stop(s->api->loop, &s->io);
-	*s->at = s->next;
-	if (s->next)
-		s->next->at = s->at;
-	free(s);
-}
-
-static int watch_curl_socket(CURL *, curl_socket_t fd, int what, void *ctx, void *of_socket)
-{
-	struct api *a = ctx;
-	struct api_socket *s = of_socket;
-	int events = ((what & CURL_POLL_IN) ? EV_READ : 0) |
-		     ((what & CURL_POLL_OUT) ? EV_WRITE : 0);
-
-	if (what == CURL_POLL_REMOVE) {
-		if (s)
-			unwatch_curl_socket(s);
-		return 0;
-	}
-	if (!s) {
-		s = xcalloc(1, sizeof(*s));
-		s->api = a;
-		s->next = a->sockets;
-		s->at = &a->sockets;
-		if (s->next)
-			s->next->at = &s->next;
-		a->sockets = s;
-		ev_io_init(&s->io, on_curl_socket_ready, fd, EV_NONE);
-		s->io.data = s;
-		curl_multi_assign(a->multi, fd, s);
-	}
-	ev_io_stop(a->loop, &s->io);
-	ev_io_set(&s->io, fd, events);
-	ev_io_start(a->loop, &s->io);
-
-	return 0;
 }
 
 /* ---- requests --------------------------------------------------------------------------- */
@@ -421,75 +336,7 @@ struct api_transfer *api_send_json_request(struct api *a, const char *method, co
 							   .ctx = ctx });
 }
 
-/* ---- the client ------------------------------------------------------------ */
-
-/* Whether NO_PROXY has a range with the IPv6 address of @url, which libcurl 7.88 ignores. */
-static bool is_in_no_proxy_range(const char *url)
-{
-	const char *list = getenv("no_proxy"), *host = strchr(url, '[');
-	char text[IP_NET_STRLEN];
-	struct ip_addr server;
-	struct ip_net range;
-
-	if (!list || !*list)
-		list = getenv("NO_PROXY");
-	if (!list || !host)
-		return false;
-	snprintf(text, sizeof(text), "%.*s", (int)strcspn(host + 1, "]"), host + 1);
-	if (ip_parse(text, &server) < 0)
-		return false;
-	for (size_t len; *list; list += len + !!list[len]) {
-		len = strcspn(list, ", ");
-		snprintf(text, sizeof(text), "%.*s", (int)len, list);
-		if (ip_net_parse(text, &range) == 0 && ip_net_contains(&range, &server))
-			return true;
-	}
-
-	return false;
-}
-
-int api_client_new(struct ev_loop *loop, const struct api_server *where, struct api **ret,
-		   struct err *e)
-{
-	struct api *a;
-
-	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-		return err_msg(e, ENOSYS, "cannot initialize libcurl");
-	a = xcalloc(1, sizeof(*a));
-	a->loop = loop;
-	a->url = xstrdup(where->url);
-	a->skips_proxy = is_in_no_proxy_range(a->url);
-	a->token_file = where->token_file ? xstrdup(where->token_file) : NULL;
-	a->ca_file = where->ca_file ? xstrdup(where->ca_file) : NULL;
-	a->multi = xcheck_alloc(curl_multi_init());
-	ev_timer_init(&a->timer, on_curl_timeout, 0., 0.);
-	a->timer.data = a;
-	curl_multi_setopt(a->multi, CURLMOPT_SOCKETFUNCTION, watch_curl_socket);
-	curl_multi_setopt(a->multi, CURLMOPT_SOCKETDATA, a);
-	curl_multi_setopt(a->multi, CURLMOPT_TIMERFUNCTION, set_curl_timer);
-	curl_multi_setopt(a->multi, CURLMOPT_TIMERDATA, a);
-	*ret = a;
-
-	return 0;
-}
-
-void api_client_free(struct api *a)
-{
-	if (!a)
-		return;
-	api_free_watches(a);
-	while (a->transfers)
-		api_cancel_request(a->transfers);
-	curl_multi_cleanup(a->multi);
-	while (a->sockets)
-		unwatch_curl_socket(a->sockets);
-	ev_timer_stop(a->loop, &a->timer);
-	curl_global_cleanup();
-	free(a->url);
-	free(a->token_file);
-	free(a->ca_file);
-	free(a);
-}
+/* ---- accessors ------------------------------------------------------------- */
 
 const char *api_object_name(const json_t *object)
 {

@@ -2,8 +2,9 @@
 /*
  * private - declarations shared by the files behind http-client.h
  *
- *	watch.c  list and watch
- *	http-client.c    HTTP requests, with libcurl in the event loop
+ *	client-loop.c	the client's lifetime, and libcurl in the event loop
+ *	watch.c		list and watch
+ *	http-client.c	HTTP requests
  */
 #ifndef KUBERNETES_API_PRIVATE_H
 #define KUBERNETES_API_PRIVATE_H
@@ -60,6 +61,9 @@ struct api_request {
 
 /* Start a request; done() is called later. @request: copied. Return: a handle for api_cancel_request(). */
 struct api_transfer *api_start_request(struct api *a, const struct api_request *request);
+
+/* Run the callbacks of the requests for which libcurl has new data or a result. */
+void dispatch_curl_transfer_events(struct api *a);
 
 /* Convert a response to the arguments of api_response_fn(), and count failures. */
 int api_parse_response(struct api *a, const struct api_response *end, json_t **ret, struct err *e);

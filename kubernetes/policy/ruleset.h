@@ -47,8 +47,10 @@ enum policy_map {
 		      ~1, /* first ID of a set (selectors-and-ip-sets.h); even */
 };
 
-extern const struct nft_table policy_table;
+/* maps.c */
+extern const struct nft_table policy_table, bridge_table;
 extern const struct nft_set *const policy_maps[POLICY_SETS];
+extern const struct nft_set *const inet_maps[], *const bridge_maps[]; /* each ends with NULL */
 
 /**
  * policy_nft_diff_with_kernel() - compare the kernel's tables with the desired state

@@ -3,7 +3,7 @@
 #
 # NetworkPolicies between pods on two nodes of an overlay.  policy.bats covers one node.
 #
-# covers: kubernetes/policy/{ruleset,pod-policy-model}.* tests/lib/py/policy_chance.py
+# covers: kubernetes/policy/{ruleset,pod-policy-model}.* tests/lib/py/policy_chance.py kubernetes/policy/maps.c
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster

@@ -5,6 +5,7 @@
 # result.  Source: CNI specification 0.1.0 to 1.1.0; upstream's skel where the specification is silent.
 #
 # covers: lib/cni/{cni,error,result}.* lib/kernel/netns.* lib/base/{cleanup,err,ip-json,json,json-reader,memory,text}.*
+# covers: lib/cni/check-report.c lib/cni/request.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -7,7 +7,6 @@
 #include <linux/if_link.h>
 #include <linux/netlink.h>
 #include <net/if_arp.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -31,8 +30,7 @@
 #include "lib/kernel/sysctl.h"
 #include "lib/network/network.h"
 
-#define PREFIX		"hv-"
-#define PROBE_IFNAME	PREFIX "000000000000"
+#define PROBE_IFNAME	"hv-000000000000" /* matches is_host_access_device() */
 #define LOCK_NAME	"host access"
 #define FORWARDING	"net/ipv4/conf/%s/forwarding"
 #define LOCK_MS		60000
@@ -57,20 +55,6 @@ int host_access_parse_key(const struct jnode *n, void *access, struct err *e)
 	}
 
 	return r;
-}
-
-void host_access_format_ifname(const char *network, char ret[IFNAMSIZ])
-{
-	char id[NETWORK_ID_DIGITS + 1];
-
-	network_id(network, id);
-	snprintf(ret, IFNAMSIZ, PREFIX "%.12s", id);
-}
-
-bool is_host_access_device(const struct link *link)
-{
-	return strcmp(link->kind, "macvlan") == 0 && is_heddle_ifname(link->name) &&
-	       strncmp(link->name, PREFIX, strlen(PREFIX)) == 0;
 }
 
 static int find_macvlan(struct nl *nl, const char *name, struct link *ret, struct err *e)

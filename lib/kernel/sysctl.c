@@ -15,7 +15,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
-#include "lib/kernel/host-settings.h"
 
 static bool sysctl_has_value(int fd, const char *value)
 {
@@ -112,27 +111,6 @@ int sysctl_get(char *ret, size_t size, const char *fmt, ...)
 	ret[strcspn(ret, "\n")] = '\0';
 
 	return 0;
-}
-
-static const char *relaxed_rp_filter_value(void)
-{
-	return sysctl_equals("0", "net/ipv4/conf/all/rp_filter") ? "0" : "2";
-}
-
-bool sysctl_accepts_local(const char *ifname)
-{
-	return sysctl_equals("1", "net/ipv4/conf/%s/accept_local", ifname) &&
-	       sysctl_equals(relaxed_rp_filter_value(), "net/ipv4/conf/%s/rp_filter", ifname);
-}
-
-int sysctl_accept_local(const char *ifname, struct err *e)
-{
-	const char *filter = relaxed_rp_filter_value();
-	struct err next;
-	int r = host_setting_set(SETTING_ACCEPT_LOCAL, ifname, "1", e);
-
-	return err_keep_first(r, e, host_setting_set(SETTING_RP_FILTER, ifname, filter, &next),
-			      &next);
 }
 
 const char *sysctl_find_disabled_forwarding(uint8_t family, const char *ifname,

@@ -5,7 +5,7 @@
 # Drafts change nothing at all.
 #
 # covers: lib/kernel/{host-settings,sysctl}.* lib/firewall/ports/route-localnet.* cli/{restore-host,doctor/forwarding-exposure}.c
-# covers: host/networks/draft-conf-dir.* debian/*.{prerm,postrm} tests/stored/settings-*
+# covers: host/networks/draft-conf-dir.* debian/*.{prerm,postrm} tests/stored/settings-* lib/kernel/accept-local.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

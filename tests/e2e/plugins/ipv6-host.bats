@@ -3,7 +3,7 @@
 #
 # ipv6-host - how IPv6 networks affect the host's own IPv6
 #
-# covers: lib/kernel/{accept-ra,forwarding,sysctl}.*
+# covers: lib/kernel/{accept-ra,forwarding,sysctl}.* lib/kernel/accept-local.c
 
 # shellcheck disable=SC2016,SC2154 # jq programs; variables of tests/lib
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # all-pairs - every two network features work together for containers of heddle attach; see tests/README.md
-# covers: lib/network/driver-options.* lib/network/conflist.* cli/network-update.c host/update/*
+# covers: lib/network/driver-options.* lib/network/conflist.* cli/network-update.c host/update/* lib/network/conflist-lookup.c
 
 load ../../lib/base
 

@@ -7,6 +7,7 @@
 #
 # covers: cli/network{.c,-option-flags.*} lib/network/{conflist,conflist-metadata,driver-options,ipam-flags,network,option-parsers,subnets,validate}.*
 # covers: host/networks/{bridge,builtin,create,store,validate-new}.* host/gc/network-remove.* ipam/subnet-pools.*
+# covers: lib/network/conflist-lookup.c
 
 load ../../lib/command
 

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* conflist-lookup - find a plugin or a setting in a conflist; see conflist.h */
+#include <string.h>
+
+#include "lib/base/well-known-paths.h"
+#include "lib/network/conflist.h"
+#include "lib/network/network.h"
+
+json_t *conflist_find_plugin(const json_t *conf, const char *type)
+{
+	json_t *plugin, *part;
+	size_t i;
+
+	json_array_foreach(json_object_get(conf, "plugins"), i, plugin) {
+		const char *name = json_string_value(json_object_get(plugin, "type"));
+
+		if (name && strcmp(name, type) == 0)
+			return plugin;
+		part = json_object_get(plugin, type);
+		if (json_is_object(part))
+			return part;
+	}
+
+	return NULL;
+}
+
+struct firewall_conf conflist_get_firewall(const json_t *conf)
+{
+	return firewall_conf_parse(conflist_find_plugin(conf, "firewall"));
+}
+
+bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key)
+{
+	const json_t *one = json_object_get(conflist_find_plugin(a, "firewall"), key);
+	const json_t *other = json_object_get(conflist_find_plugin(b, "firewall"), key);
+
+	return !json_equal(one ?: json_false(), other ?: json_false());
+}
+
+json_t *network_get_ipam_config(const struct network *net)
+{
+	json_t *plugin;
+	size_t i;
+
+	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
+		if (json_object_get(plugin, "ipam"))
+			return json_object_get(plugin, "ipam");
+
+	return NULL;
+}
+
+const char *network_get_lease_dir(const struct network *net)
+{
+	const json_t *dir = json_object_get(network_get_ipam_config(net), "dataDir");
+
+	return json_string_length(dir) > 0 ? json_string_value(dir) : DEFAULT_LEASE_DIR;
+}

@@ -56,3 +56,15 @@ void message_close_fds(struct message *m)
 		m->fds[i] = -1;
 	}
 }
+
+int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id)
+{
+	struct message m = { .kind = kind, .id = *id, .fds = { -1, -1 } };
+	int r = channel_send_message(w->channel, &m);
+
+	if (r < 0 || (r = channel_receive_message(w->channel, &m)) < 0 || (r = m.error) < 0)
+		return r;
+	id->to = m.id.to;
+
+	return kind == MESSAGE_CONNECT ? m.fds[0] : 0;
+}

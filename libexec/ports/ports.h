@@ -16,8 +16,9 @@
  *	relay-nft-rules.c		the chains and sets that the keeper maintains
  *	steering.c	the sk_lookup program that replaces most of those chains
  *	sockets.c	the listeners and raw sockets
- *	relay-worker.c	the worker's event loop, privileges and limits
+ *	relay-worker.c	the worker's event loop and privileges
  *	tcp.c, udp.c	relaying
+ *	flow-limits.c	the limits per client
  */
 #ifndef PORTS_H
 #define PORTS_H
@@ -39,6 +40,7 @@
 
 struct err;
 struct nl;
+struct worker;
 
 union address {
 	struct sockaddr any;
@@ -86,6 +88,13 @@ struct message {
 int channel_send_message(int channel, const struct message *m);
 int channel_receive_message(int channel, struct message *ret);
 void message_close_fds(struct message *m);
+
+/*
+ * Send a request to the keeper, and set @id->to.  Return: a socket for MESSAGE_CONNECT, else
+ * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
+ * connect().
+ */
+int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id);
 
 /* ---- sockets.c ----------------------------------------------------------------------------- */
 
@@ -222,12 +231,7 @@ struct worker {
 _Noreturn void worker_run_relay_loop(struct sockets *s, int channel,
 				     const struct generations *generations);
 
-/*
- * Send a request to the keeper, and set @id->to.  Return: a socket for MESSAGE_CONNECT, else
- * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
- * connect().
- */
-int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id);
+/* ---- flow-limits.c ---------------------------------------------------------- */
 
 void flow_lru_insert(struct flows *flows, struct flow *f);
 void flow_lru_touch(struct flows *flows, struct flow *f);

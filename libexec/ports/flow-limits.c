@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* flow-limits - the worker's flows in order of activity, and the limits per client; see ports.h */
+#include <string.h>
+
+#include "libexec/ports/ports.h"
+
+void flow_lru_insert(struct flows *flows, struct flow *f)
+{
+	f->last = ev_now(f->worker->loop);
+	TAILQ_INSERT_HEAD(&flows->list, f, list);
+}
+
+void flow_lru_touch(struct flows *flows, struct flow *f)
+{
+	TAILQ_REMOVE(&flows->list, f, list);
+	flow_lru_insert(flows, f);
+}
+
+/* The groups of clients that have a limit, each a subset of the next. */
+enum { SAME_ADDRESS, SAME_PREFIX, SAME_SIDE, N_GROUPS };
+
+/* Return: the smallest group that has both clients.  One machine can use a whole /64. */
+static int common_client_group(const union address *a, const union address *b)
+{
+	if (a->any.sa_family != b->any.sa_family)
+		return SAME_SIDE;
+	if (a->any.sa_family == AF_INET)
+		return a->ip4.sin_addr.s_addr == b->ip4.sin_addr.s_addr ? SAME_ADDRESS : SAME_SIDE;
+	if (a->ip6.sin6_scope_id != b->ip6.sin6_scope_id ||
+	    memcmp(&a->ip6.sin6_addr, &b->ip6.sin6_addr, 8) != 0)
+		return SAME_SIDE;
+
+	return IN6_ARE_ADDR_EQUAL(&a->ip6.sin6_addr, &b->ip6.sin6_addr) ? SAME_ADDRESS
+									: SAME_PREFIX;
+}
+
+struct flow *flow_find_over_limit(const struct flows *flows, const struct flow_id *id)
+{
+	const size_t per_address = flows->max / 4 < 512 ? flows->max / 4 : 512;
+	const size_t per_prefix = flows->max / 2 < 2048 ? flows->max / 2 : 2048;
+	const size_t max[N_GROUPS] = { per_address, per_prefix, flows->max };
+	struct flow *oldest[N_GROUPS] = { 0 };
+	size_t n[N_GROUPS] = { 0 };
+
+	for (struct flow *f = TAILQ_FIRST(&flows->list); f; f = TAILQ_NEXT(f, list)) {
+		if (f->id.outside != id->outside)
+			continue;
+		for (int g = common_client_group(&f->id.client, &id->client); g < N_GROUPS; g++) {
+			oldest[g] = f;
+			n[g]++;
+		}
+	}
+	for (int g = id->outside ? SAME_ADDRESS : SAME_SIDE; g < N_GROUPS; g++)
+		if (n[g] >= max[g])
+			return oldest[g];
+
+	return NULL;
+}

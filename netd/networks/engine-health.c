@@ -2,57 +2,13 @@
 /* engine-health - see engine-health.h */
 #include "netd/networks/engine-health.h"
 
-#include <errno.h>
+#include <string.h>
 
-#include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
-#include "lib/base/json-reader.h"
 #include "netd/networks/private.h"
 
-#define LOG_AREA "services"
-#include "netd/loop/log.h"
-
-#define RESULT_LIFETIME_MS  40000 /* watchers repeat a result every 10 s */
-#define WATCHER_LIFETIME_MS 15000 /* and ask for the containers every 2 s */
-#define EXPIRY_SCAN_S	    5.
-#define PODMAN_ID_LEN	    64
-
-static const char *const status_names[] = {
-	[ENDPOINT_UNCHECKED] = "none",
-	[ENDPOINT_STARTING] = "starting",
-	[ENDPOINT_HEALTHY] = "healthy",
-	[ENDPOINT_UNHEALTHY] = "unhealthy",
-};
-
-int engine_health_read(const struct jnode *params, const char *key, enum endpoint_health *ret,
-		       struct err *e)
-{
-	const char *text = NULL;
-	int r = jn_get_str(params, key, &text, e);
-
-	if (r < 0 || !text)
-		return r;
-	for (size_t i = 0; i < ARRAY_SIZE(status_names); i++) {
-		if (strcmp(text, status_names[i]) != 0)
-			continue;
-		*ret = (enum endpoint_health)i;
-		return 1;
-	}
-
-	return jn_error(params, e, "health \"%.16s\" must be starting, healthy, unhealthy or none",
-			text);
-}
-
-/* Return: the first name of @info whose service counts the engine's check, or NULL. */
-static const char *find_checked_name(const struct cluster_network *n,
-				     const struct endpoint_info *info)
-{
-	for (size_t i = 0; i < info->n_names; i++)
-		if (service_get_health_check(n, info->names[i]) == SERVICE_CHECK_ENGINE)
-			return info->names[i];
-
-	return NULL;
-}
+#define RESULT_LIFETIME_MS 40000 /* watchers repeat a result every 10 s */
+#define PODMAN_ID_LEN	   64
 
 void engine_health_set(const struct cluster_network *n, struct endpoint_info *info,
 		       enum endpoint_health health)
@@ -62,8 +18,7 @@ void engine_health_set(const struct cluster_network *n, struct endpoint_info *in
 			endpoint_set_health(info, info->names[i], health);
 }
 
-/* Return: "docker"; "podman" if the ID has the form of Podman's; else "". */
-static const char *guess_engine(const struct endpoint_info *info)
+const char *guess_engine(const struct endpoint_info *info)
 {
 	if (*info->engine_id)
 		return "docker";
@@ -82,83 +37,4 @@ void engine_health_renew(struct endpoint *ep)
 	ep->health_expires = clock_ms() + RESULT_LIFETIME_MS;
 	if (ep->info.health && !ev_is_active(&ep->nets->health_expiry))
 		ev_timer_again(ep->nets->d->loop, &ep->nets->health_expiry);
-}
-
-void engine_health_publish(struct endpoint *ep, enum endpoint_health health)
-{
-	struct endpoint_info now = ep->info;
-	struct err e = { 0 };
-
-	engine_health_set(ep->network, &now, health);
-	if (now.health != ep->info.health) {
-		log_info("container %.12s: the status of its engine's health check is now %s",
-			 endpoints_get_id(ep), status_names[health]);
-		if (endpoints_set_health(ep, now.health, &e) < 0)
-			log_warning("container %.12s: %s", endpoints_get_id(ep), e.msg);
-	}
-	engine_health_renew(ep);
-}
-
-static void on_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
-{
-	const struct networks *nets = timer->data;
-	bool has_results = false;
-
-	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		if (ep->info.health && clock_ms() >= ep->health_expires)
-			engine_health_publish(ep, ENDPOINT_UNCHECKED);
-		has_results |= ep->info.health != 0;
-	}
-	if (!has_results)
-		ev_timer_stop(loop, timer);
-}
-
-/* Apply the results in @params, and reply with the engine's containers whose results count. */
-static void handle_endpoint_health(void *ctx, struct control_call *call, const struct jnode *params)
-{
-	AUTO_JSON json_t *containers = json_object();
-	struct networks *nets = ctx;
-	const char *engine = "";
-	struct jnode results;
-	struct err e = { 0 };
-	const bool has_results = jn_get(params, "results", &results);
-	int r = jn_get_str(params, "engine", &engine, &e);
-
-	if (r == 0 && strcmp(engine, "docker") != 0 && strcmp(engine, "podman") != 0)
-		r = jn_error(params, &e, "engine must be docker or podman");
-	if (r == 0 && has_results)
-		r = jn_object(&results, &e);
-	if (r == 0 && strcmp(engine, "podman") == 0)
-		nets->podman_watched_until = clock_ms() + WATCHER_LIFETIME_MS;
-	for (struct endpoint *ep = nets->endpoints; r >= 0 && ep; ep = ep->next) {
-		const char *name = find_checked_name(ep->network, &ep->info);
-		const char *id = endpoints_get_id(ep);
-		enum endpoint_health health = ENDPOINT_UNCHECKED;
-
-		if (!name || strcmp(guess_engine(&ep->info), engine) != 0)
-			continue;
-		if (has_results && (r = engine_health_read(&results, id, &health, &e)) > 0)
-			engine_health_publish(ep, health);
-		health = endpoint_health(&ep->info, name);
-		/* A container on several networks is listed as starting if it is so on any. */
-		if (!json_object_get(containers, id) || health == ENDPOINT_STARTING)
-			(void)json_object_set_new(containers, id,
-						  json_string(status_names[health]));
-	}
-	if (r < 0)
-		control_reply_error(call, &e);
-	else
-		control_reply(call, json_pack("{s:O}", "containers", containers));
-}
-
-void engine_health_init(struct networks *nets)
-{
-	static const struct control_method methods[] = {
-		{ "endpoint.health", handle_endpoint_health },
-		{ 0 },
-	};
-
-	ev_timer_init(&nets->health_expiry, on_expiry_timer, 0., EXPIRY_SCAN_S);
-	nets->health_expiry.data = nets;
-	control_register_methods(nets->d->control, methods, nets);
 }

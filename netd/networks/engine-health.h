@@ -35,6 +35,9 @@ void engine_health_set(const struct cluster_network *n, struct endpoint_info *in
 /* As engine_health_set(), for an endpoint; publish a change, and log an error. */
 void engine_health_publish(struct endpoint *ep, enum endpoint_health health);
 
+/* Return: "docker"; "podman" if the ID has the form of Podman's; else "". */
+const char *guess_engine(const struct endpoint_info *info);
+
 /* If Podman's watcher is about to report on a new container, mark it as starting until then. */
 void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *info);
 

@@ -9,7 +9,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
-#include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "netd/cluster/drain-flag.h"
 #include "netd/networks/private.h"
@@ -139,120 +138,10 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 	return -ECANCELED;
 }
 
-/* ---- node.drain ------------------------------------------------------------ */
-
-/* The reply waits until the peers have acknowledged the changed rows. */
-struct node_drain_call {
-	struct deferred_call c;
-	struct networks *nets;
-	struct ack_wait *waits; /* one for each network with containers */
-	size_t n;
-};
-
-static int poll_acks(struct deferred_op *op, struct err *)
-{
-	const struct node_drain_call *call = (struct node_drain_call *)op;
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && i < call->n; i++)
-		r = acks_poll_all_received(call->nets, &call->waits[i]);
-
-	return r;
-}
-
-static void reply_to_node_drain(struct deferred_call *c, int r, const struct err *)
-{
-	const struct node_drain_call *call = (struct node_drain_call *)c;
-	json_t *endpoints = json_array();
-	bool programmed = r == 0;
-
-	for (size_t i = 0; programmed && i < call->n; i++)
-		programmed = !acks_are_skipped(call->nets, &call->waits[i]);
-	for (const struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next)
-		if (endpoint_is_published(ep))
-			(void)json_array_append_new(endpoints, endpoint_drain_json(ep));
-	control_reply(c->call,
-		      json_pack("{s:b, s:b, s:o}", "draining", cluster_is_draining(call->nets->c),
-				"programmed", programmed, "endpoints", endpoints));
-}
-
-static void free_node_drain_call(struct deferred_call *c)
-{
-	free(((struct node_drain_call *)c)->waits);
-	free(c);
-}
-
-static void handle_node_drain(void *ctx, struct control_call *call, const struct jnode *params)
-{
-	struct networks *nets = ctx;
-	struct node_drain_call *drain;
-	struct err e = { 0 };
-	bool on = true;
-
-	if (jn_get_bool(params, "on", &on, &e) < 0 || cluster_set_draining(nets->c, on, &e) < 0) {
-		control_reply_error(call, &e);
-		return;
-	}
-	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		ep->info.draining = on || ep->drained;
-		if (endpoint_is_published(ep) && endpoint_reconcile(ep, NULL) < 0)
-			endpoint_mark_dirty(ep);
-	}
-	drain = xcalloc(1, sizeof(*drain));
-	*drain = (struct node_drain_call){
-		{ { .step = poll_acks }, call, reply_to_node_drain, free_node_drain_call },
-		.nets = nets,
-	};
-	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
-		if (n->n_endpoints == 0)
-			continue;
-		drain->waits = xreallocarray(drain->waits, drain->n + 1, sizeof(*drain->waits));
-		drain->waits[drain->n++] = acks_begin_dataplane_wait(nets, &n->id);
-	}
-	deferred_call_start(&nets->deferred, &drain->c, DATAPLANE_ACK_MS);
-}
-
-/* ---- endpoint.hold --------------------------------------------------------- */
-
-#define HOLD_MAX_S 86400
+/* ---- holds ------------------------------------------------------------------ */
 
 bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info)
 {
 	return info->n_names > 0 &&
 	       json_integer_value(json_object_get(nets->holds, info->names[0])) > clock_ms();
-}
-
-static void handle_endpoint_hold(void *ctx, struct control_call *call, const struct jnode *params)
-{
-	struct networks *nets = ctx;
-	const char *name = "", *key;
-	struct err e = { 0 };
-	uint64_t seconds = 0;
-	json_t *until;
-	void *next;
-
-	if (jn_get_str(params, "name", &name, &e) < 0 ||
-	    jn_get_uint(params, "seconds", 0, HOLD_MAX_S, &seconds, &e) < 0) {
-		control_reply_error(call, &e);
-		return;
-	}
-	if (!nets->holds)
-		nets->holds = json_object();
-	(void)json_object_set_new(nets->holds, name,
-				  json_integer(clock_ms() + 1000 * (int64_t)seconds));
-	json_object_foreach_safe(nets->holds, next, key, until)
-		if (json_integer_value(until) <= clock_ms())
-			(void)json_object_del(nets->holds, key);
-	control_reply(call, NULL);
-}
-
-void node_drain_register_methods(struct networks *nets)
-{
-	static const struct control_method methods[] = {
-		{ "node.drain", handle_node_drain },
-		{ "endpoint.hold", handle_endpoint_hold },
-		{ 0 },
-	};
-
-	control_register_methods(nets->d->control, methods, nets);
 }

@@ -4,6 +4,7 @@
 # Services whose tasks Docker or Podman run: the engines' health checks, rolling updates, and the maintenance of a host.
 #
 # covers: cli/services/{replica*,rolling-update.*,task-readiness.*,node-drain.*} host/health/* netd/networks/engine-health.*
+# covers: netd/networks/engine-health-reports.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster

@@ -4,6 +4,7 @@
 # Draining: `heddle node drain`, used before long maintenance of a host.
 #
 # covers: cli/services/node-drain.* netd/networks/node-drain.* netd/cluster/drain-flag.h netd/services/backend-rank.*
+# covers: netd/networks/node-drain-methods.c
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster

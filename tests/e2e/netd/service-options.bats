@@ -4,7 +4,7 @@
 # A service's port at one address or CIDR, --prefer-local and --ip; and services in a cluster with a node of release 2.0.0.
 #
 # covers: cli/services/service-options.* netd/plane/services/restricted-ports.c netd/services/backend-* netd/model/service-def.*
-# covers: netd/networks/engine-health.* host/health/* host/base/service-port.h
+# covers: netd/networks/engine-health.* host/health/* host/base/service-port.h netd/networks/engine-health-reports.c
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster

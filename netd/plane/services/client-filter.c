@@ -30,21 +30,6 @@
 
 static const struct nft_table table = { .family = NFPROTO_INET, .name = LB_TABLE };
 
-const struct nft_set lb_map_clients = {
-	.table = &table,
-	.name = "clients",
-	.comment = "published port : its allowed clients",
-	.key = { NFT_TYPE_PROTO, NFT_TYPE_PORT },
-	.data = { NFT_TYPE_GOTO },
-};
-
-const struct nft_set lb_set_listed = {
-	.table = &table,
-	.name = "listed",
-	.comment = "published ports that have a list of clients",
-	.key = { NFT_TYPE_PROTO, NFT_TYPE_PORT },
-};
-
 #define TO_TASK	       "ct mark & 0x08000000 != 0 ct status dnat ct direction original "
 #define PUBLISHED_PORT "meta l4proto . ct original proto-dst "
 _Static_assert(LB_CT_MARK == 0x08000000, "TO_TASK");

@@ -96,6 +96,21 @@ static const struct nft_set map_node = {
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
 
+const struct nft_set lb_map_clients = {
+	.table = &table,
+	.name = "clients",
+	.comment = "published port : its allowed clients",
+	.key = { NFT_TYPE_PROTO, NFT_TYPE_PORT },
+	.data = { NFT_TYPE_GOTO },
+};
+
+const struct nft_set lb_set_listed = {
+	.table = &table,
+	.name = "listed",
+	.comment = "published ports that have a list of clients",
+	.key = { NFT_TYPE_PROTO, NFT_TYPE_PORT },
+};
+
 /* In the order of enum lb_map. */
 const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node, &lb_map_clients,
 						 &lb_set_listed };

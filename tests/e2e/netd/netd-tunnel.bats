@@ -5,6 +5,7 @@
 # A cluster with a tunnel: hosts behind NAT and one with a public address.  Uses kernel WireGuard, or wireguard-go as a fallback.
 #
 # covers: netd/tunnel/* netd/cluster/endpoint-advert-gossip.c netd/model/tunnel-address.* netd/wireguard/{device,kernel,userspace}.*
+# covers: netd/wireguard/peer.c
 
 load ../../lib/cluster
 load service-clients

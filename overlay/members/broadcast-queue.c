@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-private.h"
 #include "overlay/members/broadcast-private.h"
 
 #define NONE UINT32_MAX
@@ -334,6 +334,13 @@ void broadcast_piggyback(struct broadcast_queue *queue, uint16_t scope, struct t
 	if (scope != 0)
 		fill_datagram_from_scope(queue, scope, BROADCAST_SEND_LIMIT, w);
 	fill_datagram_from_scope(queue, 0, BROADCAST_SEND_LIMIT, w);
+}
+
+void engine_send_gossip_datagram(struct gossip_engine *e, const struct peer *to,
+				 struct tlv_writer *w, uint16_t scope)
+{
+	broadcast_piggyback(e->broadcasts, scope, w);
+	engine_send_without_gossip(e, to, w);
 }
 
 /* ---- flushing --------------------------------------------------------------- */

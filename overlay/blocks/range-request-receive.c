@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* range-request-receive - answer another node's range request, or handle a refusal; see range-request.h */
+#include "overlay/blocks/block.pb.h"
+#include "overlay/blocks/range-request.h"
+#include "overlay/members/gossip-engine.h"
+
+/*
+ * Pick the upper half of the largest free range, capped at @most addresses.  Inherited ranges are a
+ * last resort.  A single-address range is donated too, except for a prefetch.
+ */
+static bool pick_range_to_donate(const struct blocks *b, const struct space *s, bool prefetch,
+				 uint64_t most, ms_t now, struct span *ret)
+{
+	struct span best;
+
+	if (!find_largest_free(b, s, s->bounds, now, &best) ||
+	    (prefetch && best.first == best.last))
+		return false;
+	ret->first = best.first + (best.last - best.first + 1) / 2;
+	ret->last = best.last;
+	if (most != 0 && ret->last - ret->first >= most)
+		ret->first = ret->last - most + 1;
+
+	return true;
+}
+
+/* Return: a block_Refusal, or -1 with the range to donate in @ret. */
+static int evaluate_range_request(struct blocks *b, struct space *s, const block_RangeRequest *m,
+				  ms_t now, struct span *ret)
+{
+	uint64_t owned, left;
+
+	if (!b->ready)
+		return block_Refusal_NOT_READY;
+	if (m->exact) {
+		const struct owned_range *t =
+			range_map_lookup(ledger_get_range_map(&b->ledger, &s->id), m->address);
+
+		if (!t || !node_id_equal(range_owner(t), engine_id(b->engine)))
+			return block_Refusal_NOT_MINE;
+		/*
+		 * Quarantine does not block an exact request: the container has moved to the
+		 * requester, which announces its new MAC.
+		 */
+		if (t->frozen || !grant_is_usable(b, t->by) ||
+		    pool_address_is_used(&s->pool, m->address))
+			return block_Refusal_IN_USE;
+		*ret = (struct span){ m->address, m->address };
+		return -1;
+	}
+	left = count_free_addresses(b, s, &owned);
+	if (m->prefetch && left < (s->bounds.last - s->bounds.first) / 8)
+		return block_Refusal_SCARCE;
+
+	return pick_range_to_donate(b, s, m->prefetch, m->most, now, ret) ? -1
+									  : block_Refusal_NONE_FREE;
+}
+
+static void handle_range_request(struct blocks *b, struct space *s, const struct origin *o,
+				 const block_RangeRequest *m, ms_t now)
+{
+	const struct ledger_entry *grant = find_grant_for_request(b, &o->from.id, m->request);
+	const struct range_map *map = ledger_get_range_map(&b->ledger, &s->id);
+	block_RangeRefusal refuse = { .request = m->request };
+	uint8_t buf[DATAGRAM_PAYLOAD];
+	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
+	uint32_t handle;
+	struct span range;
+	int why;
+
+	if (!grant) {
+		why = evaluate_range_request(b, s, m, now, &range);
+		refuse.why = why < 0 ? block_Refusal_NOT_READY : (block_Refusal)why;
+		/* blocks_transfer_range() persists the grant before it is sent. */
+		if (why < 0 && blocks_transfer_range(b, range_map_lookup(map, range.first)->by,
+						     range, &o->from.id, m->generation, m->request,
+						     false, now, &handle) >= 0)
+			grant = &b->ledger.entries[handle];
+	}
+	if (grant ? ledger_append_entry_tlv(grant, &w)
+		  : tlv_put_protobuf(&w, TLV_RANGE_REFUSAL, block_RangeRefusal_fields, &refuse))
+		engine_send_gossip_datagram(b->engine, &o->from, &w, 0);
+}
+
+void range_request_receive(struct blocks *b, const struct origin *o, const struct tlv *tlv,
+			   ms_t now)
+{
+	union {
+		block_RangeRequest req;
+		block_RangeRefusal refuse;
+	} m;
+	struct grant_id id;
+	struct space *s;
+
+	if (tlv->kind == TLV_RANGE_REFUSAL &&
+	    tlv_decode_protobuf(tlv, block_RangeRefusal_fields, &m.refuse)) {
+		for (uint32_t i = 0; i < b->n_spaces; i++) {
+			const struct range_request *a = &b->spaces[i].req;
+
+			if (a->active && a->request == m.refuse.request &&
+			    node_id_equal(&a->tried[a->n_tried - 1], &o->from.id))
+				request_range_from_next_owner(b, &b->spaces[i], now);
+		}
+	} else if (tlv->kind == TLV_RANGE_REQUEST &&
+		   tlv_decode_protobuf(tlv, block_RangeRequest_fields, &m.req)) {
+		memcpy(id.b, m.req.space, GRANT_ID_LEN);
+		s = blocks_get_address_space(b, &id);
+		if (s)
+			handle_range_request(b, s, o, &m.req, now);
+	} else {
+		engine_counters(b->engine)->bad_tlv++;
+	}
+}

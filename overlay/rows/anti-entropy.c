@@ -41,7 +41,6 @@
 #define BACKOFF_MAX_MS	    2000
 #define IDLE_CHECK_MS	    5000	  /* compare a network after this long without a digest */
 #define EAGER_PERIOD_MS	    10000	  /* after a start, or after a member returned */
-#define GAP_WAIT_MS	    150		  /* time for reordered changes to arrive */
 #define REPLY_TIMEOUT_MS    500		  /* then a datagram counts as lost */
 #define PULL_RETRY_MS	    250		  /* minimum time between pulls of one table */
 #define REPLY_RATE	    (1500 * 1000) /* bytes per second of tables sent */
@@ -106,11 +105,6 @@ static struct row_network *find_shared_network(struct rows *r, const uint8_t *by
 	r->counters.not_in_network++;
 
 	return NULL;
-}
-
-static uint16_t network_gossip_scope(const struct rows *r, const struct row_network *n)
-{
-	return (uint16_t)(n - r->networks);
 }
 
 /* ---- digests --------------------------------------------------------------- */
@@ -330,53 +324,6 @@ void anti_entropy_pull_table(struct rows *r, const struct row_network *n,
 
 	if (o)
 		send_row_pull_request(r, n, o, from, row_Reach_DELTA, now);
-}
-
-/* At most one pull per table.  If the array is full, a later comparison finds the difference. */
-static void schedule_row_table_pull(struct rows *r, const struct scheduled_pull *new)
-{
-	struct scheduled_pull *free_one = NULL;
-
-	for (unsigned int i = 0; i < SCHEDULED_PULLS; i++) {
-		struct scheduled_pull *d = &r->sync.due[i];
-
-		if (!d->active)
-			free_one = d;
-		else if (d->scope == new->scope && node_id_equal(&d->owner, &new->owner))
-			return;
-	}
-	if (free_one)
-		*free_one = *new;
-}
-
-void anti_entropy_schedule_gap_pull(struct rows *r, const struct row_network *n,
-				    const struct head *head, const struct peer *from, ms_t now)
-{
-	schedule_row_table_pull(r, &(struct scheduled_pull){ .active = true,
-							     .scope = network_gossip_scope(r, n),
-							     .owner = head->owner,
-							     .version = head->version,
-							     .from = *from,
-							     .at = now + GAP_WAIT_MS });
-}
-
-void anti_entropy_schedule_first_pull(struct rows *r, const struct row_network *n,
-				      const struct node_id *owner, ms_t now)
-{
-	const struct members *t = engine_members(r->engine);
-	uint32_t slot = members_find(t, owner);
-
-	if (slot == MEMBER_NONE)
-		return;
-	/* Any version will do.  Add jitter, because many members learn of @owner at once. */
-	schedule_row_table_pull(r, &(struct scheduled_pull){
-					   .active = true,
-					   .scope = network_gossip_scope(r, n),
-					   .owner = *owner,
-					   .version = 1,
-					   .from = member_peer(members_at(t, slot)),
-					   .at = now + GAP_WAIT_MS / 2 +
-						 engine_random(r->engine, GAP_WAIT_MS) });
 }
 
 void anti_entropy_announce_and_pull(struct rows *r, const struct row_network *n,

@@ -154,6 +154,11 @@ struct rows {
 	bool started;
 };
 
+static inline uint16_t network_gossip_scope(const struct rows *r, const struct row_network *n)
+{
+	return (uint16_t)(n - r->networks);
+}
+
 /* network-members.c */
 struct row_network *rows_find_network(struct rows *r, const struct network_id *id);
 struct row_owner *row_owner_find(const struct row_network *n, const struct node_id *id);
@@ -190,7 +195,13 @@ void row_store_tick(struct rows *r, ms_t now);
 void row_store_remove(struct rows *r, const struct network_id *network,
 		      const struct node_id *owner);
 
-/* Restore a record; load or delete the restored tables of a network; free them all. */
+#define TABLE_KEY_LEN (NETWORK_ID_LEN + NODE_ID_LEN)
+
+/* table-store.c: build the key of the record that holds @owner's table in @network. */
+void build_row_table_record_key(const struct network_id *network, const struct node_id *owner,
+				uint8_t ret[TABLE_KEY_LEN]);
+
+/* table-restore.c: restore a record; load or delete a network's restored tables; free them all. */
 void row_store_restore(struct rows *r, const struct record *record);
 void row_store_load_network(struct rows *r, struct row_network *n);
 void row_store_delete_network(struct rows *r, const struct network_id *network);
@@ -267,17 +278,9 @@ void anti_entropy_trigger(struct rows *r, ms_t now);
 /* A TLV of kind TLV_ROW_COMPARE to TLV_ROW_ITEM. */
 void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *tlv, ms_t now);
 
-/* Changes before @head are missing: pull them from @from, unless they arrive soon. */
-void anti_entropy_schedule_gap_pull(struct rows *r, const struct row_network *n,
-				    const struct head *head, const struct peer *from, ms_t now);
-
 /* Request @owner's newer rows from @from.  The request is not repeated. */
 void anti_entropy_pull_table(struct rows *r, const struct row_network *n,
 			     const struct node_id *owner, const struct peer *from, ms_t now);
-
-/* @owner has joined one of this node's networks: pull its rows, unless they arrive soon. */
-void anti_entropy_schedule_first_pull(struct rows *r, const struct row_network *n,
-				      const struct node_id *owner, ms_t now);
 
 /**
  * anti_entropy_announce_and_pull() - pull a member's rows in a network that this node just joined
@@ -298,6 +301,19 @@ void anti_entropy_check_idle_network(struct rows *r, struct row_network *n, ms_t
 
 void anti_entropy_tick(struct rows *r, ms_t now);
 ms_t anti_entropy_deadline(const struct rows *r);
+
+/* ---- scheduled-pulls.c ------------------------------------------------------ */
+
+/* Schedule a copy of @new, which anti_entropy_tick() sends when it is due. */
+void schedule_row_table_pull(struct rows *r, const struct scheduled_pull *new);
+
+/* Changes before @head are missing: pull them from @from, unless they arrive soon. */
+void anti_entropy_schedule_gap_pull(struct rows *r, const struct row_network *n,
+				    const struct head *head, const struct peer *from, ms_t now);
+
+/* @owner has joined one of this node's networks: pull its rows, unless they arrive soon. */
+void anti_entropy_schedule_first_pull(struct rows *r, const struct row_network *n,
+				      const struct node_id *owner, ms_t now);
 
 /* ---- stale-rows.c ----------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck disable=SC2016,SC2034,SC2154 # Markdown's fences; variables of bats and the libraries
 #
-# proxy-network - icc-except and an ingress list with dev=, with Docker, Compose and Podman, and the downgrade from them
+# proxy-network - icc-except and an ingress list with dev=, with Docker, Compose and Podman
 #
 # covers: host/update/icc-except-checks.* lib/network/icc-except.*
 
@@ -84,37 +84,4 @@ check_traffic() {
 	check_traffic
 	podman5 a rm --force --time 0 --all
 	[[ $(on_host a nft list chains) != *icc_* ]]
-}
-
-# bats test_tags=slow
-@test "the manual's downgrade to 2.4.0 only closes, and that release then starts containers" {
-	need_dockerd
-	need_release 2.4.0
-	docker_host a
-	network_new a proxy "${OPTIONS[@]}" --ip-range 172.30.0.128/25
-	start docker traefik --ip $PROXY -p 443:443
-	start docker one
-	start docker two
-	check_traffic
-
-	on_host a env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" \
-		sh -ec "$(print_blocks upgrade.md 'To 2.4.0' | sed -n 's/INTERFACE/vpn0/; s/NETWORK/proxy/p')"
-	docker a restart -t 0 traefik one two
-	driver_end a
-	HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins
-	CNI_PATH=$PLUGINS driver_start a
-	fails_with 'unknown option icc-except' heddle a network create "${OPTIONS[@]}" other
-	heddle a repair
-	[[ $(heddle a network inspect -f '{{.AllowLists.Ingress}}' proxy) == none ]]
-	[[ $(on_host a nft list chains) != *icc_* ]]
-
-	docker a restart -t 0 traefik
-	enter docker traefik
-	enter docker one
-	start docker three
-	for place in traefik one three; do wait_for connects a "$(address_of $place)" 443; done
-	not connects three $PROXY 443
-	not connects three "$(address_of one)" 443
-	not connects b 10.77.0.1 443
-	not connects b "$(host_ip a)" 443
 }

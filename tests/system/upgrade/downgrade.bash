@@ -1,15 +1,13 @@
-#!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=bash disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
 #
-# The section "To 2.3.0" of docs/old-releases.md, typed as a whole on one node of a cluster under traffic, and then the upgrade again.
+# downgrade - the node of a cluster on which the tests type the manual's downgrades
 #
 # The new release creates everything.  Besides the cluster's networks and services, the node n1 has
 #
 #	proxy	a Docker container on the networks main and app, with a TCP and a UDP port
 #	agent	a Docker container on the network listed, whose ingress and egress lists have only the client
 #	tv	a container of the internal network lan, on the bridge lan0, which also has the machine pc
-
-# shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
 
 load installation
 load nodes
@@ -18,37 +16,20 @@ load ../../lib/release
 
 CLIENT=10.99.0.254 N2=10.99.0.2 MAIN=10.61.0.2 PC=192.168.50.50
 
-setup() {
+# downgrade_setup RELEASE
+downgrade_setup() {
 	nodes_setup
-	[[ $OLD_COMMIT == "$(release_commit 2.3.0)"* ]] || fail 'the old release is not 2.3.0: use tests/system/upgrade/run 2.3.0 downgrade'
+	[[ $OLD_COMMIT == "$(release_commit "$1")"* ]] || fail "the old release is not $1: use tests/system/upgrade/run $1 downgrade"
 	command -v dockerd >/dev/null || fail 'no dockerd: run tests/lib/bin/fetch docker-28'
 }
-teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
+downgrade_teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }
 
-# ---- the page -------------------------------------------------------------------------------
-
-print_section() { sed -n '/^### To 2\.3\.0$/,/^### /p' "$TOP_DIR/docs/old-releases.md"; }
-
-# type_blocks SED-COMMAND: on n1, the code blocks that this command leaves of the section
+# type_blocks SED-COMMAND: on n1, the code blocks that this command leaves of the test's print_section
 type_blocks() {
 	local commands
 	# shellcheck disable=SC2016 # a fence
 	commands=$(print_section | sed "$1" | sed -n '/^ *```sh$/,/^ *```$/{/```/!p}')
 	on_host n1 sh -ec "$commands"
-}
-
-downgrade() {
-	local install='/^[0-9]\. Install 2\.3\.0/' key
-	stage='before the installation of 2.3.0'
-	# shellcheck disable=SC2016 # Markdown
-	key=$(print_section | sed -n 's/.* read `\(.*\)` in `heddle netd status --json`.*/\1/p')
-	heddle n1 netd status --json | jq -e ".$key | . > 0 and . <= 4096"
-	type_blocks "$install,\$d"
-	install_and_restart "$OLD_INSTALL"
-	stage='after the installation of 2.3.0'
-	lists_hold agent 8084
-	is_internal tv
-	type_blocks "1,${install}d"
 }
 
 # ---- the node -------------------------------------------------------------------------------
@@ -129,7 +110,7 @@ is_internal() {
 # has_elements_of NETWORK
 has_elements_of() { our_elements n1 2>/dev/null | grep " $1 "; }
 
-check_both_releases() {
+check_any_release() {
 	check_cluster
 	wait_for n2_gets 10.99.0.1:8083
 	wait_for on_host n1 curl -sf -m 2 -o /dev/null 'http://[::1]:8083/'
@@ -138,24 +119,16 @@ check_both_releases() {
 	wait_for heddle n1 doctor
 }
 
-check_new_release() {
-	check_both_releases
+check_since_2_4_0() {
+	check_any_release
 	wait_for docker_reaches proxy -I $MAIN $CLIENT
 	wait_for pings pc $CLIENT
-}
-
-check_old_release() {
-	stage='at 2.3.0'
-	check_both_releases
-	not docker_reaches proxy -I $MAIN $CLIENT
-	not pings pc $CLIENT
-	wait_for has_only_rules_of_2_3_0 n1
 }
 
 # Containers start and stop on each kind of network, and a list can be changed.
 use_old_release() {
 	local network
-	stage='with new containers at 2.3.0'
+	stage='with new containers at the old release'
 	run_on n1 second listed -p 8085:80
 	lists_hold second 8085
 	heddle n1 network update --allow-ingress-add $N2 listed
@@ -175,23 +148,4 @@ use_old_release() {
 	docker n1 restart agent
 	lists_hold agent 8084
 	wait_for heddle n1 doctor
-}
-
-@test "a node follows the manual's downgrade to 2.3.0 under traffic, works there, and is upgraded again" {
-	create_cluster "$NEW_INSTALL"
-	# A rule by source address, as for a second uplink, brings the table heddle_answers, and moves the mesh's rules ahead of it.
-	on_host n1 ip rule add from 192.0.2.1 table 200
-	add_lan
-	add_docker
-	check_new_release
-	start_traffic
-
-	downgrade
-	check_old_release
-	use_old_release
-
-	stage='after the upgrade'
-	install_and_restart "$NEW_INSTALL"
-	check_new_release
-	check_traffic
 }

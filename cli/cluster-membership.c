@@ -180,6 +180,10 @@ static int resolve_member_address(const char *word, json_t *addresses, struct er
 		return json_array_append_new(addresses, json_string(word)) == 0
 			       ? 0
 			       : err_msg(e, EINVAL, "join: an address is not UTF-8");
+	/* A token is a secret, which must reach neither a name server nor a log. */
+	if (strstr(word, "heddle-join-"))
+		return err_msg(e, ENOENT, "join: heddle-join-1-... has no address: %s",
+			       gai_strerror(EAI_NONAME));
 	r = getaddrinfo(host, NULL, &hints, &found);
 	if (r != 0)
 		return err_msg(e, ENOENT, "join: %s has no address: %s", host, gai_strerror(r));
@@ -219,7 +223,6 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		"wait up to 30 s for the cluster's networks. netd is started if it is not running. "
 		"With -, the token is read from standard input; heddle token create prints one. At "
 		"a terminal, a single ADDRESS is enough, and the command asks for the token.");
-	/* A token must never be looked up as a host name. */
 	prompts = line->n == 1;
 	if (prompts && (!isatty(STDIN_FILENO) || strcmp(line->argv[0], "-") == 0 ||
 			strchr(line->argv[0], '/') || strstr(line->argv[0], "heddle-join-")))

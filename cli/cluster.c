@@ -15,10 +15,12 @@
 #include "cli/print/table.h"
 #include "cli/print/terminal-report.h"
 #include "cli/services/node-drain.h"
+#include "host/base/message-layout.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
@@ -176,6 +178,42 @@ static int confirm_cluster_key_loss(const struct host_paths *env, const char *no
 					 : err_msg(e, ECANCELED, "node %s is not forgotten", node);
 }
 
+/* Prints what forgetting @node, the result of a dry run, would do, and whether netd would refuse it. */
+static int print_forget_preview(const struct host_paths *env, const json_t *node, bool force,
+				bool without_key, struct err *e)
+{
+	const char *name = json_text(node, "name");
+	AUTO_JSON json_t *verdict = NULL;
+	const json_t *range;
+	size_t i;
+	const int r = netd_request_send(env, "node.forget",
+					json_pack("{s:s, s:b, s:b, s:b, s:b}", "node",
+						  json_text(node, "id"), "dry_run", true, "check",
+						  true, "force", force, "without_key", without_key),
+					NETD_REQUEST_MS, &verdict, e);
+
+	if (r < 0 && e->cni != CNI_E_CONFIG)
+		return r;
+	escape_print_line(stdout, "Node %s has the state %s.", name, json_text(node, "state"));
+	json_array_foreach(json_object_get(node, "owns"), i, range)
+		if (json_object_get(range, "network"))
+			escape_print_line(stdout, "It owns %s to %s of network %s.",
+					  json_text(range, "first"), json_text(range, "last"),
+					  json_text(range, "network"));
+	if (r < 0) {
+		AUTO_FREE char *refusal = xasprintf("Forgetting it would be refused: %s.", e->msg);
+
+		message_print_wrapped(stdout, refusal, 2);
+	} else if (json_is_true(json_object_get(verdict, "allowed"))) {
+		puts("It would be forgotten, and its addresses would be reassigned.");
+		warn_of_dead_voters(env, name);
+	} else {
+		puts("The running netd is too old to tell whether it would refuse.");
+	}
+
+	return 0;
+}
+
 static int cmd_node_forget(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	bool dry_run = false, force = false, without_key = false;
@@ -217,6 +255,8 @@ static int cmd_node_forget(const struct host_paths *env, struct command_line *li
 			line->argv[0], wait_s);
 	if (r < 0)
 		return r;
+	if (dry_run && command_is_at_terminal(line))
+		return print_forget_preview(env, response, force, without_key, e);
 	if (dry_run) {
 		command_print_json(response, JSON_INDENT(4));
 		return 0;

@@ -124,7 +124,8 @@ standard output is a terminal.
 *node forget*
 	Remove a permanently lost node and take over its address ranges. Every remaining node must acknowledge the removal first, because any of
 	them may have received ranges from the lost node. The command returns once all nodes have acknowledged, apart from nodes that are also
-	being forgotten. *--wait* limits the wait (default: 60 seconds). *--dry-run* changes nothing, and prints the node's record as JSON,
+	being forgotten. *--wait* limits the wait (default: 60 seconds). *--dry-run* changes nothing. At a terminal, it shows the node's
+	address ranges and says whether the command would be refused. In a pipe or with *--json*, it prints the node's record as JSON,
 	including its ranges. Forget one node at a time. If several nodes have the same name, the command picks the dead one.
 
 	Do not forget a host that is only powered off or partitioned: its containers' addresses would be given to other containers. The

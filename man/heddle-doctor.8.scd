@@ -26,7 +26,8 @@ or names something that may be deliberate or harmless on your host. Notes do not
 a Compose service whose name does not resolve, for example, gets only a note.
 
 Read a suggested command before you run it. *Some commands interrupt traffic*, such as *systemctl restart docker*, *docker compose down* or the
-restart of a container. Where a fix needs your decision, the suggested command only shows more information.
+restart of a container. Below a fix that stops, restarts or disconnects containers, or that reloads firewalld, a line that begins with *#* says
+which traffic is interrupted. The output of *--json* does not have that line. Where a fix needs your decision, the suggested command only shows more information.
 
 A check that lacks something that it needs, such as an answer from dockerd or Podman, gets a note with the reason. The last line counts the
 checks that could not run completely. *doctor* waits once for an engine that does not answer: 10 seconds for dockerd, and 15 for Podman.

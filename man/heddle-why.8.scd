@@ -34,6 +34,7 @@ suggested firewall rule allows only that connection, and matches its source addr
 The rules for path MTU errors and for WireGuard packets from hosts behind NAT match no source address, because such packets can come from anywhere.
 A suggested command for a container uses that container's engine. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
+If the fix interrupts traffic, as the restart of a container does, a further line on stderr says so.
 
 The rule goes into the chain that dropped the packet. If that chain drops everything else, a second rule accepts the replies. A chain that
 runs before conntrack, as in the table *raw*, gets a rule that accepts the replies by the server's address and port.

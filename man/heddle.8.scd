@@ -214,6 +214,19 @@ _/var/lib/cni/cache/results/_
 _/var/lib/cni/networks/NETWORK/_
 	The address leases of a network.
 
+# ERRORS AND WARNINGS
+
+If stderr is a terminal, an error or a warning gives its cause first, and the next step on a line of its own. Both are wrapped to the
+terminal's width. If the next step stops, restarts or disconnects containers, the message says that this interrupts their traffic.
+
+```
+heddle: the subnet is in use: the network web has 10.77.0.0/24
+  Choose another --subnet
+```
+
+In a pipe or a file, and with *--json*, the message is not wrapped, and it has Docker's words where Docker has the same error. Further
+lines may add details. A script should match only the first line of that form.
+
 # EXIT STATUS
 
 *0*

@@ -5,12 +5,13 @@
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "cli/doctor/cluster-checks.h"
 #include "cli/doctor/recheck.h"
 #include "cli/print/subcommand-args.h"
+#include "host/base/interruption.h"
+#include "host/base/message-layout.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -19,8 +20,8 @@
 #include "lib/base/memory.h"
 #include "lib/kernel/nl.h"
 
-#define WRAP_MIN_COLUMNS 40
-#define WRAP_INDENT	 11
+#define FIX_INDENT  9
+#define WRAP_INDENT 11
 
 static const struct doctor_check checks[] = {
 #define CHECK(name, function) { name, function },
@@ -37,24 +38,6 @@ static void doctor_clear(struct doctor *d)
 	json_decref(d->findings);
 }
 
-/* Print @text escaped.  On a terminal it is wrapped between words, and indented deeper than a fix. */
-static void print_wrapped(const char *text)
-{
-	AUTO_FREE char *escaped = escape_text(text);
-	const char *rest = escaped, *space;
-	struct winsize size = { 0 };
-	int indent = 0;
-
-	(void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
-	while (size.ws_col >= WRAP_MIN_COLUMNS && (int)strlen(rest) > size.ws_col - indent &&
-	       (space = memrchr(rest, ' ', (size_t)(size.ws_col - indent)) ?: strchr(rest, ' '))) {
-		printf("%*s%.*s\n", indent, "", (int)(space - rest), rest);
-		rest = space + 1;
-		indent = WRAP_INDENT;
-	}
-	printf("%*s%s\n", indent, "", rest);
-}
-
 /* A fix is not wrapped, so that it can be copied. */
 void doctor_print_findings(const json_t *findings)
 {
@@ -67,9 +50,10 @@ void doctor_print_findings(const json_t *findings)
 						 json_text(finding, "check"),
 						 json_text(finding, "finding"));
 
-		print_wrapped(text);
+		message_print_wrapped(stdout, text, WRAP_INDENT);
 		if (*fix)
-			escape_print_line(stdout, "         %s", fix);
+			escape_print_line(stdout, "%*s%s", FIX_INDENT, "", fix);
+		interruption_print(stdout, fix, FIX_INDENT);
 	}
 }
 

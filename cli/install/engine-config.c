@@ -474,7 +474,8 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 	wanted = xasprintf(DHCPCD_MARK DHCPCD_LINE "%s", undone);
 	install_plan_add_shared_file(p, o->root, DHCPCD_CONFIG, before, wanted, undone);
 	p->files[p->n - 1].lines = DHCPCD_MARK DHCPCD_LINE;
-	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd");
+	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd, "
+				 "which interrupts the host's traffic");
 	if (o->write)
 		install_plan_note_unverified(p, "dhcpcd has no dump of its configuration");
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/print/time-parse.h"
+#include "host/base/message-layout.h"
 #include "lib/base/decimal.h"
 #include "lib/base/escape.h"
 #include "lib/base/shared-phrases.h"
@@ -92,6 +93,7 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		return 0;
 	case KEY_JSON:
 		p->line->json = true;
+		message_disable_terminal_layout();
 		return 0;
 	case ARGP_KEY_ARGS:
 		p->line->argv = state->argv + state->next;
@@ -108,9 +110,9 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 	if (o->value_hint && !arg)
 		p->hint = o->value_hint;
 	if (o->refused)
-		argp_error(state, "--%s: %s", named->name, o->refused);
+		command_exit_usage(p->line, "--%s: %s", named->name, o->refused);
 	else if (store_option_value(o, arg, &e) < 0)
-		argp_error(state, "%s", e.msg);
+		command_exit_usage(p->line, "%s", e.msg);
 
 	return 0;
 }
@@ -215,6 +217,10 @@ void command_parse_args(struct command_line *line, const struct command_option *
 		if (hidden || (o->value && (o->flag || o->implicit_value)))
 			all[i].flags |= OPTION_ARG_OPTIONAL;
 	}
+	/* An invalid option may come before --json. */
+	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
+		if (strcmp(argv[i], "--json") == 0)
+			message_disable_terminal_layout();
 	line->n = 0;
 	argp_err_exit_status = COMMAND_USAGE;
 	(void)argp_parse(&argp, argc, argv, 0, NULL, &input);
@@ -223,14 +229,14 @@ void command_parse_args(struct command_line *line, const struct command_option *
 
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)
 {
+	AUTO_FREE char *text = NULL;
 	va_list ap;
 
-	fprintf(stderr, "%s: ", line->name);
 	va_start(ap, fmt);
-	vfprintf(stderr, fmt, ap);
+	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	fprintf(stderr, "\nTry `%s --help' or `%s --usage' for more information.\n", line->name,
-		line->name);
+	message_print(line->name, text, "");
+	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);
 	exit(COMMAND_USAGE);
 }
 
@@ -239,45 +245,47 @@ void command_print_json(const json_t *doc, size_t flags)
 	escape_print_json(stdout, doc, flags);
 }
 
-/*
- * Prints @text and @suffix as one line, so that a name in them cannot add another.  Only Docker's list
- * of a network's errors keeps its lines.
- */
-static void print_error_line(const char *text, const char *suffix)
+/* Returns the length of @text without the newlines with which another program's message may end. */
+static int measure_trimmed(const char *text)
 {
-	static const char list[] = "invalid network config:\n";
 	int len = (int)strlen(text);
 
-	/* Another program's message may end with a newline. */
 	while (len > 0 && text[len - 1] == '\n')
 		len--;
-	if (strncmp(text, list, strlen(list)) == 0)
-		fprintf(stderr, "heddle: %s%s\n", text, suffix);
-	else
-		escape_print_line(stderr, "heddle: %.*s%s", len, text, suffix);
+
+	return len;
 }
 
 int command_error(const struct err *e)
 {
+	static const char list[] = "invalid network config:\n";
 	const bool is_refused = (e->sys == EACCES || e->sys == EPERM) && geteuid() != 0 &&
 				!strstr(e->msg, PHRASE_AS_ROOT);
+	AUTO_FREE char *text = xasprintf("%.*s%s", measure_trimmed(e->msg), e->msg,
+					 is_refused ? ": run heddle as root" : "");
+	AUTO_FREE char *details = xasprintf("%.*s", measure_trimmed(e->details), e->details);
 
-	print_error_line(e->msg, is_refused ? ": run heddle as root" : "");
-	if (e->details[0] != '\0')
-		print_error_line(e->details, "");
+	if (strncmp(text, list, strlen(list)) != 0) {
+		message_print("heddle", text, details);
+		return COMMAND_FAILED;
+	}
+	/* Only Docker's list of a network's errors keeps its lines. */
+	fprintf(stderr, "heddle: %s\n", text);
+	if (*details)
+		message_print("heddle", details, "");
 
 	return COMMAND_FAILED;
 }
 
 int command_usage_error(const char *fmt, ...)
 {
+	AUTO_FREE char *text = NULL;
 	va_list ap;
 
-	fputs("heddle: ", stderr);
 	va_start(ap, fmt);
-	vfprintf(stderr, fmt, ap);
+	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	fputc('\n', stderr);
+	message_print("heddle", text, "");
 
 	return COMMAND_USAGE;
 }

@@ -289,11 +289,12 @@ static void accept_dockerd_connection(struct driver *d, const struct pollfd fds[
 /* For heddle-docker-names without arguments.  If not, tells how to start a watcher. */
 static bool may_watch_unasked(void)
 {
-	const char *why = access(SYSTEMD_BOOTED_DIR, F_OK) == 0
-				  ? "this host has systemd: run systemctl start heddle-docker-sync"
-			  : helper_is_running(DOCKER_WATCHER_LOCK)
-				  ? "a watcher is running; heddle-docker --watch starts another"
-				  : NULL;
+	const char *why =
+		access(SYSTEMD_BOOTED_DIR, F_OK) == 0
+			? "this host has systemd: run systemctl start heddle-docker-sync"
+		: helper_is_running(DOCKER_WATCHER_LOCK)
+			? "heddle-docker-sync is running; heddle-docker --watch starts another"
+			: NULL;
 
 	if (why)
 		escape_print_line(stderr, "heddle-docker-names: not started: %s", why);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "host/base/message-layout.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/file.h"
@@ -175,5 +176,5 @@ void notice_warn(const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	escape_print_line(stderr, "heddle: warning: %s", text);
+	message_print("heddle: warning", text, "");
 }

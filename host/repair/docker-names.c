@@ -106,7 +106,7 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 		return reconcile_add_report_row(
 			report->left, entry,
 			"it has no name, because dockerd lists no container "
-			"for it: restart the container",
+			"for it: restart the container, which interrupts its traffic",
 			e);
 
 	return now.network ? reconcile_add_report_row(report->repaired, &now, lost, e) : 0;

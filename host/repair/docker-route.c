@@ -62,7 +62,7 @@ void docker_route_warn_if_missing(const struct host_paths *env, const char *only
 			continue;
 		json_object_del(unchecked, id);
 		notice_warn("container %s has no default route, and heddle cannot restore one that "
-			    "Docker has set: run `docker restart %s`",
+			    "Docker has set: run `docker restart %s`, which interrupts its traffic",
 			    name, name);
 	}
 }

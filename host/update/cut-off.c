@@ -22,6 +22,7 @@ struct loss {
 	bool is_partial;   /* it keeps its outbound connectivity in the other family */
 	bool needs_router; /* only masquerading ends, which a router can make up for */
 	json_t *ports;
+	bool is_by_allow_list; /* an empty ingress list closes @ports, and not --internal */
 	/* What takes over at a restart; NULL: nothing. */
 	const struct view_attachment *next_route, *next_ports;
 };
@@ -61,6 +62,7 @@ static void find_loss(struct container_view *view, const struct network *net, st
 		}
 	}
 	ret->ports = json_array();
+	ret->is_by_allow_list = !net->internal;
 	for (size_t i = 0; i < view->n; i++)
 		if (was_reachable[i] && view->v[i].ingress == VIEW_CLOSED)
 			json_array_extend(ret->ports, view->v[i].outside_ports);
@@ -70,7 +72,7 @@ static void find_loss(struct container_view *view, const struct network *net, st
 
 static void append_clause(char why[WHY_SIZE], const char *what, const struct view_attachment *next)
 {
-	text_append(why, WHY_SIZE, ", and ", "%s (a restart %s%s)", what,
+	text_append(why, WHY_SIZE, ", and ", "%s%s (a restart %s%s)", *why ? "" : "it loses ", what,
 		    next ? "restores that, through " : "does not restore that",
 		    next ? next->label : "");
 }
@@ -95,10 +97,16 @@ static char *describe_loss(const struct loss *loss)
 		AUTO_FREE char *ports = view_format_ports(loss->ports);
 		AUTO_FREE char *what = xasprintf("its published %s", ports);
 
-		append_clause(why, what, loss->next_ports);
+		if (loss->is_by_allow_list && !loss->next_ports)
+			text_append(why, WHY_SIZE, ", and ",
+				    "only this host can reach %s (to undo that, set "
+				    "--allow-ingress to a list of clients, or to all)",
+				    what);
+		else
+			append_clause(why, what, loss->next_ports);
 	}
 
-	return xasprintf("it loses %s", why);
+	return xstrdup(why);
 }
 
 static int add_row(const struct cache_entry *entry, const struct loss *loss, json_t *rows,

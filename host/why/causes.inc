@@ -396,7 +396,7 @@ CAUSE(ANSWERS_ELSEWHERE, NULL, ADVICE,
 /* ---- neighbour-table.c: MAC addresses ----------------------------------------------------------------------------------------- */
 
 CAUSE(ADDRESS_TWICE, NULL, ADVICE, "{1} has the same address as {server}, {ip}, and {client} talks to {1}",
-      "Remove that address from {1}, and restart {1}.")
+      "Remove that address from {1}, and restart the container.")
 NOTE(MAC_TWICE, NULL, ADVICE, "{1} and {2} have the same MAC address, {3}, so the network {4} delivers to whichever has sent last",
      "Create one of them again without a fixed MAC address. Tools that update a container may copy it from the old one.")
 CAUSE(WRONG_MAC, NULL, INSIDE, "{client} has a wrong MAC address for {server}, {1}", "{in-client} ip neigh del {ip} dev {2}")

@@ -424,7 +424,7 @@ CAUSE(NO_AGENT, NULL, COMMAND,
 CAUSE(DOCKER_NO_UNIT, NULL, COMMAND, "Docker has the network {1} of the driver heddle, and the driver does not listen: its containers do not start",
       "systemctl restart heddle-docker.socket heddle-docker-sync")
 NOTE(DOCKER_NO_WATCHER, NULL, COMMAND,
-     "dockerd runs, but heddle's watcher for it does not: Docker gets no new cluster networks, and failed teardowns are not retried",
+     "dockerd runs, but heddle-docker-sync does not: Docker gets no new cluster networks, and failed teardowns are not retried",
      "systemctl enable --now heddle-docker-sync")
 CAUSE(DOCKER_NO_DRIVER, NULL, COMMAND,
       "Docker has the network {1} of the driver heddle, and the driver does not run: start the driver now, and at each boot before "

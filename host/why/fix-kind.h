@@ -2,7 +2,8 @@
 /*
  * fix-kind - what a suggested fix does, and what follows from that
  *
- * Each row of causes.inc names its kind, without the prefix.  Code decides by the kind, never by the words of a fix.
+ * Each row of causes.inc names its kind, without the prefix.  Code decides by the kind, never by the words of a fix;
+ * only the remark of host/base/interruption.h follows from the words.
  */
 #ifndef WHY_FIX_KIND_H
 #define WHY_FIX_KIND_H

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/base/interruption.h"
 #include "host/why/causes.h"
 #include "host/why/compose-fix.h"
 #include "host/why/fix-text.h"
@@ -183,6 +184,9 @@ int verdict_print(json_t *answer, bool json)
 		escape_print_line(stdout, "  %s.", json_text(answer, "cause"));
 	if (*fix)
 		escape_print_line(stdout, "  %s", fix);
+	/* Scripts take the fix from the last line of stdout. */
+	(void)fflush(stdout);
+	interruption_print(stderr, fix, 2);
 
 	return status;
 }

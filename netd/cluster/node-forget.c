@@ -39,6 +39,7 @@ struct forget_request {
 	bool force;
 	bool lost;	  /* the caller knows that the host is gone or was reinstalled */
 	bool without_key; /* even if it is the last node with the cluster key */
+	bool only_check;  /* reply with the outcome of the safety checks, and change nothing */
 };
 
 struct liveness_check;
@@ -198,15 +199,17 @@ static int check_node_would_leave(const struct member *m, struct err *e)
 		m->profile->name);
 }
 
-static void start_forgetting_node(struct cluster *c, struct control_call *call,
-				  const struct node_id *id)
+static void accept_forget_request(struct cluster *c, struct control_call *call,
+				  const struct forget_request *request)
 {
 	struct err e = { 0 };
 
-	if (blocks_forget_node(c->blocks, id, cluster_now_ms(c), &e) < 0)
+	if (request->only_check)
+		control_reply(call, json_pack("{s:b}", "allowed", true));
+	else if (blocks_forget_node(c->blocks, &request->id, cluster_now_ms(c), &e) < 0)
 		control_reply_error(call, &e);
 	else
-		cluster_defer_forget_reply(c, call, id);
+		cluster_defer_forget_reply(c, call, &request->id);
 }
 
 /* ---- liveness probes ------------------------------------------------------- */
@@ -250,7 +253,7 @@ static void finish_node_liveness_check(struct liveness_check *s, const char *res
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
-		start_forgetting_node(c, call, &w.id);
+		accept_forget_request(c, call, &w);
 }
 
 static void on_liveness_check_timeout(struct ev_loop *, struct ev_timer *timer, int)
@@ -354,13 +357,14 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	if (cluster_require_up(c, &e) < 0 ||
 	    cluster_find_node_from_params(c, params, true, &m, &e) < 0 ||
 	    jn_get_bool(params, "dry_run", &dry_run, &e) < 0 ||
+	    jn_get_bool(params, "check", &w.only_check, &e) < 0 ||
 	    jn_get_bool(params, "force", &w.force, &e) < 0 ||
 	    jn_get_bool(params, "lost", &w.lost, &e) < 0 ||
 	    jn_get_bool(params, "without_key", &w.without_key, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	if (dry_run) {
+	if (dry_run && !w.only_check) {
 		json_t *o = cluster_member_detail_json(c, m);
 
 		json_object_set_new(o, "last_key", json_boolean(is_last_cluster_key_holder(c, m)));
@@ -378,5 +382,5 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	else if (!w.force && !under_way && m->state == MEMBER_DEAD && node_owns_addresses(c, &w.id))
 		probe_node_before_forget(c, call, &w, m);
 	else
-		start_forgetting_node(c, call, &w.id);
+		accept_forget_request(c, call, &w);
 }

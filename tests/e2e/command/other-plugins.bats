@@ -111,6 +111,7 @@ repair_as_before() {
 	in_ns a ip route delete default
 	run_heddle why a 198.51.100.1:80
 	[[ $status == 1 && $out == *'no default route'*'Restart a with its engine'* ]] || fail "why"
+	[[ $errout == *'# Stopping or restarting a container interrupts its traffic.' ]] || fail "why should warn"
 }
 
 @test "after a flush the watcher restores heddle's container, and not upstream's on the same network" {

@@ -34,7 +34,8 @@ cuts_off() {
 	cuts_off back '' --allow-egress internet
 	cuts_off back '' --allow-egress none -o allow-mode=audit
 	cuts_off back "it loses its outbound connectivity $stays" --allow-egress none
-	cuts_off back "it loses its published port 8080->80/tcp $stays" --allow-ingress none
+	cuts_off back "only this host can reach its published port 8080->80/tcp (to undo that, set --allow-ingress to a list of clients, or to all)" \
+		--allow-ingress none
 	cuts_off back "it loses its outbound connectivity, unless the LAN routes its subnet to this host $stays" -o ip-masq=false
 	cuts_off back "it loses its outbound connectivity $moves, and its published port 8080->80/tcp $moves" --internal
 	reaches app 203.0.113.2

@@ -155,7 +155,7 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	repair_watch a
 	wait_for grep -q 'docker restart filter' "$BATS_TEST_TMPDIR/repair-a"
 	run heddle a doctor
-	[[ $status == 0 && $output == *'filter has no default route'*'docker restart filter'* ]] || fail "there should be a note: $output"
+	[[ $status == 0 && $output == *'filter has no default route'*'docker restart filter'*'interrupts its traffic'* ]] || fail "there should be a note: $output"
 	docker a restart filter
 	[[ $(docker a exec filter ip route) == *'default via 10.98.0.1'* ]]
 }

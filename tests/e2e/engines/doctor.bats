@@ -116,8 +116,8 @@ resolv-conf: container web may resolve no outside name: its own firewall rejects
 	wait_for says ''
 	at web sh -ec 'sysctl -qw net.ipv6.conf.all.disable_ipv6=1; ip route delete default'
 	run heddle a why web 10.99.0.2:80
-	[[ $output == *'web has no default route'*'docker restart web' ]] || fail "$output"
-	FIX=${lines[-1]}
+	[[ $output == *'web has no default route'*'docker restart web'*'interrupts its traffic.' ]] || fail "$output"
+	FIX=${lines[-2]}
 	assert_fixed
 	track web
 	[[ $(default_route web) == via* ]]

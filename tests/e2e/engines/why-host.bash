@@ -111,7 +111,7 @@ wait_for_program() { wait_for_server tcp "$2" nsenter --target "$(pid_of "$1")" 
 ask() {
 	code=0
 	answer=$(sh_on "${ON:-a}" "heddle why $1" 2>&1) || code=$?
-	fix=$(sed -n '$s/^  //p' <<<"$answer")
+	fix=$(sed '/^  # /d' <<<"$answer" | sed -n '$s/^  //p')
 }
 
 answers() {

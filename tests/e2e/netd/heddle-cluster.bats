@@ -42,10 +42,17 @@ pty.spawn(sys.argv[2:], read)' "$1" nsenter --target "${HOST_PIDS[$2]}" --mount 
 	heddle a network create --scope swarm web
 	run heddle b cluster join - "$(host_ip a)" <<<"${token}x"
 	[[ $status -eq 1 ]]
-	[[ $(at_terminal b cluster join "$token") == *'missing argument ADDRESS'* ]]
+	[[ $(at_terminal b cluster join "$token") == *'a token and the address of a node are both needed'* ]]
 	enter_token "$token" b cluster join "$(host_ip a)" | grep 'joined the cluster as node b'
 	# No waiting: the network has arrived.
 	container_attach b one --network web
+
+	at_terminal b network rm web | grep -x 'heddle: network web still has containers: one.*'
+	hint=$(at_terminal a node forget --dry-run b)
+	[[ $hint == 'Node b has the state alive.'*'would be refused: node b is alive'* ]] || fail "$hint"
+	at_terminal b node forget --dry-run b | grep -x 'It owns 10\..* of network web\.'
+	at_terminal a node forget --dry-run --force b | grep '^It would be forgotten'
+	heddle a node forget --dry-run b | jq_true '.state == "alive" and .last_key == false'
 
 	at_terminal a token create | grep -x "    heddle cluster join - $(host_ip a)"
 	[[ $(heddle a token create) =~ ^heddle-join-1-[^[:space:]]+$ ]]

@@ -334,6 +334,7 @@ at_terminal() {
 
 	fails_with "only node a holds the cluster's key" heddle c node forget a
 	forget=(nsenter --target "${HOST_PIDS[c]}" --mount --net -- "${PLUGINS%/*}/heddle" node forget a)
+	at_terminal '' "${forget[@]:0:${#forget[@]}-1}" --dry-run b | grep 'would be refused: netd on node b does not answer'
 	fails_with "node a is not forgotten" at_terminal n "${forget[@]}"
 	netd_start b
 	wait_for nodes_are c "a dead b alive c alive d dead"

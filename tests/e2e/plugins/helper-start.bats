@@ -69,7 +69,7 @@ is_watching() { [[ $(ls -l "/proc/$1/fd") == *inotify* ]]; }
 	wait_for 30 driver_responds /run/heddle/docker.sock
 	inodes=$(on_host a stat -c %i $DRIVER_SOCKET /run/heddle/docker.sock)
 	scan "$driver" "$watcher"
-	[[ $errout == *'a watcher is running'* ]]
+	[[ $errout == *'heddle-docker-sync is running'* ]]
 	capture on_host a timeout 30 "$PLUGINS/heddle-docker" $DRIVER_SOCKET
 	((status == 1)) && [[ $errout == *'another process accepts connections there'* ]] || fail "it should refuse"
 	# The driver's socket is of another type, as is that of upstream's DHCP daemon.

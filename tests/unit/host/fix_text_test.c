@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "host/base/interruption.h"
 #include "host/why/fix-text.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -136,6 +137,30 @@ static void nft_gets_only_names_that_it_reads_as_one_word(void **)
 		assert_false(fix_is_safe_nft_name(unsafe[i]));
 }
 
+static void a_fix_that_interrupts_traffic_says_whose(void **)
+{
+	static const char *const args[] = { "", "docker", "docker", "docker" };
+	static const struct {
+		enum cause cause;
+		const char *whose;
+	} cases[] = {
+		{ CAUSE_DOCKER_FLUSHED, "all of Docker's containers" },
+		{ CAUSE_OWNER_RESTARTED, "a container" },
+		{ CAUSE_OWN_LINK_DOWN, "a container" },
+		{ CAUSE_PODMAN_PORT_LOST, "on that network" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		AUTO_FREE char *fix = cause_format_message(cases[i].cause, true, NULL, args);
+
+		assert_non_null(strstr(interruption_describe(fix) ?: "", cases[i].whose));
+	}
+	assert_non_null(strstr(interruption_describe("docker compose down; docker compose up -d"),
+			       "whole Compose project"));
+	assert_null(interruption_describe("systemctl restart heddle-docker-sync"));
+	assert_null(interruption_describe("docker start web"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -144,6 +169,7 @@ int main(void)
 		cmocka_unit_test(no_fix_on_a_kubernetes_node_names_what_its_pod_replaces),
 		cmocka_unit_test(the_kind_of_each_row_fits_its_fix),
 		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
+		cmocka_unit_test(a_fix_that_interrupts_traffic_says_whose),
 		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
 	};
 

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * everyday-messages - clearer words for common messages whose text scripts rely on
+ *
+ * Several of these texts are Docker's.  They are recognised by their words, because nothing else of an error
+ * arrives from netd.  tests/e2e/command/error-layout.bats causes each of them.
+ */
+#ifndef HOST_EVERYDAY_MESSAGES_H
+#define HOST_EVERYDAY_MESSAGES_H
+
+#include <stdbool.h>
+
+struct everyday_message {
+	char *cause, *step;	  /* owned */
+	bool is_step_for_scripts; /* the original text misleads, so @step follows it in a pipe too */
+};
+
+/**
+ * everyday_message_find() - look up the cause and the next step of a message
+ * @message: "PREFIX: TEXT" or "PREFIX: TEXT; DETAILS"
+ *
+ * Return: whether @message is an everyday one.  If not, @ret is untouched.
+ */
+bool everyday_message_find(const char *message, struct everyday_message *ret);
+void everyday_message_clear(struct everyday_message *message);
+
+#endif

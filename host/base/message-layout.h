@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * message-layout - print an error or a warning for a person or for a script
+ *
+ * A message is written as one sentence, "CAUSE: NEXT STEP" or "CAUSE; NEXT STEP", and a script gets it as one
+ * line.  At a terminal, the next step has a line of its own, and both are wrapped:
+ *
+ *	heddle: none and all are not entries
+ *	  Use --allow-egress none
+ */
+#ifndef HOST_MESSAGE_LAYOUT_H
+#define HOST_MESSAGE_LAYOUT_H
+
+#include <stdio.h>
+
+/* Prints all later messages as for a script, even at a terminal.  For --json. */
+void message_disable_terminal_layout(void);
+
+/**
+ * message_print() - print an error or a warning on stderr, with its control characters escaped
+ * @prefix: such as "heddle" or "heddle: warning"; a colon follows it
+ * @details: for a further line; "" for none
+ */
+void message_print(const char *prefix, const char *text, const char *details);
+
+/**
+ * message_print_wrapped() - print @text escaped; at a terminal, wrap it between words
+ * @to: stdout or stderr
+ * @indent: the number of spaces before each line but the first
+ *
+ * A command in @text stays on one line, so that it can be copied.
+ */
+void message_print_wrapped(FILE *to, const char *text, int indent);
+
+#endif

@@ -208,9 +208,9 @@ void node_state_zero_memory(struct node_state *self)
 
 /* ---- changes ------------------------------------------------------------------------ */
 
-/* Store @next, move it to @self, and wipe it. */
-static int persist_node_state(struct store *s, struct node_state *self, struct node_state *next,
-			      struct err *e)
+/* Store @next, and copy it to @self. */
+static int persist_node_state(struct store *s, struct node_state *self,
+			      const struct node_state *next, struct err *e)
 {
 	struct stored_record record;
 	int r;
@@ -221,7 +221,6 @@ static int persist_node_state(struct store *s, struct node_state *self, struct n
 	if (r == 0)
 		*self = *next;
 	sodium_memzero(&record, sizeof(record));
-	node_state_zero_memory(next);
 
 	return r;
 }
@@ -289,7 +288,7 @@ static int check_node_name(const char *name, struct err *e)
 int node_state_create_cluster(struct store *s, struct node_state *self, const char *name,
 			      const uint8_t seed[IDENTITY_SEED_LEN], bool tunnel, struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
 	if (r < 0 || (r = check_node_name(name, e)) < 0)
@@ -321,7 +320,7 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 int node_state_save_pending_join(struct store *s, struct node_state *self, const char *token,
 				 const struct config_addrs *addrs, const char *name, struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
 	if (r < 0 || (name && (r = check_node_name(name, e)) < 0))
@@ -345,7 +344,7 @@ int node_state_complete_join(struct store *s, struct node_state *self, const cha
 			     const uint8_t admission[NODE_SIG_LEN], const struct keyring *ring,
 			     bool tunnel, struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 	int r = clear_stored_cluster_records(s, e);
 
 	if (r < 0)
@@ -365,7 +364,7 @@ int node_state_complete_join(struct store *s, struct node_state *self, const cha
 int node_state_save_keyring(struct store *s, struct node_state *self, const struct keyring *ring,
 			    struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 
 	next.ring = *ring;
 
@@ -375,7 +374,7 @@ int node_state_save_keyring(struct store *s, struct node_state *self, const stru
 int node_state_save_cluster_key(struct store *s, struct node_state *self,
 				const uint8_t seed[IDENTITY_SEED_LEN], struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 
 	identity_init(&next.cluster, seed);
 	next.admitter = true;
@@ -386,7 +385,7 @@ int node_state_save_cluster_key(struct store *s, struct node_state *self,
 int node_state_bump_generation(struct store *s, struct node_state *self, uint32_t at_least,
 			       struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 
 	next.generation++;
 	if (next.generation < at_least)
@@ -397,7 +396,7 @@ int node_state_bump_generation(struct store *s, struct node_state *self, uint32_
 
 int node_state_clear_founder_flag(struct store *s, struct node_state *self, struct err *e)
 {
-	struct node_state next = *self;
+	AUTO(node_state_zero_memory) struct node_state next = *self;
 
 	next.founder = false;
 
@@ -406,7 +405,7 @@ int node_state_clear_founder_flag(struct store *s, struct node_state *self, stru
 
 int node_state_erase_from_store(struct store *s, struct node_state *self, struct err *e)
 {
-	struct node_state next = { 0 };
+	AUTO(node_state_zero_memory) struct node_state next = { 0 };
 	int r = persist_node_state(s, self, &next, e);
 
 	/* If this fails, the records are deleted at the next init or join. */

@@ -523,7 +523,7 @@ static int tuning_check_link(const struct cni_request *rq, const struct tuning_c
 
 static int tuning_check(const struct cni_request *rq, struct err *e)
 {
-	struct tuning_conf conf;
+	AUTO(tuning_conf_clear) struct tuning_conf conf = { 0 };
 	int r;
 
 	if ((r = tuning_conf_read(rq, &conf, e)) < 0)
@@ -534,7 +534,6 @@ static int tuning_check(const struct cni_request *rq, struct err *e)
 		CNI_CHECK_STEP(r, netns_run_inside(rq->netns_fd, check_sysctls, &conf, e));
 	if (conf.want.set && cni_check_is_strict(rq))
 		CNI_CHECK_STEP(r, tuning_check_link(rq, &conf, e));
-	tuning_conf_clear(&conf);
 
 	return r;
 }

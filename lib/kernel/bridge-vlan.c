@@ -244,6 +244,8 @@ int bridge_vlan_ensure_gateway(struct nl *nl, const struct link *bridge, uint32_
 		r = bridge_create_vlan_device(nl, bridge, vlan, name, e);
 		if (r == 0)
 			r = link_get(nl, name, ret, e);
+	} else if (r < 0) {
+		return err_sys(e, -r, "look up the interface %s", name);
 	}
 	if (r < 0)
 		return r;

@@ -142,7 +142,8 @@ static int remove_dns_address_from_lo(struct nl *nl, int family, struct err *e)
 	addr_put_del(nl, LO, &net);
 	r = nl_commit(nl, e);
 
-	return r == -EADDRNOTAVAIL ? 0 : r;
+	/* A kernel without IPv6 has no handler for the request. */
+	return r == -EADDRNOTAVAIL || r == -EOPNOTSUPP ? 0 : r;
 }
 
 /* Holds the directory's lock, so a concurrent ADD adds the address again afterwards. */

@@ -29,7 +29,7 @@
 #include "lib/base/hash-table.h"
 #include "lib/base/ip.h"
 
-/* The first three values match enum wanted_kind. */
+/* The first three values match enum desired_kind. */
 enum entry_kind {
 	ENTRY_FDB,	 /* frames for @mac go to VTEP @ip */
 	ENTRY_NEIGHBOUR, /* @ip resolves to @mac */

@@ -158,7 +158,7 @@ static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *ent
 
 _Static_assert((int)ENTRY_FDB == DESIRED_FDB && (int)ENTRY_NEIGHBOUR == DESIRED_NEIGHBOUR &&
 		       (int)ENTRY_PEER == DESIRED_PEER,
-	       "the kinds of wanted.h");
+	       "the kinds of desired-fdb.h");
 
 void plane_update_desired_fdb(void *p, const struct desired_entry *was,
 			      const struct desired_entry *now)

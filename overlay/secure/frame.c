@@ -17,7 +17,7 @@
 #define AT_COUNTER 24
 #define PAD_MAX	   (FRAME_MIN - FRAME_HEAD_LEN - FRAME_TAG_LEN)
 
-static_assert(FRAME_HEAD_LEN + FRAME_TAG_LEN <= FRAME_OVERHEAD, "what the engine leaves room for");
+static_assert(FRAME_HEAD_LEN + FRAME_TAG_LEN <= FRAME_OVERHEAD, "what gossip leaves room for");
 static_assert(FRAME_KEY_LEN == crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "of the cipher");
 static_assert(FRAME_TAG_LEN == crypto_aead_xchacha20poly1305_ietf_ABYTES, "of the cipher");
 static_assert(FRAME_HEAD_LEN - AT_BOOT == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,

@@ -28,19 +28,19 @@ static int attach_options_set(struct attach_options *o, const char *name, const 
 
 int attach_options_parse(const struct command_option *o, const char *text, struct err *e)
 {
-	return attach_options_set(o->to, o->name, text, e);
+	return attach_options_set(o->dest, o->name, text, e);
 }
 
 int attach_options_add(struct attach_options *o, const char *name, const char *words, struct err *e)
 {
 	/* Commas separate items only if no network has options, which use commas themselves. */
-	const char *marks = strchr(words, '=') ? "; \t\n" : ",; \t\n";
+	const char *separators = strchr(words, '=') ? "; \t\n" : ",; \t\n";
 	AUTO_FREE char *copy = xstrdup(words);
 	char *save = NULL;
 	int r = 0;
 
-	for (char *word = strtok_r(copy, marks, &save); r == 0 && word;
-	     word = strtok_r(NULL, marks, &save))
+	for (char *word = strtok_r(copy, separators, &save); r == 0 && word;
+	     word = strtok_r(NULL, separators, &save))
 		r = attach_options_set(o, name, word, e);
 
 	return r;
@@ -57,14 +57,14 @@ void attach_options_clear(struct attach_options *o)
 int attach_options_finish(struct attach_options *o, const char *fallback,
 			  struct container_request *ret, struct err *e)
 {
-	int r = o->networks.n > 0 ? 0 : endpoint_specs_add(&o->networks, fallback, e);
-	struct endpoint_spec *to = o->networks.v, *from = &o->single;
+	int r = o->networks.count > 0 ? 0 : endpoint_specs_add(&o->networks, fallback, e);
+	struct endpoint_spec *to = o->networks.items, *from = &o->single;
 
 	if (r < 0)
 		return r;
-	if (o->networks.n > 1 &&
+	if (o->networks.count > 1 &&
 	    (from->ifname || from->mac || ip_is_set(&from->ip4) || ip_is_set(&from->ip6) ||
-	     from->aliases.n > 0 || from->links.n > 0))
+	     from->aliases.count > 0 || from->links.count > 0))
 		return err_msg(e, EINVAL,
 			       "--ip, --ip6, --mac, --ifname, --alias and --link need a single "
 			       "network: with several, use --network NETWORK:ip=ADDRESS");
@@ -78,11 +78,11 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 		to->ip4 = from->ip4;
 	if (!ip_is_set(&to->ip6))
 		to->ip6 = from->ip6;
-	if (to->aliases.n == 0) {
+	if (to->aliases.count == 0) {
 		to->aliases = from->aliases;
 		from->aliases = (struct strlist){ 0 };
 	}
-	if (to->links.n == 0) {
+	if (to->links.count == 0) {
 		to->links = from->links;
 		from->links = (struct strlist){ 0 };
 	}
@@ -97,5 +97,5 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 
 int endpoint_spec_parse_option(const struct command_option *o, const char *text, struct err *e)
 {
-	return endpoint_spec_set_option(o->to, o->name, text, e);
+	return endpoint_spec_set_option(o->dest, o->name, text, e);
 }

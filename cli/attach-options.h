@@ -25,26 +25,26 @@ struct attach_options {
 #define ATTACH_OPTIONS(o)                                                                          \
 	{ "network", 'n', "NETWORK[:OPTIONS]",                                                     \
 	  "Attach to this network (bridge); may be repeated. OPTIONS are ip=, ip6=, mac=, "        \
-	  "ifname=, alias= and link=, with commas between", .read = attach_options_parse, .to = (o) },                \
+	  "ifname=, alias= and link=, with commas between", .parse = attach_options_parse, .dest = (o) },                \
 	{ "publish", 'p', "[[IP:]HOSTPORT:]PORT[/PROTOCOL]",                                       \
 	  "Publish a port or a range of ports; may be repeated. Without HOSTPORT a free one is "   \
-	  "chosen", .read = attach_options_parse, .to = (o) },                                      \
+	  "chosen", .parse = attach_options_parse, .dest = (o) },                                      \
 	{ "ip", 0, "ADDRESS", "IPv4 or IPv6 address in the only network",                          \
-	  .read = attach_options_parse, .to = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                                \
 	{ "ip6", 0, "ADDRESS", "IPv6 address in the only network",                                 \
-	  .read = attach_options_parse, .to = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                                \
 	{ "mac", 0, "ADDRESS", "MAC address in the only network",                                  \
-	  .read = attach_options_parse, .to = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                                \
 	{ "mac-address" },                                                                         \
 	{ "ifname", 0, "NAME",                                                                     \
 	  "Name of the interface in the container (eth0, or the next that is free)",               \
-	  .read = attach_options_parse, .to = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                                \
 	{ "alias", 0, "NAME",                                                                      \
 	  "Additional DNS name in the only network (needs DNS enabled); may be repeated",          \
-	  .read = attach_options_parse, .to = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                                \
 	{ "link", 0, "NAME:ALIAS",                                                                 \
 	  "Find container NAME of the only network as ALIAS, too; may be repeated",                \
-	  .read = attach_options_parse, .to = (o) }
+	  .parse = attach_options_parse, .dest = (o) }
 /* clang-format on */
 
 void attach_options_clear(struct attach_options *o);
@@ -66,7 +66,7 @@ int attach_options_add(struct attach_options *o, const char *name, const char *w
 int attach_options_finish(struct attach_options *o, const char *fallback,
 			  struct container_request *ret, struct err *e);
 
-/* endpoint_spec_set_option() for the option of that name; @o->to is the struct endpoint_spec. */
+/* endpoint_spec_set_option() for the option of that name; @o->dest is the struct endpoint_spec. */
 int endpoint_spec_parse_option(const struct command_option *o, const char *text, struct err *e);
 
 #endif

@@ -52,7 +52,7 @@ static int parse_dns_option(const struct command_option *o, const char *text, st
 	if (strcmp(o->name, "dns-option") == 0 && (!*text || text[strcspn(text, " \t\n")]))
 		return err_msg(e, EINVAL, "--dns-option '%s': expected one option, such as ndots:2",
 			       text);
-	strlist_add_csv(o->to, text);
+	strlist_add_csv(o->dest, text);
 
 	return 0;
 }
@@ -63,8 +63,8 @@ static const struct table_column columns[] = {
 	{ .heading = "IP ADDRESS", .field = "IPAddress" },
 	{ .heading = "MAC ADDRESS", .field = "MacAddress" },
 	{ .heading = "PORTS", .field = "Ports" },
-	{ .heading = "CONTAINER", .field = "Container", .extra = true },
-	{ .heading = "RESULT", .field = "Result", .extra = true },
+	{ .heading = "CONTAINER", .field = "Container", .is_hidden = true },
+	{ .heading = "RESULT", .field = "Result", .is_hidden = true },
 };
 
 /* @ret: borrows from @found and @rq */
@@ -118,7 +118,7 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 	AUTO(cache_clear) struct cache cached = { 0 };
 	int r = table_check_format(columns, ARRAY_SIZE(columns), rows, &step->rq->style, e);
 
-	if (r < 0 || !step->rq->resolv.wanted)
+	if (r < 0 || !step->rq->resolv.is_requested)
 		return r;
 	r = cache_load_attachments(step->env, NULL, step->id, &cached, e);
 
@@ -137,15 +137,15 @@ static int load_networks(const struct host_paths *env, const struct endpoint_spe
 	const struct network *net;
 	int r;
 
-	for (size_t i = 0; i < wanted->n; i++)
-		if (builtin_is_bridge_network(wanted->v[i].network))
+	for (size_t i = 0; i < wanted->count; i++)
+		if (builtin_is_bridge_network(wanted->items[i].network))
 			wants_bridge = true;
 	if (wants_bridge)
 		r = store_load(env, NULL, store, e);
 	else
 		r = store_load_skip_bridge_subnet(env, store, e);
-	for (size_t i = 0; r == 0 && i < wanted->n; i++)
-		if (store_find_network(store, wanted->v[i].network, &net, NULL) < 0)
+	for (size_t i = 0; r == 0 && i < wanted->count; i++)
+		if (store_find_network(store, wanted->items[i].network, &net, NULL) < 0)
 			is_missing = true;
 	if (!is_missing || !podman_network_dir_update(&moved, PODMAN_BACKEND_CONFIGURED))
 		return r;
@@ -162,21 +162,21 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = -1;
-	struct container_request wish;
+	struct container_request request;
 	struct container c = { 0 };
 	struct last_step step;
 	int r;
 
-	if ((r = attach_options_finish(&rq->options, "bridge", &wish, e)) < 0)
+	if ((r = attach_options_finish(&rq->options, "bridge", &request, e)) < 0)
 		return r;
 	r = container_find(env, &query, &found, e);
 	if (r == -ENOENT && store_load_skip_bridge_subnet(env, &store, NULL) == 0)
 		return store_hint_not_a_container(&store, rq->target, e);
 	if (r < 0 || (r = describe_container(rq, &found, &c, e)) < 0 ||
-	    (rq->resolv.wanted && (r = check_resolv_conf_possible(rq, &found, e)) < 0))
+	    (rq->resolv.is_requested && (r = check_resolv_conf_possible(rq, &found, e)) < 0))
 		return r;
 
-	r = load_networks(env, wish.networks, &store, e);
+	r = load_networks(env, request.networks, &store, e);
 	if (r < 0)
 		return r;
 	lock = cache_lock_container(env, c.id, e);
@@ -184,14 +184,14 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 		return lock;
 
 	step = (struct last_step){ env, rq, c.id, found.netns.name };
-	wish.refuse_used_ports = !rq->force;
-	wish.writes_resolv_conf = rq->resolv.wanted;
-	wish.finish = check_format_and_write_resolv_conf;
-	wish.finish_data = &step;
-	r = container_attach(env, &store, &c, &wish, &rows, e);
+	request.refuse_used_ports = !rq->force;
+	request.writes_resolv_conf = rq->resolv.is_requested;
+	request.finish = check_format_and_write_resolv_conf;
+	request.finish_data = &step;
+	r = container_attach(env, &store, &c, &request, &rows, e);
 	if (r < 0)
 		return r;
-	engine_advice_warn_attached(&store, &found, wish.networks, rows);
+	engine_advice_warn_attached(&store, &found, request.networks, rows);
 
 	return table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
 }
@@ -208,8 +208,8 @@ static int request_rootless_attachment(const struct container *c, const struct e
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
 		if (ip_is_set(ips[i]))
 			json_array_append_new(wanted, json_string(ip_str(ips[i], text)));
-	for (size_t i = 0; i < s->aliases.n; i++)
-		json_array_append_new(aliases, json_string(s->aliases.v[i]));
+	for (size_t i = 0; i < s->aliases.count; i++)
+		json_array_append_new(aliases, json_string(s->aliases.items[i]));
 
 	return users_daemon_call("attach",
 				 json_pack("{s:s, s:s, s:s, s:s, s:O, s:O, s:O}", "network",
@@ -221,22 +221,22 @@ static int request_rootless_attachment(const struct container *c, const struct e
 
 /* The protocol of heddle-users doesn't support these options. */
 static int reject_root_only_options(const struct attach_request *rq,
-				    const struct container_request *wish, struct err *e)
+				    const struct container_request *request, struct err *e)
 {
-	for (size_t i = 0; i < wish->networks->n; i++)
-		if (wish->networks->v[i].mac || wish->networks->v[i].links.n > 0)
+	for (size_t i = 0; i < request->networks->count; i++)
+		if (request->networks->items[i].mac || request->networks->items[i].links.count > 0)
 			return err_msg(e, EPERM,
 				       "network %s: only root can set a MAC address or use --link",
-				       wish->networks->v[i].network);
-	for (size_t i = 0; i < wish->n_ports; i++)
-		if (port_spec_needs_host_port(&wish->ports[i]))
+				       request->networks->items[i].network);
+	for (size_t i = 0; i < request->n_ports; i++)
+		if (port_spec_needs_host_port(&request->ports[i]))
 			return err_msg(
 				e, EINVAL,
 				"publish: without root, specify the host port, as in 8080:%u",
-				wish->ports[i].port);
+				request->ports[i].port);
 	if (rq->force)
 		return err_msg(e, EPERM, "--force: only root can publish ports that are in use");
-	if (rq->resolv.wanted)
+	if (rq->resolv.is_requested)
 		return err_msg(e, EPERM,
 			       "only root can write to /etc/netns: leave out --resolv-conf and the "
 			       "--dns options");
@@ -244,42 +244,42 @@ static int reject_root_only_options(const struct attach_request *rq,
 	return 0;
 }
 
-static json_t *expand_port_mappings(const struct container_request *wish)
+static json_t *expand_port_mappings(const struct container_request *request)
 {
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < wish->n_ports; i++)
-		for (uint32_t k = 0; k <= (uint32_t)(wish->ports[i].last - wish->ports[i].port);
-		     k++)
-			port_spec_append_mapping(&wish->ports[i],
-						 (uint16_t)(wish->ports[i].host_port + k),
-						 (uint16_t)(wish->ports[i].port + k), list);
+	for (size_t i = 0; i < request->n_ports; i++)
+		for (uint32_t k = 0;
+		     k <= (uint32_t)(request->ports[i].last_port - request->ports[i].port); k++)
+			port_spec_append_mapping(&request->ports[i],
+						 (uint16_t)(request->ports[i].host_port + k),
+						 (uint16_t)(request->ports[i].port + k), list);
 
 	return list;
 }
 
 /* @row: the attachment whose ports are published */
-static int start_rootless_port_proxy(const struct port_proxy *pass, const struct target *t,
+static int start_rootless_port_proxy(const struct port_proxy *proxy, const struct target *t,
 				     const json_t *row, struct err *e)
 {
 	AUTO_FREE char *list = xstrdup(json_string_value(json_object_get(row, "IPAddress")));
-	struct port_proxy_target to = { 0 };
+	struct port_proxy_target backend = { 0 };
 	char *rest = list, *word;
 	struct ip_net ip;
 
-	if (pass->n == 0)
+	if (proxy->n_ports == 0)
 		return 0;
-	if (sscanf(t->path, "/proc/%d/", &to.process) != 1)
+	if (sscanf(t->path, "/proc/%d/", &backend.pid) != 1)
 		return err_msg(e, EINVAL,
 			       "publish: without root, specify the container by its PID, not as %s",
 			       t->path);
-	snprintf(to.ifname, sizeof(to.ifname), "%s",
+	snprintf(backend.ifname, sizeof(backend.ifname), "%s",
 		 json_string_value(json_object_get(row, "Interface")));
 	while ((word = strsep(&rest, ", ")))
 		if (ip_net_parse(word, &ip) == 0)
-			*(ip.addr.family == AF_INET ? &to.ip4 : &to.ip6) = ip.addr;
+			*(ip.addr.family == AF_INET ? &backend.ip4 : &backend.ip6) = ip.addr;
 
-	return port_proxy_spawn(pass, &to, e);
+	return port_proxy_spawn(proxy, &backend, e);
 }
 
 /* All or nothing, as for root. Ports are published on the first network. */
@@ -291,11 +291,11 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 					       .skips_cache = true };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct target *t = &found.netns;
-	AUTO(port_proxy_clear) struct port_proxy pass = { 0 };
+	AUTO(port_proxy_clear) struct port_proxy proxy = { 0 };
 	AUTO_FREE struct publish_port *list = NULL;
-	AUTO_JSON json_t *rows = json_array(), *ports = NULL, *none = json_array();
-	const struct ip_addr every = { 0 };
-	struct container_request wish;
+	AUTO_JSON json_t *rows = json_array(), *ports = NULL, *no_ports = json_array();
+	const struct ip_addr any_address = { 0 };
+	struct container_request request;
 	struct container c = { 0 };
 	struct err why = { 0 };
 	json_t *row = NULL;
@@ -303,28 +303,28 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 	size_t i, n = 0;
 	int r;
 
-	if ((r = attach_options_finish(&rq->options, "bridge", &wish, e)) < 0 ||
-	    (r = reject_root_only_options(rq, &wish, e)) < 0 ||
+	if ((r = attach_options_finish(&rq->options, "bridge", &request, e)) < 0 ||
+	    (r = reject_root_only_options(rq, &request, e)) < 0 ||
 	    (r = container_find(env, &query, &found, e)) < 0 ||
 	    (r = describe_container(rq, &found, &c, e)) < 0)
 		return r;
-	ports = expand_port_mappings(&wish);
+	ports = expand_port_mappings(&request);
 	node = jn_root(ports);
-	if ((r = portmappings_parse(&node, &every, &list, &n, e)) < 0 ||
-	    (r = port_proxy_open(&pass, list, n, e)) < 0)
+	if ((r = portmappings_parse(&node, &any_address, &list, &n, e)) < 0 ||
+	    (r = port_proxy_open(&proxy, list, n, e)) < 0)
 		return r;
 	/* The name is the ID, so that `heddle detach NAME` also works after a restart. */
 	c.id = c.name;
-	for (i = 0; r == 0 && i < wish.networks->n; i++) {
-		r = request_rootless_attachment(&c, &wish.networks->v[i], i ? none : ports, t->fd,
-						&row, e);
+	for (i = 0; r == 0 && i < request.networks->count; i++) {
+		r = request_rootless_attachment(&c, &request.networks->items[i],
+						i ? no_ports : ports, t->fd, &row, e);
 		if (r == 0)
 			json_array_append_new(rows, row);
 	}
 	if (r == 0)
 		r = table_check_format(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
 	if (r == 0)
-		r = start_rootless_port_proxy(&pass, t, json_array_get(rows, 0), e);
+		r = start_rootless_port_proxy(&proxy, t, json_array_get(rows, 0), e);
 	if (r == 0) {
 		row = json_object_get(json_array_get(rows, 0), "Result");
 		if (resolv_conf_append_rootless(t->path, json_object_get(row, "dns"), &why) < 0)
@@ -344,7 +344,7 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 int command_attach(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(attach_request_clear) struct attach_request rq = { 0 };
-	bool *resolv = &rq.resolv.wanted;
+	bool *resolv = &rq.resolv.is_requested;
 	const struct command_option options[] = {
 		ATTACH_OPTIONS(&rq.options),
 		{ "name", 0, "NAME", "Container name and ID (default: TARGET's name in `ip netns`)",
@@ -357,14 +357,14 @@ int command_attach(const struct host_paths *env, struct command_line *line, stru
 		  .flag = resolv },
 		{ "dns", 0, "ADDRESS",
 		  "DNS server for --resolv-conf, instead of the networks' servers; may be repeated",
-		  .read = parse_dns_option, .to = &rq.resolv.servers, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.servers, .given = resolv },
 		{ "dns-search", 0, "DOMAIN",
 		  "Search domain for --resolv-conf, instead of the networks' domains; may be "
 		  "repeated",
-		  .read = parse_dns_option, .to = &rq.resolv.search, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.search, .given = resolv },
 		{ "dns-option", 0, "OPTION",
 		  "Resolver option for --resolv-conf, such as ndots:2; may be repeated",
-		  .read = parse_dns_option, .to = &rq.resolv.options, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.options, .given = resolv },
 		{ "dns-opt" },
 		{ "format", 0, "FORMAT", TABLE_FORMAT("{{.IPAddress}}"), .text = &rq.style.format },
 		{ 0 },

@@ -32,7 +32,7 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 				 struct err *e)
 {
 	static const char *const enable[] = { "systemctl", "enable", "--now", NETD_UNIT, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	AUTO(netd_closep) struct netd *netd = NULL;
 	int r = netd_connect(env->netd_socket, &netd, NULL);
 
@@ -44,14 +44,14 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 		return err_msg(e, EPERM,
 			       "netd is not running, and only root can start it: run this "
 			       "command" PHRASE_AS_ROOT);
-	if ((r = subprocess_run(enable, "", &end, e)) < 0)
+	if ((r = subprocess_run(enable, "", &result, e)) < 0)
 		return r;
-	if (end.status != 0)
+	if (result.status != 0)
 		return err_msg(e, EIO,
 			       "cannot start netd: systemctl enable --now " NETD_UNIT
 			       ": %.*s Check that the package " NETD_UNIT
 			       " is installed, and see journalctl -u " NETD_UNIT,
-			       (int)strcspn(end.errors, "\n"), end.errors);
+			       (int)strcspn(result.errors, "\n"), result.errors);
 	if (!line->json)
 		puts("Enabled and started " NETD_UNIT ".service.");
 
@@ -133,7 +133,7 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 		  "Connect the nodes through a WireGuard tunnel, which works behind NAT",
 		  .flag = &tunnel },
 		{ "advertise-addr", 0, "ADDRESS",
-		  .refused = "set advertise in /etc/heddle/netd.conf instead" },
+		  .refusal = "set advertise in /etc/heddle/netd.conf instead" },
 		{ 0 },
 	};
 	struct err why = { 0 };
@@ -166,22 +166,22 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 
 /* ---- join ------------------------------------------------------------------- */
 
-/* Append the addresses of @word, which is HOST[:PORT].  netd parses and checks IP addresses. */
-static int resolve_member_address(const char *word, json_t *addresses, struct err *e)
+/* Append the addresses of @host_port, which is HOST[:PORT].  netd parses and checks IP addresses. */
+static int resolve_member_address(const char *host_port, json_t *addresses, struct err *e)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
-	const char *port = strchrnul(word, ':');
-	AUTO_FREE char *host = xasprintf("%.*s", (int)(port - word), word);
+	const char *port = strchrnul(host_port, ':');
+	AUTO_FREE char *host = xasprintf("%.*s", (int)(port - host_port), host_port);
 	struct addrinfo *found;
 	char ip[NI_MAXHOST];
 	int r;
 
-	if (port != (strrchr(word, ':') ?: port) || host[strspn(host, "0123456789.")] == '\0')
-		return json_array_append_new(addresses, json_string(word)) == 0
+	if (port != (strrchr(host_port, ':') ?: port) || host[strspn(host, "0123456789.")] == '\0')
+		return json_array_append_new(addresses, json_string(host_port)) == 0
 			       ? 0
 			       : err_msg(e, EINVAL, "join: an address is not UTF-8");
 	/* A token is a secret, which must reach neither a name server nor a log. */
-	if (strstr(word, "heddle-join-"))
+	if (strstr(host_port, "heddle-join-"))
 		return err_msg(e, ENOENT, "join: heddle-join-1-... has no address: %s",
 			       gai_strerror(EAI_NONAME));
 	r = getaddrinfo(host, NULL, &hints, &found);
@@ -207,7 +207,7 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		{ "name", 0, "NAME", "Name of this node (the host name, or name in netd.conf)",
 		  .text = &name },
 		{ "token", 0, "TOKEN",
-		  .refused = "run heddle cluster join - ADDRESS, and enter the token" },
+		  .refusal = "run heddle cluster join - ADDRESS, and enter the token" },
 		{ 0 },
 	};
 	AUTO_JSON json_t *addresses = json_array(), *status = NULL;
@@ -223,11 +223,11 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		"wait up to 30 s for the cluster's networks. netd is started if it is not running. "
 		"With -, the token is read from standard input; heddle token create prints one. At "
 		"a terminal, a single ADDRESS is enough, and the command asks for the token.");
-	prompts = line->n == 1;
+	prompts = line->argc == 1;
 	if (prompts && (!isatty(STDIN_FILENO) || strcmp(line->argv[0], "-") == 0 ||
 			strchr(line->argv[0], '/') || strstr(line->argv[0], "heddle-join-")))
 		command_exit_usage(line, "missing argument ADDRESS");
-	for (int i = prompts ? 0 : 1; r == 0 && i < line->n; i++)
+	for (int i = prompts ? 0 : 1; r == 0 && i < line->argc; i++)
 		r = resolve_member_address(line->argv[i], addresses, e);
 	if (r < 0 ||
 	    (r = netd_join_read_token(prompts ? from_stdin : line->argv[0], token, e)) < 0 ||
@@ -265,7 +265,7 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 		  .flag = &force },
 		{ 0 },
 	};
-	AUTO_JSON json_t *before = NULL;
+	AUTO_JSON json_t *old_status = NULL;
 	AUTO_JSON json_t *reply = NULL;
 	json_int_t endpoints;
 	int r;
@@ -275,7 +275,7 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 		"Leave the cluster: hand this node's addresses to the others, and remove the "
 		"cluster's networks from it.");
 	if (force)
-		(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &before,
+		(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &old_status,
 					NULL);
 	r = netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, &reply,
 			      e);
@@ -285,7 +285,7 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 		notice_warn("%s", json_text(reply, "warning"));
 	command_report_at_terminal(line, "This host has left the cluster.");
 	endpoints = json_integer_value(
-		json_object_get(json_object_get(before, "networks"), "endpoints"));
+		json_object_get(json_object_get(old_status, "networks"), "endpoints"));
 	if (endpoints > 0)
 		command_report_at_terminal(line,
 					   "Its containers on the cluster's networks are cut off "

@@ -72,12 +72,12 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 		{ .heading = "SELF", .field = "Self" },
 		{ .heading = "NOTES", .field = "Notes" },
 		{ .heading = "VERSION", .field = "Version" },
-		{ .heading = "HANDSHAKE", .field = "Handshake", .extra = true },
-		{ .heading = "DRAINED", .field = "Drained", .extra = true },
-		{ .heading = "CLUSTER KEY", .field = "ClusterKey", .extra = true },
-		{ .heading = "ALONE FOR", .field = "AloneFor", .extra = true },
-		{ .heading = "GENERATION", .field = "Generation", .extra = true },
-		{ .heading = "STATE FOR", .field = "StateFor", .extra = true },
+		{ .heading = "HANDSHAKE", .field = "Handshake", .is_hidden = true },
+		{ .heading = "DRAINED", .field = "Drained", .is_hidden = true },
+		{ .heading = "CLUSTER KEY", .field = "ClusterKey", .is_hidden = true },
+		{ .heading = "ALONE FOR", .field = "AloneFor", .is_hidden = true },
+		{ .heading = "GENERATION", .field = "Generation", .is_hidden = true },
+		{ .heading = "STATE FOR", .field = "StateFor", .is_hidden = true },
 	};
 	struct table_style style = { 0 };
 	const struct command_option options[] = {
@@ -125,7 +125,7 @@ static void warn_of_dead_voters(const struct host_paths *env, const char *node)
 	AUTO_JSON json_t *subject = NULL;
 	AUTO_JSON json_t *list = NULL;
 	AUTO_FREE char *names = NULL;
-	const json_t *one;
+	const json_t *voter;
 	size_t i;
 
 	if (netd_request_send(env, "node.forget",
@@ -133,13 +133,13 @@ static void warn_of_dead_voters(const struct host_paths *env, const char *node)
 			      NETD_REQUEST_MS, &subject, NULL) < 0 ||
 	    netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL) < 0)
 		return;
-	json_array_foreach(json_object_get(list, "nodes"), i, one) {
-		const char *name = json_string_value(json_object_get(one, "name"));
-		const char *state = json_string_value(json_object_get(one, "state"));
+	json_array_foreach(json_object_get(list, "nodes"), i, voter) {
+		const char *name = json_string_value(json_object_get(voter, "name"));
+		const char *state = json_string_value(json_object_get(voter, "state"));
 		char *more;
 
 		if (!name || !state || strcmp(state, "dead") != 0 ||
-		    json_equal(json_object_get(one, "id"), json_object_get(subject, "id")))
+		    json_equal(json_object_get(voter, "id"), json_object_get(subject, "id")))
 			continue;
 		more = xasprintf("%s%s%s", names ? names : "", names ? ", " : "", name);
 		free(names);
@@ -192,7 +192,7 @@ static int print_forget_preview(const struct host_paths *env, const json_t *node
 						  true, "force", force, "without_key", without_key),
 					NETD_REQUEST_MS, &verdict, e);
 
-	if (r < 0 && e->cni != CNI_E_CONFIG)
+	if (r < 0 && e->cni_code != CNI_E_CONFIG)
 		return r;
 	escape_print_line(stdout, "Node %s has the state %s.", name, json_text(node, "state"));
 	json_array_foreach(json_object_get(node, "owns"), i, range)
@@ -362,7 +362,7 @@ static int parse_token_ttl_option(const struct command_option *o, const char *te
 		return err_msg(e, EINVAL,
 			       "--ttl %s: must be a number followed by s, m, h or d, such as 12h",
 			       text);
-	*(json_int_t *)o->to = n * seconds[unit - units];
+	*(json_int_t *)o->dest = n * seconds[unit - units];
 
 	return 0;
 }
@@ -372,7 +372,7 @@ static int cmd_token_create(const struct host_paths *env, struct command_line *l
 	json_int_t ttl_s = 0; /* netd's default */
 	const struct command_option options[] = {
 		{ "ttl", 0, "TIME", "Lifetime of the token: 90s, 30m, 1h (the default), 7d",
-		  .read = parse_token_ttl_option, .to = &ttl_s },
+		  .parse = parse_token_ttl_option, .dest = &ttl_s },
 		{ 0 },
 	};
 	AUTO_JSON json_t *response = NULL;
@@ -396,11 +396,12 @@ static int cmd_token_create(const struct host_paths *env, struct command_line *l
 /* Returns "" if netd sent no time. */
 static json_t *format_local_time(const json_t *seconds)
 {
-	time_t at = (time_t)json_integer_value(seconds);
+	time_t timestamp = (time_t)json_integer_value(seconds);
 	struct tm tm;
 	char text[32];
 
-	if (!seconds || !localtime_r(&at, &tm) || strftime(text, sizeof(text), "%F %T", &tm) == 0)
+	if (!seconds || !localtime_r(&timestamp, &tm) ||
+	    strftime(text, sizeof(text), "%F %T", &tm) == 0)
 		return json_string("");
 
 	return json_string(text);

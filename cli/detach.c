@@ -20,7 +20,7 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 	struct disconnect_request rq = { .networks = &networks, .is_detach = true };
 	const struct command_option options[] = {
 		{ "network", 'n', "NETWORK", "Detach from this network only; may be repeated",
-		  .words = &networks },
+		  .list = &networks },
 		{ "all", 'a', NULL,
 		  "Also detach from networks that the container's engine attached",
 		  .flag = &rq.all },
@@ -48,10 +48,10 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 	/* Rootless: only the user's own containers, by the name given to `heddle attach`. */
 	if (rq.drain_s > 0)
 		return err_msg(e, EPERM, "--drain: only root can drain connections");
-	for (size_t i = 0; r == 0 && i < (networks.n > 0 ? networks.n : 1); i++)
+	for (size_t i = 0; r == 0 && i < (networks.count > 0 ? networks.count : 1); i++)
 		r = users_daemon_call("detach",
 				      json_pack("{s:s, s:s}", "id", rq.container, "network",
-						networks.n > 0 ? networks.v[i] : ""),
+						networks.count > 0 ? networks.items[i] : ""),
 				      -1, NULL, e);
 
 	return r;

@@ -17,23 +17,26 @@ static bool takes_over_ports(const struct view_attachment *a, const struct view_
 	if (a->is_internal || !a->offers_ports)
 		return false;
 
-	return is_docker || (a->ep && from->ep && json_equal(a->ep->ports, from->ep->ports));
+	return is_docker || (a->endpoint && from->endpoint &&
+			     json_equal(a->endpoint->ports, from->endpoint->ports));
 }
 
 static void list_closed_ports(const struct container_view *view,
 			      const struct inventory_endpoint *ep, const struct strlist *leaving,
 			      struct strlist *ret)
 {
-	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (const struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		AUTO_FREE char *ports = NULL, *text = NULL;
 		bool stays_open = false;
 
 		if (!strlist_has(leaving, a->network) || a->is_internal ||
 		    json_array_size(a->ports) == 0)
 			continue;
-		for (const struct view_attachment *b = view->v; b < view->v + view->n; b++)
+		for (const struct view_attachment *b = view->attachments;
+		     b < view->attachments + view->n_attachments; b++)
 			stays_open |= !strlist_has(leaving, b->network) &&
-				      takes_over_ports(b, a, ep->engine_id);
+				      takes_over_ports(b, a, ep->engine_container_id);
 		if (stays_open)
 			continue;
 		ports = view_format_ports(a->ports);
@@ -50,9 +53,10 @@ static void list_lost_dns(const struct container_view *view, const struct invent
 	AUTO_FREE char *text = NULL;
 	bool has_network = false;
 
-	if (!view->dns || ep->engine_id || !cache_entry_is_engine_owned(ep->entry))
+	if (!view->dns_via || ep->engine_container_id || !cache_entry_is_engine_owned(ep->entry))
 		return;
-	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (const struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		if (a->is_tunnel || strlist_has(leaving, a->network))
 			continue;
 		if (a->has_dns)
@@ -75,13 +79,13 @@ void disconnect_list_losses(const struct host_paths *env, const struct store *st
 	bool can_lose = false;
 
 	/* The inventory reads the whole host. */
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		can_lose |= json_array_size(cache_entry_port_mappings(&c->entries[i])) > 0 ||
 			    cache_entry_is_engine_owned(&c->entries[i]);
 	if (!can_lose || inventory_load_attachments(env, store, &inv, NULL) < 0)
 		return;
-	for (size_t i = 0; i < inv.n; i++) {
-		const struct inventory_endpoint *ep = inv.v[i];
+	for (size_t i = 0; i < inv.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inv.endpoints[i];
 
 		if (ep->entry && strcmp(ep->container_id, c->entries[0].container_id) == 0 &&
 		    container_view_load(store, &inv, ep, &view)) {

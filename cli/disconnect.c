@@ -42,7 +42,7 @@ static void disconnection_clear(struct disconnection *d)
 
 static const struct cache_entry *find_on_network(const struct cache *entries, const char *network)
 {
-	for (size_t i = 0; i < entries->n; i++)
+	for (size_t i = 0; i < entries->count; i++)
 		if (strcmp(entries->entries[i].network, network) == 0)
 			return &entries->entries[i];
 
@@ -64,28 +64,29 @@ static const char *get_network_name(const struct disconnection *d, const char *r
 static int find_container(struct disconnection *d, struct err *e)
 {
 	const struct disconnect_request *request = d->request;
-	const struct strlist *typed = request->networks;
+	const struct strlist *network_refs = request->networks;
 	const struct container_query query = { .ref = request->container,
 					       .purpose = CONTAINER_TO_DETACH,
 					       .skips_engines = request->rollback_ifname };
-	const char *first = typed->n > 0 ? get_network_name(d, typed->v[0]) : NULL;
+	const char *first = network_refs->count > 0 ? get_network_name(d, network_refs->items[0])
+						    : NULL;
 	const int r = container_find_with_uncached(d->env, d->store, &query, first, &d->found, e);
 
 	if (r < 0)
 		return r == -ENOENT ? store_hint_not_a_container(d->store, query.ref, e) : r;
-	for (size_t i = 0; i < typed->n; i++)
-		strlist_add(&d->networks, get_network_name(d, typed->v[i]));
+	for (size_t i = 0; i < network_refs->count; i++)
+		strlist_add(&d->networks, get_network_name(d, network_refs->items[i]));
 	d->selection = (struct detach_request){ .networks = &d->networks,
 						.ifname = request->rollback_ifname,
 						.force = request->force,
 						.removes_resolv_conf = request->is_detach };
 	/* Other containers in the namespace keep what was attached for them, unless the network is named. */
-	if (typed->n == 0)
+	if (network_refs->count == 0)
 		d->selection.container = d->found.id;
 	if (d->found.owner_id)
-		d->selection.engines = DETACH_ENGINES_NEVER;
-	else if (typed->n == 0 && !request->all)
-		d->selection.engines = DETACH_ENGINES_IF_GONE;
+		d->selection.engine_policy = DETACH_ENGINES_NEVER;
+	else if (network_refs->count == 0 && !request->all)
+		d->selection.engine_policy = DETACH_ENGINES_IF_GONE;
 
 	return 0;
 }
@@ -95,7 +96,7 @@ static size_t count_selected(const struct disconnection *d, const char *network)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < d->found.attachments.n; i++) {
+	for (size_t i = 0; i < d->found.attachments.count; i++) {
 		const struct cache_entry *entry = &d->found.attachments.entries[i];
 
 		n += (!network || strcmp(entry->network, network) == 0) &&
@@ -146,8 +147,8 @@ static int unattached_error(const struct disconnection *d, struct err *e)
 	AUTO_FREE char *command = NULL;
 
 	(void)container_unattached_error(found, d->request->container, e);
-	if (found->is_stopped && !found->owner_id && d->networks.n > 0)
-		command = engine_advice_format_disconnect(d->store, found, d->networks.v[0]);
+	if (found->is_stopped && !found->owner_id && d->networks.count > 0)
+		command = engine_advice_format_disconnect(d->store, found, d->networks.items[0]);
 	if (command)
 		err_detail(e, "to keep it off the network at its next start, run `%s`", command);
 
@@ -160,10 +161,10 @@ static int check_selection(const struct disconnection *d, struct err *e)
 	const char *container = d->request->container;
 	const struct network *net;
 
-	if (attachments->n == 0)
+	if (attachments->count == 0)
 		return unattached_error(d, e);
-	for (size_t i = 0; i < d->networks.n; i++) {
-		const char *network = d->networks.v[i];
+	for (size_t i = 0; i < d->networks.count; i++) {
+		const char *network = d->networks.items[i];
 		int r = 0;
 
 		if (count_selected(d, network) > 0)
@@ -177,7 +178,7 @@ static int check_selection(const struct disconnection *d, struct err *e)
 		return err_msg(e, ENOENT, "container %s is not connected to network %s", container,
 			       network);
 	}
-	if (d->networks.n > 0 || count_selected(d, NULL) > 0)
+	if (d->networks.count > 0 || count_selected(d, NULL) > 0)
 		return 0;
 	if (d->found.owner_id || !cache_entry_is_engine_owned(&attachments->entries[0]))
 		return shared_attachment_error(d, &attachments->entries[0], e);
@@ -194,7 +195,7 @@ static int check_selection(const struct disconnection *d, struct err *e)
 /* Connections that are still open after the timeout are dropped. */
 static void drain_selected(const struct disconnection *d)
 {
-	for (size_t i = 0; i < d->found.attachments.n; i++) {
+	for (size_t i = 0; i < d->found.attachments.count; i++) {
 		const struct cache_entry *entry = &d->found.attachments.entries[i];
 		struct err e = { 0 };
 
@@ -202,7 +203,7 @@ static void drain_selected(const struct disconnection *d)
 		if (detach_selects_entry(&d->selection, entry) &&
 		    service_drain_on_network(d->env, entry->container_id, entry->network,
 					     d->request->drain_s, &e) < 0 &&
-		    e.cni != CNI_E_UNKNOWN)
+		    e.cni_code != CNI_E_UNKNOWN)
 			notice_warn("%s", e.msg);
 	}
 }
@@ -212,13 +213,13 @@ static void list_losses(struct disconnection *d)
 	const struct cache *attachments = &d->found.attachments;
 	AUTO(strlist_clear) struct strlist leaving = { 0 }, staying = { 0 };
 
-	for (size_t i = 0; i < attachments->n; i++)
+	for (size_t i = 0; i < attachments->count; i++)
 		if (!detach_selects_entry(&d->selection, &attachments->entries[i]))
 			strlist_add(&staying, attachments->entries[i].network);
-	for (size_t i = 0; i < attachments->n; i++)
+	for (size_t i = 0; i < attachments->count; i++)
 		if (!strlist_has(&staying, attachments->entries[i].network))
 			strlist_add(&leaving, attachments->entries[i].network);
-	if (!d->request->is_detach || staying.n > 0)
+	if (!d->request->is_detach || staying.count > 0)
 		disconnect_list_losses(d->env, d->store, attachments, &leaving, &d->warnings);
 }
 
@@ -262,13 +263,13 @@ static int involve_engine(struct disconnection *d, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < d->found.attachments.n; i++) {
+	for (size_t i = 0; r == 0 && i < d->found.attachments.count; i++) {
 		const struct cache_entry *entry = &d->found.attachments.entries[i];
 
-		if (d->selection.engines != DETACH_ENGINES_TOO ||
+		if (d->selection.engine_policy != DETACH_ENGINES_TOO ||
 		    !detach_selects_entry(&d->selection, entry))
 			continue;
-		if (d->networks.n > 0 && *cache_entry_docker_id(entry))
+		if (d->networks.count > 0 && *cache_entry_docker_id(entry))
 			r = hand_to_dockerd(d, entry, e);
 		else if (cache_entry_is_engine_owned(entry) && !is_dead(entry))
 			add_engine_warning(d, entry);
@@ -280,7 +281,7 @@ static int involve_engine(struct disconnection *d, struct err *e)
 /* For `detach --all` of a member: says which networks stay. */
 static void list_owners_networks(struct disconnection *d)
 {
-	for (size_t i = 0; i < d->found.attachments.n; i++) {
+	for (size_t i = 0; i < d->found.attachments.count; i++) {
 		const struct cache_entry *entry = &d->found.attachments.entries[i];
 		struct err why = { 0 };
 
@@ -298,7 +299,7 @@ static bool is_only_for_dockerd(const struct disconnection *d)
 {
 	return !d->request->is_detach && !d->request->force && !d->found.owner_id &&
 	       container_find_docker_endpoint(&d->found) &&
-	       !find_on_network(&d->found.attachments, d->networks.v[0]);
+	       !find_on_network(&d->found.attachments, d->networks.items[0]);
 }
 
 static int detach_locally(struct disconnection *d, struct err *e)
@@ -306,7 +307,8 @@ static int detach_locally(struct disconnection *d, struct err *e)
 	int r = container_lock(d->env, &d->found, e);
 
 	/* Another command may have been quicker. */
-	if (r == 0 && !d->is_handed_over && (d->found.attachments.n == 0 || d->networks.n > 0))
+	if (r == 0 && !d->is_handed_over &&
+	    (d->found.attachments.count == 0 || d->networks.count > 0))
 		r = check_selection(d, e);
 	if (r < 0)
 		return r;
@@ -329,19 +331,20 @@ int disconnect_container(const struct host_paths *env, const struct store *store
 		return detach_locally(&d, e);
 	if (is_only_for_dockerd(&d)) {
 		disconnect_list_losses(env, store, &d.found.attachments, &d.networks, &d.warnings);
-		r = dockerd_disconnect_container(d.found.id, d.networks.v[0], request->force, e);
+		r = dockerd_disconnect_container(d.found.id, d.networks.items[0], request->force,
+						 e);
 	} else if ((r = check_selection(&d, e)) == 0) {
 		if (request->drain_s > 0)
 			drain_selected(&d);
 		list_losses(&d);
-		if (request->all && d.networks.n == 0 && d.found.owner_id)
+		if (request->all && d.networks.count == 0 && d.found.owner_id)
 			list_owners_networks(&d);
 		r = involve_engine(&d, e);
 		if (r == 0)
 			r = detach_locally(&d, e);
 	}
-	for (size_t i = 0; r == 0 && i < d.warnings.n; i++)
-		notice_warn("%s", d.warnings.v[i]);
+	for (size_t i = 0; r == 0 && i < d.warnings.count; i++)
+		notice_warn("%s", d.warnings.items[i]);
 
 	return r;
 }

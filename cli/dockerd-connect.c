@@ -65,8 +65,8 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 	if (spec->ifname)
 		json_object_set_new(config, "DriverOpts",
 				    json_pack("{s:s}", DOCKER_IFNAME_OPTION, spec->ifname));
-	for (size_t i = 0; i < spec->aliases.n; i++)
-		json_array_append_new(aliases, json_string(spec->aliases.v[i]));
+	for (size_t i = 0; i < spec->aliases.count; i++)
+		json_array_append_new(aliases, json_string(spec->aliases.items[i]));
 
 	return config;
 }

@@ -21,7 +21,7 @@
 
 static bool is_run_by(const struct found_container *found, const char *program)
 {
-	return found->program && strcmp(found->program, program) == 0;
+	return found->engine_command && strcmp(found->engine_command, program) == 0;
 }
 
 /* Return: NULL unless the engine has `network connect` and `network disconnect`. */
@@ -46,10 +46,10 @@ static char *format_command(const struct store *store, const struct found_contai
 	if (is_run_by(found, "docker") && net && *ownership_get_network_alias(net))
 		network = ownership_get_network_alias(net);
 	if (needs_id)
-		return xasprintf("%s network %s %s %.*s", found->program, verb, network,
+		return xasprintf("%s network %s %s %.*s", found->engine_command, verb, network,
 				 CONTAINER_SHORT_ID, found->owner_id ?: found->id);
 
-	return xasprintf("%s network %s %s %s", found->program, verb, network, name);
+	return xasprintf("%s network %s %s %s", found->engine_command, verb, network, name);
 }
 
 /* ---- after an attach --------------------------------------------------------------- */
@@ -62,7 +62,7 @@ static bool resolves_added_networks(const struct found_container *found)
 {
 	if (is_run_by(found, "docker"))
 		return false;
-	for (size_t i = 0; i < found->attachments.n; i++) {
+	for (size_t i = 0; i < found->attachments.count; i++) {
 		const struct cache_entry *entry = &found->attachments.entries[i];
 
 		if (cache_entry_is_engine_owned(entry) && cache_entry_has_dns(entry))
@@ -74,8 +74,8 @@ static bool resolves_added_networks(const struct found_container *found)
 
 static bool has_requested_ifname(const struct endpoint_specs *specs, const char *ifname)
 {
-	for (size_t i = 0; i < specs->n; i++)
-		if (specs->v[i].ifname && strcmp(specs->v[i].ifname, ifname) == 0)
+	for (size_t i = 0; i < specs->count; i++)
+		if (specs->items[i].ifname && strcmp(specs->items[i].ifname, ifname) == 0)
 			return true;
 
 	return false;
@@ -83,7 +83,7 @@ static bool has_requested_ifname(const struct endpoint_specs *specs, const char 
 
 static bool is_connected_by_engine(const struct found_container *found, const char *network)
 {
-	for (size_t i = 0; i < found->attachments.n; i++)
+	for (size_t i = 0; i < found->attachments.count; i++)
 		if (cache_entry_is_engine_owned(&found->attachments.entries[i]) &&
 		    strcmp(found->attachments.entries[i].network, network) == 0)
 			return true;
@@ -104,7 +104,7 @@ static char *format_alternative(const struct store *store, const struct found_co
 	if (found->has_network_mode_none)
 		return xasprintf("; `%s network connect` refuses a container with --network none, "
 				 "so run it with --network %s instead",
-				 found->program, net->name);
+				 found->engine_command, net->name);
 	command = format_command(store, found, "connect", net->name);
 
 	return xasprintf("; to avoid that, detach it and run `%s`", command);
@@ -116,7 +116,7 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 	const json_t *row;
 	size_t i;
 
-	json_array_foreach(found->program ? rows : NULL, i, row) {
+	json_array_foreach(found->engine_command ? rows : NULL, i, row) {
 		const struct network *net = store_network_by_name(store, json_text(row, "Network"));
 		const char *ifname = json_text(row, "Interface");
 		AUTO_FREE char *alternative = NULL;
@@ -145,8 +145,8 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 			continue;
 		alternative = format_alternative(store, found, net);
 		notice_warn("%s does not know that container %s is on network %s, so %s%s",
-			    get_engine_title(found) ?: found->program, found->name, net->name,
-			    effects, alternative);
+			    get_engine_title(found) ?: found->engine_command, found->name,
+			    net->name, effects, alternative);
 	}
 }
 

@@ -22,17 +22,17 @@
 /* Adds one row for each resource of the attachment. */
 static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep, struct err *e)
 {
-	const json_t *trace;
+	const json_t *resource;
 	size_t i;
 
-	json_array_foreach(ep->traces, i, trace) {
-		json_t *line = json_pack("{s:O, s:O, s:s, s:s, s:s, s:s}", "kind",
-					 json_object_get(trace, "kind"), "name",
-					 json_object_get(trace, "name"), "network", ep->network,
-					 "container", ep->container_id, "interface", ep->ifname,
-					 "why", ep->why);
+	json_array_foreach(ep->resources, i, resource) {
+		json_t *row = json_pack("{s:O, s:O, s:s, s:s, s:s, s:s}", "kind",
+					json_object_get(resource, "kind"), "name",
+					json_object_get(resource, "name"), "network", ep->network,
+					"container", ep->container_id, "interface", ep->ifname,
+					"why", ep->state_reason);
 
-		if (json_array_append_new(list, line) < 0)
+		if (json_array_append_new(list, row) < 0)
 			return err_msg(
 				e, EINVAL,
 				"cannot list the leftovers of network %s: a name is not UTF-8",
@@ -44,20 +44,20 @@ static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep,
 
 static void print_gc_report(const char *verb, const json_t *list)
 {
-	static const char *const whose[] = { "network", "container", "interface" };
-	const json_t *line;
+	static const char *const owner_keys[] = { "network", "container", "interface" };
+	const json_t *row;
 	size_t i;
 
-	json_array_foreach(list, i, line) {
-		const char *why = json_text(line, "why");
+	json_array_foreach(list, i, row) {
+		const char *why = json_text(row, "why");
 		char owner[1024] = "";
 
-		for (size_t k = 0; k < ARRAY_SIZE(whose); k++)
-			if (*json_text(line, whose[k]))
+		for (size_t k = 0; k < ARRAY_SIZE(owner_keys); k++)
+			if (*json_text(row, owner_keys[k]))
 				text_append(owner, sizeof(owner), " ", "%s",
-					    json_text(line, whose[k]));
-		escape_print_line(stdout, "%s %s %s%s%s%s%s", verb, json_text(line, "kind"),
-				  json_text(line, "name"), *owner ? " of " : "", owner,
+					    json_text(row, owner_keys[k]));
+		escape_print_line(stdout, "%s %s %s%s%s%s%s", verb, json_text(row, "kind"),
+				  json_text(row, "name"), *owner ? " of " : "", owner,
 				  *why ? ": " : "", why);
 	}
 }
@@ -65,53 +65,54 @@ static void print_gc_report(const char *verb, const json_t *list)
 /* For --own: gc keeps what is unknown, and reports the reason. */
 static void keep_other_attachments(struct attachment_inventory *inv)
 {
-	for (size_t i = 0; i < inv->n; i++) {
-		struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		struct inventory_endpoint *ep = inv->endpoints[i];
 
 		if (ep->state != INVENTORY_GONE || ep->origin != ORIGIN_OTHER)
 			continue;
 		ep->state = INVENTORY_UNKNOWN;
-		snprintf(ep->why, sizeof(ep->why), "%s", ORIGIN_OTHER_REASON);
+		snprintf(ep->state_reason, sizeof(ep->state_reason), "%s", ORIGIN_OTHER_REASON);
 	}
 }
 
 /* @only_own: leave out the saved rules of others' networks; upstream's look the same as heddle's */
 static int find_stale_resources(const struct host_paths *env, const struct store *store,
-				bool only_own, json_t *gone, json_t *kept, struct err *e)
+				bool only_own, json_t *stale, json_t *kept, struct err *e)
 {
-	const int r = gc_find_stale_host_state(env, store, gone, kept, e);
+	const int r = gc_find_stale_host_state(env, store, stale, kept, e);
 
-	for (size_t i = json_array_size(gone); only_own && i-- > 0;) {
+	for (size_t i = json_array_size(stale); only_own && i-- > 0;) {
 		const struct network *net =
-			store_network_by_name(store, json_text(json_array_get(gone, i), "network"));
+			store_network_by_name(store,
+					      json_text(json_array_get(stale, i), "network"));
 
 		if (net && net->origin != NETWORK_OURS && net->origin != NETWORK_BUILTIN)
-			(void)json_array_remove(gone, i);
+			(void)json_array_remove(stale, i);
 	}
 
 	return r;
 }
 
-/* Scans again with attachments paused: a container may have started since @gone was listed. */
-static int remove_stale_resources(const struct host_paths *env, bool only_own, json_t *gone,
+/* Scans again with attachments paused: a container may have started since @stale was listed. */
+static int remove_stale_resources(const struct host_paths *env, bool only_own, json_t *stale,
 				  json_t *kept, struct err *e)
 {
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	AUTO(store_clear) struct store store = { 0 };
 	int r;
 
-	if (json_array_size(gone) == 0)
+	if (json_array_size(stale) == 0)
 		return 0;
-	(void)json_array_clear(gone);
+	(void)json_array_clear(stale);
 	(void)json_array_clear(kept);
 	if ((r = gc_pause_cni_adds(env, &pause, e)) < 0 ||
 	    (r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = find_stale_resources(env, &store, only_own, gone, kept, e)) < 0) {
-		(void)json_array_clear(gone);
+	    (r = find_stale_resources(env, &store, only_own, stale, kept, e)) < 0) {
+		(void)json_array_clear(stale);
 		return r;
 	}
 
-	return gc_remove_stale_host_state(env, gone, e);
+	return gc_remove_stale_host_state(env, stale, e);
 }
 
 int command_gc(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -129,7 +130,8 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 	struct err next;
 	const struct command_option options[] = {
 		{ "dry-run", 'n', NULL, "Only print what would be removed", .flag = &dry_run },
-		{ "own", 0, NULL, "Keep what other CNI plugins left behind", .flag = &c.only_own },
+		{ "own", 0, NULL, "Keep what other CNI plugins left behind",
+		  .flag = &c.only_heddle_networks },
 		{ 0 },
 	};
 	int r, status = COMMAND_OK;
@@ -143,15 +145,16 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		return lock;
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||
-	    (r = find_stale_resources(env, &store, c.only_own, leftovers, kept, e)) < 0)
+	    (r = find_stale_resources(env, &store, c.only_heddle_networks, leftovers, kept, e)) < 0)
 		return r;
-	if (c.only_own)
+	if (c.only_heddle_networks)
 		keep_other_attachments(&inventory);
 	if (!dry_run) {
 		progress_bar_begin(&progress, "Collecting garbage", gc_count_dead_attachments(&c));
 		r = gc_all_networks(&c, e);
 		r = err_keep_first(r, e,
-				   remove_stale_resources(env, c.only_own, leftovers, kept, &next),
+				   remove_stale_resources(env, c.only_heddle_networks, leftovers,
+							  kept, &next),
 				   &next);
 		allow_log_prune();
 		applied_config_remove_stale(env, &store);
@@ -160,10 +163,10 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 			status = command_error(e);
 	}
 
-	for (size_t i = 0; i < inventory.n; i++) {
-		const struct inventory_endpoint *ep = inventory.v[i];
+	for (size_t i = 0; i < inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inventory.endpoints[i];
 
-		if ((ep->ended || (dry_run && ep->state == INVENTORY_GONE)) &&
+		if ((ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) &&
 		    (r = add_gc_report_rows(removed, ep, e)) < 0)
 			return r;
 		if (ep->state == INVENTORY_UNKNOWN && (r = add_gc_report_rows(kept, ep, e)) < 0)

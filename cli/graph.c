@@ -53,13 +53,13 @@ static const struct colours palette[] = {
 };
 
 struct picture {
-	const struct store *s;
+	const struct store *store;
 	const struct attachment_inventory *inventory;
 	const json_t *engines; /* "networks" of engine_networks_add(); NULL without --all */
-	size_t *first;	 /* per endpoint: its container's first endpoint, which names the node */
-	size_t *next;	 /* per endpoint: its container's next endpoint; n at the end */
-	size_t *network; /* per endpoint: the network's index in the store; n if it is gone */
-	bool *shared;	 /* per first endpoint: the container is on several networks */
+	size_t *first_endpoint; /* per endpoint: its container's first endpoint, which names the node */
+	size_t *next_endpoint; /* per endpoint: its container's next endpoint; n at the end */
+	size_t *network;       /* per endpoint: the network's index in the store; n if it is gone */
+	bool *is_multihomed;   /* per first endpoint: the container is on several networks */
 	FILE *out;
 };
 
@@ -102,57 +102,58 @@ static int compare_by_container(const void *a, const void *b, void *data)
 {
 	const size_t x = *(const size_t *)a, y = *(const size_t *)b;
 	const struct attachment_inventory *inventory = data;
-	int r = strcmp(inventory_get_engine_id(inventory->v[x]),
-		       inventory_get_engine_id(inventory->v[y]));
+	int r = strcmp(inventory_get_engine_id(inventory->endpoints[x]),
+		       inventory_get_engine_id(inventory->endpoints[y]));
 
 	return r != 0 ? r : (x > y) - (x < y);
 }
 
-/* Fills in first, next, network and shared. */
+/* Fills in first_endpoint, next_endpoint, network and is_multihomed. */
 static void group_endpoints_by_container(struct picture *p)
 {
 	const struct attachment_inventory *inventory = p->inventory;
-	AUTO_FREE size_t *order = xcalloc(inventory->n + 1, sizeof(*order));
+	AUTO_FREE size_t *order = xcalloc(inventory->n_endpoints + 1, sizeof(*order));
 
-	p->first = xcalloc(inventory->n + 1, sizeof(*p->first));
-	p->next = xcalloc(inventory->n + 1, sizeof(*p->next));
-	p->network = xcalloc(inventory->n + 1, sizeof(*p->network));
-	p->shared = xcalloc(inventory->n + 1, sizeof(*p->shared));
-	for (size_t i = 0; i < p->inventory->n; i++)
-		p->network[i] = p->s->n;
-	for (size_t i = 0; i < p->s->n; i++) {
+	p->first_endpoint = xcalloc(inventory->n_endpoints + 1, sizeof(*p->first_endpoint));
+	p->next_endpoint = xcalloc(inventory->n_endpoints + 1, sizeof(*p->next_endpoint));
+	p->network = xcalloc(inventory->n_endpoints + 1, sizeof(*p->network));
+	p->is_multihomed = xcalloc(inventory->n_endpoints + 1, sizeof(*p->is_multihomed));
+	for (size_t i = 0; i < p->inventory->n_endpoints; i++)
+		p->network[i] = p->store->n_networks;
+	for (size_t i = 0; i < p->store->n_networks; i++) {
 		size_t n;
-		struct inventory_endpoint *const *v =
-			inventory_network_endpoints(p->inventory, p->s->networks[i].name, &n);
+		struct inventory_endpoint *const *endpoints =
+			inventory_network_endpoints(p->inventory, p->store->networks[i].name, &n);
 
 		for (size_t k = 0; k < n; k++)
-			p->network[(size_t)(v - p->inventory->v) + k] = i;
+			p->network[(size_t)(endpoints - p->inventory->endpoints) + k] = i;
 	}
-	for (size_t i = 0; i < inventory->n; i++)
+	for (size_t i = 0; i < inventory->n_endpoints; i++)
 		order[i] = i;
-	qsort_r(order, inventory->n, sizeof(*order), compare_by_container,
+	qsort_r(order, inventory->n_endpoints, sizeof(*order), compare_by_container,
 		(void *)(uintptr_t)inventory);
-	for (size_t i = 0; i < inventory->n; i++) {
-		const size_t at = order[i];
-		const struct inventory_endpoint *ep = inventory->v[at];
-		size_t first = at;
+	for (size_t i = 0; i < inventory->n_endpoints; i++) {
+		const size_t index = order[i];
+		const struct inventory_endpoint *ep = inventory->endpoints[index];
+		size_t first = index;
 
-		p->next[at] = inventory->n;
-		if (i > 0 && strcmp(inventory_get_engine_id(ep),
-				    inventory_get_engine_id(inventory->v[order[i - 1]])) == 0) {
-			first = p->first[order[i - 1]];
-			p->next[order[i - 1]] = at;
+		p->next_endpoint[index] = inventory->n_endpoints;
+		if (i > 0 &&
+		    strcmp(inventory_get_engine_id(ep),
+			   inventory_get_engine_id(inventory->endpoints[order[i - 1]])) == 0) {
+			first = p->first_endpoint[order[i - 1]];
+			p->next_endpoint[order[i - 1]] = index;
 		}
-		p->first[at] = first;
-		if (strcmp(ep->network, inventory->v[first]->network) != 0)
-			p->shared[first] = true;
+		p->first_endpoint[index] = first;
+		if (strcmp(ep->network, inventory->endpoints[first]->network) != 0)
+			p->is_multihomed[first] = true;
 	}
 }
 
 /* A box with the name, and a line for each interface. */
 static void write_dot_container_node(const struct picture *p, size_t first, const char *indent)
 {
-	const struct inventory_endpoint *ep = p->inventory->v[first];
+	const struct inventory_endpoint *ep = p->inventory->endpoints[first];
 	bool gone = ep->state == INVENTORY_GONE;
 	char text[IP_NET_STRLEN];
 
@@ -165,8 +166,8 @@ static void write_dot_container_node(const struct picture *p, size_t first, cons
 	write_dot_escaped(p, ep->name);
 	fprintf(p->out, "</b>%s</font></td></tr>", gone ? " (gone)" : "");
 
-	for (size_t i = first; i < p->inventory->n; i = p->next[i]) {
-		ep = p->inventory->v[i];
+	for (size_t i = first; i < p->inventory->n_endpoints; i = p->next_endpoint[i]) {
+		ep = p->inventory->endpoints[i];
 		fprintf(p->out,
 			"<tr><td align=\"left\" valign=\"top\" port=\"i%zu\">"
 			"<font point-size=\"10\" color=\"%s\">",
@@ -187,10 +188,10 @@ static void write_dot_container_node(const struct picture *p, size_t first, cons
 
 static void write_dot_network_subgraph(const struct picture *p, size_t network)
 {
-	const struct network *net = &p->s->networks[network];
+	const struct network *net = &p->store->networks[network];
 	const struct colours *colours = get_network_colours(network);
 	size_t n, from;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(p->inventory, net->name, &n);
 	const char *engine = json_text(json_object_get(p->engines, net->name), "Engine");
 	char text[IP_NET_STRLEN];
@@ -230,9 +231,9 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 	}
 	fputs(">];\n", p->out);
 
-	from = v ? (size_t)(v - p->inventory->v) : 0;
+	from = endpoints ? (size_t)(endpoints - p->inventory->endpoints) : 0;
 	for (size_t i = from; i < from + n; i++)
-		if (p->first[i] == i && !p->shared[i])
+		if (p->first_endpoint[i] == i && !p->is_multihomed[i])
 			write_dot_container_node(p, i, "\t\t");
 	fputs("\t}\n", p->out);
 }
@@ -255,15 +256,15 @@ static void write_dot_port_edge(const struct picture *p, size_t endpoint, size_t
 	fprintf(p->out,
 		"\te%zu:a%zu:e -> p%zu_%zu:w [color=\"" FAINT "\", style=dashed, dir=back, "
 		"arrowsize=0.6];\n",
-		p->first[endpoint], endpoint, endpoint, port);
+		p->first_endpoint[endpoint], endpoint, endpoint, port);
 }
 
 static void for_each_published_port(const struct picture *p,
 				    void (*fn)(const struct picture *p, size_t endpoint,
 					       size_t port, const char *text))
 {
-	for (size_t i = 0; i < p->inventory->n; i++) {
-		AUTO_JSON json_t *ports = port_mappings_format(p->inventory->v[i]->ports);
+	for (size_t i = 0; i < p->inventory->n_endpoints; i++) {
+		AUTO_JSON json_t *ports = port_mappings_format(p->inventory->endpoints[i]->ports);
 		const json_t *port;
 		size_t k;
 
@@ -276,8 +277,8 @@ static void write_dot_host_subgraph(const struct picture *p)
 {
 	bool has_ports = false;
 
-	for (size_t i = 0; i < p->inventory->n; i++)
-		has_ports |= json_array_size(p->inventory->v[i]->ports) > 0;
+	for (size_t i = 0; i < p->inventory->n_endpoints; i++)
+		has_ports |= json_array_size(p->inventory->endpoints[i]->ports) > 0;
 	if (!has_ports)
 		return;
 	fputs("\tsubgraph cluster_host {\n"
@@ -294,7 +295,7 @@ static void write_dot_host_subgraph(const struct picture *p)
 static void write_dot_graph(const struct store *s, const struct attachment_inventory *inventory,
 			    const json_t *engines, FILE *out)
 {
-	struct picture p = { .s = s, .inventory = inventory, .engines = engines, .out = out };
+	struct picture p = { .store = s, .inventory = inventory, .engines = engines, .out = out };
 
 	group_endpoints_by_container(&p);
 	fputs("digraph heddle {\n"
@@ -304,28 +305,29 @@ static void write_dot_graph(const struct store *s, const struct attachment_inven
 	      "\tedge [fontname=\"Helvetica,Arial,sans-serif\", penwidth=1.2];\n",
 	      out);
 	/* dot's run time grows with the square of the networks in one column. */
-	if (s->n > COLUMN_NETWORKS)
+	if (s->n_networks > COLUMN_NETWORKS)
 		fputs("\tpack=20; packmode=array;\n", out);
 	write_dot_host_subgraph(&p);
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (inventory_count_endpoints(inventory, s->networks[i].name) > 0 ||
 		    (!s->networks[i].config_only && s->networks[i].origin != NETWORK_BUILTIN))
 			write_dot_network_subgraph(&p, i);
 	/* Containers outside the frames: on several networks, or on a removed one. */
-	for (size_t i = 0; i < inventory->n; i++)
-		if (p.first[i] == i && (p.shared[i] || p.network[i] == s->n))
+	for (size_t i = 0; i < inventory->n_endpoints; i++)
+		if (p.first_endpoint[i] == i &&
+		    (p.is_multihomed[i] || p.network[i] == s->n_networks))
 			write_dot_container_node(&p, i, "\t");
-	for (size_t i = 0; i < inventory->n; i++)
-		if (p.network[i] < s->n)
+	for (size_t i = 0; i < inventory->n_endpoints; i++)
+		if (p.network[i] < s->n_networks)
 			fprintf(out, "\tn%zu -> e%zu:i%zu:w [color=\"%s\", dir=none];\n",
-				p.network[i], p.first[i], i,
+				p.network[i], p.first_endpoint[i], i,
 				get_network_colours(p.network[i])->line);
 	for_each_published_port(&p, write_dot_port_edge);
 	fputs("}\n", out);
-	free(p.first);
-	free(p.next);
+	free(p.first_endpoint);
+	free(p.next_endpoint);
 	free(p.network);
-	free(p.shared);
+	free(p.is_multihomed);
 }
 
 /* ---- command line ---------------------------------------------------------- */
@@ -340,7 +342,7 @@ static int parse_output_option(const struct command_option *o, const char *text,
 {
 	static const char *const types[] = { "svg", "png", "pdf", "dot", "gv" };
 	const char *dot = strcmp(o->name, "svg") == 0 ? ".svg" : strrchr(text, '.');
-	struct graph_request *rq = o->to;
+	struct graph_request *rq = o->dest;
 	size_t i = 0;
 
 	while (i < ARRAY_SIZE(types) && (!dot || strcmp(dot + 1, types[i]) != 0))
@@ -360,8 +362,8 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 	AUTO_FREE char *type = xasprintf("-T%s", rq->type);
 	AUTO_FREE char *output = xasprintf("-o%s", rq->file);
 	const char *const argv[] = { "dot", type, output, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	int r = subprocess_run(argv, text, &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	int r = subprocess_run(argv, text, &result, e);
 
 	if (r == -ENOENT)
 		return err_msg(e, ENOENT,
@@ -370,9 +372,9 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 			       rq->file);
 	if (r < 0)
 		return r;
-	fputs(end.errors, stderr);
+	fputs(result.errors, stderr);
 
-	return end.status == 0 ? 0 : err_msg(e, EIO, "dot could not draw %s", rq->file);
+	return result.status == 0 ? 0 : err_msg(e, EIO, "dot could not draw %s", rq->file);
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -409,7 +411,7 @@ static int print_graph_json(const struct store *s, const struct attachment_inven
 {
 	AUTO_JSON json_t *docs = json_array();
 
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
 		json_t *doc = network_json_inspect(net, inventory, NULL, 0, true);
 
 		if (json_array_append_new(docs, doc) < 0)
@@ -438,9 +440,9 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 		{ "output", 'o', "FILE",
 		  "Write to FILE, whose extension selects the format: svg, png or pdf (drawn by "
 		  "graphviz), or dot or gv (DOT source)",
-		  .read = parse_output_option, .to = &rq },
+		  .parse = parse_output_option, .dest = &rq },
 		{ "svg", 0, "FILE", "Write an SVG picture to FILE, whatever its name",
-		  .read = parse_output_option, .to = &rq },
+		  .parse = parse_output_option, .dest = &rq },
 		{ 0 },
 	};
 	AUTO(clear_networks_and_attachments) struct why w = { .env = env };

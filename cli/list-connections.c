@@ -20,17 +20,17 @@
 /* Adds the DNS names of services and of containers on other hosts. */
 static void add_remote_dns_names(const char *network, json_t *names)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	char ip[IP_STRLEN];
 
-	if (zone_read(zone_dir(), network, &net, NULL) < 0)
+	if (zone_read(zone_dir(), network, &zone, NULL) < 0)
 		return;
-	for (size_t i = 0; i < net.n; i++)
-		for (size_t k = 0; net.entries[i].names[0] && k < net.entries[i].n_addrs; k++)
-			if (!json_object_get(names, ip_str(&net.entries[i].addrs[k], ip)))
+	for (size_t i = 0; i < zone.n_entries; i++)
+		for (size_t k = 0; zone.entries[i].names[0] && k < zone.entries[i].n_addrs; k++)
+			if (!json_object_get(names, ip_str(&zone.entries[i].addrs[k], ip)))
 				(void)json_object_set_new(names, ip,
 							  json_string(container_name_strip_mark(
-								  net.entries[i].names[0])));
+								  zone.entries[i].names[0])));
 }
 
 /* Return: {address: name} for services and for containers whose sockets are readable. */
@@ -39,13 +39,13 @@ static json_t *map_addresses_to_names(const json_t *containers)
 	AUTO_JSON json_t *networks = json_object();
 	json_t *names = json_object();
 	const json_t *row, *address;
-	unsigned int closed = 0;
+	unsigned int n_unreadable = 0;
 	size_t i, k;
 
 	json_array_foreach(containers, i, row) {
 		if (!json_is_object(json_object_get(row, "Listens"))) {
-			closed += strcmp(json_string_value(json_object_get(row, "Status")),
-					 "alive") == 0;
+			n_unreadable += strcmp(json_string_value(json_object_get(row, "Status")),
+					       "alive") == 0;
 			continue;
 		}
 		json_array_foreach(json_object_get(row, "Addresses"), k, address) {
@@ -62,10 +62,10 @@ static json_t *map_addresses_to_names(const json_t *containers)
 			add_remote_dns_names(network, names);
 		(void)json_object_set_new(networks, network, json_true());
 	}
-	if (closed > 0)
+	if (n_unreadable > 0)
 		notice_warn("the connections of %u containers are not listed, as this user may "
 			    "not enter their namespaces: %s",
-			    closed, netns_permission_advice());
+			    n_unreadable, netns_permission_advice());
 
 	return names;
 }
@@ -94,24 +94,25 @@ static json_t *look_at_connections(const struct host_paths *env, const json_t *c
 static json_t *format_connection_row(const char *key, const json_t *sums, const json_t *names)
 {
 	char client[IP_STRLEN], server[IP_STRLEN];
-	const json_t *from, *to;
+	const json_t *client_name, *server_name;
 	char port[16];
-	json_int_t n[4];
+	json_int_t counters[4];
 
 	if (sscanf(key, "%45s %45s %15s", client, server, port) != 3)
 		return NULL;
 	for (size_t i = 0; i < 4; i++)
-		n[i] = json_integer_value(json_array_get(sums, i));
-	from = json_object_get(names, client);
-	to = json_object_get(names, server);
+		counters[i] = json_integer_value(json_array_get(sums, i));
+	client_name = json_object_get(names, client);
+	server_name = json_object_get(names, server);
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:s}", "Client",
-			 from ? json_string_value(from) : client, "ClientAddress", client, "Server",
-			 to ? json_string_value(to) : server, "ServerAddress", server, "Port", port,
-			 "Connections", n[0], "Ended", n[3], "Bytes", n[2], "Status",
-			 n[1] > 0   ? "no answer"
-			 : n[0] > 0 ? "open"
-				    : "ended");
+			 client_name ? json_string_value(client_name) : client, "ClientAddress",
+			 client, "Server", server_name ? json_string_value(server_name) : server,
+			 "ServerAddress", server, "Port", port, "Connections", counters[0], "Ended",
+			 counters[3], "Bytes", counters[2], "Status",
+			 counters[1] > 0   ? "no answer"
+			 : counters[0] > 0 ? "open"
+					   : "ended");
 }
 
 int command_list_connections(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -120,12 +121,12 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		{ .heading = "CLIENT", .field = "Client" },
 		{ .heading = "SERVER", .field = "Server" },
 		{ .heading = "PORT", .field = "Port" },
-		{ .heading = "CONNECTIONS", .field = "Connections", .drops = 2 },
-		{ .heading = "BYTES", .field = "Bytes", .drops = 1 },
+		{ .heading = "CONNECTIONS", .field = "Connections", .hide_order = 2 },
+		{ .heading = "BYTES", .field = "Bytes", .hide_order = 1 },
 		{ .heading = "STATUS", .field = "Status", .red_value = "no answer" },
-		{ .heading = "CLIENT ADDRESS", .field = "ClientAddress", .extra = true },
-		{ .heading = "SERVER ADDRESS", .field = "ServerAddress", .extra = true },
-		{ .heading = "ENDED", .field = "Ended", .extra = true },
+		{ .heading = "CLIENT ADDRESS", .field = "ClientAddress", .is_hidden = true },
+		{ .heading = "SERVER ADDRESS", .field = "ServerAddress", .is_hidden = true },
+		{ .heading = "ENDED", .field = "Ended", .is_hidden = true },
 	};
 	struct table_style style = { 0 };
 	bool all = false;

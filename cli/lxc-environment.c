@@ -29,42 +29,42 @@ static bool is_blank(char c)
 }
 
 /* Strips surrounding blanks, then one pair of quotes. */
-static void trim_and_unquote(struct slice *p)
+static void trim_and_unquote(struct slice *slice)
 {
-	for (; p->len > 0 && is_blank(*p->text); p->len--)
-		p->text++;
-	while (p->len > 0 && is_blank(p->text[p->len - 1]))
-		p->len--;
-	if (p->len >= 2 && (*p->text == '"' || *p->text == '\'') &&
-	    p->text[p->len - 1] == *p->text) {
-		p->text++;
-		p->len -= 2;
+	for (; slice->len > 0 && is_blank(*slice->text); slice->len--)
+		slice->text++;
+	while (slice->len > 0 && is_blank(slice->text[slice->len - 1]))
+		slice->len--;
+	if (slice->len >= 2 && (*slice->text == '"' || *slice->text == '\'') &&
+	    slice->text[slice->len - 1] == *slice->text) {
+		slice->text++;
+		slice->len -= 2;
 	}
 }
 
 /* Removes "@name =" from the front.  Return: false if the part begins with something else. */
-static bool skip_assignment_prefix(struct slice *p, const char *name)
+static bool skip_assignment_prefix(struct slice *slice, const char *name)
 {
 	const size_t len = strlen(name);
-	size_t at = len;
+	size_t pos = len;
 
-	if (p->len < len || memcmp(p->text, name, len) != 0)
+	if (slice->len < len || memcmp(slice->text, name, len) != 0)
 		return false;
-	while (at < p->len && is_blank(p->text[at]))
-		at++;
-	if (at == p->len || p->text[at] != '=')
+	while (pos < slice->len && is_blank(slice->text[pos]))
+		pos++;
+	if (pos == slice->len || slice->text[pos] != '=')
 		return false;
-	p->text += at + 1;
-	p->len -= at + 1;
-	trim_and_unquote(p);
+	slice->text += pos + 1;
+	slice->len -= pos + 1;
+	trim_and_unquote(slice);
 
 	return true;
 }
 
-static bool skip_environment_key(struct slice *p)
+static bool skip_environment_key(struct slice *slice)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(lxc_environment_keys); i++)
-		if (skip_assignment_prefix(p, lxc_environment_keys[i]))
+		if (skip_assignment_prefix(slice, lxc_environment_keys[i]))
 			return true;
 
 	return false;
@@ -76,11 +76,11 @@ char *lxc_environment_get(const char *config, const char *name)
 
 	for (const char *line = config; *line;) {
 		const size_t len = strcspn(line, "\n");
-		struct slice p = { .text = line, .len = len };
+		struct slice slice = { .text = line, .len = len };
 
-		trim_and_unquote(&p);
-		if (skip_environment_key(&p) && skip_assignment_prefix(&p, name))
-			found = p;
+		trim_and_unquote(&slice);
+		if (skip_environment_key(&slice) && skip_assignment_prefix(&slice, name))
+			found = slice;
 		line += len + (line[len] == '\n');
 	}
 
@@ -89,29 +89,30 @@ char *lxc_environment_get(const char *config, const char *name)
 
 int lxc_environment_check(const char *config, struct err *e)
 {
-	static const char *const known[] = { "HEDDLE_NETWORK", "HEDDLE_PUBLISH" };
+	static const char *const known_names[] = { "HEDDLE_NETWORK", "HEDDLE_PUBLISH" };
 
 	for (const char *line = config; *line;) {
 		const size_t len = strcspn(line, "\n");
-		struct slice p = { .text = line, .len = len };
+		struct slice slice = { .text = line, .len = len };
 		bool is_known = false;
-		size_t name;
+		size_t name_len;
 
 		line += len + (line[len] == '\n');
-		trim_and_unquote(&p);
-		if (!skip_environment_key(&p) || p.len < 7 ||
-		    strncasecmp(p.text, "HEDDLE_", 7) != 0)
+		trim_and_unquote(&slice);
+		if (!skip_environment_key(&slice) || slice.len < 7 ||
+		    strncasecmp(slice.text, "HEDDLE_", 7) != 0)
 			continue;
-		for (name = 0; name < p.len && p.text[name] != '=' && !is_blank(p.text[name]);)
-			name++;
-		for (size_t i = 0; i < ARRAY_SIZE(known); i++)
-			is_known = is_known || (name == strlen(known[i]) &&
-						memcmp(p.text, known[i], name) == 0);
+		for (name_len = 0; name_len < slice.len && slice.text[name_len] != '=' &&
+				   !is_blank(slice.text[name_len]);)
+			name_len++;
+		for (size_t i = 0; i < ARRAY_SIZE(known_names); i++)
+			is_known = is_known || (name_len == strlen(known_names[i]) &&
+						memcmp(slice.text, known_names[i], name_len) == 0);
 		if (!is_known)
 			return err_msg(e, EINVAL,
 				       "%.*s is not a heddle variable: use HEDDLE_NETWORK and "
 				       "HEDDLE_PUBLISH",
-				       (int)name, p.text);
+				       (int)name_len, slice.text);
 	}
 
 	return 0;

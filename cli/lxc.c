@@ -56,7 +56,7 @@ static int check_netns_name_conflict(const struct host_paths *env, const char *n
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = cache_load_attachments(env, NULL, name, &c, e);
 
-	for (size_t i = 0; r == 0 && i < c.n; i++) {
+	for (size_t i = 0; r == 0 && i < c.count; i++) {
 		const char *netns = cache_entry_netns(&c.entries[i]);
 		AUTO_FD int fd = -1;
 
@@ -81,7 +81,7 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 	AUTO_FD int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 	struct attach_options *o = rq->options;
 	AUTO_FREE char *config = NULL;
-	struct container_request wish;
+	struct container_request request;
 	char netns[64];
 	int r = fd < 0 ? 0 : file_read(fd, CONFIG_MAX, &config, NULL);
 
@@ -89,14 +89,14 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 		return err_sys(e, -r, "read %s", path);
 	/* Options in the hook's own line take precedence over the container's environment. */
 	if ((config && (r = lxc_environment_check(config, e)) < 0) ||
-	    (config && o->networks.n == 0 &&
+	    (config && o->networks.count == 0 &&
 	     (r = apply_lxc_env_option(config, "HEDDLE_NETWORK", o, "network", e)) < 0) ||
 	    (config && o->n_ports == 0 &&
 	     (r = apply_lxc_env_option(config, "HEDDLE_PUBLISH", o, "publish", e)) < 0) ||
-	    (r = attach_options_finish(o, "bridge", &wish, e)) < 0)
+	    (r = attach_options_finish(o, "bridge", &request, e)) < 0)
 		return r;
-	wish.ifprefix = rq->ifprefix;
-	wish.engine = wish.hook = true;
+	request.ifprefix = rq->ifprefix;
+	request.is_from_engine = request.is_from_hook = true;
 
 	if (!pid || !*pid || pid[strspn(pid, "0123456789")])
 		return err_msg(e, EINVAL,
@@ -104,7 +104,7 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 			       pid ? pid : "");
 	snprintf(netns, sizeof(netns), "/proc/%.32s/ns/net", pid);
 	c.netns = netns;
-	r = container_attach(env, store, &c, &wish, NULL, e);
+	r = container_attach(env, store, &c, &request, NULL, e);
 	if (r == 0)
 		resolv_conf_mount_in_container(env, c.id, atoi(pid), "/");
 
@@ -115,7 +115,7 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 {
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
-	struct container_request wish;
+	struct container_request request;
 	AUTO_FD int lock = -1;
 	int r;
 
@@ -123,11 +123,11 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 	    (r = store_load(env, NULL, &store, e)) < 0)
 		return r;
 	if (strcmp(rq->type, "pre-start") == 0) {
-		const bool names_networks = rq->options->networks.n > 0;
+		const bool names_networks = rq->options->networks.count > 0;
 
-		r = attach_options_finish(rq->options, "bridge", &wish, e);
-		for (size_t i = 0; r == 0 && i < wish.networks->n; i++) {
-			r = store_find_network(&store, wish.networks->v[i].network, &net, e);
+		r = attach_options_finish(rq->options, "bridge", &request, e);
+		for (size_t i = 0; r == 0 && i < request.networks->count; i++) {
+			r = store_find_network(&store, request.networks->items[i].network, &net, e);
 			if (r == 0)
 				r = network_precreate_bridge(env, net, e);
 			/* Record the use here: with lxc-config, this is the only hook. */
@@ -161,7 +161,7 @@ static int parse_ifprefix_option(const struct command_option *o, const char *tex
 			e, EINVAL,
 			"--ifprefix %s: with a number appended it is not a valid interface name",
 			text);
-	*(const char **)o->to = text;
+	*(const char **)o->dest = text;
 
 	return 0;
 }
@@ -176,7 +176,7 @@ int command_lxc_hook(const struct host_paths *env, struct command_line *line, st
 		ATTACH_OPTIONS(&wanted),
 		{ "ifprefix", 0, "NAME",
 		  "Prefix of the default interface names NAME0, NAME1 … (eth)",
-		  .read = parse_ifprefix_option, .to = &rq.ifprefix },
+		  .parse = parse_ifprefix_option, .dest = &rq.ifprefix },
 		{ 0 },
 	};
 
@@ -185,9 +185,9 @@ int command_lxc_hook(const struct host_paths *env, struct command_line *line, st
 		"LXC hook: attaches a container at start-host, detaches it at post-stop, and "
 		"creates its networks' bridges at pre-start.");
 	/* lxc.hook.version 0 appends NAME, the section "lxc" and TYPE; version 1 has variables. */
-	if (line->n > 0)
+	if (line->argc > 0)
 		rq.name = line->argv[0];
-	if (line->n > 2)
+	if (line->argc > 2)
 		rq.type = line->argv[2];
 	if (!rq.name || !rq.type)
 		command_exit_usage(line,
@@ -225,7 +225,7 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 	const struct command_option options[] = {
 		{ "name", 0, "NAME", "The container's name in LXC", .text = &name },
 		{ "ip", 0, "ADDRESS", "Reserve this address; may be repeated for IPv6",
-		  .read = endpoint_spec_parse_option, .to = &spec },
+		  .parse = endpoint_spec_parse_option, .dest = &spec },
 		{ "index", 0, "NUMBER", "Interface index, as in lxc.net.NUMBER (0)",
 		  .number = &index, .max = 999 },
 		{ "release", 0, NULL, "Release the reserved address, and print nothing",

@@ -81,26 +81,27 @@ static json_t *list_containers(const struct host_paths *env)
 /* Prints the containers, and the connections in the networks that @rq names, or in all. */
 static void print_live_map_snapshot(const struct host_paths *env, const struct request *rq)
 {
-	AUTO_JSON json_t *now = list_containers(env);
+	AUTO_JSON json_t *snapshot = list_containers(env);
 	char host[HOST_NAME_MAX + 1] = "";
 
-	if (!now)
+	if (!snapshot)
 		return;
 	(void)gethostname(host, sizeof(host));
-	(void)json_object_set_new(now, "host", json_string(host));
-	(void)json_object_update_new(now, connections_list(env, json_object_get(now, "containers"),
-							   rq->words, rq->n_words));
-	command_print_json(now, JSON_COMPACT);
+	(void)json_object_set_new(snapshot, "host", json_string(host));
+	(void)json_object_update_new(snapshot,
+				     connections_list(env, json_object_get(snapshot, "containers"),
+						      rq->args, rq->n_args));
+	command_print_json(snapshot, JSON_COMPACT);
 }
 
 /* Long poll for the next refused connection. */
 static void print_refused_connections(const struct host_paths *env, const struct request *)
 {
-	AUTO_JSON json_t *now = list_containers(env), *links = NULL;
+	AUTO_JSON json_t *snapshot = list_containers(env), *links = NULL;
 
-	if (!now)
+	if (!snapshot)
 		return;
-	links = connections_wait_refused(env, json_object_get(now, "containers"), LONG_POLL_S);
+	links = connections_wait_refused(env, json_object_get(snapshot, "containers"), LONG_POLL_S);
 	command_print_json(links, JSON_COMPACT);
 }
 
@@ -108,7 +109,7 @@ static void print_refused_connections(const struct host_paths *env, const struct
 static void print_cluster_endpoints(const struct host_paths *env, const struct request *rq)
 {
 	AUTO_JSON json_t *network = NULL, *all = json_array();
-	const char *name = rq->n_words == 1 ? rq->words[0] : "";
+	const char *name = rq->n_args == 1 ? rq->args[0] : "";
 	struct err e;
 
 	if (netd_request_send(env, "network.inspect", json_pack("{s:s}", "name", name),
@@ -132,7 +133,7 @@ static void print_tunnel_status(const struct host_paths *env, const struct reque
 static const struct http_route {
 	const char *path;
 	const char *command[2];
-	int words; /* required query arguments */
+	int n_args; /* required query arguments */
 	void (*print)(const struct host_paths *env,
 		      const struct request *rq); /* replaces @command */
 } http_routes[] = {
@@ -149,12 +150,12 @@ static const struct http_route {
 };
 
 /* Executes `heddle … COMMAND --json -- WORDS`, with this run's global options. */
-static void exec_command_for_http_route(const struct host_paths *env, const struct http_route *a,
-					char **words)
+static void exec_command_for_http_route(const struct host_paths *env,
+					const struct http_route *route, char **words)
 {
-	const char *const places[][2] = {
+	const char *const path_options[][2] = {
 		{ "--cni-conf-dir", env->conf_dir },
-		{ "--cni-plugin-path", env->default_plugins ? NULL : env->plugin_path },
+		{ "--cni-plugin-path", env->is_default_plugin_path ? NULL : env->plugin_path },
 		{ "--podman-conf-dir", env->podman_dir },
 		{ "--state-dir", env->state_dir },
 		{ "--cache-dir", env->cache_dir },
@@ -163,16 +164,16 @@ static void exec_command_for_http_route(const struct host_paths *env, const stru
 	const char *argv[MAP_ARGS] = { "heddle" };
 	size_t n = 1;
 
-	for (size_t i = 0; i < ARRAY_SIZE(places); i++)
-		if (places[i][1]) {
-			argv[n++] = places[i][0];
-			argv[n++] = places[i][1];
+	for (size_t i = 0; i < ARRAY_SIZE(path_options); i++)
+		if (path_options[i][1]) {
+			argv[n++] = path_options[i][0];
+			argv[n++] = path_options[i][1];
 		}
-	for (size_t i = 0; i < ARRAY_SIZE(a->command) && a->command[i]; i++)
-		argv[n++] = a->command[i];
+	for (size_t i = 0; i < ARRAY_SIZE(route->command) && route->command[i]; i++)
+		argv[n++] = route->command[i];
 	argv[n++] = "--json";
 	argv[n++] = "--";
-	for (int i = 0; i < a->words; i++)
+	for (int i = 0; i < route->n_args; i++)
 		argv[n++] = words[i];
 	(void)execv("/proc/self/exe", (char *const *)argv);
 	perror("heddle: run the command for a request");
@@ -208,18 +209,18 @@ static void print_http_headers(const char *status, const char *type, const char 
 static void serve_map_html_page(void)
 {
 	const struct map_key nonce = generate_random_key();
-	const char *at, *mark;
+	const char *pos, *mark;
 	char policy[256];
 
 	snprintf(policy, sizeof(policy),
 		 "; connect-src 'self'; img-src data:; script-src 'nonce-%s'; style-src 'nonce-%s'",
 		 nonce.text, nonce.text);
 	print_http_headers("200 OK", "text/html", policy);
-	for (at = map_page; (mark = strstr(at, MAP_NONCE)); at = mark + strlen(MAP_NONCE)) {
-		fwrite(at, 1, (size_t)(mark - at), stdout);
+	for (pos = map_page; (mark = strstr(pos, MAP_NONCE)); pos = mark + strlen(MAP_NONCE)) {
+		fwrite(pos, 1, (size_t)(mark - pos), stdout);
 		fputs(nonce.text, stdout);
 	}
-	fputs(at, stdout);
+	fputs(pos, stdout);
 }
 
 static void send_http_error(const char *status, const char *why)
@@ -239,13 +240,14 @@ static void dispatch_http_request(const struct host_paths *env, const struct map
 	if (strcmp(rq.path, "/") == 0)
 		return serve_map_html_page();
 	for (size_t i = 0; i < ARRAY_SIZE(http_routes); i++) {
-		const struct http_route *a = &http_routes[i];
+		const struct http_route *route = &http_routes[i];
 
-		if (strcmp(rq.path, a->path) != 0 || (!a->print && rq.n_words != a->words))
+		if (strcmp(rq.path, route->path) != 0 ||
+		    (!route->print && rq.n_args != route->n_args))
 			continue;
 		print_http_headers("200 OK", "application/json", "");
-		return a->print ? a->print(env, &rq)
-				: exec_command_for_http_route(env, a, rq.words);
+		return route->print ? route->print(env, &rq)
+				    : exec_command_for_http_route(env, route, rq.args);
 	}
 	send_http_error("404 Not Found", "There is no such page.");
 }
@@ -301,11 +303,11 @@ static int run_accept_loop(const struct host_paths *env, const struct map_key *k
 
 int command_serve_live_map(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	struct sockaddr_in at = { .sin_family = AF_INET,
-				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	struct sockaddr_in addr = { .sin_family = AF_INET,
+				    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	AUTO_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	const struct map_key key = generate_random_key();
-	socklen_t len = sizeof(at);
+	socklen_t len = sizeof(addr);
 	const int reuse = 1; /* the last run's connections may be in TIME_WAIT */
 	unsigned int port = 0;
 	const struct command_option options[] = {
@@ -319,14 +321,14 @@ int command_serve_live_map(const struct host_paths *env, struct command_line *li
 		"Show the networks of this host live, in a browser: who talks to whom, and "
 		"what is broken.  Prints the address of the page, and serves it until "
 		"Ctrl-C.");
-	at.sin_port = htons((uint16_t)port);
+	addr.sin_port = htons((uint16_t)port);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) < 0 ||
-	    bind(fd, (struct sockaddr *)&at, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
-	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
+	    bind(fd, (struct sockaddr *)&addr, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
+	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 		return err_sys(e, errno, "serve a page at 127.0.0.1:%u", port);
 	engine_cache_create();
 	dockerd_gate_set_unattended();
-	port = ntohs(at.sin_port);
+	port = ntohs(addr.sin_port);
 	printf(line->json ? "{\"Url\":\"http://127.0.0.1:%u/#%s\"}\n" : "http://127.0.0.1:%u/#%s\n",
 	       port, key.text);
 	fflush(stdout);

@@ -14,11 +14,11 @@
 #include "lib/names/zone-file.h"
 #include "lib/network/network.h"
 
-static json_t *format_dns_name_row(const struct dns_zone *net, const struct zone_entry *entry)
+static json_t *format_dns_name_row(const struct dns_zone *zone, const struct zone_entry *entry)
 {
 	json_t *names = json_array(), *addrs = json_array();
-	size_t id = strcspn(entry->container, "@");
-	const char *node = entry->service ? "" : entry->container + id;
+	size_t id = strcspn(entry->container_id, "@");
+	const char *node = entry->is_service ? "" : entry->container_id + id;
 	char text[IP_STRLEN];
 
 	for (size_t i = 0; entry->names[i]; i++)
@@ -27,24 +27,24 @@ static json_t *format_dns_name_row(const struct dns_zone *net, const struct zone
 	for (size_t i = 0; i < entry->n_addrs; i++)
 		(void)json_array_append_new(addrs, json_string(ip_str(&entry->addrs[i], text)));
 
-	return json_pack("{s:s, s:s%, s:o, s:o, s:s, s:s}", "Network", net->name, "Container",
-			 entry->container, id, "Names", names, "Addresses", addrs, "Node",
-			 node + (*node == '@'), "Domain", net->domain);
+	return json_pack("{s:s, s:s%, s:o, s:o, s:s, s:s}", "Network", zone->name, "Container",
+			 entry->container_id, id, "Names", names, "Addresses", addrs, "Node",
+			 node + (*node == '@'), "Domain", zone->domain);
 }
 
 /* Lists only live containers, the ones that the DNS server resolves. */
 static int add_dns_name_rows(json_t *rows, const char *network, struct err *e)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
-	int r = zone_read(zone_dir(), network, &net, e);
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
+	int r = zone_read(zone_dir(), network, &zone, e);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	for (size_t i = 0; i < net.n; i++)
-		if (!net.entries[i].draining && net.entries[i].n_addrs > 0 &&
-		    if_nametoindex(net.entries[i].link) > 0)
+	for (size_t i = 0; i < zone.n_entries; i++)
+		if (!zone.entries[i].draining && zone.entries[i].n_addrs > 0 &&
+		    if_nametoindex(zone.entries[i].host_ifname) > 0)
 			(void)json_array_append_new(rows,
-						    format_dns_name_row(&net, &net.entries[i]));
+						    format_dns_name_row(&zone, &zone.entries[i]));
 
 	return 0;
 }
@@ -90,8 +90,8 @@ int command_list_dns_names(const struct host_paths *env, struct command_line *li
 		{ .heading = "CONTAINER", .field = "Container", .max_width = TABLE_ID_LEN },
 		{ .heading = "NAMES", .field = "Names" },
 		{ .heading = "ADDRESSES", .field = "Addresses" },
-		{ .heading = "NODE", .field = "Node", .extra = true },
-		{ .heading = "DOMAIN", .field = "Domain", .extra = true },
+		{ .heading = "NODE", .field = "Node", .is_hidden = true },
+		{ .heading = "DOMAIN", .field = "Domain", .is_hidden = true },
 	};
 	struct table_style style = { 0 };
 	const struct command_option options[] = {
@@ -108,14 +108,14 @@ int command_list_dns_names(const struct host_paths *env, struct command_line *li
 	command_parse_args(line, options, "[NETWORK]",
 			   "List the DNS names that containers on this host can resolve.");
 	style.json = line->json;
-	r = list_dns_names(env, line->n > 0 ? line->argv[0] : NULL, rows, e);
+	r = list_dns_names(env, line->argc > 0 ? line->argv[0] : NULL, rows, e);
 	if (r < 0)
 		return r;
 
 	/* Show the NODE column only if a container is on another node. */
 	json_array_foreach(rows, i, row)
 		if (json_string_length(json_object_get(row, "Node")) > 0)
-			columns[4].extra = false;
+			columns[4].is_hidden = false;
 
 	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
 }

@@ -27,7 +27,7 @@ static int parse_driver_opt(const struct command_option *o, const char *text, st
 		return err_msg(e, EINVAL, "driver-opt %.128s: only %s is supported", text,
 			       DOCKER_IFNAME_OPTION);
 
-	return endpoint_spec_set_option(o->to, "ifname", text + strlen(ifname), e);
+	return endpoint_spec_set_option(o->dest, "ifname", text + strlen(ifname), e);
 }
 
 /* Whether `heddle attach` has put a Docker container on the network @ref, of which dockerd knows nothing. */
@@ -38,7 +38,7 @@ static bool is_attached_without_dockerd(const struct store *store,
 
 	if (store_find_network(store, ref, &net, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < found->attachments.n; i++) {
+	for (size_t i = 0; i < found->attachments.count; i++) {
 		const struct cache_entry *entry = &found->attachments.entries[i];
 
 		if (!cache_entry_is_engine_owned(entry) && strcmp(entry->network, net->name) == 0 &&
@@ -71,8 +71,8 @@ static int connect_container(const struct host_paths *env, const struct store *s
 			     const char *ref, struct endpoint_spec *spec, struct err *e)
 {
 	const struct container_query query = { .ref = ref, .purpose = CONTAINER_TO_CONNECT };
-	const struct endpoint_specs networks = { .v = spec, .n = 1 };
-	const struct container_request wish = { .networks = &networks };
+	const struct endpoint_specs networks = { .items = spec, .count = 1 };
+	const struct container_request request = { .networks = &networks };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = -1;
@@ -90,7 +90,7 @@ static int connect_container(const struct host_paths *env, const struct store *s
 		return connect_through_dockerd(store, &found, spec, e);
 	container_prepare_attach(&found, &c);
 	lock = cache_lock_container(env, c.id, e);
-	r = lock < 0 ? lock : container_attach(env, store, &c, &wish, &rows, e);
+	r = lock < 0 ? lock : container_attach(env, store, &c, &request, &rows, e);
 	if (r == 0)
 		engine_advice_warn_attached(store, &found, &networks, rows);
 
@@ -104,21 +104,21 @@ int command_network_connect(const struct host_paths *env, struct command_line *l
 	const struct command_option options[] = {
 		{ "alias", 0, "NAME",
 		  "Additional DNS name in the network (needs DNS enabled); may be repeated",
-		  .read = endpoint_spec_parse_option, .to = &spec },
+		  .parse = endpoint_spec_parse_option, .dest = &spec },
 		{ "driver-opt", 0, "KEY=VALUE",
 		  DOCKER_IFNAME_OPTION "=NAME: the interface in the container",
-		  .read = parse_driver_opt, .to = &spec },
+		  .parse = parse_driver_opt, .dest = &spec },
 		{ "gw-priority", 0, "NUMBER", "Refused unless 0", .text = &priority },
-		{ "ip", 0, "ADDRESS", "IPv4 address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
-		{ "ip6", 0, "ADDRESS", "IPv6 address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
+		{ "ip", 0, "ADDRESS", "IPv4 address", .parse = endpoint_spec_parse_option,
+		  .dest = &spec },
+		{ "ip6", 0, "ADDRESS", "IPv6 address", .parse = endpoint_spec_parse_option,
+		  .dest = &spec },
 		{ "link", 0, "CONTAINER", "Refused: legacy Docker links are not supported",
-		  .refused = "containers of one network reach each other anyway" },
+		  .refusal = "containers of one network reach each other anyway" },
 		{ "link-local-ip", 0, "ADDRESS", "Refused",
-		  .refused = "the kernel assigns link-local addresses" },
-		{ "mac-address", 0, "ADDRESS", "MAC address", .read = endpoint_spec_parse_option,
-		  .to = &spec },
+		  .refusal = "the kernel assigns link-local addresses" },
+		{ "mac-address", 0, "ADDRESS", "MAC address", .parse = endpoint_spec_parse_option,
+		  .dest = &spec },
 		{ 0 },
 	};
 	AUTO(store_clear) struct store store = { 0 };

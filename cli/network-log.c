@@ -51,15 +51,16 @@ static void log_view_clear(struct log_view *v)
 
 /* ---- --container ----------------------------------------------------------- */
 
-static bool is_of_container(const struct log_view *v, const struct allow_log_entry *x)
+static bool is_of_container(const struct log_view *v, const struct allow_log_entry *entry)
 {
 	char address[IP_STRLEN];
 
-	return strcasecmp(v->container, x->container.name) == 0 ||
-	       strcmp(v->container, ip_str(&x->address, address)) == 0 ||
-	       (*x->container.id &&
-		strncmp(v->container, x->container.id, CONTAINER_SHORT_ID) == 0) ||
-	       strlist_has(&v->names, x->container.name) || strlist_has(&v->ids, x->container.id);
+	return strcasecmp(v->container, entry->container.name) == 0 ||
+	       strcmp(v->container, ip_str(&entry->address, address)) == 0 ||
+	       (*entry->container.id &&
+		strncmp(v->container, entry->container.id, CONTAINER_SHORT_ID) == 0) ||
+	       strlist_has(&v->names, entry->container.name) ||
+	       strlist_has(&v->ids, entry->container.id);
 }
 
 static void select_container(struct log_view *v, const char *name, const char *id)
@@ -75,13 +76,13 @@ static void select_known_containers(const struct host_paths *env, const struct s
 				    struct log_view *v)
 {
 	struct why host = { .env = env, .store = *s };
-	const struct inventory_item *c, *exact;
+	const struct inventory_container *c, *exact;
 
 	(void)inventory_load_attachments(env, s, &host.inventory, NULL);
 	exact = inventory_get_container(&host, v->container);
 	if (exact && !json_object_get(exact->networks, v->network))
 		exact = NULL;
-	for (size_t at = 0; (c = inventory_next_container(&host, &at));)
+	for (size_t cursor = 0; (c = inventory_next_container(&host, &cursor));)
 		if (exact ? c == exact : inventory_container_has_name(c, v->container)) {
 			/* The log has the owner of a shared namespace. */
 			c = inventory_get_netns_owner(&host, c);
@@ -103,24 +104,24 @@ static void resolve_container(const struct host_paths *env, const struct store *
 	const struct container_query query = { .ref = v->container };
 
 	select_known_containers(env, s, v);
-	if (v->ids.n > 0)
+	if (v->ids.count > 0)
 		return;
 	if (allow_log_open(v->network, &v->log) == 0)
 		(void)allow_log_read(&v->log, &lines, NULL);
-	for (size_t i = 0; i < lines.n; i++)
-		if (is_of_container(v, &lines.v[i]))
+	for (size_t i = 0; i < lines.count; i++)
+		if (is_of_container(v, &lines.items[i]))
 			return;
 	if (container_find(env, &query, &found, NULL) == 0 && found.id) {
 		select_container(v, NULL, found.owner_id ?: found.id);
 		return;
 	}
-	for (size_t i = 0; i < lines.n; i++) {
-		const char *id = lines.v[i].container.id;
+	for (size_t i = 0; i < lines.count; i++) {
+		const char *id = lines.items[i].container.id;
 
 		if (container_id_has_prefix(id, v->container) && !strlist_has(&v->ids, id))
 			strlist_add(&v->ids, id);
 	}
-	if (v->ids.n == 0)
+	if (v->ids.count == 0)
 		notice_warn("--container %s matches no container of this host, and no line in the "
 			    "log of network %s: heddle ps lists the containers",
 			    v->container, v->network);
@@ -144,7 +145,7 @@ static const char *format_time(const struct log_view *v, int64_t us, char buf[TI
 }
 
 /* Whether a line is new, or its count has changed and it was last printed long enough ago. */
-static bool take_turn(struct log_view *v, const char *key, int64_t count)
+static bool mark_printed_if_due(struct log_view *v, const char *key, int64_t count)
 {
 	const json_t *last = json_object_get(v->printed, key);
 	const int64_t now = allow_log_now();
@@ -158,77 +159,82 @@ static bool take_turn(struct log_view *v, const char *key, int64_t count)
 	return true;
 }
 
-static json_t *format_row(const struct log_view *v, const struct allow_log_entry *x)
+static json_t *format_row(const struct log_view *v, const struct allow_log_entry *entry)
 {
 	static const char *const verdicts[] = { "allowed", "refused", "audit" };
 	char container[ALLOW_LOG_ESCAPED_STRLEN], id[ALLOW_LOG_ESCAPED_STRLEN];
 	char name[ALLOW_LOG_ESCAPED_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
-	char first[TIME_STRLEN], last[TIME_STRLEN], own[IP_STRLEN], peer[IP_STRLEN];
-	const bool is_lookup = x->kind == ALLOW_LOG_LOOKUP;
+	char first[TIME_STRLEN], last[TIME_STRLEN], container_ip[IP_STRLEN], peer[IP_STRLEN];
+	const bool is_lookup = entry->kind == ALLOW_LOG_LOOKUP;
 	json_t *answers = json_array();
 
-	for (size_t i = 0; i < x->n_addresses; i++)
-		json_array_append_new(answers, json_string(ip_str(&x->addresses[i], peer)));
-	(void)ip_str(&x->address, own);
+	for (size_t i = 0; i < entry->n_addresses; i++)
+		json_array_append_new(answers, json_string(ip_str(&entry->addresses[i], peer)));
+	(void)ip_str(&entry->address, container_ip);
 
 	return json_pack(
 		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
-		"Time", format_time(v, x->last_us, last), "First",
-		format_time(v, x->first_us, first), "Count", (json_int_t)x->count, "Type",
-		is_lookup ? "lookup" : "connection", "Verdict", verdicts[x->verdict], "Container",
-		*x->container.name ? allow_log_escape(x->container.name, container) : own,
-		"ContainerID", allow_log_escape(x->container.id, id), "ContainerAddress", own,
-		"Direction", x->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress", "Name",
-		allow_log_escape(x->name, name), "Address", is_lookup ? "" : ip_str(&x->peer, peer),
-		"Port", x->port, "Protocol", allow_log_format_protocol(x, protocol), "Answers",
-		answers, "Probe", x->is_probe);
+		"Time", format_time(v, entry->last_us, last), "First",
+		format_time(v, entry->first_us, first), "Count", (json_int_t)entry->count, "Type",
+		is_lookup ? "lookup" : "connection", "Verdict", verdicts[entry->verdict],
+		"Container",
+		*entry->container.name ? allow_log_escape(entry->container.name, container)
+				       : container_ip,
+		"ContainerID", allow_log_escape(entry->container.id, id), "ContainerAddress",
+		container_ip, "Direction", entry->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress",
+		"Name", allow_log_escape(entry->name, name), "Address",
+		is_lookup ? "" : ip_str(&entry->peer, peer), "Port", entry->port, "Protocol",
+		allow_log_format_protocol(entry, protocol), "Answers", answers, "Probe",
+		entry->is_probe);
 }
 
-static void print_text_row(const struct allow_log_entry *x, const json_t *row)
+static void print_text_row(const struct allow_log_entry *entry, const json_t *row)
 {
 	const char *name = json_text(row, "Name"), *peer = json_text(row, "Address");
-	const bool v6 = x->peer.family == AF_INET6;
+	const bool v6 = entry->peer.family == AF_INET6;
 
 	printf("%s %-7s %s ", json_text(row, "Time"), json_text(row, "Verdict"),
 	       json_text(row, "Container"));
-	if (x->kind == ALLOW_LOG_LOOKUP) {
+	if (entry->kind == ALLOW_LOG_LOOKUP) {
 		printf("lookup %s", *name ? name : ".");
-		for (size_t i = 0; i < x->n_addresses; i++)
+		for (size_t i = 0; i < entry->n_addresses; i++)
 			printf("%s%s", i == 0 ? " is " : ",",
 			       json_string_value(
 				       json_array_get(json_object_get(row, "Answers"), i)));
-	} else if (!x->port) {
-		printf("%s %s/%s", x->kind == ALLOW_LOG_EGRESS ? "to" : "from", peer,
+	} else if (!entry->port) {
+		printf("%s %s/%s", entry->kind == ALLOW_LOG_EGRESS ? "to" : "from", peer,
 		       json_text(row, "Protocol"));
-	} else if (x->kind == ALLOW_LOG_EGRESS) {
-		printf(v6 ? "to [%s]:%u/%s" : "to %s:%u/%s", peer, x->port,
+	} else if (entry->kind == ALLOW_LOG_EGRESS) {
+		printf(v6 ? "to [%s]:%u/%s" : "to %s:%u/%s", peer, entry->port,
 		       json_text(row, "Protocol"));
 	} else {
-		printf("from %s at port %u/%s", peer, x->port, json_text(row, "Protocol"));
+		printf("from %s at port %u/%s", peer, entry->port, json_text(row, "Protocol"));
 	}
-	if (x->kind != ALLOW_LOG_LOOKUP && *name)
+	if (entry->kind != ALLOW_LOG_LOOKUP && *name)
 		printf(" %s", name);
-	if (x->count > 1)
-		printf(" (%" PRIu32 " times since %s)", x->count, json_text(row, "First"));
-	puts(x->is_probe ? " (by heddle why)" : "");
+	if (entry->count > 1)
+		printf(" (%" PRIu32 " times since %s)", entry->count, json_text(row, "First"));
+	puts(entry->is_probe ? " (by heddle why)" : "");
 }
 
-static bool is_selected(const struct log_view *v, const struct allow_log_entry *x)
+static bool is_selected(const struct log_view *v, const struct allow_log_entry *entry)
 {
-	return x->last_us >= v->since_us && (!v->container || is_of_container(v, x));
+	return entry->last_us >= v->since_us && (!v->container || is_of_container(v, entry));
 }
 
 /* @keys: gets the key of the line */
-static void print_entry(struct log_view *v, const struct allow_log_entry *x, json_t *keys)
+static void print_entry(struct log_view *v, const struct allow_log_entry *entry, json_t *keys)
 {
-	AUTO_FREE char *key = xasprintf("%" PRId64 " %u %u", x->first_us, x->kind, x->port);
-	AUTO_JSON json_t *row = take_turn(v, key, x->count) ? format_row(v, x) : NULL;
+	AUTO_FREE char *key =
+		xasprintf("%" PRId64 " %u %u", entry->first_us, entry->kind, entry->port);
+	AUTO_JSON json_t *row = mark_printed_if_due(v, key, entry->count) ? format_row(v, entry)
+									  : NULL;
 
 	json_object_set(keys, key, json_object_get(v->printed, key));
 	if (row && v->json)
 		command_print_json(row, JSON_COMPACT);
 	else if (row)
-		print_text_row(x, row);
+		print_text_row(entry, row);
 }
 
 /* A loss may concern any container, so --container does not hide it. */
@@ -241,7 +247,7 @@ static void print_loss(struct log_view *v, enum allow_log_loss_kind kind, json_t
 
 	if (loss->count <= 0 || loss->last_us < v->since_us || loss->last_us < allow_log_oldest())
 		return;
-	if (take_turn(v, key, loss->count))
+	if (mark_printed_if_due(v, key, loss->count))
 		row = json_pack("{s:s, s:s, s:I, s:s, s:s}", "Time",
 				format_time(v, loss->last_us, last), "First",
 				format_time(v, loss->first_us, first), "Count",
@@ -262,12 +268,12 @@ static void warn_of_missing_connections(struct log_view *v)
 
 	if (allow_logger_is_dead(&v->log))
 		why = "heddle-log is not running; heddle repair starts it";
-	else if (source->alive_us && allow_logger_is_stuck())
+	else if (source->heartbeat_us && allow_logger_is_stuck())
 		why = "heddle-log does not respond; kill it, and run heddle repair";
-	else if (source->alive_us && !source->group)
+	else if (source->heartbeat_us && !source->nflog_group)
 		why = "the kernel lacks NFLOG, or other programs have its groups; heddle network "
 		      "inspect shows the refused ones";
-	else if (source->alive_us && source->bound_us == INT64_MAX)
+	else if (source->heartbeat_us && source->bound_since_us == INT64_MAX)
 		why = "heddle-log did not respond when the rules were loaded; run heddle repair";
 	if (why && !v->has_warned)
 		notice_warn("the connections of network %s are not being logged: %s", v->network,
@@ -276,7 +282,7 @@ static void warn_of_missing_connections(struct log_view *v)
 }
 
 /* Return: 1; 0 if the network has no log; or a negative errno. */
-static int print_news(struct log_view *v, struct err *e)
+static int print_new_entries(struct log_view *v, struct err *e)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
 	json_t *keys;
@@ -289,9 +295,9 @@ static int print_news(struct log_view *v, struct err *e)
 	if ((r = allow_log_read(&v->log, &entries, e)) < 0)
 		return r;
 	keys = json_object();
-	for (size_t i = 0; i < entries.n; i++)
-		if (is_selected(v, &entries.v[i]))
-			print_entry(v, &entries.v[i], keys);
+	for (size_t i = 0; i < entries.count; i++)
+		if (is_selected(v, &entries.items[i]))
+			print_entry(v, &entries.items[i], keys);
 	for (enum allow_log_loss_kind kind = 0; kind < ALLOW_LOSS_KINDS; kind++)
 		print_loss(v, kind, keys);
 	json_decref(v->printed);
@@ -342,7 +348,7 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	AUTO(log_view_clear) struct log_view v = { .log = ALLOW_LOG_CLOSED };
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net = NULL;
-	struct err unknown = { 0 };
+	struct err lookup_error = { 0 };
 	int found, r;
 
 	parse_log_options(line, &v);
@@ -352,15 +358,15 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 			       "containers look up: use sudo");
 	if ((r = store_load(env, NULL, &s, e)) < 0)
 		return r;
-	found = store_find_network(&s, line->argv[0], &net, &unknown);
+	found = store_find_network(&s, line->argv[0], &net, &lookup_error);
 	v.network = found == 0 ? net->name : line->argv[0];
 	v.printed = json_object();
 	(void)allow_logger_sync(v.network);
 	if (v.container)
 		resolve_container(env, &s, &v);
-	r = print_news(&v, e);
+	r = print_new_entries(&v, e);
 	if (r == 0 && found < 0) {
-		*e = unknown;
+		*e = lookup_error;
 		return found;
 	}
 	if (r == 0 && !has_list(net))
@@ -377,7 +383,7 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 			v.network, ALLOW_LOG_FILES);
 	while (r >= 0 && v.follow) {
 		usleep(POLL_US);
-		r = print_news(&v, e);
+		r = print_new_entries(&v, e);
 	}
 
 	return r < 0 ? r : COMMAND_OK;

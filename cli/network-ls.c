@@ -109,21 +109,24 @@ static int print_network_rows(const struct host_paths *env, json_t *rows,
 	const bool has_overlay = complete_encrypted_column(env, rows);
 	const bool has_allowed = add_user_allowed_column(env, rows);
 	const struct table_column all[] = {
-		{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN, .drops = 2 },
+		{ .heading = "NETWORK ID",
+		  .field = "ID",
+		  .max_width = TABLE_ID_LEN,
+		  .hide_order = 2 },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
-		{ .heading = "SCOPE", .field = "Scope", .drops = 1 },
+		{ .heading = "SCOPE", .field = "Scope", .hide_order = 1 },
 		{ .heading = "SUBNETS", .field = "Subnets" },
-		{ .heading = "CREATED AT", .field = "CreatedAt", .extra = true },
-		{ .heading = "IPV4", .field = "IPv4", .extra = true },
-		{ .heading = "IPV6", .field = "IPv6", .extra = true },
-		{ .heading = "INTERNAL", .field = "Internal", .extra = true },
-		{ .heading = "LABELS", .field = "Labels", .extra = true },
-		{ .heading = "ORIGIN", .field = "Origin", .extra = !is_terminal_table },
+		{ .heading = "CREATED AT", .field = "CreatedAt", .is_hidden = true },
+		{ .heading = "IPV4", .field = "IPv4", .is_hidden = true },
+		{ .heading = "IPV6", .field = "IPv6", .is_hidden = true },
+		{ .heading = "INTERNAL", .field = "Internal", .is_hidden = true },
+		{ .heading = "LABELS", .field = "Labels", .is_hidden = true },
+		{ .heading = "ORIGIN", .field = "Origin", .is_hidden = !is_terminal_table },
 		/* A column without a field is left out. */
 		{ .heading = "RESTRICTED", .field = is_terminal_table ? "Restricted" : NULL },
 		{ .heading = "ALLOWED", .field = has_allowed ? "Allowed" : NULL },
-		{ .heading = "ENCRYPTED", .field = "Encrypted", .extra = !has_overlay },
+		{ .heading = "ENCRYPTED", .field = "Encrypted", .is_hidden = !has_overlay },
 	};
 	struct table_column columns[ARRAY_SIZE(all)];
 	size_t n_columns = 0;
@@ -143,7 +146,7 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 	const struct command_option options[] = {
 		{ "filter", 'f', "KEY=VALUE",
 		  "Filter by dangling, driver, id, label, name, scope, type",
-		  .read = filters_parse_option, .to = &filters },
+		  .parse = filters_parse_option, .dest = &filters },
 		{ "format", 0, "FORMAT", TABLE_FORMAT("{{.ID}}: {{.Name}}"),
 		  .text = &style.format },
 		{ "no-trunc", 0, NULL, "Do not truncate IDs", .flag = &style.no_trunc },
@@ -166,14 +169,14 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 		if ((r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
 			return r;
 	}
-	for (size_t i = 0; i < s.n; i++)
+	for (size_t i = 0; i < s.n_networks; i++)
 		is_shared = is_shared || s.networks[i].scope != NETWORK_LOCAL;
 	if (is_shared)
 		cluster_network_warn_conflicts(env);
 
 	style.json = line->json;
 	is_terminal_table = !style.json && !style.format && isatty(STDOUT_FILENO);
-	for (size_t i = 0; i < s.n; i++) {
+	for (size_t i = 0; i < s.n_networks; i++) {
 		const struct network *net = &s.networks[i];
 		json_t *row;
 

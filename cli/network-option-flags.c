@@ -40,7 +40,7 @@ int network_flag_parse_pair(const struct command_option *o, const char *text, st
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;
 
-	network_pairs_set(o->to, key, equals ? equals + 1 : "");
+	network_pairs_set(o->dest, key, equals ? equals + 1 : "");
 
 	return 0;
 }
@@ -60,7 +60,7 @@ static void warn_if_file_name(const struct command_option *o, const char *text)
 /* The flag has the option's name.  If it is repeated, its values are joined. */
 static int parse_list_flag(const struct command_option *o, const char *text, struct err *e)
 {
-	const char *before = network_pairs_get(o->to, o->name);
+	const char *before = network_pairs_get(o->dest, o->name);
 	/* A comment must not run on into the next value. */
 	const char *separator = !before ? "" : strchr(before, '#') ? "\n" : ",";
 	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", separator, text);
@@ -68,7 +68,7 @@ static int parse_list_flag(const struct command_option *o, const char *text, str
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;
 	warn_if_file_name(o, text);
-	network_pairs_set(o->to, o->name, list);
+	network_pairs_set(o->dest, o->name, list);
 
 	return 0;
 }
@@ -76,7 +76,7 @@ static int parse_list_flag(const struct command_option *o, const char *text, str
 /* The flag has the option's name, followed by -add or -rm. */
 static int parse_entry_flag(const struct command_option *o, const char *text, struct err *e)
 {
-	struct network_update *u = o->to;
+	struct network_update *u = o->dest;
 	const char *suffix = strrchr(o->name, '-');
 	AUTO_FREE char *option = xstrndup(o->name, (size_t)(suffix - o->name));
 
@@ -91,31 +91,31 @@ static int parse_entry_flag(const struct command_option *o, const char *text, st
 
 const struct command_option network_option_flags[] = {
 	{ "opt", 'o', "KEY=VALUE", "Option of the driver (repeatable)",
-	  .read = network_flag_parse_pair },
+	  .parse = network_flag_parse_pair },
 	{ "allow-egress", 0, "LIST",
 	  "Where containers may connect: CIDRs, names, internet, lan, host; none or all",
-	  .read = parse_list_flag },
+	  .parse = parse_list_flag },
 	{ "allow-ingress", 0, "LIST",
 	  "Clients that may connect to published ports: CIDRs, dev=INTERFACE, any:PORT; none or "
 	  "all",
-	  .read = parse_list_flag },
+	  .parse = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
-	  .read = parse_list_flag },
-	{ "mtu", .refused = "that is a driver option: use -o mtu=BYTES" },
-	{ "encrypted", .refused = "that is a driver option: use -o encrypted=true" },
+	  .parse = parse_list_flag },
+	{ "mtu", .refusal = "that is a driver option: use -o mtu=BYTES" },
+	{ "encrypted", .refusal = "that is a driver option: use -o encrypted=true" },
 	{ 0 },
 };
 
 const struct command_option network_list_flags[] = {
 	{ "allow-egress-add", 0, "LIST", "Add entries to the egress list",
-	  .read = parse_entry_flag },
+	  .parse = parse_entry_flag },
 	{ "allow-egress-rm", 0, "LIST", "Remove entries from the egress list",
-	  .read = parse_entry_flag },
+	  .parse = parse_entry_flag },
 	{ "allow-ingress-add", 0, "LIST", "Add entries to the ingress list",
-	  .read = parse_entry_flag },
+	  .parse = parse_entry_flag },
 	{ "allow-ingress-rm", 0, "LIST", "Remove entries from the ingress list",
-	  .read = parse_entry_flag },
-	{ "dns-servers-add", 0, "IP,...", "Add DNS servers", .read = parse_entry_flag },
-	{ "dns-servers-rm", 0, "IP,...", "Remove DNS servers", .read = parse_entry_flag },
+	  .parse = parse_entry_flag },
+	{ "dns-servers-add", 0, "IP,...", "Add DNS servers", .parse = parse_entry_flag },
+	{ "dns-servers-rm", 0, "IP,...", "Remove DNS servers", .parse = parse_entry_flag },
 	{ 0 },
 };

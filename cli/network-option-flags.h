@@ -5,13 +5,13 @@
 
 #include "cli/print/subcommand-args.h"
 
-/* -o, and the flags --NAME that mean -o NAME=VALUE.  A nested table; @to: struct network_pairs */
+/* -o, and the flags --NAME that mean -o NAME=VALUE.  A nested table; @dest: struct network_pairs */
 extern const struct command_option network_option_flags[];
 
-/* The flags --NAME-add and --NAME-rm of list options.  Likewise; @to: struct network_update */
+/* The flags --NAME-add and --NAME-rm of list options.  Likewise; @dest: struct network_update */
 extern const struct command_option network_list_flags[];
 
-/* The @read of a KEY=VALUE flag; a bare KEY has an empty value.  @o->to: struct network_pairs */
+/* The @parse of a KEY=VALUE flag; a bare KEY has an empty value.  @o->dest: struct network_pairs */
 int network_flag_parse_pair(const struct command_option *o, const char *text, struct err *e);
 
 /* jansson and all readers of a conflist need UTF-8.  Return: 0 or -EINVAL. */

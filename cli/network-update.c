@@ -54,10 +54,10 @@ struct fixed_flags {
 /* Unlike the other repeatable flags it is not split at commas, which a label's key may contain. */
 static int parse_label_key(const struct command_option *o, const char *text, struct err *)
 {
-	struct strlist *keys = o->to;
+	struct strlist *keys = o->dest;
 
-	keys->v = xreallocarray(keys->v, keys->n + 1, sizeof(*keys->v));
-	keys->v[keys->n++] = xstrdup(text);
+	keys->items = xreallocarray(keys->items, keys->count + 1, sizeof(*keys->items));
+	keys->items[keys->count++] = xstrdup(text);
 
 	return 0;
 }
@@ -67,28 +67,28 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 {
 	struct network_update *u = &job->request;
 	const struct command_option options[] = {
-		{ "options", .rows = network_option_flags, .to = &u->options },
+		{ "options", .children = network_option_flags, .dest = &u->options },
 		{ "opt-rm", 0, "KEY", "Reset an option to its default (repeatable)",
-		  .words = &u->options_rm },
-		{ "lists", .rows = network_list_flags, .to = u },
+		  .list = &u->options_rm },
+		{ "lists", .children = network_list_flags, .dest = u },
 		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
 		  .flag = &u->internal, .given = &u->internal_given },
 		{ "label", 0, "KEY=VALUE", "Add or change a label (repeatable)",
-		  .read = network_flag_parse_pair, .to = &u->labels },
+		  .parse = network_flag_parse_pair, .dest = &u->labels },
 		{ "label-add" },
-		{ "label-rm", 0, "KEY", "Remove a label (repeatable)", .read = parse_label_key,
-		  .to = &u->labels_rm },
+		{ "label-rm", 0, "KEY", "Remove a label (repeatable)", .parse = parse_label_key,
+		  .dest = &u->labels_rm },
 		{ "ip-range", 0, "CIDR",
 		  "Part of a subnet that new containers get addresses from (repeatable)",
-		  .words = &u->ipam.ranges },
+		  .list = &u->ipam.ranges },
 		{ "aux-address", 0, "NAME=IP", "Address that no new container gets (repeatable)",
-		  .read = network_flag_parse_pair, .to = &u->ipam.aux },
+		  .parse = network_flag_parse_pair, .dest = &u->ipam.aux },
 		{ "aux-address-rm", 0, "NAME", "Remove an auxiliary address (repeatable)",
-		  .words = &u->aux_rm },
+		  .list = &u->aux_rm },
 		{ "ipv6", 0, "BOOL", "Add IPv6 for new containers", .flag = &u->ipv6,
 		  .given = &u->ipv6_given },
-		{ "subnet", 0, "CIDR", "IPv6 subnet to add", .words = &u->ipam.subnets },
-		{ "gateway", 0, "IP", "Gateway of the added subnet", .words = &u->ipam.gateways },
+		{ "subnet", 0, "CIDR", "IPv6 subnet to add", .list = &u->ipam.subnets },
+		{ "gateway", 0, "IP", "Gateway of the added subnet", .list = &u->ipam.gateways },
 		{ "force", 0, NULL,
 		  "Allow a subnet that overlaps a LAN of this host, or nodes of an older release",
 		  .flag = &job->force },
@@ -101,13 +101,13 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->dns,
 		  .given = &fixed->dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Refused unless unchanged", .flag = &fixed->no_dns },
-		{ "attachable", .refused = "containers may always attach" },
-		{ "config-only", .refused = "a network cannot become a template" },
-		{ "config-from", .refused = "a template is copied only when a network is created" },
-		{ "ingress", .refused = "publish ports with -p" },
-		{ "ipam-driver", .refused = "the containers have their addresses from host-local" },
-		{ "ipam-opt", .refused = "host-local has no options" },
-		{ "name", .refused = "engines and leases refer to a network by its name" },
+		{ "attachable", .refusal = "containers may always attach" },
+		{ "config-only", .refusal = "a network cannot become a template" },
+		{ "config-from", .refusal = "a template is copied only when a network is created" },
+		{ "ingress", .refusal = "publish ports with -p" },
+		{ "ipam-driver", .refusal = "the containers have their addresses from host-local" },
+		{ "ipam-opt", .refusal = "host-local has no options" },
+		{ "name", .refusal = "engines and leases refer to a network by its name" },
 		{ 0 },
 	};
 
@@ -119,13 +119,13 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 static int check_fixed_flags(const struct network *net, const struct fixed_flags *fixed,
 			     struct err *e)
 {
-	AUTO(network_changes_clear) struct network_changes none = { 0 };
-	const struct network has = { .name = net->name,
-				     .driver = net->driver,
-				     .scope = net->scope,
-				     .ipv4 = net->ipv4,
-				     .dns = net->dns };
-	struct network wanted = has;
+	AUTO(network_changes_clear) struct network_changes changes = { 0 };
+	const struct network current = { .name = net->name,
+					 .driver = net->driver,
+					 .scope = net->scope,
+					 .ipv4 = net->ipv4,
+					 .dns = net->dns };
+	struct network wanted = current;
 
 	if (fixed->scope && network_scope_parse(fixed->scope, &wanted.scope) < 0)
 		return err_msg(e, EINVAL, "invalid scope %s: must be local, global or swarm",
@@ -137,15 +137,15 @@ static int check_fixed_flags(const struct network *net, const struct fixed_flags
 	if (fixed->dns_given || fixed->no_dns)
 		wanted.dns = fixed->dns && !fixed->no_dns;
 
-	return network_update_compare(&has, &wanted, &none, e);
+	return network_update_compare(&current, &wanted, &changes, e);
 }
 
 /* ---- applying -------------------------------------------------------------- */
 
 static bool has_change(const struct update_job *job, enum network_change_kind kind)
 {
-	for (size_t i = 0; i < job->changes.n; i++)
-		if (job->changes.v[i].kind == kind)
+	for (size_t i = 0; i < job->changes.count; i++)
+		if (job->changes.items[i].kind == kind)
 			return true;
 
 	return false;
@@ -153,8 +153,8 @@ static bool has_change(const struct update_job *job, enum network_change_kind ki
 
 static bool has_changed_option(const struct update_job *job, const char *key)
 {
-	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
-	     c++)
+	for (const struct network_change *c = job->changes.items;
+	     c < job->changes.items + job->changes.count; c++)
 		if (c->kind == CHANGE_OPTION && driver_option_is_alias(&job->net, c->name, key))
 			return true;
 
@@ -164,9 +164,9 @@ static bool has_changed_option(const struct update_job *job, const char *key)
 /* Whether the update's own changes need a repair of the running containers. */
 static bool changes_attachments(const struct update_job *job)
 {
-	for (size_t i = 0; i < job->changes.n; i++)
-		if (job->changes.v[i].update == UPDATE_LIVE &&
-		    job->changes.v[i].kind != CHANGE_LABEL)
+	for (size_t i = 0; i < job->changes.count; i++)
+		if (job->changes.items[i].update_class == UPDATE_LIVE &&
+		    job->changes.items[i].kind != CHANGE_LABEL)
 			return true;
 
 	return false;
@@ -190,14 +190,15 @@ static void add_missing_restarts(json_t *rows, const json_t *more)
 static int list_cut_off(const struct host_paths *env, const struct store *s,
 			const struct update_job *job, json_t *rows, json_t *restart, struct err *e)
 {
-	AUTO_FREE struct network *networks = xcalloc(s->n, sizeof(*networks));
+	AUTO_FREE struct network *networks = xcalloc(s->n_networks, sizeof(*networks));
 	struct store before = *s; /* a shallow copy */
 
-	for (size_t i = 0; i < s->n; i++) {
+	for (size_t i = 0; i < s->n_networks; i++) {
 		networks[i] = s->networks[i];
-		if (job->in_effect.name && strcmp(networks[i].name, job->in_effect.name) == 0) {
-			networks[i].internal = job->in_effect.internal;
-			networks[i].options = job->in_effect.options;
+		if (job->effective_old.name &&
+		    strcmp(networks[i].name, job->effective_old.name) == 0) {
+			networks[i].internal = job->effective_old.internal;
+			networks[i].options = job->effective_old.options;
 		}
 	}
 	before.networks = networks;
@@ -225,14 +226,14 @@ static bool names_restriction(const struct update_job *job)
 }
 
 /* The watcher may apply the new file before this process does. */
-static int count_ended_connections(const struct update_job *job, const struct update_verdict *v)
+static int count_ended_connections(const struct update_job *job, const struct connection_recheck *v)
 {
-	return v->ended + (v->is_requested && job->changes.n > 0 ? v->ended_by_watcher : 0);
+	return v->n_ended + (v->is_requested && job->changes.count > 0 ? v->n_ended_by_watcher : 0);
 }
 
 /* Also runs if no setting has changed: that finishes an update that was killed. */
 static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
-				struct update_verdict *verdict, struct reconcile_report *report,
+				struct connection_recheck *verdict, struct reconcile_report *report,
 				struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -241,8 +242,8 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	int r;
 
 	verdict->is_requested = names_restriction(job);
-	verdict->names_icc_except = network_update_names(&job->request, &job->net, CHANGE_OPTION,
-							 DRIVER_OPTION_ICC_EXCEPT);
+	verdict->changes_icc_except = network_update_names(&job->request, &job->net, CHANGE_OPTION,
+							   DRIVER_OPTION_ICC_EXCEPT);
 	if ((r = network_reconcile_update(env, job->net.name, verdict, report, e)) < 0 ||
 	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
 	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)
@@ -285,15 +286,16 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
 					  job->net.name, "dryRun", job->dry_run, "changes", changes,
 					  "repaired", report->repaired, "restart", restart, "left",
-					  report->left, "failed", report->failed, "pendingNodes",
-					  pending);
+					  report->left_unchanged, "failed", report->failed,
+					  "pendingNodes", pending);
 
-	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
-	     c++)
-		json_array_append_new(changes, json_pack("{s:s, s:s*, s:s?, s:s?, s:b}", "setting",
-							 network_change_kind_str(c->kind), "name",
-							 c->name, "from", c->from, "to", c->to,
-							 "live", c->update == UPDATE_LIVE));
+	for (const struct network_change *c = job->changes.items;
+	     c < job->changes.items + job->changes.count; c++)
+		json_array_append_new(changes,
+				      json_pack("{s:s, s:s*, s:s?, s:s?, s:b}", "setting",
+						network_change_kind_str(c->kind), "name", c->name,
+						"from", c->old_value, "to", c->new_value, "live",
+						c->update_class == UPDATE_LIVE));
 	json_object_set(all, "cutOff", cut_off);
 	json_object_set_new(all, "endedConnections", json_integer(ended));
 	command_print_json(all, JSON_INDENT(2));
@@ -308,17 +310,17 @@ static const char *format_value(const char *value)
 static void print_text(const struct update_job *job, const struct reconcile_report *report,
 		       const json_t *restart, bool has_options, bool had_pending_edit, int ended)
 {
-	if (job->changes.n == 0)
+	if (job->changes.count == 0)
 		printf(has_options ? "network %s already has these settings\n"
 				   : "network %s keeps its settings: no option was given\n",
 		       job->net.name);
-	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
-	     c++)
+	for (const struct network_change *c = job->changes.items;
+	     c < job->changes.items + job->changes.count; c++)
 		escape_print_line(stdout, "%s %s%s%s: %s -> %s (%s)",
 				  job->dry_run ? "would change" : "changed",
 				  network_change_kind_str(c->kind), c->name ? " " : "",
-				  c->name ?: "", format_value(c->from), format_value(c->to),
-				  format_update_class(c->update));
+				  c->name ?: "", format_value(c->old_value),
+				  format_value(c->new_value), format_update_class(c->update_class));
 	if (ended > 0)
 		printf("ended %d open connection%s that the settings forbid\n", ended,
 		       ended == 1 ? "" : "s");
@@ -327,13 +329,13 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 					    report->repaired);
 	reconcile_print_report_rows(stdout, job->dry_run ? "would have to restart" : "restart",
 				    restart);
-	reconcile_print_report_rows(stdout, "left", report->left);
+	reconcile_print_report_rows(stdout, "left", report->left_unchanged);
 	reconcile_print_report_rows(stderr, "heddle: cannot update", report->failed);
 }
 
 static void warn_about_docker_network(const struct network *net, const struct update_job *job)
 {
-	if (job->changes.n == 0 || ownership_get_network_creator(net) != CREATOR_DOCKER)
+	if (job->changes.count == 0 || ownership_get_network_creator(net) != CREATOR_DOCKER)
 		return;
 	notice_warn("Docker created network %s, and docker network inspect still shows the old "
 		    "settings; put the new ones into the Compose file or script too, or they are "
@@ -343,7 +345,7 @@ static void warn_about_docker_network(const struct network *net, const struct up
 		notice_warn("Docker's containers get IPv6 addresses only after Docker has created "
 			    "network %s again, with IPv6",
 			    net->name);
-	if (net->from_top &&
+	if (net->allocates_from_top &&
 	    (has_change(job, CHANGE_IP_RANGE) || has_change(job, CHANGE_AUX_ADDRESS)))
 		notice_warn("Docker's own IPAM driver allocates the addresses of its containers on "
 			    "network %s, and ignores the new range and auxiliary addresses",
@@ -355,14 +357,15 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 	AUTO(strlist_clear) struct strlist absent = { 0 };
 
 	network_update_list_absent(old, &job->request, &absent);
-	for (size_t i = 0; i < absent.n; i++)
-		notice_warn("network %s has no %s, so that is not removed", old->name, absent.v[i]);
+	for (size_t i = 0; i < absent.count; i++)
+		notice_warn("network %s has no %s, so that is not removed", old->name,
+			    absent.items[i]);
 	if (has_changed_option(job, "outbound_addr4") || has_changed_option(job, "outbound_addr6"))
 		setting_warn_about_outbound_addresses(&job->net);
 	if (has_changed_option(job, "dns-servers"))
 		setting_warn_about_dns_servers(&job->net);
 	if (has_changed_option(job, "dns-servers") || names_restriction(job))
-		tunnel_warn_about_dns_servers(&job->net, job->net.dns_bound);
+		tunnel_warn_about_dns_servers(&job->net, job->net.binds_dns_to_tunnel);
 	if (network_update_names(&job->request, &job->net, CHANGE_OPTION, OPTION_ALLOW_MODE))
 		network_log_warn_of_audit_without_list(&job->net);
 }
@@ -396,10 +399,10 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_JSON json_t *restart = json_array(), *pending = NULL;
 	AUTO_JSON json_t *cut_off = json_array(), *restorable = json_array();
-	struct update_verdict verdict = { 0 };
+	struct connection_recheck verdict = { 0 };
 	struct fixed_flags fixed = { 0 };
 	const struct network *net;
-	const int n_words = line->n;
+	const int n_words = line->argc;
 	bool had_pending_edit;
 	int r;
 
@@ -426,7 +429,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
 		if (r >= 0)
 			r = list_cut_off(env, &s, &job, cut_off, restorable, e);
-		add_missing_restarts(restart, report.restart);
+		add_missing_restarts(restart, report.needs_restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
 		pending = update_wait_for_nodes(env, net->name);

@@ -70,8 +70,8 @@ static char *format_create_help(void)
 	char list[2048] = "";
 
 	driver_options_list_names(&names);
-	for (size_t i = 0; i < names.n; i++)
-		text_append(list, sizeof(list), ", ", "%s", names.v[i]);
+	for (size_t i = 0; i < names.count; i++)
+		text_append(list, sizeof(list), ", ", "%s", names.items[i]);
 
 	return xasprintf(
 		"Create a network, and print its ID.\vCommon driver options, for -o:\n"
@@ -101,14 +101,14 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		  .text = &new->driver },
 		{ "subnet", 0, "CIDR",
 		  "Subnet; 0.0.0.0/LENGTH or ::/LENGTH for any free one of that size (repeatable)",
-		  .words = &new->ipam.subnets },
+		  .list = &new->ipam.subnets },
 		{ "ip-range", 0, "CIDR",
 		  "Part of a subnet that containers get addresses from (repeatable)",
-		  .words = &new->ipam.ranges },
+		  .list = &new->ipam.ranges },
 		{ "gateway", 0, "IP", "Gateway of a subnet (repeatable)",
-		  .words = &new->ipam.gateways },
+		  .list = &new->ipam.gateways },
 		{ "aux-address", 0, "NAME=IP", "Address that no container gets (repeatable)",
-		  .read = network_flag_parse_pair, .to = &new->ipam.aux },
+		  .parse = network_flag_parse_pair, .dest = &new->ipam.aux },
 		{ "ipv4", 0, "BOOL", "IPv4 addresses (default: true)", .flag = &new->net.ipv4,
 		  .given = &new->ipv4_given },
 		{ "ipv6", 0, "BOOL", "IPv6 addresses", .flag = &new->net.ipv6,
@@ -125,9 +125,9 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		  "local (the default); global: every node gets its own copy of the network; "
 		  "swarm: one network spans all nodes, with the driver overlay",
 		  .text = &new->scope },
-		{ "options", .rows = network_option_flags, .to = &new->net.options },
-		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .read = network_flag_parse_pair,
-		  .to = &new->net.labels },
+		{ "options", .children = network_option_flags, .dest = &new->net.options },
+		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .parse = network_flag_parse_pair,
+		  .dest = &new->net.labels },
 		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
 		  .flag = &new->force },
 		{ "config-only", 0, "BOOL",
@@ -138,7 +138,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "ipam-driver", 0, "DRIVER", "IPAM driver; only default (host-local) is supported",
 		  .text = &new->ipam_driver },
 		{ "ipam-opt", 0, "KEY=VALUE", "Refused: host-local has no options",
-		  .refused = "host-local has no options" },
+		  .refusal = "host-local has no options" },
 		{ "ingress", 0, "BOOL", "Refused: publish ports with -p", .flag = &new->ingress },
 		{ 0 },
 	};
@@ -151,7 +151,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	new->net.name = xstrdup(line->argv[0]);
 	new->net.config_from = config_from ? xstrdup(config_from) : NULL;
 	new->net.dns = new->net.dns && !no_dns;
-	new->names_default = !dns_given && !no_dns;
+	new->dns_by_default = !dns_given && !no_dns;
 }
 
 static int cmd_network_create(const struct host_paths *env, struct command_line *line,
@@ -164,7 +164,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 	parse_create_options(line, &new, e);
 	/* A member of the group heddle creates networks through netd, and cannot write this file. */
 	if (!is_draft_conf_dir(env) && forward_guard_save_policy(env, e) < 0 &&
-	    (e->sys != EACCES || geteuid() == 0))
+	    (e->errnum != EACCES || geteuid() == 0))
 		notice_warn("%s", e->msg);
 	r = network_create_and_save(env, &new, e);
 	if (r < 0)
@@ -211,14 +211,14 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0)
 		return r;
 	/* For several networks, load all attachments once. */
-	if (line->n == 1)
+	if (line->argc == 1)
 		(void)store_find_network(&s, line->argv[0], &net, NULL);
 	if (net && allow_refusals_need_all_attachments(net))
 		net = NULL;
 	if ((r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e)) < 0)
 		return r;
 
-	for (int i = 0; i < line->n; i++) {
+	for (int i = 0; i < line->argc; i++) {
 		AUTO_FREE struct leases_count *counts = NULL;
 		json_t *doc = NULL;
 		struct err why;
@@ -268,7 +268,7 @@ static int remove_named_network(const struct network_remover *remover, const str
 	/* Members of netd's control group may remove cluster networks without file access. */
 	if (*denied->msg) {
 		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
-		if (r < 0 && (e->cni == CNI_E_UNKNOWN || e->sys == EACCES || r == -ENOENT ||
+		if (r < 0 && (e->cni_code == CNI_E_UNKNOWN || e->errnum == EACCES || r == -ENOENT ||
 			      r == -ECONNREFUSED))
 			*e = *denied;
 		return r < 0 ? r : 1;
@@ -313,7 +313,7 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 	remover.force = force;
 
 	/* Continue after failures, as Docker does. */
-	for (int i = 0; i < line->n; i++) {
+	for (int i = 0; i < line->argc; i++) {
 		r = remove_named_network(&remover, &denied, line->argv[i], names, e);
 		if (r < 0)
 			status = command_error(e);
@@ -356,7 +356,8 @@ static void ask_engines_for_prune(const struct filters *filters, struct referenc
 	refs->store = &store;
 	if (store_load(refs->env, NULL, &store, NULL) == 0)
 		(void)inventory_load_attachments(refs->env, &store, &inventory, NULL);
-	for (const struct network *net = store.networks; net < store.networks + store.n; net++)
+	for (const struct network *net = store.networks; net < store.networks + store.n_networks;
+	     net++)
 		if (filters_match_network(filters, net, false) &&
 		    is_prune_candidate(&inventory, net) &&
 		    ownership_get_network_creator(net) == CREATOR_COMMAND)
@@ -398,7 +399,7 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	const struct command_option options[] = {
 		{ "filter", 0, "KEY=VALUE",
 		  "Filter by label, label!, until (a timestamp or a duration)",
-		  .read = filters_parse_option, .to = &filters },
+		  .parse = filters_parse_option, .dest = &filters },
 		{ "force", 'f', NULL, "Do not ask", .flag = &force },
 		{ 0 },
 	};
@@ -421,8 +422,8 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	if ((r = network_remover_open(&remover, env, e)) < 0)
 		return r;
 
-	progress_bar_begin(&progress, "Removing networks", remover.store.n);
-	for (size_t i = 0; i < remover.store.n; i++, progress_bar_step(&progress)) {
+	progress_bar_begin(&progress, "Removing networks", remover.store.n_networks);
+	for (size_t i = 0; i < remover.store.n_networks; i++, progress_bar_step(&progress)) {
 		const struct network *net = &remover.store.networks[i];
 
 		if (!filters_match_network(&filters, net, false) ||

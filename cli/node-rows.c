@@ -92,27 +92,28 @@ static bool is_tunnel_direction_ok(const json_t *tunnel, const char *direction)
 /* "ok by pub1": relayed by that node; "ok over TCP": UDP is blocked. */
 static json_t *format_tunnel_status(const json_t *tunnel, const json_t *row)
 {
-	const char *by = json_string_value(json_object_get(row, "By"));
-	const char *over = json_string_value(json_object_get(row, "Over"));
-	const char *to = describe_tunnel_loss(tunnel, "to");
-	const char *from = describe_tunnel_loss(tunnel, "from");
+	const char *relay = json_string_value(json_object_get(row, "By"));
+	const char *transport = json_string_value(json_object_get(row, "Over"));
+	const char *tx_loss = describe_tunnel_loss(tunnel, "to");
+	const char *rx_loss = describe_tunnel_loss(tunnel, "from");
 	AUTO_JSON json_t *state = NULL;
 
 	if (json_is_false(json_object_get(tunnel, "session")))
 		state = json_string("no WireGuard session");
-	else if (to && from)
-		state = json_sprintf("%s there, %s here", to, from);
-	else if (to || from)
-		state = json_sprintf("%s %s", to ? to : from, to ? "there" : "here");
+	else if (tx_loss && rx_loss)
+		state = json_sprintf("%s there, %s here", tx_loss, rx_loss);
+	else if (tx_loss || rx_loss)
+		state = json_sprintf("%s %s", tx_loss ? tx_loss : rx_loss,
+				     tx_loss ? "there" : "here");
 	else if (is_tunnel_direction_ok(tunnel, "to") && is_tunnel_direction_ok(tunnel, "from"))
 		state = json_string("ok");
 	else
 		state = json_string("-");
-	if (!by && !over)
+	if (!relay && !transport)
 		return MOVE_PTR(state);
 
-	return json_sprintf("%s %s %s", json_string_value(state), by ? "by" : "over",
-			    by ? by : over);
+	return json_sprintf("%s %s %s", json_string_value(state), relay ? "by" : "over",
+			    relay ? relay : transport);
 }
 
 static const json_t *find_tunnel_to_node(const json_t *tunnels, const json_t *node)

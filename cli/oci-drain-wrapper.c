@@ -117,13 +117,13 @@ static bool has_drained_pods(void)
 /* When a container starts, its pod gets new connections again if drain_pod() drained it. */
 static void undrain_pod(const struct host_paths *env, uint32_t pid)
 {
-	char path[PATH_MAX], netns[NETNS_NAME], own[NETNS_NAME];
-	AUTO_DIR DIR *dir = get_process_netns(pid, own) ? opendir(POD_DRAIN_DIR) : NULL;
+	char path[PATH_MAX], netns[NETNS_NAME], pod_netns[NETNS_NAME];
+	AUTO_DIR DIR *dir = get_process_netns(pid, pod_netns) ? opendir(POD_DRAIN_DIR) : NULL;
 	const char *id;
 
 	while ((id = next_drained_pod(dir))) {
 		if (format_drain_marker_path(id, path) < 0 || !read_netns_symlink(path, netns) ||
-		    strcmp(netns, own) != 0)
+		    strcmp(netns, pod_netns) != 0)
 			continue;
 		(void)service_undrain_restarted(env, id, NULL);
 		(void)unlink(path);
@@ -197,29 +197,29 @@ static json_t *load_docker_container_config(const char *bundle)
 }
 
 /* Runs `RUNTIME state ID`. Return: its output, or NULL if the container is unknown. */
-static json_t *query_runtime_state(const char *name, const struct runtime_args *l,
+static json_t *query_runtime_state(const char *name, const struct runtime_args *args,
 				   char *const *argv)
 {
-	AUTO_FREE const char **line = xcalloc((size_t)l->globals + 3, sizeof(*line));
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO_FREE const char **command = xcalloc((size_t)args->command_index + 3, sizeof(*command));
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	line[0] = name;
-	for (int i = 1; i < l->globals; i++)
-		line[i] = argv[i];
-	line[l->globals] = "state";
-	line[l->globals + 1] = l->id;
+	command[0] = name;
+	for (int i = 1; i < args->command_index; i++)
+		command[i] = argv[i];
+	command[args->command_index] = "state";
+	command[args->command_index + 1] = args->id;
 
-	return subprocess_run(line, "", &end, NULL) == 0 && end.status == 0
-		       ? json_load_lenient(end.output, strlen(end.output), NULL)
+	return subprocess_run(command, "", &result, NULL) == 0 && result.status == 0
+		       ? json_load_lenient(result.output, strlen(result.output), NULL)
 		       : NULL;
 }
 
 /* ---- kill and start -------------------------------------------------------- */
 
 /* Best effort: the container gets its signal whatever fails here. */
-static void drain_before_kill(const char *name, const struct runtime_args *l, char *const *argv)
+static void drain_before_kill(const char *name, const struct runtime_args *args, char *const *argv)
 {
-	AUTO_JSON json_t *doc = query_runtime_state(name, l, argv);
+	AUTO_JSON json_t *doc = query_runtime_state(name, args, argv);
 	AUTO_JSON json_t *docker = NULL;
 	unsigned int wait_s = RUNTIME_WAIT_S;
 	struct oci_state state;
@@ -228,30 +228,31 @@ static void drain_before_kill(const char *name, const struct runtime_args *l, ch
 	const char *wait;
 	int r = 0;
 
-	remove_drain_marker(l->id);
+	remove_drain_marker(args->id);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.stopped)
 		return;
 	docker = load_docker_container_config(state.bundle);
-	if (!oci_is_stop_signal(l->signal, state.annotations, docker))
+	if (!oci_is_stop_signal(args->signal, state.annotations, docker))
 		return;
 
 	wait = json_string_value(json_object_get(state.annotations, "io.heddle.drain"));
 	if (wait && !drain_parse_timeout(wait, &wait_s))
 		notice_warn("container %.12s: the annotation io.heddle.drain=%s is not a number "
 			    "of seconds from 0 to %d",
-			    l->id, wait, DRAIN_WAIT_MAX_S);
+			    args->id, wait, DRAIN_WAIT_MAX_S);
 	host_paths_init(&env);
 	if (wait_s > 0)
 		r = oci_is_pod_container(state.annotations)
 			    ? drain_pod(&env, state.pid, wait_s, &e)
-			    : service_drain_if_task(&env, l->id, wait_s, &e);
+			    : service_drain_if_task(&env, args->id, wait_s, &e);
 	if (r == -ETIMEDOUT)
 		notice_warn("%s", e.msg);
 }
 
-static void undrain_before_start(const char *name, const struct runtime_args *l, char *const *argv)
+static void undrain_before_start(const char *name, const struct runtime_args *args,
+				 char *const *argv)
 {
-	AUTO_JSON json_t *doc = has_drained_pods() ? query_runtime_state(name, l, argv) : NULL;
+	AUTO_JSON json_t *doc = has_drained_pods() ? query_runtime_state(name, args, argv) : NULL;
 	struct oci_state state;
 	struct host_paths env;
 
@@ -263,16 +264,16 @@ static void undrain_before_start(const char *name, const struct runtime_args *l,
 
 int oci_wrapper_main(const char *name, int argc, char **argv)
 {
-	struct runtime_args l;
+	struct runtime_args args;
 	struct err e;
 
 	/* Podman calls its runtime without PATH. */
 	setenv("PATH", DEFAULT_EXEC_PATH, 0);
-	if (oci_args_parse(argc, argv, &l)) {
-		if (l.signal == 0)
-			undrain_before_start(name, &l, argv);
+	if (oci_args_parse(argc, argv, &args)) {
+		if (args.signal == 0)
+			undrain_before_start(name, &args, argv);
 		else
-			drain_before_kill(name, &l, argv);
+			drain_before_kill(name, &args, argv);
 	}
 	execvp(name, argv);
 	(void)err_sys(&e, errno, "start the OCI runtime %s", name);

@@ -30,7 +30,7 @@ struct err;
  */
 
 struct runtime_args {
-	int globals; /* index of "kill" or "start" in argv */
+	int command_index; /* index of "kill" or "start" in argv */
 	const char *id;
 	int signal; /* 0 for "start" */
 };

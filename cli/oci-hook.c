@@ -51,11 +51,11 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 	AUTO_FREE char *path = xasprintf("%s/" OCI_CONFIG_FILE, state->bundle), *root_path = NULL;
 	struct container c = { .id = state->id, .name = name };
 	AUTO_JSON json_t *config = NULL;
-	struct container_request wish;
+	struct container_request request;
 	char netns[PATH_MAX];
 	AUTO_FD int fd = -1;
 	const char *root;
-	int r = attach_options_finish(options, network, &wish, e);
+	int r = attach_options_finish(options, network, &request, e);
 
 	if (r < 0)
 		return r;
@@ -66,10 +66,10 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 	    (r = oci_get_netns_path(state, config, netns, e)) <= 0)
 		return r;
 	c.netns = netns;
-	wish.engine = wish.hook = true;
+	request.is_from_engine = request.is_from_hook = true;
 	/* IDs are unique, so existing attachments are from a run that missed its poststop. */
 	if ((r = container_detach_by_id(env, store, c.id, e)) < 0 ||
-	    (r = container_attach(env, store, &c, &wish, NULL, e)) < 0)
+	    (r = container_attach(env, store, &c, &request, NULL, e)) < 0)
 		return r;
 
 	root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
@@ -100,7 +100,7 @@ static int oci_hook_run(const struct host_paths *env, const char *network, struc
 		r = oci_parse_annotations(&state, &options, &name, e);
 		if (r < 0)
 			return err_wrap(e, r, "container %s", state.id);
-		if (options.networks.n == 0 && !network)
+		if (options.networks.count == 0 && !network)
 			return 0;
 	}
 	/* Runtimes allow more IDs than CNI does; such a container was never attached. */

@@ -61,7 +61,7 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 	starts = i < argc && strcmp(argv[i], "start") == 0;
 	if (!starts && (i >= argc || strcmp(argv[i], "kill") != 0))
 		return false;
-	ret->globals = i;
+	ret->command_index = i;
 	for (i++; i < argc; i++)
 		if (argv[i][0] != '-' && n < ARRAY_SIZE(words))
 			words[n++] = argv[i];

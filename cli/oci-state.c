@@ -118,22 +118,22 @@ int oci_parse_annotations(const struct oci_state *state, struct attach_options *
 	json_t *value;
 
 	json_object_foreach(state->annotations, key, value) {
-		const char *word = key + strlen(PREFIX), *text = json_string_value(value);
+		const char *suffix = key + strlen(PREFIX), *text = json_string_value(value);
 		int r = 0;
 
 		if (strncmp(key, PREFIX, strlen(PREFIX)) != 0)
 			continue;
 		if (!text)
 			r = err_msg(e, EINVAL, "not a string");
-		else if (strcmp(word, "name") == 0)
+		else if (strcmp(suffix, "name") == 0)
 			*ret_name = text;
-		else if (strcmp(word, "networks") == 0)
+		else if (strcmp(suffix, "networks") == 0)
 			r = attach_options_add(ret, "network", text, e);
-		else if (strcmp(word, "ports") == 0)
+		else if (strcmp(suffix, "ports") == 0)
 			r = attach_options_add(ret, "publish", text, e);
-		else if (strcmp(word, "ip") == 0 || strcmp(word, "ip6") == 0 ||
-			 strcmp(word, "mac") == 0 || strcmp(word, "ifname") == 0)
-			r = endpoint_spec_set_option(&ret->single, word, text, e);
+		else if (strcmp(suffix, "ip") == 0 || strcmp(suffix, "ip6") == 0 ||
+			 strcmp(suffix, "mac") == 0 || strcmp(suffix, "ifname") == 0)
+			r = endpoint_spec_set_option(&ret->single, suffix, text, e);
 		else
 			r = err_msg(e, EINVAL,
 				    "no such annotation: valid ones are networks, ports, ip, ip6, "

@@ -66,14 +66,14 @@ static int refuse_if_containers_attached(const struct store *s,
 
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (is_attachment_veth(&all.list[i]))
 			user = all.list[i].name;
-	for (size_t i = 0; i < inventory->n; i++)
-		if (inventory->v[i]->state == INVENTORY_ALIVE &&
-		    strcmp(inventory->v[i]->ifname, "lo") != 0 &&
-		    depends_on_heddle(s, inventory->v[i]))
-			user = inventory->v[i]->name;
+	for (size_t i = 0; i < inventory->n_endpoints; i++)
+		if (inventory->endpoints[i]->state == INVENTORY_ALIVE &&
+		    strcmp(inventory->endpoints[i]->ifname, "lo") != 0 &&
+		    depends_on_heddle(s, inventory->endpoints[i]))
+			user = inventory->endpoints[i]->name;
 
 	return user ? err_msg(e, EBUSY,
 			      "cannot restore the host's settings: %s is still attached to a "
@@ -90,7 +90,7 @@ static int remove_bridges(const struct store *s, struct err *e)
 	struct bridge_users users;
 	int r = 0;
 
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++)
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++)
 		if ((net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN) &&
 		    net->scope != NETWORK_SWARM && !net->config_only)
 			r = err_keep_first(r, e, bridge_remove(net, &users, &next), &next);

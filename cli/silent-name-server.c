@@ -35,10 +35,10 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	const struct inventory_endpoint *found = NULL;
 
-	for (size_t i = 0, tried = 0; i < inventory->n && tried < MAX_CLIENTS; i++) {
-		const struct inventory_endpoint *ep = inventory->v[i];
+	for (size_t i = 0, tried = 0; i < inventory->n_endpoints && tried < MAX_CLIENTS; i++) {
+		const struct inventory_endpoint *ep = inventory->endpoints[i];
 		AUTO(why_release_namespaces)
-		struct why w = { .self = -1, .client.netns = -1, .server.netns = -1 };
+		struct why w = { .host_netns = -1, .client.netns = -1, .server.netns = -1 };
 		const struct zone_entry *entry;
 		AUTO_FD int netns = -1;
 		struct ip_addr server;
@@ -59,7 +59,7 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 		tried++;
 		if (found ||
 		    why_probe_udp(env, store, inventory, ep, &server, 53, NULL, &w, NULL) < 0 ||
-		    (!w.packet.has_arrived && w.packet.failure != -ENOSYS))
+		    (!w.packet.has_arrived && w.packet.trace_error != -ENOSYS))
 			continue;
 		/* A busy server gets more time. */
 		if (why_query_own_name(netns, entry, &server) >= 0)
@@ -117,7 +117,7 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *unreported = json_array();
-	struct reconcile_report again = *report;
+	struct reconcile_report retry_report = *report;
 	const struct inventory_endpoint *client;
 	int r;
 
@@ -125,22 +125,22 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 	    inventory_load_attachments(env, &store, &inventory, NULL) < 0 ||
 	    !(client = find_unanswered_client(env, &store, &inventory)))
 		return 0;
-	if (report->how == REPAIR_DRY_RUN)
+	if (report->mode == REPAIR_DRY_RUN)
 		return reconcile_add_report_row(report->repaired, client->entry, silent, e);
 	if (!stop_server())
 		return reconcile_add_report_row(
-			report->left, client->entry,
+			report->left_unchanged, client->entry,
 			SERVER " does not answer, and cannot be stopped from here: run heddle "
 			       "repair on the host",
 			e);
 	/* The plugins start the server, for any container that is left.  Only failures are reported. */
-	again.repaired = again.left = unreported;
-	r = repair_all(env, &again, e);
+	retry_report.repaired = retry_report.left_unchanged = unreported;
+	r = repair_all(env, &retry_report, e);
 	if (r < 0)
 		return err_wrap(e, r, "start " SERVER " again");
 	if (find_unanswered_client(env, &store, &inventory))
 		return reconcile_add_report_row(
-			report->left, client->entry,
+			report->left_unchanged, client->entry,
 			"its DNS queries get no answer, even from a new " SERVER
 			": look for a rule that drops the responses, also in the container",
 			e);

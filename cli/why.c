@@ -61,15 +61,15 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 	*ret = (struct why){ .env = w->env,
 			     .store = w->store,
 			     .inventory = w->inventory,
-			     .from = w->from,
-			     .target = w->target,
-			     .self = w->self,
+			     .client_arg = w->client_arg,
+			     .target_arg = w->target_arg,
+			     .host_netns = w->host_netns,
 			     .client = w->client,
 			     .server.netns = -1,
 			     .ip = *ip,
 			     .port = w->port,
 			     .proto = w->proto };
-	snprintf(ret->host, sizeof(ret->host), "%s", w->host);
+	snprintf(ret->target_host, sizeof(ret->target_host), "%s", w->target_host);
 	if (!diagnose_service_vip(ret) && !diagnose_target_address(ret) &&
 	    !diagnose_dns_target(ret) && !diagnose_target_listener(ret))
 		(void)diagnose_with_probe(ret);
@@ -80,20 +80,21 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 /* The name's first address has failed; a later one may connect. */
 static void diagnose_other_resolved_ips(struct why *w)
 {
-	const struct why asked = *w;
+	const struct why original = *w;
 	struct why next;
 
-	for (size_t i = 0; asked.end == WHY_FAULT && i < asked.n_others; i++) {
-		diagnose_alternate_address(w, &asked.others[i], &next);
-		if (next.end == WHY_CONNECTS) {
-			why_blame_as(w, w->server.is_container ? asked.fix_kind : FIX_ADVICE,
+	for (size_t i = 0; original.outcome == WHY_FAULT && i < original.n_other_ips; i++) {
+		diagnose_alternate_address(w, &original.other_ips[i], &next);
+		if (next.outcome == WHY_CONNECTS) {
+			why_blame_as(w, w->server.is_container ? original.fix_kind : FIX_ADVICE,
 				     w->server.is_container ? CAUSE_NAME_FIRST_FAILS
 							    : CAUSE_NAME_FIRST_ADDRESS,
-				     asked.fix, cause_arg_ip(&next.ip), asked.cause);
+				     original.fix, cause_arg_ip(&next.ip), original.cause);
 			return;
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
-		if (next.end == WHY_FAULT && next.ip.family == AF_INET && ip_is_loopback(&next.ip))
+		if (next.outcome == WHY_FAULT && next.ip.family == AF_INET &&
+		    ip_is_loopback(&next.ip))
 			(void)why_blame_as(w, next.fix_kind, CAUSE_OF_AGENT, next.fix, next.cause);
 	}
 }
@@ -103,22 +104,22 @@ static void diagnose_round_robin_addresses(struct why *w)
 {
 	struct why next;
 
-	for (size_t i = 0; w->server.is_container && w->from_dns && i < w->n_others; i++) {
-		const struct inventory_item *first, *other;
+	for (size_t i = 0; w->server.is_container && w->is_from_dns && i < w->n_other_ips; i++) {
+		const struct inventory_container *first, *other;
 
-		if (w->others[i].family != w->ip.family ||
-		    !(other = inventory_get_container_by_ip(w, &w->others[i])) ||
+		if (w->other_ips[i].family != w->ip.family ||
+		    !(other = inventory_get_container_by_ip(w, &w->other_ips[i])) ||
 		    !(first = inventory_get_container(w, w->server.name)) || first == other)
 			continue;
-		diagnose_alternate_address(w, &w->others[i], &next);
-		if (next.end == WHY_FAULT) {
+		diagnose_alternate_address(w, &w->other_ips[i], &next);
+		if (next.outcome == WHY_FAULT) {
 			(void)why_blame_as(w, next.fix_kind, CAUSE_NAMESAKE_FAILS, next.fix,
 					   other->name, next.cause);
 			return;
 		}
 		if (strcmp(first->project, other->project) != 0) {
 			(void)why_blame(w, CAUSE_NAMESAKES, other->name);
-			w->end = WHY_CONNECTS;
+			w->outcome = WHY_CONNECTS;
 		}
 	}
 }
@@ -129,68 +130,68 @@ static void diagnose_round_robin_addresses(struct why *w)
  */
 static void diagnose_host_port_over_ipv6(struct why *w)
 {
-	const struct why four = *w;
-	struct why six = { .env = w->env,
-			   .store = w->store,
-			   .inventory = w->inventory,
-			   .from = w->from,
-			   .target = w->target,
-			   .client.netns = -1,
-			   .server.netns = -1,
-			   .from_outside = true,
-			   .outside.is_guessed = true,
-			   .port = w->port,
-			   .proto = w->proto,
-			   .verbose = w->verbose };
+	const struct why ipv4 = *w;
+	struct why ipv6 = { .env = w->env,
+			    .store = w->store,
+			    .inventory = w->inventory,
+			    .client_arg = w->client_arg,
+			    .target_arg = w->target_arg,
+			    .client.netns = -1,
+			    .server.netns = -1,
+			    .from_outside = true,
+			    .outside.is_guessed = true,
+			    .port = w->port,
+			    .proto = w->proto,
+			    .verbose = w->verbose };
 
-	if (*w->host || !w->outside.is_guessed || w->ip.family != AF_INET ||
-	    !why_find_host_address(w, AF_INET6, &six.ip))
+	if (*w->target_host || !w->outside.is_guessed || w->ip.family != AF_INET ||
+	    !why_find_host_address(w, AF_INET6, &ipv6.ip))
 		return;
 	simulated_host_destroy(w);
-	six.self = fcntl(w->self, F_DUPFD_CLOEXEC, 3);
-	snprintf(six.client.name, sizeof(six.client.name), "%s", w->client.name);
-	(void)ip_str(&six.ip, six.host);
-	why_print_verbose(w, "over IPv6, to %s:", six.host);
-	run_diagnosis_steps(&six);
-	why_release_namespaces(&six);
-	if (six.end == WHY_CONNECTS && four.end == WHY_CONNECTS)
+	ipv6.host_netns = fcntl(w->host_netns, F_DUPFD_CLOEXEC, 3);
+	snprintf(ipv6.client.name, sizeof(ipv6.client.name), "%s", w->client.name);
+	(void)ip_str(&ipv6.ip, ipv6.target_host);
+	why_print_verbose(w, "over IPv6, to %s:", ipv6.target_host);
+	run_diagnosis_steps(&ipv6);
+	why_release_namespaces(&ipv6);
+	if (ipv6.outcome == WHY_CONNECTS && ipv4.outcome == WHY_CONNECTS)
 		why_print_verbose(w, "it connects over IPv6, too");
-	else if (six.end == WHY_CONNECTS && four.end == WHY_FAULT)
-		(void)why_blame_as(w, four.fix_kind, CAUSE_ONLY_IPV6_CONNECTS, four.fix, four.cause,
-				   six.host);
-	else if (four.end == WHY_CONNECTS) /* which may have a note and a fix already */
-		(void)why_blame_as(w, *four.fix ? four.fix_kind : six.fix_kind,
-				   six.end == WHY_FAULT ? CAUSE_ONLY_IPV4_CONNECTS
-							: CAUSE_IPV6_UNKNOWN,
-				   *four.fix ? four.fix : six.fix, six.cause, six.host, four.cause,
-				   *four.cause ? ". " : "");
-	w->end = four.end;
+	else if (ipv6.outcome == WHY_CONNECTS && ipv4.outcome == WHY_FAULT)
+		(void)why_blame_as(w, ipv4.fix_kind, CAUSE_ONLY_IPV6_CONNECTS, ipv4.fix, ipv4.cause,
+				   ipv6.target_host);
+	else if (ipv4.outcome == WHY_CONNECTS) /* which may have a note and a fix already */
+		(void)why_blame_as(w, *ipv4.fix ? ipv4.fix_kind : ipv6.fix_kind,
+				   ipv6.outcome == WHY_FAULT ? CAUSE_ONLY_IPV4_CONNECTS
+							     : CAUSE_IPV6_UNKNOWN,
+				   *ipv4.fix ? ipv4.fix : ipv6.fix, ipv6.cause, ipv6.target_host,
+				   ipv4.cause, *ipv4.cause ? ". " : "");
+	w->outcome = ipv4.outcome;
 }
 
 /* Says which port of this host was tried, if the query has named a container's. */
 static void note_published_port(struct why *w)
 {
-	const enum why_end end = w->end;
+	const enum why_outcome end = w->outcome;
 
 	if (w->outside.container_port)
 		(void)why_blame_as(w, w->fix_kind, CAUSE_PUBLISHED_AS, w->fix, w->cause,
 				   *w->cause ? ". " : "", cause_arg_int(w->outside.container_port));
-	w->end = end;
+	w->outcome = end;
 }
 
 /* @connect: the target's program may see a connection */
 static void diagnose_connection(struct why *w, bool connect)
 {
 	run_diagnosis_steps(w);
-	if (w->end != WHY_CONNECTS && !diagnose_shadowed_name(w))
+	if (w->outcome != WHY_CONNECTS && !diagnose_shadowed_name(w))
 		diagnose_other_resolved_ips(w);
-	else if (w->end == WHY_CONNECTS) {
+	else if (w->outcome == WHY_CONNECTS) {
 		note_indirect_path(w);
 		diagnose_round_robin_addresses(w);
 		note_port_conflict(w);
 		note_http_proxy(w);
 	}
-	if (w->end == WHY_CONNECTS && connect)
+	if (w->outcome == WHY_CONNECTS && connect)
 		(void)diagnose_full_tcp_handshake(w);
 	diagnose_host_port_over_ipv6(w);
 	note_published_port(w);
@@ -208,9 +209,11 @@ static int delegate_why_to_heddle_users(const struct why *w, bool json, struct e
 	AUTO_JSON json_t *answer = NULL;
 	int r;
 
-	if (!w->from || strcmp(w->from, "host") == 0 || strcmp(w->from, "outside") == 0)
+	if (!w->client_arg || strcmp(w->client_arg, "host") == 0 ||
+	    strcmp(w->client_arg, "outside") == 0)
 		return -EPERM;
-	r = users_daemon_call("why", json_pack("{s:s, s:s}", "id", w->from, "target", w->target),
+	r = users_daemon_call("why",
+			      json_pack("{s:s, s:s}", "id", w->client_arg, "target", w->target_arg),
 			      -1, &answer, e);
 
 	return r < 0 ? r : verdict_print(answer, json);
@@ -219,9 +222,9 @@ static int delegate_why_to_heddle_users(const struct why *w, bool json, struct e
 static bool podman_unshare_works(const char *option)
 {
 	const char *const trial[] = { "podman", "unshare", option, "true", NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	return subprocess_run(trial, "", &end, NULL) == 0 && end.status == 0;
+	return subprocess_run(trial, "", &result, NULL) == 0 && result.status == 0;
 }
 
 /*
@@ -243,9 +246,9 @@ static void reexec_in_rootless_podman(void)
 	    readlink("/proc/self/exe", program, sizeof(program) - 1) < 0)
 		return;
 	words[n++] = program;
-	for (const char *at = line + strlen(line) + 1; at < line + len && n + 1 < MAX_ARGS;
-	     at += strlen(at) + 1)
-		words[n++] = at;
+	for (const char *arg = line + strlen(line) + 1; arg < line + len && n + 1 < MAX_ARGS;
+	     arg += strlen(arg) + 1)
+		words[n++] = arg;
 	(void)execvp(words[0], (char *const *)words);
 }
 
@@ -258,7 +261,7 @@ static void why_free_query(struct why *w)
 
 int command_why_diagnose(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	AUTO(why_free_query) struct why w = { .env = env, .self = -1 };
+	AUTO(why_free_query) struct why w = { .env = env, .host_netns = -1 };
 	bool verbose = false, connect = false;
 	const struct command_option options[] = {
 		{ "connect", 0, NULL,
@@ -277,11 +280,11 @@ int command_why_diagnose(const struct host_paths *env, struct command_line *line
 		"for this host, or \"outside\" for another machine on the LAN. The exit status is "
 		"0 if it connects, 1 if not, and 2 if the cause is unknown.");
 	/* A single bare word could be the client or the target. */
-	if (line->n == 1 && !strpbrk(line->argv[0], ":./"))
+	if (line->argc == 1 && !strpbrk(line->argv[0], ":./"))
 		command_exit_usage(line,
 				   "specify a client and a target, as in: heddle why web db:5432");
-	w.from = line->n == 1 ? NULL : line->argv[0];
-	w.target = line->argv[line->n - 1];
+	w.client_arg = line->argc == 1 ? NULL : line->argv[0];
+	w.target_arg = line->argv[line->argc - 1];
 	w.verbose = verbose && !line->json;
 	if (users_daemon_is_needed(env) &&
 	    (status = delegate_why_to_heddle_users(&w, line->json, &refusal)) >= 0)
@@ -291,7 +294,7 @@ int command_why_diagnose(const struct host_paths *env, struct command_line *line
 	r = why_client_is_pod(&w) ? why_query_pod_agent(&w, e) : why_parse_query(&w, e);
 	if (r < 0)
 		return command_error(r == -EACCES && *refusal.msg ? &refusal : e);
-	if (w.end == WHY_OPEN)
+	if (w.outcome == WHY_UNDECIDED)
 		diagnose_connection(&w, connect);
 	answer = verdict_to_json(&w);
 

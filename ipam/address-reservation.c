@@ -95,7 +95,7 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 static int find_lowest_free_address(const struct host_local_conf *conf, const struct ip_net *subnet,
 				    const struct ip_addr *taken, size_t n, struct ip_addr *ret)
 {
-	for (size_t i = 0; i < conf->n; i++)
+	for (size_t i = 0; i < conf->n_sets; i++)
 		if (range_set_lowest_free(&conf->sets[i], subnet, taken, n, ret) == 0)
 			return (int)i;
 
@@ -137,7 +137,7 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	n_used = r = net->adopted
+	n_used = r = net->has_adopted_bridge
 			     ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e)
 			     : 0;
 	if (r < 0 || (r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||

@@ -150,7 +150,7 @@ int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, st
 
 static int run_ipam_command(const struct cni_request *rq, enum cni_command command, struct err *e)
 {
-	int (*verb)(const struct cni_request *rq, struct err *e);
+	int (*handler)(const struct cni_request *rq, struct err *e);
 	struct ipam ipam;
 	int r = find_ipam_delegate(rq, &ipam, e);
 
@@ -165,12 +165,12 @@ static int run_ipam_command(const struct cni_request *rq, enum cni_command comma
 	}
 	if (!ipam.builtin)
 		return exec_delegate(rq, ipam.path, ipam.type, command, NULL, NULL, e);
-	verb = command == CNI_DEL      ? ipam.builtin->del
-	       : command == CNI_CHECK  ? ipam.builtin->check
-	       : command == CNI_GC     ? ipam.builtin->gc
-	       : command == CNI_STATUS ? ipam.builtin->status
-				       : ipam.builtin->repair;
-	r = verb ? verb(rq, e) : 0;
+	handler = command == CNI_DEL	  ? ipam.builtin->del
+		  : command == CNI_CHECK  ? ipam.builtin->check
+		  : command == CNI_GC	  ? ipam.builtin->gc
+		  : command == CNI_STATUS ? ipam.builtin->status
+					  : ipam.builtin->repair;
+	r = handler ? handler(rq, e) : 0;
 
 	return r < 0 ? err_wrap(e, r, "%s", ipam.type) : r;
 }

@@ -30,9 +30,9 @@ static int parse_range_sets(const struct jnode *n, bool legacy, struct host_loca
 
 		if (!legacy && (r = jn_array(&set, e)) < 0)
 			break;
-		conf->sets = xreallocarray(conf->sets, conf->n + 1, sizeof(*conf->sets));
-		r = range_set_parse_config(&set, &conf->sets[conf->n], e);
-		conf->n += r == 0;
+		conf->sets = xreallocarray(conf->sets, conf->n_sets + 1, sizeof(*conf->sets));
+		r = range_set_parse_config(&set, &conf->sets[conf->n_sets], e);
+		conf->n_sets += r == 0;
 	}
 
 	return r;
@@ -45,12 +45,12 @@ static int validate_range_sets(const struct cni_request *rq, const struct host_l
 	char text[2][256];
 	int r;
 
-	for (size_t i = 0; i < conf->n; i++)
+	for (size_t i = 0; i < conf->n_sets; i++)
 		n_ipv4 += range_set_family(&conf->sets[i]) == AF_INET;
-	r = requested_ips_check_cni_version(rq, n_ipv4, conf->n - n_ipv4, e);
+	r = requested_ips_check_cni_version(rq, n_ipv4, conf->n_sets - n_ipv4, e);
 	if (r < 0)
 		return r;
-	for (size_t i = 1; i < conf->n; i++) {
+	for (size_t i = 1; i < conf->n_sets; i++) {
 		for (size_t k = 0; k < i; k++) {
 			const struct range_set *a = &conf->sets[k], *b = &conf->sets[i];
 
@@ -73,7 +73,7 @@ int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *con
 
 	if (r == 0 && jn_get(ipam, "ranges", &n))
 		r = parse_range_sets(&n, false, conf, e);
-	if (r == 0 && conf->n == 0)
+	if (r == 0 && conf->n_sets == 0)
 		r = jn_error(ipam, e, "no address range is configured; set subnet or ranges");
 
 	return r;
@@ -130,7 +130,7 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 
 void host_local_conf_clear(struct host_local_conf *conf)
 {
-	for (size_t i = 0; i < conf->n; i++)
+	for (size_t i = 0; i < conf->n_sets; i++)
 		range_set_clear(&conf->sets[i]);
 	free(conf->sets);
 	requested_ips_clear(&conf->requested);

@@ -52,12 +52,12 @@
 
 struct header {
 	char magic[8];
-	char boot[36];		/* boot ID */
+	char boot_id[36];	/* boot ID */
 	uint32_t highest4;	/* IPv4, in network order; 0 in the first release */
 	uint64_t device, inode; /* of the directory, and its time stamps */
 	struct timespec mtime, ctime;
 	uint64_t
-		n; /* lower half: records that follow; upper half: highest IPv6, 0 in earlier releases */
+		highest6_and_count; /* lower half: records that follow; upper half: highest IPv6, 0 in earlier releases */
 };
 
 static const char magic[8] = "heddle1";
@@ -83,239 +83,244 @@ static bool is_local_file_system(int dir)
 	return false;
 }
 
-static int build_lease_index_header(const struct lease_index *x, struct header *ret)
+static int build_lease_index_header(const struct lease_index *index, struct header *ret)
 {
 	struct stat st;
 
-	if (fstat(x->dir, &st) < 0)
+	if (fstat(index->dir, &st) < 0)
 		return -errno;
 
 	memset(ret, 0, sizeof(*ret));
 	memcpy(ret->magic, magic, sizeof(magic));
-	memcpy(ret->boot, x->boot, sizeof(ret->boot));
-	ret->highest4 = htobe32(x->highest[0]);
+	memcpy(ret->boot_id, index->boot_id, sizeof(ret->boot_id));
+	ret->highest4 = htobe32(index->high_water[0]);
 	ret->device = st.st_dev;
 	ret->inode = st.st_ino;
 	ret->mtime = st.st_mtim;
 	ret->ctime = st.st_ctim;
-	ret->n = (uint64_t)x->highest[1] << 32 | (uint32_t)x->n;
+	ret->highest6_and_count = (uint64_t)index->high_water[1] << 32 | (uint32_t)index->n_records;
 
 	return 0;
 }
 
 /* ---- reading ------------------------------------------------------------- */
 
-static void free_lease_index_records(struct lease_index *x)
+static void free_lease_index_records(struct lease_index *index)
 {
-	if (x->map)
-		munmap(x->map, x->map_len);
+	if (index->map)
+		munmap(index->map, index->map_len);
 	else
-		free(x->records);
-	x->map = NULL;
-	x->records = NULL;
-	x->n = x->capacity = 0;
+		free(index->records);
+	index->map = NULL;
+	index->records = NULL;
+	index->n_records = index->capacity = 0;
 }
 
 /*
  * Map the index file's records, and on success mark the index complete.  Mapping a large index
  * costs a few page faults; reading it would cost one per page.
  */
-static void mmap_lease_index_records(struct lease_index *x, const struct header *h)
+static void mmap_lease_index_records(struct lease_index *index, const struct header *h)
 {
 	struct stat st;
 	void *map;
 
-	if (fstat(x->fd, &st) < 0 || st.st_size < (off_t)sizeof(*h))
+	if (fstat(index->fd, &st) < 0 || st.st_size < (off_t)sizeof(*h))
 		return;
-	x->capacity = ((size_t)st.st_size - sizeof(*h)) / sizeof(*x->records);
-	if ((uint32_t)h->n > x->capacity)
+	index->capacity = ((size_t)st.st_size - sizeof(*h)) / sizeof(*index->records);
+	if ((uint32_t)h->highest6_and_count > index->capacity)
 		return;
-	map = mmap(NULL, (size_t)st.st_size, PROT_READ | PROT_WRITE, MAP_PRIVATE, x->fd, 0);
+	map = mmap(NULL, (size_t)st.st_size, PROT_READ | PROT_WRITE, MAP_PRIVATE, index->fd, 0);
 	if (map == MAP_FAILED)
 		return;
-	x->map = map;
-	x->map_len = (size_t)st.st_size;
-	x->records = (struct lease_record *)((char *)map + sizeof(*h));
-	x->n = (uint32_t)h->n;
-	x->complete = true;
+	index->map = map;
+	index->map_len = (size_t)st.st_size;
+	index->records = (struct lease_record *)((char *)map + sizeof(*h));
+	index->n_records = (uint32_t)h->highest6_and_count;
+	index->is_complete = true;
 }
 
-void lease_index_open(struct lease_index *x, int dir, const char *boot)
+void lease_index_open(struct lease_index *index, int dir, const char *boot)
 {
-	AUTO_FREE struct lease_record *front = NULL;
+	AUTO_FREE struct lease_record *first_records = NULL;
 	struct header h, want;
 	struct iovec parts[2] = { { &h, sizeof(h) } };
 	ssize_t n;
 
-	*x = (struct lease_index){ .dir = dir, .fd = -1, .local = is_local_file_system(dir) };
-	strncpy(x->boot, boot, sizeof(x->boot) - 1);
-	if (!x->local || !*boot)
+	*index = (struct lease_index){ .dir = dir,
+				       .fd = -1,
+				       .is_local_fs = is_local_file_system(dir) };
+	strncpy(index->boot_id, boot, sizeof(index->boot_id) - 1);
+	if (!index->is_local_fs || !*boot)
 		return;
-	x->fd = openat(dir, LEASE_INDEX_NAME, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-	if (x->fd < 0)
+	index->fd = openat(dir, LEASE_INDEX_NAME, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+	if (index->fd < 0)
 		return;
-	front = xcalloc(FIRST_READ_RECORDS, sizeof(*front));
-	parts[1] = (struct iovec){ front, FIRST_READ_RECORDS * sizeof(*front) };
-	n = preadv(x->fd, parts, ARRAY_SIZE(parts), 0);
+	first_records = xcalloc(FIRST_READ_RECORDS, sizeof(*first_records));
+	parts[1] = (struct iovec){ first_records, FIRST_READ_RECORDS * sizeof(*first_records) };
+	n = preadv(index->fd, parts, ARRAY_SIZE(parts), 0);
 	if (n < (ssize_t)sizeof(h))
 		return;
-	n = (n - (ssize_t)sizeof(h)) / (ssize_t)sizeof(*front);
+	n = (n - (ssize_t)sizeof(h)) / (ssize_t)sizeof(*first_records);
 
-	x->same_boot = memcmp(h.magic, magic, sizeof(magic)) == 0 &&
-		       memcmp(h.boot, x->boot, sizeof(h.boot)) == 0;
-	if (build_lease_index_header(x, &want) < 0)
+	index->same_boot = memcmp(h.magic, magic, sizeof(magic)) == 0 &&
+			   memcmp(h.boot_id, index->boot_id, sizeof(h.boot_id)) == 0;
+	if (build_lease_index_header(index, &want) < 0)
 		return;
-	want.n = h.n;
+	want.highest6_and_count = h.highest6_and_count;
 	want.highest4 = h.highest4;
 	if (memcmp(&h, &want, sizeof(want)) != 0)
 		return;
-	x->proven = true;
-	x->sealed_mtime = h.mtime;
-	x->highest[0] = be32toh(h.highest4);
-	x->highest[1] = (uint32_t)(h.n >> 32);
-	if (n >= FIRST_READ_RECORDS || (uint32_t)h.n > (size_t)n) {
-		mmap_lease_index_records(x, &h);
+	index->was_complete = true;
+	index->sealed_mtime = h.mtime;
+	index->high_water[0] = be32toh(h.highest4);
+	index->high_water[1] = (uint32_t)(h.highest6_and_count >> 32);
+	if (n >= FIRST_READ_RECORDS || (uint32_t)h.highest6_and_count > (size_t)n) {
+		mmap_lease_index_records(index, &h);
 		return;
 	}
-	x->records = MOVE_PTR(front);
-	x->n = (uint32_t)h.n;
-	x->capacity = (size_t)n;
-	x->complete = true;
+	index->records = MOVE_PTR(first_records);
+	index->n_records = (uint32_t)h.highest6_and_count;
+	index->capacity = (size_t)n;
+	index->is_complete = true;
 }
 
-void lease_index_close(struct lease_index *x)
+void lease_index_close(struct lease_index *index)
 {
-	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, x->sealed_mtime };
+	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, index->sealed_mtime };
 	struct header h;
 
-	if (x->changed && x->complete && x->fd >= 0) {
+	if (index->is_dirty && index->is_complete && index->fd >= 0) {
 		if (times[1].tv_sec == 0) {
 			clock_gettime(CLOCK_REALTIME, &times[1]);
 			times[1].tv_sec--;
 		}
-		if (futimens(x->dir, times) == 0 && build_lease_index_header(x, &h) == 0)
-			(void)!pwrite(x->fd, &h, sizeof(h), 0);
+		if (futimens(index->dir, times) == 0 && build_lease_index_header(index, &h) == 0)
+			(void)!pwrite(index->fd, &h, sizeof(h), 0);
 	}
-	cleanup_fd(&x->fd);
-	free_lease_index_records(x);
-	*x = (struct lease_index){ .dir = -1, .fd = -1 };
+	cleanup_fd(&index->fd);
+	free_lease_index_records(index);
+	*index = (struct lease_index){ .dir = -1, .fd = -1 };
 }
 
 /* ---- changing ------------------------------------------------------------ */
 
 /* Stop updating the file.  It stays unsealed, so readers ignore it. */
-static void abandon_lease_index_file(struct lease_index *x)
+static void abandon_lease_index_file(struct lease_index *index)
 {
-	close(x->fd);
-	x->fd = -1;
+	close(index->fd);
+	index->fd = -1;
 }
 
-static void write_lease_index_records(struct lease_index *x, size_t from, size_t n)
+static void write_lease_index_records(struct lease_index *index, size_t from, size_t n)
 {
-	const size_t size = n * sizeof(*x->records);
-	const off_t at = (off_t)(sizeof(struct header) + from * sizeof(*x->records));
+	const size_t size = n * sizeof(*index->records);
+	const off_t offset = (off_t)(sizeof(struct header) + from * sizeof(*index->records));
 
-	if (x->fd < 0)
+	if (index->fd < 0)
 		return;
-	x->changed = true;
-	if (n > 0 && pwrite(x->fd, x->records + from, size, at) != (ssize_t)size)
-		abandon_lease_index_file(x);
+	index->is_dirty = true;
+	if (n > 0 && pwrite(index->fd, index->records + from, size, offset) != (ssize_t)size)
+		abandon_lease_index_file(index);
 }
 
 /* Grow the file to the in-memory capacity, so that the next process can map as much. */
-static void grow_lease_index_file(struct lease_index *x)
+static void grow_lease_index_file(struct lease_index *index)
 {
-	if (x->fd >= 0 && ftruncate(x->fd, (off_t)(sizeof(struct header) +
-						   x->capacity * sizeof(*x->records))) < 0)
-		abandon_lease_index_file(x);
+	if (index->fd >= 0 &&
+	    ftruncate(index->fd, (off_t)(sizeof(struct header) +
+					 index->capacity * sizeof(*index->records))) < 0)
+		abandon_lease_index_file(index);
 }
 
-void lease_index_reset(struct lease_index *x)
+void lease_index_reset(struct lease_index *index)
 {
-	free_lease_index_records(x);
-	x->complete = false;
+	free_lease_index_records(index);
+	index->is_complete = false;
 }
 
-void lease_index_start_high_water(struct lease_index *x)
+void lease_index_start_high_water(struct lease_index *index)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(x->highest) && x->complete && x->n == 0; i++)
-		if (x->highest[i] == 0)
-			x->highest[i] = 1;
+	for (size_t i = 0;
+	     i < ARRAY_SIZE(index->high_water) && index->is_complete && index->n_records == 0; i++)
+		if (index->high_water[i] == 0)
+			index->high_water[i] = 1;
 }
 
 static uint32_t ip_low_32_bits(const struct ip_addr *ip)
 {
 	uint32_t ret;
 
-	memcpy(&ret, ip->b + (ip->family == AF_INET ? 0 : 12), sizeof(ret));
+	memcpy(&ret, ip->bytes + (ip->family == AF_INET ? 0 : 12), sizeof(ret));
 
 	return be32toh(ret);
 }
 
-bool lease_index_is_never_leased(const struct lease_index *x, const struct ip_addr *ip)
+bool lease_index_is_never_leased(const struct lease_index *index, const struct ip_addr *ip)
 {
-	const uint32_t highest = x->highest[ip->family == AF_INET6];
+	const uint32_t highest = index->high_water[ip->family == AF_INET6];
 
 	return highest != 0 && ip_low_32_bits(ip) > highest;
 }
 
-void lease_index_add(struct lease_index *x, uint64_t key, const struct ip_addr *ip)
+void lease_index_add(struct lease_index *index, uint64_t key, const struct ip_addr *ip)
 {
-	const size_t n = x->n, capacity = n + 1 + (n + 1) / 8 + SPARE_RECORDS;
+	const size_t n = index->n_records, capacity = n + 1 + (n + 1) / 8 + SPARE_RECORDS;
 	struct lease_record *bigger;
 
 	/* Copy instead of realloc(): the records may be a mapping of the file. */
-	if (n == x->capacity) {
+	if (n == index->capacity) {
 		bigger = xcalloc(capacity, sizeof(*bigger));
 		if (n > 0)
-			memcpy(bigger, x->records, n * sizeof(*bigger));
-		free_lease_index_records(x);
-		x->records = bigger;
-		x->n = n;
-		x->capacity = capacity;
-		if (x->complete)
-			grow_lease_index_file(x);
+			memcpy(bigger, index->records, n * sizeof(*bigger));
+		free_lease_index_records(index);
+		index->records = bigger;
+		index->n_records = n;
+		index->capacity = capacity;
+		if (index->is_complete)
+			grow_lease_index_file(index);
 	}
 
 	/* Padding goes to disk too. */
-	memset(&x->records[n], 0, sizeof(*x->records));
-	x->records[n].key = key;
-	x->records[n].ip = *ip;
-	if (lease_index_is_never_leased(x, ip))
-		x->highest[ip->family == AF_INET6] = ip_low_32_bits(ip);
-	x->n++;
-	if (x->complete)
-		write_lease_index_records(x, n, 1);
+	memset(&index->records[n], 0, sizeof(*index->records));
+	index->records[n].key = key;
+	index->records[n].ip = *ip;
+	if (lease_index_is_never_leased(index, ip))
+		index->high_water[ip->family == AF_INET6] = ip_low_32_bits(ip);
+	index->n_records++;
+	if (index->is_complete)
+		write_lease_index_records(index, n, 1);
 }
 
-void lease_index_remove_at(struct lease_index *x, size_t i)
+void lease_index_remove_at(struct lease_index *index, size_t i)
 {
-	x->records[i] = x->records[--x->n];
-	if (x->complete)
-		write_lease_index_records(x, i, i < x->n ? 1 : 0);
+	index->records[i] = index->records[--index->n_records];
+	if (index->is_complete)
+		write_lease_index_records(index, i, i < index->n_records ? 1 : 0);
 }
 
-void lease_index_remove(struct lease_index *x, const struct ip_addr *ip)
+void lease_index_remove(struct lease_index *index, const struct ip_addr *ip)
 {
 	size_t i = 0;
 
-	while (i < x->n && !ip_equal(&x->records[i].ip, ip))
+	while (i < index->n_records && !ip_equal(&index->records[i].ip, ip))
 		i++;
-	if (i < x->n)
-		lease_index_remove_at(x, i);
+	if (i < index->n_records)
+		lease_index_remove_at(index, i);
 }
 
-void lease_index_save(struct lease_index *x)
+void lease_index_save(struct lease_index *index)
 {
-	static const struct header none;
+	static const struct header zero_header;
 
-	x->complete = true;
+	index->is_complete = true;
 	/* The seal is broken first: a killed process must not leave a sealed, half-written list. */
-	if (x->fd >= 0 && pwrite(x->fd, &none, sizeof(none), 0) != sizeof(none))
-		abandon_lease_index_file(x);
-	else if (x->fd < 0 && x->local && *x->boot)
-		x->fd = openat(x->dir, LEASE_INDEX_NAME, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW,
-			       0600);
-	write_lease_index_records(x, 0, x->n);
-	grow_lease_index_file(x);
+	if (index->fd >= 0 &&
+	    pwrite(index->fd, &zero_header, sizeof(zero_header), 0) != sizeof(zero_header))
+		abandon_lease_index_file(index);
+	else if (index->fd < 0 && index->is_local_fs && *index->boot_id)
+		index->fd = openat(index->dir, LEASE_INDEX_NAME,
+				   O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	write_lease_index_records(index, 0, index->n_records);
+	grow_lease_index_file(index);
 }

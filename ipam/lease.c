@@ -52,7 +52,7 @@ int lease_owner_init(struct lease_owner *o, const char *container_id, const char
 	o->len = (size_t)len;
 	o->id_len = strlen(container_id);
 	o->key = lease_hash_owner(o->text, o->len);
-	o->old_key = lease_hash_owner(o->text, o->id_len);
+	o->legacy_key = lease_hash_owner(o->text, o->id_len);
 
 	return 0;
 }
@@ -124,12 +124,12 @@ static void read_id_file(const char *path, char *ret, size_t len)
 
 static void read_boot_id(struct lease_host *ret)
 {
-	read_id_file("/proc/sys/kernel/random/boot_id", ret->boot, sizeof(ret->boot) - 1);
+	read_id_file("/proc/sys/kernel/random/boot_id", ret->boot_id, sizeof(ret->boot_id) - 1);
 }
 
 static void read_machine_id(struct lease_host *ret)
 {
-	read_id_file(MACHINE_ID_FILE, ret->machine, sizeof(ret->machine) - 1);
+	read_id_file(MACHINE_ID_FILE, ret->machine_id, sizeof(ret->machine_id) - 1);
 }
 
 void lease_read_host_ids(struct lease_host *ret)
@@ -140,21 +140,22 @@ void lease_read_host_ids(struct lease_host *ret)
 
 size_t lease_format_boot_stamp(const struct lease_host *host, char buf[LEASE_STAMP_LEN + 1])
 {
-	if (!*host->machine || !*host->boot)
+	if (!*host->machine_id || !*host->boot_id)
 		return 0;
 
-	return (size_t)snprintf(buf, LEASE_STAMP_LEN + 1, "%s %s", host->machine, host->boot);
+	return (size_t)snprintf(buf, LEASE_STAMP_LEN + 1, "%s %s", host->machine_id, host->boot_id);
 }
 
 bool lease_stamp_is_stale(const struct lease_host *host, const char *stamp, size_t len)
 {
-	char mine[LEASE_STAMP_LEN + 1];
-	const size_t machine_len = sizeof(host->machine); /* with the space */
+	char current_stamp[LEASE_STAMP_LEN + 1];
+	const size_t machine_len = sizeof(host->machine_id); /* with the space */
 
-	if (len == 0 || lease_format_boot_stamp(host, mine) != len)
+	if (len == 0 || lease_format_boot_stamp(host, current_stamp) != len)
 		return false;
 
-	return memcmp(stamp, mine, machine_len) == 0 && memcmp(stamp, mine, len) != 0;
+	return memcmp(stamp, current_stamp, machine_len) == 0 &&
+	       memcmp(stamp, current_stamp, len) != 0;
 }
 
 /* ---- the directory and its lock ------------------------------------------ */
@@ -221,7 +222,7 @@ int lease_store_open(struct lease_store *s, const char *data_dir, const char *ne
 		r = lease_lock_dir(s, wait_ms, e);
 	if (r == 0 && mode != LEASE_READ) {
 		read_boot_id(&s->host);
-		lease_index_open(&s->index, s->dir, s->host.boot);
+		lease_index_open(&s->index, s->dir, s->host.boot_id);
 	}
 	if (r < 0)
 		lease_store_close(s);
@@ -232,7 +233,7 @@ int lease_store_open(struct lease_store *s, const char *data_dir, const char *ne
 void lease_store_close(struct lease_store *s)
 {
 	lease_index_close(&s->index);
-	cleanup_fd(&s->last);
+	cleanup_fd(&s->last_ip_fd);
 	cleanup_fd(&s->lock);
 	cleanup_fd(&s->dir);
 	free(s->path);
@@ -316,11 +317,11 @@ struct temp_lease {
 	bool named;
 };
 
-static void close_temp_lease(struct temp_lease *b)
+static void close_temp_lease(struct temp_lease *temp)
 {
-	if (b->named)
-		unlinkat(b->dir, TEMP_LEASE_NAME, 0);
-	cleanup_fd(&b->fd);
+	if (temp->named)
+		unlinkat(temp->dir, TEMP_LEASE_NAME, 0);
+	cleanup_fd(&temp->fd);
 }
 
 /*
@@ -331,42 +332,43 @@ static void close_temp_lease(struct temp_lease *b)
 static int lease_file_create(int dir, const char *name, const struct lease_owner *o,
 			     const struct lease_host *host)
 {
-	AUTO(close_temp_lease) struct temp_lease b = { .dir = dir, .fd = -1 };
+	AUTO(close_temp_lease) struct temp_lease temp = { .dir = dir, .fd = -1 };
 	char path[32], stamp[LEASE_STAMP_LEN + 1];
 	size_t stamp_len = lease_format_boot_stamp(host, stamp);
-	ssize_t put;
+	ssize_t written;
 
-	b.fd = openat(dir, ".", O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
-	if (b.fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
+	temp.fd = openat(dir, ".", O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
+	if (temp.fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
 		/*
 		 * Under the lock one name is enough.  Unlink it first: a file left by a killed
 		 * process may be a hard link to a lease.
 		 */
 		if (unlinkat(dir, TEMP_LEASE_NAME, 0) < 0 && errno != ENOENT)
 			return -errno;
-		b.fd = openat(dir, TEMP_LEASE_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-		b.named = b.fd >= 0;
+		temp.fd =
+			openat(dir, TEMP_LEASE_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+		temp.named = temp.fd >= 0;
 	}
-	if (b.fd < 0)
+	if (temp.fd < 0)
 		return -errno;
-	put = write(b.fd, o->text, o->len);
-	if (put < 0)
+	written = write(temp.fd, o->text, o->len);
+	if (written < 0)
 		return -errno;
-	if ((size_t)put != o->len)
+	if ((size_t)written != o->len)
 		return -ENOSPC;
 	/* Not every file system has xattrs; a lease without a stamp never becomes stale. */
 	if (stamp_len > 0)
-		(void)fsetxattr(b.fd, LEASE_STAMP_XATTR, stamp, stamp_len, 0);
+		(void)fsetxattr(temp.fd, LEASE_STAMP_XATTR, stamp, stamp_len, 0);
 
-	if (b.named)
+	if (temp.named)
 		return linkat(dir, TEMP_LEASE_NAME, dir, name, 0) < 0 ? -errno : 0;
-	if (linkat(b.fd, "", dir, name, AT_EMPTY_PATH) == 0)
+	if (linkat(temp.fd, "", dir, name, AT_EMPTY_PATH) == 0)
 		return 0;
 	if (errno != ENOENT)
 		return -errno;
 
 	/* AT_EMPTY_PATH needs CAP_DAC_READ_SEARCH, which a user namespace lacks: use /proc. */
-	snprintf(path, sizeof(path), "/proc/self/fd/%d", b.fd);
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", temp.fd);
 
 	return linkat(AT_FDCWD, path, dir, name, AT_SYMLINK_FOLLOW) < 0 ? -errno : 0;
 }
@@ -377,7 +379,7 @@ int lease_create(struct lease_store *s, const struct lease_owner *o, const struc
 	char name[IP_STRLEN];
 	int r;
 
-	if (!*s->host.machine)
+	if (!*s->host.machine_id)
 		read_machine_id(&s->host);
 	r = lease_file_create(s->dir, ip_str(ip, name), o, &s->host);
 	if (r == 0)
@@ -402,11 +404,11 @@ static bool is_lease_name(const char *name, struct ip_addr *ret)
 }
 
 /*
- * Whether the lease @name is torn or, if @stamps is set, dates from an earlier boot.
+ * Whether the lease @name is torn or, if @check_stamps is set, dates from an earlier boot.
  * @ret_key: its key; 0 if it is torn or unreadable.
  * Return: 1 or 0, or a negative errno if it cannot be read.
  */
-static int is_lease_file_stale(const struct lease_store *s, const char *name, bool stamps,
+static int is_lease_file_stale(const struct lease_store *s, const char *name, bool check_stamps,
 			       uint64_t *ret_key)
 {
 	char text[LEASE_TEXT_MAX + 1], stamp[LEASE_STAMP_LEN + 1];
@@ -421,7 +423,7 @@ static int is_lease_file_stale(const struct lease_store *s, const char *name, bo
 	if (!lease_text_parse(text, (size_t)len, &lease))
 		return 1;
 	*ret_key = lease.key;
-	if (!stamps)
+	if (!check_stamps)
 		return 0;
 	stamp_len = fgetxattr(fd, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
 
@@ -473,12 +475,13 @@ static void restore_deleted_leases(struct lease_store *s)
 	AUTO(attach_record_keys_clear) struct attach_record_keys keys = { 0 };
 
 	attach_record_list(strrchr(s->path, '/') + 1, &keys);
-	for (size_t i = 0; i < keys.n; i++) {
+	for (size_t i = 0; i < keys.count; i++) {
 		AUTO(attach_record_clear) struct attach_record record = { 0 };
-		struct liveness_query q = { .tag = keys.v[i] };
+		struct liveness_query q = { .tag = keys.items[i] };
 		struct lease_owner owner;
 
-		if (!attach_record_read(keys.v[i], &record) || all_lease_files_exist(s, &record))
+		if (!attach_record_read(keys.items[i], &record) ||
+		    all_lease_files_exist(s, &record))
 			continue;
 		q.netns = record.netns;
 		if (liveness_check(&q, NULL) == LIVENESS_DEAD ||
@@ -489,7 +492,7 @@ static void restore_deleted_leases(struct lease_store *s)
 	}
 }
 
-static int rebuild_lease_index(struct lease_store *s, bool stamps, struct err *e)
+static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct err *e)
 {
 	int fd = openat(s->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
 	const struct dirent *entry;
@@ -497,30 +500,30 @@ static int rebuild_lease_index(struct lease_store *s, bool stamps, struct err *e
 	struct err next;
 	uint64_t key;
 	DIR *d;
-	int one;
+	int result;
 
 	if (fd < 0)
 		return err_sys(e, errno, "list the lease directory %s", s->path);
 	d = xcheck_alloc(fdopendir(fd));
-	stamps = stamps && (s->index.local || !is_network_file_system(s->dir));
-	if (stamps && !*s->host.machine)
+	check_stamps = check_stamps && (s->index.is_local_fs || !is_network_file_system(s->dir));
+	if (check_stamps && !*s->host.machine_id)
 		read_machine_id(&s->host);
 	lease_index_reset(&s->index);
 	while ((entry = readdir(d))) {
 		if (!is_lease_name(entry->d_name, &ip))
 			continue;
 		/* Unreadable leases count as in use, as do stale ones that cannot be removed. */
-		if (is_lease_file_stale(s, entry->d_name, stamps, &key) > 0) {
+		if (is_lease_file_stale(s, entry->d_name, check_stamps, &key) > 0) {
 			if (unlinkat(s->dir, entry->d_name, 0) == 0 || errno == ENOENT)
 				continue;
-			one = err_sys(&next, errno, "remove the lease %s/%s", s->path,
-				      entry->d_name);
-			r = err_keep_first(r, e, one, &next);
+			result = err_sys(&next, errno, "remove the lease %s/%s", s->path,
+					 entry->d_name);
+			r = err_keep_first(r, e, result, &next);
 		}
 		lease_index_add(&s->index, key, &ip);
 	}
 	/* Before the index is sealed, so that a kill in between does not hide the deletion. */
-	if (!s->index.proven)
+	if (!s->index.was_complete)
 		restore_deleted_leases(s);
 	lease_index_save(&s->index);
 	closedir(d);
@@ -541,11 +544,11 @@ int lease_load_index(struct lease_store *s, struct err *e)
 {
 	int r;
 
-	if (s->index.complete)
+	if (s->index.is_complete)
 		return 0;
 	r = rebuild_lease_index(s, !s->index.same_boot, e);
 
-	return s->index.complete ? 0 : r;
+	return s->index.is_complete ? 0 : r;
 }
 
 static int lease_compare_keys(const void *a, const void *b)
@@ -561,38 +564,38 @@ static int lease_compare_keys(const void *a, const void *b)
  */
 int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct err *e)
 {
-	struct lease_index *x = &s->index;
+	struct lease_index *index = &s->index;
 	int r = lease_load_index(s, e);
 
 	if (r < 0)
 		return r;
 	if (n > 0)
 		qsort(keys, n, sizeof(*keys), lease_compare_keys);
-	for (size_t i = x->n; i-- > 0;) {
-		const struct ip_addr ip = x->records[i].ip;
-		uint64_t key = x->records[i].key;
+	for (size_t i = index->n_records; i-- > 0;) {
+		const struct ip_addr ip = index->records[i].ip;
+		uint64_t key = index->records[i].key;
 		struct err next = { 0 };
 		char name[IP_STRLEN];
 		bool kept;
-		int dead;
+		int stale;
 
 		if (n > 0 && bsearch(&key, keys, n, sizeof(*keys), lease_compare_keys))
 			continue;
-		dead = is_lease_file_stale(s, ip_str(&ip, name), false, &key);
-		kept = dead == 0 && n > 0 &&
+		stale = is_lease_file_stale(s, ip_str(&ip, name), false, &key);
+		kept = stale == 0 && n > 0 &&
 		       bsearch(&key, keys, n, sizeof(*keys), lease_compare_keys);
-		if (dead < 0 && dead != -ENOENT)
-			dead = err_sys(&next, -dead, "read the lease %s/%s", s->path, name);
+		if (stale < 0 && stale != -ENOENT)
+			stale = err_sys(&next, -stale, "read the lease %s/%s", s->path, name);
 		else if (!kept && unlinkat(s->dir, name, 0) < 0 && errno != ENOENT)
-			dead = err_sys(&next, errno, "remove the lease %s/%s", s->path, name);
+			stale = err_sys(&next, errno, "remove the lease %s/%s", s->path, name);
 		else
-			dead = 0;
-		r = err_keep_first(r, e, dead, &next);
-		if (dead < 0)
+			stale = 0;
+		r = err_keep_first(r, e, stale, &next);
+		if (stale < 0)
 			continue;
-		lease_index_remove_at(x, i);
+		lease_index_remove_at(index, i);
 		if (kept)
-			lease_index_add(x, key, &ip);
+			lease_index_add(index, key, &ip);
 	}
 
 	return r;
@@ -603,18 +606,18 @@ int lease_find_by_owner(struct lease_store *s, const struct lease_owner *o, stru
 {
 	AUTO_FREE struct ip_addr *list = NULL;
 	size_t n = 0;
-	int r = lease_load_index(s, e), whose;
+	int r = lease_load_index(s, e), match;
 
 	for (int kind = LEASE_OWN; r == 0 && n == 0 && kind >= LEASE_OLD; kind--)
-		for (size_t i = 0; i < s->index.n; i++) {
+		for (size_t i = 0; i < s->index.n_records; i++) {
 			const struct lease_record *record = &s->index.records[i];
 
-			if (record->key != (kind == LEASE_OWN ? o->key : o->old_key))
+			if (record->key != (kind == LEASE_OWN ? o->key : o->legacy_key))
 				continue;
-			whose = lease_check_owner(s, o, &record->ip, e);
-			if (whose < 0)
-				return whose;
-			if (whose != kind)
+			match = lease_check_owner(s, o, &record->ip, e);
+			if (match < 0)
+				return match;
+			if (match != kind)
 				continue;
 			list = xreallocarray(list, n + 1, sizeof(*list));
 			list[n++] = record->ip;
@@ -634,12 +637,12 @@ int lease_list(struct lease_store *s, struct ip_addr **ret, size_t *ret_n, struc
 
 	if (r < 0)
 		return r;
-	if (s->index.n > 0)
-		list = xcalloc(s->index.n, sizeof(*list));
-	for (size_t i = 0; i < s->index.n; i++)
+	if (s->index.n_records > 0)
+		list = xcalloc(s->index.n_records, sizeof(*list));
+	for (size_t i = 0; i < s->index.n_records; i++)
 		list[i] = s->index.records[i].ip;
 	*ret = list;
-	*ret_n = s->index.n;
+	*ret_n = s->index.n_records;
 
 	return 0;
 }
@@ -659,15 +662,15 @@ struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 	ssize_t len;
 
 	format_last_reserved_name(name, set);
-	cleanup_fd(&s->last);
-	s->last = openat(s->dir, name, O_RDWR | O_CLOEXEC);
-	if (s->last < 0 && errno != ENOENT) /* read-only: let the lease report the error */
-		s->last = openat(s->dir, name, O_RDONLY | O_CLOEXEC);
-	s->last_set = set;
-	len = s->last < 0 ? -1 : read(s->last, text, sizeof(text) - 1);
+	cleanup_fd(&s->last_ip_fd);
+	s->last_ip_fd = openat(s->dir, name, O_RDWR | O_CLOEXEC);
+	if (s->last_ip_fd < 0 && errno != ENOENT) /* read-only: let the lease report the error */
+		s->last_ip_fd = openat(s->dir, name, O_RDONLY | O_CLOEXEC);
+	s->last_ip_set = set;
+	len = s->last_ip_fd < 0 ? -1 : read(s->last_ip_fd, text, sizeof(text) - 1);
 	if (len < 0)
 		return ip;
-	s->last_len = (size_t)len;
+	s->last_ip_len = (size_t)len;
 	text[len] = '\0';
 	text[strcspn(text, "\r\n")] = '\0';
 	(void)ip_parse(text, &ip);
@@ -681,16 +684,16 @@ void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_
 	size_t len = strlen(ip_str(ip, text));
 
 	format_last_reserved_name(name, set);
-	if (s->last < 0 || s->last_set != set) {
-		cleanup_fd(&s->last);
-		s->last = openat(s->dir, name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-		s->last_set = set;
-		s->last_len = SIZE_MAX; /* not known */
+	if (s->last_ip_fd < 0 || s->last_ip_set != set) {
+		cleanup_fd(&s->last_ip_fd);
+		s->last_ip_fd = openat(s->dir, name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+		s->last_ip_set = set;
+		s->last_ip_len = SIZE_MAX; /* not known */
 	}
-	if (s->last < 0 || pwrite(s->last, text, len, 0) != (ssize_t)len ||
-	    (s->last_len > len && ftruncate(s->last, (off_t)len) < 0))
+	if (s->last_ip_fd < 0 || pwrite(s->last_ip_fd, text, len, 0) != (ssize_t)len ||
+	    (s->last_ip_len > len && ftruncate(s->last_ip_fd, (off_t)len) < 0))
 		unlinkat(s->dir, name, 0);
-	s->last_len = len;
+	s->last_ip_len = len;
 }
 
 void lease_list_append(struct ip_addr **list, size_t *n, const struct ip_addr *more, size_t n_more)

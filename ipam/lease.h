@@ -48,9 +48,9 @@ struct err;
 /* An attachment, encoded in both lease formats. */
 struct lease_owner {
 	char text[LEASE_TEXT_MAX];
-	size_t len;	       /* of the whole content */
-	size_t id_len;	       /* of the container ID, the content of a legacy lease */
-	uint64_t key, old_key; /* lease_hash_owner() of both formats */
+	size_t len;		  /* of the whole content */
+	size_t id_len;		  /* of the container ID, the content of a legacy lease */
+	uint64_t key, legacy_key; /* lease_hash_owner() of both formats */
 };
 
 /*
@@ -91,8 +91,8 @@ uint64_t lease_hash_owner(const char *text, size_t len);
 
 /* The machine ID and boot ID; "" if unknown. */
 struct lease_host {
-	char machine[32 + 1];
-	char boot[36 + 1];
+	char machine_id[32 + 1];
+	char boot_id[36 + 1];
 };
 
 void lease_read_host_ids(struct lease_host *ret);
@@ -111,20 +111,20 @@ struct lease_record {
 };
 
 struct lease_index {
-	int dir;       /* borrowed, locked by the caller */
-	int fd;	       /* -1: no index file */
-	char boot[40]; /* current boot ID, "" if unknown */
+	int dir;	  /* borrowed, locked by the caller */
+	int fd;		  /* -1: no index file */
+	char boot_id[40]; /* current boot ID, "" if unknown */
 	/* Per family, the low 32 bits of the highest address leased on this bridge; 0: unknown. */
-	uint32_t highest[2];
+	uint32_t high_water[2];
 	struct lease_record *records;
-	size_t n, capacity;
+	size_t n_records, capacity;
 	void *map; /* private file mapping that holds @records; NULL: malloc() */
 	size_t map_len;
-	bool local;		      /* on a local file system, with reliable timestamps */
-	bool complete;		      /* @records lists every lease */
-	bool proven;		      /* the index was complete when it was opened */
+	bool is_local_fs;	      /* on a local file system, with reliable timestamps */
+	bool is_complete;	      /* @records lists every lease */
+	bool was_complete;	      /* the index was complete when it was opened */
 	bool same_boot;		      /* all leases have been read since this boot */
-	bool changed;		      /* the file must be sealed again */
+	bool is_dirty;		      /* the file must be sealed again */
 	struct timespec sealed_mtime; /* directory mtime that seals the index; 0: none */
 };
 
@@ -139,14 +139,15 @@ enum lease_mode {
 
 struct lease_store {
 	char *path;
-	int dir, lock; /* lock: -1 with LEASE_READ */
-	int last;      /* last_reserved_ip of range set @last_set, -1: closed */
-	size_t last_set, last_len;
+	int dir, lock;	/* lock: -1 with LEASE_READ */
+	int last_ip_fd; /* last_reserved_ip of range set @last_ip_set, -1: closed */
+	size_t last_ip_set, last_ip_len;
 	struct lease_host host;
 	struct lease_index index;
 };
 
-#define LEASE_CLOSED ((struct lease_store){ .dir = -1, .lock = -1, .last = -1, .index.fd = -1 })
+#define LEASE_CLOSED                                                                               \
+	((struct lease_store){ .dir = -1, .lock = -1, .last_ip_fd = -1, .index.fd = -1 })
 
 /**
  * lease_store_open() - open a network's lease directory
@@ -258,32 +259,33 @@ void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_
 
 /**
  * lease_index_open() - load the index if it is complete
- * @x: filled in; close it with lease_index_close()
+ * @index: filled in; close it with lease_index_close()
  * @dir: the lease directory, locked
  * @boot: boot ID, "" if unknown
  *
- * If the index is missing, outdated or damaged, @x->complete is false.
+ * If the index is missing, outdated or damaged, @index->is_complete is false.
  */
-void lease_index_open(struct lease_index *x, int dir, const char *boot);
+void lease_index_open(struct lease_index *index, int dir, const char *boot);
 
 /* Seal the index if it has changed, and close it.  If sealing fails, readers ignore it. */
-void lease_index_close(struct lease_index *x);
+void lease_index_close(struct lease_index *index);
 
 /* Start a rebuild: follow with lease_index_add() for every lease, then lease_index_save(). */
-void lease_index_reset(struct lease_index *x);
+void lease_index_reset(struct lease_index *index);
 
 /* Record a new lease, or drop a released one. */
-void lease_index_add(struct lease_index *x, uint64_t key, const struct ip_addr *ip);
-void lease_index_remove(struct lease_index *x, const struct ip_addr *ip);
-void lease_index_remove_at(struct lease_index *x, size_t i); /* the last record takes its place */
+void lease_index_add(struct lease_index *index, uint64_t key, const struct ip_addr *ip);
+void lease_index_remove(struct lease_index *index, const struct ip_addr *ip);
+void lease_index_remove_at(struct lease_index *index,
+			   size_t i); /* the last record takes its place */
 
 /* Start tracking the highest addresses, if there are no leases.  Call it when the bridge is new. */
-void lease_index_start_high_water(struct lease_index *x);
+void lease_index_start_high_water(struct lease_index *index);
 
 /* Whether @ip has never been leased on this bridge; false if unknown. */
-bool lease_index_is_never_leased(const struct lease_index *x, const struct ip_addr *ip);
+bool lease_index_is_never_leased(const struct lease_index *index, const struct ip_addr *ip);
 
 /* Finish a rebuild: write the records and mark the index complete. */
-void lease_index_save(struct lease_index *x);
+void lease_index_save(struct lease_index *index);
 
 #endif

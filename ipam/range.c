@@ -31,8 +31,8 @@ static bool range_overlaps(const struct range *a, const struct range *b)
 
 bool range_set_overlaps(const struct range_set *a, const struct range_set *b)
 {
-	for (size_t i = 0; i < a->n * b->n; i++)
-		if (range_overlaps(&a->ranges[i / b->n], &b->ranges[i % b->n]))
+	for (size_t i = 0; i < a->n_ranges * b->n_ranges; i++)
+		if (range_overlaps(&a->ranges[i / b->n_ranges], &b->ranges[i % b->n_ranges]))
 			return true;
 
 	return false;
@@ -51,11 +51,11 @@ bool range_set_is_reserved(const struct range_set *set, const struct ip_addr *ip
 
 const struct range *range_set_find_by_ip(const struct range_set *set, const struct ip_addr *ip)
 {
-	for (const struct range *r = set->ranges; r < set->ranges + set->n; r++)
-		if (ip_is_between(ip, &r->start, &r->end) ||
-		    (ip_is_set(&r->pool_first) && ip_net_contains(&r->subnet, ip) &&
-		     !ip_is_between(ip, &r->pool_first, &r->pool_last)))
-			return r;
+	for (const struct range *range = set->ranges; range < set->ranges + set->n_ranges; range++)
+		if (ip_is_between(ip, &range->start, &range->end) ||
+		    (ip_is_set(&range->pool_first) && ip_net_contains(&range->subnet, ip) &&
+		     !ip_is_between(ip, &range->pool_first, &range->pool_last)))
+			return range;
 
 	return NULL;
 }
@@ -82,7 +82,7 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 
 static const struct range *range_find_dynamic(const struct range_set *set, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < set->n; i++)
+	for (size_t i = 0; i < set->n_ranges; i++)
 		if (ip_is_between(ip, &set->ranges[i].first, &set->ranges[i].last))
 			return &set->ranges[i];
 
@@ -98,7 +98,7 @@ uint64_t range_set_size(const struct range_set *set)
 {
 	uint64_t size = 0;
 
-	for (size_t i = 0; i < set->n; i++) {
+	for (size_t i = 0; i < set->n_ranges; i++) {
 		uint64_t steps = ip_distance(&set->ranges[i].first, &set->ranges[i].last);
 
 		if (steps > UINT64_MAX - 1 - size)
@@ -116,11 +116,11 @@ const char *range_set_str(const struct range_set *set, char *buf, size_t len)
 	char subnet[IP_NET_STRLEN], first[IP_STRLEN], last[IP_STRLEN];
 
 	buf[0] = '\0';
-	for (size_t i = 0; i < set->n && strlen(buf) + 1 < len; i++) {
-		const struct range *r = &set->ranges[i];
+	for (size_t i = 0; i < set->n_ranges && strlen(buf) + 1 < len; i++) {
+		const struct range *range = &set->ranges[i];
 
-		text_append(buf, len, ", ", "%s (%s to %s)", ip_net_str(&r->subnet, subnet),
-			    ip_str(&r->first, first), ip_str(&r->last, last));
+		text_append(buf, len, ", ", "%s (%s to %s)", ip_net_str(&range->subnet, subnet),
+			    ip_str(&range->first, first), ip_str(&range->last, last));
 	}
 
 	return buf;
@@ -186,8 +186,8 @@ int range_set_next_free(const struct range_set *set, const struct ip_addr *last,
 	bool found = range && ip_cmp(last, &range->last) < 0 && ip_next(&from) &&
 		     find_free_address(&s, &from, &range->last, &ip);
 
-	for (size_t i = range ? 1 : 0; !found && i < set->n; i++) {
-		const struct range *other = &set->ranges[(begin + i) % set->n];
+	for (size_t i = range ? 1 : 0; !found && i < set->n_ranges; i++) {
+		const struct range *other = &set->ranges[(begin + i) % set->n_ranges];
 
 		found = find_free_address(&s, &other->first, &other->last, &ip);
 		if (found)
@@ -214,7 +214,7 @@ int range_set_next_free_from_top(const struct range_set *set, const struct ip_ad
 		     find_free_address(&s, &range->first, &below, &ip) &&
 		     ip_distance(&ip, &range->last) <= ip_distance(&range->first, &range->last) / 4;
 
-	for (size_t i = 0; !found && i < set->n; i++)
+	for (size_t i = 0; !found && i < set->n_ranges; i++)
 		found = find_free_address(&s, &set->ranges[i].first, &set->ranges[i].last, &ip);
 	if (!found)
 		return -ENOSPC;
@@ -230,9 +230,9 @@ int range_set_lowest_free(const struct range_set *set, const struct ip_net *subn
 	const struct range_search s = { set, taken, n_taken, bits };
 	struct ip_addr lowest = { 0 }, ip;
 
-	for (const struct range *r = set->ranges; r < set->ranges + set->n; r++)
-		if (ip_net_same(&r->subnet, subnet) &&
-		    find_free_address(&s, &r->first, &r->last, &ip) &&
+	for (const struct range *range = set->ranges; range < set->ranges + set->n_ranges; range++)
+		if (ip_net_same(&range->subnet, subnet) &&
+		    find_free_address(&s, &range->first, &range->last, &ip) &&
 		    (!ip_is_set(&lowest) || ip_cmp(&ip, &lowest) < 0))
 			lowest = ip;
 	if (!ip_is_set(&lowest))
@@ -313,14 +313,15 @@ static struct jnode json_member_or_parent(const struct jnode *obj, const char *k
 	return n;
 }
 
-static int require_ip_in_subnet(const struct range *r, const struct ip_addr *ip,
+static int require_ip_in_subnet(const struct range *range, const struct ip_addr *ip,
 				const struct jnode *n, struct err *e)
 {
 	char text[IP_STRLEN], subnet[IP_NET_STRLEN];
 
-	return ip_net_contains(&r->subnet, ip) ? 0
-					       : jn_error(n, e, "%s is not in %s", ip_str(ip, text),
-							  ip_net_str(&r->subnet, subnet));
+	return ip_net_contains(&range->subnet, ip)
+		       ? 0
+		       : jn_error(n, e, "%s is not in %s", ip_str(ip, text),
+				  ip_net_str(&range->subnet, subnet));
 }
 
 static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct err *e)
@@ -400,7 +401,7 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 /* A range and its index in the config. */
 struct indexed_range {
 	const struct range *range;
-	size_t at;
+	size_t index;
 };
 
 static int range_compare_starts(const void *a, const void *b)
@@ -417,17 +418,17 @@ static int range_compare_starts(const void *a, const void *b)
 static int reject_overlapping_ranges(const struct range_set *set, const struct jnode *n,
 				     struct err *e)
 {
-	AUTO_FREE struct indexed_range *places = xcalloc(set->n, sizeof(*places));
+	AUTO_FREE struct indexed_range *sorted = xcalloc(set->n_ranges, sizeof(*sorted));
 	char text[4][IP_STRLEN];
 
-	for (size_t i = 0; i < set->n; i++)
-		places[i] = (struct indexed_range){ &set->ranges[i], i };
-	qsort(places, set->n, sizeof(*places), range_compare_starts);
-	for (size_t i = 1; i < set->n; i++) {
-		const struct indexed_range *a = &places[i - 1], *b = &places[i];
-		const struct indexed_range *later = a->at > b->at ? a : b;
+	for (size_t i = 0; i < set->n_ranges; i++)
+		sorted[i] = (struct indexed_range){ &set->ranges[i], i };
+	qsort(sorted, set->n_ranges, sizeof(*sorted), range_compare_starts);
+	for (size_t i = 1; i < set->n_ranges; i++) {
+		const struct indexed_range *a = &sorted[i - 1], *b = &sorted[i];
+		const struct indexed_range *later = a->index > b->index ? a : b;
 		const struct range *other = later == a ? b->range : a->range;
-		const struct jnode item = jn_item(n, later->at);
+		const struct jnode item = jn_item(n, later->index);
 
 		if (range_overlaps(a->range, b->range))
 			return jn_error(&item, e, "%s to %s overlaps %s to %s of the same set",
@@ -465,14 +466,14 @@ static int add_range_to_set(struct range_set *set, struct range_capacity *capaci
 
 	if (r < 0)
 		return r;
-	if (set->n > 0 && range_set_family(set) != range.subnet.addr.family)
+	if (set->n_ranges > 0 && range_set_family(set) != range.subnet.addr.family)
 		return jn_error(&subnet, e,
 				"%s is in a range set whose first range is %s; put each address "
 				"family in a separate set",
 				ip_net_str(&range.subnet, text),
 				ip_family_name(range_set_family(set)));
-	set->ranges = array_grow(set->ranges, set->n, &capacity->ranges, sizeof(range));
-	set->ranges[set->n++] = range;
+	set->ranges = array_grow(set->ranges, set->n_ranges, &capacity->ranges, sizeof(range));
+	set->ranges[set->n_ranges++] = range;
 	add_reserved_address(set, capacity, &range.gateway);
 
 	if (!jn_get(n, "exclude", &list))
@@ -506,9 +507,9 @@ int range_set_parse_config(const struct jnode *n, struct range_set *ret, struct 
 	}
 	if (r < 0)
 		return r;
-	if (set.n == 0)
+	if (set.n_ranges == 0)
 		return jn_error(n, e, "a range set needs at least one range");
-	if (set.n > 1 && (r = reject_overlapping_ranges(&set, n, e)) < 0)
+	if (set.n_ranges > 1 && (r = reject_overlapping_ranges(&set, n, e)) < 0)
 		return r;
 
 	/* Sort and deduplicate the reserved addresses. */

@@ -43,8 +43,8 @@ struct range {
 
 struct range_set {
 	struct range *ranges;
-	struct ip_addr *reserved; /* gateways and exclusions; sorted, unique */
-	size_t n, n_reserved;	  /* n is 1 or more */
+	struct ip_addr *reserved;    /* gateways and exclusions; sorted, unique */
+	size_t n_ranges, n_reserved; /* n_ranges is 1 or more */
 };
 
 /* Parse an ipRange: "10.1.0.128/25" or "10.1.0.9-10.1.0.15".  Return: false if invalid. */

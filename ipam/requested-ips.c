@@ -17,14 +17,14 @@ void requested_ips_clear(struct requested *list)
 
 void requested_ips_add(struct requested *list, const struct cni_ip *ip)
 {
-	list->ips = xreallocarray(list->ips, list->n + 1, sizeof(*list->ips));
-	list->ips[list->n++] = *ip;
+	list->ips = xreallocarray(list->ips, list->count + 1, sizeof(*list->ips));
+	list->ips[list->count++] = *ip;
 }
 
 /* Append @ip unless @list has it: Multus passes an address in both CNI_ARGS and runtimeConfig. */
 static void add_unless_requested(struct requested *list, const struct cni_ip *ip, bool need_len)
 {
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		if (ip_equal(&list->ips[i].address.addr, &ip->address.addr) &&
 		    (!need_len || list->ips[i].address.len == ip->address.len))
 			return;

@@ -15,7 +15,7 @@
 
 struct requested {
 	struct cni_ip *ips; /* /32 or /128 if no prefix length was given */
-	size_t n;
+	size_t count;
 };
 
 void requested_ips_add(struct requested *list, const struct cni_ip *ip);

@@ -63,7 +63,7 @@ static int add_addresses_from_cni_args(const struct cni_request *rq, struct requ
 		if (ip_parse(word, &gateway) < 0)
 			return err_cni(e, CNI_E_ENV,
 				       "CNI_ARGS: GATEWAY \"%.64s\" is not an address", word);
-		for (size_t i = 0; i < list->n; i++)
+		for (size_t i = 0; i < list->count; i++)
 			if (ip_net_contains(&list->ips[i].address, &gateway))
 				list->ips[i].gateway = gateway;
 	}
@@ -78,14 +78,14 @@ typedef int requested_fn(const struct cni_request *rq, bool need_len, struct req
 static int override_static_addresses(requested_fn *read, const struct cni_request *rq,
 				     struct requested *list, struct err *e)
 {
-	AUTO(requested_ips_clear) struct requested asked = { 0 };
-	int r = read(rq, true, &asked, e);
+	AUTO(requested_ips_clear) struct requested overrides = { 0 };
+	int r = read(rq, true, &overrides, e);
 
-	if (r < 0 || asked.n == 0)
+	if (r < 0 || overrides.count == 0)
 		return r;
 	requested_ips_clear(list);
-	*list = asked;
-	asked = (struct requested){ 0 };
+	*list = overrides;
+	overrides = (struct requested){ 0 };
 
 	return 0;
 }
@@ -106,10 +106,10 @@ static int static_read_addresses(const struct cni_request *rq, struct requested 
 	    (r = override_static_addresses(requested_ips_from_runtime, rq, list, e)) < 0)
 		return r;
 
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		n_ipv4 += list->ips[i].address.addr.family == AF_INET;
 
-	return requested_ips_check_cni_version(rq, n_ipv4, list->n - n_ipv4, e);
+	return requested_ips_check_cni_version(rq, n_ipv4, list->count - n_ipv4, e);
 }
 
 static int static_build_result(const struct cni_request *rq, struct cni_result *res, struct err *e)
@@ -120,7 +120,7 @@ static int static_build_result(const struct cni_request *rq, struct cni_result *
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < list.n; i++)
+	for (size_t i = 0; i < list.count; i++)
 		cni_result_add_ip(res, &list.ips[i]);
 	r = ipam_read_routes(rq, res, e);
 	if (r < 0)
@@ -133,13 +133,13 @@ static int static_build_result(const struct cni_request *rq, struct cni_result *
 
 static int static_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	AUTO(cni_result_clear) struct cni_result made = { 0 };
-	int r = static_build_result(rq, &made, e);
+	AUTO(cni_result_clear) struct cni_result result = { 0 };
+	int r = static_build_result(rq, &result, e);
 
 	if (r < 0)
 		return r;
-	*res = made;
-	made = (struct cni_result){ 0 };
+	*res = result;
+	result = (struct cni_result){ 0 };
 
 	return 0;
 }
@@ -178,7 +178,7 @@ static int static_check(const struct cni_request *rq, struct err *e)
 	/* A container keeps working with the addresses of an earlier config. */
 	if (r < 0 || !cni_check_is_strict(rq))
 		return r;
-	for (size_t i = 0; i < list.n; i++)
+	for (size_t i = 0; i < list.count; i++)
 		r = err_keep_first(r, e, static_check_address(rq->prev, &list.ips[i], &next),
 				   &next);
 
@@ -188,15 +188,15 @@ static int static_check(const struct cni_request *rq, struct err *e)
 /* Report the plugin as ready if the config is valid for an ADD. */
 static int static_status(const struct cni_request *rq, struct err *e)
 {
-	AUTO(cni_result_clear) struct cni_result made = { 0 };
+	AUTO(cni_result_clear) struct cni_result result = { 0 };
 
-	return static_build_result(rq, &made, e);
+	return static_build_result(rq, &result, e);
 }
 
 const struct cni_plugin static_plugin = {
 	.name = "static",
 	.is_ipam = true,
-	.any_netns = true,
+	.ignores_netns = true,
 	.add = static_add,
 	.check = static_check,
 	.status = static_status,

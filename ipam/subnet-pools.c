@@ -34,14 +34,14 @@ static const struct {
 void subnet_pools_clear(struct pools *p)
 {
 	free(p->uses);
-	free(p->own);
+	free(p->custom);
 	*p = (struct pools){ 0 };
 }
 
 void subnet_pools_mark_used(struct pools *p, const struct pools_use *use)
 {
-	p->uses = xreallocarray(p->uses, p->n + 1, sizeof(*p->uses));
-	p->uses[p->n++] = *use;
+	p->uses = xreallocarray(p->uses, p->n_uses + 1, sizeof(*p->uses));
+	p->uses[p->n_uses++] = *use;
 }
 
 static int parse_subnet_pool_line(const char *line, struct pools_range *ret, struct err *e)
@@ -80,8 +80,8 @@ int subnet_pools_parse(struct pools *p, const char *text, const char *name, stru
 		r = parse_subnet_pool_line(line, &pool, e);
 		if (r < 0)
 			return err_wrap(e, r, "%s:%d", name, i);
-		p->own = xreallocarray(p->own, p->n_own + 1, sizeof(*p->own));
-		p->own[p->n_own++] = pool;
+		p->custom = xreallocarray(p->custom, p->n_custom + 1, sizeof(*p->custom));
+		p->custom[p->n_custom++] = pool;
 	}
 
 	return 0;
@@ -89,7 +89,7 @@ int subnet_pools_parse(struct pools *p, const char *text, const char *name, stru
 
 struct ip_net subnet_pools_ula_prefix(const void *seed, size_t len)
 {
-	struct ip_net net = { .addr = { .family = AF_INET6, .b = { 0xfd } }, .len = 48 };
+	struct ip_net net = { .addr = { .family = AF_INET6, .bytes = { 0xfd } }, .len = 48 };
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
 
@@ -97,7 +97,7 @@ struct ip_net subnet_pools_ula_prefix(const void *seed, size_t len)
 	SHA256_Update(&ctx, (const uint8_t *)"heddle", sizeof("heddle"));
 	SHA256_Update(&ctx, seed, len);
 	SHA256_Final(digest, &ctx);
-	memcpy(net.addr.b + 1, digest, 5);
+	memcpy(net.addr.bytes + 1, digest, 5);
 
 	return net;
 }
@@ -110,9 +110,9 @@ enum { POOLS_ANY, POOLS_ON_LINK, POOLS_ON_HOST, POOLS_ON_LAN };
 static const struct pools_use *find_overlapping_subnet(const struct pools *p,
 						       const struct ip_net *net, int kind)
 {
-	for (const struct pools_use *use = p->uses; use < p->uses + p->n; use++)
+	for (const struct pools_use *use = p->uses; use < p->uses + p->n_uses; use++)
 		if ((kind == POOLS_ANY || (kind == POOLS_ON_LINK && use->on_link) ||
-		     (kind == POOLS_ON_HOST && use->index) ||
+		     (kind == POOLS_ON_HOST && use->ifindex) ||
 		     (kind == POOLS_ON_LAN && use->is_lan)) &&
 		    ip_net_overlaps(&use->net, net))
 			return use;
@@ -149,17 +149,17 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 {
 	bool has_custom = false;
 
-	for (size_t i = 0; i < p->n_own; i++) {
-		if (p->own[i].base.addr.family != family)
+	for (size_t i = 0; i < p->n_custom; i++) {
+		if (p->custom[i].base.addr.family != family)
 			continue;
-		if (pick_subnet_from_pool(p, p->own[i], len, conflict_kind, ret))
+		if (pick_subnet_from_pool(p, p->custom[i], len, conflict_kind, ret))
 			return true;
 		has_custom = true;
 	}
 	if (has_custom)
 		return false;
 	if (family == AF_INET6)
-		return pick_subnet_from_pool(p, (struct pools_range){ p->local, 64 }, len,
+		return pick_subnet_from_pool(p, (struct pools_range){ p->ula_prefix, 64 }, len,
 					     conflict_kind, ret);
 	for (size_t i = 0; i < ARRAY_SIZE(ipv4_pools); i++) {
 		struct pools_range pool = { .len = ipv4_pools[i].len };
@@ -234,7 +234,7 @@ static struct ip_net host_ula_prefix(void)
 
 int subnet_pools_init(struct pools *ret, struct err *e)
 {
-	AUTO(subnet_pools_clear) struct pools p = { .local = host_ula_prefix() };
+	AUTO(subnet_pools_clear) struct pools p = { .ula_prefix = host_ula_prefix() };
 	AUTO_FD int fd = open(POOLS_FILE, O_RDONLY | O_CLOEXEC);
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
@@ -260,29 +260,29 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 	 * A LAN is recognised by the host's address in it.  Other routes without a gateway point to
 	 * a single container or into a tunnel; corporate VPNs add those for all private ranges.
 	 */
-	for (const struct route *route = routes.list; route < routes.list + routes.n; route++) {
+	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {
 		const bool via_gateway = ip_is_set(&route->gw);
 
 		if (route->dst.len >= MIN_ROUTE_PREFIX_LEN)
 			subnet_pools_mark_used(
 				&p, &(struct pools_use){
 					    .net = route->dst,
-					    .index = route->index,
+					    .ifindex = route->index,
 					    .on_link = !via_gateway &&
 						       route->dst.len ==
 							       ip_bits(route->dst.addr.family) });
 		if (route->dst.len == 0 && via_gateway)
 			subnet_pools_mark_used(&p,
 					       &(struct pools_use){ .net = ip_host_net(&route->gw),
-								    .index = route->index,
+								    .ifindex = route->index,
 								    .on_link = true,
 								    .is_lan = true });
 	}
 	/* A bridge that is down has an address and no route. */
-	for (const struct addr *addr = addrs.list; addr < addrs.list + addrs.n; addr++)
+	for (const struct addr *addr = addrs.list; addr < addrs.list + addrs.count; addr++)
 		subnet_pools_mark_used(&p, &(struct pools_use){ .net = { ip_net_first(&addr->net),
 									 addr->net.len },
-								.index = addr->index,
+								.ifindex = addr->index,
 								.on_link = true,
 								.is_lan = true });
 	*ret = p;

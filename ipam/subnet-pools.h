@@ -30,7 +30,7 @@ struct err;
 
 struct pools_use {
 	struct ip_net net;
-	int index;    /* ifindex, 0: none */
+	int ifindex;  /* ifindex, 0: none */
 	bool on_link; /* directly connected, another network, or a name server */
 	bool is_lan;  /* contains a host address, or is a gateway or name server */
 };
@@ -44,10 +44,10 @@ struct pools_range {
 
 struct pools {
 	struct pools_use *uses;
-	size_t n;
-	struct pools_range *own; /* from POOLS_FILE */
-	size_t n_own;
-	struct ip_net local; /* the host's /48 */
+	size_t n_uses;
+	struct pools_range *custom; /* from POOLS_FILE */
+	size_t n_custom;
+	struct ip_net ula_prefix; /* the host's /48 */
 };
 
 /**

@@ -85,7 +85,7 @@ static bool is_cluster_leader(const struct bootstrap_view *v)
 
 static struct plan make_wait_plan(const char *why)
 {
-	return (struct plan){ .step = PLAN_WAIT, .why = why };
+	return (struct plan){ .step = PLAN_WAIT, .wait_reason = why };
 }
 
 static struct plan make_secret_update_plan(enum plan_step step, const char *name)
@@ -106,7 +106,7 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 	const char *founder = json_text(v->secret, "founder");
 
 	if (!v->secret && !v->stalled &&
-	    (v->others_ready || find_other_node_in_secret(v, v->deleted, true)))
+	    (v->others_ready || find_other_node_in_secret(v, v->deleted_secret, true)))
 		return make_wait_plan(
 			"the Secret heddle-cluster is missing: waiting up to a minute for "
 			"other nodes to restore it");
@@ -114,8 +114,8 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 		return (struct plan){ .step = PLAN_CREATE };
 	if (!*v->key)
 		return make_wait_plan(bad_key_message);
-	if (v->former && *get_member_id_from_secret(v, v->former))
-		return make_secret_update_plan(PLAN_ANNOUNCE, v->former);
+	if (v->legacy_name && *get_member_id_from_secret(v, v->legacy_name))
+		return make_secret_update_plan(PLAN_ANNOUNCE, v->legacy_name);
 	if (*get_member_id_from_secret(v, v->own_name) ||
 	    (find_other_node_in_secret(v, v->secret, true) &&
 	     !get_secret_member_entry(v, v->own_name)))

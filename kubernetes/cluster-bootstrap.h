@@ -50,22 +50,22 @@ enum plan_step {
 };
 
 struct bootstrap_view {
-	const char *own_name;  /* this node's name in netd's cluster */
-	const char *former;    /* its legacy member name (node-cache.h), or NULL */
-	const json_t *cluster; /* netd's status, "cluster" */
-	const json_t *members; /* netd's node.list */
-	const json_t *nodes;   /* Nodes: member name -> address */
-	const json_t *secret;  /* the Secret's decoded data; NULL: no Secret */
-	const json_t *deleted; /* the same for the deleted Secret; or NULL */
-	const char *key;       /* the Secret's public key in hex; "": unusable */
-	bool others_ready;     /* another Node is Ready, and may be a member */
-	bool stalled;	       /* the Secret has long been missing or without members */
-	bool has_network;      /* the pod network exists */
+	const char *own_name;	      /* this node's name in netd's cluster */
+	const char *legacy_name;      /* its legacy member name (node-cache.h), or NULL */
+	const json_t *cluster;	      /* netd's status, "cluster" */
+	const json_t *members;	      /* netd's node.list */
+	const json_t *nodes;	      /* Nodes: member name -> address */
+	const json_t *secret;	      /* the Secret's decoded data; NULL: no Secret */
+	const json_t *deleted_secret; /* the same for the deleted Secret; or NULL */
+	const char *key;	      /* the Secret's public key in hex; "": unusable */
+	bool others_ready;	      /* another Node is Ready, and may be a member */
+	bool stalled;		      /* the Secret has long been missing or without members */
+	bool has_network;	      /* the pod network exists */
 };
 
 struct plan {
 	enum plan_step step;
-	const char *why;
+	const char *wait_reason;
 	char name[NODES_NAME_LEN];
 };
 

@@ -41,15 +41,15 @@ struct health {
 	bool ready;
 	ev_timer timer;		    /* the next check, or the shutdown timeout */
 	struct api_transfer *patch; /* in flight; or NULL */
-	struct err refused;	    /* why the last one failed; empty: it did not */
+	struct err patch_error;	    /* why the last one failed; empty: it did not */
 	double backoff_s;
 	double retry_at;   /* ev_now() before which no PATCH is sent */
 	double patched_at; /* ev_now() of the last PATCH, or of the start */
-	struct err logged,
-		published; /* the reasons in the log and in the last PATCH; empty: ready */
-	bool is_published; /* the last PATCH has succeeded */
-	bool clearing;	   /* the last PATCH sets NetworkUnavailable to False */
-	bool cleared;	   /* such a PATCH has succeeded */
+	struct err logged_reason,
+		published_reason; /* the reasons in the log and in the last PATCH; empty: ready */
+	bool is_published;	  /* the last PATCH has succeeded */
+	bool clearing;		  /* the last PATCH sets NetworkUnavailable to False */
+	bool cleared;		  /* such a PATCH has succeeded */
 	double cleared_at, reclear_s; /* its ev_now(), and the time until the next may follow */
 	bool stopping;
 };
@@ -61,12 +61,12 @@ static const char *get_node_not_ready_reason(const struct health *h)
 {
 	const struct node *n = h->node;
 
-	if (n->why.msg[0])
-		return n->why.msg;
-	if (n->unavailable.msg[0] && !h->cleared && h->refused.msg[0])
-		return h->refused.msg;
+	if (n->not_ready.msg[0])
+		return n->not_ready.msg;
+	if (n->network_unavailable.msg[0] && !h->cleared && h->patch_error.msg[0])
+		return h->patch_error.msg;
 
-	return n->unrouted.msg[0] ? n->unrouted.msg : NULL;
+	return n->route_error.msg[0] ? n->route_error.msg : NULL;
 }
 
 static unsigned int serve_health_page(void *ctx, const char *, const char *url, char **ret)
@@ -82,8 +82,8 @@ static unsigned int serve_health_page(void *ctx, const char *, const char *url, 
 		*ret = metrics_render(h->metrics, &len);
 		return status;
 	}
-	if (strcmp(url, "/healthz") == 0 && n->seen != 0 &&
-	    ev_now(n->loop) - n->seen >= NETD_TIMEOUT_S) {
+	if (strcmp(url, "/healthz") == 0 && n->netd_seen_at != 0 &&
+	    ev_now(n->loop) - n->netd_seen_at >= NETD_TIMEOUT_S) {
 		status = 500;
 		text = "netd has not answered for minutes\n";
 	} else if (strcmp(url, "/readyz") == 0 && !h->ready) {
@@ -118,7 +118,7 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 	struct health *h = ctx;
 
 	h->patch = NULL;
-	h->refused = (struct err){ 0 };
+	h->patch_error = (struct err){ 0 };
 	if (h->stopping) {
 		ev_break(h->node->loop, EVBREAK_ALL);
 		return;
@@ -132,12 +132,12 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 		return;
 	}
 	/* An API server that is starting also answers 401, 403 and 404. */
-	err_msg(&h->refused, -r, "cannot %s of Node %s: %s",
+	err_msg(&h->patch_error, -r, "cannot %s of Node %s: %s",
 		h->clearing ? "clear the condition NetworkUnavailable"
 			    : "set the condition " READY_CONDITION,
 		h->node->settings->node, e->msg);
 	h->backoff_s = h->backoff_s > 0 ? MIN(2 * h->backoff_s, RETRY_MAX_S) : CHECK_S;
-	log_warning("%s; retrying in %.0f s", h->refused.msg, h->backoff_s);
+	log_warning("%s; retrying in %.0f s", h->patch_error.msg, h->backoff_s);
 	h->retry_at = ev_now(h->node->loop) + h->backoff_s;
 }
 
@@ -147,15 +147,15 @@ static json_t *build_condition(const char *type, bool status, const char *reason
 {
 	const time_t now = time(NULL);
 	struct tm tm;
-	char at[32];
+	char timestamp[32];
 
-	strftime(at, sizeof(at), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm));
+	strftime(timestamp, sizeof(timestamp), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm));
 
 	/* A message may have been cut inside a character. */
 	return json_pack("{s:s, s:s, s:s, s:o, s:s, s:s}", "type", type, "status",
 			 status ? "True" : "False", "reason", reason, "message",
 			 json_string(message) ?: json_string("see the agent's log"),
-			 "lastHeartbeatTime", at, "lastTransitionTime", at);
+			 "lastHeartbeatTime", timestamp, "lastTransitionTime", timestamp);
 }
 
 /* Merge conditions into the Node's, by type. The references are stolen. @second: may be NULL */
@@ -176,8 +176,8 @@ static void publish_readiness(struct health *h, const struct err *why)
 {
 	static const char serves[] = "heddle's pod serves this node";
 	const double now = ev_now(h->node->loop);
-	const bool must_clear = !h->cleared && !h->node->why.msg[0], ready = !why->msg[0];
-	const bool is_new = !h->is_published || strcmp(why->msg, h->published.msg) != 0;
+	const bool must_clear = !h->cleared && !h->node->not_ready.msg[0], ready = !why->msg[0];
+	const bool is_new = !h->is_published || strcmp(why->msg, h->published_reason.msg) != 0;
 
 	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
 	if (must_clear && !h->clearing && !h->patch)
@@ -185,7 +185,7 @@ static void publish_readiness(struct health *h, const struct err *why)
 	if (h->patch || now < h->retry_at || api_retry_after_s(h->node->api) > 0 ||
 	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
 		return;
-	h->published = *why;
+	h->published_reason = *why;
 	h->patched_at = now;
 	h->clearing = must_clear;
 	patch_node_conditions(h,
@@ -202,11 +202,11 @@ static void check_network_unavailable(struct health *h)
 {
 	const double age = ev_now(h->node->loop) - h->cleared_at;
 
-	if (!h->cleared || !h->node->unavailable.msg[0] || age < h->reclear_s)
+	if (!h->cleared || !h->node->network_unavailable.msg[0] || age < h->reclear_s)
 		return;
 	log_warning(
 		"the condition NetworkUnavailable of Node %s was set again, with %s; clearing it",
-		h->node->settings->node, h->node->unavailable.msg);
+		h->node->settings->node, h->node->network_unavailable.msg);
 	h->reclear_s = age > 2 * RECLEAR_MAX_S ? RECLEAR_MIN_S
 					       : MIN(2 * h->reclear_s, RECLEAR_MAX_S);
 	h->cleared = false;
@@ -215,19 +215,20 @@ static void check_network_unavailable(struct health *h)
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
-	const struct err *why = h->node->why.msg[0] ? &h->node->why : &h->node->unrouted;
+	const struct err *why = h->node->not_ready.msg[0] ? &h->node->not_ready
+							  : &h->node->route_error;
 
 	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);
 		return;
 	}
 	pod_network_log_earlier_config(h->node->settings->conf_dir);
-	if (strcmp(why->msg, h->logged.msg) != 0) {
+	if (strcmp(why->msg, h->logged_reason.msg) != 0) {
 		if (why->msg[0])
 			log_warning("this node is not ready: %s", why->msg);
 		else
 			log_info("this node is ready");
-		h->logged = *why;
+		h->logged_reason = *why;
 	}
 	check_network_unavailable(h);
 	publish_readiness(h, why);
@@ -263,7 +264,7 @@ int health_server_open(const struct node *node, struct metrics *m, struct health
 	h->metrics = m;
 	h->patched_at = ev_now(node->loop);
 	h->reclear_s = RECLEAR_MIN_S;
-	h->logged = node->why;
+	h->logged_reason = node->not_ready;
 	if (r == 0)
 		r = http_server_start(&h->server, node->loop, fd, READERS_MAX, serve_health_page, h,
 				      e);

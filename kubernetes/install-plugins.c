@@ -28,7 +28,7 @@
 static int install_cni_plugin(const struct settings *s, const char *name, const char *as,
 			      struct err *e)
 {
-	AUTO_FREE char *from = xasprintf("%s/%s", s->plugins, name), *bytes = NULL;
+	AUTO_FREE char *from = xasprintf("%s/%s", s->plugin_dir, name), *bytes = NULL;
 	AUTO_FD int fd = open(from, O_RDONLY | O_CLOEXEC);
 	size_t len;
 	int r;

@@ -30,7 +30,7 @@
 static const struct argp_option options[] = {
 	{ "node", KEY(node), "NAME", 0, "Name of this Node" },
 	{ "address", KEY(address), "ADDRESS", 0, "Address of this Node, as in status.hostIP" },
-	{ "namespace", KEY(space), "NAME", 0, "Namespace of the Secret (heddle)" },
+	{ "namespace", KEY(namespace), "NAME", 0, "Namespace of the Secret (heddle)" },
 	{ "network", KEY(network), "KIND", 0,
 	  "overlay, or routes for direct routes to each node's podCIDR (overlay)" },
 	{ "pod-cidr", KEY(pod_cidr), "RANGE,...", 0,
@@ -41,7 +41,7 @@ static const struct argp_option options[] = {
 	{ "listen", KEY(listen), "ADDRESS:PORT", 0,
 	  "Address for health probes and metrics (127.0.0.1:4795)" },
 	{ "run-dir", KEY(run_dir), "DIR", 0, "netd's run-dir (/run/heddle)" },
-	{ "plugins", KEY(plugins), "DIR", 0,
+	{ "plugins", KEY(plugin_dir), "DIR", 0,
 	  "install: directory to copy the plugins from (/plugins)" },
 	{ "bin-dir", KEY(bin_dir), "DIR", 0,
 	  "install: the host's CNI plugin directory (/host/opt/cni/bin)" },
@@ -171,7 +171,7 @@ static int run_node_agent(const struct settings *s, struct err *e)
 	if (!url)
 		return err_msg(e, EINVAL,
 			       "--server is required, because KUBERNETES_SERVICE_HOST is not set");
-	err_msg(&node.why, EAGAIN, "the agent is starting");
+	err_msg(&node.not_ready, EAGAIN, "the agent is starting");
 	r = api_client_new(node.loop,
 			   &(struct api_server){ .url = url,
 						 .token_file = API_TOKEN_FILE,
@@ -190,13 +190,13 @@ int main(int argc, char **argv)
 		.doc = "Join this Kubernetes node to a heddle-netd cluster and provide its pod "
 		       "network.",
 	};
-	struct arguments a = { .settings = { .space = "heddle",
+	struct arguments a = { .settings = { .namespace = "heddle",
 					     .network = "",
 					     .pod_cidr = "",
 					     .netd_conf = "",
 					     .listen = "127.0.0.1:4795",
 					     .run_dir = HEDDLE_RUN_DIR,
-					     .plugins = "/plugins",
+					     .plugin_dir = "/plugins",
 					     .bin_dir = "/host/opt/cni/bin",
 					     .conf_dir = "/host/etc/cni/net.d",
 					     .etc_dir = "/host-etc" } };

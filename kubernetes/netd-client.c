@@ -25,7 +25,7 @@ struct netd_request {
 	const char *method; /* for errors */
 	netd_response_fn fn;
 	void *ctx;
-	int sys; /* errno of connecting; 0: connected */
+	int connect_errno; /* errno of connecting; 0: connected */
 	size_t len, size;
 	char *text; /* the response so far */
 };
@@ -64,7 +64,7 @@ static void parse_netd_response(struct netd_request *req)
 		fail_netd_request(req, EPROTO);
 	} else if (error) {
 		err_msg(&e, EIO, "%s: %s", req->method, msg ? msg : "unspecified error");
-		e.cni = (int)json_integer_value(json_object_get(error, "code"));
+		e.cni_code = (int)json_integer_value(json_object_get(error, "code"));
 		complete_netd_request(req, -EIO, NULL, &e);
 	} else {
 		complete_netd_request(req, 0, json_object_get(doc, "result"), &e);
@@ -100,7 +100,7 @@ static void on_netd_timeout(struct ev_loop *, ev_timer *t, int)
 {
 	struct netd_request *req = t->data;
 
-	fail_netd_request(req, req->sys ? req->sys : ETIMEDOUT);
+	fail_netd_request(req, req->connect_errno ? req->connect_errno : ETIMEDOUT);
 }
 
 /* A UNIX socket connects immediately or fails, and accepts a request of this size in one send(). */
@@ -136,15 +136,15 @@ void netd_call_async(const struct node *node, const char *method, json_t *params
 	int fd = -1;
 
 	*req = (struct netd_request){ .loop = node->loop, .method = method, .fn = fn, .ctx = ctx };
-	req->sys = -connect_and_send_request(node->settings->run_dir, method, owned, &fd);
+	req->connect_errno = -connect_and_send_request(node->settings->run_dir, method, owned, &fd);
 	ev_io_init(&req->io, on_netd_readable, fd, EV_READ);
 	/*
 	 * A connection error is delivered through the timer, so that the callback is never
 	 * synchronous.
 	 */
-	ev_timer_init(&req->timer, on_netd_timeout, req->sys ? 0. : timeout_s, 0.);
+	ev_timer_init(&req->timer, on_netd_timeout, req->connect_errno ? 0. : timeout_s, 0.);
 	req->io.data = req->timer.data = req;
-	if (req->sys == 0)
+	if (req->connect_errno == 0)
 		ev_io_start(node->loop, &req->io);
 	ev_timer_start(node->loop, &req->timer);
 }

@@ -61,14 +61,14 @@ void node_to_legacy_member_name(const char *node, char ret[NODES_NAME_LEN])
 
 static const char *find_node_address_of_type(const json_t *node, const char *type, uint8_t family)
 {
-	const json_t *list = json_object_get(json_object_get(node, "status"), "addresses"), *one;
+	const json_t *list = json_object_get(json_object_get(node, "status"), "addresses"), *entry;
 	struct ip_addr ip;
 	size_t i;
 
-	json_array_foreach(list, i, one) {
-		const char *text = json_text(one, "address");
+	json_array_foreach(list, i, entry) {
+		const char *text = json_text(entry, "address");
 
-		if (strcmp(json_text(one, "type"), type) == 0 && ip_parse(text, &ip) == 0 &&
+		if (strcmp(json_text(entry, "type"), type) == 0 && ip_parse(text, &ip) == 0 &&
 		    ip.family == family)
 			return text;
 	}
@@ -86,12 +86,12 @@ const char *nodes_find_address(const json_t *node, uint8_t family)
 /* Return: a Node's condition of this type, borrowed; NULL unless it is True. */
 static const json_t *find_true_condition(const json_t *node, const char *type)
 {
-	const json_t *list = json_object_get(json_object_get(node, "status"), "conditions"), *one;
+	const json_t *list = json_object_get(json_object_get(node, "status"), "conditions"), *entry;
 	size_t i;
 
-	json_array_foreach(list, i, one)
-		if (strcmp(json_text(one, "type"), type) == 0)
-			return strcmp(json_text(one, "status"), "True") == 0 ? one : NULL;
+	json_array_foreach(list, i, entry)
+		if (strcmp(json_text(entry, "type"), type) == 0)
+			return strcmp(json_text(entry, "status"), "True") == 0 ? entry : NULL;
 
 	return NULL;
 }
@@ -110,7 +110,7 @@ void nodes_get_unavailable_reason(const json_t *node, struct err *ret)
 
 bool nodes_member_name_belongs_to(const struct nodes *n, const char *member, const char *node)
 {
-	return strcmp(json_text(n->owners, member), node) == 0;
+	return strcmp(json_text(n->node_names, member), node) == 0;
 }
 
 static bool set_member_address(struct nodes *n, const char *member, const char *node,
@@ -118,7 +118,7 @@ static bool set_member_address(struct nodes *n, const char *member, const char *
 {
 	bool same = strcmp(json_text(n->addresses, member), address) == 0;
 
-	json_object_set_new(n->owners, member, json_string(node));
+	json_object_set_new(n->node_names, member, json_string(node));
 	if (!same)
 		json_object_set_new(n->addresses, member, json_string(address));
 
@@ -128,7 +128,7 @@ static bool set_member_address(struct nodes *n, const char *member, const char *
 bool nodes_cache_upsert(struct nodes *n, const json_t *node)
 {
 	const char *name = api_object_name(node), *address = nodes_find_address(node, n->family);
-	char member[NODES_NAME_LEN], former[NODES_NAME_LEN];
+	char member[NODES_NAME_LEN], legacy_name[NODES_NAME_LEN];
 	bool changed;
 
 	if (find_true_condition(node, "Ready"))
@@ -138,10 +138,11 @@ bool nodes_cache_upsert(struct nodes *n, const json_t *node)
 	if (!address)
 		return false;
 	node_to_member_name(name, member);
-	node_to_legacy_member_name(name, former);
+	node_to_legacy_member_name(name, legacy_name);
 	changed = set_member_address(n, member, name, address);
-	if (!json_object_get(n->owners, former) || nodes_member_name_belongs_to(n, former, name))
-		changed |= set_member_address(n, former, name, address);
+	if (!json_object_get(n->node_names, legacy_name) ||
+	    nodes_member_name_belongs_to(n, legacy_name, name))
+		changed |= set_member_address(n, legacy_name, name, address);
 
 	return changed;
 }
@@ -155,7 +156,7 @@ void nodes_cache_remove(struct nodes *n, const char *node)
 	for (size_t i = 0; i < 2; i++) {
 		if (!nodes_member_name_belongs_to(n, names[i], node))
 			continue;
-		json_object_del(n->owners, names[i]);
+		json_object_del(n->node_names, names[i]);
 		json_object_del(n->addresses, names[i]);
 	}
 	json_object_del(n->ready, node);
@@ -169,7 +170,7 @@ bool nodes_any_other_is_ready(const struct nodes *n, const char *node)
 void nodes_cache_init(struct nodes *n, uint8_t family)
 {
 	*n = (struct nodes){ .addresses = json_object(),
-			     .owners = json_object(),
+			     .node_names = json_object(),
 			     .ready = json_object(),
 			     .family = family };
 }
@@ -177,6 +178,6 @@ void nodes_cache_init(struct nodes *n, uint8_t family)
 void nodes_cache_clear(struct nodes *n)
 {
 	json_decref(n->addresses);
-	json_decref(n->owners);
+	json_decref(n->node_names);
 	json_decref(n->ready);
 }

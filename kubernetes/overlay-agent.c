@@ -45,31 +45,31 @@
 
 /* The Secret that all nodes read and write; see cluster-bootstrap.h. */
 struct agent_secret {
-	json_t *values;	 /* its decoded data; NULL: it does not exist */
-	json_t *deleted; /* data of the deleted Secret, without the key; or NULL */
+	json_t *values;		/* its decoded data; NULL: it does not exist */
+	json_t *deleted_values; /* data of the deleted Secret, without the key; or NULL */
 	char *version;
 	bool synced;			 /* its watch has synced */
 	uint8_t seed[IDENTITY_SEED_LEN]; /* of the cluster's key */
 	char key[2 * NODE_KEY_LEN + 1];	 /* the public one; "": the Secret has no usable key */
-	double since; /* when the founder last changed, or the Secret was deleted */
+	double changed_at; /* when the founder last changed, or the Secret was deleted */
 };
 
 struct agent {
 	struct node *node;
 	char own_name[NODES_NAME_LEN];
-	char former[NODES_NAME_LEN]; /* see node_to_legacy_member_name() */
+	char legacy_name[NODES_NAME_LEN]; /* see node_to_legacy_member_name() */
 	struct agent_secret secret;
 	struct nodes nodes;
 	bool nodes_synced;
 	json_t *status, *members; /* netd's last responses */
 	bool has_network;
-	char network[65];    /* its id */
-	json_t *overlapping; /* the network if it overlaps a node's own subnet; else NULL */
+	char network_id[65];	     /* its id */
+	json_t *overlapping_network; /* the network if it overlaps a node's own subnet; else NULL */
 	ev_timer timer;
 	bool busy; /* a request is in flight */
-	unsigned int forgetting;
-	enum plan_step last;
-	struct identity receiver; /* one-time key pair for unsealing the cluster key */
+	unsigned int n_forgetting;
+	enum plan_step last_step;
+	struct identity unseal_key; /* one-time key pair for unsealing the cluster key */
 	struct {
 		uint64_t steps, failed, forgotten;
 	} counters;
@@ -97,7 +97,7 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 	struct agent *a = ctx;
 
 	if (strcmp(api_object_name(node), a->node->settings->node) == 0)
-		nodes_get_unavailable_reason(node, &a->node->unavailable);
+		nodes_get_unavailable_reason(node, &a->node->network_unavailable);
 	if (nodes_cache_upsert(&a->nodes, node))
 		schedule_overlay_reconcile(a);
 }
@@ -162,7 +162,7 @@ static void parse_cluster_key(struct agent *a)
 		sodium_memzero(s->seed, sizeof(s->seed));
 		log_error("Secret %s/" SECRET
 			  " has no usable key: a cluster member will restore it",
-			  a->node->settings->space);
+			  a->node->settings->namespace);
 	}
 	identity_wipe(&cluster);
 }
@@ -170,9 +170,9 @@ static void parse_cluster_key(struct agent *a)
 static void clear_cached_secret(struct agent_secret *s)
 {
 	json_decref(s->values);
-	json_decref(s->deleted);
+	json_decref(s->deleted_values);
 	free(s->version);
-	s->values = s->deleted = NULL;
+	s->values = s->deleted_values = NULL;
 	s->version = NULL;
 	sodium_memzero(s->seed, sizeof(s->seed));
 }
@@ -191,22 +191,22 @@ static void on_secret_updated(void *ctx, json_t *object)
 		json_object_set_new(s->values, key, decode_base64_value(value));
 	s->version = xstrdup(json_text(json_object_get(object, "metadata"), "resourceVersion"));
 	if (strcmp(founder, json_text(s->values, "founder")) != 0)
-		s->since = ev_time();
+		s->changed_at = ev_time();
 	parse_cluster_key(a);
 	if (s->synced)
 		schedule_overlay_reconcile(a);
 }
 
-static void on_secret_deleted(void *ctx, const char *space, const char *name)
+static void on_secret_deleted(void *ctx, const char *namespace, const char *name)
 {
 	struct agent *a = ctx;
 	json_t *deleted = json_incref(a->secret.values);
 
-	log_warning("Secret %s/%s was deleted: a cluster member will restore it", space, name);
+	log_warning("Secret %s/%s was deleted: a cluster member will restore it", namespace, name);
 	clear_cached_secret(&a->secret);
 	json_object_del(deleted, "key");
-	a->secret.deleted = deleted;
-	a->secret.since = ev_time();
+	a->secret.deleted_values = deleted;
+	a->secret.changed_at = ev_time();
 	schedule_overlay_reconcile(a);
 }
 
@@ -215,7 +215,7 @@ static void on_secret_watch_synced(void *ctx)
 	struct agent *a = ctx;
 
 	if (!a->secret.synced && !a->secret.values)
-		a->secret.since = ev_time();
+		a->secret.changed_at = ev_time();
 	a->secret.synced = true;
 	schedule_overlay_reconcile(a);
 }
@@ -228,7 +228,7 @@ static void finish_bootstrap_step(struct agent *a, int r, const struct err *e)
 	if (r < 0 && r != -ESTALE && r != -EEXIST) {
 		a->counters.failed++;
 		log_warning("%s", e->msg);
-		a->node->why = *e;
+		a->node->not_ready = *e;
 	}
 	timer_restart(a->node->loop, &a->timer,
 		      r < 0 ? RETRY_S + api_retry_after_s(a->node->api) : SOON_S);
@@ -250,7 +250,7 @@ static void call_netd(struct agent *a, const char *method, json_t *params, int t
 static void write_cluster_secret(struct agent *a, const char *method, json_t *body)
 {
 	AUTO_FREE char *path = xasprintf("/api/v1/namespaces/%s/secrets%s",
-					 a->node->settings->space,
+					 a->node->settings->namespace,
 					 strcmp(method, "POST") == 0 ? "" : "/" SECRET);
 	AUTO_JSON json_t *owned = body;
 
@@ -300,9 +300,9 @@ static void on_sealed_cluster_key(void *ctx, int r, json_t *answer, const struct
 
 	if (r == 0 &&
 	    (sodium_hex2bin(sealed, sizeof(sealed), text, strlen(text), NULL, &len, NULL) < 0 ||
-	     identity_decrypt_secret(&a->receiver, sealed, len, seed) < 0))
+	     identity_decrypt_secret(&a->unseal_key, sealed, len, seed) < 0))
 		r = err_msg(&why, EPROTO, "cannot unseal the cluster key from netd");
-	identity_wipe(&a->receiver);
+	identity_wipe(&a->unseal_key);
 	if (r < 0) {
 		finish_bootstrap_step(a, r, &why);
 	} else if (!a->secret.values) {
@@ -325,9 +325,9 @@ static void restore_secret_from_netd(struct agent *a)
 	char text[2 * NODE_KEY_LEN + 1];
 
 	randombytes_buf(seed, sizeof(seed));
-	identity_init(&a->receiver, seed);
+	identity_init(&a->unseal_key, seed);
 	sodium_memzero(seed, sizeof(seed));
-	sodium_bin2hex(text, sizeof(text), a->receiver.key, NODE_KEY_LEN);
+	sodium_bin2hex(text, sizeof(text), a->unseal_key.key, NODE_KEY_LEN);
 	call_netd(a, "admitter.seal", json_pack("{s:s}", "to", text), REQUEST_S,
 		  on_sealed_cluster_key);
 }
@@ -401,8 +401,9 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 	AUTO_FREE char *advice = NULL;
 	struct leftover_bridge b;
 
-	if (!a->overlapping ||
-	    !kubernetes_node_find_leftover_bridge(a->overlapping, a->node->settings->conf_dir, &b))
+	if (!a->overlapping_network ||
+	    !kubernetes_node_find_leftover_bridge(a->overlapping_network,
+						  a->node->settings->conf_dir, &b))
 		return;
 	if (*b.conflist)
 		advice = xasprintf("remove the CNI config %s, which names it, and delete its pods",
@@ -428,7 +429,7 @@ static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *
 	char bridge[IFNAMSIZ];
 
 	a->busy = false;
-	snprintf(bridge, sizeof(bridge), "hb-%.12s", a->network);
+	snprintf(bridge, sizeof(bridge), "hb-%.12s", a->network_id);
 	if (r < 0)
 		next = *e;
 	else if (!json_is_true(json_object_get(a->status, "ready")))
@@ -437,11 +438,11 @@ static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *
 		err_msg(&next, EAGAIN, "%s", missing);
 	else if (pod_network_publish_conflist(a->node->settings->conf_dir, bridge,
 					      pod_network_overlay_conflist(), &next) < 0 &&
-		 next.sys != EAGAIN)
+		 next.errnum != EAGAIN)
 		log_error("%s", next.msg);
 	if (next.msg[0])
 		explain_leftover_bridge(a, &next);
-	a->node->why = next;
+	a->node->not_ready = next;
 	timer_restart(a->node->loop, &a->timer, next.msg[0] ? RETRY_S : IDLE_S);
 }
 
@@ -449,7 +450,7 @@ static void on_node_forgotten(void *ctx, int r, json_t *, const struct err *e)
 {
 	struct agent *a = ctx;
 
-	a->forgetting--;
+	a->n_forgetting--;
 	if (r < 0)
 		log_warning("cannot forget a deleted node yet: %s", e->msg);
 	else
@@ -459,7 +460,7 @@ static void on_node_forgotten(void *ctx, int r, json_t *, const struct err *e)
 /* Concurrently, because each needs an acknowledgement from every node not being forgotten. */
 static void forget_removed_nodes(struct agent *a, const struct bootstrap_view *v)
 {
-	AUTO_JSON json_t *lost = a->forgetting ? NULL : bootstrap_find_removed_members(v);
+	AUTO_JSON json_t *lost = a->n_forgetting ? NULL : bootstrap_find_removed_members(v);
 	json_t *id;
 	size_t i;
 
@@ -472,7 +473,7 @@ static void forget_removed_nodes(struct agent *a, const struct bootstrap_view *v
 		/* The host may come back as a new node. */
 		call_netd(a, "node.forget", json_pack("{s:O, s:b}", "node", id, "lost", true),
 			  FORGET_S, on_node_forgotten);
-		a->forgetting++;
+		a->n_forgetting++;
 	}
 }
 
@@ -557,35 +558,36 @@ static void run_next_bootstrap_step(struct agent *a)
 {
 	const struct bootstrap_view v = {
 		.own_name = a->own_name,
-		.former = strcmp(a->own_name, a->former) != 0 &&
-					  nodes_member_name_belongs_to(&a->nodes, a->former,
-								       a->node->settings->node)
-				  ? a->former
-				  : NULL,
+		.legacy_name = strcmp(a->own_name, a->legacy_name) != 0 &&
+					       nodes_member_name_belongs_to(&a->nodes,
+									    a->legacy_name,
+									    a->node->settings->node)
+				       ? a->legacy_name
+				       : NULL,
 		.cluster = json_object_get(a->status, "cluster"),
 		.members = a->members,
 		.nodes = a->nodes.addresses,
 		.secret = a->secret.values,
-		.deleted = a->secret.deleted,
+		.deleted_secret = a->secret.deleted_values,
 		.key = a->secret.key,
 		.others_ready = nodes_any_other_is_ready(&a->nodes, a->node->settings->node),
-		.stalled = ev_now(a->node->loop) - a->secret.since > STALLED_S,
+		.stalled = ev_now(a->node->loop) - a->secret.changed_at > STALLED_S,
 		.has_network = a->has_network,
 	};
 	const struct plan p = bootstrap_plan_next_step(&v);
 
-	if (p.step != a->last && p.step != PLAN_WAIT)
+	if (p.step != a->last_step && p.step != PLAN_WAIT)
 		log_info("%s", step_descriptions[p.step]);
-	a->last = p.step;
+	a->last_step = p.step;
 	if (p.step == PLAN_WAIT) {
-		err_msg(&a->node->why, EAGAIN, "%s", p.why);
+		err_msg(&a->node->not_ready, EAGAIN, "%s", p.wait_reason);
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
 	}
 	a->busy = true;
 	if (p.step != PLAN_SERVE) {
 		a->counters.steps++;
-		err_msg(&a->node->why, EAGAIN, "%s", step_descriptions[p.step]);
+		err_msg(&a->node->not_ready, EAGAIN, "%s", step_descriptions[p.step]);
 	}
 	execute_bootstrap_step(a, &p, &v);
 }
@@ -608,10 +610,10 @@ static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct 
 		if (strcmp(json_text(n, "name"), PODS_NETWORK) != 0 ||
 		    json_is_true(json_object_get(n, "removed")))
 			continue;
-		snprintf(a->network, sizeof(a->network), "%s", json_text(n, "id"));
+		snprintf(a->network_id, sizeof(a->network_id), "%s", json_text(n, "id"));
 		a->has_network = true;
-		json_decref(a->overlapping);
-		a->overlapping = json_object_get(n, "hidesLAN") ? json_incref(n) : NULL;
+		json_decref(a->overlapping_network);
+		a->overlapping_network = json_object_get(n, "hidesLAN") ? json_incref(n) : NULL;
 	}
 	run_next_bootstrap_step(a);
 }
@@ -637,12 +639,12 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 		finish_bootstrap_step(a, r, e);
 		return;
 	}
-	a->node->seen = ev_now(a->node->loop);
+	a->node->netd_seen_at = ev_now(a->node->loop);
 	json_decref(a->status);
 	a->status = json_incref(answer);
 	/* A member keeps the name that it joined with. */
-	if (strcmp(json_text(cluster, "name"), a->former) == 0)
-		strcpy(a->own_name, a->former);
+	if (strcmp(json_text(cluster, "name"), a->legacy_name) == 0)
+		strcpy(a->own_name, a->legacy_name);
 	else
 		node_to_member_name(a->node->settings->node, a->own_name);
 	if (strcmp(json_text(cluster, "phase"), "up") == 0) {
@@ -666,9 +668,9 @@ static void start_overlay_reconcile(struct agent *a)
 		/*
 		 * An existing member keeps working without the API server, so /healthz stays good.
 		 */
-		err_msg(&a->node->why, EAGAIN, "the API server has not answered yet%s%s",
+		err_msg(&a->node->not_ready, EAGAIN, "the API server has not answered yet%s%s",
 			watch_error ? ": " : "", watch_error ? watch_error : "");
-		a->node->seen = ev_now(a->node->loop);
+		a->node->netd_seen_at = ev_now(a->node->loop);
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
 	}
@@ -702,7 +704,7 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	/* With this field selector, RBAC access to the one Secret is enough. */
 	AUTO_FREE char *path =
 		xasprintf("/api/v1/namespaces/%s/secrets?fieldSelector=metadata.name%%3D" SECRET,
-			  node->settings->space);
+			  node->settings->namespace);
 	struct ip_addr address;
 	struct agent *a;
 
@@ -711,9 +713,9 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 			       node->settings->address);
 	a = xcalloc(1, sizeof(*a));
 	a->node = node;
-	node->seen = ev_now(node->loop);
+	node->netd_seen_at = ev_now(node->loop);
 	node_to_member_name(node->settings->node, a->own_name);
-	node_to_legacy_member_name(node->settings->node, a->former);
+	node_to_legacy_member_name(node->settings->node, a->legacy_name);
 	ev_timer_init(&a->timer, on_overlay_reconcile_timer, 0., 0.);
 	a->timer.data = a;
 	nodes_cache_init(&a->nodes, address.family);
@@ -735,6 +737,6 @@ void agent_stop_overlay_mode(struct agent *a)
 	nodes_cache_clear(&a->nodes);
 	json_decref(a->status);
 	json_decref(a->members);
-	json_decref(a->overlapping);
+	json_decref(a->overlapping_network);
 	free(a);
 }

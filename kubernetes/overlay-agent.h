@@ -25,19 +25,19 @@ struct routes;
 
 /* Command-line options. */
 struct settings {
-	const char *node;      /* name of this Node */
-	const char *address;   /* its address, as in status.hostIP */
-	const char *space;     /* namespace of the DaemonSet */
-	const char *network;   /* "overlay", "routes"; "": overlay */
-	const char *pod_cidr;  /* "10.244.0.0/16,fd00:10:244::/56"; "": from kubeadm */
-	const char *netd_conf; /* extra lines for netd's configuration */
-	const char *server;    /* URL of the API server */
-	const char *listen;    /* "127.0.0.1:4795": health and metrics */
-	const char *run_dir;   /* netd's */
-	const char *plugins;   /* plugin directory in the image */
-	const char *bin_dir;   /* the host's CNI plugin directory */
-	const char *conf_dir;  /* the host's CNI conflist directory */
-	const char *etc_dir;   /* the host's /etc */
+	const char *node;	/* name of this Node */
+	const char *address;	/* its address, as in status.hostIP */
+	const char *namespace;	/* namespace of the DaemonSet */
+	const char *network;	/* "overlay", "routes"; "": overlay */
+	const char *pod_cidr;	/* "10.244.0.0/16,fd00:10:244::/56"; "": from kubeadm */
+	const char *netd_conf;	/* extra lines for netd's configuration */
+	const char *server;	/* URL of the API server */
+	const char *listen;	/* "127.0.0.1:4795": health and metrics */
+	const char *run_dir;	/* netd's */
+	const char *plugin_dir; /* plugin directory in the image */
+	const char *bin_dir;	/* the host's CNI plugin directory */
+	const char *conf_dir;	/* the host's CNI conflist directory */
+	const char *etc_dir;	/* the host's /etc */
 };
 
 /* State shared by all components; it outlives them. */
@@ -46,10 +46,10 @@ struct node {
 	struct api *api;
 	const struct settings *settings;
 	const struct policy_agent *policies; /* pods start once these are enforced */
-	struct err why;			     /* why pods cannot start; empty: they can */
-	struct err unrouted;	/* why pods of some other node are unreachable; empty: none is */
-	struct err unavailable; /* why the Node has NetworkUnavailable; empty: it has not */
-	double seen;		/* time of netd's last response; 0: netd is not needed */
+	struct err not_ready;		     /* why pods cannot start; empty: they can */
+	struct err route_error; /* why pods of some other node are unreachable; empty: none is */
+	struct err network_unavailable; /* why the Node has NetworkUnavailable; empty: it has not */
+	double netd_seen_at;		/* time of netd's last response; 0: netd is not needed */
 };
 
 /*
@@ -75,7 +75,7 @@ void agent_stop_overlay_mode(struct agent *a); /* @a may be NULL */
  * one L2 network.
  */
 int routes_mode_start(struct node *node, struct routes **ret, struct err *e);
-void routes_mode_stop(struct routes *s); /* @s may be NULL */
+void routes_mode_stop(struct routes *routes); /* @routes may be NULL */
 
 /* ---- health ---------------------------------------------------------------- */
 

@@ -61,9 +61,9 @@ int pod_network_build_create_params(const char *cidrs, json_t **ret, struct err 
 	char *rest = NULL;
 	int r = 0;
 
-	for (char *one = strtok_r(list, ", ", &rest); r == 0 && one;
-	     one = strtok_r(NULL, ", ", &rest))
-		r = add_pod_subnet(one, subnets, has, e);
+	for (char *cidr = strtok_r(list, ", ", &rest); r == 0 && cidr;
+	     cidr = strtok_r(NULL, ", ", &rest))
+		r = add_pod_subnet(cidr, subnets, has, e);
 	if (r < 0)
 		return r;
 	if (json_array_size(subnets) == 0)
@@ -140,18 +140,18 @@ json_t *pod_network_bridge_conflist(const char *bridge, int mtu, const json_t *r
 int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,
 		      struct err *e)
 {
-	AUTO_FD int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_FREE char *temp = xasprintf(".%s.heddle", name);
 	int r;
 
-	if (at < 0)
+	if (dir_fd < 0)
 		return err_sys(e, errno, "open %s", dir);
-	r = file_replace(at, &(struct file_new){ .name = name,
-						 .temp = temp,
-						 .bytes = bytes,
-						 .len = len,
-						 .mode = mode,
-						 .durable = true });
+	r = file_replace(dir_fd, &(struct file_new){ .name = name,
+						     .temp_name = temp,
+						     .bytes = bytes,
+						     .len = len,
+						     .mode = mode,
+						     .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s/%s", dir, name) : 0;
 }
@@ -204,7 +204,7 @@ static int update_conflist(int dir, const json_t *own)
 		return 0;
 	r = json_file_save(dir, merged, JSON_INDENT(2) | JSON_FILE_REWRITE,
 			   (struct file_new){ .name = CNI_PODS_FILE,
-					      .temp = "." CNI_PODS_FILE ".heddle",
+					      .temp_name = "." CNI_PODS_FILE ".heddle",
 					      .mode = 0644,
 					      .durable = true,
 					      .expected = old ?: "",
@@ -215,13 +215,13 @@ static int update_conflist(int dir, const json_t *own)
 
 int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e)
 {
-	AUTO_FD int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int r = -ESTALE;
 
-	if (at < 0)
+	if (dir_fd < 0)
 		return err_sys(e, errno, "open %s", dir);
 	for (int i = 0; r == -ESTALE && i < WRITE_ATTEMPTS; i++)
-		r = update_conflist(at, doc);
+		r = update_conflist(dir_fd, doc);
 	if (r == -ESTALE)
 		return err_msg(e, EAGAIN,
 			       "cannot write %s/" CNI_PODS_FILE

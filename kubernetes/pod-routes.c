@@ -44,8 +44,8 @@
 
 /* A node's podCIDR and its next hop, which is unset for this node. */
 struct pod_route {
-	struct ip_net pods;
-	struct ip_addr node;
+	struct ip_net pod_cidr;
+	struct ip_addr next_hop;
 };
 
 struct routes {
@@ -57,17 +57,17 @@ struct routes {
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
 	bool synced, changed;
 	ev_timer timer;
-	bool left;		/* netd is in no cluster */
+	bool netd_has_left;	/* netd is in no cluster */
 	bool busy;		/* a request to netd is in flight */
 	struct err leave_error; /* why netd is still in a cluster */
 };
 
 /* ---- Nodes ------------------------------------------------------------------------------- */
 
-static void schedule_route_sync(struct routes *s)
+static void schedule_route_sync(struct routes *routes)
 {
-	s->changed = true;
-	timer_restart(s->node->loop, &s->timer, SOON_S);
+	routes->changed = true;
+	timer_restart(routes->node->loop, &routes->timer, SOON_S);
 }
 
 static void on_kube_node_updated(void *ctx, json_t *node)
@@ -76,41 +76,43 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 	const char *v4 = nodes_find_address(node, AF_INET),
 		   *v6 = nodes_find_address(node, AF_INET6);
 	/* Before Kubernetes 1.16 a Node had one range. */
-	json_t *ranges = json_object_get(spec, "podCIDRs"), *one = json_object_get(spec, "podCIDR");
-	AUTO_JSON json_t *addresses = json_array(), *facts = NULL;
-	struct routes *s = ctx;
+	json_t *ranges = json_object_get(spec, "podCIDRs"),
+	       *pod_cidr = json_object_get(spec, "podCIDR");
+	AUTO_JSON json_t *addresses = json_array(), *node_info = NULL;
+	struct routes *routes = ctx;
 
-	if (strcmp(api_object_name(node), s->node->settings->node) == 0)
-		nodes_get_unavailable_reason(node, &s->node->unavailable);
+	if (strcmp(api_object_name(node), routes->node->settings->node) == 0)
+		nodes_get_unavailable_reason(node, &routes->node->network_unavailable);
 	if (v4)
 		json_array_append_new(addresses, json_string(v4));
 	if (v6)
 		json_array_append_new(addresses, json_string(v6));
-	facts = json_pack("{s:o, s:O}", "ranges",
-			  ranges ? json_incref(ranges)
-			  : one	 ? json_pack("[O]", one)
-				 : json_array(),
-			  "addresses", addresses);
-	if (!facts || json_equal(json_object_get(s->nodes, api_object_name(node)), facts))
+	node_info = json_pack("{s:o, s:O}", "ranges",
+			      ranges	 ? json_incref(ranges)
+			      : pod_cidr ? json_pack("[O]", pod_cidr)
+					 : json_array(),
+			      "addresses", addresses);
+	if (!node_info ||
+	    json_equal(json_object_get(routes->nodes, api_object_name(node)), node_info))
 		return;
-	json_object_set(s->nodes, api_object_name(node), facts);
-	schedule_route_sync(s);
+	json_object_set(routes->nodes, api_object_name(node), node_info);
+	schedule_route_sync(routes);
 }
 
 static void on_kube_node_deleted(void *ctx, const char *, const char *node)
 {
-	struct routes *s = ctx;
+	struct routes *routes = ctx;
 
-	json_object_del(s->nodes, node);
-	schedule_route_sync(s);
+	json_object_del(routes->nodes, node);
+	schedule_route_sync(routes);
 }
 
 static void on_kube_node_list_synced(void *ctx)
 {
-	struct routes *s = ctx;
+	struct routes *routes = ctx;
 
-	s->synced = true;
-	schedule_route_sync(s);
+	routes->synced = true;
+	schedule_route_sync(routes);
 }
 
 /* ---- from Nodes to routes ---------------------------------------------------------------- */
@@ -121,38 +123,38 @@ static void on_kube_node_list_synced(void *ctx)
  *
  * Return: at most two routes per node; owned by the caller.
  */
-static struct pod_route *compute_pod_routes(const struct routes *s, size_t *ret_n,
+static struct pod_route *compute_pod_routes(const struct routes *routes, size_t *ret_n,
 					    struct err *unrouted)
 {
-	struct pod_route *desired = xcalloc(2 * json_object_size(s->nodes), sizeof(*desired));
-	json_t *facts, *range, *address;
+	struct pod_route *desired = xcalloc(2 * json_object_size(routes->nodes), sizeof(*desired));
+	json_t *node_info, *range, *address;
 	const char *name;
 	size_t n = 0, i, k;
 
-	json_object_foreach(s->nodes, name, facts) {
-		const bool own = strcmp(name, s->node->settings->node) == 0;
+	json_object_foreach(routes->nodes, name, node_info) {
+		const bool own = strcmp(name, routes->node->settings->node) == 0;
 		const size_t max = n + 2;
 
-		json_array_foreach(json_object_get(facts, "ranges"), i, range) {
+		json_array_foreach(json_object_get(node_info, "ranges"), i, range) {
 			struct pod_route entry = { 0 };
 			struct ip_addr ip;
 
 			if (n == max || !json_is_string(range) ||
-			    ip_net_parse(json_string_value(range), &entry.pods) < 0)
+			    ip_net_parse(json_string_value(range), &entry.pod_cidr) < 0)
 				continue;
-			json_array_foreach(json_object_get(facts, "addresses"), k, address)
-				if (!own && !ip_is_set(&entry.node) &&
+			json_array_foreach(json_object_get(node_info, "addresses"), k, address)
+				if (!own && !ip_is_set(&entry.next_hop) &&
 				    ip_parse(json_string_value(address), &ip) == 0 &&
-				    ip.family == entry.pods.addr.family)
-					entry.node = ip;
-			if (own || ip_is_set(&entry.node))
+				    ip.family == entry.pod_cidr.addr.family)
+					entry.next_hop = ip;
+			if (own || ip_is_set(&entry.next_hop))
 				desired[n++] = entry;
-			else if (json_array_size(json_object_get(facts, "addresses")) > 0)
+			else if (json_array_size(json_object_get(node_info, "addresses")) > 0)
 				err_msg(unrouted, ENETUNREACH,
 					"no route to the pods %s: Node %s has no %s address; pass "
 					"its kubelet an address of each family in --node-ip",
 					json_string_value(range), name,
-					ip_family_name(entry.pods.addr.family));
+					ip_family_name(entry.pod_cidr.addr.family));
 		}
 	}
 	*ret_n = n;
@@ -164,7 +166,7 @@ static struct pod_route *compute_pod_routes(const struct routes *s, size_t *ret_
 
 struct route_diff {
 	const struct pod_route *desired;
-	size_t n;
+	size_t n_desired;
 	bool *installed;     /* one per desired route */
 	struct route *stale; /* our routes that are no longer desired */
 	size_t n_stale;
@@ -172,27 +174,28 @@ struct route_diff {
 
 static int mark_route_present_or_stale(const struct route *route, void *data)
 {
-	struct route_diff *f = data;
+	struct route_diff *diff = data;
 
 	if (route->protocol != ROUTES_PROTOCOL)
 		return 0;
-	for (size_t i = 0; i < f->n; i++)
-		if (ip_net_same(&f->desired[i].pods, &route->dst) &&
-		    ip_equal(&f->desired[i].node, &route->gw)) {
-			f->installed[i] = true;
+	for (size_t i = 0; i < diff->n_desired; i++)
+		if (ip_net_same(&diff->desired[i].pod_cidr, &route->dst) &&
+		    ip_equal(&diff->desired[i].next_hop, &route->gw)) {
+			diff->installed[i] = true;
 			return 0;
 		}
-	f->stale = xreallocarray(f->stale, f->n_stale + 1, sizeof(*f->stale));
-	f->stale[f->n_stale++] = *route;
+	diff->stale = xreallocarray(diff->stale, diff->n_stale + 1, sizeof(*diff->stale));
+	diff->stale[diff->n_stale++] = *route;
 
 	return 0;
 }
 
 static int add_pod_route(struct nl *nl, const struct pod_route *entry, struct err *e)
 {
-	const struct route route = {
-		.dst = entry->pods, .gw = entry->node, .scope = -1, .protocol = ROUTES_PROTOCOL
-	};
+	const struct route route = { .dst = entry->pod_cidr,
+				     .gw = entry->next_hop,
+				     .scope = -1,
+				     .protocol = ROUTES_PROTOCOL };
 	char node[IP_STRLEN], pods[IP_NET_STRLEN];
 	int r;
 
@@ -205,7 +208,7 @@ static int add_pod_route(struct nl *nl, const struct pod_route *entry, struct er
 			e, ENETUNREACH,
 			"no route to the pods %s: their node %s is not on a network directly "
 			"connected to this node; set network to overlay in the ConfigMap heddle",
-			ip_net_str(&entry->pods, pods), ip_str(&entry->node, node));
+			ip_net_str(&entry->pod_cidr, pods), ip_str(&entry->next_hop, node));
 
 	return r;
 }
@@ -220,21 +223,21 @@ static int reconcile_pod_routes(struct nl *nl, const struct pod_route *desired, 
 				struct err *e)
 {
 	AUTO_FREE bool *installed = xcalloc(n, sizeof(*installed));
-	struct route_diff f = { .desired = desired, .n = n, .installed = installed };
+	struct route_diff diff = { .desired = desired, .n_desired = n, .installed = installed };
 	struct err next = { 0 };
-	int first = route_each(nl, 0, mark_route_present_or_stale, &f, e);
+	int first = route_each(nl, 0, mark_route_present_or_stale, &diff, e);
 
-	for (size_t i = 0; first == 0 && i < f.n_stale; i++) {
-		route_put_del(nl, &f.stale[i]);
+	for (size_t i = 0; first == 0 && i < diff.n_stale; i++) {
+		route_put_del(nl, &diff.stale[i]);
 		first = nl_commit(nl, e);
 		if (first == -ESRCH)
 			first = 0;
 	}
-	free(f.stale);
+	free(diff.stale);
 	if (first < 0)
 		return first;
 	for (size_t i = 0; i < n; i++)
-		if (!installed[i] && ip_is_set(&desired[i].node))
+		if (!installed[i] && ip_is_set(&desired[i].next_hop))
 			first = err_keep_first(first, e, add_pod_route(nl, &desired[i], &next),
 					       &next);
 
@@ -248,7 +251,7 @@ static int reconcile_pod_routes(struct nl *nl, const struct pod_route *desired, 
  * route that it deletes with an address or a link, so the return of these counts too.  Pods' interfaces
  * and other programs' routes change all the time, and do not count.
  */
-static bool is_route_drift_event(const struct routes *s, const struct nlmsghdr *nlh)
+static bool is_route_drift_event(const struct routes *routes, const struct nlmsghdr *nlh)
 {
 	const size_t len = mnl_nlmsg_get_payload_len(nlh);
 	const struct ifaddrmsg *address = mnl_nlmsg_get_payload(nlh);
@@ -259,21 +262,22 @@ static bool is_route_drift_event(const struct routes *s, const struct nlmsghdr *
 	case RTM_NEWADDR:
 		return len >= sizeof(*address) && address->ifa_scope < RT_SCOPE_LINK;
 	case RTM_NEWLINK:
-		return len >= sizeof(*link) && link->ifi_index == s->uplink.index &&
+		return len >= sizeof(*link) && link->ifi_index == routes->uplink.index &&
 		       (link->ifi_flags & IFF_UP);
 	case RTM_DELROUTE:
 		return len >= sizeof(*route) && route->rtm_protocol == ROUTES_PROTOCOL &&
-		       route->rtm_table == RT_TABLE_MAIN && nlh->nlmsg_pid != nl_port_id(s->route);
+		       route->rtm_table == RT_TABLE_MAIN &&
+		       nlh->nlmsg_pid != nl_port_id(routes->route);
 	default:
 		return false;
 	}
 }
 
 /* Run the timer in at most @seconds.  It is never postponed, so a stream of events cannot starve it. */
-static void reconcile_within(struct routes *s, double seconds)
+static void reconcile_within(struct routes *routes, double seconds)
 {
-	if (ev_timer_remaining(s->node->loop, &s->timer) > seconds)
-		timer_restart(s->node->loop, &s->timer, seconds);
+	if (ev_timer_remaining(routes->node->loop, &routes->timer) > seconds)
+		timer_restart(routes->node->loop, &routes->timer, seconds);
 }
 
 static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
@@ -289,7 +293,7 @@ static void on_rtnetlink_readable(struct ev_loop *, ev_io *io, int)
 		reconcile_within(io->data, RETRY_S);
 }
 
-static int subscribe_to_rtnetlink(struct routes *s, struct err *e)
+static int subscribe_to_rtnetlink(struct routes *routes, struct err *e)
 {
 	const unsigned int groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
 				    RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
@@ -297,9 +301,9 @@ static int subscribe_to_rtnetlink(struct routes *s, struct err *e)
 
 	if (fd < 0)
 		return err_sys(e, -fd, "subscribe to netlink events");
-	ev_io_init(&s->events, on_rtnetlink_readable, fd, EV_READ);
-	s->events.data = s;
-	ev_io_start(s->node->loop, &s->events);
+	ev_io_init(&routes->events, on_rtnetlink_readable, fd, EV_READ);
+	routes->events.data = routes;
+	ev_io_start(routes->node->loop, &routes->events);
 
 	return 0;
 }
@@ -312,12 +316,12 @@ static const struct nft_set routes_inside4 = { .table = &routes_table,
 					       .name = "inside4",
 					       .comment = INSIDE,
 					       .key = { NFT_TYPE_IPV4, NFT_TYPE_IPV4 },
-					       .ranges = true };
+					       .is_interval = true };
 static const struct nft_set routes_inside6 = { .table = &routes_table,
 					       .name = "inside6",
 					       .comment = INSIDE,
 					       .key = { NFT_TYPE_IPV6, NFT_TYPE_IPV6 },
-					       .ranges = true };
+					       .is_interval = true };
 static const struct nft_chain routes_chain = { .table = &routes_table,
 					       .name = "postrouting",
 					       .type = "nat",
@@ -355,7 +359,7 @@ static void put_masquerade_rule(struct nft_batch *b, const struct ip_net *own,
 	ip_net_parse(v6 ? "ff00::/8" : "224.0.0.0/4", &multicast);
 	add_masquerade_exemption(b, own, &multicast);
 	for (size_t i = 0; i < n; i++)
-		add_masquerade_exemption(b, own, &desired[i].pods);
+		add_masquerade_exemption(b, own, &desired[i].pod_cidr);
 }
 
 /*
@@ -371,7 +375,7 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 	struct nft_batch b;
 
 	for (size_t i = 0; i < n; i++)
-		rules += !ip_is_set(&desired[i].node);
+		rules += !ip_is_set(&desired[i].next_hop);
 	if (r < 0 || (r > 0 && state.n_rules == rules))
 		return r < 0 ? r : 0;
 	nft_begin_batch(&b, nft, 0);
@@ -383,8 +387,8 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 	nft_flush_set(&b, &routes_inside4);
 	nft_flush_set(&b, &routes_inside6);
 	for (size_t i = 0; i < n; i++)
-		if (!ip_is_set(&desired[i].node))
-			put_masquerade_rule(&b, &desired[i].pods, desired, n);
+		if (!ip_is_set(&desired[i].next_hop))
+			put_masquerade_rule(&b, &desired[i].pod_cidr, desired, n);
 
 	return nft_commit(&b, e);
 }
@@ -392,30 +396,30 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 /* ---- MTU --------------------------------------------------------------------------------- */
 
 /*
- * Update @s->uplink.  It stays while no interface has the node's address, so that new pods keep their MTU.
+ * Update @routes->uplink.  It stays while no interface has the node's address, so that new pods keep their MTU.
  * Return: its MTU; 0 if it is not known; or a negative errno.
  */
-static int refresh_uplink(struct routes *s, struct err *e)
+static int refresh_uplink(struct routes *routes, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	int r = addr_list_all(s->route, 0, &all, e);
+	int r = addr_list_all(routes->route, 0, &all, e);
 
-	for (size_t i = 0; r == 0 && i < all.n; i++)
-		if (ip_equal(&all.list[i].net.addr, &s->address))
-			r = link_get_by_index(s->route, all.list[i].index, &s->uplink, e);
+	for (size_t i = 0; r == 0 && i < all.count; i++)
+		if (ip_equal(&all.list[i].net.addr, &routes->address))
+			r = link_get_by_index(routes->route, all.list[i].index, &routes->uplink, e);
 
-	return r < 0 ? r : (int)s->uplink.mtu;
+	return r < 0 ? r : (int)routes->uplink.mtu;
 }
 
 /* ---- leaving netd's cluster after a switch from overlay mode --------------- */
 
 static void on_netd_left_cluster(void *ctx, int r, json_t *, const struct err *e)
 {
-	struct routes *s = ctx;
+	struct routes *routes = ctx;
 
-	s->busy = false;
+	routes->busy = false;
 	if (r < 0)
-		s->leave_error = *e;
+		routes->leave_error = *e;
 	else
 		log_info("netd has left the cluster of the pods' overlay");
 }
@@ -423,29 +427,29 @@ static void on_netd_left_cluster(void *ctx, int r, json_t *, const struct err *e
 /* Otherwise netd would stay in its cluster and keep the overlay's addresses on this node. */
 static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct err *e)
 {
-	struct routes *s = ctx;
+	struct routes *routes = ctx;
 	const char *phase = json_text(json_object_get(answer, "cluster"), "phase");
 	const json_int_t pods = json_integer_value(
 		json_object_get(json_object_get(answer, "networks"), "endpoints"));
 
-	s->busy = false;
+	routes->busy = false;
 	if (r < 0) {
-		s->leave_error = *e;
+		routes->leave_error = *e;
 	} else if (strcmp(phase, "none") == 0) {
-		s->left = true;
+		routes->netd_has_left = true;
 	} else if (strcmp(phase, "up") != 0) {
-		err_msg(&s->leave_error, EAGAIN, "netd is joining or leaving its cluster");
+		err_msg(&routes->leave_error, EAGAIN, "netd is joining or leaving its cluster");
 	} else if (pods > 0) {
-		err_msg(&s->leave_error, EAGAIN,
+		err_msg(&routes->leave_error, EAGAIN,
 			"%d pods of this node are still in the overlay: reboot the node",
 			(int)pods);
 	} else {
-		err_msg(&s->leave_error, EAGAIN,
+		err_msg(&routes->leave_error, EAGAIN,
 			"netd is leaving the cluster of the pods' overlay");
-		s->busy = true;
+		routes->busy = true;
 		/* Forcing is safe: the Secret keeps the cluster key for the other nodes. */
-		netd_call_async(s->node, "leave", json_pack("{s:b}", "force", true), LEAVE_S,
-				on_netd_left_cluster, s);
+		netd_call_async(routes->node, "leave", json_pack("{s:b}", "force", true), LEAVE_S,
+				on_netd_left_cluster, routes);
 	}
 }
 
@@ -476,7 +480,7 @@ static int remove_stale_gateway_addresses(struct nl *nl, int bridge, const json_
 	char text[IP_NET_STRLEN];
 	int r = addr_list_all(nl, bridge, &all, e);
 
-	for (size_t i = 0; r == 0 && i < all.n; i++) {
+	for (size_t i = 0; r == 0 && i < all.count; i++) {
 		const struct ip_net *net = &all.list[i].net;
 		const struct ip_addr gateway = ip_net_first_host(net);
 
@@ -494,63 +498,65 @@ static int remove_stale_gateway_addresses(struct nl *nl, int bridge, const json_
 	return r;
 }
 
-static int ensure_bridge_and_conflist(struct routes *s, const json_t *ranges, struct err *e)
+static int ensure_bridge_and_conflist(struct routes *routes, const json_t *ranges, struct err *e)
 {
-	int mtu = refresh_uplink(s, e), r;
+	int mtu = refresh_uplink(routes, e), r;
 	const struct bridge_conf conf = { .name = ROUTES_BRIDGE, .mtu = (uint32_t)mtu };
 	struct link link = { 0 };
 
 	if (mtu < 0)
 		return mtu;
-	r = bridge_find(s->route, ROUTES_BRIDGE, &link, e);
+	r = bridge_find(routes->route, ROUTES_BRIDGE, &link, e);
 	if (r > 0)
-		r = remove_stale_gateway_addresses(s->route, link.index, ranges, e);
+		r = remove_stale_gateway_addresses(routes->route, link.index, ranges, e);
 	else if (r == 0)
-		r = bridge_ensure(s->route, &conf, &link, e);
+		r = bridge_ensure(routes->route, &conf, &link, e);
 	/* The plugin applies the IPv6 sysctls; it runs where /proc/sys is writable. */
 	if (r < 0 && r != -EROFS)
 		return r;
 
-	return pod_network_publish_conflist(s->node->settings->conf_dir, ROUTES_BRIDGE,
+	return pod_network_publish_conflist(routes->node->settings->conf_dir, ROUTES_BRIDGE,
 					    pod_network_bridge_conflist(ROUTES_BRIDGE, mtu, ranges),
 					    e);
 }
 
 /* Local pods may start even if another node is unreachable. */
-static int reconcile_routes_mode(struct routes *s, const json_t *ranges, struct err *e)
+static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, struct err *e)
 {
 	struct err unrouted = { 0 }, next = { 0 };
 	size_t n;
-	AUTO_FREE struct pod_route *desired = compute_pod_routes(s, &n, &unrouted);
+	AUTO_FREE struct pod_route *desired = compute_pod_routes(routes, &n, &unrouted);
 	int first, r;
 
-	if (reconcile_pod_routes(s->route, desired, n, &next) < 0)
+	if (reconcile_pod_routes(routes->route, desired, n, &next) < 0)
 		unrouted = next;
-	if (unrouted.msg[0] && strcmp(unrouted.msg, s->node->unrouted.msg) != 0)
+	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->route_error.msg) != 0)
 		log_error("%s", unrouted.msg);
-	s->node->unrouted = unrouted;
+	routes->node->route_error = unrouted;
 
-	first = ensure_masquerade(s->nft, desired, n, s->changed, e);
+	first = ensure_masquerade(routes->nft, desired, n, routes->changed, e);
 	if (first == 0)
-		s->changed = false;
-	r = ensure_bridge_and_conflist(s, ranges, &next);
+		routes->changed = false;
+	r = ensure_bridge_and_conflist(routes, ranges, &next);
 
 	return err_keep_first(first, e, r < 0 ? r : 0, &next);
 }
 
 static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 {
-	struct routes *s = t->data;
-	const char *me = s->node->settings->node, *watch_error = api_watch_last_error(s->node->api);
-	const json_t *ranges = json_object_get(json_object_get(s->nodes, me), "ranges");
-	const char *missing = policy_agent_not_ready_reason(s->node->policies);
+	struct routes *routes = t->data;
+	const char *node_name = routes->node->settings->node,
+		   *watch_error = api_watch_last_error(routes->node->api);
+	const json_t *ranges = json_object_get(json_object_get(routes->nodes, node_name), "ranges");
+	const char *missing = policy_agent_not_ready_reason(routes->node->policies);
 	struct err e = { 0 };
 
-	if (!s->left && !s->busy) {
-		s->busy = true;
-		netd_call_async(s->node, "status", NULL, REQUEST_S, leave_overlay_if_idle, s);
+	if (!routes->netd_has_left && !routes->busy) {
+		routes->busy = true;
+		netd_call_async(routes->node, "status", NULL, REQUEST_S, leave_overlay_if_idle,
+				routes);
 	}
-	if (!s->synced)
+	if (!routes->synced)
 		err_msg(&e, EAGAIN, "the API server has not answered yet%s%s",
 			watch_error ? ": " : "", watch_error ? watch_error : "");
 	else if (json_array_size(ranges) == 0)
@@ -558,16 +564,17 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 			"Node %s has no podCIDR: start the controller manager with "
 			"--allocate-node-cidrs=true and --cluster-cidr, or set network to overlay "
 			"in the ConfigMap heddle",
-			me);
+			node_name);
 	else if (missing)
 		err_msg(&e, EAGAIN, "%s", missing);
-	else if (!s->left)
-		e = s->leave_error;
-	else if (reconcile_routes_mode(s, ranges, &e) < 0 && strcmp(e.msg, s->node->why.msg) != 0)
+	else if (!routes->netd_has_left)
+		e = routes->leave_error;
+	else if (reconcile_routes_mode(routes, ranges, &e) < 0 &&
+		 strcmp(e.msg, routes->node->not_ready.msg) != 0)
 		log_error("%s", e.msg);
-	s->node->why = e;
-	timer_restart(s->node->loop, &s->timer,
-		      e.msg[0] || s->node->unrouted.msg[0] ? RETRY_S : IDLE_S);
+	routes->node->not_ready = e;
+	timer_restart(routes->node->loop, &routes->timer,
+		      e.msg[0] || routes->node->route_error.msg[0] ? RETRY_S : IDLE_S);
 }
 
 /* ---- setup and teardown ---------------------------------------------------- */
@@ -577,45 +584,45 @@ int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 	static const struct api_watch_handlers nodes = { .put = on_kube_node_updated,
 							 .deleted = on_kube_node_deleted,
 							 .synced = on_kube_node_list_synced };
-	struct routes *s = xcalloc(1, sizeof(*s));
+	struct routes *routes = xcalloc(1, sizeof(*routes));
 	int r = 0;
 
-	s->node = node;
-	s->nodes = json_object();
-	err_msg(&s->leave_error, EAGAIN, "netd has not answered yet");
-	ev_timer_init(&s->timer, on_routes_reconcile_timer, 0., 0.);
-	s->timer.data = s;
-	if (ip_parse(node->settings->address, &s->address) < 0)
+	routes->node = node;
+	routes->nodes = json_object();
+	err_msg(&routes->leave_error, EAGAIN, "netd has not answered yet");
+	ev_timer_init(&routes->timer, on_routes_reconcile_timer, 0., 0.);
+	routes->timer.data = routes;
+	if (ip_parse(node->settings->address, &routes->address) < 0)
 		r = err_msg(e, EINVAL, "--address: \"%s\" is not an IP address",
 			    node->settings->address);
 	if (r == 0)
-		r = nl_open(NETLINK_ROUTE, &s->route, e);
+		r = nl_open(NETLINK_ROUTE, &routes->route, e);
 	if (r == 0)
-		r = nl_open(NETLINK_NETFILTER, &s->nft, e);
+		r = nl_open(NETLINK_NETFILTER, &routes->nft, e);
 	if (r == 0)
-		r = subscribe_to_rtnetlink(s, e);
+		r = subscribe_to_rtnetlink(routes, e);
 	if (r < 0) {
-		routes_mode_stop(s);
+		routes_mode_stop(routes);
 		return r;
 	}
-	api_list_and_watch(node->api, "/api/v1/nodes", &nodes, s);
-	timer_restart(s->node->loop, &s->timer, SOON_S);
-	*ret = s;
+	api_list_and_watch(node->api, "/api/v1/nodes", &nodes, routes);
+	timer_restart(routes->node->loop, &routes->timer, SOON_S);
+	*ret = routes;
 
 	return 0;
 }
 
-void routes_mode_stop(struct routes *s)
+void routes_mode_stop(struct routes *routes)
 {
-	if (!s)
+	if (!routes)
 		return;
-	ev_timer_stop(s->node->loop, &s->timer);
-	if (ev_is_active(&s->events)) {
-		ev_io_stop(s->node->loop, &s->events);
-		close(s->events.fd);
+	ev_timer_stop(routes->node->loop, &routes->timer);
+	if (ev_is_active(&routes->events)) {
+		ev_io_stop(routes->node->loop, &routes->events);
+		close(routes->events.fd);
 	}
-	nl_close(s->route);
-	nl_close(s->nft);
-	json_decref(s->nodes);
-	free(s);
+	nl_close(routes->route);
+	nl_close(routes->nft);
+	json_decref(routes->nodes);
+	free(routes);
 }

@@ -75,7 +75,7 @@ static const struct verb {
 struct peer {
 	const char *marker; /* file that records a timeout, and holds the bus address */
 	const char *timeout_message;
-	int seconds;
+	int timeout_s;
 };
 
 static const struct peer bus_peer = {
@@ -91,17 +91,18 @@ static const struct peer firewalld_peer = {
 	10,
 };
 
-static const struct peer *awaited;
-static const char *address;
+static const struct peer *awaited_peer;
+static const char *bus_address;
 
 /* SIGALRM handler: uses only calls that signal-safety(7) allows. */
 static void on_dbus_timeout(int)
 {
-	int fd = open(awaited->marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	int fd = open(awaited_peer->marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
 	if (fd >= 0)
-		(void)!write(fd, address, strlen(address));
-	(void)!write(STDERR_FILENO, awaited->timeout_message, strlen(awaited->timeout_message));
+		(void)!write(fd, bus_address, strlen(bus_address));
+	(void)!write(STDERR_FILENO, awaited_peer->timeout_message,
+		     strlen(awaited_peer->timeout_message));
 	_exit(TIMED_OUT);
 }
 
@@ -120,7 +121,7 @@ static bool firewalld_timed_out_recently(const struct peer *p)
 	if (!is_new)
 		unlink(p->marker);
 
-	return is_new && strcmp(text, address) == 0;
+	return is_new && strcmp(text, bus_address) == 0;
 }
 
 /* Install the SIGALRM handler, and unblock the signal, which a supervisor may have blocked. */
@@ -128,9 +129,9 @@ static void install_alarm_handler(void)
 {
 	sigset_t alarm_only;
 
-	address = getenv("DBUS_SYSTEM_BUS_ADDRESS");
-	if (!address)
-		address = "";
+	bus_address = getenv("DBUS_SYSTEM_BUS_ADDRESS");
+	if (!bus_address)
+		bus_address = "";
 	mkdir(HEDDLE_RUN_DIR, 0755);
 	signal(SIGALRM, on_dbus_timeout);
 	sigemptyset(&alarm_only);
@@ -145,12 +146,12 @@ static void install_alarm_handler(void)
 static void arm_dbus_timeout(const struct peer *next)
 {
 	alarm(0);
-	if (awaited && firewalld_timed_out_recently(awaited))
-		unlink(awaited->marker);
-	awaited = next;
+	if (awaited_peer && firewalld_timed_out_recently(awaited_peer))
+		unlink(awaited_peer->marker);
+	awaited_peer = next;
 	if (next)
 		alarm(firewalld_timed_out_recently(next) ? SHORT_TIMEOUT_S
-							 : (unsigned int)next->seconds);
+							 : (unsigned int)next->timeout_s);
 }
 
 /* ---- D-Bus calls ----------------------------------------------------------- */
@@ -160,18 +161,20 @@ struct firewalld_method {
 };
 
 /*
- * @a, @b: string arguments, or NULL.  The call must not activate firewalld: the administrator may
+ * @arg1, @arg2: string arguments, or NULL.  The call must not activate firewalld: the administrator may
  * have stopped it.
  */
 static DBusMessage *call_firewalld(DBusConnection *bus, const struct firewalld_method *m,
-				   const char *a, const char *b, DBusError *error)
+				   const char *arg1, const char *arg2, DBusError *error)
 {
 	DBusMessage *request = dbus_message_new_method_call(NAME, m->path, m->interface, m->name);
 	DBusMessage *reply;
 
 	if (!request ||
-	    (a && !dbus_message_append_args(request, DBUS_TYPE_STRING, &a, DBUS_TYPE_INVALID)) ||
-	    (b && !dbus_message_append_args(request, DBUS_TYPE_STRING, &b, DBUS_TYPE_INVALID))) {
+	    (arg1 &&
+	     !dbus_message_append_args(request, DBUS_TYPE_STRING, &arg1, DBUS_TYPE_INVALID)) ||
+	    (arg2 &&
+	     !dbus_message_append_args(request, DBUS_TYPE_STRING, &arg2, DBUS_TYPE_INVALID))) {
 		dbus_set_error(error, DBUS_ERROR_NO_MEMORY, "out of memory");
 		reply = NULL;
 	} else {

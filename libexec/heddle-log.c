@@ -56,11 +56,11 @@ struct logger {
 	int listener;
 	char socket_path[PATH_MAX], binary_path[PATH_MAX];
 	ino_t socket_ino, binary_ino;
-	struct nl *route, *nft;
+	struct nl *rtnl, *nft;
 	bool has_nflog, lacks_binary;
 	struct parser parser;
 	struct watch watches[ALLOW_LOG_FILES];
-	size_t n;
+	size_t n_watches;
 	int64_t check_at_ms, prune_at_ms;
 };
 
@@ -84,13 +84,13 @@ static void remove_watch(struct logger *l, struct watch *w)
 {
 	drain_watch(l, w);
 	watch_stop(w);
-	*w = l->watches[--l->n];
+	*w = l->watches[--l->n_watches];
 }
 
 /* A watch whose log has been deleted is removed.  Return: NULL if there is none. */
 static struct watch *find_watch(struct logger *l, const char *network)
 {
-	for (struct watch *w = l->watches; w < l->watches + l->n; w++) {
+	for (struct watch *w = l->watches; w < l->watches + l->n_watches; w++) {
 		if (strcmp(w->network, network) != 0)
 			continue;
 		if (allow_log_reload(&w->log) == 0)
@@ -108,9 +108,10 @@ static struct watch *add_watch(struct logger *l, const char *network)
 	struct watch w = { .log = ALLOW_LOG_CLOSED };
 	int r;
 
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->n_watches; i++)
 		strlist_add(&in_use, l->watches[i].network);
-	r = l->n < ARRAY_SIZE(l->watches) ? allow_log_create(network, &in_use, &w.log) : -EDQUOT;
+	r = l->n_watches < ARRAY_SIZE(l->watches) ? allow_log_create(network, &in_use, &w.log)
+						  : -EDQUOT;
 	if (r < 0) {
 		syslog(LOG_WARNING, "cannot create the log of network %s: %s", network,
 		       r == -EDQUOT ? "too many networks have one" : strerror(-r));
@@ -118,11 +119,11 @@ static struct watch *add_watch(struct logger *l, const char *network)
 	}
 	snprintf(w.network, sizeof(w.network), "%s", network);
 	watch_start(&w, l->has_nflog);
-	l->watches[l->n] = w;
-	if (l->n == 0)
+	l->watches[l->n_watches] = w;
+	if (l->n_watches == 0)
 		l->check_at_ms = clock_ms() + CHECK_MS;
 
-	return &l->watches[l->n++];
+	return &l->watches[l->n_watches++];
 }
 
 /* Continue what a logger that died, or an earlier release, has watched. */
@@ -131,16 +132,16 @@ static void resume_watches(struct logger *l, bool has_died)
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 
 	allow_log_list_networks(&networks);
-	for (size_t i = 0; i < networks.n; i++) {
+	for (size_t i = 0; i < networks.count; i++) {
 		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-		if (allow_log_open(networks.v[i], &log) < 0 || !log.header.source.alive_us)
+		if (allow_log_open(networks.items[i], &log) < 0 || !log.header.source.heartbeat_us)
 			continue;
 		if (!has_died) {
-			log.header.source.alive_us = 0;
+			log.header.source.heartbeat_us = 0;
 			allow_log_save_source(&log);
 		}
-		(void)add_watch(l, networks.v[i]);
+		(void)add_watch(l, networks.items[i]);
 	}
 }
 
@@ -164,16 +165,17 @@ static void record_holder(struct watch *w, const struct allow_logger_request *rq
 }
 
 /*
- * A plugin that has stopped waiting has loaded its rules without a group that is new since @asked_us.
+ * A plugin that has stopped waiting has loaded its rules without a group that is new since @requested_us.
  * The next one that gets a response adds it.
  */
-static void record_coverage(struct watch *w, int64_t asked_us, bool has_responded)
+static void record_coverage(struct watch *w, int64_t requested_us, bool has_responded)
 {
 	struct allow_log_source *source = &w->log.header.source;
 
-	if (has_responded ? source->bound_us != INT64_MAX : source->bound_us < asked_us)
+	if (has_responded ? source->bound_since_us != INT64_MAX
+			  : source->bound_since_us < requested_us)
 		return;
-	source->bound_us = has_responded ? allow_log_now() : INT64_MAX;
+	source->bound_since_us = has_responded ? allow_log_now() : INT64_MAX;
 	allow_log_save_source(&w->log);
 }
 
@@ -181,7 +183,7 @@ static void record_coverage(struct watch *w, int64_t asked_us, bool has_responde
 static void serve_client(struct logger *l)
 {
 	AUTO_FD int client = accept4(l->listener, NULL, NULL, SOCK_CLOEXEC);
-	const int64_t asked_us = allow_log_now();
+	const int64_t requested_us = allow_log_now();
 	struct allow_logger_request rq;
 	bool has_responded;
 	struct watch *w;
@@ -199,14 +201,14 @@ static void serve_client(struct logger *l)
 	has_responded = send(client, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
 	allow_logger_clear_stuck();
 	if (w && rq.mode != ALLOW_LOG_NO_LIST)
-		record_coverage(w, asked_us, has_responded);
+		record_coverage(w, requested_us, has_responded);
 }
 
 /* ---- housekeeping ---------------------------------------------------------- */
 
 static bool is_in_use(const struct watch *w, const struct link_list *links)
 {
-	const struct link *bridge = links->list, *end = links->list + links->n;
+	const struct link *bridge = links->list, *end = links->list + links->count;
 
 	while (bridge < end && strcmp(bridge->name, w->log.header.source.bridge) != 0)
 		bridge++;
@@ -223,16 +225,16 @@ static void remove_unused_watches(struct logger *l)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
 
-	if (link_list_all(l->route, &links, NULL) < 0)
+	if (link_list_all(l->rtnl, &links, NULL) < 0)
 		return;
-	for (size_t i = l->n; i-- > 0;) {
+	for (size_t i = l->n_watches; i-- > 0;) {
 		struct watch *w = &l->watches[i];
 
 		if (allow_log_reload(&w->log) < 0 || !is_in_use(w, &links)) {
 			remove_watch(l, w);
 			continue;
 		}
-		w->log.header.source.alive_us = allow_log_now();
+		w->log.header.source.heartbeat_us = allow_log_now();
 		allow_log_save_source(&w->log);
 	}
 }
@@ -243,15 +245,15 @@ static void remove_unused_watches(struct logger *l)
  */
 static bool follow_binary(struct logger *l)
 {
-	const ino_t now = get_inode(l->binary_path);
+	const ino_t inode = get_inode(l->binary_path);
 	const bool was_missing = l->lacks_binary;
 
-	l->lacks_binary = !now;
-	if (now == l->binary_ino)
+	l->lacks_binary = !inode;
+	if (inode == l->binary_ino)
 		return true;
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->n_watches; i++)
 		drain_watch(l, &l->watches[i]);
-	if (!now)
+	if (!inode)
 		return !was_missing;
 	parser_stop(&l->parser);
 	execl(l->binary_path, l->binary_path, FOREGROUND, UPGRADE, NULL);
@@ -270,7 +272,7 @@ static bool run_housekeeping(struct logger *l)
 		allow_log_prune();
 		l->prune_at_ms = clock_ms() + PRUNE_MS;
 	}
-	if (l->n == 0) {
+	if (l->n_watches == 0) {
 		(void)unlink(l->socket_path);
 		(void)rmdir(allow_log_dir());
 		return false;
@@ -292,17 +294,17 @@ static void wait_and_serve(struct logger *l)
 	const int64_t now = clock_ms();
 	int64_t until = l->check_at_ms;
 
-	for (size_t i = 0; i < l->n; i++) {
+	for (size_t i = 0; i < l->n_watches; i++) {
 		const struct watch *w = &l->watches[i];
 		const bool is_paused = now < w->paused_until_ms;
 
-		fds[1 + i] = (struct pollfd){ is_paused ? -1 : w->nflog, POLLIN };
+		fds[1 + i] = (struct pollfd){ is_paused ? -1 : w->nflog_fd, POLLIN };
 		if (is_paused && w->paused_until_ms < until)
 			until = w->paused_until_ms;
 	}
-	if (poll(fds, 1 + l->n, until > now ? (int)(until - now) : 0) <= 0)
+	if (poll(fds, 1 + l->n_watches, until > now ? (int)(until - now) : 0) <= 0)
 		return;
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->n_watches; i++)
 		if (fds[1 + i].revents) {
 			(void)watch_read(&l->watches[i], &l->parser, l->nft);
 			l->watches[i].paused_until_ms = clock_ms() + PAUSE_MS;
@@ -326,7 +328,7 @@ static int open_logger(struct logger *l, struct err *e)
 	l->socket_ino = get_inode(l->socket_path);
 	allow_logger_clear_stuck();
 	if ((r = sibling_program_path(ALLOW_LOGGER_NAME, l->binary_path, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &l->route, e)) < 0 ||
+	    (r = nl_open(NETLINK_ROUTE, &l->rtnl, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)
 		return r;
 	l->binary_ino = get_inode(l->binary_path);
@@ -340,7 +342,7 @@ static _Noreturn void run_logger(struct logger *l, bool is_upgrade)
 	(void)parser_start(&l->parser);
 	resume_watches(l, !is_upgrade);
 	/* The plugin that has started the logger sends its request only now. */
-	l->check_at_ms = clock_ms() + (l->n > 0 ? CHECK_MS : ADD_MS);
+	l->check_at_ms = clock_ms() + (l->n_watches > 0 ? CHECK_MS : ADD_MS);
 	do
 		wait_and_serve(l);
 	while (clock_ms() < l->check_at_ms || run_housekeeping(l));

@@ -54,18 +54,19 @@ static bool has_old_capabilities(void)
 }
 
 /* Without the program, tproxy delivers all clients. */
-static void load_steering(struct ports_keeper *k, const struct sockets *s)
+static void load_steering(struct relay_parent *parent, const struct sockets *s)
 {
-	int r = k->sync = relay_sync_listen();
+	int r = parent->sync_listener = relay_sync_listen();
 
 	if (r >= 0)
-		r = steering_load(&k->rules.steering, s->listeners[LISTENER_IP6],
+		r = steering_load(&parent->rules.steering, s->listeners[LISTENER_IP6],
 				  s->listeners[LISTENER_IP6 | LISTENER_OUTSIDE]);
 	if (r < 0)
 		syslog(LOG_INFO, "using tproxy, which costs time for every packet: cannot %s: %s",
-		       k->sync < 0 ? "listen on @heddle-ports" : "load an sk_lookup program",
+		       parent->sync_listener < 0 ? "listen on @heddle-ports"
+						 : "load an sk_lookup program",
 		       strerror(-r));
-	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
+	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
 }
 
 /*
@@ -74,32 +75,33 @@ static void load_steering(struct ports_keeper *k, const struct sockets *s)
  *
  * Return: 1; 0 if another relay is running; or a negative errno.
  */
-static int open_port_relay(struct ports_keeper *k, struct sockets *s, bool replaces, struct err *e)
+static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool replaces,
+			   struct err *e)
 {
 	const int wait_ms = getenv("NOTIFY_SOCKET") ? 3 * EXIT_WAIT_MS : EXIT_WAIT_MS;
-	int r = keeper_acquire_locks(k, replaces ? 2 * EXIT_WAIT_MS : 0);
+	int r = parent_acquire_locks(parent, replaces ? 2 * EXIT_WAIT_MS : 0);
 
 	if (r <= 0)
 		return r < 0 ? err_sys(e, -r, "take the lock of heddle-ports") : 0;
-	if ((r = nl_open(NETLINK_NETFILTER, &k->rules.nft, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &k->route, e)) < 0)
+	if ((r = nl_open(NETLINK_NETFILTER, &parent->rules.nft, e)) < 0 ||
+	    (r = nl_open(NETLINK_ROUTE, &parent->rtnl, e)) < 0)
 		return r;
-	k->monitor = nl_subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
-	if (k->monitor < 0)
-		return err_sys(e, -k->monitor, "subscribe to changes of nftables");
-	(void)file_watch_open(&k->rules.sysctls, NULL);
-	(void)relay_rules_are_needed(&k->rules);
-	r = ruleset_ensure(k->rules.nft, &ruleset_relay_source, e);
+	parent->nft_monitor = nl_subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
+	if (parent->nft_monitor < 0)
+		return err_sys(e, -parent->nft_monitor, "subscribe to changes of nftables");
+	(void)file_watch_open(&parent->rules.sysctls, NULL);
+	(void)relay_rules_are_needed(&parent->rules);
+	r = ruleset_ensure(parent->rules.nft, &ruleset_relay_source, e);
 	if (r < 0)
 		return r;
-	/* An exiting worker keeps its sockets a little longer than its keeper holds the lock. */
+	/* An exiting worker keeps its sockets a little longer than its parent holds the lock. */
 	for (int ms = 0; (r = relay_sockets_open(s, e)) == -EADDRINUSE && ms < wait_ms;
 	     ms += RETRY_MS)
 		usleep(RETRY_MS * 1000);
 	if (r < 0)
 		return r;
-	load_steering(k, s);
-	r = relay_rules_reconcile(&k->rules, e);
+	load_steering(parent, s);
+	r = relay_rules_reconcile(&parent->rules, e);
 
 	return r < 0 ? r : 1;
 }
@@ -107,17 +109,17 @@ static int open_port_relay(struct ports_keeper *k, struct sockets *s, bool repla
 /*
  * Daemonize.  Returns only in the parent, once the worker is ready.  Return: 0 or a negative errno.
  */
-static int daemonize_port_relay(struct ports_keeper *k, struct sockets *s, struct err *e)
+static int daemonize_port_relay(struct relay_parent *parent, struct sockets *s, struct err *e)
 {
 	int ready, r = helper_fork_daemon(&ready, e);
 
 	if (r <= 0)
 		return r;
-	r = keeper_start_worker(k, s, ready, e);
+	r = parent_start_worker(parent, s, ready, e);
 	helper_report_start(&ready, r < 0 ? e->msg : NULL);
 	if (r < 0)
 		_exit(1);
-	keeper_run_event_loop(k);
+	parent_run_event_loop(parent);
 }
 
 int main(int argc, char **argv)
@@ -125,7 +127,7 @@ int main(int argc, char **argv)
 	const bool background = argc == 2 && strcmp(argv[1], HELPER_DAEMON_OPTION) == 0;
 	const bool foreground = argc == 2 && strcmp(argv[1], "--foreground") == 0;
 	const char *handover = getenv(HANDOVER_VARIABLE);
-	static struct ports_keeper k;
+	static struct relay_parent parent;
 	static struct sockets s;
 	struct err e = { 0 };
 	int r;
@@ -139,26 +141,26 @@ int main(int argc, char **argv)
 	/* A daemon must not keep the locks and pipes that the plugin has inherited. */
 	if (!foreground)
 		(void)syscall(SYS_close_range, STDERR_FILENO + 1U, ~0U, 0U);
-	k.locks[0] = k.locks[1] = -1;
+	parent.locks[0] = parent.locks[1] = -1;
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
-	k.degraded = foreground && !handover && has_old_capabilities();
-	if (k.degraded && getenv("NOTIFY_SOCKET"))
+	parent.lacks_setuid = foreground && !handover && has_old_capabilities();
+	if (parent.lacks_setuid && getenv("NOTIFY_SOCKET"))
 		return EX_TEMPFAIL;
 	/* At a handover argv[0] is the path, also if the old program has to run itself again. */
 	if (handover)
-		snprintf(k.binary_path, sizeof(k.binary_path), "%s", argv[0]);
-	else if (sibling_program_path("heddle-ports", k.binary_path, &e) < 0)
+		snprintf(parent.binary_path, sizeof(parent.binary_path), "%s", argv[0]);
+	else if (sibling_program_path("heddle-ports", parent.binary_path, &e) < 0)
 		syslog(LOG_WARNING, "upgrades will need a restart: %s", e.msg);
 	open_file_limit_raise(RLIM_INFINITY);
-	steering_init(&k.rules.steering);
+	steering_init(&parent.rules.steering);
 	relay_sockets_inherit(&s, handover ? (int)strtol(handover, NULL, 10) : -1);
-	r = open_port_relay(&k, &s, handover != NULL, &e);
+	r = open_port_relay(&parent, &s, handover != NULL, &e);
 	if (r > 0 && !foreground)
-		r = daemonize_port_relay(&k, &s, &e);
-	if (r > 0 && (r = keeper_start_worker(&k, &s, -1, &e)) == 0) {
+		r = daemonize_port_relay(&parent, &s, &e);
+	if (r > 0 && (r = parent_start_worker(&parent, &s, -1, &e)) == 0) {
 		helper_sd_notify("READY=1", -1);
-		keeper_run_event_loop(&k);
+		parent_run_event_loop(&parent);
 	}
 	if (r == 0)
 		return 0;

@@ -239,12 +239,12 @@ static int watch_netns_deletions(const struct host_paths *env, struct err *e)
 struct heddle_users {
 	const struct host_paths *env;
 	int socket;
-	pid_t watcher;	 /* watches for deleted namespaces */
-	pid_t forwarder; /* forwards published ports */
+	pid_t watcher_pid;   /* watches for deleted namespaces */
+	pid_t forwarder_pid; /* forwards published ports */
 	struct {
 		pid_t pid; /* 0: free */
 		uid_t uid;
-	} running[WORKER_SLOTS];
+	} workers[WORKER_SLOTS];
 };
 
 static volatile sig_atomic_t stop_requested;
@@ -259,14 +259,14 @@ static int reap_workers(struct heddle_users *u)
 	pid_t pid;
 
 	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
-		if (pid == u->watcher || pid == u->forwarder)
+		if (pid == u->watcher_pid || pid == u->forwarder_pid)
 			exit(EXIT_FAILURE);
 		for (int i = 0; i < WORKER_SLOTS; i++)
-			if (u->running[i].pid == pid)
-				u->running[i].pid = 0;
+			if (u->workers[i].pid == pid)
+				u->workers[i].pid = 0;
 	}
 	for (int i = 0; i < WORKER_SLOTS; i++)
-		n += u->running[i].pid != 0;
+		n += u->workers[i].pid != 0;
 
 	return n;
 }
@@ -298,25 +298,25 @@ static pid_t fork_worker(void)
  */
 static int find_worker_slot(const struct heddle_users *u, uid_t uid)
 {
-	int slot = -1, all = 0, own = 0;
+	int slot = -1, n_total = 0, n_of_user = 0;
 
 	for (int i = 0; i < WORKER_SLOTS; i++) {
-		if (u->running[i].pid == 0) {
+		if (u->workers[i].pid == 0) {
 			slot = i;
 			continue;
 		}
-		all++;
-		own += u->running[i].uid == uid;
+		n_total++;
+		n_of_user += u->workers[i].uid == uid;
 	}
 
-	return own >= (all < MAX_REQUESTS ? MAX_REQUESTS_PER_USER : 1) ? -1 : slot;
+	return n_of_user >= (n_total < MAX_REQUESTS ? MAX_REQUESTS_PER_USER : 1) ? -1 : slot;
 }
 
 static void accept_user_connection(struct heddle_users *u)
 {
 	AUTO_FD int fd = accept4(u->socket, NULL, NULL, SOCK_CLOEXEC);
-	const struct err busy = { .sys = EAGAIN,
-				  .cni = CNI_E_AGAIN,
+	const struct err busy = { .errnum = EAGAIN,
+				  .cni_code = CNI_E_AGAIN,
 				  .msg = "you have too many concurrent requests: try again" };
 	struct ucred peer;
 	socklen_t len = sizeof(peer);
@@ -336,8 +336,8 @@ static void accept_user_connection(struct heddle_users *u)
 		send_json_response(fd, NULL, &busy);
 		return;
 	}
-	u->running[slot].pid = child;
-	u->running[slot].uid = peer.uid;
+	u->workers[slot].pid = child;
+	u->workers[slot].uid = peer.uid;
 }
 
 /* Both SIGCHLD and SIGTERM interrupt ppoll(). */
@@ -353,30 +353,30 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 	const struct sigaction wake = { .sa_handler = on_sigterm_or_sigchld };
 	const struct timespec second = { .tv_sec = 1 };
 	struct pollfd request = { .fd = u->socket, .events = POLLIN };
-	sigset_t held, none;
+	sigset_t blocked, none;
 	int r;
 
 	sigemptyset(&none);
-	sigemptyset(&held);
-	sigaddset(&held, SIGCHLD);
-	sigaddset(&held, SIGTERM);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGCHLD);
+	sigaddset(&blocked, SIGTERM);
 	if (sigaction(SIGCHLD, &wake, NULL) < 0 || sigaction(SIGTERM, &wake, NULL) < 0 ||
-	    sigprocmask(SIG_BLOCK, &held, NULL) < 0)
+	    sigprocmask(SIG_BLOCK, &blocked, NULL) < 0)
 		return err_sys(e, errno, "set up signal handling");
 	r = port_forward_create_eventfd(e);
 	if (r < 0)
 		return r;
-	u->watcher = fork_worker();
-	if (u->watcher == 0) {
+	u->watcher_pid = fork_worker();
+	if (u->watcher_pid == 0) {
 		close(u->socket);
 		return watch_netns_deletions(u->env, e);
 	}
-	u->forwarder = fork_worker();
-	if (u->forwarder == 0) {
+	u->forwarder_pid = fork_worker();
+	if (u->forwarder_pid == 0) {
 		close(u->socket);
 		port_forward_run_reconciler(u->env);
 	}
-	if (u->watcher < 0 || u->forwarder < 0)
+	if (u->watcher_pid < 0 || u->forwarder_pid < 0)
 		return err_sys(e, errno, "start a child");
 	while (!stop_requested) {
 		const bool full = reap_workers(u) == WORKER_SLOTS;

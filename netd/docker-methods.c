@@ -42,13 +42,13 @@
 #define KEY_REMOVED   'x' /* key prefix: removed by docker.remove, which cannot unlink the ID */
 
 struct docker_methods {
-	struct daemon *d;
+	struct daemon *daemon;
 	struct networks *nets;
 	struct control_call *joined_call; /* NULL: none waits */
-	json_t *reported;		  /* {endpoint ID: sandbox} */
+	json_t *reported_sandboxes;	  /* {endpoint ID: sandbox} */
 	ev_timer joined_timer;
-	struct file_watch records; /* the driver's; closed until docker.joined is called */
-	ev_io changes;
+	struct file_watch records_watch; /* the driver's; closed until docker.joined is called */
+	ev_io records_io;
 };
 
 /* ---- docker.records, docker.list and docker.remove ------------------------------ */
@@ -57,7 +57,7 @@ static void handle_docker_records(void *ctx, struct control_call *call, const st
 {
 	const struct docker_methods *m = ctx;
 
-	driver_records_reply(m->d, call);
+	driver_records_reply(m->daemon, call);
 }
 
 static int drop_removed_network(void *networks, const void *key, size_t key_len, const void *,
@@ -73,9 +73,9 @@ static int drop_removed_network(void *networks, const void *key, size_t key_len,
 
 static json_t *load_recorded_docker_networks(const struct docker_methods *m)
 {
-	json_t *all = docker_state_read_networks(m->d->config.cni_conf_dir);
+	json_t *all = docker_state_read_networks(m->daemon->config.cni_conf_dir);
 
-	(void)store_each(m->d->store, STORE_DOCKER, drop_removed_network, all, NULL);
+	(void)store_each(m->daemon->store, STORE_DOCKER, drop_removed_network, all, NULL);
 
 	return all;
 }
@@ -159,14 +159,14 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 		r = bridge_find_users(nl, &bridge, false, &users, e);
 	if (r < 0)
 		return r;
-	if (users.ports > 0)
+	if (users.n_ports > 0)
 		return err_msg(
 			e, EBUSY,
 			"containers of other engines are on Docker's network %.12s: stop them "
 			"first",
 			json_text(row, "id"));
 	/* The stacked interface may be the network's own gateway. */
-	if (*users.stacked) {
+	if (*users.upper_ifname) {
 		AUTO_JSON json_t *conf = json_load_file(json_text(row, "file"), 0, NULL);
 
 		config_keys_normalize(conf);
@@ -176,9 +176,9 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 	}
 	if (unlink(json_text(row, "file")) < 0 && errno != ENOENT)
 		return err_sys(e, errno, "remove %s", json_text(row, "file"));
-	if (*users.stacked)
+	if (*users.upper_ifname)
 		log_info("the bridge %s is kept: the interface %s is stacked on it", bridge.name,
-			 users.stacked);
+			 users.upper_ifname);
 
 	return found > 0 && r == 0 ? link_del_async(nl, bridge.index, e) : 0;
 }
@@ -214,7 +214,8 @@ static int remove_docker_network(const struct docker_methods *m, const struct jn
 	log_info("Docker's network %.12s was removed by hand", id);
 	key = xasprintf("%c%s", KEY_REMOVED, id);
 
-	return store_put(m->d->store, STORE_DOCKER, key, strlen(key), "{}", 2, STORE_DURABLE, e);
+	return store_put(m->daemon->store, STORE_DOCKER, key, strlen(key), "{}", 2, STORE_DURABLE,
+			 e);
 }
 
 static void handle_docker_network_remove(void *ctx, struct control_call *call,
@@ -237,7 +238,7 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 	const char *network = json_text(params->json, "network");
 	const char *endpoint = json_text(params->json, "endpoint");
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(endpoint);
-	struct owner marks;
+	struct owner owner;
 
 	if (!*network || !*endpoint || !*json_text(params->json, "container")) {
 		control_reply_error_msg(
@@ -246,10 +247,10 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 		return;
 	}
 	if (record && *record->ifname && strcmp(record->network_id, network) == 0)
-		owner_init_attachment_tags(&marks, record->network, endpoint, record->ifname);
+		owner_init_attachment_tags(&owner, record->network, endpoint, record->ifname);
 	else /* the owner tag that netd used up to release 2.0.0-3 */
-		owner_init_attachment_tags(&marks, network, endpoint, "docker");
-	networks_handle_endpoint_rename(m->nets, call, params, &marks, "container");
+		owner_init_attachment_tags(&owner, network, endpoint, "docker");
+	networks_handle_endpoint_rename(m->nets, call, params, &owner, "container");
 }
 
 /* ---- docker.joined ------------------------------------------------------------------ */
@@ -258,17 +259,18 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 static json_t *collect_new_docker_sandboxes(struct docker_methods *m)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_JSON json_t *before = m->reported;
+	AUTO_JSON json_t *before = m->reported_sandboxes;
 	json_t *sandboxes = json_array();
 
 	docker_endpoint_list_load(&all);
-	m->reported = json_object();
-	for (size_t i = 0; i < all.n; i++) {
-		const struct docker_endpoint *record = all.v[i];
+	m->reported_sandboxes = json_object();
+	for (size_t i = 0; i < all.count; i++) {
+		const struct docker_endpoint *record = all.items[i];
 
 		if (!*record->sandbox || !record->has_dns)
 			continue;
-		json_object_set_new(m->reported, record->id, json_string(record->sandbox));
+		json_object_set_new(m->reported_sandboxes, record->id,
+				    json_string(record->sandbox));
 		if (strcmp(record->sandbox, json_text(before, record->id)) != 0)
 			json_array_append_new(sandboxes, json_string(record->sandbox));
 	}
@@ -281,8 +283,8 @@ static void clear_sandbox_wait_call(void *ctx, struct control_call *)
 	struct docker_methods *m = ctx;
 
 	m->joined_call = NULL;
-	ev_timer_stop(m->d->loop, &m->joined_timer);
-	ev_io_stop(m->d->loop, &m->changes);
+	ev_timer_stop(m->daemon->loop, &m->joined_timer);
+	ev_io_stop(m->daemon->loop, &m->records_io);
 }
 
 static void reply_with_joined_sandboxes(struct docker_methods *m, json_t *sandboxes)
@@ -306,7 +308,7 @@ static void on_docker_endpoint_dir_change(struct ev_loop *, ev_io *io, int)
 {
 	struct docker_methods *m = io->data;
 
-	if (file_watch_drain(&m->records))
+	if (file_watch_drain(&m->records_watch))
 		reply_if_sandboxes_joined(m);
 }
 
@@ -315,11 +317,11 @@ static void watch_docker_endpoint_dir(struct ev_loop *loop, ev_timer *timer, int
 {
 	struct docker_methods *m = timer->data;
 
-	if (m->records.fd < 0 && file_watch_open(&m->records, NULL) == 0)
-		ev_io_set(&m->changes, m->records.fd, EV_READ);
-	if (m->records.fd >= 0)
-		ev_io_start(loop, &m->changes);
-	if (file_watch_add(&m->records, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) == 0)
+	if (m->records_watch.fd < 0 && file_watch_open(&m->records_watch, NULL) == 0)
+		ev_io_set(&m->records_io, m->records_watch.fd, EV_READ);
+	if (m->records_watch.fd >= 0)
+		ev_io_start(loop, &m->records_io);
+	if (file_watch_add(&m->records_watch, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) == 0)
 		ev_timer_stop(loop, timer);
 	reply_if_sandboxes_joined(m);
 }
@@ -334,7 +336,7 @@ static void handle_docker_sandbox_wait(void *ctx, struct control_call *call, con
 	m->joined_call = call;
 	control_set_cancel_callback(call, clear_sandbox_wait_call, m);
 	ev_timer_set(&m->joined_timer, 0, JOINED_POLL_S);
-	ev_timer_start(m->d->loop, &m->joined_timer);
+	ev_timer_start(m->daemon->loop, &m->joined_timer);
 }
 
 /* ---- the module ------------------------------------------------------------------------ */
@@ -353,11 +355,12 @@ static void write_docker_driver_metrics(void *, struct metrics_page *page)
 	write_counter_metric(page, "heddle_netd_docker_calls_total", "Requests from dockerd",
 			     c.calls);
 	write_counter_metric(page, "heddle_netd_docker_refused_total",
-			     "Requests from dockerd that were refused", c.refused);
+			     "Requests from dockerd that were refused", c.refused_calls);
 	write_counter_metric(page, "heddle_netd_docker_pool_requests_total",
 			     "Subnets that dockerd has asked for", c.pool_requests);
 	write_counter_metric(page, "heddle_netd_docker_late_total",
-			     "Requests from dockerd that were answered after its timeout", c.late);
+			     "Requests from dockerd that were answered after its timeout",
+			     c.late_responses);
 }
 
 /* Also matches through symlinks such as /var/run, and before the socket exists. */
@@ -365,8 +368,8 @@ static bool is_docker_driver_socket(const char *path)
 {
 	const char *name = strrchr(path, '/');
 	AUTO_FREE char *dir = name ? xasprintf("%.*s/", (int)(name - path), path) : NULL;
-	AUTO_FREE char *there = dir ? realpath(dir, NULL) : NULL;
-	AUTO_FREE char *resolved = there ? xasprintf("%s%s", there, name) : NULL;
+	AUTO_FREE char *real_dir = dir ? realpath(dir, NULL) : NULL;
+	AUTO_FREE char *resolved = real_dir ? xasprintf("%s%s", real_dir, name) : NULL;
 
 	return strcmp(resolved ?: path, PLUGIN_SOCKET) == 0;
 }
@@ -402,7 +405,7 @@ static void symlink_docker_driver_socket(const char *path)
 struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks *nets)
 {
 	static const struct control_method methods[] = {
-		{ "docker.records", handle_docker_records, .root = true },
+		{ "docker.records", handle_docker_records, .root_only = true },
 		{ "docker.list", handle_docker_network_list },
 		{ "docker.remove", handle_docker_network_remove },
 		{ "docker.name", handle_docker_endpoint_rename },
@@ -411,12 +414,12 @@ struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks
 	};
 	struct docker_methods *m = xcalloc(1, sizeof(*m));
 
-	m->d = d;
+	m->daemon = d;
 	m->nets = nets;
-	m->records = (struct file_watch)FILE_WATCH_CLOSED;
+	m->records_watch = (struct file_watch)FILE_WATCH_CLOSED;
 	ev_init(&m->joined_timer, watch_docker_endpoint_dir);
-	ev_io_init(&m->changes, on_docker_endpoint_dir_change, -1, EV_READ);
-	m->joined_timer.data = m->changes.data = m;
+	ev_io_init(&m->records_io, on_docker_endpoint_dir_change, -1, EV_READ);
+	m->joined_timer.data = m->records_io.data = m;
 	json_decref(collect_new_docker_sandboxes(m));
 	control_register_methods(d->control, methods, m);
 	metrics_register_collector(d->metrics, write_docker_driver_metrics, NULL);
@@ -430,7 +433,7 @@ void docker_rpc_handlers_free(struct docker_methods *m)
 {
 	if (!m)
 		return;
-	file_watch_close(&m->records);
-	json_decref(m->reported);
+	file_watch_close(&m->records_watch);
+	json_decref(m->reported_sandboxes);
 	free(m);
 }

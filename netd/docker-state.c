@@ -21,8 +21,8 @@ static void count_docker_endpoints(json_t *row, const struct docker_endpoint_lis
 {
 	json_int_t all = 0, running = 0, by_gwbridge = 0;
 
-	for (size_t i = 0; i < endpoints->n; i++) {
-		const struct docker_endpoint *record = endpoints->v[i];
+	for (size_t i = 0; i < endpoints->count; i++) {
+		const struct docker_endpoint *record = endpoints->items[i];
 		const bool has_joined = *record->sandbox || record->is_adopted;
 
 		if (strcmp(record->network_id, json_text(row, "id")) != 0)

@@ -37,8 +37,8 @@
 enum { KEY_ALONE = 0x100, KEY_NAME, KEY_TUNNEL };
 
 struct arguments {
-	const char *file; /* NULL: NETD_CONF_FILE */
-	const char *name; /* of the node; NULL: the configuration's */
+	const char *config_file; /* NULL: NETD_CONF_FILE */
+	const char *name;	 /* of the node; NULL: the configuration's */
 	bool alone, tunnel;
 	char **args; /* the subcommand and its arguments */
 	int n_args;
@@ -62,7 +62,7 @@ static error_t netd_parse_option(int key, char *arg, struct argp_state *state)
 
 	switch (key) {
 	case 'c':
-		a->file = arg;
+		a->config_file = arg;
 		return 0;
 	case KEY_ALONE:
 		a->alone = true;
@@ -96,16 +96,16 @@ static const struct argp argp = {
 
 static int netd_command_run_daemon(struct arguments *a, struct config *c, struct err *e)
 {
-	c->alone = a->alone;
+	c->start_alone = a->alone;
 	privileges_use_data_dir_owner(c);
 
-	return daemon_run(c, a->file, e);
+	return daemon_run(c, a->config_file, e);
 }
 
 /* The configuration has already been loaded and validated. */
 static int netd_command_check_config(struct arguments *a, struct config *c, struct err *)
 {
-	const char *file = a->file ? a->file : NETD_CONF_FILE;
+	const char *file = a->config_file ? a->config_file : NETD_CONF_FILE;
 	AUTO_FREE char *warnings = config_warnings_format(c);
 	char *rest = warnings;
 
@@ -207,9 +207,9 @@ static int parse_join_addresses(char **args, int n, struct config_addrs *ret, st
 		struct config_name name;
 		int r;
 
-		if (ret->n < CONFIG_SEEDS_MAX &&
-		    config_parse_addr(args[i], &ret->list[ret->n]) == 0) {
-			ret->n++;
+		if (ret->count < CONFIG_SEEDS_MAX &&
+		    config_parse_addr(args[i], &ret->list[ret->count]) == 0) {
+			ret->count++;
 			continue;
 		}
 		if (config_parse_host_and_port(args[i], &name) < 0)
@@ -234,7 +234,7 @@ static int join_with_running_netd(const struct config *c, const char *token,
 	AUTO_FREE char *advice = NULL;
 	int r;
 
-	for (size_t i = 0; i < addrs->n; i++)
+	for (size_t i = 0; i < addrs->count; i++)
 		json_array_append_new(list, json_string(format_ip_and_port(&addrs->list[i], text)));
 	r = netd_join_cluster(socket, token, list, NULL, e);
 	if (r < 0)
@@ -251,7 +251,7 @@ static int join_with_running_netd(const struct config *c, const char *token,
 static int netd_command_join_cluster(struct arguments *a, struct config *c, struct err *e)
 {
 	AUTO(store_closep) struct store *s = NULL;
-	struct config_addrs addrs = { .n = 0 };
+	struct config_addrs addrs = { .count = 0 };
 	struct node_state self = { 0 };
 	char token_input[NETD_JOIN_TOKEN_SIZE], text[TOKEN_TEXT_LEN + 1];
 	struct token token;
@@ -311,7 +311,7 @@ static int run_subcommand(struct arguments *a, struct err *e)
 			       "unknown command \"%s\": use init, join or check, or give no "
 			       "command to run the daemon",
 			       a->args[0]);
-	r = config_load(a->file, &config, e);
+	r = config_load(a->config_file, &config, e);
 	if (r < 0)
 		return r;
 	r = command->fn(a, &config, e);

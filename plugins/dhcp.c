@@ -111,13 +111,13 @@ static const char *find_cni_arg(const char *args, const char *name, size_t *ret_
 	const size_t len = strlen(name);
 
 	while (args && *args) {
-		const size_t all = strcspn(args, ";");
+		const size_t pair_len = strcspn(args, ";");
 
-		if (all > len && strncmp(args, name, len) == 0 && args[len] == '=') {
-			*ret_len = all - len - 1;
+		if (pair_len > len && strncmp(args, name, len) == 0 && args[len] == '=') {
+			*ret_len = pair_len - len - 1;
 			return args + len + 1;
 		}
-		args += all + (args[all] == ';');
+		args += pair_len + (args[pair_len] == ';');
 	}
 
 	return NULL;
@@ -194,18 +194,18 @@ static int dhcp_conf_read(const struct cni_request *rq, struct dhcp_conf *ret, s
 
 static int connect_to_dhcp_daemon(const char *path, struct err *e)
 {
-	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return err_sys(e, errno, "open a socket");
-	if (strlen(path) >= sizeof(at.sun_path))
+	if (strlen(path) >= sizeof(addr.sun_path))
 		return err_cni(
 			e, CNI_E_CONFIG,
 			"ipam.daemonSocketPath: %s: a socket's path has at most %zu characters",
-			path, sizeof(at.sun_path) - 1);
-	strcpy(at.sun_path, path);
-	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0)
+			path, sizeof(addr.sun_path) - 1);
+	strcpy(addr.sun_path, path);
+	if (connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) == 0)
 		return MOVE_FD(fd);
 	if (errno == EPROTOTYPE)
 		return err_msg(e, EPROTOTYPE,
@@ -242,9 +242,9 @@ static int call_dhcp_daemon(const struct cni_request *rq, const struct dhcp_conf
 
 	if (fd < 0)
 		return fd;
-	for (size_t i = 0; valid && i < rq->n_valid; i++)
-		json_array_append_new(valid, json_pack("[s, s]", rq->valid[i].container_id,
-						       rq->valid[i].ifname));
+	for (size_t i = 0; valid && i < rq->n_gc_valid; i++)
+		json_array_append_new(valid, json_pack("[s, s]", rq->gc_valid[i].container_id,
+						       rq->gc_valid[i].ifname));
 	doc = dhcp_rpc_encode_request(&call);
 	if (!doc)
 		return err_msg(e, EINVAL,
@@ -343,7 +343,7 @@ static int dhcp_check(const struct cni_request *rq, struct err *e)
 static int dhcp_repair(const struct cni_request *rq, struct err *e)
 {
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	char had[IP_STRLEN], given[IP_STRLEN];
+	char old_ip[IP_STRLEN], new_ip[IP_STRLEN];
 	const struct ip_addr *ip = NULL;
 	int r;
 
@@ -360,13 +360,13 @@ static int dhcp_repair(const struct cni_request *rq, struct err *e)
 	return err_msg(e, EADDRNOTAVAIL,
 		       "the DHCP server now leases %s instead of %s, which the container uses: "
 		       "restart the container",
-		       res.n_ips > 0 ? ip_str(&res.ips[0].address.addr, given) : "nothing",
-		       ip_str(ip, had));
+		       res.n_ips > 0 ? ip_str(&res.ips[0].address.addr, new_ip) : "nothing",
+		       ip_str(ip, old_ip));
 }
 
 static int dhcp_gc(const struct cni_request *rq, struct err *e)
 {
-	return rq->valid_given ? read_conf_and_call_dhcp_daemon(rq, "GC", e) : 0;
+	return rq->has_gc_list ? read_conf_and_call_dhcp_daemon(rq, "GC", e) : 0;
 }
 
 static int dhcp_status(const struct cni_request *rq, struct err *e)

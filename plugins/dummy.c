@@ -15,7 +15,7 @@ int main(void)
 	static const struct iface_plugin dummy = {
 		.name = "dummy",
 		.keys = conf_keys,
-		.size = sizeof(defaults),
+		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "dummy",
 		.gc = container_link_gc,

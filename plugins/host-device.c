@@ -116,7 +116,7 @@ struct sysfs_location {
 
 /* The strings are borrowed from the config; NULL or "" means unset.  The first one set is used. */
 struct host_device {
-	struct container_link in; /* its master is the device as it was on the host */
+	struct container_link base; /* its master is the device as it was on the host */
 	const char *device;
 	const char *hwaddr;
 	uint8_t mac[MAC_LEN]; /* of hwaddr */
@@ -197,7 +197,7 @@ static int find_pci_or_auxiliary_device(const char *id, struct sysfs_location *s
 /* A device with a userspace driver (DPDK) is not moved. */
 static int host_device_read_conf(struct plugin_call *call, struct err *e)
 {
-	struct host_device *d = call->own;
+	struct host_device *d = call->priv;
 	struct jnode parent, value;
 	int r = 0;
 
@@ -229,7 +229,7 @@ static int device_find_by_mac(struct nl *host, const struct host_device *conf, s
 	if (r < 0)
 		return r;
 	/* Take the first: a VLAN on top of it has the same MAC address, and a higher index. */
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (all.list[i].has_mac && memcmp(all.list[i].mac, conf->mac, MAC_LEN) == 0) {
 			*ret = all.list[i];
 			return 0;
@@ -255,39 +255,39 @@ static int device_find_by_name(struct nl *host, const char *name, struct link *r
 
 static int host_device_find(struct plugin_call *call, struct err *e)
 {
-	struct host_device *d = call->own;
+	struct host_device *d = call->priv;
 	char name[IFNAMSIZ];
 	int r;
 
 	if (call->userspace_driver)
 		return 0;
 	if (is_nonempty(d->device))
-		return device_find_by_name(call->host, d->device, &d->in.master, e);
+		return device_find_by_name(call->host_nl, d->device, &d->base.master, e);
 	if (is_nonempty(d->hwaddr))
-		return device_find_by_mac(call->host, d, &d->in.master, e);
+		return device_find_by_mac(call->host_nl, d, &d->base.master, e);
 	if (!*d->sysfs.dir)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the device is missing: set device, hwaddr, kernelpath, pciBusID or "
 			       "runtimeConfig.deviceID");
 	r = find_device_ifname(d->sysfs.dir, name, e);
 
-	return r < 0 ? r : device_find_by_name(call->host, name, &d->in.master, e);
+	return r < 0 ? r : device_find_by_name(call->host_nl, name, &d->base.master, e);
 }
 
 /* ---- step: the device is in the container ------------------------------------- */
 
 static int host_device_move_in(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	int r;
 
 	if (call->userspace_driver)
 		return 0;
-	r = hostdev_move_into_container(call->host, &a->master, call->rq, e);
+	r = hostdev_move_into_container(call->host_nl, &conf->master, call->rq, e);
 	if (r < 0)
-		return err_wrap(e, r, "move %s into the container", a->master.name);
+		return err_wrap(e, r, "move %s into the container", conf->master.name);
 
-	return link_get(call->inside, call->rq->ifname, &a->link, e);
+	return link_get(call->container_nl, call->rq->ifname, &conf->link, e);
 }
 
 static int host_device_check_alias(struct plugin_call *call, struct err *e)
@@ -296,8 +296,8 @@ static int host_device_check_alias(struct plugin_call *call, struct err *e)
 
 	/* iface_plugin_check_link() reports a missing interface. */
 	if (call->userspace_driver || !cni_check_is_strict(call->rq) ||
-	    plugin_env_get().keep_inside ||
-	    link_get(call->inside, call->rq->ifname, &link, NULL) < 0 ||
+	    plugin_env_get().skips_container_side ||
+	    link_get(call->container_nl, call->rq->ifname, &link, NULL) < 0 ||
 	    hostdev_is_moved(call->rq, &link))
 		return 0;
 
@@ -314,9 +314,9 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 	struct link link;
 	int r;
 
-	if (call->userspace_driver || plugin_env_get().keep_inside)
+	if (call->userspace_driver || plugin_env_get().skips_container_side)
 		return 0;
-	r = link_find(call->inside, call->rq->ifname, &link, e);
+	r = link_find(call->container_nl, call->rq->ifname, &link, e);
 	if (r == 0 && (r = host_device_find(call, e)) == 0)
 		r = host_device_move_in(call, e);
 
@@ -331,17 +331,17 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
  */
 static int host_device_move_out(struct plugin_call *call, struct err *e)
 {
-	const struct link *was = &((struct host_device *)call->own)->in.master;
+	const struct link *original = &((struct host_device *)call->priv)->base.master;
 	AUTO(nl_closep) struct nl *host = NULL;
 	struct link link;
 	int r = call->userspace_driver ? 0 : nl_open(NETLINK_ROUTE, &host, e);
 
 	if (r < 0 || call->userspace_driver ||
 	    (r = hostdev_move_back_to_host(host, call->rq, e)) < 0 || !call->new_result ||
-	    link_get(host, was->name, &link, NULL) < 0)
+	    link_get(host, original->name, &link, NULL) < 0)
 		return r;
-	link_put_alias(host, link.index, was->alias);
-	link_put_flags(host, link.index, was->flags, IFF_UP);
+	link_put_alias(host, link.index, original->alias);
+	link_put_flags(host, link.index, original->flags, IFF_UP);
 
 	return nl_commit(host, e);
 }
@@ -362,8 +362,8 @@ static int host_device_gc(struct plugin_call *call, struct err *e)
  */
 static int host_device_get_addresses(struct plugin_call *call, struct err *e)
 {
-	const struct host_device *d = call->own;
-	const struct link *link = &d->in.link;
+	const struct host_device *d = call->priv;
+	const struct link *link = &d->base.link;
 	int r = 0;
 
 	if (call->ipam_needs_link)
@@ -386,8 +386,8 @@ int main(void)
 	static const struct iface_plugin host_device = {
 		.name = "host-device",
 		.keys = conf_keys,
-		.size = sizeof(struct host_device),
-		.read = host_device_read_conf,
+		.priv_size = sizeof(struct host_device),
+		.read_conf = host_device_read_conf,
 		.prepare = host_device_find,
 		.release = host_device_move_out,
 		.gc = host_device_gc,

@@ -49,22 +49,22 @@ static int host_network_add(const struct cni_request *rq, struct cni_result *res
 	    (r = link_list_all(nl, &links, e)) < 0 || (r = addr_list_all(nl, 0, &addrs, e)) < 0 ||
 	    (r = route_list_all(nl, 0, &routes, e)) < 0)
 		return r;
-	for (const struct link *link = links.list; link < links.list + links.n; link++) {
-		int at = cni_result_add_iface(res, link->name,
-					      link->has_mac ? mac_str(link->mac, mac) : NULL,
-					      rq->netns);
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
+		int index = cni_result_add_iface(res, link->name,
+						 link->has_mac ? mac_str(link->mac, mac) : NULL,
+						 rq->netns);
 
-		res->ifaces[at].mtu = link->mtu;
+		res->ifaces[index].mtu = link->mtu;
 	}
-	for (size_t i = 0; i < addrs.n; i++) {
+	for (size_t i = 0; i < addrs.count; i++) {
 		struct cni_ip ip = { .iface = -1, .address = addrs.list[i].net };
 
-		for (size_t k = 0; k < links.n; k++)
+		for (size_t k = 0; k < links.count; k++)
 			if (links.list[k].index == addrs.list[i].index)
 				ip.iface = (int)k;
 		cni_result_add_ip(res, &ip);
 	}
-	for (const struct route *route = routes.list; route < routes.list + routes.n; route++) {
+	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {
 		const struct cni_route entry = { .dst = { .addr.family = route->dst.addr.family },
 						 .gw = route->gw,
 						 .mtu = route->mtu,
@@ -93,7 +93,7 @@ int main(void)
 {
 	static const struct cni_plugin host = {
 		.name = "host",
-		.own_netns = true,
+		.allows_host_netns = true,
 		.add = host_network_add,
 		.del = host_network_del,
 		.check = host_network_check,

@@ -21,8 +21,8 @@
 
 static const struct jn_key conf_keys[] = {
 	{ "master", JN_CALL, 0, .call = container_link_parse_master },
-	{ "mode", JN_WORD, offsetof(struct container_link, value), IPVLAN_MODE_L2,
-	  .words = "l2 l3 l3s" },
+	{ "mode", JN_WORD, offsetof(struct container_link, mode_or_vlan), IPVLAN_MODE_L2,
+	  .choices = "l2 l3 l3s" },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
 	{ 0 },
@@ -31,18 +31,18 @@ static const struct jn_key conf_keys[] = {
 static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 {
 	const struct cni_result *prev = call->rq->command == CNI_ADD ? call->rq->prev : NULL;
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 
 	/* In modes l3 and l3s the kernel routes, without ARP. */
-	a->on_lan = a->probe_via_master = a->value == IPVLAN_MODE_L2;
-	if (a->master_name || !prev)
+	conf->on_lan = conf->probe_via_master = conf->mode_or_vlan == IPVLAN_MODE_L2;
+	if (conf->master_name || !prev)
 		return 0;
 	if (prev->n_ifaces != 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "master: prevResult has %zu interfaces, so the master is ambiguous; "
 			       "set master",
 			       prev->n_ifaces);
-	a->master_name = prev->ifaces[0].name;
+	conf->master_name = prev->ifaces[0].name;
 
 	return 0;
 }
@@ -55,7 +55,7 @@ static int ipvlan_create(struct plugin_call *call, struct err *e)
 		return err_wrap(e, r,
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
-				((struct container_link *)call->own)->master.name);
+				((struct container_link *)call->priv)->master.name);
 	if (r == 0 && call->new_result && call->rq->prev && !ipam_configured(call->rq))
 		cni_result_copy(call->rq->prev, call->new_result);
 
@@ -68,15 +68,15 @@ int main(void)
 							.create = ipvlan_create,
 							.has_master = true,
 							.needs_address = true,
-							.what = "mode" };
+							.value_name = "mode" };
 	static const struct iface_plugin ipvlan = {
 		.name = "ipvlan",
 		.keys = conf_keys,
-		.size = sizeof(defaults),
+		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "ipvlan",
 		.shares_addresses = true,
-		.read = ipvlan_read_conf,
+		.read_conf = ipvlan_read_conf,
 		.prepare = container_link_find_master,
 		.gc = container_link_gc,
 		.steps = { CONTAINER_LINK_STEPS },

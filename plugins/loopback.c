@@ -50,7 +50,7 @@ int main(void)
 {
 	static const struct cni_plugin loopback = {
 		.name = "loopback",
-		.inside_only = true,
+		.container_only = true,
 		.add = loopback_add,
 		.del = loopback_bring_down_on_del,
 		.check = loopback_check,

@@ -32,7 +32,7 @@
 /* ---- config -------------------------------------------------------------- */
 
 struct macvlan {
-	struct container_link in;
+	struct container_link base;
 	uint32_t mode; /* MACVLAN_MODE_* */
 	uint32_t bc_queue_len;
 	bool pinned;
@@ -98,34 +98,36 @@ static int enable_pinned_forwarding(struct plugin_call *call, struct err *e)
 static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 {
 	const char *leases = json_text(json_object_get(call->rq->conf.json, "ipam"), "dataDir");
-	struct macvlan *v = call->own;
+	struct macvlan *macvlan = call->priv;
 	int r = iface_plugin_read_runtime_mac(call, e);
 
 	if (r < 0)
 		return r;
-	if (call->conf->has_mac && v->mode == MACVLAN_MODE_PASSTHRU)
+	if (call->conf->has_mac && macvlan->mode == MACVLAN_MODE_PASSTHRU)
 		return err_cni(e, CNI_E_CONFIG,
 			       "mac: with mode passthru the interface has the MAC address of its "
 			       "master; ask for none, or choose another mode");
-	if (v->pinned && (v->mode == MACVLAN_MODE_PASSTHRU || v->in.master_in_container))
+	if (macvlan->pinned &&
+	    (macvlan->mode == MACVLAN_MODE_PASSTHRU || macvlan->base.master_in_container))
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the macvlan stays on the host, so the mode cannot be "
 			       "passthru, and linkInContainer has to be false");
-	if (v->pinned && (!ipam_configured(call->rq) || ipam_needs_interface(call->rq)))
+	if (macvlan->pinned && (!ipam_configured(call->rq) || ipam_needs_interface(call->rq)))
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the container is restricted to its assigned addresses, so "
 			       "it needs an ipam type other than dhcp");
-	if (host_access_is_enabled(&v->access) &&
-	    (v->mode != MACVLAN_MODE_BRIDGE || v->in.master_in_container || call->ipam_needs_link))
+	if (host_access_is_enabled(&macvlan->access) &&
+	    (macvlan->mode != MACVLAN_MODE_BRIDGE || macvlan->base.master_in_container ||
+	     call->ipam_needs_link))
 		return err_cni(e, CNI_E_CONFIG,
 			       HOST_ACCESS_KEY ": it needs the mode bridge, a master on the host, "
 					       "and an ipam type other than dhcp");
-	v->access.network = call->rq->network;
-	v->access.mtu = call->conf->mtu;
-	v->access.lease_dir = *leases ? leases : DEFAULT_LEASE_DIR;
-	if (v->pinned) {
-		v->in.kind = "veth";
-		v->in.after_ipam = enable_pinned_forwarding;
+	macvlan->access.network = call->rq->network;
+	macvlan->access.mtu = call->conf->mtu;
+	macvlan->access.lease_dir = *leases ? leases : DEFAULT_LEASE_DIR;
+	if (macvlan->pinned) {
+		macvlan->base.kind = "veth";
+		macvlan->base.after_ipam = enable_pinned_forwarding;
 	}
 
 	return 0;
@@ -137,7 +139,7 @@ static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 static int check_bcqueuelen_supported(struct plugin_call *call, uint32_t wanted, struct err *e)
 {
 	struct link link;
-	int r = link_get(call->inside, call->rq->owner.host_ifname, &link, e);
+	int r = link_get(call->container_nl, call->rq->owner.host_ifname, &link, e);
 
 	if (r < 0 || link.bc_queue_len)
 		return r;
@@ -150,63 +152,66 @@ static int check_bcqueuelen_supported(struct plugin_call *call, uint32_t wanted,
 /* A deleted interface comes back with its MAC address. */
 static int macvlan_create(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = call->own;
+	const struct macvlan *macvlan = call->priv;
 	const struct link_macvlan wanted = {
 		.name = call->rq->owner.host_ifname,
-		.master = v->in.master.index,
-		.netns = v->in.master_in_container ? -1 : call->rq->netns_fd,
-		.mode = v->mode,
-		.mac = v->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->mac,
+		.master = macvlan->base.master.index,
+		.netns = macvlan->base.master_in_container ? -1 : call->rq->netns_fd,
+		.mode = macvlan->mode,
+		.mac = macvlan->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->mac,
 		.mtu = call->conf->mtu,
 		.group = call->rq->owner.group,
-		.bc_queue_len = v->bc_queue_len,
+		.bc_queue_len = macvlan->bc_queue_len,
 	};
-	struct nl *nl = v->in.master_in_container ? call->inside : call->host;
+	struct nl *nl = macvlan->base.master_in_container ? call->container_nl : call->host_nl;
 	int r;
 
-	if (v->pinned && !call->mac)
+	if (macvlan->pinned && !call->mac)
 		return err_cni(e, CNI_E_CONFIG, "prevResult: it has no MAC address for %s",
 			       call->rq->ifname);
-	if (v->pinned)
+	if (macvlan->pinned)
 		return macvlan_relay_create(call, &wanted, e);
 	link_put_macvlan(nl, &wanted);
 	r = nl_commit(nl, e);
 	if (r < 0)
-		return err_wrap(e, r, "attach to the master %s", v->in.master.name);
+		return err_wrap(e, r, "attach to the master %s", macvlan->base.master.name);
 
-	return v->bc_queue_len ? check_bcqueuelen_supported(call, v->bc_queue_len, e) : 0;
+	return macvlan->bc_queue_len ? check_bcqueuelen_supported(call, macvlan->bc_queue_len, e)
+				     : 0;
 }
 
 static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = call->own;
+	const struct macvlan *macvlan = call->priv;
 	struct link link;
 
 	/* An earlier step has reported a missing interface. */
-	if (link_get(call->inside, call->rq->ifname, &link, NULL) < 0)
+	if (link_get(call->container_nl, call->rq->ifname, &link, NULL) < 0)
 		return 0;
-	if (v->pinned)
-		return macvlan_relay_check(call->rq, link.mac, v->mode, e);
+	if (macvlan->pinned)
+		return macvlan_relay_check(call->rq, link.mac, macvlan->mode, e);
 
-	return link.macvlan_mode == v->mode || plugin_env_get().keep_inside ||
+	return link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
 			       !cni_check_is_strict(call->rq)
 		       ? 0
 		       : cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
 						   link.name, macvlan_mode_name(link.macvlan_mode),
-						   macvlan_mode_name(v->mode));
+						   macvlan_mode_name(macvlan->mode));
 }
 
 /* Delete an incomplete relay, or a macvlan with the wrong mode; the next step recreates it. */
 static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = call->own;
+	const struct macvlan *macvlan = call->priv;
 
-	if (!v->pinned)
+	if (!macvlan->pinned)
 		return macvlan_check_mode(call, NULL) == -ESTALE
 			       ? container_link_delete(call, "macvlan", e)
 			       : 0;
 
-	return call->mac && macvlan_relay_check(call->rq, call->mac, v->mode, NULL) == -ESTALE &&
+	return call->mac &&
+			       macvlan_relay_check(call->rq, call->mac, macvlan->mode, NULL) ==
+				       -ESTALE &&
 			       enable_pinned_forwarding(call, NULL) < 0
 		       ? macvlan_relay_delete(call->rq, e)
 		       : 0;
@@ -214,14 +219,14 @@ static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 
 static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return ((struct macvlan *)call->own)->pinned && call->mac
+	return ((struct macvlan *)call->priv)->pinned && call->mac
 		       ? enable_pinned_forwarding(call, e)
 		       : 0;
 }
 
 static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	return call->new_result && ((struct macvlan *)call->own)->pinned
+	return call->new_result && ((struct macvlan *)call->priv)->pinned
 		       ? macvlan_relay_delete(call->rq, e)
 		       : 0;
 }
@@ -231,16 +236,17 @@ static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 /* The master is looked up again: REPAIR has not, and for a pinned macvlan ADD has replaced it. */
 static int ensure_host_access(struct plugin_call *call, struct err *e)
 {
-	struct macvlan *v = call->own;
+	struct macvlan *macvlan = call->priv;
 	struct link dev;
 	int r;
 
-	if (!host_access_is_enabled(&v->access))
+	if (!host_access_is_enabled(&macvlan->access))
 		return 0;
 	if ((r = container_link_find_master(call, e)) < 0 ||
-	    (r = host_access_ensure(call->host, &v->access, &v->in.master, &dev, e)) < 0 ||
-	    (r = host_access_routes_ensure(call->host, &v->access, &dev, call->rq, call->result,
-					   e)) < 0)
+	    (r = host_access_ensure(call->host_nl, &macvlan->access, &macvlan->base.master, &dev,
+				    e)) < 0 ||
+	    (r = host_access_routes_ensure(call->host_nl, &macvlan->access, &dev, call->rq,
+					   call->result, e)) < 0)
 		return err_wrap(e, r, "set up host access");
 
 	return 0;
@@ -270,18 +276,18 @@ static int repair_host_access(struct plugin_call *call, struct err *e)
 /* An engine's config may be from before an update, and the container's own network works without. */
 static int check_host_access(struct plugin_call *call, struct err *e)
 {
-	const struct macvlan *v = call->own;
+	const struct macvlan *macvlan = call->priv;
 	char reason[WITHDRAWAL_REASON_SIZE];
 	struct link dev;
 	int r = 0;
 
-	if (!host_access_is_enabled(&v->access) || !cni_check_is_strict(call->rq) ||
-	    withdrawal_find(&v->access, reason))
+	if (!host_access_is_enabled(&macvlan->access) || !cni_check_is_strict(call->rq) ||
+	    withdrawal_find(&macvlan->access, reason))
 		return 0;
-	CNI_CHECK_STEP(r, host_access_check(call->host, &v->access, &dev, e));
+	CNI_CHECK_STEP(r, host_access_check(call->host_nl, &macvlan->access, &dev, e));
 	if (dev.index)
-		CNI_CHECK_STEP(r, host_access_routes_check(call->host, &v->access, &dev, call->rq,
-							   call->result, e));
+		CNI_CHECK_STEP(r, host_access_routes_check(call->host_nl, &macvlan->access, &dev,
+							   call->rq, call->result, e));
 
 	return r;
 }
@@ -310,17 +316,17 @@ static int macvlan_gc(struct plugin_call *call, struct err *e)
 /* STATUS.  With linkInContainer each container has its own master, so there is nothing to check. */
 static int macvlan_status(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = call->own;
-	int r = a->master_in_container ? 0 : nl_open(NETLINK_ROUTE, &call->host, e);
+	const struct container_link *conf = call->priv;
+	int r = conf->master_in_container ? 0 : nl_open(NETLINK_ROUTE, &call->host_nl, e);
 
-	if (r < 0 || a->master_in_container)
+	if (r < 0 || conf->master_in_container)
 		return r;
 	r = container_link_find_master(call, e);
-	if (r == 0 && !(a->master.flags & IFF_UP))
+	if (r == 0 && !(conf->master.flags & IFF_UP))
 		r = err_cni(e, CNI_E_UNAVAILABLE, "master: %s is down: bring it up",
-			    a->master.name);
+			    conf->master.name);
 	if (r < 0 && e)
-		e->cni = CNI_E_UNAVAILABLE;
+		e->cni_code = CNI_E_UNAVAILABLE;
 
 	return r;
 }
@@ -328,23 +334,23 @@ static int macvlan_status(struct plugin_call *call, struct err *e)
 int main(void)
 {
 	static const struct macvlan defaults = {
-		.in = { .kind = "macvlan",
-			.create = macvlan_create,
-			.has_master = true,
-			.on_lan = true },
+		.base = { .kind = "macvlan",
+			  .create = macvlan_create,
+			  .has_master = true,
+			  .on_lan = true },
 		.mode = MACVLAN_MODE_BRIDGE,
 	};
 	static const struct iface_plugin macvlan = {
 		.name = "macvlan",
-		.host = &iface_plugin_host_ops,
+		.host_ops = &iface_plugin_host_ops,
 		.keys = conf_keys,
-		.size = sizeof(struct macvlan),
+		.priv_size = sizeof(struct macvlan),
 		.defaults = &defaults,
 		.kind = "macvlan",
-		.read = macvlan_read_conf,
+		.read_conf = macvlan_read_conf,
 		.prepare = container_link_find_master,
 		.release = macvlan_release,
-		.ready = macvlan_status,
+		.status = macvlan_status,
 		.gc = macvlan_gc,
 		.steps =
 			{

@@ -46,7 +46,7 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 	if ((r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0 ||
 	    (r = link_list_all(inside, &all, e)) < 0 || (r = link_get(inside, "lo", &lo, e)) < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (is_network_interface(&all.list[i]))
 			return err_cni(
 				e, CNI_E_CONFIG,
@@ -83,21 +83,21 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *inside = NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	struct err found = { 0 };
+	struct err mismatches = { 0 };
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
 	if (r == 0)
-		r = loopback_check_is_up(inside, &found);
+		r = loopback_check_is_up(inside, &mismatches);
 	if ((r < 0 && r != -ESTALE) || (r = link_list_all(inside, &all, e)) < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (is_network_interface(&all.list[i]) && cni_check_is_strict(rq))
 			(void)cni_check_report_mismatch(
-				&found, "the container has the interface %s besides lo",
+				&mismatches, "the container has the interface %s besides lo",
 				all.list[i].name);
-	if (found.cni != CNI_E_CHECK)
+	if (mismatches.cni_code != CNI_E_CHECK)
 		return 0;
-	*e = found;
+	*e = mismatches;
 
 	return -ESTALE;
 }
@@ -106,7 +106,7 @@ int main(void)
 {
 	static const struct cni_plugin none = {
 		.name = "none",
-		.inside_only = true,
+		.container_only = true,
 		.add = none_network_add,
 		.del = none_network_del,
 		.check = none_network_check,

@@ -62,7 +62,7 @@ struct overlay {
 	const char *socket; /* NULL: the default socket */
 	bool hairpin;
 	bool link_local;
-	bool in_pod; /* netd runs in a Kubernetes pod */
+	bool netd_in_pod; /* netd runs in a Kubernetes pod */
 	bool has_ipam;
 	struct netd *netd;
 	bool committed;
@@ -92,14 +92,14 @@ static const struct jn_key conf_keys[] = {
 	{ "socket", JN_STR, offsetof(struct overlay, socket) },
 	{ "hairpinMode", JN_BOOL, offsetof(struct overlay, hairpin) },
 	{ "linkLocal", JN_BOOL, offsetof(struct overlay, link_local) },
-	{ "netdInPod", JN_BOOL, offsetof(struct overlay, in_pod) },
+	{ "netdInPod", JN_BOOL, offsetof(struct overlay, netd_in_pod) },
 	{ "ipam", JN_CALL, 0, .call = overlay_read_ipam },
 	{ 0 },
 };
 
 static int overlay_read_conf(struct plugin_call *call, struct err *e)
 {
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 
 	o->network = o->network ?: call->rq->network;
 	call->iface.no_link_local = !o->link_local;
@@ -112,7 +112,7 @@ static int overlay_read_conf(struct plugin_call *call, struct err *e)
 
 static void overlay_free_state(struct plugin_call *call)
 {
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 
 	netd_close(o->netd);
 	json_decref(o->lease);
@@ -137,7 +137,7 @@ static bool is_netd_down(int r)
 /* If netd runs in a pod, replace the error, which names a systemd unit.  Return: @r. */
 static int report_netd_down(const struct overlay *o, int r, struct err *e)
 {
-	if (o->in_pod)
+	if (o->netd_in_pod)
 		(void)err_cni(e, CNI_E_AGAIN,
 			      PHRASE_NETD_UNREACHABLE
 			      "%s: %s; heddle's pod has to run on this node",
@@ -149,7 +149,7 @@ static int report_netd_down(const struct overlay *o, int r, struct err *e)
 /* @pod_ms: how long a netd in a pod may take to start */
 static int connect_to_netd(const struct overlay *o, int pod_ms, struct netd **ret, struct err *e)
 {
-	int r = netd_connect_retry(o->socket, o->in_pod ? pod_ms : 0, ret, e);
+	int r = netd_connect_retry(o->socket, o->netd_in_pod ? pod_ms : 0, ret, e);
 
 	return is_netd_down(r) ? report_netd_down(o, r, e) : r;
 }
@@ -167,7 +167,7 @@ static int call_netd(const struct overlay *o, const char *method, const json_t *
 static json_t *overlay_attachment_json(const struct cni_request *rq)
 {
 	return json_pack("{s:s, s:s, s:s}", "owner", rq->network, "container", rq->container_id,
-			 "ifname", rq->own_ifname);
+			 "ifname", rq->orig_ifname);
 }
 
 static int report_non_utf8_ifname(struct err *e)
@@ -182,9 +182,9 @@ static int read_requested_addresses(const struct cni_request *rq, struct request
 	struct cni_args args = { 0 };
 	int r = requested_ips_from_runtime(rq, false, list, e);
 
-	if (r == 0 && list->n == 0)
+	if (r == 0 && list->count == 0)
 		r = requested_ips_from_args(rq, false, list, e);
-	if (r < 0 || list->n > 0)
+	if (r < 0 || list->count > 0)
 		return r;
 	r = cni_args_parse(rq->args, &args, e);
 	if (r == 0)
@@ -203,7 +203,7 @@ static int add_requested_ips_and_mac(const struct cni_request *rq, json_t *param
 	bool given = false;
 	int r = read_requested_addresses(rq, &list, e);
 
-	for (size_t i = 0; r == 0 && i < list.n; i++)
+	for (size_t i = 0; r == 0 && i < list.count; i++)
 		(void)json_array_append_new(ips, ip_json(&list.ips[i].address.addr));
 	requested_ips_clear(&list);
 	if (r == 0)
@@ -246,7 +246,7 @@ static int build_endpoint_reserve_request(const struct cni_request *rq, const st
 	if (name && dns_name_is_valid(name))
 		(void)json_object_set_new(params, "name", json_string(name));
 	/* Docker passes an endpoint's ID, so a drained node cannot recognise its containers. */
-	if (plugin_env_get().bare)
+	if (plugin_env_get().skips_ip_config)
 		(void)json_object_set_new(params, "anonymous", json_true());
 	/* netd uses the path to check that the container exists.  It is omitted if not UTF-8. */
 	(void)json_object_set_new(params, "netns", json_string(rq->netns));
@@ -264,7 +264,7 @@ static int build_endpoint_reserve_request(const struct cni_request *rq, const st
 
 /* Where overlay_read_lease() puts the answer. */
 struct overlay_lease {
-	struct overlay *o;
+	struct overlay *overlay;
 	struct cni_result *res;
 	uint32_t mtu;
 };
@@ -310,7 +310,7 @@ static int overlay_read_routes(const struct jnode *n, void *data, struct err *e)
 
 static int overlay_read_mac(const struct jnode *n, void *data, struct err *e)
 {
-	struct iface_plugin_conf *conf = &((struct overlay_lease *)data)->o->common;
+	struct iface_plugin_conf *conf = &((struct overlay_lease *)data)->overlay->common;
 	int r = jn_mac(n, conf->mac, e);
 
 	conf->has_mac = r == 0;
@@ -320,7 +320,7 @@ static int overlay_read_mac(const struct jnode *n, void *data, struct err *e)
 
 static int overlay_read_bridge(const struct jnode *n, void *data, struct err *e)
 {
-	return attachment_read_ifname(n, &((struct overlay_lease *)data)->o->bridge_name, e);
+	return attachment_read_ifname(n, &((struct overlay_lease *)data)->overlay->bridge_name, e);
 }
 
 /* A route without gw uses this gateway anyway, but Multus would report "<nil>" for it. */
@@ -345,7 +345,7 @@ static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct 
 		{ "routes", JN_CALL, .call = overlay_read_routes },
 		{ 0 },
 	};
-	struct overlay_lease lease = { .o = o, .res = res };
+	struct overlay_lease lease = { .overlay = o, .res = res };
 	const struct jnode root = jn_root(o->lease);
 	int r = jn_read_object_keys(&root, keys, &lease, e);
 
@@ -359,8 +359,8 @@ static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct 
 
 static int overlay_find_bridge(struct plugin_call *call, struct err *e)
 {
-	const char *name = ((struct overlay *)call->own)->bridge_name;
-	int r = bridge_find(call->host, name, &call->bridge, e);
+	const char *name = ((struct overlay *)call->priv)->bridge_name;
+	int r = bridge_find(call->host_nl, name, &call->bridge, e);
 
 	if (r == 0)
 		return err_cni(e, CNI_E_AGAIN, "netd's bridge %s does not exist", name);
@@ -371,7 +371,7 @@ static int overlay_find_bridge(struct plugin_call *call, struct err *e)
 static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 {
 	AUTO_JSON json_t *params = NULL;
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 	size_t n4 = 0;
 	int r;
 
@@ -394,7 +394,7 @@ static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 {
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 	int r;
 
 	if (!params)
@@ -415,7 +415,7 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 static int fetch_endpoint_from_netd(struct plugin_call *call, struct err *e)
 {
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 	struct jnode root, bridge;
 	int r = params ? call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e)
 		       : report_non_utf8_ifname(e);
@@ -469,7 +469,7 @@ static int diff_mtu_route(const struct plugin_call *call, uint32_t mtu, int inde
 {
 	const struct cni_ip *ip = overlay_find_address(call->result, AF_INET);
 	AUTO(route_list_clear) struct route_list all = { 0 };
-	int r = route_list_all(call->inside, AF_INET, &all, e);
+	int r = route_list_all(call->container_nl, AF_INET, &all, e);
 
 	*want = *old = (struct route){ 0 };
 	if (ip && effective_mtu(call->result, mtu) > mtu)
@@ -479,7 +479,7 @@ static int diff_mtu_route(const struct plugin_call *call, uint32_t mtu, int inde
 					.mtu = mtu,
 					.scope = RT_SCOPE_LINK,
 					.protocol = MTU_ROUTE_PROTOCOL };
-	for (const struct route *route = all.list; route < all.list + all.n; route++) {
+	for (const struct route *route = all.list; route < all.list + all.count; route++) {
 		if (route->index != index || route->protocol != MTU_ROUTE_PROTOCOL)
 			continue;
 		if (want->index && route->mtu == want->mtu)
@@ -501,7 +501,7 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 
 	if (mtu == 0)
 		return 0;
-	if ((r = link_get(call->inside, name, &link, e)) < 0 ||
+	if ((r = link_get(call->container_nl, name, &link, e)) < 0 ||
 	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
 		return r;
 	if (link.mtu != call->port.mtu ||
@@ -515,33 +515,33 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 
 static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct err *e)
 {
-	const uint32_t fit = effective_mtu(call->result, mtu);
+	const uint32_t link_mtu = effective_mtu(call->result, mtu);
 	struct route want, old;
 	struct link link, ifb;
 	int r;
 
 	if (overlay_compare_mtu(call, mtu, NULL) == 0)
 		return 0;
-	if ((r = link_get(call->inside, call->rq->ifname, &link, e)) < 0 ||
+	if ((r = link_get(call->container_nl, call->rq->ifname, &link, e)) < 0 ||
 	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
 		return r;
 	/* Each end drops packets above its own MTU, so the container's must never be the larger. */
-	if (fit > link.mtu)
-		link_put_mtu(call->host, call->port.index, fit);
-	if ((r = nl_commit(call->host, e)) < 0)
+	if (link_mtu > link.mtu)
+		link_put_mtu(call->host_nl, call->port.index, link_mtu);
+	if ((r = nl_commit(call->host_nl, e)) < 0)
 		return r;
-	link_put_mtu(call->inside, link.index, fit);
+	link_put_mtu(call->container_nl, link.index, link_mtu);
 	if (old.index)
-		route_put_del(call->inside, &old);
+		route_put_del(call->container_nl, &old);
 	if (want.index)
-		route_put_add(call->inside, &want);
-	if ((r = nl_commit(call->inside, e)) < 0)
+		route_put_add(call->container_nl, &want);
+	if ((r = nl_commit(call->container_nl, e)) < 0)
 		return r;
-	if (ifb_find(call->host, call->rq, &ifb, NULL) > 0)
-		link_put_mtu(call->host, ifb.index, fit);
-	link_put_mtu(call->host, call->port.index, fit);
+	if (ifb_find(call->host_nl, call->rq, &ifb, NULL) > 0)
+		link_put_mtu(call->host_nl, ifb.index, link_mtu);
+	link_put_mtu(call->host_nl, call->port.index, link_mtu);
 
-	return nl_commit(call->host, e);
+	return nl_commit(call->host_nl, e);
 }
 
 /* ---- step: the veth pair --------------------------------------------------- */
@@ -576,11 +576,11 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 	const struct owner *owner = &call->rq->owner;
 	int r;
 
-	veth_put_create_pair(call->host, call->rq, call->host_mac, call->mac,
+	veth_put_create_pair(call->host_nl, call->rq, call->host_mac, call->mac,
 			     effective_mtu(call->new_result, call->conf->mtu), 0);
-	link_put_bridge_port_flags(call->host, owner->host_ifname, owner->alias, 0, 0);
-	if ((r = nl_commit(call->host, e)) < 0 ||
-	    (r = link_get(call->host, owner->host_ifname, &call->port, e)) < 0)
+	link_put_bridge_port_flags(call->host_nl, owner->host_ifname, owner->alias, 0, 0);
+	if ((r = nl_commit(call->host_nl, e)) < 0 ||
+	    (r = link_get(call->host_nl, owner->host_ifname, &call->port, e)) < 0)
 		return r;
 	/*
 	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
@@ -594,8 +594,8 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 /* The same settings as netd's, which saves netd a change. */
 static void queue_bridge_port_flags(struct plugin_call *call, const char *name, const char *alias)
 {
-	link_put_bridge_port_flags(call->host, name, alias,
-				   LINK_PORT_MANAGED | (((struct overlay *)call->own)->hairpin
+	link_put_bridge_port_flags(call->host_nl, name, alias,
+				   LINK_PORT_MANAGED | (((struct overlay *)call->priv)->hairpin
 								? LINK_PORT_HAIRPIN
 								: 0),
 				   LINK_PORT_FORWARDING | LINK_PORT_HAIRPIN);
@@ -609,11 +609,11 @@ static int overlay_join_bridge(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	link_put_master(call->host, call->port.index, call->bridge.index);
+	link_put_master(call->host_nl, call->port.index, call->bridge.index);
 	queue_bridge_port_flags(call, call->port.name, NULL);
-	r = nl_commit(call->host, e);
+	r = nl_commit(call->host_nl, e);
 
-	return r < 0 ? bridge_enslave_error(call->host, &call->bridge, r, e) : 0;
+	return r < 0 ? bridge_enslave_error(call->host_nl, &call->bridge, r, e) : 0;
 }
 
 static bool result_has_address(const struct cni_result *prev, const struct ip_addr *ip)
@@ -628,7 +628,7 @@ static bool result_has_address(const struct cni_result *prev, const struct ip_ad
 /* Compares the addresses that netd announces with those in prevResult. */
 static int overlay_check_addresses(struct plugin_call *call, struct err *e)
 {
-	const struct jnode root = jn_root(((struct overlay *)call->own)->lease);
+	const struct jnode root = jn_root(((struct overlay *)call->priv)->lease);
 	struct jnode ips;
 	int r = 0;
 
@@ -651,11 +651,12 @@ static int overlay_check_addresses(struct plugin_call *call, struct err *e)
 static int overlay_check_port(struct plugin_call *call, struct err *e)
 {
 	const char *name = call->rq->owner.host_ifname,
-		   *bridge = ((struct overlay *)call->own)->bridge_name;
+		   *bridge = ((struct overlay *)call->priv)->bridge_name;
 	int r;
 
-	if ((r = attachment_check_link(call->host, bridge, PHRASE_ON_HOST, &call->bridge, e)) < 0 ||
-	    (r = attachment_check_link(call->host, name, PHRASE_ON_HOST, &call->port, e)) < 0)
+	if ((r = attachment_check_link(call->host_nl, bridge, PHRASE_ON_HOST, &call->bridge, e)) <
+		    0 ||
+	    (r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->port, e)) < 0)
 		return r;
 	if (call->port.master != call->bridge.index)
 		r = cni_check_report_mismatch(e, "%s is not a port of " PHRASE_THE_BRIDGE "%s",
@@ -663,17 +664,20 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 	if (!(call->port.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */
-	if (!(call->port.port & LINK_PORT_HAIRPIN) == ((struct overlay *)call->own)->hairpin &&
+	if (!(call->port.port_flags & LINK_PORT_HAIRPIN) ==
+		    ((struct overlay *)call->priv)->hairpin &&
 	    cni_check_is_strict(call->rq))
 		r = cni_check_report_mismatch(e, "%s has hairpin mode %s", name,
-					      call->port.port & LINK_PORT_HAIRPIN ? "on" : "off");
+					      call->port.port_flags & LINK_PORT_HAIRPIN ? "on"
+											: "off");
 
 	return r;
 }
 
 static int check_netd_last_error(struct plugin_call *call, struct err *e)
 {
-	const json_t *last_error = json_object_get(((struct overlay *)call->own)->lease, "trouble");
+	const json_t *last_error =
+		json_object_get(((struct overlay *)call->priv)->lease, "trouble");
 
 	return json_is_string(last_error) ? cni_check_report_mismatch(e, "netd keeps retrying: %s",
 								      json_string_value(last_error))
@@ -683,7 +687,7 @@ static int check_netd_last_error(struct plugin_call *call, struct err *e)
 /* Whether netd's error says that the endpoint is gone, rather than that netd cannot answer. */
 static bool is_endpoint_lost(const struct err *why)
 {
-	return why->cni == CNI_E_CHECK || why->cni == CNI_E_UNKNOWN;
+	return why->cni_code == CNI_E_CHECK || why->cni_code == CNI_E_UNKNOWN;
 }
 
 static int check_endpoint_and_port(struct plugin_call *call, struct err *e)
@@ -694,7 +698,7 @@ static int check_endpoint_and_port(struct plugin_call *call, struct err *e)
 
 	/* The kernel forwards without netd. */
 	if (r < 0 && !is_strict && !is_endpoint_lost(&why)) {
-		((struct overlay *)call->own)->bridge_name = attachment_host_ifname(call->result);
+		((struct overlay *)call->priv)->bridge_name = attachment_host_ifname(call->result);
 		return overlay_check_port(call, e);
 	}
 	if (r < 0) {
@@ -718,13 +722,13 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
 	int r = fetch_endpoint_from_netd(call, e);
 
 	if (r < 0 || (r = overlay_find_bridge(call, e)) < 0 ||
-	    (r = veth_repair(call->host, call->inside, call->rq, iface ? iface->mtu : 0,
+	    (r = veth_repair(call->host_nl, call->container_nl, call->rq, iface ? iface->mtu : 0,
 			     call->bridge.index, &call->port, e)) < 0)
 		return r;
 	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
 	queue_bridge_port_flags(call, owner->host_ifname, owner->alias);
 
-	return nl_commit(call->host, e);
+	return nl_commit(call->host_nl, e);
 }
 
 /* ---- step: forwarding ------------------------------------------------------ */
@@ -735,7 +739,8 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
  */
 static bool needs_forwarding(const struct plugin_call *call, uint8_t family)
 {
-	for (size_t i = 0; ((struct overlay *)call->own)->in_pod && i < call->result->n_routes; i++)
+	for (size_t i = 0;
+	     ((struct overlay *)call->priv)->netd_in_pod && i < call->result->n_routes; i++)
 		if (call->result->routes[i].dst.addr.family == family)
 			return overlay_find_address(call->result, family) != NULL;
 
@@ -778,7 +783,7 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 {
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
 	AUTO_JSON json_t *answer = NULL;
-	struct overlay *o = call->own;
+	struct overlay *o = call->priv;
 	struct cni_result *res = call->new_result;
 	uint32_t mtu;
 	int r;
@@ -807,21 +812,21 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 
 static int overlay_check_mtu(struct plugin_call *call, struct err *e)
 {
-	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->own)->lease);
+	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->priv)->lease);
 	struct link link;
 
 	if (!cni_check_is_strict(call->rq))
 		return 0;
 
 	/* An earlier step has reported a missing interface. */
-	return call->port.index && link_get(call->inside, call->rq->ifname, &link, NULL) == 0
+	return call->port.index && link_get(call->container_nl, call->rq->ifname, &link, NULL) == 0
 		       ? overlay_compare_mtu(call, mtu, e)
 		       : 0;
 }
 
 static int overlay_repair_mtu(struct plugin_call *call, struct err *e)
 {
-	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->own)->lease);
+	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->priv)->lease);
 
 	return call->port.index ? overlay_set_mtu(call, mtu, e) : 0;
 }
@@ -832,8 +837,8 @@ static json_t *valid_attachments_to_json(const struct cni_request *rq)
 {
 	AUTO_JSON json_t *list = json_array();
 
-	for (size_t i = 0; list && i < rq->n_valid; i++) {
-		const struct cni_attachment *a = &rq->valid[i];
+	for (size_t i = 0; list && i < rq->n_gc_valid; i++) {
+		const struct cni_attachment *a = &rq->gc_valid[i];
 
 		if (json_array_append_new(list, json_pack("{s:s, s:s}", "container",
 							  a->container_id, "ifname", a->ifname)) <
@@ -866,7 +871,7 @@ static int overlay_gc(struct plugin_call *call, struct err *e)
  */
 static int overlay_status(struct plugin_call *call, struct err *e)
 {
-	const struct overlay *o = call->own;
+	const struct overlay *o = call->priv;
 	AUTO_JSON json_t *params = json_pack("{s:s}", "network", o->network);
 	struct err why = { 0 };
 	int r = call_netd(o, "endpoint.status", params, STATUS_MS, NULL, &why);
@@ -879,15 +884,15 @@ int main(void)
 	static const struct overlay defaults = { .hairpin = true, .link_local = true };
 	static const struct iface_plugin overlay = {
 		.name = "overlay",
-		.host = &iface_plugin_host_ops,
+		.host_ops = &iface_plugin_host_ops,
 		.keys = conf_keys,
-		.size = sizeof(struct overlay),
+		.priv_size = sizeof(struct overlay),
 		.defaults = &defaults,
 		.result_index = CONTAINER_IFACE,
-		.read = overlay_read_conf,
+		.read_conf = overlay_read_conf,
 		.prepare = reserve_endpoint_in_netd,
 		.release = release_endpoint_in_netd,
-		.ready = overlay_status,
+		.status = overlay_status,
 		.gc = overlay_gc,
 		.clear = overlay_free_state,
 		.steps =

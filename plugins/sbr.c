@@ -84,18 +84,18 @@ static int sbr_conf_read(const struct cni_request *rq, struct sbr_conf *ret, str
 struct sbr {
 	const struct cni_request *rq;
 	struct sbr_conf conf;
-	struct nl *inside;
+	struct nl *container_nl;
 	struct link link;		       /* index 0: the interface is gone */
 	struct source_routing_source *sources; /* owned, as are the lists */
 	size_t n_sources;
 	struct rule_list rules;
 	struct route_list routes;
-	bool adopt; /* treat upstream's rules as this attachment's */
+	bool adopts_upstream; /* treat upstream's rules as this attachment's */
 };
 
 static void sbr_clear(struct sbr *s)
 {
-	nl_close(s->inside);
+	nl_close(s->container_nl);
 	free(s->sources);
 	fib_rule_list_clear(&s->rules);
 	route_list_clear(&s->routes);
@@ -105,10 +105,10 @@ static int dump_rules_and_routes(struct sbr *s, struct err *e)
 {
 	int r;
 
-	s->rules.n = s->routes.n = 0;
-	r = fib_rule_list_all(s->inside, &s->rules, e);
+	s->rules.count = s->routes.count = 0;
+	r = fib_rule_list_all(s->container_nl, &s->rules, e);
 
-	return r < 0 ? r : route_list_all(s->inside, 0, &s->routes, e);
+	return r < 0 ? r : route_list_all(s->container_nl, 0, &s->routes, e);
 }
 
 /* Lock the namespace until the process exits, and read the interface, rules and routes. */
@@ -122,12 +122,12 @@ static int lock_netns_and_read_routing(struct sbr *s, struct err *e)
 			       s->rq->netns, LOCK_WAIT_MS / 1000);
 	if (r < 0)
 		return err_sys(e, -r, "lock the network namespace %s", s->rq->netns);
-	r = netns_nl_open(s->rq->netns_fd, NETLINK_ROUTE, &s->inside, e);
+	r = netns_nl_open(s->rq->netns_fd, NETLINK_ROUTE, &s->container_nl, e);
 	if (r < 0)
 		return r;
 	r = dump_rules_and_routes(s, e);
 
-	return r < 0 ? r : link_get(s->inside, s->rq->ifname, &s->link, e);
+	return r < 0 ? r : link_get(s->container_nl, s->rq->ifname, &s->link, e);
 }
 
 /* ---- the attachment's addresses ------------------------------------------ */
@@ -140,7 +140,7 @@ static void sbr_add_source(struct sbr *s, const struct ip_net *net, const struct
 	s->sources[s->n_sources++] = (struct source_routing_source){
 		.net = *net,
 		.gateway = ip_is_set(fixed) ? *fixed : *gateway,
-		.fixed = ip_is_set(fixed),
+		.has_fixed_gateway = ip_is_set(fixed),
 		.table = s->conf.table,
 	};
 }
@@ -189,7 +189,7 @@ static bool is_attachment_fib_rule(const struct sbr *s, const struct rule *rule)
 {
 	return sbr_is_source(s, &rule->src.addr) &&
 	       (source_routing_is_own_rule(rule) ||
-		(s->adopt && source_routing_is_upstream_rule(rule)));
+		(s->adopts_upstream && source_routing_is_upstream_rule(rule)));
 }
 
 /* ---- removal --------------------------------------------------------------- */
@@ -202,30 +202,30 @@ static int ignore_not_found(int r)
 
 static int delete_rules_and_routes(struct sbr *s, struct err *e)
 {
-	for (size_t i = 0; i < s->rules.n; i++) {
+	for (size_t i = 0; i < s->rules.count; i++) {
 		if (is_attachment_fib_rule(s, &s->rules.list[i]))
-			fib_rule_put_del(s->inside, &s->rules.list[i]);
+			fib_rule_put_del(s->container_nl, &s->rules.list[i]);
 	}
 	/* Our routes vanish with their interface; until then they are deleted by its index. */
-	for (size_t i = 0; s->link.index && i < s->routes.n; i++) {
+	for (size_t i = 0; s->link.index && i < s->routes.count; i++) {
 		const struct route *route = &s->routes.list[i];
 
 		if (route->protocol == RULE_PROTOCOL && route->index == s->link.index)
-			route_put_del(s->inside, route);
+			route_put_del(s->container_nl, route);
 	}
 
-	return ignore_not_found(nl_commit(s->inside, e));
+	return ignore_not_found(nl_commit(s->container_nl, e));
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
 
 static bool has_stale_rules_or_routes(const struct sbr *s)
 {
-	for (size_t i = 0; i < s->rules.n; i++) {
+	for (size_t i = 0; i < s->rules.count; i++) {
 		if (is_attachment_fib_rule(s, &s->rules.list[i]))
 			return true;
 	}
-	for (size_t i = 0; i < s->routes.n; i++) {
+	for (size_t i = 0; i < s->routes.count; i++) {
 		if (s->routes.list[i].protocol == RULE_PROTOCOL &&
 		    s->routes.list[i].index == s->link.index)
 			return true;
@@ -249,7 +249,7 @@ static int delete_stale_rules_and_routes(struct sbr *s, struct err *e)
 static void queue_route_requests(struct nl *inside, const struct route_list *routes,
 				 void (*put)(struct nl *nl, const struct route *route))
 {
-	for (size_t i = 0; i < routes->n; i++)
+	for (size_t i = 0; i < routes->count; i++)
 		put(inside, &routes->list[i]);
 }
 
@@ -259,7 +259,7 @@ static void queue_source_routing_rules(struct sbr *s,
 	for (size_t i = 0; i < s->n_sources; i++) {
 		const struct rule rule = source_routing_build_rule(&s->sources[i]);
 
-		put(s->inside, &rule);
+		put(s->container_nl, &rule);
 	}
 }
 
@@ -269,10 +269,10 @@ static int install_source_routing(struct sbr *s, struct err *e)
 	struct srcroute work = {
 		.rules = &s->rules,
 		.routes = &s->routes,
-		.index = s->link.index,
+		.ifindex = s->link.index,
 		.sources = s->sources,
 		.n_sources = s->n_sources,
-		.hints = s->conf.add_source_hints,
+		.source_hints = s->conf.add_source_hints,
 	};
 	int r;
 
@@ -281,24 +281,24 @@ static int install_source_routing(struct sbr *s, struct err *e)
 		source_routing_plan_given_table(&work, &plan);
 	else
 		source_routing_plan_tables(&work, &plan);
-	queue_route_requests(s->inside, &plan.added, route_put_add);
+	queue_route_requests(s->container_nl, &plan.added, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_add);
-	r = nl_commit(s->inside, e);
+	r = nl_commit(s->container_nl, e);
 	/* Clear the main table last, so that every packet has a route throughout. */
 	if (r == 0) {
-		queue_route_requests(s->inside, &plan.removed, route_put_del);
-		queue_route_requests(s->inside, &plan.hints, route_put_add);
-		r = nl_commit(s->inside, e);
+		queue_route_requests(s->container_nl, &plan.removed, route_put_del);
+		queue_route_requests(s->container_nl, &plan.hints, route_put_add);
+		r = nl_commit(s->container_nl, e);
 	}
 	if (r == 0)
 		return 0;
 
 	/* Roll back.  Requests with nothing to undo fail, but the others are still executed. */
-	queue_route_requests(s->inside, &plan.hints, route_put_del);
-	queue_route_requests(s->inside, &plan.removed, route_put_add);
+	queue_route_requests(s->container_nl, &plan.hints, route_put_del);
+	queue_route_requests(s->container_nl, &plan.removed, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_del);
-	queue_route_requests(s->inside, &plan.added, route_put_del);
-	(void)nl_commit(s->inside, NULL);
+	queue_route_requests(s->container_nl, &plan.added, route_put_del);
+	(void)nl_commit(s->container_nl, NULL);
 
 	return err_wrap(e, r, "set up source routing for %s", s->rq->ifname);
 }
@@ -325,9 +325,9 @@ static int sbr_add(const struct cni_request *rq, struct cni_result *, struct err
 static int add_sources_from_link(struct sbr *s, int index, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	int r = addr_list_all(s->inside, index, &all, e);
+	int r = addr_list_all(s->container_nl, index, &all, e);
 
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		sbr_add_source(s, &all.list[i].net, &(struct ip_addr){ 0 });
 
 	return r;
@@ -343,19 +343,19 @@ static int delete_orphaned_fib_rules(struct sbr *s, struct err *e)
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < s->rules.n; i++) {
+	for (size_t i = 0; i < s->rules.count; i++) {
 		const struct rule *rule = &s->rules.list[i];
 
 		if (source_routing_is_own_rule(rule) && !sbr_is_source(s, &rule->src.addr))
-			fib_rule_put_del(s->inside, rule);
+			fib_rule_put_del(s->container_nl, rule);
 	}
 
-	return ignore_not_found(nl_commit(s->inside, e));
+	return ignore_not_found(nl_commit(s->container_nl, e));
 }
 
 static int sbr_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopt = true };
+	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopts_upstream = true };
 	int r;
 
 	if (rq->netns_fd < 0)
@@ -376,7 +376,7 @@ static int sbr_del(const struct cni_request *rq, struct err *e)
 static const struct rule *sbr_find_rule(const struct sbr *s,
 					const struct source_routing_source *source)
 {
-	for (size_t i = 0; i < s->rules.n; i++) {
+	for (size_t i = 0; i < s->rules.count; i++) {
 		const struct rule *rule = &s->rules.list[i];
 
 		if (is_attachment_fib_rule(s, rule) &&
@@ -391,7 +391,7 @@ static const struct rule *sbr_find_rule(const struct sbr *s,
 static bool sbr_has_default_route(const struct sbr *s, const struct source_routing_source *source,
 				  uint32_t table)
 {
-	for (size_t i = 0; i < s->routes.n; i++) {
+	for (size_t i = 0; i < s->routes.count; i++) {
 		const struct route *route = &s->routes.list[i];
 
 		if (route->dst.len == 0 && route->table == table && route->index == s->link.index &&
@@ -404,7 +404,7 @@ static bool sbr_has_default_route(const struct sbr *s, const struct source_routi
 
 static bool has_default_route_of_family(const struct sbr *s, uint8_t family)
 {
-	for (const struct route *route = s->routes.list; route < s->routes.list + s->routes.n;
+	for (const struct route *route = s->routes.list; route < s->routes.list + s->routes.count;
 	     route++)
 		if (route->dst.len == 0 && route->index == s->link.index &&
 		    route->dst.addr.family == family)
@@ -415,7 +415,7 @@ static bool has_default_route_of_family(const struct sbr *s, uint8_t family)
 
 static bool has_route_in_table(const struct sbr *s, uint32_t table)
 {
-	for (size_t i = 0; i < s->routes.n; i++)
+	for (size_t i = 0; i < s->routes.count; i++)
 		if (s->routes.list[i].index == s->link.index && s->routes.list[i].table == table)
 			return true;
 
@@ -433,10 +433,10 @@ static void drop_skipped_sources(struct sbr *s)
 
 		if (plugin_env_get().no_default_route && !has_default_route_of_family(s, family)) {
 			source.gateway = (struct ip_addr){ 0 };
-			source.fixed = false;
+			source.has_fixed_gateway = false;
 		}
 		if (!plugin_env_skips_family(family) &&
-		    !iface_is_owners_choice(s->inside, s->rq, family, true))
+		    !iface_is_owners_choice(s->container_nl, s->rq, family, true))
 			s->sources[n++] = source;
 	}
 	s->n_sources = n;
@@ -457,7 +457,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 							   "there is no rule from %s to table %u",
 							   ip, s->conf.table)
 			       : cni_check_report_mismatch(e, "there is no rule from %s", ip);
-	if (ip_is_set(&source->gateway) && (source->fixed || !s->conf.table) &&
+	if (ip_is_set(&source->gateway) && (source->has_fixed_gateway || !s->conf.table) &&
 	    !sbr_has_default_route(s, source, rule->table))
 		r = cni_check_report_mismatch(
 			e, "table %u (for source %s) has no default route via %s", rule->table, ip,
@@ -481,7 +481,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 
 static int sbr_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopt = true };
+	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopts_upstream = true };
 	struct err step = { 0 };
 	int r;
 
@@ -507,7 +507,7 @@ static int sbr_check(const struct cni_request *rq, struct err *e)
 /* Whether the main table has a route like @like that sbr did not add. */
 static bool main_table_has_route(const struct sbr *s, const struct route *like)
 {
-	for (size_t i = 0; i < s->routes.n; i++) {
+	for (size_t i = 0; i < s->routes.count; i++) {
 		const struct route *route = &s->routes.list[i];
 
 		if (route->table == RT_TABLE_MAIN && route->protocol != RULE_PROTOCOL &&
@@ -526,7 +526,7 @@ static bool main_table_has_route(const struct sbr *s, const struct route *like)
 static int restore_main_table_routes(struct sbr *s, struct err *e)
 {
 	for (int by_gateway = 0; by_gateway < 2; by_gateway++) {
-		for (size_t i = 0; i < s->routes.n; i++) {
+		for (size_t i = 0; i < s->routes.count; i++) {
 			struct route route = s->routes.list[i];
 			int r;
 
@@ -536,8 +536,8 @@ static int restore_main_table_routes(struct sbr *s, struct err *e)
 				continue;
 			route.table = RT_TABLE_MAIN;
 			route.protocol = 0;
-			route_put_add(s->inside, &route);
-			r = nl_commit(s->inside, e);
+			route_put_add(s->container_nl, &route);
+			r = nl_commit(s->container_nl, e);
 			if (r < 0 && r != -EEXIST)
 				return r;
 		}
@@ -577,7 +577,7 @@ int main(void)
 {
 	static const struct cni_plugin sbr = {
 		.name = "sbr",
-		.inside_only = true,
+		.container_only = true,
 		.chained = true,
 		.add = sbr_add,
 		.del = sbr_del,

@@ -27,7 +27,7 @@
 #define NOBODY UINT32_MAX
 
 struct tap {
-	struct container_link in;
+	struct container_link base;
 	bool multi_queue;
 	uint32_t owner, group;		      /* NOBODY: no owner, no group */
 	const char *selinux_context, *bridge; /* "" for none */
@@ -91,7 +91,7 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 {
 	const struct tap_job *job = data;
 	const struct tap *conf = job->conf;
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char owner[16], group[16];
 	const char *argv[14] = { "ip", "tuntap", "add", "mode", "tap", "name", job->name };
 	size_t n = 7;
@@ -111,9 +111,9 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 		argv[n++] = "group";
 		argv[n++] = group;
 	}
-	r = subprocess_run(argv, "", &end, e);
-	if (r == 0 && end.status != 0)
-		r = err_msg(e, EIO, "ip tuntap add: %s", end.errors);
+	r = subprocess_run(argv, "", &result, e);
+	if (r == 0 && result.status != 0)
+		r = err_msg(e, EIO, "ip tuntap add: %s", result.errors);
 
 	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */
 	return r < 0 ? r : set_selinux_exec_label("\n", e);
@@ -121,13 +121,13 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 
 static int tap_create(struct plugin_call *call, struct err *e)
 {
-	const struct tap *t = call->own;
+	const struct tap *t = call->priv;
 	struct tap_job job = { .conf = t, .name = call->rq->owner.host_ifname };
 	struct link tap = { 0 }, bridge = { 0 };
 	int r;
 
 	if (*t->bridge) {
-		r = link_get(call->inside, t->bridge, &bridge, e);
+		r = link_get(call->container_nl, t->bridge, &bridge, e);
 		if (r == -ENODEV)
 			return err_cni(e, CNI_E_CONFIG, "bridge: there is no %s in the container",
 				       t->bridge);
@@ -139,23 +139,23 @@ static int tap_create(struct plugin_call *call, struct err *e)
 						 : create_tap_by_ioctl,
 			     &job, e);
 	if (r == 0)
-		r = link_get(call->inside, job.name, &tap, e);
+		r = link_get(call->container_nl, job.name, &tap, e);
 	if (r < 0)
 		return r;
-	link_put_group(call->inside, tap.index, call->rq->owner.group);
+	link_put_group(call->container_nl, tap.index, call->rq->owner.group);
 	if (call->conf->mtu)
-		link_put_mtu(call->inside, tap.index, call->conf->mtu);
+		link_put_mtu(call->container_nl, tap.index, call->conf->mtu);
 	if (call->conf->has_mac)
-		link_put_mac(call->inside, tap.index, call->conf->mac);
+		link_put_mac(call->container_nl, tap.index, call->conf->mac);
 	if (bridge.index)
-		link_put_master(call->inside, tap.index, bridge.index);
+		link_put_master(call->container_nl, tap.index, bridge.index);
 
-	return nl_commit(call->inside, e);
+	return nl_commit(call->container_nl, e);
 }
 
 int main(void)
 {
-	static const struct tap defaults = { .in = { .kind = "tun", .create = tap_create },
+	static const struct tap defaults = { .base = { .kind = "tun", .create = tap_create },
 					     .owner = NOBODY,
 					     .group = NOBODY,
 					     .selinux_context = "",
@@ -163,10 +163,10 @@ int main(void)
 	static const struct iface_plugin tap = {
 		.name = "tap",
 		.keys = conf_keys,
-		.size = sizeof(defaults),
+		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "tun",
-		.read = iface_plugin_read_runtime_mac,
+		.read_conf = iface_plugin_read_runtime_mac,
 		.gc = container_link_gc,
 		.steps = { CONTAINER_LINK_STEPS },
 	};

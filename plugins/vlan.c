@@ -16,7 +16,7 @@
 
 static const struct jn_key conf_keys[] = {
 	{ "master", JN_CALL, 0, .call = container_link_parse_master },
-	{ "vlanId", JN_U32, offsetof(struct container_link, value), 0, 4094 },
+	{ "vlanId", JN_U32, offsetof(struct container_link, mode_or_vlan), 0, 4094 },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
 	{ 0 },
@@ -24,21 +24,21 @@ static const struct jn_key conf_keys[] = {
 
 static int vlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	return ((struct container_link *)call->own)->master_name
+	return ((struct container_link *)call->priv)->master_name
 		       ? 0
 		       : err_cni(e, CNI_E_CONFIG, "master: a vlan needs a parent interface");
 }
 
 static int vlan_create(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = call->own;
+	const struct container_link *conf = call->priv;
 	int r = container_link_create_by_netlink(call, e);
 
 	if (r == -EEXIST)
 		return err_msg(e, EEXIST,
 			       "vlanId: %s has an interface for VLAN %u already, here or in "
 			       "another container; a master can have only one per VLAN",
-			       a->master_name, a->value);
+			       conf->master_name, conf->mode_or_vlan);
 
 	return r;
 }
@@ -49,14 +49,14 @@ int main(void)
 							.create = vlan_create,
 							.has_master = true,
 							.on_lan = true,
-							.what = "VLAN" };
+							.value_name = "VLAN" };
 	static const struct iface_plugin vlan = {
 		.name = "vlan",
 		.keys = conf_keys,
-		.size = sizeof(defaults),
+		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "vlan",
-		.read = vlan_read_conf,
+		.read_conf = vlan_read_conf,
 		.prepare = container_link_find_master,
 		.gc = container_link_gc,
 		.steps = { CONTAINER_LINK_STEPS },

@@ -73,11 +73,12 @@ static int vrf_create(struct nl *nl, const struct vrf_conf *conf, struct link *r
 
 	if (r < 0)
 		return r;
-	vrf.value = conf->table ? conf->table : 1;
+	vrf.kind_value = conf->table ? conf->table : 1;
 	/* Find the lowest table that no VRF uses. */
-	for (size_t i = 0; !conf->table && i < all.n; i++)
-		if (strcmp(all.list[i].kind, "vrf") == 0 && all.list[i].value == vrf.value) {
-			vrf.value++;
+	for (size_t i = 0; !conf->table && i < all.count; i++)
+		if (strcmp(all.list[i].kind, "vrf") == 0 &&
+		    all.list[i].kind_value == vrf.kind_value) {
+			vrf.kind_value++;
 			i = SIZE_MAX;
 		}
 	link_put_create_by_kind(nl, &vrf);
@@ -136,7 +137,7 @@ static int move_link_into_vrf(struct nl *nl, const struct link *port, const stru
 	if (port->master != vrf->index)
 		link_put_master(nl, port->index, vrf->index);
 	r = nl_commit(nl, e);
-	for (size_t i = 0; i < addrs.n && r == 0; i++) {
+	for (size_t i = 0; i < addrs.count && r == 0; i++) {
 		const struct addr *addr = &addrs.list[i];
 
 		if (addr->net.addr.family != AF_INET6 || addr->scope != RT_SCOPE_UNIVERSE ||
@@ -148,13 +149,14 @@ static int move_link_into_vrf(struct nl *nl, const struct link *port, const stru
 		r = r == -EEXIST ? 0 : r;
 	}
 	/* Routes to gateways come first, as routes through gateways need them. */
-	for (int through = 0; through < 2; through++)
-		for (size_t i = 0; i < routes.n && r == 0; i++) {
+	for (int via_gateway = 0; via_gateway < 2; via_gateway++)
+		for (size_t i = 0; i < routes.count && r == 0; i++) {
 			struct route *route = &routes.list[i];
 
 			if (route->index == port->index && route->table == RT_TABLE_MAIN &&
-			    route->protocol != RTPROT_KERNEL && ip_is_set(&route->gw) == through)
-				r = add_route_to_table(nl, route, vrf->value, e);
+			    route->protocol != RTPROT_KERNEL &&
+			    ip_is_set(&route->gw) == via_gateway)
+				r = add_route_to_table(nl, route, vrf->kind_value, e);
 		}
 
 	return r;
@@ -164,21 +166,21 @@ static int vrf_enslave(struct nl *nl, const struct cni_request *rq, const struct
 		       struct err *e)
 {
 	struct link port, vrf;
-	int r = link_get(nl, rq->ifname, &port, e), made = 0;
+	int r = link_get(nl, rq->ifname, &port, e), is_created = 0;
 
 	if (r < 0)
 		return r;
 	r = vrf_find(nl, conf->name, &vrf, e);
-	if (r > 0 && conf->table && vrf.value != conf->table)
+	if (r > 0 && conf->table && vrf.kind_value != conf->table)
 		return err_cni(e, CNI_E_CONFIG,
 			       "table: the VRF %s in the container has table %u, not %u",
-			       conf->name, vrf.value, conf->table);
+			       conf->name, vrf.kind_value, conf->table);
 	if (r >= 0 && port.master && (r == 0 || port.master != vrf.index))
 		return err_cni(e, CNI_E_CONFIG, "%s is already enslaved to another device",
 			       rq->ifname);
 	if (r == 0) {
 		r = vrf_create(nl, conf, &vrf, e);
-		made = r == 0;
+		is_created = r == 0;
 	}
 	if (r < 0)
 		return r;
@@ -186,7 +188,7 @@ static int vrf_enslave(struct nl *nl, const struct cni_request *rq, const struct
 	if (r < 0) {
 		link_put_master(nl, port.index, 0);
 		(void)nl_commit(nl, NULL);
-		if (made)
+		if (is_created)
 			(void)vrf_remove_empty(nl, &vrf, NULL);
 	}
 
@@ -254,9 +256,9 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	if (!(vrf.flags & IFF_UP))
 		return cni_check_report_mismatch(e, "the VRF %s in the container is down",
 						 vrf.name);
-	if (conf.table && vrf.value != conf.table)
+	if (conf.table && vrf.kind_value != conf.table)
 		return cni_check_report_mismatch(e, "the VRF %s has table %u, not %u", vrf.name,
-						 vrf.value, conf.table);
+						 vrf.kind_value, conf.table);
 	if (strcmp(vrf.kind, "vrf") != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a VRF", vrf.name);
 
@@ -279,7 +281,7 @@ int main(void)
 {
 	static const struct cni_plugin vrf = {
 		.name = "vrf",
-		.inside_only = true,
+		.container_only = true,
 		.chained = true,
 		.min_version = CNI_0_3_0,
 		.add = vrf_add,

@@ -37,7 +37,7 @@ static bool is_in_subnet(const struct scan *s, const char *word)
 		net = ip_host_net(&net.addr);
 	else if (ip_net_parse(word, &net) < 0)
 		return false;
-	for (size_t i = 0; i < s->subnets.n; i++) {
+	for (size_t i = 0; i < s->subnets.count; i++) {
 		const struct addr *own = &s->subnets.list[i];
 
 		if (own->scope == RT_SCOPE_UNIVERSE && net.len >= own->net.len &&
@@ -117,10 +117,10 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	struct link bridge;
 	int r;
 
-	for (size_t i = 0; i < d->inventory.n && !s.example; i++)
-		if (d->inventory.v[i]->entry &&
-		    cache_entry_has_ports_reserved(d->inventory.v[i]->entry))
-			s.example = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints && !s.example; i++)
+		if (d->inventory.endpoints[i]->entry &&
+		    cache_entry_has_ports_reserved(d->inventory.endpoints[i]->entry))
+			s.example = d->inventory.endpoints[i];
 	r = s.example ? link_find(d->route, DOCKER_GWBRIDGE, &bridge, e) : 0;
 	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &s.subnets, e)) < 0)
 		return r;

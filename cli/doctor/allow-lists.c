@@ -24,19 +24,19 @@
 static int check_default_routes(struct doctor *d, const struct network *net,
 				struct route_list *routes, struct err *e)
 {
-	const int r = routes->n > 0 ? 0 : route_list_all(d->route, 0, routes, e);
+	const int r = routes->count > 0 ? 0 : route_list_all(d->route, 0, routes, e);
 
-	for (size_t i = 0; i < routes->n; i++) {
-		const struct route *x = &routes->list[i];
+	for (size_t i = 0; i < routes->count; i++) {
+		const struct route *route = &routes->list[i];
 		struct link link;
 
-		if (x->dst.len == 0 && x->table == RT_TABLE_MAIN && x->index &&
-		    x->gw.family != x->dst.addr.family &&
-		    (x->dst.addr.family == AF_INET ? net->ipv4 : net->ipv6) &&
-		    link_get_by_index(d->route, x->index, &link, NULL) == 0 &&
+		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index &&
+		    route->gw.family != route->dst.addr.family &&
+		    (route->dst.addr.family == AF_INET ? net->ipv4 : net->ipv6) &&
+		    link_get_by_index(d->route, route->index, &link, NULL) == 0 &&
 		    link.type == ARPHRD_ETHER)
 			doctor_report(d, CAUSE_ALLOW_LIST_NO_GATEWAY, net->name, link.name,
-				      ip_family_name(x->dst.addr.family));
+				      ip_family_name(route->dst.addr.family));
 	}
 
 	return r;
@@ -47,23 +47,24 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 {
 	AUTO_FREE char *devices = allow_list_format_devices(egress);
 	struct allow_flow server;
-	enum tunnel_dns place;
+	enum tunnel_dns dns_location;
 
 	if (!devices || net->internal || conflist_get_firewall(net->conf).is_audit)
 		return;
-	for (const struct allow_entry *x = egress->entries; x < egress->entries + egress->n; x++) {
-		const char *fault = x->kind == ALLOW_DEV ? tunnel_find_fault(d->route, x->name)
-							 : NULL;
+	for (const struct allow_entry *entry = egress->entries;
+	     entry < egress->entries + egress->count; entry++) {
+		const char *fault =
+			entry->kind == ALLOW_DEV ? tunnel_find_fault(d->route, entry->name) : NULL;
 
 		if (fault)
-			doctor_report(d, CAUSE_TUNNEL_IS_DOWN, net->name, x->name, fault);
+			doctor_report(d, CAUSE_TUNNEL_IS_DOWN, net->name, entry->name, fault);
 	}
 	/* Without heddle's DNS server, the containers send their queries themselves. */
 	if (!net->dns || !allow_list_relies_on_devices(egress) || !allow_list_resolves_all(egress))
 		return;
-	place = tunnel_locate_dns_servers(d->route, net, &server);
+	dns_location = tunnel_locate_dns_servers(d->route, net, &server);
 	if (allow_conf_binds_dns(net->conf)) {
-		if (place == TUNNEL_DNS_OUTSIDE)
+		if (dns_location == TUNNEL_DNS_OUTSIDE)
 			doctor_report(d, CAUSE_TUNNEL_DNS_OUTSIDE, net->name, devices,
 				      cause_arg_ip(&server.peer), server.device);
 		return;
@@ -72,7 +73,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 		doctor_report(d, CAUSE_TUNNEL_DNS_MIXED, net->name, devices);
 	else if (json_array_size(allow_conf_get_dns_servers(net->conf)) == 0)
 		doctor_report(d, CAUSE_TUNNEL_DNS_OF_HOST, net->name, devices);
-	else if (place != TUNNEL_DNS_ROUTED)
+	else if (dns_location != TUNNEL_DNS_ROUTED)
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND_OUTSIDE, net->name, devices,
 			      cause_arg_ip(&server.peer), server.device);
 	else
@@ -112,7 +113,7 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
 	check_ingress_interfaces(d, net, &ingress);
-	for (size_t i = 0; d->nft && i < egress.n; i++)
+	for (size_t i = 0; d->nft && i < egress.count; i++)
 		if (is_name_entry_full(d->nft, net->name, &egress.entries[i]))
 			doctor_report(d, CAUSE_ALLOW_NAME_FULL, net->name,
 				      allow_entry_format(&egress.entries[i], text),
@@ -128,8 +129,8 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 /* Return: a network whose bridge uses TC_MARK_FILTER_BIT, or NULL. */
 static const struct network *find_enforcing_network(const struct doctor *d)
 {
-	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++) {
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++) {
 		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
 
 		if (firewall.egress.restricts || firewall.ingress.is_enforced_allow_list)
@@ -143,12 +144,13 @@ static void check_mark_bit(struct doctor *d, const struct network *net, const ch
 			   const char *key)
 {
 	const json_t *bit = json_object_get(conflist_find_plugin(net->conf, plugin), key);
-	const struct network *listed = json_integer_value(bit) == __builtin_ctz(TC_MARK_FILTER_BIT)
-					       ? find_enforcing_network(d)
-					       : NULL;
+	const struct network *enforcing_net = json_integer_value(bit) ==
+							      __builtin_ctz(TC_MARK_FILTER_BIT)
+						      ? find_enforcing_network(d)
+						      : NULL;
 
-	if (listed)
-		doctor_report(d, CAUSE_ALLOW_LIST_MARK_BIT, net->name, key, listed->name,
+	if (enforcing_net)
+		doctor_report(d, CAUSE_ALLOW_LIST_MARK_BIT, net->name, key, enforcing_net->name,
 			      net->file ?: "its config");
 }
 
@@ -157,7 +159,7 @@ int doctor_check_allow_lists(struct doctor *d, struct err *e)
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < d->store.n; i++) {
+	for (size_t i = 0; r == 0 && i < d->store.n_networks; i++) {
 		check_mark_bit(d, &d->store.networks[i], "firewall", "markBit");
 		check_mark_bit(d, &d->store.networks[i], "portmap", "markMasqBit");
 		r = check_network(d, &d->store.networks[i], &routes, e);

@@ -23,13 +23,13 @@ static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
 	size_t i;
 
 	json_array_foreach(rows, i, row) {
-		const bool hurts = !json_object_get(row, "harmless");
+		const bool is_harmful = !json_object_get(row, "harmless");
 
-		if (hurts || !is_left)
+		if (is_harmful || !is_left)
 			doctor_report(d,
-				      is_left ? CAUSE_FOREIGN_PORT_CHANGED
-				      : hurts ? CAUSE_SETTING_CHANGED
-					      : CAUSE_SETTING_HARMLESS,
+				      is_left	   ? CAUSE_FOREIGN_PORT_CHANGED
+				      : is_harmful ? CAUSE_SETTING_CHANGED
+						   : CAUSE_SETTING_HARMLESS,
 				      json_text(row, "container"), json_text(row, "interface"),
 				      json_text(row, "network"), json_text(row, "why"));
 	}
@@ -45,21 +45,23 @@ static const struct inventory_endpoint *find_container_in(const struct doctor *d
 							  struct nl *route,
 							  const struct network **net)
 {
-	for (*net = d->store.networks; *net < d->store.networks + d->store.n; ++*net) {
-		struct inventory_endpoint *const *v;
+	for (*net = d->store.networks; *net < d->store.networks + d->store.n_networks; ++*net) {
+		struct inventory_endpoint *const *endpoints;
 		size_t n;
 
 		if (!network_find_subnet(*net, &dst->addr) || !(*net)->link ||
 		    !conflist_find_plugin((*net)->conf, "bridge"))
 			continue;
-		v = inventory_network_endpoints(&d->inventory, (*net)->name, &n);
+		endpoints = inventory_network_endpoints(&d->inventory, (*net)->name, &n);
 		for (size_t i = 0; i < n; i++)
-			for (size_t k = 0; k < v[i]->n_ips && v[i]->state == INVENTORY_ALIVE; k++)
-				if (dst->len > v[i]->ips[k].len &&
-				    ip_net_contains(dst, &v[i]->ips[k].addr) &&
+			for (size_t k = 0;
+			     k < endpoints[i]->n_ips && endpoints[i]->state == INVENTORY_ALIVE; k++)
+				if (dst->len > endpoints[i]->ips[k].len &&
+				    ip_net_contains(dst, &endpoints[i]->ips[k].addr) &&
 				    (!route ||
-				     route_lookup_oif(route, NULL, &v[i]->ips[k].addr, NULL) <= 0))
-					return v[i];
+				     route_lookup_oif(route, NULL, &endpoints[i]->ips[k].addr,
+						      NULL) <= 0))
+					return endpoints[i];
 	}
 
 	return NULL;
@@ -132,7 +134,7 @@ int doctor_check_changed_settings(struct doctor *d, struct err *e)
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
 	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, true, e);
 	report_rows(d, report.repaired, false);
-	report_rows(d, report.left, true);
+	report_rows(d, report.left_unchanged, true);
 	if (r < 0)
 		return r;
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETROUTE, NLM_F_DUMP,

@@ -10,19 +10,19 @@ static void report_mismatches(struct doctor *d, const struct network *net)
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list;
 
 	conflist_find_mismatches(net->conf, net, &list);
-	for (const struct conflist_mismatch *m = list.v; m < list.v + list.n; m++)
+	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++)
 		doctor_report(d,
-			      m->update == UPDATE_REFUSED ? CAUSE_SETTING_LINK_DIFFERS
-			      : m->is_looser		  ? CAUSE_SETTING_LOOSER
-							  : CAUSE_SETTING_DIFFERS,
-			      net->name, net->file, m->description, m->flags);
+			      m->update_class == UPDATE_REFUSED ? CAUSE_SETTING_LINK_DIFFERS
+			      : m->is_looser			? CAUSE_SETTING_LOOSER
+								: CAUSE_SETTING_DIFFERS,
+			      net->name, net->file, m->description, m->update_flags);
 }
 
 /* netd restores the files of cluster networks, and adds the settings of netd.conf to them. */
 int doctor_check_conflist_halves(struct doctor *d, struct err *)
 {
-	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++)
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++)
 		if (net->origin == NETWORK_OURS && !net->config_only &&
 		    !*json_text(json_object_get(net->conf, "heddle"), "netd"))
 			report_mismatches(d, net);

@@ -20,7 +20,7 @@
 #include "lib/kernel/route.h"
 
 struct candidate {
-	const struct inventory_endpoint *ep;
+	const struct inventory_endpoint *endpoint;
 	size_t rank; /* among those of its engine on its network */
 	bool is_multihomed;
 };
@@ -33,7 +33,7 @@ static bool is_endpoint_running(const struct inventory_endpoint *ep)
 
 static enum sample_engine get_endpoint_engine(const struct inventory_endpoint *ep)
 {
-	if (ep->engine_id)
+	if (ep->engine_container_id)
 		return SAMPLE_DOCKER;
 
 	return is_podman_endpoint(ep) ? SAMPLE_PODMAN : SAMPLE_OTHER;
@@ -48,20 +48,20 @@ static int compare_sample_candidates(const void *a, const void *b)
 		return y->is_multihomed - x->is_multihomed;
 
 	return x->rank != y->rank ? (x->rank > y->rank) - (x->rank < y->rank)
-				  : strcmp(x->ep->key, y->ep->key);
+				  : strcmp(x->endpoint->owner_key, y->endpoint->owner_key);
 }
 
-/* One for each namespace, best first.  @ret: room for inv->n.  Return: how many. */
+/* One for each namespace, best first.  @ret: room for all endpoints of @inv.  Return: how many. */
 static size_t list_sample_candidates(const struct attachment_inventory *inv, struct candidate *ret)
 {
 	AUTO_JSON json_t *seen = json_object(); /* index in @ret, by namespace */
 	size_t n = 0, ranks[SAMPLE_ENGINES] = { 0 };
 
-	for (size_t i = 0; i < inv->n; i++) {
-		const struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inv->endpoints[i];
 		const json_t *first = json_object_get(seen, ep->netns);
 
-		if (i > 0 && strcmp(ep->network, inv->v[i - 1]->network) != 0)
+		if (i > 0 && strcmp(ep->network, inv->endpoints[i - 1]->network) != 0)
 			memset(ranks, 0, sizeof(ranks));
 		if (!is_endpoint_running(ep))
 			continue;
@@ -70,7 +70,8 @@ static size_t list_sample_candidates(const struct attachment_inventory *inv, str
 			continue;
 		}
 		(void)json_object_set_new_nocheck(seen, ep->netns, json_integer((json_int_t)n));
-		ret[n++] = (struct candidate){ .ep = ep, .rank = ranks[get_endpoint_engine(ep)]++ };
+		ret[n++] = (struct candidate){ .endpoint = ep,
+					       .rank = ranks[get_endpoint_engine(ep)]++ };
 	}
 	qsort(ret, n, sizeof(*ret), compare_sample_candidates);
 
@@ -79,36 +80,36 @@ static size_t list_sample_candidates(const struct attachment_inventory *inv, str
 
 static void sample_running_containers(const struct attachment_inventory *inv, struct sample *ret)
 {
-	AUTO_FREE struct candidate *candidates = xcalloc(inv->n + 1, sizeof(*candidates));
+	AUTO_FREE struct candidate *candidates = xcalloc(inv->n_endpoints + 1, sizeof(*candidates));
 	const size_t n = list_sample_candidates(inv, candidates);
-	size_t taken[SAMPLE_ENGINES] = { 0 };
+	size_t n_sampled[SAMPLE_ENGINES] = { 0 };
 
 	for (size_t i = 0; i < n; i++) {
-		const struct inventory_endpoint *ep = candidates[i].ep;
+		const struct inventory_endpoint *ep = candidates[i].endpoint;
 		struct sample_container c = { .engine = get_endpoint_engine(ep) };
 
-		if (taken[c.engine] == SAMPLE_PER_ENGINE ||
+		if (n_sampled[c.engine] == SAMPLE_PER_ENGINE ||
 		    attachment_is_closed(ep->entry, inventory_get_ip(ep)->family) ||
 		    (c.netns = netns_open(ep->netns, NULL)) < 0)
 			continue;
-		for (size_t k = 0; k < inv->n; k++) {
-			if (strcmp(inv->v[k]->netns, ep->netns) != 0 ||
-			    !is_endpoint_running(inv->v[k]))
+		for (size_t k = 0; k < inv->n_endpoints; k++) {
+			if (strcmp(inv->endpoints[k]->netns, ep->netns) != 0 ||
+			    !is_endpoint_running(inv->endpoints[k]))
 				continue;
 			c.endpoints = xreallocarray(c.endpoints, c.n_endpoints + 1,
 						    sizeof(struct inventory_endpoint *));
-			c.endpoints[c.n_endpoints++] = inv->v[k];
+			c.endpoints[c.n_endpoints++] = inv->endpoints[k];
 		}
-		taken[c.engine]++;
-		ret->v[ret->n++] = c;
+		n_sampled[c.engine]++;
+		ret->containers[ret->count++] = c;
 	}
 }
 
 static void container_sample_clear(struct sample *s)
 {
-	for (size_t i = 0; i < s->n; i++) {
-		cleanup_fd(&s->v[i].netns);
-		free(s->v[i].endpoints);
+	for (size_t i = 0; i < s->count; i++) {
+		cleanup_fd(&s->containers[i].netns);
+		free(s->containers[i].endpoints);
 	}
 }
 
@@ -214,12 +215,12 @@ int doctor_check_containers(struct doctor *d, struct err *e)
 	if (doctor_has_error(d, NULL))
 		return 0;
 	sample_running_containers(&d->inventory, &s);
-	for (size_t i = 0; i < s.n; i++)
-		check_default_route(d, &s.v[i]);
+	for (size_t i = 0; i < s.count; i++)
+		check_default_route(d, &s.containers[i]);
 	r = resolv_conf_check(d, &s, e);
-	for (size_t i = 0; r == 0 && i < s.n; i++) {
-		check_docker_dns_server(d, &s.v[i]);
-		check_podman_host_name(d, &s.v[i]);
+	for (size_t i = 0; r == 0 && i < s.count; i++) {
+		check_docker_dns_server(d, &s.containers[i]);
+		check_podman_host_name(d, &s.containers[i]);
 	}
 
 	return r < 0 ? r : check_published_port_paths(d, &s, e);

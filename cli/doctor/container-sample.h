@@ -31,16 +31,16 @@ struct sample_container {
 };
 
 struct sample {
-	struct sample_container v[SAMPLE_ENGINES * SAMPLE_PER_ENGINE];
-	size_t n;
+	struct sample_container containers[SAMPLE_ENGINES * SAMPLE_PER_ENGINE];
+	size_t count;
 };
 
 /* Both add their findings to @d.  Return: 0, or a negative errno if the check could not be made. */
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e);
 int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e);
 
-/* Adds its finding to @d.  @named: an endpoint of @c whose network has DNS names */
+/* Adds its finding to @d.  @dns_endpoint: an endpoint of @c whose network has DNS names */
 void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
-			 const struct inventory_endpoint *named);
+			 const struct inventory_endpoint *dns_endpoint);
 
 #endif

@@ -17,9 +17,9 @@ static bool is_used_by_podman5(const struct doctor *d, const struct network *net
 {
 	if (ownership_get_network_creator(net) == CREATOR_PODMAN)
 		return true;
-	for (size_t i = 0; i < d->inventory.n; i++)
-		if (strcmp(d->inventory.v[i]->network, net->name) == 0 &&
-		    is_podman_endpoint(d->inventory.v[i]))
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++)
+		if (strcmp(d->inventory.endpoints[i]->network, net->name) == 0 &&
+		    is_podman_endpoint(d->inventory.endpoints[i]))
 			return podman_supports_cni(NULL) == 0;
 
 	return false;
@@ -27,12 +27,12 @@ static bool is_used_by_podman5(const struct doctor *d, const struct network *net
 
 int doctor_check_containers_conf(struct doctor *d, struct err *)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	AUTO_FREE char *dns = containers_conf_get_dns_servers("", &servers);
 	AUTO_FREE char *pools = containers_conf_find_subnet_pools("");
 	AUTO_FREE char *list = dns_servers_format(&servers);
 
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		if (dns && net->dns && !net->internal && !allow_conf_get_dns_servers(net->conf) &&

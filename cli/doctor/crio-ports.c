@@ -68,22 +68,24 @@ static void check_network_pods(struct doctor *d, const struct network *net,
 			       const struct ip_addr *binding, struct crio_rules rules[2])
 {
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 
 	for (size_t i = 0; i < n; i++) {
-		if (v[i]->state == INVENTORY_GONE || v[i]->state == INVENTORY_RESERVED ||
-		    (v[i]->entry && v[i]->entry->heddle && !cache_entry_is_rebuilt(v[i]->entry)))
+		if (endpoints[i]->state == INVENTORY_GONE ||
+		    endpoints[i]->state == INVENTORY_RESERVED ||
+		    (endpoints[i]->entry && endpoints[i]->entry->metadata &&
+		     !cache_entry_is_rebuilt(endpoints[i]->entry)))
 			continue;
-		for (size_t k = 0; k < v[i]->n_ips; k++) {
-			const struct ip_addr *ip = &v[i]->ips[k].addr;
+		for (size_t k = 0; k < endpoints[i]->n_ips; k++) {
+			const struct ip_addr *ip = &endpoints[i]->ips[k].addr;
 			const bool is_ipv6 = ip->family == AF_INET6;
 
 			if (!rules[is_ipv6].is_read)
 				read_crio_rules(is_ipv6, &rules[is_ipv6]);
 			if (has_unbound_port(&rules[is_ipv6], ip))
-				doctor_report(d, CAUSE_CRIO_PORT_UNBOUND, v[i]->name, net->name,
-					      cause_arg_ip(binding));
+				doctor_report(d, CAUSE_CRIO_PORT_UNBOUND, endpoints[i]->name,
+					      net->name, cause_arg_ip(binding));
 			else if (!rules[is_ipv6].is_complete)
 				doctor_report(d, CAUSE_CRIO_PORTS_UNREAD, net->name,
 					      cause_arg_ip(binding));
@@ -95,7 +97,7 @@ int doctor_check_crio_ports(struct doctor *d, struct err *)
 {
 	struct crio_rules rules[2] = { 0 };
 
-	for (size_t i = 0; crio_socket_exists() && i < d->store.n; i++) {
+	for (size_t i = 0; crio_socket_exists() && i < d->store.n_networks; i++) {
 		const struct driver_options o = driver_options_get(&d->store.networks[i]);
 
 		if (ip_is_set(&o.host_ip) && !ip_is_unspecified(&o.host_ip))

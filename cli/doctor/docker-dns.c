@@ -171,7 +171,7 @@ int doctor_check_docker_dns(struct doctor *d, struct err *)
 	bool is_needed = false;
 	size_t i;
 
-	for (i = 0; i < d->store.n; i++)
+	for (i = 0; i < d->store.n_networks; i++)
 		is_needed |= may_restrict_dns(&d->store.networks[i]) ||
 			     network_pairs_get(&d->store.networks[i].labels, COMPOSE "project");
 	if (!is_needed)

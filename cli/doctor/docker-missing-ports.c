@@ -54,8 +54,8 @@ static bool expects_reserved_ports(const struct cache_entry *entry)
 /* Whether heddle publishes a port of Docker's container @id, on any of its networks. */
 static bool has_port_mappings(const struct doctor *d, const char *id)
 {
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct cache_entry *entry = d->inventory.v[i]->entry;
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
 
 		if (entry && strcmp(cache_entry_docker_id(entry), id) == 0 &&
 		    json_array_size(cache_entry_port_mappings(entry)) > 0)
@@ -87,8 +87,8 @@ void doctor_report_missing_ports(struct doctor *d)
 {
 	AUTO_JSON json_t *running = NULL;
 
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct cache_entry *entry = d->inventory.v[i]->entry;
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
 		const char *id = entry ? cache_entry_docker_id(entry) : "";
 
 		if (!*id || !expects_reserved_ports(entry) || has_port_mappings(d, id))

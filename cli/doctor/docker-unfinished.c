@@ -58,7 +58,7 @@ static bool can_open_sandbox(const struct docker_endpoint *record, struct err *e
 /* Return: whether it has reported the endpoint. */
 static bool check_sandbox(struct doctor *d, json_t **running, const struct docker_endpoint *record)
 {
-	AUTO(docker_endpoint_freep) struct docker_endpoint *now = NULL;
+	AUTO(docker_endpoint_freep) struct docker_endpoint *reloaded = NULL;
 	struct err why = { 0 };
 	const char *name;
 
@@ -66,8 +66,8 @@ static bool check_sandbox(struct doctor *d, json_t **running, const struct docke
 	    !(name = find_running_container(d, running, record->id)))
 		return false;
 	/* The container may have started or stopped meanwhile. */
-	now = docker_endpoint_load(record->id);
-	if (!now || !*now->sandbox || can_open_sandbox(now, &why))
+	reloaded = docker_endpoint_load(record->id);
+	if (!reloaded || !*reloaded->sandbox || can_open_sandbox(reloaded, &why))
 		return false;
 	doctor_report(d, CAUSE_DOCKER_SANDBOX_CLOSED, name, record->network, why.msg);
 
@@ -107,8 +107,8 @@ static void report_pending_steps(struct doctor *d, const char *container, json_t
 		doctor_report(d, CAUSE_DOCKER_START_PENDING, container);
 }
 
-/* @closed: {SandboxKey: true} of those that have a finding already */
-static void check_starts(struct doctor *d, json_t **running, const json_t *closed)
+/* @reported_sandboxes: {SandboxKey: true} of those that have a finding already */
+static void check_starts(struct doctor *d, json_t **running, const json_t *reported_sandboxes)
 {
 	AUTO_JSON json_t *starts = docker_pending_list_starts(NULL);
 	const json_t *state;
@@ -117,9 +117,10 @@ static void check_starts(struct doctor *d, json_t **running, const json_t *close
 	json_array_foreach(starts, i, state) {
 		const char *id =
 			json_string_value(json_array_get(json_object_get(state, "endpoints"), 0));
-		const char *name = id && !json_object_get(closed, json_text(state, "path"))
-					   ? find_running_container(d, running, id)
-					   : NULL;
+		const char *name =
+			id && !json_object_get(reported_sandboxes, json_text(state, "path"))
+				? find_running_container(d, running, id)
+				: NULL;
 
 		if (name)
 			report_pending_steps(d, name, json_object_get(state, SANDBOX_PENDING));
@@ -129,15 +130,16 @@ static void check_starts(struct doctor *d, json_t **running, const json_t *close
 void doctor_report_unfinished_endpoints(struct doctor *d)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_JSON json_t *running = NULL, *closed = json_object();
+	AUTO_JSON json_t *running = NULL, *reported_sandboxes = json_object();
 
 	if (geteuid() != 0)
 		return;
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		if (check_sandbox(d, &running, all.v[i]))
-			json_object_set_new_nocheck(closed, all.v[i]->sandbox, json_true());
+	for (size_t i = 0; i < all.count; i++)
+		if (check_sandbox(d, &running, all.items[i]))
+			json_object_set_new_nocheck(reported_sandboxes, all.items[i]->sandbox,
+						    json_true());
 		else
-			check_teardown(d, all.v[i]);
-	check_starts(d, &running, closed);
+			check_teardown(d, all.items[i]);
+	check_starts(d, &running, reported_sandboxes);
 }

@@ -26,10 +26,10 @@
 
 static bool is_docker_driver_listening(void)
 {
-	const struct sockaddr_un at = { .sun_family = AF_UNIX, .sun_path = PLUGIN_SOCKET };
+	const struct sockaddr_un addr = { .sun_family = AF_UNIX, .sun_path = PLUGIN_SOCKET };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	return fd >= 0 && connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
+	return fd >= 0 && connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) == 0;
 }
 
 static void report_missing_docker_driver(struct doctor *d, const char *network)
@@ -115,7 +115,7 @@ static void check_adopted_containers(struct doctor *d)
 
 	env.cache_dir = ADOPTED_CACHE_DIR;
 	(void)cache_load_attachments(&env, NULL, NULL, &adopted, NULL);
-	for (size_t i = 0; i < adopted.n; i++) {
+	for (size_t i = 0; i < adopted.count; i++) {
 		const struct cache_entry *entry = &adopted.entries[i];
 		AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
@@ -124,16 +124,16 @@ static void check_adopted_containers(struct doctor *d)
 		if (netns >= 0)
 			attachment_gaps_find(&env, &d->store, entry, &gaps);
 		/* Only a repair without a target reads this cache. */
-		if (gaps.part)
+		if (gaps.missing_part)
 			doctor_report_as(d, d->check, CAUSE_PART_MISSING, container_name(entry),
-					 gaps.part, network ?: entry->network);
+					 gaps.missing_part, network ?: entry->network);
 	}
 }
 
 static void check_container_names(struct doctor *d)
 {
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct cache_entry *entry = d->inventory.v[i]->entry;
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
 		const enum docker_name_state state = entry ? docker_names_get_state(d->env, entry)
 							   : DOCKER_NAME_OK;
 
@@ -162,7 +162,7 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	for (size_t i = 0; i < json_array_size(entries); i++)
 		check_obstacle(d, json_array_get(entries, i));
 	check_docker_watcher(d);
-	for (size_t i = 0; i < d->store.n; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		check_docker_created_networks(d, &d->store.networks[i], entries);
 
 	return 0;

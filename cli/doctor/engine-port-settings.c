@@ -34,19 +34,20 @@ static void check_network(struct doctor *d, enum engine engine, const struct net
 	AUTO_FREE char *setting = NULL;
 	char ports[256] = "";
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 
 	for (size_t i = 0; i < n; i++)
-		if (engine == ENGINE_DOCKER ? v[i]->engine_id != NULL : is_podman_endpoint(v[i]))
-			list_open_ports(v[i], seen, ports, sizeof(ports));
+		if (engine == ENGINE_DOCKER ? endpoints[i]->engine_container_id != NULL
+					    : is_podman_endpoint(endpoints[i]))
+			list_open_ports(endpoints[i], seen, ports, sizeof(ports));
 	if (*ports && (setting = port_settings_find_ignored(engine, net)))
 		doctor_report(d, CAUSE_ENGINE_SETTING_IGNORED, net->name, setting, ports);
 }
 
 int doctor_check_engine_port_settings(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; i < d->store.n; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		for (enum engine engine = 0; engine < N_ENGINES; engine++)
 			check_network(d, engine, &d->store.networks[i]);
 

@@ -17,14 +17,14 @@
 /* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
 static bool is_on_heddle_network(const json_t *container, const json_t *networks)
 {
-	const json_t *own =
+	const json_t *endpoints =
 		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
 	const json_t *net;
 	size_t i;
 
 	json_array_foreach(networks, i, net)
 		if (strncmp(json_text(net, "Driver"), "heddle", strlen("heddle")) == 0 &&
-		    json_object_get(own, json_text(net, "Name")))
+		    json_object_get(endpoints, json_text(net, "Name")))
 			return true;
 
 	return false;
@@ -45,12 +45,12 @@ static bool is_driver_error(const char *error)
 
 static void check_stopped_container(struct doctor *d, const char *id)
 {
-	AUTO_JSON json_t *c = doctor_inspect_docker_container(d, id);
-	const json_t *state = json_object_get(c, "State");
-	const char *name = json_text(c, "Name"), *error = json_text(state, "Error");
-	const char *policy =
-		json_text(json_object_get(json_object_get(c, "HostConfig"), "RestartPolicy"),
-			  "Name");
+	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
+	const json_t *state = json_object_get(container, "State");
+	const char *name = json_text(container, "Name"), *error = json_text(state, "Error");
+	const char *policy = json_text(json_object_get(json_object_get(container, "HostConfig"),
+						       "RestartPolicy"),
+				       "Name");
 	/* dockerd gives Go's zero time for a container that has never run. */
 	const bool has_run = strncmp(json_text(state, "StartedAt"), "0001-", strlen("0001-")) != 0;
 

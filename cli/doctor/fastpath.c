@@ -66,7 +66,7 @@ static char *describe_flowtable(const struct host_state *s, const char *bridge)
 }
 
 static void explain_missing_programs(struct doctor *d, const struct host_state *s,
-				     const struct network *n, const struct link *bridge,
+				     const struct network *net, const struct link *bridge,
 				     bool is_forced)
 {
 	const enum fastpath_conntrack conntrack = is_forced ? CONNTRACK_ALLOWS
@@ -75,41 +75,41 @@ static void explain_missing_programs(struct doctor *d, const struct host_state *
 
 	if (!is_forced && s->filters.kinds & FILTERS_NEIGHBOURS)
 		doctor_report(d,
-			      get_flowtable(&s->table, n->link) == FLOWTABLE_OFF
+			      get_flowtable(&s->table, net->link) == FLOWTABLE_OFF
 				      ? CAUSE_FASTPATH_FILTERED
 				      : CAUSE_FASTPATH_PROGRAMS_FILTERED,
-			      n->name, s->filters.name);
+			      net->name, s->filters.name);
 	else if (conntrack == CONNTRACK_CHECKS_WINDOWS)
-		doctor_report(d, CAUSE_FASTPATH_CONNTRACK, n->name);
+		doctor_report(d, CAUSE_FASTPATH_CONNTRACK, net->name);
 	else if (conntrack == CONNTRACK_CHECKS_RST)
-		doctor_report(d, CAUSE_FASTPATH_ACL, n->name);
+		doctor_report(d, CAUSE_FASTPATH_ACL, net->name);
 	else if (!is_forced && fastpath_tc_has_conflicting_plugin(d->env->plugin_path, plugin))
-		doctor_report(d, CAUSE_FASTPATH_PLUGIN, n->name, plugin);
+		doctor_report(d, CAUSE_FASTPATH_PLUGIN, net->name, plugin);
 	else if (s->loader_output)
-		doctor_report(d, CAUSE_FASTPATH_NOT_LOADED, n->name, last_line(s->loader_output));
+		doctor_report(d, CAUSE_FASTPATH_NOT_LOADED, net->name, last_line(s->loader_output));
 }
 
-static void report_network(struct doctor *d, const struct host_state *s, const struct network *n)
+static void report_network(struct doctor *d, const struct host_state *s, const struct network *net)
 {
 	static const char *const words[] = { [PROGRAMS_NONE] = "off",
 					     [PROGRAMS_OUTDATED] = "those of another build",
 					     [PROGRAMS_CURRENT] = "on" };
-	const struct firewall_conf firewall = conflist_get_firewall(n->conf);
-	const bool is_wanted = firewall.wants_fastpath && !n->internal;
+	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const bool is_wanted = firewall.wants_fastpath && !net->internal;
 	AUTO_FREE char *flowtable = NULL;
 	enum fastpath_programs programs;
 	char loader[PATH_MAX];
 	struct link bridge;
 
-	if (!n->link || (!is_wanted && !ifname_list_contains(&s->table.bridges, n->link)) ||
-	    link_find(d->route, n->link, &bridge, NULL) <= 0)
+	if (!net->link || (!is_wanted && !ifname_list_contains(&s->table.bridges, net->link)) ||
+	    link_find(d->route, net->link, &bridge, NULL) <= 0)
 		return;
 	programs = fastpath_tc_get_programs(d->route, bridge.index,
 					    fastpath_find_loader(d->env, loader));
-	flowtable = describe_flowtable(s, n->link);
-	doctor_report(d, CAUSE_FASTPATH_STATE, n->name, words[programs], flowtable);
+	flowtable = describe_flowtable(s, net->link);
+	doctor_report(d, CAUSE_FASTPATH_STATE, net->name, words[programs], flowtable);
 	if (is_wanted && programs == PROGRAMS_NONE)
-		explain_missing_programs(d, s, n, &bridge, firewall.forces_fastpath);
+		explain_missing_programs(d, s, net, &bridge, firewall.forces_fastpath);
 }
 
 int doctor_check_fastpath(struct doctor *d, struct err *e)
@@ -124,11 +124,12 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 	if (fd >= 0)
 		(void)file_read(fd, 1 << 24, &s.loader_output, NULL);
 	(void)fastpath_find_packet_filters(d->nft, &s.filters, NULL);
-	for (const struct network *n = d->store.networks; n < d->store.networks + d->store.n; n++)
-		report_network(d, &s, n);
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++)
+		report_network(d, &s, net);
 	r = fastpath_repair_host(d->env, &req, e);
-	if (r == 0 && *req.change)
-		doctor_report(d, CAUSE_FASTPATH_STALE, req.change);
+	if (r == 0 && *req.first_change)
+		doctor_report(d, CAUSE_FASTPATH_STALE, req.first_change);
 
 	return r;
 }

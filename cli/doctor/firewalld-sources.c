@@ -14,7 +14,7 @@
 
 static bool has_recorded_source(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.n; i++)
+	for (size_t i = 0; i < ep->elements.count; i++)
 		if (ep->elements.list[i].set == &ruleset_zoned4 ||
 		    ep->elements.list[i].set == &ruleset_zoned6)
 			return true;
@@ -39,21 +39,21 @@ static char *find_endpoint_reason(json_t *config, const struct network *net,
 
 int doctor_check_firewalld_sources(struct doctor *d, struct err *)
 {
-	const struct network *noted = NULL; /* a network's endpoints are adjacent */
+	const struct network *last_reported = NULL; /* a network's endpoints are adjacent */
 	AUTO_JSON json_t *config = NULL;
 	char helper[PATH_MAX];
 
 	if (!firewalld_bus_allowed() || plugin_find(d->env, FIREWALLD_HELPER, helper, NULL) < 0)
 		return 0;
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		AUTO_FREE char *reason = NULL;
 		const struct network *net;
 
 		if (ep->state != INVENTORY_ALIVE || !has_recorded_source(ep))
 			continue;
 		net = store_network_by_name(&d->store, ep->network);
-		if (!net || net == noted)
+		if (!net || net == last_reported)
 			continue;
 		if (!config)
 			config = firewalld_zones_read(helper);
@@ -63,7 +63,7 @@ int doctor_check_firewalld_sources(struct doctor *d, struct err *)
 		reason = find_endpoint_reason(config, net, ep);
 		if (reason) {
 			doctor_report(d, CAUSE_FIREWALLD_SOURCES_NOTE, net->name, reason);
-			noted = net;
+			last_reported = net;
 		}
 	}
 

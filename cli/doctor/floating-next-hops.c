@@ -83,7 +83,7 @@ static int check_next_hop(const struct nlmsghdr *nlh, void *data)
 	if (ndm->ndm_ifindex != s->gateway_index || !mac || !ip_is_set(&ip))
 		return 0;
 	ep = find_floating_owner(s, &ip, mac);
-	for (size_t i = 0; ep && i < s->routes->n; i++) {
+	for (size_t i = 0; ep && i < s->routes->count; i++) {
 		const struct route *route = &s->routes->list[i];
 
 		if (route->index != s->gateway_index || !ip_equal(&route->gw, &ip) ||
@@ -126,7 +126,7 @@ int doctor_check_floating_next_hops(struct doctor *d, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < d->store.n; i++)
+	for (size_t i = 0; r == 0 && i < d->store.n_networks; i++)
 		r = check_next_hops_of(d, &d->store.networks[i], e);
 
 	return r;

@@ -81,7 +81,7 @@ static int match_element(const struct nft_elem *elem, void *data)
 {
 	struct element_search *s = data;
 
-	s->found |= !*s->ifname || strncmp((const char *)elem->key.b, s->ifname, IFNAMSIZ) == 0;
+	s->found |= !*s->ifname || strncmp((const char *)elem->key.bytes, s->ifname, IFNAMSIZ) == 0;
 
 	return 0;
 }
@@ -101,14 +101,14 @@ static bool is_in_force(struct nl *nft, const struct protection *p, const struct
 }
 
 /*
- * Return: the names of the protections that @rule lifts in the chain @place, owned by the caller; or NULL.
+ * Return: the names of the protections that @rule lifts in the chain @chain_path, owned by the caller; or NULL.
  * @only_defaults: cleared if the user has asked for one of them.
  */
-static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *place,
+static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *chain_path,
 			   bool *only_defaults)
 {
-	char *names = rule->skips_own_rules && strcmp(place, "inet heddle forward") == 0 &&
-				      nft_count_rules(nft, ruleset_inet.own, NULL) > 0
+	char *names = rule->skips_own_rules && strcmp(chain_path, "inet heddle forward") == 0 &&
+				      nft_count_rules(nft, ruleset_inet.admin_chain, NULL) > 0
 			      ? xstrdup("your rules in the chain admin")
 			      : NULL;
 
@@ -116,7 +116,7 @@ static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, cons
 		const struct protection *p = &protections[i];
 		AUTO_FREE char *before = NULL;
 
-		if (fnmatch(p->chains, place, 0) != 0 || !is_in_force(nft, p, rule))
+		if (fnmatch(p->chains, chain_path, 0) != 0 || !is_in_force(nft, p, rule))
 			continue;
 		*only_defaults &= p->is_default;
 		before = names;
@@ -146,22 +146,23 @@ int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 	const json_t *chains;
 	const char *key;
 
-	for (const struct foreign_rule *x = all.list; x < all.list + all.n; x++) {
-		AUTO_FREE char *place =
-			xasprintf("%s %s %s", nft_family_name(x->family), x->table, x->chain);
-		bool is_expected = strcmp(x->iifname, NETBIRD_IFNAME) == 0;
-		AUTO_FREE char *text = describe_rule(x),
-			       *lifted = format_lifted(d->nft, x, place, &is_expected);
+	for (const struct foreign_rule *rule = all.list; rule < all.list + all.count; rule++) {
+		AUTO_FREE char *chain_path = xasprintf("%s %s %s", nft_family_name(rule->family),
+						       rule->table, rule->chain);
+		bool is_expected = strcmp(rule->iifname, NETBIRD_IFNAME) == 0;
+		AUTO_FREE char *text = describe_rule(rule),
+			       *bypassed = format_lifted(d->nft, rule, chain_path, &is_expected);
 		const char *others = json_string_value(json_object_get(harmless, text));
-		AUTO_FREE char *places =
-			xasprintf("%s%s%s", others ?: "", others ? ", " : "", place);
+		AUTO_FREE char *chain_paths =
+			xasprintf("%s%s%s", others ?: "", others ? ", " : "", chain_path);
 
-		if (lifted)
+		if (bypassed)
 			doctor_report(d,
 				      is_expected ? CAUSE_NETBIRD_RULE : CAUSE_FOREIGN_RULE_LIFTS,
-				      lifted, text, place);
+				      bypassed, text, chain_path);
 		else
-			json_object_set_new_nocheck(harmless, text, json_string_nocheck(places));
+			json_object_set_new_nocheck(harmless, text,
+						    json_string_nocheck(chain_paths));
 	}
 	json_object_foreach(harmless, key, chains)
 		doctor_report(d, CAUSE_FOREIGN_RULE, key, json_string_value(chains));

@@ -63,9 +63,9 @@ static int find_forwarding_link_pair(struct doctor *d, uint8_t family, const cha
 	int r;
 
 	if ((r = coexist_find_default_drop(d->nft, &forward, RULESET_MARK, &view, e)) < 0 ||
-	    view.drops || (r = link_list_all(d->route, &all, e)) < 0)
+	    view.drops_by_default || (r = link_list_all(d->route, &all, e)) < 0)
 		return r;
-	for (const struct link *link = all.list; n < 2 && link < all.list + all.n; link++)
+	for (const struct link *link = all.list; n < 2 && link < all.list + all.count; link++)
 		if (!link->master && link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
 		    !is_container_facing_link(link) && strcmp(link->name, HOST_NAMES_LINK) != 0 &&
 		    sysctl_equals(value, "net/%s/conf/%s/forwarding",

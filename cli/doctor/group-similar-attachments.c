@@ -65,7 +65,8 @@ static uint64_t hash_config(const struct network *net, const struct applied_conf
 {
 	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
 
-	return fnv1a(conf ?: "") + (cache_entry_attach_time(entry) <= applied->applied ? 1 : 0) +
+	return fnv1a(conf ?: "") +
+	       (cache_entry_attach_time(entry) <= applied->applied_time ? 1 : 0) +
 	       (applied_config_is_held(applied, net, entry) ? 2 : 0);
 }
 
@@ -85,7 +86,7 @@ static uint64_t hash_expected_routes_and_ports(const struct cache_entry *entry)
 }
 
 static size_t count_missing_addresses(const struct cache_entry *entry,
-				      const struct addr_list *there)
+				      const struct addr_list *actual)
 {
 	const json_t *ips = json_object_get(entry->result, "ips"), *ip;
 	size_t i, n = json_array_size(ips);
@@ -96,9 +97,9 @@ static size_t count_missing_addresses(const struct cache_entry *entry,
 
 		if (ip_net_parse(json_text(ip, "address"), &wanted) < 0)
 			continue;
-		for (size_t k = 0; k < there->n; k++)
-			found |= ip_equal(&there->list[k].net.addr, &wanted.addr) &&
-				 there->list[k].net.len == wanted.len;
+		for (size_t k = 0; k < actual->count; k++)
+			found |= ip_equal(&actual->list[k].net.addr, &wanted.addr) &&
+				 actual->list[k].net.len == wanted.len;
 		n -= found;
 	}
 
@@ -110,11 +111,12 @@ static uint64_t hash_routes(const struct route_list *routes, int index)
 	char dst[IP_NET_STRLEN], gw[IP_STRLEN];
 	uint64_t sum = 0;
 
-	for (const struct route *r = routes->list; r < routes->list + routes->n; r++)
-		if (r->index == index && r->table != RT_TABLE_LOCAL)
-			sum += fnv1a(ip_net_str(&r->dst, dst)) *
-			       fnv1a(ip_is_set(&r->gw) ? ip_str(&r->gw, gw) : "") *
-			       (2 * ((uint64_t)r->table << 32 | r->priority) + 1);
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
+		if (route->index == index && route->table != RT_TABLE_LOCAL)
+			sum += fnv1a(ip_net_str(&route->dst, dst)) *
+			       fnv1a(ip_is_set(&route->gw) ? ip_str(&route->gw, gw) : "") *
+			       (2 * ((uint64_t)route->table << 32 | route->priority) + 1);
 
 	return sum;
 }
@@ -137,8 +139,8 @@ static char *describe_container_interface(const struct network *net,
 
 	return xasprintf("%x %u %d %d %zu %zu %llx", link.flags, link.mtu,
 			 strcmp(mac_str(link.mac, mac), ep->mac) == 0,
-			 strncmp(link.alias, ep->key, OWNER_KEY_LEN) == 0,
-			 count_missing_addresses(ep->entry, &addrs), addrs.n,
+			 strncmp(link.alias, ep->owner_key, OWNER_KEY_LEN) == 0,
+			 count_missing_addresses(ep->entry, &addrs), addrs.count,
 			 (unsigned long long)hash_routes(&routes, link.index));
 }
 
@@ -147,25 +149,28 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 					  const struct inventory_endpoint *ep)
 {
 	const struct zone_entry *entry;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (names->n > 0 &&
-	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &at)))
-		if (strncmp(entry->key, ep->key, OWNER_KEY_LEN) == 0)
-			return xasprintf("%s %d %d %s %s %llx", entry->device, entry->internal,
-					 (int)entry->list, entry->servers ?: "-", entry->via ?: "-",
-					 (unsigned long long)fnv1a(entry->listed ?: ""));
+	while (names->n_entries > 0 &&
+	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &cursor)))
+		if (strncmp(entry->key, ep->owner_key, OWNER_KEY_LEN) == 0)
+			return xasprintf("%s %d %d %s %s %llx", entry->query_ifname,
+					 entry->internal, (int)entry->list_mode,
+					 entry->servers ?: "-", entry->via_ifnames ?: "-",
+					 (unsigned long long)fnv1a(entry->allowed_names ?: ""));
 
 	return xstrdup("nameless");
 }
 
 /* Hash an element's set, and whether it maps to an address of @ep, as that of a published port must. */
-static uint64_t hash_element(const struct owned_element *x, const struct inventory_endpoint *ep)
+static uint64_t hash_element(const struct owned_element *element,
+			     const struct inventory_endpoint *ep)
 {
-	uint64_t h = fnv1a(x->set->name);
+	uint64_t h = fnv1a(element->set->name);
 
 	for (const struct ip_net *ip = ep->ips; ip < ep->ips + ep->n_ips; ip++)
-		h += memmem(x->data.b, x->data.len, ip->addr.b, ip_size(ip->addr.family)) != NULL;
+		h += memmem(element->data.bytes, element->data.len, ip->addr.bytes,
+			    ip_size(ip->addr.family)) != NULL;
 
 	return h;
 }
@@ -187,7 +192,7 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 {
 	AUTO_FREE char *inside = NULL, *name = NULL;
 	uint64_t records = 0;
-	const json_t *trace;
+	const json_t *resource;
 	struct link port;
 	size_t i;
 
@@ -197,15 +202,15 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 	    needs_own_check(host, &port, ep->entry))
 		return NULL;
 	name = describe_attachment_dns_name(names, ep);
-	json_array_foreach(ep->traces, i, trace)
-		records += fnv1a(json_text(trace, "kind"));
-	for (i = 0; i < ep->elements.n; i++)
+	json_array_foreach(ep->resources, i, resource)
+		records += fnv1a(json_text(resource, "kind"));
+	for (i = 0; i < ep->elements.count; i++)
 		records += hash_element(&ep->elements.list[i], ep);
 
 	return xasprintf("%llx %llx %llx %zu %d %x %u %x %u %d %s %s",
 			 (unsigned long long)hash_config(net, applied, ep->entry),
 			 (unsigned long long)hash_expected_routes_and_ports(ep->entry),
 			 (unsigned long long)records, ep->n_ips, port.master, port.flags, port.mtu,
-			 port.port, port.group, allow_bridge_is_port_sealed(port.name), name,
+			 port.port_flags, port.group, allow_bridge_is_port_sealed(port.name), name,
 			 inside);
 }

@@ -18,7 +18,7 @@
 /* Return: the network to whose own bridge the host sends its packets for @ip, or NULL. */
 static const struct network *find_receiving_network(struct doctor *d, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		struct link bridge;
 
@@ -47,8 +47,8 @@ static void report_if_hidden(struct doctor *d, enum cause cause, const struct ip
 
 static bool is_container_address(const struct attachment_inventory *inv, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < inv->n; i++)
-		if (inventory_has_ip(inv->v[i], ip))
+	for (size_t i = 0; i < inv->n_endpoints; i++)
+		if (inventory_has_ip(inv->endpoints[i], ip))
 			return true;
 
 	return false;
@@ -61,7 +61,7 @@ static void check_name_server(struct doctor *d, const char *server, const struct
 
 	if (ip_parse(server, &ip) < 0 || is_container_address(&d->inventory, &ip))
 		return;
-	for (size_t i = 0; i < routes->n; i++)
+	for (size_t i = 0; i < routes->count; i++)
 		if (routes->list[i].dst.len > 1 && ip_net_contains(&routes->list[i].dst, &ip))
 			report_if_hidden(d, CAUSE_NAME_SERVER_HIDDEN, &ip, &routes->list[i]);
 }
@@ -72,7 +72,7 @@ int doctor_check_hidden_servers(struct doctor *d, struct err *e)
 	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
 	const int r = route_list_all(d->route, 0, &routes, e);
 
-	for (size_t i = 0; i < routes.n; i++) {
+	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
 		/* A router outside its interface's subnets only forwards, and that still works. */

@@ -36,26 +36,26 @@ struct listed_rule {
 
 struct listed_rules {
 	struct listed_rule *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
-/* Append the filters and jumps of @listing to @ret.  They point into @listing, which is modified. */
-static void parse_listing(char *listing, struct listed_rules *ret)
+/* Append the filters and jumps of @ruleset to @ret.  They point into @ruleset, which is modified. */
+static void parse_ruleset(char *ruleset, struct listed_rules *ret)
 {
-	struct listed_rule at = { 0 };
+	struct listed_rule rule = { 0 };
 	char number[16];
 
-	while ((at.text = strsep(&listing, "\n"))) {
-		if (sscanf(at.text, "table %15s %63s", at.family, at.table) == 2 ||
-		    sscanf(at.text, " chain %63s", at.chain) == 1) {
-			*at.hook = '\0';
-		} else if (sscanf(at.text, " type %*s hook %15s priority %15s", at.hook, number) ==
-			   2) {
-			at.priority = strtol(number, NULL, 10);
-		} else if (!is_heddle_table(at.table) &&
-			   (is_strict_rpfilter_rule(at.text) || strstr(at.text, "jump "))) {
-			ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(at));
-			ret->list[ret->n++] = at;
+	while ((rule.text = strsep(&ruleset, "\n"))) {
+		if (sscanf(rule.text, "table %15s %63s", rule.family, rule.table) == 2 ||
+		    sscanf(rule.text, " chain %63s", rule.chain) == 1) {
+			*rule.hook = '\0';
+		} else if (sscanf(rule.text, " type %*s hook %15s priority %15s", rule.hook,
+				  number) == 2) {
+			rule.priority = strtol(number, NULL, 10);
+		} else if (!is_heddle_table(rule.table) &&
+			   (is_strict_rpfilter_rule(rule.text) || strstr(rule.text, "jump "))) {
+			ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(rule));
+			ret->list[ret->count++] = rule;
 		}
 	}
 }
@@ -64,14 +64,15 @@ static void parse_listing(char *listing, struct listed_rules *ret)
 static const struct listed_rule *find_caller(const struct listed_rules *all,
 					     const struct listed_rule *rule)
 {
-	for (const struct listed_rule *x = all->list; x < all->list + all->n; x++) {
-		const char *jump = strstr(x->text, "jump ");
+	for (const struct listed_rule *caller = all->list; caller < all->list + all->count;
+	     caller++) {
+		const char *jump = strstr(caller->text, "jump ");
 		char target[64];
 
 		if (jump && sscanf(jump, "jump %63s", target) == 1 &&
-		    strcmp(target, rule->chain) == 0 && strcmp(x->table, rule->table) == 0 &&
-		    strcmp(x->family, rule->family) == 0)
-			return x;
+		    strcmp(target, rule->chain) == 0 && strcmp(caller->table, rule->table) == 0 &&
+		    strcmp(caller->family, rule->family) == 0)
+			return caller;
 	}
 
 	return NULL;
@@ -134,15 +135,15 @@ static void check_reverse_path_filters(struct doctor *d)
 	static const char *const argv[] = { "nft",  "--stateless", "--terse", "--numeric-priority",
 					    "list", "ruleset",	   NULL };
 	struct listed_rules all = { 0 };
-	AUTO_FREE char *listing = NULL;
+	AUTO_FREE char *ruleset = NULL;
 
 	if (!has_mesh_or_tunnel() && !has_reply_routing(d))
 		return;
-	listing = why_run_command(argv);
-	if (!listing)
+	ruleset = why_run_command(argv);
+	if (!ruleset)
 		doctor_skip_check(d, "`nft list ruleset` fails, or nft is not installed");
-	parse_listing(listing, &all);
-	for (size_t i = 0; i < all.n; i++)
+	parse_ruleset(ruleset, &all);
+	for (size_t i = 0; i < all.count; i++)
 		if (is_strict_rpfilter_rule(all.list[i].text))
 			check_filter(d, &all, &all.list[i]);
 	free(all.list);
@@ -156,8 +157,8 @@ static void check_strict_forward_ports(struct doctor *d)
 	if (!has_chain(d, "firewalld", "filter_FORWARD_dnat"))
 		return;
 	uses_dnat = has_chain(d, LB_TABLE, "prerouting");
-	for (size_t i = 0; i < d->inventory.n; i++)
-		uses_dnat |= json_array_size(d->inventory.v[i]->ports) > 0;
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++)
+		uses_dnat |= json_array_size(d->inventory.endpoints[i]->ports) > 0;
 	if (uses_dnat)
 		doctor_report(d, CAUSE_FIREWALLD_STRICT_PORTS_NOTE);
 }

@@ -44,8 +44,8 @@ int doctor_check_host_names(struct doctor *d, struct err *e)
 		return 0;
 	}
 	/* One name that the server knows is enough to test the resolver. */
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		AUTO_FREE char *name = xasprintf("%s.%s." NETWORK_DOMAIN, ep->name, ep->network);
 		const int code = qualified_name_query_server(self, name);
 

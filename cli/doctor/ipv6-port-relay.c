@@ -18,14 +18,14 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 	int r = addr_list_all(d->route, 0, &all, e);
 
 	*ret = (struct ip_addr){ 0 };
-	for (size_t i = 0; i < all.n; i++) {
+	for (size_t i = 0; i < all.count; i++) {
 		const struct ip_addr *ip = &all.list[i].net.addr;
-		bool ours = false;
+		bool is_in_network = false;
 
-		for (size_t k = 0; k < d->store.n; k++)
-			ours |= network_find_subnet(&d->store.networks[k], ip) != NULL;
-		if (ip->family == AF_INET6 && all.list[i].scope == RT_SCOPE_UNIVERSE && !ours &&
-		    !addr_is_anycast(&all.list[i]))
+		for (size_t k = 0; k < d->store.n_networks; k++)
+			is_in_network |= network_find_subnet(&d->store.networks[k], ip) != NULL;
+		if (ip->family == AF_INET6 && all.list[i].scope == RT_SCOPE_UNIVERSE &&
+		    !is_in_network && !addr_is_anycast(&all.list[i]))
 			*ret = *ip;
 	}
 
@@ -41,11 +41,11 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 
 	for (size_t i = 0; i < n; i++) {
 		const struct relay_client client = { .proto = ports[i].proto,
-						     .target = ip_is_unspecified(&ports[i].host_ip)
-								       ? *host
-								       : ports[i].host_ip,
+						     .dst = ip_is_unspecified(&ports[i].host_ip)
+								    ? *host
+								    : ports[i].host_ip,
 						     .port = ports[i].host_port,
-						     .outside = true };
+						     .is_external = true };
 		struct relay_target target;
 
 		if (ports[i].host_ip.family != AF_INET6)
@@ -69,8 +69,8 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 
 	if (r < 0 || !ip_is_set(&host) || !d->nft)
 		return r;
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		uint16_t port;
 
 		/* The rules are searched only if some rule could close a port. */

@@ -31,7 +31,7 @@
 
 static bool has_overlay_network(const struct doctor *d)
 {
-	for (size_t i = 0; i < d->store.n; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		if (d->store.networks[i].scope == NETWORK_SWARM)
 			return true;
 
@@ -40,7 +40,7 @@ static bool has_overlay_network(const struct doctor *d)
 
 static bool is_plugin_used(const struct doctor *d, const char *type)
 {
-	for (size_t i = 0; i < d->store.n; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		if (conflist_find_plugin(d->store.networks[i].conf, type))
 			return true;
 

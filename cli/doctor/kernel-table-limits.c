@@ -44,14 +44,14 @@ static bool has_kernel_table_overflowed(const char *stat_file, long long limit)
 
 	/* A heading, and a line of hexadecimal numbers for each CPU. */
 	for (int row = 0; f && fgets(line, sizeof(line), f); row++) {
-		char *at = line;
+		char *pos = line;
 
 		if (row == 0)
 			continue;
-		entries = strtoll(at, &at, 16);
+		entries = strtoll(pos, &pos, 16);
 		for (int column = 1; column < TABLE_FULLS_COLUMN; column++)
-			(void)strtoll(at, &at, 16);
-		refusals += strtoll(at, NULL, 16);
+			(void)strtoll(pos, &pos, 16);
+		refusals += strtoll(pos, NULL, 16);
 	}
 	if (f)
 		fclose(f);
@@ -63,13 +63,13 @@ static long long count_attachments_by_family(const struct attachment_inventory *
 {
 	long long n = 0;
 
-	for (size_t i = 0; i < inv->n; i++) {
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
 		bool has_family = false;
 
-		for (size_t k = 0; k < inv->v[i]->n_ips; k++)
-			has_family |= inv->v[i]->ips[k].addr.family == family;
-		n += has_family && inv->v[i]->state == INVENTORY_ALIVE &&
-		     inventory_is_endpoint_listed(inv->v[i]);
+		for (size_t k = 0; k < inv->endpoints[i]->n_ips; k++)
+			has_family |= inv->endpoints[i]->ips[k].addr.family == family;
+		n += has_family && inv->endpoints[i]->state == INVENTORY_ALIVE &&
+		     inventory_is_endpoint_listed(inv->endpoints[i]);
 	}
 
 	return n;
@@ -101,13 +101,14 @@ static void check_neighbour_table_limit(struct doctor *d, uint8_t family)
 static void report_inotify_limit(struct doctor *d, const char *what)
 {
 	AUTO_FREE char *host_path = xasprintf("fs/inotify/max_user_%s", what);
-	AUTO_FREE char *own_path = xasprintf("user/max_inotify_%s", what);
-	const long long host = read_sysctl_number(host_path), own = read_sysctl_number(own_path);
-	const long long limit = own < host ? own : host;
+	AUTO_FREE char *userns_path = xasprintf("user/max_inotify_%s", what);
+	const long long host_limit = read_sysctl_number(host_path),
+			userns_limit = read_sysctl_number(userns_path);
+	const long long limit = userns_limit < host_limit ? userns_limit : host_limit;
 
 	doctor_report(d, CAUSE_INOTIFY_EXHAUSTED,
-		      own < host ? "user.max_inotify_" : "fs.inotify.max_user_", what,
-		      cause_arg_int(limit), cause_arg_int(limit < 512 ? 1024 : 2 * limit));
+		      userns_limit < host_limit ? "user.max_inotify_" : "fs.inotify.max_user_",
+		      what, cause_arg_int(limit), cause_arg_int(limit < 512 ? 1024 : 2 * limit));
 }
 
 static void check_inotify_limits(struct doctor *d)

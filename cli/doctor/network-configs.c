@@ -39,7 +39,7 @@
 
 /* ---- invalid files in the config directory --------------------------------- */
 
-static struct doctor *warned; /* the callback of store_load() receives only the text */
+static struct doctor *current_doctor; /* the callback of store_load() receives only the text */
 
 static void report_config_warning(const char *text)
 {
@@ -47,9 +47,10 @@ static void report_config_warning(const char *text)
 	AUTO_FREE char *file = xstrndup(text, colon ? (size_t)(colon - text) : 0);
 
 	if (*file == '/' && access(file, F_OK) == 0)
-		doctor_report(warned, CAUSE_CONFIG_FILE, text, file);
+		doctor_report(current_doctor, CAUSE_CONFIG_FILE, text, file);
 	else
-		doctor_report(warned, CAUSE_CONFIG_DIR, text, warned->env->conf_dir);
+		doctor_report(current_doctor, CAUSE_CONFIG_DIR, text,
+			      current_doctor->env->conf_dir);
 }
 
 /* minikube renames every *bridge* and *podman* file.  With --driver=none, that is on this host. */
@@ -75,12 +76,12 @@ static void report_configs_disabled_by_minikube(struct doctor *d)
 
 int doctor_check_config_dir(struct doctor *d, struct err *e)
 {
-	AUTO(store_clear) struct store again = { 0 };
+	AUTO(store_clear) struct store reloaded = { 0 };
 
 	report_configs_disabled_by_minikube(d);
-	warned = d;
+	current_doctor = d;
 
-	return store_load(d->env, report_config_warning, &again, e);
+	return store_load(d->env, report_config_warning, &reloaded, e);
 }
 
 /* ---- how engines use the configs ------------------------------------------- */
@@ -106,7 +107,7 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 
 	if (has_agent && first && strcmp(first, CNI_PODS_FILE) < 0)
 		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
-	for (size_t i = 0; socket && r == 0 && first && i < d->store.n; i++) {
+	for (size_t i = 0; socket && r == 0 && first && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const char *name = net->file ? strrchr(net->file, '/') : NULL;
 
@@ -121,20 +122,20 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 /* CRI-O's garbage collection detaches containers that it does not know: those of heddle's commands. */
 int doctor_check_crio_gc(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; crio_socket_exists() && i < d->store.n; i++) {
+	for (size_t i = 0; crio_socket_exists() && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const char *end = net->file ? strrchr(net->file, '.') : NULL;
 		size_t n, k = 0;
-		struct inventory_endpoint *const *v =
+		struct inventory_endpoint *const *endpoints =
 			inventory_network_endpoints(&d->inventory, net->name, &n);
 
-		while (k < n &&
-		       (v[k]->state != INVENTORY_ALIVE || !v[k]->entry || !v[k]->entry->heddle))
+		while (k < n && (endpoints[k]->state != INVENTORY_ALIVE || !endpoints[k]->entry ||
+				 !endpoints[k]->entry->metadata))
 			k++;
 		/* libcni reads the key in lists alone. */
 		if (k < n && end && strcmp(end, ".conflist") == 0 &&
 		    !json_object_get(net->conf, "disableGC"))
-			doctor_report(d, CAUSE_CRIO_GC, v[k]->name, net->name, net->file);
+			doctor_report(d, CAUSE_CRIO_GC, endpoints[k]->name, net->name, net->file);
 	}
 
 	return 0;
@@ -143,12 +144,13 @@ int doctor_check_crio_gc(struct doctor *d, struct err *)
 /* Podman keeps its second name for a network after that is removed, possibly on another host. */
 int doctor_check_podman_aliases(struct doctor *d, struct err *)
 {
-	const struct network_pairs *joined = &d->store.joined;
+	const struct network_pairs *aliases = &d->store.podman_aliases;
 	const struct network *found;
 
-	for (size_t i = 0; i < joined->n; i++)
-		if (store_find_network(&d->store, joined->v[i].value, &found, NULL) < 0)
-			doctor_report(d, CAUSE_SECOND_NAME, joined->v[i].key, joined->v[i].value);
+	for (size_t i = 0; i < aliases->count; i++)
+		if (store_find_network(&d->store, aliases->items[i].value, &found, NULL) < 0)
+			doctor_report(d, CAUSE_SECOND_NAME, aliases->items[i].key,
+				      aliases->items[i].value);
 
 	return 0;
 }
@@ -163,11 +165,11 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 	AUTO_FREE char *key = xasprintf("%d %s %s", net->origin, version, type);
 	AUTO_FREE char *first_dir = xstrndup(dirs, strcspn(dirs, ":"));
 	/* make install picks a directory that is searched first and has no foreign plugins. */
-	AUTO_FREE char *install = d->env->default_plugins
+	AUTO_FREE char *install = d->env->is_default_plugin_path
 					  ? xstrdup("make install")
 					  : fix_format("make install CNIBINDIR={1}", first_dir);
 	/* Others come with the program that made the network, such as flannel or Calico. */
-	static const char own[] =
+	static const char own_plugins[] =
 		" bandwidth bridge dhcp dnsname dummy firewall host tap ipvlan macvlan host-device "
 		"loopback host-local none tuning policy portmap ptp sbr overlay static vlan vrf ";
 	bool versions[CNI_N_VERSIONS] = { false };
@@ -179,7 +181,7 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 		return;
 	json_object_set_new(seen, key, json_true());
 	if (exec_find_plugin(dirs, type, path) < 0) {
-		if (word_in_list(own, type))
+		if (word_in_list(own_plugins, type))
 			doctor_report(d, CAUSE_PLUGIN_MISSING, install, type, net->name, dirs);
 		else
 			doctor_report(d, CAUSE_PLUGIN_OF_OTHER,
@@ -203,7 +205,7 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
 
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const json_t *plugin;
 		size_t j;
@@ -230,7 +232,7 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 /* The conflist as CNI 1.1, reduced to heddle's plugins that answer STATUS without netd. */
 static json_t *build_status_conflist(const struct doctor *d, const struct network *net)
 {
-	json_t *conf = json_copy(net->conf), *own = json_array(), *plugin;
+	json_t *conf = json_copy(net->conf), *own_plugins = json_array(), *plugin;
 	char path[PATH_MAX];
 	size_t i;
 
@@ -238,10 +240,10 @@ static json_t *build_status_conflist(const struct doctor *d, const struct networ
 		if (strcmp(json_text(plugin, "type"), "overlay") != 0 &&
 		    exec_find_plugin(d->env->plugin_path, json_text(plugin, "type"), path) == 0 &&
 		    plugin_is_heddle(path))
-			(void)json_array_append(own, plugin);
+			(void)json_array_append(own_plugins, plugin);
 	(void)json_object_del(conf, "cniVersions");
 	(void)json_object_set_new(conf, "cniVersion", json_string("1.1.0"));
-	(void)json_object_set_new(conf, "plugins", own);
+	(void)json_object_set_new(conf, "plugins", own_plugins);
 
 	return conf;
 }
@@ -278,16 +280,17 @@ static bool is_equivalent_config_checked(const struct network *net, const json_t
 static bool network_lacks_leases(const struct doctor *d, const struct network *net)
 {
 	size_t n, k;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
-	const json_t *trace;
+	const json_t *resource;
 
 	for (size_t i = 0; i < n; i++) {
 		size_t leases = 0;
 
-		json_array_foreach(v[i]->traces, k, trace)
-			leases += strcmp(json_text(trace, "kind"), "lease") == 0;
-		if (v[i]->state == INVENTORY_ALIVE && v[i]->entry && leases < v[i]->n_ips)
+		json_array_foreach(endpoints[i]->resources, k, resource)
+			leases += strcmp(json_text(resource, "kind"), "lease") == 0;
+		if (endpoints[i]->state == INVENTORY_ALIVE && endpoints[i]->entry &&
+		    leases < endpoints[i]->n_ips)
 			return true;
 	}
 
@@ -302,18 +305,19 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
 
-	for (size_t i = 0; i < d->store.n && !d->is_full; i++) {
+	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO_JSON json_t *conf = net->conf && net->file ? build_status_conflist(d, net)
 								: NULL;
-		struct network own = *net;
+		struct network status_net = *net;
 		struct err why = { 0 };
 
-		own.conf = conf;
+		status_net.conf = conf;
 		if (json_array_size(json_object_get(conf, "plugins")) > 0 &&
 		    !is_equivalent_config_checked(net, conf, seen) &&
-		    (plugin_chain_run_status(d->env, &own, &why) < 0 ||
-		     (!network_lacks_leases(d, net) && leases_check_available(&own, &why) < 0)))
+		    (plugin_chain_run_status(d->env, &status_net, &why) < 0 ||
+		     (!network_lacks_leases(d, net) &&
+		      leases_check_available(&status_net, &why) < 0)))
 			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->file);
 	}
 
@@ -324,28 +328,28 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 
 int doctor_check_stale_resources(struct doctor *d, struct err *e)
 {
-	AUTO_JSON json_t *gone = json_array(), *kept = json_array();
-	const json_t *thing;
+	AUTO_JSON json_t *stale = json_array(), *kept = json_array();
+	const json_t *resource;
 	size_t i;
 	int r;
 
-	for (i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 
 		if (ep->state == INVENTORY_GONE && inventory_is_endpoint_listed(ep))
 			doctor_report(d, CAUSE_REMAINS,
-				      cause_arg_int((long long)json_array_size(ep->traces)),
-				      ep->container_id, ep->ifname, ep->network, ep->why);
+				      cause_arg_int((long long)json_array_size(ep->resources)),
+				      ep->container_id, ep->ifname, ep->network, ep->state_reason);
 	}
-	r = gc_find_stale_host_state(d->env, &d->store, gone, kept, e);
-	json_array_foreach(gone, i, thing)
-		doctor_report(d, CAUSE_LEFT_OVER, "heddle gc", json_text(thing, "kind"),
-			      json_text(thing, "name"),
-			      *json_text(thing, "why") ? json_text(thing, "why")
-						       : "its network is gone");
-	json_array_foreach(kept, i, thing)
-		doctor_report(d, CAUSE_LEFT_OVER, "ip -details link", json_text(thing, "kind"),
-			      json_text(thing, "name"), json_text(thing, "why"));
+	r = gc_find_stale_host_state(d->env, &d->store, stale, kept, e);
+	json_array_foreach(stale, i, resource)
+		doctor_report(d, CAUSE_LEFT_OVER, "heddle gc", json_text(resource, "kind"),
+			      json_text(resource, "name"),
+			      *json_text(resource, "why") ? json_text(resource, "why")
+							  : "its network is gone");
+	json_array_foreach(kept, i, resource)
+		doctor_report(d, CAUSE_LEFT_OVER, "ip -details link", json_text(resource, "kind"),
+			      json_text(resource, "name"), json_text(resource, "why"));
 
 	return r;
 }
@@ -358,8 +362,8 @@ static void check_machine_id(struct doctor *d)
 
 	if (stat(MACHINE_ID_FILE, &st) == 0 ? st.st_size >= digits : errno != ENOENT)
 		return;
-	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++)
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++)
 		if (net->file &&
 		    strcmp(json_text(network_get_ipam_config(net), "type"), "host-local") == 0)
 			doctor_report(d, CAUSE_NO_MACHINE_ID);
@@ -368,10 +372,10 @@ static void check_machine_id(struct doctor *d)
 int doctor_check_leases(struct doctor *d, struct err *)
 {
 	check_machine_id(d);
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		const struct network *net = store_network_by_name(&d->store, ep->network);
-		const json_t *trace;
+		const json_t *resource;
 		struct ip_addr ip;
 		size_t j;
 
@@ -382,15 +386,15 @@ int doctor_check_leases(struct doctor *d, struct err *)
 			continue;
 		/* Apptainer has a network "bridge" of its own. */
 		if (net->origin == NETWORK_BUILTIN && ep->entry && ep->entry->conf &&
-		    !ep->entry->heddle && !json_object_get(ep->entry->conf, "heddle"))
+		    !ep->entry->metadata && !json_object_get(ep->entry->conf, "heddle"))
 			continue;
 		/* A network may be recreated with another subnet while it has containers. */
-		json_array_foreach(ep->traces, j, trace)
-			if (strcmp(json_text(trace, "kind"), "lease") == 0 &&
-			    ip_parse(json_text(trace, "name"), &ip) == 0 &&
+		json_array_foreach(ep->resources, j, resource)
+			if (strcmp(json_text(resource, "kind"), "lease") == 0 &&
+			    ip_parse(json_text(resource, "name"), &ip) == 0 &&
 			    !network_find_subnet(net, &ip))
 				doctor_report(d, CAUSE_LEASE_OUTSIDE, ep->container_id, ep->ifname,
-					      json_text(trace, "name"), net->name);
+					      json_text(resource, "name"), net->name);
 	}
 
 	return 0;
@@ -432,7 +436,7 @@ static void check_directory_writable(struct doctor *d, const char *wanted, json_
 	(void)json_object_set_new(seen, wanted, json_true());
 	if (r == 0)
 		return;
-	d->is_full = true;
+	d->is_storage_full = true;
 	doctor_report(d, r == -EROFS ? CAUSE_READ_ONLY : CAUSE_NO_ROOM, wanted, strerror(-r), path);
 }
 
@@ -463,11 +467,11 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 
 	check_run_dirs_writable(d);
 	check_directory_writable(d, results, seen);
-	for (size_t i = 0; i < d->store.n && !d->is_full; i++)
+	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++)
 		if (d->store.networks[i].conf && d->store.networks[i].file)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
 						 seen);
-	if (!d->is_full && (r = probe_directory(conf_dir)) < 0)
+	if (!d->is_storage_full && (r = probe_directory(conf_dir)) < 0)
 		doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r), conf_dir);
 
 	return 0;
@@ -478,8 +482,9 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 /* Reports a line whose user, group, network or addresses do not exist. */
 static void check_users_acl_line(struct doctor *d, const struct users_acl_line *line)
 {
-	const bool is_group = *line->who == '@';
-	const char *const number = cause_arg_int(line->number), *const name = line->who + is_group;
+	const bool is_group = *line->subject == '@';
+	const char *const number = cause_arg_int(line->number), *const name =
+									line->subject + is_group;
 	const struct network *net = store_network_by_name(&d->store, line->network);
 	char subnet[IP_NET_STRLEN];
 	const int64_t id = decimal_parse_lenient(name, 0, UINT32_MAX);

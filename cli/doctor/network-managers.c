@@ -53,7 +53,7 @@ int doctor_check_dhcpcd(struct doctor *d, struct err *e)
 	if (!has_dhcpcd_run())
 		return 0;
 	r = addr_list_all(d->route, 0, &all, e);
-	for (size_t i = 0; i < all.n; i++) {
+	for (size_t i = 0; i < all.count; i++) {
 		AUTO_FREE char *before = NULL;
 
 		if (!find_ipv4ll_veth(&all.list[i], name))
@@ -79,7 +79,7 @@ int doctor_check_network_managers(struct doctor *d, struct err *e)
 	struct link uplink;
 	int r = addr_list_all(d->route, 0, &all, e);
 
-	for (size_t i = 0; i < all.n && !has_ipv4ll; i++)
+	for (size_t i = 0; i < all.count && !has_ipv4ll; i++)
 		has_ipv4ll = find_ipv4ll_veth(&all.list[i], name);
 	if (r < 0 || (has_ipv4ll && has_dhcpcd_run() && access("/run/connman", F_OK) < 0))
 		return r;

@@ -183,7 +183,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	}
 	container_options_report_ignored(d);
 	option_labels_check_networks(d);
-	for (i = 0; i < d->store.n; i++) {
+	for (i = 0; i < d->store.n_networks; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_icc_except(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
@@ -245,7 +245,7 @@ int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 	const json_t *container;
 	size_t k;
 
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		char addresses[256] = "";
 
@@ -267,7 +267,7 @@ int doctor_check_host_access(struct doctor *d, struct err *)
 {
 	char reason[WITHDRAWAL_REASON_SIZE];
 
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const struct host_access a = network_get_host_access(net);
 

@@ -103,10 +103,10 @@ static bool has_chain_of_heddle(const char *table)
 {
 	char name[64];
 
-	for (const char *at = strchr(table, '\n'); at; at = strchr(at, '\n')) {
-		at += strspn(at, " \t\n");
-		if (strncmp(at, "chain ", strlen("chain ")) == 0 &&
-		    sscanf(at, "chain %63[^ \t\n{]", name) == 1 && strcmp(name, "admin") != 0)
+	for (const char *pos = strchr(table, '\n'); pos; pos = strchr(pos, '\n')) {
+		pos += strspn(pos, " \t\n");
+		if (strncmp(pos, "chain ", strlen("chain ")) == 0 &&
+		    sscanf(pos, "chain %63[^ \t\n{]", name) == 1 && strcmp(name, "admin") != 0)
 			return true;
 	}
 
@@ -156,13 +156,13 @@ static void check_files(struct doctor *d, const char *boot_file, const char *pat
 
 		if (fd < 0 || file_read(fd, MAX_FILE_BYTES, &text, NULL) < 0)
 			doctor_skip_check(d, "a file that nftables.service loads cannot be read");
-		for (const char *at = text ?: ""; *(at += strspn(at, " \t\n"));
-		     at += strcspn(at, "\n")) {
-			if (strncmp(at, "table ", strlen("table ")) == 0)
-				check_table(d, boot_file, files.gl_pathv[i], at);
-			else if (strncmp(at, "flush ruleset", strlen("flush ruleset")) == 0)
+		for (const char *pos = text ?: ""; *(pos += strspn(pos, " \t\n"));
+		     pos += strcspn(pos, "\n")) {
+			if (strncmp(pos, "table ", strlen("table ")) == 0)
+				check_table(d, boot_file, files.gl_pathv[i], pos);
+			else if (strncmp(pos, "flush ruleset", strlen("flush ruleset")) == 0)
 				doctor_report(d, CAUSE_BOOT_FILE_FLUSHES, files.gl_pathv[i]);
-			else if (*at == 'i' && sscanf(at, "include \"%255[^\"\n]", included) == 1)
+			else if (*pos == 'i' && sscanf(pos, "include \"%255[^\"\n]", included) == 1)
 				check_files(d, boot_file, included, depth + 1);
 		}
 	}

@@ -91,8 +91,8 @@ static void check_network_labels(struct doctor *d, const struct network *net)
 {
 	bool has_option_label = false;
 
-	for (size_t i = 0; i < net->labels.n; i++) {
-		const struct network_pair *label = &net->labels.v[i];
+	for (size_t i = 0; i < net->labels.count; i++) {
+		const struct network_pair *label = &net->labels.items[i];
 		const char *option = option_label_get_option(label->key);
 
 		has_option_label |= option != NULL;
@@ -108,18 +108,18 @@ static void check_network_labels(struct doctor *d, const struct network *net)
 
 static void check_podman_native_labels(struct doctor *d, const struct network *net)
 {
-	for (size_t i = 0; i < net->labels.n; i++) {
-		const char *option = option_label_get_option(net->labels.v[i].key);
+	for (size_t i = 0; i < net->labels.count; i++) {
+		const char *option = option_label_get_option(net->labels.items[i].key);
 
 		if (option)
 			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, net->name, option,
-				      net->labels.v[i].value, net->driver);
+				      net->labels.items[i].value, net->driver);
 	}
 }
 
 void option_labels_check_networks(struct doctor *d)
 {
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		if (!net->config_only && ownership_get_network_creator(net) != CREATOR_DOCKER)

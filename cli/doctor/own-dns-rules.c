@@ -26,7 +26,7 @@
 
 struct forwarded_query {
 	uint16_t source_port;
-	const char *fate; /* "rejects", "redirects"; NULL: it reaches Docker's resolver */
+	const char *verdict; /* "rejects", "redirects"; NULL: it reaches Docker's resolver */
 };
 
 static int detect_redirect(const struct nlmsghdr *nlh, void *data)
@@ -39,7 +39,7 @@ static int detect_redirect(const struct nlmsghdr *nlh, void *data)
 	if (c.orig.proto == IPPROTO_UDP && c.orig.sport == q->source_port &&
 	    c.orig.dport == DNS_PORT && ip_equal(&c.orig.src, &c.orig.dst) &&
 	    !ip_equal(&c.reply.src, &c.orig.dst))
-		q->fate = "redirects";
+		q->verdict = "redirects";
 
 	return 0;
 }
@@ -59,19 +59,19 @@ static int open_socket_of_nobody(void)
 static int send_as_resolver(void *data, struct err *)
 {
 	struct forwarded_query *q = data;
-	struct sockaddr_in at = { .sin_family = AF_INET,
-				  .sin_addr.s_addr = inet_addr(RESOLVER_ADDRESS) };
+	struct sockaddr_in addr = { .sin_family = AF_INET,
+				    .sin_addr.s_addr = inet_addr(RESOLVER_ADDRESS) };
 	AUTO_FD int fd = open_socket_of_nobody();
 	AUTO(nl_closep) struct nl *nl = NULL;
-	socklen_t len = sizeof(at);
+	socklen_t len = sizeof(addr);
 
-	if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) < 0 ||
-	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
+	if (fd < 0 || bind(fd, (struct sockaddr *)&addr, len) < 0 ||
+	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 		return 0;
-	q->source_port = ntohs(at.sin_port);
-	at.sin_port = htons(DNS_PORT);
-	if (sendto(fd, "", 0, 0, (struct sockaddr *)&at, len) < 0) {
-		q->fate = errno == EPERM ? "rejects" : NULL;
+	q->source_port = ntohs(addr.sin_port);
+	addr.sin_port = htons(DNS_PORT);
+	if (sendto(fd, "", 0, 0, (struct sockaddr *)&addr, len) < 0) {
+		q->verdict = errno == EPERM ? "rejects" : NULL;
 	} else if (nl_open(NETLINK_NETFILTER, &nl, NULL) == 0) {
 		conntrack_put_dump(nl);
 		(void)nl_query(nl, detect_redirect, q, NULL);
@@ -81,13 +81,14 @@ static int send_as_resolver(void *data, struct err *)
 }
 
 void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
-			 const struct inventory_endpoint *named)
+			 const struct inventory_endpoint *dns_endpoint)
 {
 	struct forwarded_query q = { 0 };
 
-	if (c->engine != SAMPLE_DOCKER || docker_dns_get_mode(named->netns) != DOCKER_DNS_UNCHANGED)
+	if (c->engine != SAMPLE_DOCKER ||
+	    docker_dns_get_mode(dns_endpoint->netns) != DOCKER_DNS_UNCHANGED)
 		return;
 	(void)netns_run_inside(c->netns, send_as_resolver, &q, NULL);
-	if (q.fate)
-		doctor_report(d, CAUSE_OWN_DNS_RULES, named->name, q.fate);
+	if (q.verdict)
+		doctor_report(d, CAUSE_OWN_DNS_RULES, dns_endpoint->name, q.verdict);
 }

@@ -27,24 +27,25 @@ int doctor_check_podman_dns(struct doctor *d, struct err *)
 {
 	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
 
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		const struct network *net = store_network_by_name_or_alias(&d->store, ep->network);
-		const struct inventory_item *c;
+		const struct inventory_container *container;
 		const char *server;
 
 		if (!net || !net->dns || net->internal || !is_podman_endpoint(ep))
 			continue;
-		c = inventory_get_container(&host, ep->container_id);
+		container = inventory_get_container(&host, ep->container_id);
 		if (engine_describe_silence(ENGINE_PODMAN))
 			doctor_skip_check(d, engine_describe_silence(ENGINE_PODMAN));
-		server = c ? json_string_value(json_array_get(c->dns, 0)) : NULL;
+		server = container ? json_string_value(json_array_get(container->dns_servers, 0))
+				   : NULL;
 		if (!server || has_server(net, server))
 			continue;
 		/* Podman 4 writes the servers into resolv.conf itself. */
 		if (podman_supports_cni(NULL) != 0)
 			break;
-		doctor_report(d, CAUSE_PODMAN_DNS_IGNORED, c->name, net->name, server);
+		doctor_report(d, CAUSE_PODMAN_DNS_IGNORED, container->name, net->name, server);
 	}
 
 	return 0;

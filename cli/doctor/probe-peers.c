@@ -21,7 +21,7 @@ static bool is_outside_address(const struct doctor *d, const struct ip_addr *ip,
 {
 	if (ip->family != family || allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL)
 		return false;
-	for (size_t i = 0; i < d->store.n; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		if (network_is_bridge(&d->store.networks[i]) &&
 		    network_find_subnet(&d->store.networks[i], ip))
 			return false;
@@ -89,7 +89,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 		*ret = (struct allow_flow){ simulated_host_ip(family), IPPROTO_TCP, TRIAL_PORT };
 		return true;
 	}
-	for (size_t i = 0; i < list.n; i++) {
+	for (size_t i = 0; i < list.count; i++) {
 		const struct allow_entry *entry = &list.entries[i];
 		struct allow_flow flow = {
 			.peer = pick_destination(d, entry, family),
@@ -122,17 +122,18 @@ size_t peers_list_clients(const struct doctor *d, const struct network *net,
 			  const struct ip_addr *host, const struct publish_port *port,
 			  struct ip_addr ret[PEERS_MAX_CLIENTS])
 {
-	struct ip_addr usual[] = { pick_lan_neighbour_ip(host), simulated_host_ip(host->family) };
+	struct ip_addr defaults[] = { pick_lan_neighbour_ip(host),
+				      simulated_host_ip(host->family) };
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	size_t n = 0;
 
-	(void)ip_next(&usual[1]); /* simulated_host_ip() itself would get a route of its own */
+	(void)ip_next(&defaults[1]); /* simulated_host_ip() itself would get a route of its own */
 	if (net)
 		allow_conf_get_list(net->conf, ALLOW_INGRESS, &list);
-	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
-		if (is_client_permitted(&list, &usual[i], port))
-			ret[n++] = usual[i];
-	for (size_t i = 0; i < list.n && n < PEERS_MAX_CLIENTS; i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(defaults); i++)
+		if (is_client_permitted(&list, &defaults[i], port))
+			ret[n++] = defaults[i];
+	for (size_t i = 0; i < list.count && n < PEERS_MAX_CLIENTS; i++) {
 		if (list.entries[i].kind != ALLOW_CIDR)
 			continue;
 		ret[n] = pick_in_cidr(d, &list.entries[i].cidr, host->family);

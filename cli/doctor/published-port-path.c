@@ -42,8 +42,8 @@
 #define PROBE_TIMEOUT_MS    100
 
 struct prober {
-	struct doctor *d;
-	struct why w;	       /* has the simulated client, from the first probe on */
+	struct doctor *doctor;
+	struct why why;	       /* has the simulated client, from the first probe on */
 	struct ip_addr uplink; /* the address for ports that are published on all; unset: none */
 	struct ip_addr tunnel; /* the IPv4 address in a VPN that has the default route; or unset */
 	int uplink_index;
@@ -54,31 +54,31 @@ struct prober {
 
 static void port_prober_clear(struct prober *p)
 {
-	simulated_host_destroy(&p->w);
-	cleanup_fd(&p->w.self);
+	simulated_host_destroy(&p->why);
+	cleanup_fd(&p->why.host_netns);
 }
 
 /* Find the uplink of @p->family, and open the host's namespace.  Return: 0 or a negative errno. */
 static int port_prober_open(struct prober *p, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	const int r = addr_list_all(p->d->route, 0, &all, e);
+	const int r = addr_list_all(p->doctor->route, 0, &all, e);
 	const struct ip_addr outside = simulated_host_ip(p->family);
 	struct ip_addr source;
 
 	if (r < 0)
 		return r;
-	p->uplink = peers_find_host_address(p->d, p->family);
+	p->uplink = peers_find_host_address(p->doctor, p->family);
 	if (p->family == AF_INET &&
 	    why_find_source_address(&outside, TRIAL_PORT, &source, NULL) == 0 &&
 	    !ip_equal(&source, &p->uplink))
 		p->tunnel = source;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (ip_equal(&all.list[i].net.addr, &p->uplink))
 			p->uplink_index = all.list[i].index;
-	p->w.self = netns_open_self(e);
+	p->why.host_netns = netns_open_self(e);
 
-	return p->w.self < 0 ? p->w.self : 0;
+	return p->why.host_netns < 0 ? p->why.host_netns : 0;
 }
 
 /*
@@ -90,7 +90,7 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 {
 	int r;
 
-	if (!w->outside.index || !ip_equal(&w->outside.ip, client) ||
+	if (!w->outside.veth_index || !ip_equal(&w->outside.ip, client) ||
 	    w->outside.in_ifindex != in_ifindex) {
 		simulated_host_destroy(w);
 		w->outside.ip = *client;
@@ -103,8 +103,8 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 		w->client.netns = w->outside.netns;
 	}
 	why_prepare_probe(w);
-	w->packet.ms = PROBE_TIMEOUT_MS;
-	w->packet.ends_here = true;
+	w->packet.timeout_ms = PROBE_TIMEOUT_MS;
+	w->packet.is_target_local = true;
 	r = why_send_probe(&w->packet, e);
 
 	return r < 0 ? r : 1;
@@ -121,10 +121,12 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct ip_addr *own = inventory_find_ip(d->inventory.v[i], ip->family);
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct ip_addr *container_ip =
+			inventory_find_ip(d->inventory.endpoints[i], ip->family);
 
-		if (own && ip_equal(own, ip) && json_array_size(d->inventory.v[i]->ports) > 0)
+		if (container_ip && ip_equal(container_ip, ip) &&
+		    json_array_size(d->inventory.endpoints[i]->ports) > 0)
 			return true;
 	}
 
@@ -136,20 +138,23 @@ static bool is_expected_dnat_target(const struct doctor *d, const struct sample_
 static void check_dnat_target(struct prober *p, const struct sample_container *c,
 			      const struct inventory_endpoint *ep)
 {
-	struct why *w = &p->w;
-	const struct packet *seen = &w->packet;
+	struct why *w = &p->why;
+	const struct packet *packet = &w->packet;
 	bool is_translated;
 
-	if (!ip_is_set(&seen->last_to) || is_expected_dnat_target(p->d, c, &seen->last_to))
+	if (!ip_is_set(&packet->post_nat_dst) ||
+	    is_expected_dnat_target(p->doctor, c, &packet->post_nat_dst))
 		return;
-	is_translated = !ip_equal(&seen->last_to, &w->ip) || seen->last_port != w->port;
-	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&seen->last_to));
+	is_translated = !ip_equal(&packet->post_nat_dst, &w->ip) ||
+			packet->post_nat_dport != w->port;
+	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&packet->post_nat_dst));
 	if (is_translated ? diagnose_hijacked_port(w, ep->name, true) : diagnose_notrack(w, true))
-		doctor_add_finding(p->d, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false, w->cause,
-				   w->fix);
+		doctor_add_finding(p->doctor, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false,
+				   w->cause, w->fix);
 	else if (is_translated)
-		doctor_report(p->d, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->port), ep->name,
-			      cause_arg_int(seen->last_port), cause_arg_ip(&seen->last_to));
+		doctor_report(p->doctor, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->port),
+			      ep->name, cause_arg_int(packet->post_nat_dport),
+			      cause_arg_ip(&packet->post_nat_dst));
 }
 
 /* The same for a new probe from the VPN.  Return: as send_from_client(). */
@@ -157,15 +162,15 @@ static int check_dnat_from_tunnel(struct prober *p, const struct sample_containe
 				  const struct inventory_endpoint *ep,
 				  const struct publish_port *port, struct err *e)
 {
-	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->w.ip;
+	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->why.ip;
 	int r;
 
 	if (ip_is_unspecified(&port->host_ip))
-		p->w.ip = p->tunnel;
-	r = send_from_client(&p->w, &client, 0, e);
+		p->why.ip = p->tunnel;
+	r = send_from_client(&p->why, &client, 0, e);
 	if (r > 0)
 		check_dnat_target(p, c, ep);
-	p->w.ip = target;
+	p->why.ip = target;
 
 	return r;
 }
@@ -179,7 +184,7 @@ static char *find_default_drop(struct why *w)
 	AUTO_FREE char *rule = NULL;
 
 	if (!drop->found) {
-		w->area = NULL;
+		w->doctor_check = NULL;
 		if (w->packet.reply != PACKET_DELIVERED && w->packet.reply != PACKET_ACCEPTED &&
 		    reprobe_with_drop_counters(w) && doctor_is_legacy_drop(w))
 			return xstrdup("iptables-legacy");
@@ -189,7 +194,7 @@ static char *find_default_drop(struct why *w)
 	if (is_heddle_table(drop->table) || strcmp(drop->table, "firewalld") == 0)
 		return NULL;
 	rule = format_rule_text(drop);
-	if (!drop->policy && (!rule || strstr(rule, "addr ") || strstr(rule, "dport ")))
+	if (!drop->by_policy && (!rule || strstr(rule, "addr ") || strstr(rule, "dport ")))
 		return NULL;
 
 	return xasprintf("chain %s of table %s %s", drop->chain, nft_family_name(drop->family),
@@ -205,7 +210,7 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 	if (!chain)
 		return;
 	p->has_noted_drop = true;
-	doctor_report(p->d, cause, chain, ep->name, cause_arg_target(&w->ip),
+	doctor_report(p->doctor, cause, chain, ep->name, cause_arg_target(&w->ip),
 		      cause_arg_int(w->port), portmappings_proto_name(w->proto));
 }
 
@@ -213,16 +218,16 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 static bool find_relay_target(const struct prober *p, const struct ip_addr *client,
 			      struct relay_target *ret)
 {
-	const struct relay_client relayed = { .proto = p->w.proto,
-					      .from = *client,
-					      .target = p->w.ip,
-					      .port = p->w.port,
-					      .outside = true };
+	const struct relay_client relayed = { .proto = p->why.proto,
+					      .src = *client,
+					      .dst = p->why.ip,
+					      .port = p->why.port,
+					      .is_external = true };
 	char chain[FORWARD_FILTER_STRLEN];
-	const int filter = forward_filter_find_drop(p->d->nft, chain, NULL);
+	const int filter = forward_filter_find_drop(p->doctor->nft, chain, NULL);
 
 	return filter >= 0 &&
-	       relay_find_container_target(p->d->nft, p->d->route, &relayed,
+	       relay_find_container_target(p->doctor->nft, p->doctor->route, &relayed,
 					   (enum forward_filter)filter, ret) == 0 &&
 	       ret->ip.family == AF_INET;
 }
@@ -231,7 +236,7 @@ static bool find_relay_target(const struct prober *p, const struct ip_addr *clie
 static int probe_from_relay(struct prober *p, const struct inventory_endpoint *ep,
 			    const struct relay_target *target, struct err *e)
 {
-	struct why w = p->w;
+	struct why w = p->why;
 	int r;
 
 	w.dnat_ip = target->ip;
@@ -256,8 +261,8 @@ static bool has_competing_route(const struct prober *p, const struct ip_addr *cl
 	bool by_uplink = false, by_other = false;
 	char name[IFNAMSIZ];
 
-	(void)route_list_all(p->d->route, p->family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++) {
+	(void)route_list_all(p->doctor->route, p->family, &routes, NULL);
+	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
 		if (!ip_net_contains(&route->dst, client))
@@ -278,7 +283,7 @@ static bool has_competing_route(const struct prober *p, const struct ip_addr *cl
 static void check_reply_route(struct prober *p, const struct inventory_endpoint *ep,
 			      const struct ip_addr *client)
 {
-	const struct packet *seen = &p->w.packet;
+	const struct packet *packet = &p->why.packet;
 	char uplink[IFNAMSIZ];
 	int r;
 
@@ -286,20 +291,20 @@ static void check_reply_route(struct prober *p, const struct inventory_endpoint 
 	    !if_indextoname((unsigned int)p->uplink_index, uplink))
 		return;
 	/* The first probe proves that no other rule forwards this client's SYN to another machine. */
-	if (send_from_client(&p->w, client, p->uplink_index, NULL) <= 0 || seen->drop.found)
+	if (send_from_client(&p->why, client, p->uplink_index, NULL) <= 0 || packet->drop.found)
 		return;
-	if (seen->reply == PACKET_SILENT &&
-	    route_lookup_input(p->d->route, p->uplink_index, client, inventory_get_ip(ep), NULL) ==
-		    -EXDEV)
-		doctor_report(p->d, CAUSE_PORTS_FAIL_RP_FILTER, uplink);
-	if (seen->reply != PACKET_DELIVERED ||
-	    !ip_equal(&seen->last_to, inventory_find_ip(ep, p->family)))
+	if (packet->reply == PACKET_SILENT &&
+	    route_lookup_input(p->doctor->route, p->uplink_index, client, inventory_get_ip(ep),
+			       NULL) == -EXDEV)
+		doctor_report(p->doctor, CAUSE_PORTS_FAIL_RP_FILTER, uplink);
+	if (packet->reply != PACKET_DELIVERED ||
+	    !ip_equal(&packet->post_nat_dst, inventory_find_ip(ep, p->family)))
 		return;
-	p->w.keep_on_host = false;
-	r = send_from_client(&p->w, client, p->uplink_index, NULL);
-	p->w.keep_on_host = true;
-	if (r > 0 && *seen->reply_out && strcmp(seen->reply_out, uplink) != 0)
-		doctor_report(p->d, CAUSE_PORT_REPLIES_DIVERTED, uplink, seen->reply_out,
+	p->why.keep_on_host = false;
+	r = send_from_client(&p->why, client, p->uplink_index, NULL);
+	p->why.keep_on_host = true;
+	if (r > 0 && *packet->reply_oifname && strcmp(packet->reply_oifname, uplink) != 0)
+		doctor_report(p->doctor, CAUSE_PORT_REPLIES_DIVERTED, uplink, packet->reply_oifname,
 			      cause_arg_ip(&p->uplink), p->family == AF_INET6 ? "-6" : "-4");
 }
 
@@ -309,28 +314,28 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 				const struct inventory_endpoint *ep,
 				const struct publish_port *port, struct err *e)
 {
-	const struct network *net = store_network_by_name(&p->d->store, ep->network);
+	const struct network *net = store_network_by_name(&p->doctor->store, ep->network);
 	const bool needs_relay = !inventory_find_ip(ep, p->family);
 	struct ip_addr clients[PEERS_MAX_CLIENTS];
-	const size_t n_clients = peers_list_clients(p->d, net, &p->uplink, port, clients);
+	const size_t n_clients = peers_list_clients(p->doctor, net, &p->uplink, port, clients);
 	struct relay_target target = { 0 };
-	struct why *w = &p->w;
+	struct why *w = &p->why;
 	int r;
 
 	w->ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
 	w->port = port->host_port;
 	w->proto = port->proto;
-	if (n_clients == 0 || route_is_local_address(p->d->route, &w->ip, NULL) <= 0 ||
+	if (n_clients == 0 || route_is_local_address(p->doctor->route, &w->ip, NULL) <= 0 ||
 	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
 		return 0;
 	/* The port may have no users over IPv6, or none at the address picked from a list. */
-	p->d->notes_only = p->family == AF_INET6 ||
-			   (net && conflist_get_firewall(net->conf).ingress.is_allow_list);
-	if (ip_is_set(&p->tunnel) && !p->d->notes_only) {
+	p->doctor->notes_only = p->family == AF_INET6 ||
+				(net && conflist_get_firewall(net->conf).ingress.is_allow_list);
+	if (ip_is_set(&p->tunnel) && !p->doctor->notes_only) {
 		r = check_dnat_from_tunnel(p, c, ep, port, e);
 		if (r < 0)
 			return r;
-		p->d->notes_only = true; /* the port may be meant only for the VPN's clients */
+		p->doctor->notes_only = true; /* the port may be meant only for the VPN's clients */
 	}
 	r = send_from_client(w, &clients[0], 0, e);
 	if (r <= 0)
@@ -354,11 +359,13 @@ static void check_container_port_listener(struct doctor *d, const struct sample_
 {
 	struct port_listeners listeners;
 
-	if (why_find_listeners(c->netns, port->proto, port->port, inventory_find_ip(ep, AF_INET),
-			       &listeners, NULL) == 0 &&
-	    !listeners.any && !listeners.elsewhere && ip_is_set(&listeners.loopback))
+	if (why_find_listeners(c->netns, port->proto, port->container_port,
+			       inventory_find_ip(ep, AF_INET), &listeners, NULL) == 0 &&
+	    !listeners.has_match && !listeners.is_on_other_address &&
+	    ip_is_set(&listeners.loopback_ip))
 		doctor_report(d, CAUSE_PORT_TO_LOOPBACK, cause_arg_int(port->host_port), ep->name,
-			      cause_arg_int(port->port), portmappings_proto_name(port->proto));
+			      cause_arg_int(port->container_port),
+			      portmappings_proto_name(port->proto));
 }
 
 static int check_endpoint_published_ports(struct prober *p, const struct sample_container *c,
@@ -377,13 +384,13 @@ static int check_endpoint_published_ports(struct prober *p, const struct sample_
 			continue;
 		checked++;
 		if (p->family == AF_INET)
-			check_container_port_listener(p->d, c, ep, &ports[i]);
+			check_container_port_listener(p->doctor, c, ep, &ports[i]);
 		if (ip_is_set(&p->uplink) && !ip_is_loopback(&ports[i].host_ip) &&
 		    p->probes[c->engine]++ < PROBES_PER_ENGINE)
 			r = probe_published_port(p, c, ep, &ports[i], e);
 		if (r < 0)
 			return r;
-		p->d->notes_only = false;
+		p->doctor->notes_only = false;
 	}
 
 	return 0;
@@ -393,21 +400,22 @@ static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8
 				 struct err *e)
 {
 	AUTO(port_prober_clear)
-	struct prober p = { .d = d,
+	struct prober p = { .doctor = d,
 			    .family = family,
-			    .w = { .env = d->env,
-				   .store = d->store,
-				   .inventory = d->inventory,
-				   .self = -1,
-				   .server.netns = -1,
-				   .from_outside = true,
-				   .published = true,
-				   .keep_on_host = true } };
+			    .why = { .env = d->env,
+				     .store = d->store,
+				     .inventory = d->inventory,
+				     .host_netns = -1,
+				     .server.netns = -1,
+				     .from_outside = true,
+				     .is_published_port = true,
+				     .keep_on_host = true } };
 	int r = port_prober_open(&p, e);
 
-	for (size_t i = 0; r == 0 && i < s->n; i++)
-		for (size_t k = 0; r == 0 && k < s->v[i].n_endpoints; k++)
-			r = check_endpoint_published_ports(&p, &s->v[i], s->v[i].endpoints[k], e);
+	for (size_t i = 0; r == 0 && i < s->count; i++)
+		for (size_t k = 0; r == 0 && k < s->containers[i].n_endpoints; k++)
+			r = check_endpoint_published_ports(&p, &s->containers[i],
+							   s->containers[i].endpoints[k], e);
 
 	return r;
 }

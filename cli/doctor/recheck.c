@@ -30,27 +30,28 @@ void recheck_run_once(struct doctor *d, const struct doctor_check *check)
 	d->notes_only = false;
 }
 
-static bool has_same_networks(const struct store *old, const struct store *now)
+static bool has_same_networks(const struct store *old, const struct store *current)
 {
-	for (size_t i = 0; i < old->n && i < now->n; i++)
+	for (size_t i = 0; i < old->n_networks && i < current->n_networks; i++)
 		if (old->networks[i].conf &&
-		    !json_equal(old->networks[i].conf, now->networks[i].conf))
+		    !json_equal(old->networks[i].conf, current->networks[i].conf))
 			return false;
 
-	return old->n == now->n;
+	return old->n_networks == current->n_networks;
 }
 
 static bool has_same_attachments(const struct attachment_inventory *old,
-				 const struct attachment_inventory *now)
+				 const struct attachment_inventory *current)
 {
-	for (size_t i = 0; i < old->n && i < now->n; i++)
-		if (strcmp(old->v[i]->key, now->v[i]->key) != 0 ||
-		    strcmp(old->v[i]->netns, now->v[i]->netns) != 0 ||
-		    old->v[i]->state != now->v[i]->state ||
-		    json_array_size(old->v[i]->traces) != json_array_size(now->v[i]->traces))
+	for (size_t i = 0; i < old->n_endpoints && i < current->n_endpoints; i++)
+		if (strcmp(old->endpoints[i]->owner_key, current->endpoints[i]->owner_key) != 0 ||
+		    strcmp(old->endpoints[i]->netns, current->endpoints[i]->netns) != 0 ||
+		    old->endpoints[i]->state != current->endpoints[i]->state ||
+		    json_array_size(old->endpoints[i]->resources) !=
+			    json_array_size(current->endpoints[i]->resources))
 			return false;
 
-	return old->n == now->n;
+	return old->n_endpoints == current->n_endpoints;
 }
 
 /* Read the networks and attachments again, and set @d->has_changed.  After a failure the old ones stay. */

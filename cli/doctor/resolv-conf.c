@@ -65,22 +65,22 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 /* One pass over /proc for all containers.  Processes with the host's root are not the container's. */
 static void read_resolv_confs_via_proc(const struct sample *s, struct resolv_conf *ret)
 {
-	struct stat namespaces[ARRAY_SIZE(s->v)] = { 0 }, own_root, st;
+	struct stat namespaces[ARRAY_SIZE(s->containers)] = { 0 }, own_root, st;
 	AUTO_DIR DIR *proc = stat("/", &own_root) == 0 ? opendir("/proc") : NULL;
 	char path[64];
 
-	for (size_t i = 0; i < s->n; i++)
-		(void)fstat(s->v[i].netns, &namespaces[i]);
+	for (size_t i = 0; i < s->count; i++)
+		(void)fstat(s->containers[i].netns, &namespaces[i]);
 	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		size_t i = 0;
 
 		snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
 		if (stat(path, &st) < 0)
 			continue;
-		while (i < s->n && !is_same_file(&st, &namespaces[i]))
+		while (i < s->count && !is_same_file(&st, &namespaces[i]))
 			i++;
 		snprintf(path, sizeof(path), "/proc/%d/root", pid);
-		if (i < s->n && !ret[i].was_read && stat(path, &st) == 0 &&
+		if (i < s->count && !ret[i].was_read && stat(path, &st) == 0 &&
 		    !is_same_file(&st, &own_root))
 			read_resolv_conf_servers(path, HOST_RESOLV_CONF, &ret[i]);
 	}
@@ -93,26 +93,28 @@ static void read_container_resolv_confs(const void *sample, void *confs)
 
 	read_resolv_confs_via_proc(s, ret);
 	/* A namespace of ip-netns(8) has its file on the host. */
-	for (size_t i = 0; i < s->n; i++) {
-		const char *named = strstr(s->v[i].endpoints[0]->netns, NAMED_NETNS_DIR "/");
+	for (size_t i = 0; i < s->count; i++) {
+		const char *netns_path =
+			strstr(s->containers[i].endpoints[0]->netns, NAMED_NETNS_DIR "/");
 		AUTO_FREE char *path = NULL;
 
-		if (ret[i].was_read || !named)
+		if (ret[i].was_read || !netns_path)
 			continue;
 		path = xasprintf(NETNS_ETC_DIR "/%s/resolv.conf",
-				 named + strlen(NAMED_NETNS_DIR "/"));
+				 netns_path + strlen(NAMED_NETNS_DIR "/"));
 		read_resolv_conf_servers("/", path, &ret[i]);
 	}
 }
 
-/* @ret: s->n of them, all zero.  Return: 0, -ETIMEDOUT or the errno of pipe() and fork(). */
+/* @ret: s->count of them, all zero.  Return: 0, -ETIMEDOUT or the errno of pipe() and fork(). */
 static int read_resolv_confs_in_child(const struct sample *s, struct resolv_conf *ret,
 				      struct err *e)
 {
 	const int r = confined_run_in_child(read_container_resolv_confs, s, ret,
-					    s->n * sizeof(*ret), READ_TIMEOUT_MS);
+					    s->count * sizeof(*ret), READ_TIMEOUT_MS);
 
-	_Static_assert(ARRAY_SIZE(s->v) * sizeof(*ret) <= PIPE_BUF, "the write is not atomic");
+	_Static_assert(ARRAY_SIZE(s->containers) * sizeof(*ret) <= PIPE_BUF,
+		       "the write is not atomic");
 	if (r == -ETIMEDOUT)
 		return err_msg(e, ETIMEDOUT,
 			       "cannot read the containers' resolv.conf: the file system of one "
@@ -129,7 +131,7 @@ static char *find_container_dns_name(const struct inventory_endpoint *ep)
 	AUTO(zone_clear) struct dns_zone names = { 0 };
 	const struct zone_entry *entry = NULL;
 
-	if (zone_read(zone_dir(), ep->network, &names, NULL) == 0 && names.n > 0)
+	if (zone_read(zone_dir(), ep->network, &names, NULL) == 0 && names.n_entries > 0)
 		entry = zone_find_entry(&names, NAMES_CONTAINER, inventory_get_engine_id(ep),
 					&(size_t){ 0 });
 
@@ -151,15 +153,15 @@ static bool dns_query_fails(const struct sample_container *c, const struct inven
 	return r == -ETIMEDOUT || r == DNS_REFUSED || r == DNS_SERVFAIL;
 }
 
-/* Return: true only if that was observed.  @named: the endpoint that has @name; both may be NULL. */
+/* Return: true only if that was observed.  @dns_endpoint: the endpoint that has @name; both may be NULL. */
 static bool is_dns_server_dead(const struct sample_container *c, const struct ip_addr *server,
-			       const struct inventory_endpoint *named, const char *name)
+			       const struct inventory_endpoint *dns_endpoint, const char *name)
 {
 	struct port_listeners ports;
 	char id[SHORT_ID_LEN + 1];
 
 	if (dns_is_server_address(server))
-		return name && dns_query_fails(c, named, server, name);
+		return name && dns_query_fails(c, dns_endpoint, server, name);
 	if (is_docker_resolver(server)) {
 		/* Docker knows the short ID on all networks, also after a rename. */
 		snprintf(id, sizeof(id), "%s", inventory_get_engine_id(c->endpoints[0]));
@@ -169,7 +171,7 @@ static bool is_dns_server_dead(const struct sample_container *c, const struct ip
 
 	return ip_is_loopback(server) &&
 	       why_find_listeners(c->netns, IPPROTO_UDP, 53, server, &ports, NULL) == 0 &&
-	       !ports.any;
+	       !ports.has_match;
 }
 
 /* A node of kind or k3d moves Docker's resolver to its gateway's address, where the guard rejects its queries. */
@@ -191,25 +193,26 @@ static void check_moved_resolver(struct doctor *d, const struct sample_container
 	}
 }
 
-/* Return: whether there was a finding.  @named: an endpoint with the DNS name @name; that may be NULL */
+/* Return: whether there was a finding.  @dns_endpoint: an endpoint with the DNS name @name; that may be NULL */
 static bool check_container_nameservers(struct doctor *d, const struct sample_container *c,
 					const struct resolv_conf *conf,
-					const struct inventory_endpoint *named, const char *name)
+					const struct inventory_endpoint *dns_endpoint,
+					const char *name)
 {
-	const struct ip_addr localhost = { .family = AF_INET, .b = { 127, 0, 0, 1 } };
+	const struct ip_addr localhost = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } };
 	const struct ip_addr *first = &conf->servers[0];
 	const struct inventory_endpoint *ep = c->endpoints[0];
 	AUTO_FREE char *restart = why_format_restart_command(c->endpoints[0]);
-	AUTO_FD int still_there = -1;
+	AUTO_FD int netns = -1;
 
 	/* Without a server libc queries 127.0.0.1.  On networks without names that may be intended. */
 	if (conf->n_servers == 0 && (!name || !is_dns_server_dead(c, &localhost, NULL, NULL)))
 		return false;
 	for (size_t i = 0; i < conf->n_servers; i++)
-		if (!is_dns_server_dead(c, &conf->servers[i], named, name))
+		if (!is_dns_server_dead(c, &conf->servers[i], dns_endpoint, name))
 			return false;
-	still_there = netns_open(ep->netns, NULL);
-	if (still_there < 0)
+	netns = netns_open(ep->netns, NULL);
+	if (netns < 0)
 		return false;
 	/* Of the engines only Podman rewrites the file at a restart. */
 	if (conf->n_servers == 0 && c->engine == SAMPLE_PODMAN)
@@ -232,17 +235,17 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 static bool check_container_dns(struct doctor *d, const struct sample_container *c,
 				const struct resolv_conf *conf)
 {
-	const struct inventory_endpoint *named = NULL;
+	const struct inventory_endpoint *dns_endpoint = NULL;
 	AUTO_FREE char *name = NULL;
 	bool is_dead;
 
 	for (size_t i = 0; i < c->n_endpoints && !name; i++) {
-		named = c->endpoints[i];
-		name = find_container_dns_name(named);
+		dns_endpoint = c->endpoints[i];
+		name = find_container_dns_name(dns_endpoint);
 	}
-	is_dead = check_container_nameservers(d, c, conf, named, name);
+	is_dead = check_container_nameservers(d, c, conf, dns_endpoint, name);
 	if (name) {
-		own_dns_rules_check(d, c, named);
+		own_dns_rules_check(d, c, dns_endpoint);
 		check_moved_resolver(d, c, &conf->servers[0]);
 	}
 
@@ -251,13 +254,14 @@ static bool check_container_dns(struct doctor *d, const struct sample_container 
 
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e)
 {
-	struct resolv_conf confs[ARRAY_SIZE(s->v)] = { 0 };
-	const int r = s->n > 0 ? read_resolv_confs_in_child(s, confs, e) : 0;
+	struct resolv_conf confs[ARRAY_SIZE(s->containers)] = { 0 };
+	const int r = s->count > 0 ? read_resolv_confs_in_child(s, confs, e) : 0;
 	unsigned int findings = 0;
 
 	/* Each dead server costs a timeout, and more findings would most likely have the same cause. */
-	for (size_t i = 0; r == 0 && i < s->n && findings < 3; i++)
-		findings += confs[i].was_read && check_container_dns(d, &s->v[i], &confs[i]);
+	for (size_t i = 0; r == 0 && i < s->count && findings < 3; i++)
+		findings += confs[i].was_read &&
+			    check_container_dns(d, &s->containers[i], &confs[i]);
 
 	return r;
 }

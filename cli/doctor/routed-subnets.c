@@ -17,18 +17,18 @@ struct route_search {
 	const struct doctor *doctor;
 	const struct network *net;
 	struct route found[PROBES_MAX];
-	size_t n;
+	size_t n_found;
 };
 
 /* A bridge that the administrator has named may also have the LAN's router. */
 static bool is_container_address(const struct route_search *s, const struct ip_addr *ip)
 {
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&s->doctor->inventory, s->net->name, &n);
 
 	for (size_t i = 0; i < n; i++)
-		if (inventory_has_ip(v[i], ip))
+		if (inventory_has_ip(endpoints[i], ip))
 			return true;
 
 	return n > 0 && is_heddle_ifname(s->net->link) && ip_is_set(ip);
@@ -37,11 +37,11 @@ static bool is_container_address(const struct route_search *s, const struct ip_a
 static int collect_route_via_container(const struct route *route, void *data)
 {
 	struct route_search *s = data;
-	const struct network_subnet *own = network_find_subnet(s->net, &route->dst.addr);
+	const struct network_subnet *subnet = network_find_subnet(s->net, &route->dst.addr);
 
-	if (s->n < PROBES_MAX && route->dst.len > 0 && (!own || route->dst.len < own->subnet.len) &&
-	    is_container_address(s, &route->gw))
-		s->found[s->n++] = *route;
+	if (s->n_found < PROBES_MAX && route->dst.len > 0 &&
+	    (!subnet || route->dst.len < subnet->subnet.len) && is_container_address(s, &route->gw))
+		s->found[s->n_found++] = *route;
 
 	return 0;
 }
@@ -55,7 +55,7 @@ static int check_routed_subnets(struct doctor *d, const struct network *net, str
 
 	if (r > 0)
 		r = route_each_on_link(d->route, bridge.index, collect_route_via_container, &s, e);
-	for (size_t i = 0; r == 0 && i < s.n; i++) {
+	for (size_t i = 0; r == 0 && i < s.n_found; i++) {
 		const struct ip_net *subnet = &s.found[i].dst;
 		const struct ip_addr to = ip_net_last(subnet);
 
@@ -73,7 +73,7 @@ int doctor_check_routed_subnets(struct doctor *d, struct err *e)
 	int r = 0;
 
 	for (const struct network *net = d->store.networks;
-	     r == 0 && net < d->store.networks + d->store.n; net++)
+	     r == 0 && net < d->store.networks + d->store.n_networks; net++)
 		if (net->link && network_is_bridge(net) && update_check_owner(net, NULL) == 0 &&
 		    !network_pairs_get(&net->options, DRIVER_OPTION_BLOCK_ROUTED))
 			r = check_routed_subnets(d, net, e);

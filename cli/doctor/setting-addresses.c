@@ -36,7 +36,7 @@ static void check_outbound_addresses(struct doctor *d, const struct network *net
 {
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct driver_options o = driver_options_get(net);
-	const struct ip_addr *const sources[] = { &o.source4, &o.source6 };
+	const struct ip_addr *const sources[] = { &o.snat_ip4, &o.snat_ip6 };
 
 	if (net->config_only || net->internal || !o.masquerade)
 		return;
@@ -49,14 +49,14 @@ static void check_outbound_addresses(struct doctor *d, const struct network *net
 /* Any response counts.  Servers answer the query for localhost by themselves (RFC 6761). */
 static void check_dns_servers(struct doctor *d, const struct network *net)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	const struct driver_options o = driver_options_get(net);
 	AUTO_FD int host = -1;
 
 	if (net->internal || !o.dns_servers || (host = netns_open_self(NULL)) < 0)
 		return;
 	(void)dns_servers_add_text(&servers, o.dns_servers, NULL);
-	for (size_t i = 0; i < servers.n; i++) {
+	for (size_t i = 0; i < servers.count; i++) {
 		if (why_query_network_dns_server(host, net, &servers.list[i], "localhost") !=
 		    -ETIMEDOUT)
 			break;
@@ -77,8 +77,8 @@ void setting_warn_about_dns_servers(const struct network *net)
 /* The server of a network without containers may be one of them. */
 int doctor_check_setting_addresses(struct doctor *d, struct err *)
 {
-	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++) {
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++) {
 		check_outbound_addresses(d, net);
 		if (driver_option_find(net, "dns-servers") &&
 		    cache_has_network_entries(d->env, net->name, NULL) > 0)

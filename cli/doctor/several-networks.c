@@ -23,18 +23,18 @@ static void check_route_and_ports(struct doctor *d, const struct container_view 
 				  const struct network *net, const struct view_attachment *a)
 {
 	const struct view_network_access before = get_access_if_external(net);
-	AUTO_FREE char *restart = why_format_restart_command(a->ep);
+	AUTO_FREE char *restart = why_format_restart_command(a->endpoint);
 	AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 	const struct view_attachment *next;
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
-		if (view->route[f] == a && before.egress != VIEW_CLOSED &&
+		if (view->route_via[f] == a && before.egress != VIEW_CLOSED &&
 		    (next = container_view_find_next_route(view, f)))
-			doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart, a->ep->name, a->network,
-				      next->label);
+			doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart, a->endpoint->name,
+				      a->network, next->label);
 	if (json_array_size(a->outside_ports) > 0 && before.ingress != VIEW_CLOSED &&
 	    (next = container_view_find_next_ports(view)))
-		doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->ep->name, a->network,
+		doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->endpoint->name, a->network,
 			      next->label, ports);
 }
 
@@ -42,16 +42,18 @@ static void check_attachment(struct doctor *d, const struct network *net,
 			     const struct inventory_endpoint *ep)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
-	const struct view_attachment *open, *listed;
+	const struct view_attachment *unrestricted, *restricted;
 
 	if (!container_view_load(&d->store, &d->inventory, ep, &view))
 		return;
-	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
-		if (a->ep == ep && a->is_internal)
+	for (const struct view_attachment *a = view.attachments;
+	     a < view.attachments + view.n_attachments; a++)
+		if (a->endpoint == ep && a->is_internal)
 			check_route_and_ports(d, &view, net, a);
-	open = container_view_find_list_bypass(&view, &listed);
-	if (open)
-		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->name, listed->network, open->label);
+	unrestricted = container_view_find_list_bypass(&view, &restricted);
+	if (unrestricted)
+		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->name, restricted->network,
+			      unrestricted->label);
 }
 
 /* An attachment that was made on an internal network has neither a default route nor ports. */
@@ -62,17 +64,17 @@ static bool has_become_internal(const struct network *net, const struct inventor
 
 int doctor_check_several_networks(struct doctor *d, struct err *)
 {
-	for (const struct network *net = d->store.networks; net < d->store.networks + d->store.n;
-	     net++) {
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++) {
 		const bool has_list = !net->internal &&
 				      conflist_get_firewall(net->conf).egress.restricts;
 		size_t n;
-		struct inventory_endpoint *const *v =
+		struct inventory_endpoint *const *endpoints =
 			inventory_network_endpoints(&d->inventory, net->name, &n);
 
 		for (size_t i = 0; i < n; i++)
-			if (has_list || has_become_internal(net, v[i]))
-				check_attachment(d, net, v[i]);
+			if (has_list || has_become_internal(net, endpoints[i]))
+				check_attachment(d, net, endpoints[i]);
 	}
 
 	return 0;

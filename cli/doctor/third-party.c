@@ -52,7 +52,7 @@ static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *
 
 	if (r <= 0 || (r = link_list_all(d->route, &links, e)) < 0)
 		return r;
-	for (size_t i = 0; i < links.n; i++)
+	for (size_t i = 0; i < links.count; i++)
 		if (links.list[i].master == ret->index)
 			return 1;
 
@@ -66,7 +66,7 @@ static bool has_container_on_docker_bridge(struct doctor *d)
 	char name[IFNAMSIZ];
 
 	(void)link_list_all(d->route, &links, NULL);
-	for (const struct link *l = links.list; l < links.list + links.n; l++)
+	for (const struct link *l = links.list; l < links.list + links.count; l++)
 		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
 		    if_indextoname((unsigned int)l->master, name) &&
 		    (strcmp(name, DOCKER_DEFAULT_BRIDGE) == 0 || engine_bridge_is_hashed(name)))
@@ -124,9 +124,9 @@ static bool network_routes_via_gwbridge(const struct network *net)
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		if (docker_endpoint_uses_gwbridge(all.v[i], net->internal) &&
-		    strcmp(all.v[i]->network, net->name) == 0)
+	for (size_t i = 0; i < all.count; i++)
+		if (docker_endpoint_uses_gwbridge(all.items[i], net->internal) &&
+		    strcmp(all.items[i]->network, net->name) == 0)
 			return true;
 
 	return false;
@@ -140,19 +140,19 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	bool bridge_has = false, host_has = false;
+	bool bridge_has_ipv6 = false, host_has_ipv6 = false;
 	struct link bridge;
 	int r = find_active_gwbridge(d, &bridge, e);
 
 	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &addrs, e)) < 0 ||
 	    (r = route_list_all(d->route, AF_INET6, &routes, e)) < 0)
 		return r;
-	for (size_t i = 0; i < addrs.n; i++)
-		bridge_has |= addrs.list[i].net.addr.family == AF_INET6 &&
-			      addrs.list[i].scope == RT_SCOPE_UNIVERSE;
-	for (size_t i = 0; i < routes.n; i++)
-		host_has |= routes.list[i].dst.len == 0;
-	for (size_t i = 0; !bridge_has && host_has && i < d->store.n; i++)
+	for (size_t i = 0; i < addrs.count; i++)
+		bridge_has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6 &&
+				   addrs.list[i].scope == RT_SCOPE_UNIVERSE;
+	for (size_t i = 0; i < routes.count; i++)
+		host_has_ipv6 |= routes.list[i].dst.len == 0;
+	for (size_t i = 0; !bridge_has_ipv6 && host_has_ipv6 && i < d->store.n_networks; i++)
 		if (d->store.networks[i].ipv6 && network_routes_via_gwbridge(&d->store.networks[i]))
 			doctor_report(d, CAUSE_DOCKER_IPV6, d->store.networks[i].name);
 
@@ -198,12 +198,12 @@ static void check_swarm_plugin_unneeded(struct doctor *d, const json_t *entries)
 int doctor_check_docker_swarm(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *plugin = NULL, *entries = NULL;
-	bool spans = false;
+	bool has_overlay = false;
 
-	for (size_t i = 0; i < d->store.n; i++)
-		spans |= d->store.networks[i].scope == NETWORK_SWARM;
-	if (!spans || !doctor_has_answer(d, ENGINE_DOCKER,
-					 engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin)))
+	for (size_t i = 0; i < d->store.n_networks; i++)
+		has_overlay |= d->store.networks[i].scope == NETWORK_SWARM;
+	if (!has_overlay || !doctor_has_answer(d, ENGINE_DOCKER,
+					       engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin)))
 		return 0;
 	if (plugin && !json_is_true(json_object_get(plugin, "Enabled"))) {
 		doctor_report(d, CAUSE_SWARM_DISABLED);
@@ -212,7 +212,7 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	entries = doctor_list_docker_networks(d);
 	if (!plugin)
 		check_swarm_plugin_unneeded(d, entries);
-	for (size_t i = 0; plugin && entries && i < d->store.n; i++) {
+	for (size_t i = 0; plugin && entries && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO_FREE char *name = xasprintf(SWARM_CONFIG_PREFIX "%s", net->name);
 
@@ -227,10 +227,10 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 
 /* The published ports of all attachments. */
 struct published_port_list {
-	struct doctor *d;
+	struct doctor *doctor;
 	struct publish_port *list;
 	const struct inventory_endpoint **owners; /* parallel to @list */
-	size_t n;
+	size_t count;
 };
 
 static void clear_published_ports(struct published_port_list *p)
@@ -277,7 +277,7 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 {
 	const struct published_port_list *p = data;
 	const struct inventory_endpoint *ep = p->owners[port - p->list];
-	char who[SOCKET_OWNER_STRLEN];
+	char owner[SOCKET_OWNER_STRLEN];
 	AUTO_FREE char *fix = NULL;
 
 	/* dockerd has bound the port for this container, so the listener is its own. */
@@ -286,29 +286,29 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	if (ep->entry && l->proxy_pid && is_own_docker_proxy(ep->entry, l->proxy_pid))
 		return true;
 	if (!l->proxy_pid)
-		(void)socket_owner_describe(l->inode, who);
-	else if (port_proxy_describe_container(l->proxy_pid, ep->container_id, who))
+		(void)socket_owner_describe(l->inode, owner);
+	else if (port_proxy_describe_container(l->proxy_pid, ep->container_id, owner))
 		return true;
 	fix = suggest_stopping_listener(port, l);
-	doctor_report(p->d, l->proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
+	doctor_report(p->doctor, l->proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
 		      portmappings_proto_name(port->proto), cause_arg_int(port->host_port),
-		      ep->name, ep->network, who);
+		      ep->name, ep->network, owner);
 
 	return true;
 }
 
 int doctor_check_published_ports(struct doctor *d, struct err *e)
 {
-	AUTO(clear_published_ports) struct published_port_list p = { .d = d };
+	AUTO(clear_published_ports) struct published_port_list p = { .doctor = d };
 	struct publish all = { 0 };
 
 	/* Earlier releases took the mode routed for Docker's nat-unprotected. */
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
 
-		for (size_t k = 0; k < net->options.n; k++)
-			if (strcmp(net->options.v[k].value, "routed") == 0 && net->file &&
+		for (size_t k = 0; k < net->options.count; k++)
+			if (strcmp(net->options.items[k].value, "routed") == 0 && net->file &&
 			    firewall.opens_unpublished)
 				doctor_report(d,
 					      net->origin == NETWORK_PODMAN
@@ -316,38 +316,38 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 						      : CAUSE_PORTS_OPEN,
 					      net->name, net->file);
 	}
-	for (size_t i = 0; i < d->inventory.n; i++) {
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		size_t n;
 		AUTO_FREE struct publish_port *ports =
-			inventory_published_ports(d->inventory.v[i], &n);
+			inventory_published_ports(d->inventory.endpoints[i], &n);
 
-		p.list = xreallocarray(p.list, p.n + n + 1, sizeof(*p.list));
-		p.owners =
-			xreallocarray(p.owners, p.n + n + 1, sizeof(struct inventory_endpoint *));
-		for (size_t k = 0; k < n; k++, p.n++) {
-			p.list[p.n] = ports[k];
-			p.owners[p.n] = d->inventory.v[i];
+		p.list = xreallocarray(p.list, p.count + n + 1, sizeof(*p.list));
+		p.owners = xreallocarray(p.owners, p.count + n + 1,
+					 sizeof(struct inventory_endpoint *));
+		for (size_t k = 0; k < n; k++, p.count++) {
+			p.list[p.count] = ports[k];
+			p.owners[p.count] = d->inventory.endpoints[i];
 		}
 	}
 	all.ports = p.list;
-	all.n_ports = p.n;
+	all.n_ports = p.count;
 
-	return p.n == 0 ? 0 : for_each_shadowed_listener(&all, report_port_conflict, &p, e);
+	return p.count == 0 ? 0 : for_each_shadowed_listener(&all, report_port_conflict, &p, e);
 }
 
 static bool report_vxlan_port_conflict(const struct publish_port *port, const struct listener *l,
 				       void *data)
 {
-	char who[SOCKET_OWNER_STRLEN];
+	char owner[SOCKET_OWNER_STRLEN];
 	AUTO_FREE char *fix = NULL;
 
 	/* The kernel's own socket has no process, and all VXLAN devices share it. */
 	if (l->proxy_pid)
-		(void)port_proxy_describe_container(l->proxy_pid, "", who);
-	else if (!socket_owner_describe(l->inode, who))
+		(void)port_proxy_describe_container(l->proxy_pid, "", owner);
+	else if (!socket_owner_describe(l->inode, owner))
 		return false;
 	fix = suggest_stopping_listener(port, l);
-	doctor_report(data, CAUSE_VXLAN_PORT, fix, who, cause_arg_int(port->host_port));
+	doctor_report(data, CAUSE_VXLAN_PORT, fix, owner, cause_arg_int(port->host_port));
 
 	return true;
 }
@@ -372,22 +372,22 @@ int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e)
 int doctor_check_firewalld(struct doctor *d, struct err *e)
 {
 	static const char *const argv[] = { "firewall-cmd", "--get-zone-of-interface=hb-+", NULL };
-	const int in_none = 2; /* its exit status for an interface without a zone */
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	bool spans = false;
+	const int no_zone_status = 2; /* its exit status for an interface without a zone */
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	bool has_overlay = false;
 	int r = firewalld_has_rules(d->nft, e);
 
-	for (size_t i = 0; i < d->store.n; i++)
-		spans |= d->store.networks[i].scope == NETWORK_SWARM;
-	if (r <= 0 || !spans)
+	for (size_t i = 0; i < d->store.n_networks; i++)
+		has_overlay |= d->store.networks[i].scope == NETWORK_SWARM;
+	if (r <= 0 || !has_overlay)
 		return r;
-	r = subprocess_run(argv, "", &end, e);
+	r = subprocess_run(argv, "", &result, e);
 	if (r == -ENOENT)
 		doctor_skip_check(d, "firewall-cmd is not installed");
-	else if (r == 0 && end.status != 0 && end.status != in_none)
+	else if (r == 0 && result.status != 0 && result.status != no_zone_status)
 		doctor_skip_check(d, "firewall-cmd cannot list firewalld's zones");
 	/* A start or a reload reads the zone, if it is installed. */
-	if (r == 0 && end.status == in_none)
+	if (r == 0 && result.status == no_zone_status)
 		doctor_report(d,
 			      access("/usr/lib/firewalld/zones/heddle.xml", F_OK) == 0 ||
 					      access("/etc/firewalld/zones/heddle.xml", F_OK) == 0

@@ -93,7 +93,7 @@ static int list_uplinks(struct doctor *d, int ret[HOST_UPLINKS + 1], struct err 
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const int r = route_list_all(d->route, AF_INET, &routes, e);
 
-	for (size_t i = 0; i < routes.n; i++) {
+	for (size_t i = 0; i < routes.count; i++) {
 		size_t k = 0;
 
 		while (k < HOST_UPLINKS && ret[k] && ret[k] != routes.list[i].index)
@@ -124,10 +124,10 @@ int doctor_check_forwarding(struct doctor *d, struct err *e)
 				      v6 ? "ip6" : "ip",
 				      v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
 	}
-	for (const int *at = uplinks; *at; at++)
+	for (const int *uplink = uplinks; *uplink; uplink++)
 		if (inventory_find_live_endpoint(&d->inventory, NULL) &&
 		    !sysctl_equals("0", "net/ipv4/ip_forward") &&
-		    if_indextoname((unsigned int)*at, name) &&
+		    if_indextoname((unsigned int)*uplink, name) &&
 		    sysctl_equals("0", "net/ipv4/conf/%s/forwarding", name))
 			doctor_report(d, CAUSE_LINK_FORWARDS_NOTHING, name, "ipv4");
 
@@ -154,16 +154,16 @@ static bool is_egress_attachment(const struct inventory_endpoint *ep, const stru
 static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_endpoint *ep,
 				       const struct inventory_endpoint *other)
 {
-	const struct ip_addr *from = inventory_find_ip(other, AF_INET), *own;
+	const struct ip_addr *from = inventory_find_ip(other, AF_INET), *own_ip;
 	const struct network_subnet *subnet;
 	const struct network *net;
 	char buf[IFNAMSIZ];
 	int index;
 
 	if (strcmp(ep->network, other->network) == 0 || !from ||
-	    !(own = inventory_find_ip(ep, AF_INET)) ||
+	    !(own_ip = inventory_find_ip(ep, AF_INET)) ||
 	    store_find_network(&d->store, ep->network, &net, NULL) < 0 || !is_bridge_network(net) ||
-	    !(subnet = network_find_subnet(net, own)))
+	    !(subnet = network_find_subnet(net, own_ip)))
 		return;
 	index = (int)if_nametoindex(network_gateway_ifname(net, buf));
 	/* The host's own address there always has a route. */
@@ -179,21 +179,21 @@ static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_
  */
 static void check_uplink_rp_filter(struct doctor *d, int uplink, const struct ip_addr *container)
 {
-	const struct ip_addr outside = simulated_host_ip(AF_INET), *own = NULL;
+	const struct ip_addr outside = simulated_host_ip(AF_INET), *uplink_ip = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	char name[IFNAMSIZ];
 
 	(void)addr_list_all(d->route, uplink, &all, NULL);
 
-	for (size_t i = 0; i < all.n && !own; i++)
+	for (size_t i = 0; i < all.count && !uplink_ip; i++)
 		if (all.list[i].net.addr.family == AF_INET)
-			own = &all.list[i].net.addr;
+			uplink_ip = &all.list[i].net.addr;
 	/* A blackhole route to the container gives the same error as the filter. */
-	if (own && if_indextoname((unsigned int)uplink, name) &&
+	if (uplink_ip && if_indextoname((unsigned int)uplink, name) &&
 	    route_lookup_oif(d->route, NULL, container, NULL) > 0 &&
-	    route_lookup_input(d->route, uplink, &outside, own, NULL) == 0 &&
+	    route_lookup_input(d->route, uplink, &outside, uplink_ip, NULL) == 0 &&
 	    route_lookup_input(d->route, uplink, &outside, container, NULL) == -EXDEV)
-		doctor_report(d, CAUSE_STRICT_UPLINK, name, cause_arg_ip(own));
+		doctor_report(d, CAUSE_STRICT_UPLINK, name, cause_arg_ip(uplink_ip));
 }
 
 int doctor_check_rp_filter(struct doctor *d, struct err *e)
@@ -203,26 +203,26 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 	int uplinks[HOST_UPLINKS + 1] = { 0 };
 	int r;
 
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i], *other;
-		const json_t *at = json_object_get(first, inventory_get_engine_id(ep));
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i], *other;
+		const json_t *index = json_object_get(first, inventory_get_engine_id(ep));
 
 		if (ep->state != INVENTORY_ALIVE)
 			continue;
 		if (!published && json_array_size(ep->ports) > 0)
 			published = inventory_find_ip(ep, AF_INET);
-		if (!at) {
+		if (!index) {
 			json_object_set_new(first, inventory_get_engine_id(ep),
 					    json_integer((json_int_t)i));
 			continue;
 		}
-		other = d->inventory.v[json_integer_value(at)];
+		other = d->inventory.endpoints[json_integer_value(index)];
 		check_multihomed_rp_filter(d, ep, other);
 		check_multihomed_rp_filter(d, other, ep);
 	}
 	r = published ? list_uplinks(d, uplinks, e) : 0;
-	for (const int *at = uplinks; r == 0 && *at; at++)
-		check_uplink_rp_filter(d, *at, published);
+	for (const int *index = uplinks; r == 0 && *index; index++)
+		check_uplink_rp_filter(d, *index, published);
 
 	return r;
 }
@@ -231,10 +231,10 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 
 int doctor_check_subnet_overlap(struct doctor *d, struct err *)
 {
-	char x[IP_NET_STRLEN], y[IP_NET_STRLEN];
+	char a_text[IP_NET_STRLEN], b_text[IP_NET_STRLEN];
 
-	for (size_t i = 0; i < d->store.n; i++)
-		for (size_t j = i + 1; j < d->store.n; j++) {
+	for (size_t i = 0; i < d->store.n_networks; i++)
+		for (size_t j = i + 1; j < d->store.n_networks; j++) {
 			const struct network *a = &d->store.networks[i], *b = &d->store.networks[j];
 
 			/*
@@ -254,9 +254,11 @@ int doctor_check_subnet_overlap(struct doctor *d, struct err *)
 					      network_can_share_subnet(b, &b->subnets[m],
 								       &a->subnets[k])))
 						doctor_report(d, CAUSE_SUBNETS_OVERLAP,
-							      ip_net_str(&a->subnets[k].subnet, x),
+							      ip_net_str(&a->subnets[k].subnet,
+									 a_text),
 							      a->name,
-							      ip_net_str(&b->subnets[m].subnet, y),
+							      ip_net_str(&b->subnets[m].subnet,
+									 b_text),
 							      b->name);
 		}
 
@@ -278,7 +280,8 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 				      const struct route_list *routes)
 {
 	const struct route *router = router_conflict_find(net, s, routes);
-	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE], own[IFNAMSIZ];
+	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE],
+		gateway_ifname[IFNAMSIZ];
 
 	ip_net_str(&s->subnet, subnet);
 	if (router && route_is_local_address(d->route, &router->gw, NULL) > 0) {
@@ -289,11 +292,13 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 	if (router)
 		doctor_report(d, CAUSE_ROUTER_ADDRESS_AT_RISK, ip_str(&router->gw, other),
 			      net->name, get_route_ifname(router, ifname));
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++) {
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++) {
 		if (route->dst.len < s->subnet.len || !ip_net_overlaps(&route->dst, &s->subnet) ||
 		    ip_is_link_local(&route->dst.addr))
 			continue;
-		if (strcmp(get_route_ifname(route, ifname), network_gateway_ifname(net, own)) != 0)
+		if (strcmp(get_route_ifname(route, ifname),
+			   network_gateway_ifname(net, gateway_ifname)) != 0)
 			doctor_report(d, CAUSE_ROUTE_OVERLAPS, subnet, net->name,
 				      ip_net_str(&route->dst, other), ifname);
 	}
@@ -305,7 +310,7 @@ int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const int r = route_list_all(d->route, 0, &routes, e);
 
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		/*
@@ -331,13 +336,13 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 	struct link uplink = { 0 }, bridge;
 
 	/* Other tables only route special traffic, such as that of published services. */
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].dst.len == 0 && routes.list[i].index != 0 &&
 		    routes.list[i].table == RT_TABLE_MAIN)
 			index = routes.list[i].index;
 	if (r == 0 && index != 0)
 		r = link_get_by_index(d->route, index, &uplink, e);
-	for (size_t i = 0; r == 0 && index != 0 && i < d->store.n; i++) {
+	for (size_t i = 0; r == 0 && index != 0 && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		/* The firewall plugin does MSS clamping. */
@@ -361,16 +366,18 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 
 	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
 	/* CHECK takes a blackhole route to the subnet's first container for a missing route. */
-	if (gaps.part && strstr(gaps.part, PHRASE_NO_HOST_ROUTE) &&
+	if (gaps.missing_part && strstr(gaps.missing_part, PHRASE_NO_HOST_ROUTE) &&
 	    doctor_has_error(d, (const char *const[]){ "changed-settings", NULL }))
 		return true;
-	if (gaps.part)
-		doctor_report_as(d, difference_get_check_name(gaps.part, ep->network), gaps.cause,
-				 ep->name, gaps.part, ep->network, gaps.caution);
+	if (gaps.missing_part)
+		doctor_report_as(d, difference_get_check_name(gaps.missing_part, ep->network),
+				 gaps.cause, ep->name, gaps.missing_part, ep->network,
+				 gaps.caution);
 	else if (inside_is_closed(&gaps.inside))
-		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening, ep->network);
+		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening_text,
+			      ep->network);
 
-	return gaps.part;
+	return gaps.missing_part;
 }
 
 /*
@@ -392,12 +399,12 @@ static bool has_check_failed(const struct inventory_endpoint *ep, int r)
 static bool check_attachments_complete(struct doctor *d, const struct network *net)
 {
 	AUTO(zone_clear) struct dns_zone names = { 0 };
-	AUTO_JSON json_t *sound = json_object(); /* signatures that have passed CHECK */
+	AUTO_JSON json_t *passed_signatures = json_object(); /* signatures that have passed CHECK */
 	AUTO(applied_config_clear) struct applied_config applied = { 0 };
-	const json_t *sound_conf = NULL; /* of the last attachment that has passed */
+	const json_t *passed_conf = NULL; /* of the last attachment that has passed */
 	struct host_paths env = *d->env;
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 
 	if (n > ALWAYS_CHECKED) {
@@ -409,23 +416,25 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 		struct err why = { 0 };
 		int r;
 
-		if (!doctor_is_running(v[i]) || !v[i]->entry || !v[i]->linked)
+		if (!doctor_is_running(endpoints[i]) || !endpoints[i]->entry ||
+		    !endpoints[i]->has_tagged_link)
 			continue;
 		if (n > ALWAYS_CHECKED)
-			signature = group_compute_signature(d->route, net, &applied, &names, v[i]);
-		if (signature && json_object_get(sound, signature))
+			signature = group_compute_signature(d->route, net, &applied, &names,
+							    endpoints[i]);
+		if (signature && json_object_get(passed_signatures, signature))
 			continue;
-		env.plugin_env.bridge_checked = json_equal(v[i]->entry->conf, sound_conf);
-		r = container_check_attachment(&env, &d->store, v[i]->entry, &why);
+		env.plugin_env.bridge_checked = json_equal(endpoints[i]->entry->conf, passed_conf);
+		r = container_check_attachment(&env, &d->store, endpoints[i]->entry, &why);
 		if (r >= 0)
-			sound_conf = v[i]->entry->conf;
-		if (r == -ESTALE && report_incomplete_attachment(d, v[i]))
+			passed_conf = endpoints[i]->entry->conf;
+		if (r == -ESTALE && report_incomplete_attachment(d, endpoints[i]))
 			return true;
-		if (has_check_failed(v[i], r))
+		if (has_check_failed(endpoints[i], r))
 			doctor_skip_check(d, why.msg);
 		/* A CHECK that could not run, as for a container that has just ended, proves nothing. */
 		if (signature && r >= 0)
-			json_object_set_new(sound, signature, json_true());
+			json_object_set_new(passed_signatures, signature, json_true());
 	}
 
 	return false;
@@ -444,7 +453,7 @@ static void check_extra_bridge_addresses(struct doctor *d, const struct network 
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct ip_addr *gateway = &net->subnets[i].gateway, *other = NULL;
 
-		for (size_t k = 0; k < all.n && ip_is_set(gateway); k++)
+		for (size_t k = 0; k < all.count && ip_is_set(gateway); k++)
 			if (ip_net_contains(&net->subnets[i].subnet, &all.list[k].net.addr) &&
 			    !ip_equal(&all.list[k].net.addr, gateway))
 				other = &all.list[k].net.addr;
@@ -457,7 +466,7 @@ static void check_extra_bridge_addresses(struct doctor *d, const struct network 
 int doctor_check_bridges(struct doctor *d, struct err *)
 {
 	unreachable_netns_report(d);
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		if (!check_attachments_complete(d, net) && is_gateway_network(net))
@@ -471,7 +480,7 @@ int doctor_check_bridges(struct doctor *d, struct err *)
 
 bool doctor_is_legacy_drop(const struct why *w)
 {
-	return w->area && strcmp(w->area, "legacy-iptables") == 0;
+	return w->doctor_check && strcmp(w->doctor_check, "legacy-iptables") == 0;
 }
 
 static bool can_send_probe(const struct inventory_endpoint *ep)
@@ -487,15 +496,16 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 			const struct inventory_endpoint *after)
 {
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 	bool found = !after;
 
 	for (size_t i = 0; i < n; i++) {
-		if (found && doctor_is_running(v[i]) && v[i]->origin != ORIGIN_OTHER &&
-		    *v[i]->netns && v[i]->n_ips > 0 && can_send_probe(v[i]))
-			return v[i];
-		found = found || v[i] == after;
+		if (found && doctor_is_running(endpoints[i]) &&
+		    endpoints[i]->origin != ORIGIN_OTHER && *endpoints[i]->netns &&
+		    endpoints[i]->n_ips > 0 && can_send_probe(endpoints[i]))
+			return endpoints[i];
+		found = found || endpoints[i] == after;
 	}
 
 	return NULL;
@@ -506,8 +516,8 @@ static char *suggest_bridge_egress_rules(struct suggested_rule rule, const char 
 {
 	struct suggested_rule replies = rule;
 
-	rule.in = bridge;
-	replies.out = bridge;
+	rule.iifname = bridge;
+	replies.oifname = bridge;
 	replies.is_established = true;
 
 	return rule_format_commands(&rule, &replies);
@@ -519,8 +529,8 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 {
 	const struct trace_drop *drop = &w->packet.drop;
 	const bool legacy = doctor_is_legacy_drop(w);
-	const bool chain = drop->found && drop->netns_index == 1 && w->area &&
-			   strcmp(w->area, "forward-chains") == 0;
+	const bool chain = drop->found && drop->netns_index == 1 && w->doctor_check &&
+			   strcmp(w->doctor_check, "forward-chains") == 0;
 	const struct trace_drop forward = rule_make_filter_chain(w->ip.family, "FORWARD");
 	struct suggested_rule rule = { .chain = legacy ? &forward : drop,
 				       .tool = legacy ? RULE_TOOL_LEGACY : RULE_TOOL_OF_CHAIN,
@@ -535,7 +545,7 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	if (!legacy && !chain) {
 		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,
 				 w->ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
-		doctor_add_finding(d, w->area, false, text, w->fix);
+		doctor_add_finding(d, w->doctor_check, false, text, w->fix);
 	} else if (!conflist_get_firewall(net->conf).exists) {
 		/* Only the firewall plugin sets the mark. */
 		accept = suggest_bridge_egress_rules(rule, network_gateway_ifname(net, buf));
@@ -558,9 +568,9 @@ static bool is_routed_elsewhere(const struct doctor *d, const struct inventory_e
 	const struct view_attachment *route;
 
 	(void)container_view_load(&d->store, &d->inventory, ep, &view);
-	route = view.route[view_family_of(family)];
+	route = view.route_via[view_family_of(family)];
 
-	return route && route->ep != ep;
+	return route && route->endpoint != ep;
 }
 
 /* `nerdctl network create --ipv6` writes a config without an IPv6 default route.  A closed container has a note. */
@@ -581,28 +591,28 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 				struct err *e)
 {
 	const struct inventory_endpoint *ep = NULL;
-	struct allow_flow to;
+	struct allow_flow flow;
 
-	if (!peers_find_destination(d, net, family, &to))
+	if (!peers_find_destination(d, net, family, &flow))
 		return 0;
 	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
 		AUTO(why_release_namespaces) struct why w;
-		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, &to, &w, e);
+		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, &flow, &w, e);
 
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
 		/* The check "kernel" has the fix for a missing feature. */
-		if (w.packet.failure == -ENOSYS)
+		if (w.packet.trace_error == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
-		if (w.end == WHY_CONNECTS || w.packet.failure == -ENOSYS ||
+		if (w.outcome == WHY_CONNECTS || w.packet.trace_error == -ENOSYS ||
 		    is_allow_list_rule(&w.packet.drop))
 			return 0;
-		if (w.packet.failure < 0)
-			return err_msg(e, -w.packet.failure, "%s", w.cause);
+		if (w.packet.trace_error < 0)
+			return err_msg(e, -w.packet.trace_error, "%s", w.cause);
 		/*
 		 * A container with its own route, such as a VPN's, says nothing about the others.
 		 */
-		if (!w.area || strcmp(w.area, WHY_OWN_ROUTE) != 0)
+		if (!w.doctor_check || strcmp(w.doctor_check, WHY_OWN_ROUTE) != 0)
 			return report_egress_failure(d, net, ep, &w, e);
 	}
 
@@ -625,12 +635,12 @@ bool doctor_network_has_egress(const struct network *net)
 static void check_host_default_route(struct doctor *d)
 {
 	const struct ip_addr outside = simulated_host_ip(AF_INET);
-	struct ip_addr own = peers_find_host_address(d, AF_INET);
+	struct ip_addr host_ip = peers_find_host_address(d, AF_INET);
 
-	if (!ip_is_set(&own) ||
-	    why_find_source_address(&outside, TRIAL_PORT, &own, NULL) != -ENETUNREACH)
+	if (!ip_is_set(&host_ip) ||
+	    why_find_source_address(&outside, TRIAL_PORT, &host_ip, NULL) != -ENETUNREACH)
 		return;
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const struct inventory_endpoint *ep = next_running_attachment(d, net, NULL);
 
@@ -644,7 +654,7 @@ static int check_egress_of_networks(struct doctor *d, bool with_list, struct err
 {
 	int r = 0;
 
-	for (size_t i = 0; i < d->store.n && r == 0; i++) {
+	for (size_t i = 0; i < d->store.n_networks && r == 0; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		if (!doctor_network_has_egress(net) ||
@@ -685,12 +695,13 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 /* A command that accepts the frames within @bridge in the chain that dropped the probe of @w. */
 static char *suggest_neighbour_rule(const struct why *w, const char *bridge)
 {
-	const struct suggested_rule rule = {
-		.chain = &w->packet.drop, .is_next_to_drop = true, .in = bridge, .out = bridge
-	};
+	const struct suggested_rule rule = { .chain = &w->packet.drop,
+					     .is_next_to_drop = true,
+					     .iifname = bridge,
+					     .oifname = bridge };
 
 	/* The tables of heddle and firewalld take no rules from others. */
-	if (!w->area || strcmp(w->area, "forward-chains") != 0)
+	if (!w->doctor_check || strcmp(w->doctor_check, "forward-chains") != 0)
 		return xstrdup(w->fix);
 
 	return rule_format_command(&rule);
@@ -701,7 +712,7 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 {
 	if (!sysctl_equals("1", "net/bridge/bridge-nf-call-iptables"))
 		return 0;
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const struct inventory_endpoint *from = next_running_attachment(d, net, NULL);
 		const struct inventory_endpoint *to = from ? next_running_attachment(d, net, from)
@@ -715,7 +726,7 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 				  HOST_PORT, to->netns, &w, e);
 		if (r < 0)
 			return r;
-		if (w.packet.failure == -ENOSYS)
+		if (w.packet.trace_error == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
 		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
 		    !is_allow_list_rule(&w.packet.drop)) {
@@ -738,7 +749,7 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 {
 	AUTO_FD int netns = netns_open(ep->netns, NULL);
 	AUTO(why_release_namespaces)
-	struct why w = { .self = -1, .client.netns = -1, .server.netns = -1 };
+	struct why w = { .host_netns = -1, .client.netns = -1, .server.netns = -1 };
 	struct ip_addr server = { 0 };
 	const int r = netns < 0 ? DNS_OK : why_query_own_name(netns, entry, &server);
 	const int family = server.family;
@@ -761,7 +772,7 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 /* Queries from one container per network, unless an earlier error would explain a failure. */
 int doctor_check_container_dns(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; i < d->store.n && !doctor_has_error(d, NULL); i++) {
+	for (size_t i = 0; i < d->store.n_networks && !doctor_has_error(d, NULL); i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO(zone_clear) struct dns_zone names = { 0 };
 		const struct inventory_endpoint *ep = NULL;

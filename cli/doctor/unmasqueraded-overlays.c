@@ -5,7 +5,7 @@
 
 int doctor_check_unmasqueraded_overlays(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const enum overlay_exposure exposure = overlay_get_exposure(net);
 

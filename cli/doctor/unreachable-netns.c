@@ -19,7 +19,7 @@ static bool has_port_rules(const struct doctor *d, const struct inventory_endpoi
 	const struct publish p = { .owner = &owner,
 				   .network = ep->network,
 				   .container_id = ep->container_id,
-				   .inside = ep->ifname };
+				   .container_ifname = ep->ifname };
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 
@@ -33,8 +33,8 @@ static bool lacks_port_rules(const struct doctor *d, const struct inventory_endp
 {
 	if (!d->nft || json_array_size(cache_entry_port_mappings(ep->entry)) == 0)
 		return false;
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *other = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *other = d->inventory.endpoints[i];
 
 		if (other->entry && strcmp(other->container_id, ep->container_id) == 0 &&
 		    has_port_rules(d, other))
@@ -46,10 +46,11 @@ static bool lacks_port_rules(const struct doctor *d, const struct inventory_endp
 
 void unreachable_netns_report(struct doctor *d)
 {
-	for (size_t i = 0; i < d->inventory.n; i++) {
-		const struct inventory_endpoint *ep = d->inventory.v[i];
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 
-		if (ep->linked && ep->entry && cache_entry_has_unreachable_netns(ep->entry))
+		if (ep->has_tagged_link && ep->entry &&
+		    cache_entry_has_unreachable_netns(ep->entry))
 			doctor_report(d,
 				      lacks_port_rules(d, ep) ? CAUSE_UNREACHABLE_PORTS
 							      : CAUSE_UNREACHABLE_NETNS,

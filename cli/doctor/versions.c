@@ -41,8 +41,8 @@ static bool has_argument(pid_t pid, const char *argument)
 	char line[PATH_MAX];
 	const size_t len = file_read_proc(pid, "cmdline", line, sizeof(line));
 
-	for (size_t at = 0; at < len; at += strlen(line + at) + 1)
-		if (strcmp(line + at, argument) == 0)
+	for (size_t offset = 0; offset < len; offset += strlen(line + offset) + 1)
+		if (strcmp(line + offset, argument) == 0)
 			return true;
 
 	return false;
@@ -50,13 +50,13 @@ static bool has_argument(pid_t pid, const char *argument)
 
 static bool is_in_own_netns(pid_t pid)
 {
-	struct stat own, its;
+	struct stat own_netns, pid_netns;
 	char path[64];
 
 	snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
 
-	return stat("/proc/self/ns/net", &own) == 0 && stat(path, &its) == 0 &&
-	       own.st_dev == its.st_dev && own.st_ino == its.st_ino;
+	return stat("/proc/self/ns/net", &own_netns) == 0 && stat(path, &pid_netns) == 0 &&
+	       own_netns.st_dev == pid_netns.st_dev && own_netns.st_ino == pid_netns.st_ino;
 }
 
 /* Whether the process has the UID of a person or of a rootless container.  Those can choose any name. */
@@ -105,7 +105,7 @@ static const char *find_unit(pid_t pid, char *buf, size_t size)
 
 static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemon)
 {
-	const struct version own = version_parse(heddle_version);
+	const struct version own_version = version_parse(heddle_version);
 	char path[64], program[PATH_MAX] = "", cgroups[PATH_MAX], text[VERSION_STRLEN];
 	const char *version, *unit;
 	struct version running;
@@ -121,7 +121,8 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 	if ((deleted = strstr(program, " (deleted)")))
 		*deleted = '\0';
 	/* Builds of shallow clones all have the distance 0, so only the replaced file shows their order. */
-	is_old = version_cmp(&running, &own) < 0 || (deleted && running.commit != own.commit);
+	is_old = version_cmp(&running, &own_version) < 0 ||
+		 (deleted && running.commit != own_version.commit);
 	if (!is_old || (daemon->is_shared_name && !is_heddle_binary(fd)))
 		return;
 

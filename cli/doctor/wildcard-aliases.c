@@ -31,29 +31,31 @@ static void check_alias(struct doctor *d, const struct dns_zone *zone, const cha
 			return;
 		}
 	search_read_host_domains(&search);
-	for (size_t i = 0; i < search.n; i++)
-		if (strcmp(search.v[i], domain) == 0 || dns_name_is_below(search.v[i], domain))
+	for (size_t i = 0; i < search.count; i++)
+		if (strcmp(search.items[i], domain) == 0 ||
+		    dns_name_is_below(search.items[i], domain))
 			doctor_report(d, CAUSE_WILDCARD_COVERS_SEARCH, alias, container, zone->name,
-				      search.v[i]);
+				      search.items[i]);
 }
 
 static void check_zone_entry(struct doctor *d, const struct dns_zone *zone,
 			     const struct zone_entry *entry)
 {
 	for (const char **name = entry->names; *name; name++)
-		if (strchr(*name, '*') && !entry->draining && if_nametoindex(entry->link) > 0)
+		if (strchr(*name, '*') && !entry->draining &&
+		    if_nametoindex(entry->host_ifname) > 0)
 			check_alias(d, zone, container_name_strip_mark(entry->names[0]), *name);
 }
 
 int doctor_check_wildcard_aliases(struct doctor *d, struct err *)
 {
-	for (size_t i = 0; i < d->store.n; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		AUTO(zone_clear) struct dns_zone zone = { 0 };
 
 		/* A network without containers has no zone, and only root can read one. */
 		if (zone_read(zone_dir(), d->store.networks[i].name, &zone, NULL) < 0)
 			continue;
-		for (size_t k = 0; k < zone.n; k++)
+		for (size_t k = 0; k < zone.n_entries; k++)
 			check_zone_entry(d, &zone, &zone.entries[k]);
 	}
 

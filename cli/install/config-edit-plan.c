@@ -48,17 +48,17 @@ static int incus_api_request(const char *client, const char *method, const char 
 	AUTO_JSON json_t *owned = data;
 	AUTO_FREE char *text = owned ? json_dumps(owned, JSON_COMPACT) : xstrdup("");
 	const char *const argv[] = { client, "query", "-X", method, "-d", text, path, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	int r;
 
-	r = subprocess_run(argv, "", &end, e);
+	r = subprocess_run(argv, "", &result, e);
 	if (r < 0)
 		return r;
-	if (end.status != 0)
+	if (result.status != 0)
 		return err_msg(e, EIO, "%s query %s: %.*s", client, path,
-			       (int)strcspn(end.errors, "\n"), end.errors);
+			       (int)strcspn(result.errors, "\n"), result.errors);
 
-	return ret ? jn_parse(end.output, strlen(end.output), ret, e) : 0;
+	return ret ? jn_parse(result.output, strlen(result.output), ret, e) : 0;
 }
 
 /* @ret: our profile, owned by the caller; NULL if there is none */
@@ -178,30 +178,30 @@ static char *prepend_checksum_line(const char *text)
 
 int install_read_config_file(const char *root, const char *path, char **ret, struct err *e)
 {
-	char whole[PATH_MAX];
+	char full_path[PATH_MAX];
 	AUTO_FREE char *text = NULL;
 	AUTO_FD int fd = -1;
 	size_t len;
 	int r;
 
-	snprintf(whole, sizeof(whole), "%s%s", root, path);
-	fd = open(whole, O_RDONLY | O_CLOEXEC);
+	snprintf(full_path, sizeof(full_path), "%s%s", root, path);
+	fd = open(full_path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR)) {
 		*ret = NULL;
 		return 0;
 	}
 	if (fd < 0)
-		return err_sys(e, errno, "open %s", whole);
+		return err_sys(e, errno, "open %s", full_path);
 	r = file_read(fd, FILE_MAX, &text, &len);
 	if (r == -EFBIG)
-		return err_msg(e, EFBIG, "%s is longer than %d bytes", whole, FILE_MAX);
+		return err_msg(e, EFBIG, "%s is longer than %d bytes", full_path, FILE_MAX);
 	if (r < 0)
-		return err_sys(e, -r, "read %s", whole);
+		return err_sys(e, -r, "read %s", full_path);
 	if (strlen(text) != len)
 		return err_msg(e, EINVAL,
 			       "%s contains a NUL character: engines cannot read it either; if it "
 			       "is UTF-16, as Windows saves it, save it as UTF-8",
-			       whole);
+			       full_path);
 	*ret = MOVE_PTR(text);
 
 	return 0;
@@ -210,25 +210,25 @@ int install_read_config_file(const char *root, const char *path, char **ret, str
 static struct install_file *append_planned_file(struct install_plan *p, const char *root,
 						const char *path)
 {
-	p->files = xreallocarray(p->files, p->n + 1, sizeof(*p->files));
-	p->files[p->n] = (struct install_file){ .path = xasprintf("%s%s", root, path) };
+	p->files = xreallocarray(p->files, p->n_files + 1, sizeof(*p->files));
+	p->files[p->n_files] = (struct install_file){ .path = xasprintf("%s%s", root, path) };
 
-	return &p->files[p->n++];
+	return &p->files[p->n_files++];
 }
 
 /* Sets the desired content of @f to @text, and its state by comparison with the present content. */
 static void classify_config_file_state(struct install_file *f, const char *text, bool has_checksum)
 {
-	const char *body = has_checksum && f->before ? strchr(f->before, '\n') : NULL;
+	const char *body = has_checksum && f->old_text ? strchr(f->old_text, '\n') : NULL;
 	/* The file equals this if nobody has edited it since we wrote it. */
 	AUTO_FREE char *written = body ? prepend_checksum_line(body + 1) : NULL;
 
-	f->wanted = has_checksum ? prepend_checksum_line(text) : xstrdup(text);
-	if (!f->before)
+	f->new_text = has_checksum ? prepend_checksum_line(text) : xstrdup(text);
+	if (!f->old_text)
 		f->state = INSTALL_MISSING;
-	else if (strcmp(f->before, f->wanted) == 0)
+	else if (strcmp(f->old_text, f->new_text) == 0)
 		f->state = INSTALL_UP_TO_DATE;
-	else if (written && strcmp(f->before, written) == 0)
+	else if (written && strcmp(f->old_text, written) == 0)
 		f->state = INSTALL_OUTDATED;
 	else
 		f->state = INSTALL_FOREIGN;
@@ -238,7 +238,7 @@ int install_plan_add_owned_file(struct install_plan *p, const char *root, const 
 				const char *text, bool has_checksum, struct err *e)
 {
 	struct install_file *f = append_planned_file(p, root, path);
-	int r = install_read_config_file(root, path, &f->before, e);
+	int r = install_read_config_file(root, path, &f->old_text, e);
 
 	if (r == 0)
 		classify_config_file_state(f, text, has_checksum);
@@ -250,9 +250,9 @@ int install_plan_add_incus_profile(struct install_plan *p, const char *client, c
 				   const char *text, struct err *e)
 {
 	struct install_file *f = append_planned_file(p, "", title);
-	int r = incus_read_raw_lxc(client, &f->before, e);
+	int r = incus_read_raw_lxc(client, &f->old_text, e);
 
-	f->client = client;
+	f->incus_client = client;
 	if (r == 0)
 		classify_config_file_state(f, text, true);
 
@@ -260,19 +260,19 @@ int install_plan_add_incus_profile(struct install_plan *p, const char *client, c
 }
 
 void install_plan_add_shared_file(struct install_plan *p, const char *root, const char *path,
-				  const char *before, const char *wanted, const char *undone)
+				  const char *old_text, const char *new_text, const char *undo_text)
 {
 	struct install_file *f = append_planned_file(p, root, path);
 
-	f->shared = true;
-	f->before = before ? xstrdup(before) : NULL;
-	f->wanted = xstrdup(wanted);
-	f->undone = *undone ? xstrdup(undone) : NULL;
-	if (strcmp(before ? before : "", wanted) == 0)
+	f->is_shared = true;
+	f->old_text = old_text ? xstrdup(old_text) : NULL;
+	f->new_text = xstrdup(new_text);
+	f->undo_text = *undo_text ? xstrdup(undo_text) : NULL;
+	if (strcmp(old_text ? old_text : "", new_text) == 0)
 		f->state = INSTALL_UP_TO_DATE;
 	else
-		f->state = before && strcmp(before, undone) != 0 ? INSTALL_OUTDATED
-								 : INSTALL_MISSING;
+		f->state = old_text && strcmp(old_text, undo_text) != 0 ? INSTALL_OUTDATED
+									: INSTALL_MISSING;
 }
 
 void install_plan_add_note(struct install_plan *p, const char *fmt, ...)
@@ -292,17 +292,17 @@ void install_plan_note_unverified(struct install_plan *p, const char *why)
 
 void install_plan_clear(struct install_plan *p)
 {
-	for (size_t i = 0; i < p->n; i++) {
+	for (size_t i = 0; i < p->n_files; i++) {
 		free(p->files[i].path);
-		free(p->files[i].before);
-		free(p->files[i].wanted);
-		free(p->files[i].undone);
+		free(p->files[i].old_text);
+		free(p->files[i].new_text);
+		free(p->files[i].undo_text);
 	}
 	for (size_t i = 0; i < p->n_notes; i++)
 		free(p->notes[i]);
 	free(p->files);
 	free(p->notes);
-	free(p->obstacle);
+	free(p->refusal_reason);
 	*p = (struct install_plan){ 0 };
 }
 
@@ -310,9 +310,9 @@ void install_plan_clear(struct install_plan *p)
 
 int install_plan_file_needs_change(const struct install_file *f, bool undo, struct err *e)
 {
-	const char *to = undo ? f->undone : f->wanted;
+	const char *content = undo ? f->undo_text : f->new_text;
 
-	if (f->before ? to && strcmp(f->before, to) == 0 : !to)
+	if (f->old_text ? content && strcmp(f->old_text, content) == 0 : !content)
 		return 0;
 	if (f->state == INSTALL_FOREIGN)
 		return err_msg(e, EEXIST,
@@ -326,17 +326,17 @@ int install_plan_file_needs_change(const struct install_file *f, bool undo, stru
 int install_plan_apply_file(const struct install_file *f, bool undo, struct err *e)
 {
 	char real[PATH_MAX], dir_path[PATH_MAX], name[PATH_MAX], temp[NAME_MAX + 1];
-	const char *to = undo ? f->undone : f->wanted;
+	const char *content = undo ? f->undo_text : f->new_text;
 	AUTO_FD int dir = -1;
-	struct stat like;
+	struct stat old_stat;
 	int r;
 
 	r = install_plan_file_needs_change(f, undo, e);
 	if (r <= 0)
 		return r;
-	if (f->client)
-		return incus_write_raw_lxc(f->client, to, e);
-	if (!to)
+	if (f->incus_client)
+		return incus_write_raw_lxc(f->incus_client, content, e);
+	if (!content)
 		return unlink(f->path) < 0 ? err_sys(e, errno, "remove %s", f->path) : 0;
 
 	/* If the path is a symbolic link, replace its target. */
@@ -353,13 +353,14 @@ int install_plan_apply_file(const struct install_file *f, bool undo, struct err 
 		return err_sys(e, errno, "open the directory of %s", real);
 	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
 	/* Owner and mode stay, so that the same users can read the new file. */
-	r = file_replace(dir, &(struct file_new){ .name = basename(name),
-						  .temp = temp,
-						  .bytes = to,
-						  .len = strlen(to),
-						  .mode = 0644,
-						  .like = stat(real, &like) == 0 ? &like : NULL,
-						  .durable = true });
+	r = file_replace(dir, &(struct file_new){
+				      .name = basename(name),
+				      .temp_name = temp,
+				      .bytes = content,
+				      .len = strlen(content),
+				      .mode = 0644,
+				      .attrs_from = stat(real, &old_stat) == 0 ? &old_stat : NULL,
+				      .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", real) : 0;
 }
@@ -368,8 +369,8 @@ int install_plan_restore_file(const struct install_file *f, struct err *e)
 {
 	struct install_file reverse = *f;
 
-	reverse.before = f->wanted;
-	reverse.wanted = f->before;
+	reverse.old_text = f->new_text;
+	reverse.new_text = f->old_text;
 
 	return install_plan_apply_file(&reverse, false, e);
 }

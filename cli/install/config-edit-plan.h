@@ -25,26 +25,26 @@ enum install_state {
 };
 
 struct install_file {
-	char *path;	    /* including the --root prefix */
-	char *before;	    /* present content, NULL: no file */
-	char *wanted;	    /* wanted content, NULL: no file */
-	char *undone;	    /* content after --undo, NULL: no file */
-	bool shared;	    /* a foreign file with lines of ours */
-	const char *lines;  /* our lines in a shared file that is not TOML */
-	const char *client; /* "incus" or "lxc" if this is a profile, not a file */
+	char *path;		  /* including the --root prefix */
+	char *old_text;		  /* present content, NULL: no file */
+	char *new_text;		  /* wanted content, NULL: no file */
+	char *undo_text;	  /* content after --undo, NULL: no file */
+	bool is_shared;		  /* a foreign file with lines of ours */
+	const char *own_lines;	  /* our lines in a shared file that is not TOML */
+	const char *incus_client; /* "incus" or "lxc" if this is a profile, not a file */
 	enum install_state state;
 };
 
 struct install_plan {
 	struct install_file *files;
-	size_t n;
+	size_t n_files;
 	char **notes; /* manual steps to show to the user */
 	size_t n_notes;
 	const struct network *bridge; /* --undo removes its bridge if unused; NULL: none */
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
-	int (*before)(struct err *e);
-	int (*after)(struct err *e);
-	char *obstacle; /* why the engine would ignore or reject the files; NULL: no reason is known */
+	int (*pre_apply)(struct err *e);
+	int (*post_apply)(struct err *e);
+	char *refusal_reason; /* why the engine would ignore or reject the files; NULL: no reason is known */
 	/* Queries the engine after --write, or NULL.  If it fails, the files are restored. */
 	int (*verify)(const struct install_options *o, struct install_plan *p, struct err *e);
 };
@@ -83,12 +83,13 @@ int install_plan_add_incus_profile(struct install_plan *p, const char *client, c
 
 /**
  * install_plan_add_shared_file() - add a foreign file with lines of ours
- * @before:	present content, NULL: no file
- * @wanted:	wanted content
- * @undone:	content without our lines, "": no file
+ * @old_text:	present content, NULL: no file
+ * @new_text:	wanted content
+ * @undo_text:	content without our lines, "": no file
  */
 void install_plan_add_shared_file(struct install_plan *p, const char *root, const char *path,
-				  const char *before, const char *wanted, const char *undone);
+				  const char *old_text, const char *new_text,
+				  const char *undo_text);
 
 void install_plan_add_note(struct install_plan *p, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));

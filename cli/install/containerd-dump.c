@@ -24,24 +24,24 @@ static const struct toml_key containerd_imports = { { "imports" }, 1 };
  */
 static char *containerd_make_imports_absolute(const char *config)
 {
-	AUTO_FREE char *list = NULL, *whole = xstrdup("");
-	const char *at, *quote, *end, *place;
+	AUTO_FREE char *list = NULL, *absolute = xstrdup("");
+	const char *pos, *quote, *end, *list_start;
 
 	(void)toml_get(config, &containerd_imports, &list, NULL);
-	place = list ? strstr(config, list) : NULL;
-	if (!place)
+	list_start = list ? strstr(config, list) : NULL;
+	if (!list_start)
 		return xstrdup(config);
-	for (at = list; (quote = strpbrk(at, "\"'")) && (end = strchr(quote + 1, *quote));
-	     at = end + 1) {
-		AUTO_FREE char *shorter = whole;
+	for (pos = list; (quote = strpbrk(pos, "\"'")) && (end = strchr(quote + 1, *quote));
+	     pos = end + 1) {
+		AUTO_FREE char *previous = absolute;
 
-		whole = xasprintf("%s%.*s%s%.*s", shorter, (int)(quote + 1 - at), at,
-				  quote[1] == '/' ? "" : "/etc/containerd/", (int)(end - quote),
-				  quote + 1);
+		absolute = xasprintf("%s%.*s%s%.*s", previous, (int)(quote + 1 - pos), pos,
+				     quote[1] == '/' ? "" : "/etc/containerd/", (int)(end - quote),
+				     quote + 1);
 	}
 
-	return xasprintf("%.*s%s%s%s", (int)(place - config), config, whole, at,
-			 place + strlen(list));
+	return xasprintf("%.*s%s%s%s", (int)(list_start - config), config, absolute, pos,
+			 list_start + strlen(list));
 }
 
 static int run_dump(const char *config, struct subprocess_result *ret, struct err *e)
@@ -55,8 +55,8 @@ static int run_dump(const char *config, struct subprocess_result *ret, struct er
 int containerd_dump_config(const char *config, char **ret, struct err *e)
 {
 	AUTO_FREE char *text = containerd_make_imports_absolute(config);
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 }, empty = { 0 };
-	const int r = run_dump(text, &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 }, empty = { 0 };
+	const int r = run_dump(text, &result, e);
 	const char *why;
 
 	if (r == -ENOENT)
@@ -64,13 +64,13 @@ int containerd_dump_config(const char *config, char **ret, struct err *e)
 			       "containerd is not installed; repeat the command when it is");
 	if (r < 0)
 		return r;
-	if (end.status == 0) {
-		*ret = MOVE_PTR(end.output);
+	if (result.status == 0) {
+		*ret = MOVE_PTR(result.output);
 		return 0;
 	}
 	/* Log lines may precede the error. */
-	why = strstr(end.errors, "\ncontainerd: ");
-	why = why ? why + 1 : end.errors;
+	why = strstr(result.errors, "\ncontainerd: ");
+	why = why ? why + 1 : result.errors;
 	if (run_dump("", &empty, NULL) < 0 || empty.status != 0)
 		return err_msg(e, EIO, "containerd config dump fails even for an empty file: %.*s",
 			       (int)strcspn(why, "\n"), why);
@@ -130,9 +130,9 @@ char *containerd_find_import(const char *settings, const char *word)
 	char *last = NULL;
 
 	(void)toml_get(settings, &containerd_imports, &list, NULL);
-	for (char *at = list; at && (at = strpbrk(at, "\"'"));) {
-		const char quote[] = { *at++, '\0' };
-		const char *pattern = strsep(&at, quote);
+	for (char *pos = list; pos && (pos = strpbrk(pos, "\"'"));) {
+		const char quote[] = { *pos++, '\0' };
+		const char *pattern = strsep(&pos, quote);
 
 		if (*pattern == '/' && strcmp(pattern, CONTAINERD_STDIN) != 0)
 			find_last_file_containing(pattern, word, &last);
@@ -145,7 +145,7 @@ char *containerd_find_overriding_import(const char *settings, const char *plugin
 					const char *conf_dir)
 {
 	AUTO_FREE char *list = containerd_get_cri_value(settings, CRI_CNI_KEY("", "bin_dirs"));
-	AUTO_FREE char *one = containerd_get_cri_value(settings, CRI_CNI_KEY("", "bin_dir"));
+	AUTO_FREE char *single_dir = containerd_get_cri_value(settings, CRI_CNI_KEY("", "bin_dir"));
 	AUTO_FREE char *networks = containerd_get_cri_value(settings, CRI_CNI_KEY("", "conf_dir"));
 	AUTO_FREE char *dirs = containerd_get_plugin_dirs(settings);
 	char *overriding = NULL;
@@ -154,7 +154,7 @@ char *containerd_find_overriding_import(const char *settings, const char *plugin
 	 * containerd 2 rejects having both keys.  Unless an import sets bin_dir, the list is only
 	 * the default.
 	 */
-	if (list && one && !toml_first_string_equals(one, ""))
+	if (list && single_dir && !toml_first_string_equals(single_dir, ""))
 		overriding = containerd_find_import(settings, "bin_dir");
 	/* A disabled CRI plugin has no settings in the dump. */
 	if (overriding || !dirs || !networks ||

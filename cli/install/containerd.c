@@ -27,31 +27,31 @@ static const char *const cri_tables[] = { CRI_TABLE_V3, CRI_TABLE_V2, CRI_TABLE_
 
 /* The forms of config.toml, all owned. */
 struct config_edit {
-	char *before; /* NULL: there is no file */
-	char *undone; /* without heddle's lines */
-	char *wanted;
-	char *undone_dump; /* containerd's effective configuration for each; NULL if unknown */
-	char *wanted_dump;
+	char *old_text;	 /* NULL: there is no file */
+	char *undo_text; /* without heddle's lines */
+	char *new_text;
+	char *undo_dump; /* containerd's effective configuration for each; NULL if unknown */
+	char *new_dump;
 };
 
 static void config_edit_clear(struct config_edit *edit)
 {
-	free(edit->before);
-	free(edit->undone);
-	free(edit->wanted);
-	free(edit->undone_dump);
-	free(edit->wanted_dump);
+	free(edit->old_text);
+	free(edit->undo_text);
+	free(edit->new_text);
+	free(edit->undo_dump);
+	free(edit->new_dump);
 }
 
 /* Returns the value that a line of heddle's gives a CRI key, owned by the caller; NULL if there is no such line. */
 static char *get_installed_value(const struct config_edit *edit, struct toml_key key)
 {
-	for (size_t i = 0; edit->before && i < ARRAY_SIZE(cri_tables); i++) {
+	for (size_t i = 0; edit->old_text && i < ARRAY_SIZE(cri_tables); i++) {
 		AUTO_FREE char *value = NULL, *original = NULL;
 
 		key.part[1] = cri_tables[i];
-		(void)toml_get(edit->before, &key, &value, NULL);
-		(void)toml_get(edit->undone, &key, &original, NULL);
+		(void)toml_get(edit->old_text, &key, &value, NULL);
+		(void)toml_get(edit->undo_text, &key, &original, NULL);
 		if (value && (!original || strcmp(value, original) != 0))
 			return MOVE_PTR(value);
 	}
@@ -65,7 +65,7 @@ static char *get_installed_value(const struct config_edit *edit, struct toml_key
 struct containerd_version {
 	const char *version, *cri;
 	/* Whether bin_dirs replaces bin_dir: always, or only since containerd 2.1. */
-	bool lists, lists_later;
+	bool has_bin_dirs, may_have_bin_dirs;
 };
 
 static const struct containerd_version containerd_versions[] = {
@@ -77,12 +77,12 @@ static const struct containerd_version containerd_versions[] = {
 
 static const struct toml_key version_key = { { "version" }, 1 };
 
-static int containerd_parse_config_version(const char *before,
+static int containerd_parse_config_version(const char *config,
 					   const struct containerd_version **ret, struct err *e)
 {
 	AUTO_FREE char *found = NULL;
-	struct text_position odd;
-	int r = toml_get(before, &version_key, &found, e);
+	struct text_position bad_char;
+	int r = toml_get(config, &version_key, &found, e);
 	const char *version = found ? found : "1";
 
 	if (r < 0)
@@ -94,11 +94,11 @@ static int containerd_parse_config_version(const char *before,
 		}
 	}
 
-	if (text_find_invalid_char(version, strlen(version), &odd))
+	if (text_find_invalid_char(version, strlen(version), &bad_char))
 		return err_msg(e, EINVAL,
 			       "the value of version contains the character %s, which keeps "
 			       "containerd from starting: retype the line",
-			       odd.name);
+			       bad_char.name);
 
 	return err_msg(e, EINVAL, "version %s is not known: expected 1 to 4", version);
 }
@@ -111,12 +111,13 @@ static int containerd_set_config_key(char **config, const struct toml_key *key, 
 {
 	AUTO_FREE char *old = NULL, *changed = NULL;
 	int r = toml_get(*config, key, &old, e);
-	size_t same = 0;
+	size_t common_len = 0;
 
-	while (old && old[same] &&
-	       (old[same] == value[same] || (old[same] == '\'' && value[same] == '"')))
-		same++;
-	if (r < 0 || (old && old[same] == value[same]))
+	while (old && old[common_len] &&
+	       (old[common_len] == value[common_len] ||
+		(old[common_len] == '\'' && value[common_len] == '"')))
+		common_len++;
+	if (r < 0 || (old && old[common_len] == value[common_len]))
 		return r;
 	r = toml_set(*config, key, value, &changed, e);
 	if (r < 0)
@@ -137,14 +138,14 @@ static int choose_cri_table(const struct config_edit *edit, const struct contain
 {
 	static const struct containerd_version unmigrated = { "1", CRI_TABLE_V3, false, true };
 	AUTO_FREE char *dumped = NULL, *earlier = NULL;
-	const int r = containerd_parse_config_version(edit->wanted, ret, e);
+	const int r = containerd_parse_config_version(edit->new_text, ret, e);
 
 	if (r < 0 || strcmp((*ret)->version, "1") != 0)
 		return r;
-	if (edit->undone_dump)
-		(void)toml_get(edit->undone_dump, &version_key, &dumped, NULL);
-	else if (edit->before)
-		(void)toml_get(edit->before, &CRI_CNI_KEY(CRI_TABLE_V3, "conf_dir"), &earlier,
+	if (edit->undo_dump)
+		(void)toml_get(edit->undo_dump, &version_key, &dumped, NULL);
+	else if (edit->old_text)
+		(void)toml_get(edit->old_text, &CRI_CNI_KEY(CRI_TABLE_V3, "conf_dir"), &earlier,
 			       NULL);
 	if (earlier || (dumped && strcmp(dumped, "3") == 0))
 		*ret = &unmigrated;
@@ -157,8 +158,8 @@ static bool has_dir(const struct strlist *dirs, const char *dir)
 {
 	AUTO_FREE char *path = xstrndup(dir + 1, strlen(dir) - 2);
 
-	for (size_t i = 0; i < dirs->n; i++)
-		if (toml_first_string_equals(dirs->v[i], path))
+	for (size_t i = 0; i < dirs->count; i++)
+		if (toml_first_string_equals(dirs->items[i], path))
 			return true;
 
 	return false;
@@ -169,26 +170,27 @@ static char *format_dir_array(const struct strlist *dirs)
 {
 	AUTO_FREE char *items = xstrdup("");
 
-	for (size_t i = 0; i < dirs->n; i++) {
-		const struct strlist earlier = { .v = dirs->v, .n = i };
-		AUTO_FREE char *shorter = NULL;
+	for (size_t i = 0; i < dirs->count; i++) {
+		const struct strlist earlier = { .items = dirs->items, .count = i };
+		AUTO_FREE char *previous = NULL;
 
-		if (has_dir(&earlier, dirs->v[i]) || toml_first_string_equals(dirs->v[i], ""))
+		if (has_dir(&earlier, dirs->items[i]) ||
+		    toml_first_string_equals(dirs->items[i], ""))
 			continue;
-		shorter = items;
-		items = xasprintf("%s%s%s", shorter, *shorter ? ", " : "", dirs->v[i]);
+		previous = items;
+		items = xasprintf("%s%s%s", previous, *previous ? ", " : "", dirs->items[i]);
 	}
 
 	return xasprintf("[%s]", items);
 }
 
 /*
- * Returns the new bin_dirs, owned by the caller: @own, and then the user's directories.
+ * Returns the new bin_dirs, owned by the caller: @own_dir, and then the user's directories.
  *
  * @installed: the value in heddle's line, which the user may have edited; or NULL
  * @single, @list: the file's original bin_dir and bin_dirs, or NULL
  */
-static char *merge_plugin_dirs(const char *own, const char *installed, const char *single,
+static char *merge_plugin_dirs(const char *own_dir, const char *installed, const char *single,
 			       const char *list)
 {
 	AUTO(strlist_clear) struct strlist dirs = { 0 }, present = { 0 };
@@ -196,10 +198,10 @@ static char *merge_plugin_dirs(const char *own, const char *installed, const cha
 
 	toml_list_strings(installed, &present);
 	/* If heddle's plugins have moved, the first item is their former directory. */
-	has_moved = !has_dir(&present, own);
-	strlist_add(&dirs, own);
-	for (size_t i = has_moved ? 1 : 0; i < present.n; i++)
-		strlist_add(&dirs, present.v[i]);
+	has_moved = !has_dir(&present, own_dir);
+	strlist_add(&dirs, own_dir);
+	for (size_t i = has_moved ? 1 : 0; i < present.count; i++)
+		strlist_add(&dirs, present.items[i]);
 	toml_list_strings(single, &dirs);
 	if (has_moved)
 		toml_list_strings(list, &dirs);
@@ -213,29 +215,30 @@ static int set_plugin_dir(struct config_edit *edit, const struct containerd_vers
 {
 	const struct toml_key list_key = CRI_CNI_KEY(v->cri, "bin_dirs");
 	const struct toml_key single_key = CRI_CNI_KEY(v->cri, "bin_dir");
-	AUTO_FREE char *dumped_list = containerd_get_cri_value(edit->undone_dump, list_key);
+	AUTO_FREE char *dumped_list = containerd_get_cri_value(edit->undo_dump, list_key);
 	AUTO_FREE char *installed = get_installed_value(edit, list_key);
-	AUTO_FREE char *own = xasprintf("\"%s\"", dir);
+	AUTO_FREE char *own_dir = xasprintf("\"%s\"", dir);
 	AUTO_FREE char *list = NULL, *single = NULL, *merged = NULL;
-	const bool may_read_list = dumped_list || !edit->undone_dump;
+	const bool may_read_list = dumped_list || !edit->undo_dump;
 	bool uses_list, has_single;
 	int r;
 
-	(void)toml_get(edit->wanted, &list_key, &list, NULL);
-	(void)toml_get(edit->wanted, &single_key, &single, NULL);
-	uses_list = v->lists || list || installed || (v->lists_later && !single && dumped_list);
+	(void)toml_get(edit->new_text, &list_key, &list, NULL);
+	(void)toml_get(edit->new_text, &single_key, &single, NULL);
+	uses_list = v->has_bin_dirs || list || installed ||
+		    (v->may_have_bin_dirs && !single && dumped_list);
 	if (!uses_list || !may_read_list)
-		return containerd_set_config_key(&edit->wanted, &single_key, own, e);
+		return containerd_set_config_key(&edit->new_text, &single_key, own_dir, e);
 
 	has_single = single && !toml_first_string_equals(single, "");
 	if (!has_single && !installed && toml_first_string_equals(list, dir))
 		return 0;
-	merged = merge_plugin_dirs(own, installed, single, list);
-	r = containerd_set_config_key(&edit->wanted, &list_key, merged, e);
+	merged = merge_plugin_dirs(own_dir, installed, single, list);
+	r = containerd_set_config_key(&edit->new_text, &list_key, merged, e);
 	if (r < 0 || !has_single)
 		return r;
 
-	return containerd_set_config_key(&edit->wanted, &single_key, "\"\"", e);
+	return containerd_set_config_key(&edit->new_text, &single_key, "\"\"", e);
 }
 
 /* Whether the TOML string @value is a path whose last component is @name. */
@@ -264,14 +267,14 @@ static int set_runtime(struct config_edit *edit, const char *table, const struct
 	if (!o->drain && !is_path_of(installed, RUNC_WRAPPER))
 		binary = installed;
 	/* containerd drops its defaults for runc once the file has any key for it, so set the type too. */
-	r = toml_get(edit->wanted, &type_key, &type, e);
+	r = toml_get(edit->new_text, &type_key, &type, e);
 	if (r == 0 && !type)
-		r = containerd_set_config_key(&edit->wanted, &type_key,
+		r = containerd_set_config_key(&edit->new_text, &type_key,
 					      installed_type ?: "\"io.containerd.runc.v2\"", e);
 	if (r < 0)
 		return r;
 
-	return containerd_set_config_key(&edit->wanted, &CRI_BINARY_KEY(table), binary, e);
+	return containerd_set_config_key(&edit->new_text, &CRI_BINARY_KEY(table), binary, e);
 }
 
 static int edit_config(const struct host_paths *env, const struct install_options *o,
@@ -284,7 +287,7 @@ static int edit_config(const struct host_paths *env, const struct install_option
 	if (r == 0)
 		r = set_plugin_dir(edit, v, o->plugin_dir, e);
 	if (r == 0)
-		r = containerd_set_config_key(&edit->wanted, &CRI_CNI_KEY(v->cri, "conf_dir"),
+		r = containerd_set_config_key(&edit->new_text, &CRI_CNI_KEY(v->cri, "conf_dir"),
 					      networks, e);
 	if (r == 0)
 		r = set_runtime(edit, v->cri, o, e);
@@ -297,10 +300,10 @@ static int edit_config(const struct host_paths *env, const struct install_option
 /* Fails if an imported file overrides heddle's settings: imports win over config.toml. */
 static int containerd_check_not_overridden(const struct host_paths *env,
 					   const struct install_options *o, const char *config,
-					   const char *then, struct err *e)
+					   const char *dump, struct err *e)
 {
 	AUTO_FREE char *overriding =
-		containerd_find_overriding_import(then, o->plugin_dir, env->conf_dir);
+		containerd_find_overriding_import(dump, o->plugin_dir, env->conf_dir);
 	AUTO_FREE char *dirs = install_format_plugin_dirs(env, o);
 
 	if (!overriding)
@@ -326,23 +329,23 @@ static bool is_cri_in_disabled_plugins(const char *disabled)
 }
 
 /*
- * Adds a note if the CRI plugin is disabled, as in Docker's containerd package.  @then: the
+ * Adds a note if the CRI plugin is disabled, as in Docker's containerd package.  @dump: the
  * effective configuration, NULL if unknown
  */
-static int note_if_cri_disabled(const char *config, const char *then, struct install_plan *p,
+static int note_if_cri_disabled(const char *config, const char *dump, struct install_plan *p,
 				struct err *e)
 {
 	const struct toml_key key = { { "disabled_plugins" }, 1 };
-	AUTO_FREE char *own = NULL, *all = NULL, *import = NULL;
-	int r = toml_get(config, &key, &own, e);
-	const char *list = own;
+	AUTO_FREE char *file_list = NULL, *dump_list = NULL, *import = NULL;
+	int r = toml_get(config, &key, &file_list, e);
+	const char *list = file_list;
 
 	if (r < 0)
 		return r;
-	if (then && (!own || !is_cri_in_disabled_plugins(own))) {
-		(void)toml_get(then, &key, &all, NULL);
-		import = containerd_find_import(then, "disabled_plugins");
-		list = import ? all : NULL;
+	if (dump && (!file_list || !is_cri_in_disabled_plugins(file_list))) {
+		(void)toml_get(dump, &key, &dump_list, NULL);
+		import = containerd_find_import(dump, "disabled_plugins");
+		list = import ? dump_list : NULL;
 	}
 	if (!list || !is_cri_in_disabled_plugins(list))
 		return 0;
@@ -355,7 +358,7 @@ static int note_if_cri_disabled(const char *config, const char *then, struct ins
 	return 0;
 }
 
-/* Sets the plan's obstacle if containerd's @dump lacks one of heddle's settings. */
+/* Sets the plan's refusal_reason if containerd's @dump lacks one of heddle's settings. */
 static void check_effect(const struct host_paths *env, const struct install_options *o,
 			 const char *dump, struct install_plan *p)
 {
@@ -369,7 +372,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 			p, "containerd shows no settings of a disabled CRI plugin");
 	} else if (!toml_first_string_equals(dirs, o->plugin_dir) ||
 		   !toml_first_string_equals(networks, env->conf_dir)) {
-		p->obstacle = xasprintf(
+		p->refusal_reason = xasprintf(
 			"containerd would ignore heddle's lines in " CONTAINERD_CONFIG
 			", and use the plugins in %s and the networks in %s: give the file the "
 			"version and the table names that containerd config default prints",
@@ -378,7 +381,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 		AUTO_FREE char *import = containerd_find_import(dump, "BinaryName")
 						 ?: containerd_find_import(dump, "cri");
 
-		p->obstacle = xasprintf(
+		p->refusal_reason = xasprintf(
 			"containerd would ignore heddle's runtime in " CONTAINERD_CONFIG
 			": set BinaryName = \"%s\" in the options of the runtime runc in %s",
 			wrapper, import ?: "the file that defines it");
@@ -398,19 +401,19 @@ static int verify_config(const struct host_paths *env, const struct install_opti
 			"containerd is not queried with --root; repeat the command on that system");
 		return 0;
 	}
-	r = containerd_dump_config(edit->wanted, &edit->wanted_dump, &failure);
+	r = containerd_dump_config(edit->new_text, &edit->new_dump, &failure);
 	if (r == -EBADMSG)
-		p->obstacle = xasprintf(
+		p->refusal_reason = xasprintf(
 			"containerd rejects " CONTAINERD_CONFIG
 			" %s heddle's lines (%s): correct the file, and repeat the command",
-			edit->undone_dump ? "with" : "even without", failure.msg);
+			edit->undo_dump ? "with" : "even without", failure.msg);
 	else if (r < 0)
 		install_plan_note_unverified(p, failure.msg);
 	if (r < 0)
 		return 0;
-	check_effect(env, o, edit->wanted_dump, p);
+	check_effect(env, o, edit->new_dump, p);
 
-	return containerd_check_not_overridden(env, o, edit->wanted, edit->wanted_dump, e);
+	return containerd_check_not_overridden(env, o, edit->new_text, edit->new_dump, e);
 }
 
 /* Warns if one of heddle's lines gets another directory, because the user may have edited that line. */
@@ -433,12 +436,12 @@ static void report_drain_effect(const struct config_edit *edit, struct install_p
 		{ "plugins", "", "containerd", "default_runtime_name" }, 4
 	};
 	AUTO_FREE char *name =
-		containerd_get_cri_value(edit->wanted_dump ?: edit->wanted, default_key);
+		containerd_get_cri_value(edit->new_dump ?: edit->new_text, default_key);
 	AUTO_FREE char *binary = get_installed_value(edit, CRI_BINARY_KEY(""));
 
 	if (!binary || is_path_of(binary, RUNC_WRAPPER)) {
 		free(binary);
-		binary = containerd_get_cri_value(edit->undone, CRI_BINARY_KEY(""));
+		binary = containerd_get_cri_value(edit->undo_text, CRI_BINARY_KEY(""));
 	}
 	if (binary && !is_path_of(binary, RUNC_WRAPPER) && !toml_first_string_equals(binary, "") &&
 	    !toml_first_string_equals(binary, "runc"))
@@ -465,39 +468,39 @@ static int plan_write(const struct host_paths *env, const struct install_options
 	int r;
 
 	if (!*o->root)
-		(void)containerd_dump_config(edit->wanted, &edit->undone_dump, NULL);
+		(void)containerd_dump_config(edit->new_text, &edit->undo_dump, NULL);
 	r = edit_config(env, o, edit, e);
 	if (r == 0)
 		r = verify_config(env, o, edit, p, e);
-	if (r < 0 || p->obstacle)
+	if (r < 0 || p->refusal_reason)
 		return r;
 	warn_of_replaced_dir(edit, "bin_dir", o->plugin_dir, "--cni-plugin-path");
 	warn_of_replaced_dir(edit, "conf_dir", env->conf_dir, "--cni-conf-dir");
 	if (o->drain)
 		report_drain_effect(edit, p);
 
-	return note_if_cri_disabled(edit->wanted, edit->wanted_dump, p, e);
+	return note_if_cri_disabled(edit->new_text, edit->new_dump, p, e);
 }
 
 /* For --drain --undo: puts the CNI directory keys back into the undone file. */
 static int keep_cni_dirs(struct config_edit *edit, struct install_plan *p, struct err *e)
 {
 	static const char *const names[] = { "bin_dirs", "bin_dir", "conf_dir" };
-	AUTO_FREE char *without = xstrdup(edit->undone);
+	AUTO_FREE char *original = xstrdup(edit->undo_text);
 
 	for (size_t table = 0; table < ARRAY_SIZE(cri_tables); table++) {
 		for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 			const struct toml_key key = CRI_CNI_KEY(cri_tables[table], names[i]);
 			AUTO_FREE char *value = NULL;
-			int r = toml_get(edit->before, &key, &value, e);
+			int r = toml_get(edit->old_text, &key, &value, e);
 
 			if (r == 0 && value)
-				r = containerd_set_config_key(&edit->undone, &key, value, e);
+				r = containerd_set_config_key(&edit->undo_text, &key, value, e);
 			if (r < 0)
 				return r;
 		}
 	}
-	if (strcmp(without, edit->undone) != 0)
+	if (strcmp(original, edit->undo_text) != 0)
 		install_note_network_settings_kept(p, "containerd");
 
 	return 0;
@@ -507,19 +510,21 @@ static int keep_cni_dirs(struct config_edit *edit, struct install_plan *p, struc
 static void warn_of_removed_dirs(const struct config_edit *edit)
 {
 	AUTO_FREE char *installed = get_installed_value(edit, CRI_CNI_KEY("", "bin_dirs"));
-	AUTO_FREE char *list = containerd_get_cri_value(edit->undone, CRI_CNI_KEY("", "bin_dirs"));
-	AUTO_FREE char *single = containerd_get_cri_value(edit->undone, CRI_CNI_KEY("", "bin_dir"));
+	AUTO_FREE char *list =
+		containerd_get_cri_value(edit->undo_text, CRI_CNI_KEY("", "bin_dirs"));
+	AUTO_FREE char *single =
+		containerd_get_cri_value(edit->undo_text, CRI_CNI_KEY("", "bin_dir"));
 	AUTO(strlist_clear) struct strlist present = { 0 }, original = { 0 };
 
 	toml_list_strings(installed, &present);
 	toml_list_strings(list, &original);
 	toml_list_strings(single, &original);
-	for (size_t i = 1; i < present.n; i++)
-		if (!has_dir(&original, present.v[i]))
+	for (size_t i = 1; i < present.count; i++)
+		if (!has_dir(&original, present.items[i]))
 			notice_warn("the directory %s is removed with heddle's bin_dirs line "
 				    "in " CONTAINERD_CONFIG
 				    ": add it again if pods need its plugins",
-				    present.v[i]);
+				    present.items[i]);
 }
 
 static int plan_undo(const struct install_options *o, struct config_edit *edit,
@@ -529,15 +534,15 @@ static int plan_undo(const struct install_options *o, struct config_edit *edit,
 	struct err failure = { 0 };
 	int r;
 
-	if (!edit->before || strcmp(edit->before, edit->undone) == 0)
+	if (!edit->old_text || strcmp(edit->old_text, edit->undo_text) == 0)
 		return 0;
 	r = o->drain ? keep_cni_dirs(edit, p, e) : 0;
 	if (r < 0)
 		return r;
 	/* This happens if the user has spread one of heddle's lines over several. */
 	if (!*o->root &&
-	    containerd_dump_config(edit->undone, &edit->undone_dump, &failure) == -EBADMSG &&
-	    containerd_dump_config(edit->before, &present_dump, NULL) == 0)
+	    containerd_dump_config(edit->undo_text, &edit->undo_dump, &failure) == -EBADMSG &&
+	    containerd_dump_config(edit->old_text, &present_dump, NULL) == 0)
 		return err_msg(e, EINVAL,
 			       "containerd would reject the file without heddle's lines (%s): "
 			       "remove heddle's settings yourself",
@@ -551,12 +556,12 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 			    struct install_plan *p, struct err *e)
 {
 	AUTO(config_edit_clear) struct config_edit edit = { 0 };
-	int r = install_read_config_file(o->root, CONTAINERD_CONFIG, &edit.before, e);
+	int r = install_read_config_file(o->root, CONTAINERD_CONFIG, &edit.old_text, e);
 
 	if (r < 0)
 		return r;
-	edit.undone = toml_undo_edits(edit.before ?: "");
-	edit.wanted = xstrdup(*edit.undone ? edit.undone : CONTAINERD_NEW);
+	edit.undo_text = toml_undo_edits(edit.old_text ?: "");
+	edit.new_text = xstrdup(*edit.undo_text ? edit.undo_text : CONTAINERD_NEW);
 	if (o->undo)
 		r = plan_undo(o, &edit, p, e);
 	else
@@ -564,10 +569,10 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 	if (r < 0)
 		return err_wrap(e, r, "%s" CONTAINERD_CONFIG, o->root);
 	/* Only the first line of a file that we created is left: delete the file. */
-	if (strcmp(edit.undone, CONTAINERD_NEW) == 0)
-		*edit.undone = '\0';
-	install_plan_add_shared_file(p, o->root, CONTAINERD_CONFIG, edit.before, edit.wanted,
-				     edit.undone);
+	if (strcmp(edit.undo_text, CONTAINERD_NEW) == 0)
+		*edit.undo_text = '\0';
+	install_plan_add_shared_file(p, o->root, CONTAINERD_CONFIG, edit.old_text, edit.new_text,
+				     edit.undo_text);
 
 	if (!o->undo && strcmp(o->plugin_dir, "/opt/cni/bin") != 0)
 		install_plan_add_note(

@@ -31,18 +31,18 @@
  */
 static int run_docker(const char *const argv[], char **ret, struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	int r = subprocess_run_within(argv, "", ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	int r = subprocess_run_within(argv, "", ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &result, e);
 
 	if (r == -ENOENT)
 		return err_msg(e, ENOENT, "docker is not installed");
 	if (r < 0)
 		return r;
-	if (end.status != 0)
+	if (result.status != 0)
 		return err_msg(e, EIO, "docker %s %s: %.*s", argv[1], argv[2],
-			       (int)strcspn(end.errors, "\n"), end.errors);
+			       (int)strcspn(result.errors, "\n"), result.errors);
 	if (ret)
-		*ret = MOVE_PTR(end.output);
+		*ret = MOVE_PTR(result.output);
 
 	return 0;
 }
@@ -53,7 +53,7 @@ static int run_docker_with_args(const char *const argv[], const char *list, char
 {
 	const size_t max_words = strlen(list) / 2 + 1;
 	AUTO_FREE char *lines = xstrdup(list);
-	char *at = NULL, *word = strtok_r(lines, "\n", &at);
+	char *save = NULL, *word = strtok_r(lines, "\n", &save);
 	AUTO_FREE const char **words = NULL;
 	size_t n = 0;
 
@@ -63,7 +63,7 @@ static int run_docker_with_args(const char *const argv[], const char *list, char
 		n++;
 	words = xcalloc(n + max_words + 1, sizeof(*words));
 	memcpy(words, argv, n * sizeof(*words));
-	for (; word; word = strtok_r(NULL, "\n", &at))
+	for (; word; word = strtok_r(NULL, "\n", &save))
 		words[n++] = word;
 
 	return run_docker(words, ret, e);
@@ -94,7 +94,7 @@ static const char gwbridge_as_options[] =
 
 struct install_gwbridge {
 	enum install_state state; /* INSTALL_OUTDATED: without IPv6 */
-	bool ours;
+	bool has_heddle_label;
 };
 
 static const char *const gwbridge_rm[] = { "docker", "network", "rm", DOCKER_GWBRIDGE, NULL };
@@ -121,7 +121,7 @@ static int gwbridge_get_state(struct install_gwbridge *g, struct err *e)
 			continue;
 		g->state = strncmp(line + len, "true", 4) == 0 ? INSTALL_UP_TO_DATE
 							       : INSTALL_OUTDATED;
-		g->ours = strncmp(line + len, "true ipv6", 9) == 0;
+		g->has_heddle_label = strncmp(line + len, "true ipv6", 9) == 0;
 	}
 
 	return r;
@@ -133,17 +133,17 @@ static int gwbridge_check_unused(struct err *e)
 		"docker",	 "network", "inspect", "--format", "{{len .Containers}}",
 		DOCKER_GWBRIDGE, NULL
 	};
-	AUTO_FREE char *n = NULL;
-	int r = run_docker(count, &n, e);
+	AUTO_FREE char *output = NULL;
+	int r = run_docker(count, &output, e);
 
-	if (r < 0 || atoi(n) == 0)
+	if (r < 0 || atoi(output) == 0)
 		return r;
 
 	return err_msg(e, EBUSY,
 		       "%d containers are on Docker's network " DOCKER_GWBRIDGE
 		       ", which must be recreated: stop them, repeat this command, and "
 		       "start them again",
-		       atoi(n));
+		       atoi(output));
 }
 
 /* Return: docker_gwbridge_make_request()'s @request as command-line options, owned by the caller. */
@@ -224,16 +224,16 @@ int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 	static const char *const get_version[] = { "docker", "version", "--format",
 						   "{{.Server.Version}}", NULL };
 	struct install_gwbridge g = { 0 };
-	const char *done = "as it should be";
+	const char *outcome = "as it should be";
 	AUTO_FREE char *version = NULL;
 	AUTO_JSON json_t *doc = NULL;
 	int r = gwbridge_get_state(&g, e);
 
 	if (r == 0 && o->write && g.state != INSTALL_UP_TO_DATE) {
-		done = "written";
+		outcome = "written";
 		r = gwbridge_create_with_ipv6(&g, e);
-	} else if (r == 0 && o->undo && g.ours) {
-		done = "undone";
+	} else if (r == 0 && o->undo && g.has_heddle_label) {
+		outcome = "undone";
 		r = gwbridge_check_unused(e);
 		if (r == 0)
 			r = run_docker(gwbridge_rm, NULL, e);
@@ -251,7 +251,7 @@ int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 		return 0;
 	}
 	if (o->write || o->undo)
-		printf(DOCKER_GWBRIDGE ": %s\n", done);
+		printf(DOCKER_GWBRIDGE ": %s\n", outcome);
 	else if (g.state == INSTALL_UP_TO_DATE)
 		printf("Docker's network " DOCKER_GWBRIDGE " has IPv6\n");
 	else
@@ -426,17 +426,17 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 int install_swarm(const struct install_options *o, bool json, struct err *e)
 {
 	struct install_swarm s = { 0 };
-	const char *done = "as it should be";
+	const char *outcome = "as it should be";
 	AUTO_JSON json_t *doc = NULL;
 	int r = swarm_plugin_get_state(o->program, &s, e);
 
 	if (r < 0)
 		return r;
 	if (o->write && (s.state != INSTALL_UP_TO_DATE || !s.enabled)) {
-		done = "written";
+		outcome = "written";
 		r = swarm_plugin_create(&s, e);
 	} else if (o->undo && s.state != INSTALL_MISSING) {
-		done = "undone";
+		outcome = "undone";
 		r = swarm_plugin_uninstall(&s, e);
 	}
 	if (r < 0)
@@ -453,7 +453,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 		return 0;
 	}
 	if (o->write || o->undo)
-		printf(SWARM_PLUGIN ": %s\n", done);
+		printf(SWARM_PLUGIN ": %s\n", outcome);
 	else if (s.state == INSTALL_UP_TO_DATE && s.enabled)
 		printf("Docker's plugin " SWARM_PLUGIN " is as it should be\n");
 	else

@@ -36,12 +36,12 @@ static char *format_daemon_json(const char *default_runtime, const char *path)
 }
 
 struct daemon_json {
-	const char *text;     /* the present file; NULL: none */
-	const json_t *config; /* parsed; NULL if it is missing or invalid */
-	const char *wrapper;  /* the path of heddle-runc */
-	const char *draining; /* the file of --write */
-	const char *alias;    /* the file that --undo leaves for existing containers */
-	bool is_ours;	      /* the present file is one of those two; heddle changes no other */
+	const char *text;	/* the present file; NULL: none */
+	const json_t *config;	/* parsed; NULL if it is missing or invalid */
+	const char *wrapper;	/* the path of heddle-runc */
+	const char *drain_text; /* the file of --write */
+	const char *alias_text; /* the file that --undo leaves for existing containers */
+	bool is_ours;		/* the present file is one of those two; heddle changes no other */
 };
 
 static const json_t *get_runtime(const struct daemon_json *file)
@@ -86,15 +86,15 @@ static char *find_conflicting_flag(const struct daemon_json *file)
 static int plan_write(const struct install_options *o, const struct daemon_json *file,
 		      struct install_plan *p, struct err *e)
 {
-	const char *present = json_text(file->config, "default-runtime");
+	const char *default_runtime = json_text(file->config, "default-runtime");
 	int r;
 
 	if (!*o->root)
-		p->obstacle = find_conflicting_flag(file);
-	if (*present && strcmp(present, "runc") != 0 && !is_wrapper_default(file))
+		p->refusal_reason = find_conflicting_flag(file);
+	if (*default_runtime && strcmp(default_runtime, "runc") != 0 && !is_wrapper_default(file))
 		notice_warn("these settings replace Docker's default runtime %s with " RUNC_WRAPPER
 			    ", which runs the runc in PATH",
-			    present);
+			    default_runtime);
 	install_plan_add_note(p, "docker stop drains service tasks that are created from now on: "
 				 "to make dockerd read the file, run systemctl reload docker");
 	install_plan_note_unverified(p,
@@ -104,12 +104,12 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 	    strcmp(json_text(get_runtime(file), "path"), file->wrapper) == 0) {
 		install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text,
 					     file->text);
-		p->files[p->n - 1].lines = "\"default-runtime\": \"" RUNC_WRAPPER "\"\n";
+		p->files[p->n_files - 1].own_lines = "\"default-runtime\": \"" RUNC_WRAPPER "\"\n";
 		return 0;
 	}
-	r = install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->draining, false, e);
+	r = install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->drain_text, false, e);
 	if (r == 0 && file->is_ours && !is_wrapper_default(file))
-		p->files[p->n - 1].state = INSTALL_OUTDATED;
+		p->files[p->n_files - 1].state = INSTALL_OUTDATED;
 
 	return r;
 }
@@ -168,9 +168,9 @@ static char *describe_runtime_users(const struct install_options *o)
 			continue;
 		n++;
 		if (n <= MAX_NAMED_CONTAINERS) {
-			AUTO_FREE char *shorter = names;
+			AUTO_FREE char *previous = names;
 
-			names = xasprintf("%s %s", shorter, name + strspn(name, "/"));
+			names = xasprintf("%s %s", previous, name + strspn(name, "/"));
 		}
 	}
 	if (n == 0 && strcmp(runtime, RUNC_WRAPPER) == 0)
@@ -220,19 +220,19 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 		     struct install_plan *p, struct err *e)
 {
 	AUTO_FREE char *users = get_runtime(file) ? describe_runtime_users(o) : NULL;
-	const char *undone = users ? file->alias : "";
+	const char *undo_text = users ? file->alias_text : "";
 
 	if (!file->config)
-		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->draining,
+		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->drain_text,
 						   false, e);
 	if (!file->is_ours) {
 		const int r = check_foreign_file_undone(o, file, users, e);
 
 		if (r < 0)
 			return r;
-		undone = file->text;
+		undo_text = file->text;
 	}
-	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text, undone);
+	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text, undo_text);
 	if (users)
 		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
 			    ", because %s; "
@@ -248,10 +248,12 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 				struct err *e)
 {
 	AUTO_FREE char *text = NULL, *wrapper = xasprintf("%s-runc", o->program);
-	AUTO_FREE char *draining = format_daemon_json(RUNC_WRAPPER, wrapper);
+	AUTO_FREE char *drain_text = format_daemon_json(RUNC_WRAPPER, wrapper);
 	/* A reload keeps the former default runtime unless the file names another. */
-	AUTO_FREE char *alias = format_daemon_json("runc", "runc");
-	struct daemon_json file = { .wrapper = wrapper, .draining = draining, .alias = alias };
+	AUTO_FREE char *alias_text = format_daemon_json("runc", "runc");
+	struct daemon_json file = { .wrapper = wrapper,
+				    .drain_text = drain_text,
+				    .alias_text = alias_text };
 	AUTO_JSON json_t *config = NULL;
 	const int r = install_read_config_file(o->root, DOCKERD_CONFIG, &text, e);
 
@@ -261,7 +263,7 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 		config = json_loads(text, 0, NULL);
 		file.text = text;
 		file.config = config;
-		file.is_ours = strcmp(text, draining) == 0 || strcmp(text, alias) == 0;
+		file.is_ours = strcmp(text, drain_text) == 0 || strcmp(text, alias_text) == 0;
 	}
 	if (o->undo)
 		return plan_undo(o, &file, p, e);

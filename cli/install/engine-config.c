@@ -62,21 +62,22 @@ static int check_dropin_key_overrides(const char *file, const char *own_text, st
 		return 0;
 	for (size_t i = 0; i < ARRAY_SIZE(dropin_keys); i++) {
 		const struct toml_key *key = &dropin_keys[i];
-		const char *name = key->part[key->n - 1], *a, *b;
-		AUTO_FREE char *own = NULL, *other = NULL;
+		const char *name = key->part[key->n_parts - 1], *own_first, *other_first;
+		AUTO_FREE char *own_value = NULL, *other_value = NULL;
 		size_t len;
 
 		/* Invalid TOML is left for the engine to report. */
-		if (toml_get(own_text, key, &own, NULL) < 0 || !own ||
-		    toml_get(text, key, &other, NULL) < 0 || !other)
+		if (toml_get(own_text, key, &own_value, NULL) < 0 || !own_value ||
+		    toml_get(text, key, &other_value, NULL) < 0 || !other_value)
 			continue;
-		len = toml_first_string(own, &a);
-		if ((toml_first_string(other, &b) != len || memcmp(a, b, len) != 0) &&
-		    !(*own == '[' && strstr(other, "append")))
+		len = toml_first_string(own_value, &own_first);
+		if ((toml_first_string(other_value, &other_first) != len ||
+		     memcmp(own_first, other_first, len) != 0) &&
+		    !(*own_value == '[' && strstr(other_value, "append")))
 			return err_msg(e, EEXIST,
 				       "%s is read later, and its %s replaces that of heddle: set "
 				       "%s = %s there, or remove the line",
-				       file, name, name, own);
+				       file, name, name, own_value);
 	}
 
 	return 0;
@@ -91,7 +92,7 @@ static int check_dropin_key_overrides(const char *file, const char *own_text, st
 static int check_dropin_not_overridden(const char *root, const char *path, const char *text,
 				       struct err *e)
 {
-	AUTO_FREE char *own = xasprintf("%s%s", root, path);
+	AUTO_FREE char *own_path = xasprintf("%s%s", root, path);
 	AUTO_FREE char *pattern =
 		xasprintf("%s%.*s/*.conf", root, (int)(strrchr(path, '/') - path), path);
 	glob_t found = { 0 };
@@ -100,11 +101,11 @@ static int check_dropin_not_overridden(const char *root, const char *path, const
 	if (glob(pattern, 0, NULL, &found) != 0)
 		return 0;
 	for (size_t i = 0; i < found.gl_pathc && r == 0; i++)
-		if (strcmp(found.gl_pathv[i], own) > 0)
+		if (strcmp(found.gl_pathv[i], own_path) > 0)
 			r = check_dropin_key_overrides(found.gl_pathv[i], text, e);
 	globfree(&found);
 
-	return r < 0 ? err_wrap(e, r, "%s", own) : 0;
+	return r < 0 ? err_wrap(e, r, "%s", own_path) : 0;
 }
 
 /* ---- a Podman with a prefix ------------------------------------------------------- */
@@ -218,18 +219,18 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 {
 	const char *slash = strrchr(o->program, '/');
 	const int dir = slash ? (int)(slash - o->program) : 0;
-	AUTO_FREE char *beside = xasprintf("%.*s/netavark", dir, o->program);
+	AUTO_FREE char *sibling_dir = xasprintf("%.*s/netavark", dir, o->program);
 	AUTO_FREE char *prefix = xasprintf("%.*s", dir, o->program);
-	char *up = strrchr(prefix, '/'), *lib;
+	char *last_slash = strrchr(prefix, '/'), *lib;
 
-	if (up)
-		*up = '\0';
-	lib = up ? xasprintf("%s/lib/netavark", prefix) : NULL;
+	if (last_slash)
+		*last_slash = '\0';
+	lib = last_slash ? xasprintf("%s/lib/netavark", prefix) : NULL;
 	if (lib && has_netavark_plugin(o, lib))
 		return lib;
 	free(lib);
-	if (has_netavark_plugin(o, beside))
-		return MOVE_PTR(beside);
+	if (has_netavark_plugin(o, sibling_dir))
+		return MOVE_PTR(sibling_dir);
 	for (size_t i = 0; i < ARRAY_SIZE(podman_driver_dirs); i++)
 		if (has_netavark_plugin(o, podman_driver_dirs[i]))
 			return xstrdup(podman_driver_dirs[i]);
@@ -239,7 +240,7 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 
 static void note_settings_without_effect(const struct install_options *o, struct install_plan *p)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	AUTO_FREE char *dns = containers_conf_get_dns_servers(o->root, &servers);
 	AUTO_FREE char *pools = containers_conf_find_subnet_pools(o->root);
 	AUTO_FREE char *list = dns_servers_format(&servers);
@@ -329,8 +330,9 @@ static void warn_of_replaced_runtime(const struct install_options *o, const char
 	AUTO(strlist_clear) struct strlist programs = { 0 };
 
 	toml_list_strings(value, &programs);
-	for (size_t i = 0; i < programs.n; i++) {
-		AUTO_FREE char *program = xstrndup(programs.v[i] + 1, strlen(programs.v[i]) - 2);
+	for (size_t i = 0; i < programs.count; i++) {
+		AUTO_FREE char *program =
+			xstrndup(programs.items[i] + 1, strlen(programs.items[i]) - 2);
 
 		if (!file_exists_in_root(o, program))
 			continue;
@@ -434,8 +436,8 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 	install_plan_add_note(p,
 			      "Docker does not use CNI: it reaches heddle's network driver at "
 			      "%s%s",
-			      o->socket, p->n == 0 ? ", where dockerd looks by default" : "");
-	if (o->write && p->n > 0)
+			      o->socket, p->n_files == 0 ? ", where dockerd looks by default" : "");
+	if (o->write && p->n_files > 0)
 		install_plan_note_unverified(
 			p, "dockerd reads heddle.spec only when it first uses the driver");
 	if (!o->drain)
@@ -455,25 +457,25 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 static int plan_dhcpcd_config(const struct host_paths *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *before = NULL, *undone = NULL, *wanted = NULL;
+	AUTO_FREE char *old_text = NULL, *undo_text = NULL, *new_text = NULL;
 	const char *text, *mark, *rest;
-	int r = install_read_config_file(o->root, DHCPCD_CONFIG, &before, e);
+	int r = install_read_config_file(o->root, DHCPCD_CONFIG, &old_text, e);
 
 	if (r < 0)
 		return r;
-	text = before ? before : "";
+	text = old_text ? old_text : "";
 	mark = strstr(text, DHCPCD_MARK);
 	rest = mark ? mark + strlen(DHCPCD_MARK) : "";
 	rest += strcspn(rest, "\n");
 	rest += *rest == '\n';
-	undone = xasprintf("%.*s%s", mark ? (int)(mark - text) : (int)strlen(text), text, rest);
+	undo_text = xasprintf("%.*s%s", mark ? (int)(mark - text) : (int)strlen(text), text, rest);
 	/*
 	 * Insert at the top: further down, the line could fall into an interface block and have no
 	 * effect.
 	 */
-	wanted = xasprintf(DHCPCD_MARK DHCPCD_LINE "%s", undone);
-	install_plan_add_shared_file(p, o->root, DHCPCD_CONFIG, before, wanted, undone);
-	p->files[p->n - 1].lines = DHCPCD_MARK DHCPCD_LINE;
+	new_text = xasprintf(DHCPCD_MARK DHCPCD_LINE "%s", undo_text);
+	install_plan_add_shared_file(p, o->root, DHCPCD_CONFIG, old_text, new_text, undo_text);
+	p->files[p->n_files - 1].own_lines = DHCPCD_MARK DHCPCD_LINE;
 	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd, "
 				 "which interrupts the host's traffic");
 	if (o->write)

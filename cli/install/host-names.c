@@ -40,14 +40,14 @@ static bool has_systemd(void)
 static int run_systemctl(const char *verb, const char *unit, struct err *e)
 {
 	const char *const argv[] = { "systemctl", "--no-ask-password", verb, unit, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	const int r = subprocess_run(argv, "", &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	const int r = subprocess_run(argv, "", &result, e);
 
-	if (r < 0 || end.status == 0)
+	if (r < 0 || result.status == 0)
 		return r;
 
-	return err_msg(e, end.status == UNIT_NOT_LOADED ? ENOENT : EIO, "systemctl %s: %.*s", verb,
-		       (int)strcspn(end.errors, "\n"), end.errors);
+	return err_msg(e, result.status == UNIT_NOT_LOADED ? ENOENT : EIO, "systemctl %s: %.*s",
+		       verb, (int)strcspn(result.errors, "\n"), result.errors);
 }
 
 /* ---- changes to the running host ------------------------------------------- */
@@ -172,8 +172,8 @@ int install_plan_host_names(const struct host_paths *, const struct install_opti
 	const bool has_unit = *o->root || has_systemd();
 
 	if (!*o->root) {
-		p->before = o->undo ? stop_service : has_unit ? start_service : NULL;
-		p->after = has_unit ? reload_systemd : NULL;
+		p->pre_apply = o->undo ? stop_service : has_unit ? start_service : NULL;
+		p->post_apply = has_unit ? reload_systemd : NULL;
 	}
 	if (o->undo) {
 		install_plan_add_note(p, "If you have added " NETWORK_DOMAIN

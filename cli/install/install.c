@@ -27,7 +27,7 @@
 /* ---- heddle install: the settings that make an engine use our binaries ---------------------- */
 
 struct install_request {
-	struct install_options o;
+	struct install_options options;
 	const struct install_engine *engine;
 	bool json;
 	bool host_names;  /* instead of an engine's settings */
@@ -53,7 +53,7 @@ static int parse_engine_option(const struct command_option *o, const char *text,
 			       "--engine %s: expected podman, containerd, docker, crio, lxc, "
 			       "incus, lxd or dhcpcd",
 			       text);
-	*(const struct install_engine **)o->to = engine;
+	*(const struct install_engine **)o->dest = engine;
 
 	return 0;
 }
@@ -114,26 +114,26 @@ static void print_install_plan_text(const struct install_plan *p)
 		[INSTALL_OUTDATED] = "is outdated, and should have:",
 		[INSTALL_FOREIGN] = "was edited, or not written by heddle; add these lines to it:",
 	};
-	bool all = true, foreign = false;
+	bool is_up_to_date = true, foreign = false;
 
-	for (size_t i = 0; i < p->n; i++) {
+	for (size_t i = 0; i < p->n_files; i++) {
 		const struct install_file *f = &p->files[i];
-		const char *line = f->lines ? f->lines : f->wanted;
+		const char *line = f->own_lines ? f->own_lines : f->new_text;
 
 		printf("%s %s\n", f->path, explain[f->state]);
 		while (*line) {
 			const size_t len = strcspn(line, "\n");
 
-			if (!f->shared || f->lines || toml_is_heddle_line(line, len))
+			if (!f->is_shared || f->own_lines || toml_is_heddle_line(line, len))
 				printf("\t%.*s\n", (int)len, line);
 			line += len + (line[len] == '\n');
 		}
-		all = all && f->state == INSTALL_UP_TO_DATE;
+		is_up_to_date = is_up_to_date && f->state == INSTALL_UP_TO_DATE;
 		foreign = foreign || f->state == INSTALL_FOREIGN;
 	}
 	print_install_notes(p);
 	/* --write would refuse a foreign file, so don't suggest it then. */
-	if (!all && !foreign && !p->obstacle)
+	if (!is_up_to_date && !foreign && !p->refusal_reason)
 		printf("To apply these settings, repeat the command with --write\n");
 }
 
@@ -145,19 +145,19 @@ static int print_install_plan(const struct install_request *rq, const struct ins
 	AUTO_JSON json_t *doc = json_pack("{s:O, s:O}", "files", files, "notes", notes);
 	int r = 0;
 
-	if (p->obstacle)
-		notice_warn("--write would fail: %s", p->obstacle);
+	if (p->refusal_reason)
+		notice_warn("--write would fail: %s", p->refusal_reason);
 	if (!rq->json) {
 		print_install_plan_text(p);
 		return 0;
 	}
-	for (size_t i = 0; i < p->n && r == 0; i++) {
+	for (size_t i = 0; i < p->n_files && r == 0; i++) {
 		const struct install_file *f = &p->files[i];
 
 		r = json_array_append_new(files,
 					  json_pack("{s:s, s:s, s:s?}", "path", f->path, "state",
 						    install_state_str(f->state), "content",
-						    rq->o.undo ? f->undone : f->wanted));
+						    rq->options.undo ? f->undo_text : f->new_text));
 	}
 	for (size_t i = 0; i < p->n_notes && r == 0; i++)
 		r = json_array_append_new(notes, json_string(p->notes[i]));
@@ -177,7 +177,7 @@ static int verify_or_restore(const struct install_options *o, struct install_pla
 
 	if (r == 0)
 		return 0;
-	for (size_t i = p->n; i-- > 0;) {
+	for (size_t i = p->n_files; i-- > 0;) {
 		struct err failure = { 0 };
 
 		if (install_plan_restore_file(&p->files[i], &failure) < 0)
@@ -192,16 +192,16 @@ static int change_files(const struct install_options *o, struct install_plan *p,
 {
 	int r;
 
-	if (p->obstacle)
-		return err_msg(e, EINVAL, "no file was changed: %s", p->obstacle);
+	if (p->refusal_reason)
+		return err_msg(e, EINVAL, "no file was changed: %s", p->refusal_reason);
 	/* The files depend on each other, so refuse before the first one changes. */
-	for (size_t i = 0; i < p->n; i++) {
+	for (size_t i = 0; i < p->n_files; i++) {
 		r = install_plan_file_needs_change(&p->files[i], o->undo, e);
 		if (r < 0)
 			return r;
 	}
-	r = p->before ? p->before(e) : 0;
-	for (size_t i = 0; i < p->n && r >= 0; i++)
+	r = p->pre_apply ? p->pre_apply(e) : 0;
+	for (size_t i = 0; i < p->n_files && r >= 0; i++)
 		r = install_plan_apply_file(&p->files[i], o->undo, e);
 	if (r < 0 || o->undo || !p->verify)
 		return r;
@@ -212,29 +212,29 @@ static int change_files(const struct install_options *o, struct install_plan *p,
 static int apply_install_plan(const struct install_request *rq, struct install_plan *p,
 			      struct err *e)
 {
-	const char *done = rq->o.undo ? "undone" : "written";
-	bool any = p->n == 0;
+	const char *outcome = rq->options.undo ? "undone" : "written";
+	bool has_changes = p->n_files == 0;
 	struct bridge_users users;
-	int r = change_files(&rq->o, p, e);
+	int r = change_files(&rq->options, p, e);
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < p->n; i++) {
+	for (size_t i = 0; i < p->n_files; i++) {
 		struct install_file *f = &p->files[i];
-		const bool changed = install_plan_file_needs_change(f, rq->o.undo, NULL) > 0;
+		const bool changed = install_plan_file_needs_change(f, rq->options.undo, NULL) > 0;
 
-		f->state = rq->o.undo ? INSTALL_MISSING : INSTALL_UP_TO_DATE;
-		any = any || changed;
+		f->state = rq->options.undo ? INSTALL_MISSING : INSTALL_UP_TO_DATE;
+		has_changes = has_changes || changed;
 		if (!rq->json)
-			printf("%s: %s\n", f->path, changed ? done : "as it should be");
+			printf("%s: %s\n", f->path, changed ? outcome : "as it should be");
 	}
-	if (any && p->after && (r = p->after(e)) < 0)
+	if (has_changes && p->post_apply && (r = p->post_apply(e)) < 0)
 		return r;
-	if (rq->o.undo && p->bridge && (r = bridge_remove(p->bridge, &users, e)) < 0)
+	if (rq->options.undo && p->bridge && (r = bridge_remove(p->bridge, &users, e)) < 0)
 		return r;
 	if (rq->json)
 		return print_install_plan(rq, p, e);
-	if (any)
+	if (has_changes)
 		print_install_notes(p);
 
 	return 0;
@@ -246,20 +246,20 @@ static void parse_install_options(struct command_line *line, struct install_requ
 	const struct command_option options[] = {
 		{ "engine", 0, "ENGINE",
 		  "podman, containerd, docker, crio, lxc, incus or lxd; or dhcpcd, the DHCP client",
-		  .read = parse_engine_option, .to = &rq->engine },
+		  .parse = parse_engine_option, .dest = &rq->engine },
 		{ "host-names", 0, NULL,
 		  "Instead of an engine: let this host resolve NAME.NETWORK.heddle.internal",
 		  .flag = &rq->host_names },
-		{ "write", 0, NULL, "Write the settings", .flag = &rq->o.write },
-		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->o.undo },
+		{ "write", 0, NULL, "Write the settings", .flag = &rq->options.write },
+		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->options.undo },
 		{ "root", 0, "DIR", "Configure the system whose root directory is DIR",
-		  .text = &rq->o.root },
+		  .text = &rq->options.root },
 		{ "netavark", 0, NULL,
 		  "With --root: assume that Podman has no CNI (version 5 and later)",
-		  .flag = &rq->o.netavark },
+		  .flag = &rq->options.netavark },
 		{ "socket", 0, "PATH",
 		  "For Docker: the network driver's socket (" PLUGIN_SOCKET ")",
-		  .text = &rq->o.socket },
+		  .text = &rq->options.socket },
 		{ "swarm", 0, NULL, "For Docker: install the plugin for swarm services",
 		  .flag = &rq->swarm },
 		{ "ipv6", 0, NULL, "For Docker: create docker_gwbridge with IPv6",
@@ -267,15 +267,15 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "drain", 0, NULL,
 		  "For Podman, Docker and containerd: drain service connections "
 		  "before a container stops",
-		  .flag = &rq->o.drain },
+		  .flag = &rq->options.drain },
 		{ 0 },
 	};
 
 	command_parse_args(line, options, NULL,
 			   "Show the settings that an engine needs to use heddle; --write "
 			   "applies them, and --undo removes them.");
-	if (strcmp(rq->o.root, "/") == 0)
-		rq->o.root = "";
+	if (strcmp(rq->options.root, "/") == 0)
+		rq->options.root = "";
 	rq->json = line->json;
 }
 
@@ -289,7 +289,7 @@ static void check_install_options(const struct command_line *line, const struct 
 		command_exit_usage(line, "--engine or --host-names is needed");
 	if (rq->engine && rq->host_names)
 		command_exit_usage(line, "--engine and --host-names cannot be combined");
-	if (rq->o.write && rq->o.undo)
+	if (rq->options.write && rq->options.undo)
 		command_exit_usage(line, "--write and --undo cannot be combined");
 	if (rq->swarm && rq->ipv6)
 		command_exit_usage(line, "--swarm and --ipv6 cannot be combined");
@@ -297,22 +297,23 @@ static void check_install_options(const struct command_line *line, const struct 
 	if ((rq->swarm || rq->ipv6) && !is_docker)
 		command_exit_usage(line, "%s is for --engine docker",
 				   rq->swarm ? "--swarm" : "--ipv6");
-	if ((rq->swarm || rq->ipv6) && (*rq->o.root || strcmp(rq->o.socket, PLUGIN_SOCKET) != 0))
+	if ((rq->swarm || rq->ipv6) &&
+	    (*rq->options.root || strcmp(rq->options.socket, PLUGIN_SOCKET) != 0))
 		command_exit_usage(
 			line,
 			"%s acts on the running Docker, and cannot be combined with --root "
 			"or --socket",
 			rq->swarm ? "--swarm" : "--ipv6");
-	if (rq->o.drain && !is_docker && strcmp(engine, "podman") != 0 &&
+	if (rq->options.drain && !is_docker && strcmp(engine, "podman") != 0 &&
 	    strcmp(engine, "containerd") != 0)
 		command_exit_usage(line,
 				   "--drain is for --engine podman, docker and containerd: "
 				   "before other engines stop a container, call heddle service "
 				   "drain");
-	if (!is_plain_absolute_path(rq->o.socket))
+	if (!is_plain_absolute_path(rq->options.socket))
 		command_exit_usage(
 			line, "socket: '%s' is not an absolute path of letters, digits and /._+@:-",
-			rq->o.socket);
+			rq->options.socket);
 }
 
 /* Finds the paths that the engine's settings refer to. */
@@ -323,37 +324,39 @@ static int find_install_paths(const struct host_paths *env, struct install_reque
 	 * daemon.json cannot have a checksum comment, so --undo recognises it by the program's
 	 * path.
 	 */
-	if (rq->swarm || (rq->o.undo && rq->o.drain))
-		return install_find_own_binary(&rq->o, e);
+	if (rq->swarm || (rq->options.undo && rq->options.drain))
+		return install_find_own_binary(&rq->options, e);
 
-	return rq->o.undo ? 0 : find_binary_and_plugin_dir(env, &rq->o, e);
+	return rq->options.undo ? 0 : find_binary_and_plugin_dir(env, &rq->options, e);
 }
 
 static int show_or_apply_settings(const struct host_paths *env, struct install_request *rq,
 				  struct err *e)
 {
 	AUTO(install_plan_clear) struct install_plan plan = { 0 };
-	int r = (rq->engine ? rq->engine->plan : install_plan_host_names)(env, &rq->o, &plan, e);
+	int r = (rq->engine ? rq->engine->plan : install_plan_host_names)(env, &rq->options, &plan,
+									  e);
 
 	if (r != 0)
 		return r;
 
-	return rq->o.write || rq->o.undo ? apply_install_plan(rq, &plan, e)
-					 : print_install_plan(rq, &plan, e);
+	return rq->options.write || rq->options.undo ? apply_install_plan(rq, &plan, e)
+						     : print_install_plan(rq, &plan, e);
 }
 
 int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	struct install_request rq = { .o = { .root = "", .socket = PLUGIN_SOCKET } };
+	struct install_request rq = { .options = { .root = "", .socket = PLUGIN_SOCKET } };
 	int r;
 
 	parse_install_options(line, &rq);
 	check_install_options(line, &rq);
 	if (rq.ipv6)
-		return install_gwbridge(&rq.o, rq.json, e);
+		return install_gwbridge(&rq.options, rq.json, e);
 	r = find_install_paths(env, &rq, e);
 	if (r != 0)
 		return r;
 
-	return rq.swarm ? install_swarm(&rq.o, rq.json, e) : show_or_apply_settings(env, &rq, e);
+	return rq.swarm ? install_swarm(&rq.options, rq.json, e)
+			: show_or_apply_settings(env, &rq, e);
 }

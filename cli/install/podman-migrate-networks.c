@@ -41,12 +41,12 @@ static const struct network default_network = { .name = (char[]){ "podman" },
 /* Runs a program.  Return: its output, owned by the caller; NULL if it fails. */
 static char *capture_command_output(const char *const argv[])
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	if (subprocess_run_within(argv, "", ENGINE_PATIENT_TIMEOUT_S, &end, NULL) < 0)
+	if (subprocess_run_within(argv, "", ENGINE_PATIENT_TIMEOUT_S, &result, NULL) < 0)
 		return NULL;
 
-	return end.status == 0 ? MOVE_PTR(end.output) : NULL;
+	return result.status == 0 ? MOVE_PTR(result.output) : NULL;
 }
 
 #define BACKEND_WITHOUT_CNI 5 /* the first Podman version without CNI */
@@ -72,20 +72,21 @@ static bool podman_uses_backend(const char *name, bool settings)
 					    "podman",	"info",
 					    "--format", "{{.Host.NetworkBackend}}",
 					    NULL };
-	AUTO_FREE char *now = capture_command_output(settings ? argv + 2 : argv);
+	AUTO_FREE char *backend = capture_command_output(settings ? argv + 2 : argv);
 
-	return now && strncmp(now, name, strlen(name)) == 0 && now[strlen(name)] == '\n';
+	return backend && strncmp(backend, name, strlen(name)) == 0 &&
+	       backend[strlen(name)] == '\n';
 }
 
 char *podman_get_other_setting(const char *root, const char *drop_in, const struct toml_key *key)
 {
-	AUTO_FREE char *own = xasprintf("%s%s", root, drop_in);
+	AUTO_FREE char *own_path = xasprintf("%s%s", root, drop_in);
 	AUTO(globfree) glob_t files = { 0 };
 	char *value = NULL;
 
 	podman_conf_list_files(root, &files);
 	for (size_t i = files.gl_pathc; i-- > 0 && !value;)
-		if (strcmp(files.gl_pathv[i], own) != 0)
+		if (strcmp(files.gl_pathv[i], own_path) != 0)
 			value = podman_conf_read_value(files.gl_pathv[i], key);
 
 	return value;
@@ -180,37 +181,39 @@ static int plan_network_conversion(const struct host_paths *env, const struct in
 
 struct migration {
 	const struct host_paths *env;
-	const struct install_options *o;
-	const struct install_plan *p;
+	const struct install_options *options;
+	const struct install_plan *plan;
 	struct store store;
-	char *running; /* their names, each after a space */
+	char *running_names; /* their names, each after a space */
 };
 
-static void backend_migration_clear(struct migration *b)
+static void backend_migration_clear(struct migration *migration)
 {
-	store_clear(&b->store);
-	free(b->running);
+	store_clear(&migration->store);
+	free(migration->running_names);
 }
 
 /* Whether the new backend will have a network @name, counting the conflists in the plan. */
-static bool new_backend_has_network(const struct migration *b, const char *name)
+static bool new_backend_has_network(const struct migration *migration, const char *name)
 {
-	AUTO_FREE char *path = xasprintf("%s/" NETWORK_FILE_NAME("%s"), b->env->conf_dir, name);
+	AUTO_FREE char *path =
+		xasprintf("%s/" NETWORK_FILE_NAME("%s"), migration->env->conf_dir, name);
 
 	if (strcmp(name, default_network.name) == 0 ||
-	    (!b->o->undo && store_network_by_name(&b->store, name)))
+	    (!migration->options->undo && store_network_by_name(&migration->store, name)))
 		return true;
-	for (size_t i = 0; i < b->p->n && !b->o->undo; i++)
-		if (strcmp(b->p->files[i].path, path) == 0)
+	for (size_t i = 0; i < migration->plan->n_files && !migration->options->undo; i++)
+		if (strcmp(migration->plan->files[i].path, path) == 0)
 			return true;
-	for (size_t i = 0; i < b->store.n_podman_native && b->o->undo; i++)
-		if (strcmp(b->store.podman_native[i].name, name) == 0)
+	for (size_t i = 0; i < migration->store.n_podman_native && migration->options->undo; i++)
+		if (strcmp(migration->store.podman_native[i].name, name) == 0)
 			return true;
 
 	return false;
 }
 
-static int check_container_can_migrate(struct migration *b, const json_t *container, struct err *e)
+static int check_container_can_migrate(struct migration *migration, const json_t *container,
+				       struct err *e)
 {
 	const json_t *networks = json_object_get(container, "Networks"), *network;
 	const char *state = json_string_value(json_object_get(container, "State"));
@@ -221,19 +224,20 @@ static int check_container_can_migrate(struct migration *b, const json_t *contai
 	if (!name || !state || json_array_size(networks) == 0)
 		return 0;
 	json_array_foreach(networks, i, network) {
-		const char *on = json_string_value(network);
+		const char *network_name = json_string_value(network);
 
-		if (on && !new_backend_has_network(b, on))
+		if (network_name && !new_backend_has_network(migration, network_name))
 			return err_msg(e, ENOTSUP,
 				       "Podman's container %s would not start again: its network "
 				       "%s is for "
 				       "%s only; remove the container first: podman rm %s",
-				       name, on, b->o->undo ? "CNI" : "netavark", name);
+				       name, network_name,
+				       migration->options->undo ? "CNI" : "netavark", name);
 	}
 	if (strcmp(state, "running") == 0 || strcmp(state, "paused") == 0) {
-		AUTO_FREE char *before = b->running;
+		AUTO_FREE char *before = migration->running_names;
 
-		b->running = xasprintf("%s %s", before, name);
+		migration->running_names = xasprintf("%s %s", before, name);
 	}
 
 	return 0;
@@ -243,7 +247,8 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 			       struct install_plan *p, struct err *e)
 {
 	static const char *const list_all[] = { "podman", "ps", "--all", "--format", "json", NULL };
-	AUTO(backend_migration_clear) struct migration b = { .env = env, .o = o, .p = p };
+	AUTO(backend_migration_clear)
+	struct migration migration = { .env = env, .options = o, .plan = p };
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *list = NULL;
 	const json_t *container;
@@ -256,10 +261,10 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	    (o->undo && !is_netavark_next()))
 		return 0;
 	if ((r = plan_network_conversion(env, o, p, e)) < 0 ||
-	    (r = store_load(env, NULL, &b.store, e)) < 0)
+	    (r = store_load(env, NULL, &migration.store, e)) < 0)
 		return r;
 
-	b.running = xstrdup("");
+	migration.running_names = xstrdup("");
 	text = capture_command_output(list_all);
 	list = text ? json_loads(text, 0, NULL) : NULL;
 	if (!list)
@@ -267,17 +272,17 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 			       "cannot change Podman's network backend without knowing which "
 			       "containers run: podman ps --all failed; run it to see why");
 	json_array_foreach(list, i, container) {
-		r = check_container_can_migrate(&b, container, e);
+		r = check_container_can_migrate(&migration, container, e);
 		if (r < 0)
 			return r;
 	}
-	if (*b.running)
+	if (*migration.running_names)
 		return err_msg(e, EBUSY,
 			       "Podman's networks change from %s to %s, but containers are running "
 			       "on them. Stop the containers, repeat this command, and start them "
 			       "again: podman stop%s",
 			       o->undo ? "CNI" : "netavark", o->undo ? "netavark" : "CNI",
-			       b.running);
+			       migration.running_names);
 	/*
 	 * The old bridge's route would shadow that of netavark's bridge, which gets the same
 	 * subnet.

@@ -24,16 +24,16 @@
 static int query_info(json_t **ret, struct err *e)
 {
 	static const char *const argv[] = { "podman", "info", "--format", "json", NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	const int r = subprocess_run_within(argv, "", ENGINE_PATIENT_TIMEOUT_S, &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	const int r = subprocess_run_within(argv, "", ENGINE_PATIENT_TIMEOUT_S, &result, e);
 	const char *why;
 
 	if (r < 0)
 		return r;
-	why = strstr(end.errors, "Error: ") ?: end.errors;
-	if (end.status != 0)
+	why = strstr(result.errors, "Error: ") ?: result.errors;
+	if (result.status != 0)
 		return err_msg(e, EBADMSG, "podman info fails: %.*s", (int)strcspn(why, "\n"), why);
-	*ret = json_loads(end.output, 0, NULL);
+	*ret = json_loads(result.output, 0, NULL);
 	if (!*ret)
 		return err_msg(e, EPROTO, "podman info prints no JSON");
 

@@ -66,7 +66,7 @@ char *install_format_hook_command(const struct host_paths *env, const struct ins
 	} dirs[] = {
 		{ "--cni-conf-dir", "", env->conf_dir, DEFAULT_CNI_CONF_DIR },
 		{ "--cni-plugin-path", ":", env->plugin_path,
-		  env->default_plugins ? env->plugin_path : DEFAULT_CNI_PLUGIN_PATH },
+		  env->is_default_plugin_path ? env->plugin_path : DEFAULT_CNI_PLUGIN_PATH },
 		{ "--state-dir", "", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
 		{ "--cache-dir", "", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
 	};

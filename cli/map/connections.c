@@ -46,26 +46,26 @@ enum {
 #define PROBE_AGE_MS	     5000  /* the default timeout of a health check */
 #define CONNECTION_KEY_SIZE  (2 * IP_STRLEN + 16)
 
-struct links {
+struct connection_scan {
 	const struct host_paths *env;
-	json_t *sums, *handshakes;
-	json_t *checked; /* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
-	json_t *listens; /* of the current namespace */
-	json_t *host;	 /* this host's addresses */
-	json_t *own;	 /* addresses of the selected containers */
+	json_t *counters, *handshakes;
+	json_t *health_targets; /* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
+	json_t *listeners;	/* of the current namespace */
+	json_t *host_ips;	/* this host's addresses */
+	json_t *container_ips; /* addresses of the selected containers */
 	const json_t *rows;
-	bool is_waiting; /* so tasks may be newer than @checked */
+	bool is_waiting; /* so tasks may be newer than @health_targets */
 	const char *proto;
-	unsigned int n; /* entries of the current namespace */
+	unsigned int n_entries; /* entries of the current namespace */
 };
 
-static void links_clear(struct links *l)
+static void connection_scan_clear(struct connection_scan *scan)
 {
-	json_decref(l->sums);
-	json_decref(l->handshakes);
-	json_decref(l->checked);
-	json_decref(l->host);
-	json_decref(l->own);
+	json_decref(scan->counters);
+	json_decref(scan->handshakes);
+	json_decref(scan->health_targets);
+	json_decref(scan->host_ips);
+	json_decref(scan->container_ips);
 }
 
 static struct tcp_info parse_tcp_info(const struct nlmsghdr *nlh)
@@ -84,9 +84,9 @@ static struct tcp_info parse_tcp_info(const struct nlmsghdr *nlh)
 	return info;
 }
 
-static void add_to_json_counter(json_t *link, size_t at, json_int_t value)
+static void add_to_json_counter(json_t *counters, size_t index, json_int_t value)
 {
-	json_t *sum = json_array_get(link, at);
+	json_t *sum = json_array_get(counters, index);
 
 	(void)json_integer_set(sum, json_integer_value(sum) + value);
 }
@@ -108,26 +108,26 @@ unsigned int published_port_target(const char *text, const char *address, unsign
 }
 
 /* Translates a published TCP port of this host to its container's address and port. */
-static void resolve_published_port(const struct links *l, char server[IP_STRLEN],
+static void resolve_published_port(const struct connection_scan *scan, char server[IP_STRLEN],
 				   unsigned int *port)
 {
 	const json_t *row, *text, *address;
 	size_t i, k, m;
 
-	if (!json_object_get(l->host, server))
+	if (!json_object_get(scan->host_ips, server))
 		return;
-	json_array_foreach(l->rows, i, row)
+	json_array_foreach(scan->rows, i, row)
 		json_array_foreach(json_object_get(row, "Ports"), k, text) {
-			const unsigned int to =
+			const unsigned int target_port =
 				published_port_target(json_string_value(text), server, *port);
 
 			json_array_foreach(json_object_get(row, "Addresses"), m, address) {
 				const char *ip = json_string_value(address);
 
-				if (to == 0 || !strchr(ip, ':') != !strchr(server, ':'))
+				if (target_port == 0 || !strchr(ip, ':') != !strchr(server, ':'))
 					continue;
 				snprintf(server, IP_STRLEN, "%.*s", (int)strcspn(ip, "/"), ip);
-				*port = to;
+				*port = target_port;
 				return;
 			}
 		}
@@ -139,15 +139,15 @@ static void format_connection_key(const char *client, const char *server, unsign
 	snprintf(ret, CONNECTION_KEY_SIZE, "%s %s %u/%s", client, server, port, proto);
 }
 
-/* Adds the tasks of the service @id to @l->checked. */
-static void add_checked_tasks(struct links *l, const char *id, json_int_t port)
+/* Adds the tasks of the service @id to the scan's health targets. */
+static void add_checked_tasks(struct connection_scan *scan, const char *id, json_int_t port)
 {
 	AUTO_JSON json_t *service = NULL;
 	char key[CONNECTION_KEY_SIZE];
 	const json_t *task, *ip;
 	size_t i, k;
 
-	(void)netd_request_send(l->env, "service.inspect", json_pack("{s:s}", "name", id),
+	(void)netd_request_send(scan->env, "service.inspect", json_pack("{s:s}", "name", id),
 				NETD_REQUEST_MS, &service, NULL);
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
 		json_array_foreach(json_object_get(task, "ips"), k, ip) {
@@ -155,38 +155,39 @@ static void add_checked_tasks(struct links *l, const char *id, json_int_t port)
 
 			snprintf(key, sizeof(key), "%.*s %u", (int)strcspn(text, "/"), text,
 				 (unsigned int)port);
-			(void)json_object_set_new(l->checked, key, json_true());
+			(void)json_object_set_new(scan->health_targets, key, json_true());
 		}
 }
 
-static void load_checked_tasks(struct links *l)
+static void load_checked_tasks(struct connection_scan *scan)
 {
 	AUTO_JSON json_t *list = NULL;
 	const json_t *service, *port;
 	size_t i;
 
-	json_decref(l->checked);
-	l->checked = json_object();
-	(void)netd_request_send(l->env, "service.list", json_object(), NETD_REQUEST_MS, &list,
+	json_decref(scan->health_targets);
+	scan->health_targets = json_object();
+	(void)netd_request_send(scan->env, "service.list", json_object(), NETD_REQUEST_MS, &list,
 				NULL);
 	json_array_foreach(json_object_get(list, "services"), i, service)
 		if ((port = json_object_get(json_object_get(service, "health"), "port")))
-			add_checked_tasks(l, json_text(service, "id"), json_integer_value(port));
+			add_checked_tasks(scan, json_text(service, "id"), json_integer_value(port));
 }
 
 /* Returns whether this host is the client, and netd checks a task's health at that port. */
-static bool match_health_probe(struct links *l, const char *client, const char *server,
+static bool match_health_probe(struct connection_scan *scan, const char *client, const char *server,
 			       unsigned int port)
 {
 	char key[CONNECTION_KEY_SIZE];
 
-	if (!json_object_get(l->host, client))
+	if (!json_object_get(scan->host_ips, client))
 		return false;
 	snprintf(key, sizeof(key), "%s %u", server, port);
-	if (!l->checked || (l->is_waiting && !json_object_get(l->checked, key)))
-		load_checked_tasks(l);
+	if (!scan->health_targets ||
+	    (scan->is_waiting && !json_object_get(scan->health_targets, key)))
+		load_checked_tasks(scan);
 
-	return json_object_get(l->checked, key);
+	return json_object_get(scan->health_targets, key);
 }
 
 /* Whether a server's socket is closed, or has got at most one segment of data, and that recently. */
@@ -200,34 +201,34 @@ static bool could_be_probe(const struct nlmsghdr *nlh)
 }
 
 /* Adds a socket to the entry @key.  Beyond MAX_ENTRIES, a container's new keys share @merged_key. */
-static void count_socket(struct links *l, const struct nlmsghdr *nlh, bool is_lost, const char *key,
-			 const char *merged_key)
+static void count_socket(struct connection_scan *scan, const struct nlmsghdr *nlh, bool is_lost,
+			 const char *key, const char *merged_key)
 {
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
 	struct tcp_info info;
-	json_t *link;
+	json_t *counters;
 
 	if (m->idiag_state == LINKS_SYN_SENT && !is_lost) {
-		if (json_object_size(l->handshakes) < MAX_ENTRIES)
-			(void)json_object_set_new(l->handshakes, key, json_true());
+		if (json_object_size(scan->handshakes) < MAX_ENTRIES)
+			(void)json_object_set_new(scan->handshakes, key, json_true());
 		return;
 	}
-	link = json_object_get(l->sums, key);
-	if (!link && l->n >= MAX_ENTRIES)
-		link = json_object_get(l->sums, key = merged_key);
-	if (!link) {
-		l->n++;
-		link = json_pack("[i, i, i, i]", 0, 0, 0, 0);
-		(void)json_object_set_new(l->sums, key, link);
+	counters = json_object_get(scan->counters, key);
+	if (!counters && scan->n_entries >= MAX_ENTRIES)
+		counters = json_object_get(scan->counters, key = merged_key);
+	if (!counters) {
+		scan->n_entries++;
+		counters = json_pack("[i, i, i, i]", 0, 0, 0, 0);
+		(void)json_object_set_new(scan->counters, key, counters);
 	}
 	if (m->idiag_state == LINKS_TIME_WAIT) {
-		add_to_json_counter(link, 3, 1);
+		add_to_json_counter(counters, 3, 1);
 		return;
 	}
 	info = parse_tcp_info(nlh);
-	add_to_json_counter(link, 0, 1);
-	add_to_json_counter(link, 1, is_lost);
-	add_to_json_counter(link, 2,
+	add_to_json_counter(counters, 0, 1);
+	add_to_json_counter(counters, 1, is_lost);
+	add_to_json_counter(counters, 2,
 			    (json_int_t)(info.tcpi_bytes_acked + info.tcpi_bytes_received));
 }
 
@@ -235,65 +236,66 @@ static void count_socket(struct links *l, const struct nlmsghdr *nlh, bool is_lo
 static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
-	struct links *l = data;
-	const struct ip_addr own = sock_diag_parse_ip(m, m->id.idiag_src),
+	struct connection_scan *scan = data;
+	const struct ip_addr local = sock_diag_parse_ip(m, m->id.idiag_src),
 			     peer = sock_diag_parse_ip(m, m->id.idiag_dst);
 	char client[IP_STRLEN], server[IP_STRLEN], key[CONNECTION_KEY_SIZE];
 	const bool is_lost = m->idiag_retrans >=
 			     (m->idiag_state == LINKS_SYN_SENT ? 1 : STALLED_RETRANSMITS);
 	char merged_key[CONNECTION_KEY_SIZE];
 	unsigned int port;
-	bool serves;
+	bool is_server;
 
-	if (ip_is_loopback(&own))
+	if (ip_is_loopback(&local))
 		return 0;
-	snprintf(key, sizeof(key), "%u/%s", ntohs(m->id.idiag_sport), l->proto);
+	snprintf(key, sizeof(key), "%u/%s", ntohs(m->id.idiag_sport), scan->proto);
 	if (m->idiag_state == LINKS_LISTEN || m->idiag_state == LINKS_CLOSED)
-		return json_object_size(l->listens) < MAX_ENTRIES
-			       ? json_object_set_new(l->listens, key, json_true())
+		return json_object_size(scan->listeners) < MAX_ENTRIES
+			       ? json_object_set_new(scan->listeners, key, json_true())
 			       : 0;
 	/* If the listener is gone, the end with an ephemeral port is the client. */
-	serves = json_object_get(l->listens, key) ||
-		 (ntohs(m->id.idiag_sport) < FIRST_EPHEMERAL_PORT &&
-		  ntohs(m->id.idiag_dport) >= FIRST_EPHEMERAL_PORT);
-	port = ntohs(serves ? m->id.idiag_sport : m->id.idiag_dport);
-	(void)ip_str(serves ? &peer : &own, client);
-	(void)ip_str(serves ? &own : &peer, server);
+	is_server = json_object_get(scan->listeners, key) ||
+		    (ntohs(m->id.idiag_sport) < FIRST_EPHEMERAL_PORT &&
+		     ntohs(m->id.idiag_dport) >= FIRST_EPHEMERAL_PORT);
+	port = ntohs(is_server ? m->id.idiag_sport : m->id.idiag_dport);
+	(void)ip_str(is_server ? &peer : &local, client);
+	(void)ip_str(is_server ? &local : &peer, server);
 	/* Count a connection between two containers once, at the client. */
-	if (serves && !is_lost && m->idiag_state == LINKS_ESTABLISHED &&
-	    json_object_get(l->own, client))
+	if (is_server && !is_lost && m->idiag_state == LINKS_ESTABLISHED &&
+	    json_object_get(scan->container_ips, client))
 		return 0;
-	if (serves && strcmp(l->proto, "tcp") == 0 && could_be_probe(nlh) &&
-	    match_health_probe(l, client, server, port))
+	if (is_server && strcmp(scan->proto, "tcp") == 0 && could_be_probe(nlh) &&
+	    match_health_probe(scan, client, server, port))
 		return 0;
 	/* An unanswered connection keeps its original destination. */
-	if (!serves && !is_lost && m->idiag_state != LINKS_SYN_SENT && strcmp(l->proto, "tcp") == 0)
-		resolve_published_port(l, server, &port);
-	format_connection_key(client, server, port, l->proto, key);
-	format_connection_key(serves ? "0.0.0.0" : client, serves ? server : "0.0.0.0", 0, l->proto,
-			      merged_key);
-	count_socket(l, nlh, is_lost, key, merged_key);
+	if (!is_server && !is_lost && m->idiag_state != LINKS_SYN_SENT &&
+	    strcmp(scan->proto, "tcp") == 0)
+		resolve_published_port(scan, server, &port);
+	format_connection_key(client, server, port, scan->proto, key);
+	format_connection_key(is_server ? "0.0.0.0" : client, is_server ? server : "0.0.0.0", 0,
+			      scan->proto, merged_key);
+	count_socket(scan, nlh, is_lost, key, merged_key);
 
 	return 0;
 }
 
 /* Dumps the sockets of @netns. Return: false if it cannot be entered. */
-static bool dump_netns_sockets(struct links *l, const char *netns)
+static bool dump_netns_sockets(struct connection_scan *scan, const char *netns)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO_FD int fd = netns_open(netns, NULL);
 
 	if (fd < 0 || netns_nl_open(fd, NETLINK_SOCK_DIAG, &nl, NULL) < 0)
 		return false;
-	l->n = 0;
-	l->proto = "tcp";
+	scan->n_entries = 0;
+	scan->proto = "tcp";
 	(void)sock_diag_each_tcp(nl,
 				 1 << LINKS_LISTEN | 1 << LINKS_ESTABLISHED | 1 << LINKS_SYN_SENT |
 					 1 << LINKS_TIME_WAIT,
-				 record_socket_connection, l, NULL);
-	l->proto = "udp";
-	(void)sock_diag_each_listener(nl, IPPROTO_UDP, record_socket_connection, l, NULL);
-	(void)sock_diag_each_connected_udp(nl, record_socket_connection, l, NULL);
+				 record_socket_connection, scan, NULL);
+	scan->proto = "udp";
+	(void)sock_diag_each_listener(nl, IPPROTO_UDP, record_socket_connection, scan, NULL);
+	(void)sock_diag_each_connected_udp(nl, record_socket_connection, scan, NULL);
 
 	return true;
 }
@@ -312,7 +314,7 @@ static bool is_in_selected_networks(const json_t *row, char *const *networks, in
 /* The addresses of the containers in @networks. */
 static json_t *collect_container_addresses(const json_t *rows, char *const *networks, int n)
 {
-	json_t *own = json_object(), *row, *address;
+	json_t *ips = json_object(), *row, *address;
 	size_t i, k;
 
 	json_array_foreach(rows, i, row)
@@ -320,10 +322,10 @@ static json_t *collect_container_addresses(const json_t *rows, char *const *netw
 			const char *ip = json_string_value(address);
 
 			if (is_in_selected_networks(row, networks, n))
-				(void)json_object_setn_new(own, ip, strcspn(ip, "/"), json_true());
+				(void)json_object_setn_new(ips, ip, strcspn(ip, "/"), json_true());
 		}
 
-	return own;
+	return ips;
 }
 
 static json_t *collect_host_addresses(void)
@@ -348,13 +350,14 @@ json_t *connections_list(const struct host_paths *env, const json_t *rows, char 
 			 int n)
 {
 	AUTO_JSON json_t *seen = json_object(); /* containers on several networks */
-	AUTO(links_clear)
-	struct links l = { .env = env,
-			   .sums = json_object(),
-			   .handshakes = json_object(),
-			   .host = collect_host_addresses(),
-			   .own = collect_container_addresses(rows, networks, n),
-			   .rows = rows };
+	AUTO(connection_scan_clear)
+	struct connection_scan scan = { .env = env,
+					.counters = json_object(),
+					.handshakes = json_object(),
+					.host_ips = collect_host_addresses(),
+					.container_ips =
+						collect_container_addresses(rows, networks, n),
+					.rows = rows };
 	json_t *row, *value, *addresses = json_array();
 	const char *key;
 	size_t i;
@@ -369,21 +372,22 @@ json_t *connections_list(const struct host_paths *env, const json_t *rows, char 
 		/* heddle's records and an engine have different paths for one namespace. */
 		(void)stat(netns, &st);
 		snprintf(inode, sizeof(inode), "%llu", (unsigned long long)st.st_ino);
-		l.listens = json_object_get(seen, inode);
-		if (!l.listens) {
-			l.listens = json_object();
-			(void)json_object_set_new(seen, inode, l.listens);
-			if (!*netns || !dump_netns_sockets(&l, netns))
-				(void)json_object_set_new(seen, inode, l.listens = json_null());
+		scan.listeners = json_object_get(seen, inode);
+		if (!scan.listeners) {
+			scan.listeners = json_object();
+			(void)json_object_set_new(seen, inode, scan.listeners);
+			if (!*netns || !dump_netns_sockets(&scan, netns))
+				(void)json_object_set_new(seen, inode,
+							  scan.listeners = json_null());
 		}
-		(void)json_object_set(row, "Listens", l.listens);
+		(void)json_object_set(row, "Listens", scan.listeners);
 	}
-	json_object_foreach(l.sums, key, value)
-		(void)json_object_del(l.handshakes, key);
-	json_object_foreach(l.host, key, value)
+	json_object_foreach(scan.counters, key, value)
+		(void)json_object_del(scan.handshakes, key);
+	json_object_foreach(scan.host_ips, key, value)
 		(void)json_array_append_new(addresses, json_string(key));
 
-	return json_pack("{s:O, s:O, s:o}", "links", l.sums, "handshakes", l.handshakes,
+	return json_pack("{s:O, s:O, s:o}", "links", scan.counters, "handshakes", scan.handshakes,
 			 "addresses", addresses);
 }
 
@@ -434,16 +438,17 @@ static int open_tcp_reset_capture(void)
 bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret)
 {
 	const bool v6 = len > 0 && packet[0] >> 4 == 6;
-	const size_t at = v6 ? sizeof(struct ip6_hdr) : 4u * ((len > 0 ? packet[0] : 0) & 15u);
+	const size_t tcp_offset = v6 ? sizeof(struct ip6_hdr)
+				     : 4u * ((len > 0 ? packet[0] : 0) & 15u);
 	struct ip_addr server = { .family = v6 ? AF_INET6 : AF_INET }, client = server;
 
-	if (at < sizeof(struct iphdr) || len < at + 2)
+	if (tcp_offset < sizeof(struct iphdr) || len < tcp_offset + 2)
 		return false;
-	memcpy(server.b, packet + (v6 ? 8 : 12), ip_size(server.family));
-	memcpy(client.b, packet + (v6 ? 24 : 16), ip_size(client.family));
+	memcpy(server.bytes, packet + (v6 ? 8 : 12), ip_size(server.family));
+	memcpy(client.bytes, packet + (v6 ? 24 : 16), ip_size(client.family));
 	(void)ip_str(&server, ret->server);
 	(void)ip_str(&client, ret->client);
-	ret->port = packet[at] << 8u | packet[at + 1];
+	ret->port = packet[tcp_offset] << 8u | packet[tcp_offset + 1];
 
 	return true;
 }
@@ -454,27 +459,27 @@ static void add_logged_refusals(const struct host_paths *env, const char *networ
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
-	char own[IP_STRLEN], peer[IP_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
+	char local[IP_STRLEN], peer[IP_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
 	char key[CONNECTION_KEY_SIZE];
 
-	if (allow_log_open(network, &log) < 0 || !log.header.source.alive_us)
+	if (allow_log_open(network, &log) < 0 || !log.header.source.heartbeat_us)
 		return;
 	(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &entries);
-	for (size_t i = 0; i < entries.n; i++) {
-		const struct allow_log_entry *x = &entries.v[i];
-		const bool is_egress = x->kind == ALLOW_LOG_EGRESS;
+	for (size_t i = 0; i < entries.count; i++) {
+		const struct allow_log_entry *entry = &entries.items[i];
+		const bool is_egress = entry->kind == ALLOW_LOG_EGRESS;
 
-		if (x->verdict != ALLOW_LOG_REFUSED || x->is_probe || !x->port ||
-		    x->last_us < since_us)
+		if (entry->verdict != ALLOW_LOG_REFUSED || entry->is_probe || !entry->port ||
+		    entry->last_us < since_us)
 			continue;
-		(void)ip_str(&x->address, own);
-		(void)ip_str(&x->peer, peer);
-		format_connection_key(is_egress ? own : peer, is_egress ? peer : own, x->port,
-				      allow_log_format_protocol(x, protocol), key);
+		(void)ip_str(&entry->address, local);
+		(void)ip_str(&entry->peer, peer);
+		format_connection_key(is_egress ? local : peer, is_egress ? peer : local,
+				      entry->port, allow_log_format_protocol(entry, protocol), key);
 		/* The first ones show the fault, and each explanation reads the networks' files. */
 		if (json_object_size(links) < MAX_EXPLAINED)
 			(void)json_object_set_new(links, key,
-						  why_explain_list_refusal(env, network, x));
+						  why_explain_list_refusal(env, network, entry));
 	}
 }
 
@@ -483,41 +488,42 @@ static void find_logged_refusals(const struct host_paths *env, int64_t since_us,
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 
 	allow_log_list_networks(&networks);
-	for (size_t i = 0; i < networks.n; i++)
-		add_logged_refusals(env, networks.v[i], since_us, links);
+	for (size_t i = 0; i < networks.count; i++)
+		add_logged_refusals(env, networks.items[i], since_us, links);
 }
 
 json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds)
 {
-	AUTO(links_clear)
-	struct links l = { .env = env,
-			   .host = collect_host_addresses(),
-			   .own = collect_container_addresses(rows, NULL, 0),
-			   .is_waiting = true };
+	AUTO(connection_scan_clear)
+	struct connection_scan scan = { .env = env,
+					.host_ips = collect_host_addresses(),
+					.container_ips = collect_container_addresses(rows, NULL, 0),
+					.is_waiting = true };
 	AUTO_FD int fd = open_tcp_reset_capture();
-	struct pollfd heard = { .fd = fd, .events = POLLIN };
+	struct pollfd pollfd = { .fd = fd, .events = POLLIN };
 	const time_t end = time(NULL) + seconds;
 	/* The page pauses between two requests. */
 	const int64_t since_us = allow_log_now() - 3 * US_PER_S;
 	time_t read_logs_at = 0;
 	json_t *links = json_object();
-	struct refused_connection is;
+	struct refused_connection refused;
 	uint8_t packet[128];
 	char key[CONNECTION_KEY_SIZE];
 
 	while (fd >= 0 && json_object_size(links) == 0 && time(NULL) < end &&
-	       poll(&heard, 1, 1000) >= 0) {
-		const ssize_t len = heard.revents ? recv(fd, packet, sizeof(packet), 0) : 0;
+	       poll(&pollfd, 1, 1000) >= 0) {
+		const ssize_t len = pollfd.revents ? recv(fd, packet, sizeof(packet), 0) : 0;
 
 		if (read_logs_at != time(NULL)) {
 			read_logs_at = time(NULL);
 			find_logged_refusals(env, since_us, links);
 		}
-		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &is) ||
-		    (!json_object_get(l.own, is.server) && !json_object_get(l.own, is.client)) ||
-		    match_health_probe(&l, is.client, is.server, is.port))
+		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &refused) ||
+		    (!json_object_get(scan.container_ips, refused.server) &&
+		     !json_object_get(scan.container_ips, refused.client)) ||
+		    match_health_probe(&scan, refused.client, refused.server, refused.port))
 			continue;
-		format_connection_key(is.client, is.server, is.port, "tcp", key);
+		format_connection_key(refused.client, refused.server, refused.port, "tcp", key);
 		(void)json_object_set_new(links, key, json_true());
 	}
 

@@ -82,29 +82,29 @@ static json_t *read_cache(void)
 	return text ? json_loads(text, 0, NULL) : NULL;
 }
 
-static bool has_stamp(const json_t *kept, json_int_t stamp)
+static bool has_stamp(const json_t *cached, json_int_t stamp)
 {
-	return json_integer_value(json_object_get(kept, "stamp")) == stamp;
+	return json_integer_value(json_object_get(cached, "stamp")) == stamp;
 }
 
-static bool is_fresh(const json_t *kept, json_int_t stamp)
+static bool is_fresh(const json_t *cached, json_int_t stamp)
 {
-	return has_stamp(kept, stamp) &&
-	       seconds_since_boot() < json_integer_value(json_object_get(kept, "expires"));
+	return has_stamp(cached, stamp) &&
+	       seconds_since_boot() < json_integer_value(json_object_get(cached, "expires"));
 }
 
 /* Asks the engines, unless another process has just done so.  The caller holds LOCK_RENEWAL. */
 static void renew_cache(const struct host_paths *env)
 {
 	const json_int_t stamp = get_change_stamp();
-	AUTO_JSON json_t *kept = read_cache(), *engines = NULL;
+	AUTO_JSON json_t *cached = read_cache(), *engines = NULL;
 	AUTO_FREE char *text = NULL;
 	json_int_t expires;
 
-	if (is_fresh(kept, stamp))
+	if (is_fresh(cached, stamp))
 		return;
 	engines = engine_networks_load_rows(env);
-	expires = seconds_since_boot() + (has_stamp(kept, stamp) ? MAX_AGE_S : SETTLE_S);
+	expires = seconds_since_boot() + (has_stamp(cached, stamp) ? MAX_AGE_S : SETTLE_S);
 	(void)json_object_update_new(engines,
 				     json_pack("{s:I, s:I}", "stamp", stamp, "expires", expires));
 	text = json_dumps(engines, JSON_COMPACT);
@@ -119,13 +119,13 @@ static void renew_cache(const struct host_paths *env)
  */
 static bool renew_cache_in_child(const struct host_paths *env)
 {
-	AUTO_FD int ended = -1;
+	AUTO_FD int exit_fd = -1;
 	int ends[2], status;
 	pid_t pid;
 
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return false;
-	ended = ends[0];
+	exit_fd = ends[0];
 	if ((pid = fork()) == 0) {
 		const int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
@@ -141,28 +141,28 @@ static bool renew_cache_in_child(const struct host_paths *env)
 	close(ends[1]);
 
 	return pid > 0 &&
-	       poll(&(struct pollfd){ ended, POLLIN, 0 }, 1, RENEWAL_WAIT_S * 1000) > 0 &&
+	       poll(&(struct pollfd){ exit_fd, POLLIN, 0 }, 1, RENEWAL_WAIT_S * 1000) > 0 &&
 	       waitpid(pid, &status, 0) == pid && status == 0;
 }
 
 json_t *engine_cache_get_rows(const struct host_paths *env)
 {
-	json_t *kept;
+	json_t *cached;
 	bool is_renewed;
 
 	if (cache_fd < 0)
 		return engine_networks_load_rows(env);
-	kept = read_cache();
-	if (is_fresh(kept, get_change_stamp()))
-		return kept;
-	json_decref(kept);
+	cached = read_cache();
+	if (is_fresh(cached, get_change_stamp()))
+		return cached;
+	json_decref(cached);
 	is_renewed = renew_cache_in_child(env);
-	kept = read_cache() ?: json_pack("{s:[]}", "unseen");
+	cached = read_cache() ?: json_pack("{s:[]}", "unseen");
 	if (!is_renewed)
 		(void)json_array_append_new(
-			json_object_get(kept, "unseen"),
+			json_object_get(cached, "unseen"),
 			json_string("Docker or Podman is slow to answer, so the containers on its "
 				    "own networks may be missing or out of date"));
 
-	return kept;
+	return cached;
 }

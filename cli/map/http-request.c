@@ -11,9 +11,9 @@
 /* The value of a header, up to the end of the request.  NULL: there is none. */
 static const char *find_http_header(const char *text, const char *name)
 {
-	const char *at = strcasestr(text, name);
+	const char *header = strcasestr(text, name);
 
-	return at ? at + strlen(name) + strspn(at + strlen(name), " \t") : NULL;
+	return header ? header + strlen(name) + strspn(header + strlen(name), " \t") : NULL;
 }
 
 /* Allows only loopback names, against DNS rebinding. Any port is valid, for ssh forwarding. */
@@ -60,37 +60,37 @@ static void percent_decode(char *text)
 
 const struct request_error *map_parse_http_request(char *text, const char *key, struct request *ret)
 {
-	static const struct request_error method = { "405 Method Not Allowed",
-						     "Only GET requests are supported." };
-	static const struct request_error strange = {
+	static const struct request_error bad_method = { "405 Method Not Allowed",
+							 "Only GET requests are supported." };
+	static const struct request_error forbidden = {
 		"403 Forbidden", "Open this page by the address that heddle map printed."
 	};
-	static const struct request_error unknown = {
+	static const struct request_error unauthorized = {
 		"401 Unauthorized", "The key in the URL does not match this heddle map process."
 	};
-	const bool is_ours = is_loopback_host_header(find_http_header(text, "\r\nHost:")) &&
-			     !find_http_header(text, "\r\nOrigin:");
+	const bool is_same_origin = is_loopback_host_header(find_http_header(text, "\r\nHost:")) &&
+				    !find_http_header(text, "\r\nOrigin:");
 	const bool has_key = access_key_matches(find_http_header(text, "\r\nX-Heddle-Key:"), key);
 	char *path = text + strlen("GET "), *rest, *word;
 
 	*ret = (struct request){ .path = path };
 	if (strncmp(text, "GET /", 5) != 0)
-		return &method;
-	if (!is_ours)
-		return &strange;
+		return &bad_method;
+	if (!is_same_origin)
+		return &forbidden;
 	path[strcspn(path, " \r")] = '\0';
 	if (path[1] == '?') /* the page's query is for its script */
 		path[1] = '\0';
 	if (strcmp(path, "/") == 0)
 		return NULL;
 	if (!has_key)
-		return &unknown;
+		return &unauthorized;
 	rest = strchrnul(path, '?');
 	if (*rest)
 		*rest++ = '\0';
-	while (ret->n_words < REQUEST_WORDS && (word = strsep(&rest, "&")) && *word) {
+	while (ret->n_args < REQUEST_WORDS && (word = strsep(&rest, "&")) && *word) {
 		percent_decode(word);
-		ret->words[ret->n_words++] = word;
+		ret->args[ret->n_args++] = word;
 	}
 
 	return NULL;

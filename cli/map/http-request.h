@@ -7,8 +7,8 @@
 
 struct request {
 	const char *path;
-	char *words[REQUEST_WORDS]; /* "?web&db%3A80": "web", "db:80" */
-	int n_words;
+	char *args[REQUEST_WORDS]; /* "?web&db%3A80": "web", "db:80" */
+	int n_args;
 };
 
 struct request_error {

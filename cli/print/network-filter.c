@@ -108,8 +108,8 @@ static bool filter_match_label(const char *value, const struct network *net, boo
 {
 	const size_t key_len = strcspn(value, "=");
 
-	for (size_t i = 0; i < net->labels.n; i++) {
-		const struct network_pair *label = &net->labels.v[i];
+	for (size_t i = 0; i < net->labels.count; i++) {
+		const struct network_pair *label = &net->labels.items[i];
 
 		if (strlen(label->key) == key_len && memcmp(label->key, value, key_len) == 0)
 			return value[key_len] == '\0' ||
@@ -165,20 +165,20 @@ struct filter_rule {
 	bool (*match)(const char *value, const struct network *net, bool in_use);
 	int (*check)(const char *value, struct err *e); /* NULL: any value is valid */
 	unsigned int commands;				/* FOR_*: the commands that support it */
-	bool all;					/* all values must match, not just one */
-	bool once;					/* may be given only once */
+	bool needs_all;					/* all values must match, not just one */
+	bool is_single;					/* may be given only once */
 };
 
 static const struct filter_rule rules[] = {
-	{ "dangling", filter_match_dangling, filter_check_dangling, FOR_LS, .once = true },
+	{ "dangling", filter_match_dangling, filter_check_dangling, FOR_LS, .is_single = true },
 	{ "driver", filter_match_driver, NULL, FOR_LS },
 	{ "id", filter_match_id, filter_check_regex, FOR_LS },
-	{ "label", filter_match_label, NULL, FOR_LS | FOR_PRUNE, .all = true },
+	{ "label", filter_match_label, NULL, FOR_LS | FOR_PRUNE, .needs_all = true },
 	{ "label!", filter_match_negated_label, NULL, FOR_PRUNE },
 	{ "name", filter_match_name, filter_check_regex, FOR_LS },
 	{ "scope", filter_match_scope, filter_check_scope, FOR_LS },
 	{ "type", filter_match_type, filter_check_type, FOR_LS },
-	{ "until", filter_match_until, filter_check_until, FOR_PRUNE, .once = true },
+	{ "until", filter_match_until, filter_check_until, FOR_PRUNE, .is_single = true },
 };
 
 static const struct filter_rule *filter_find_key_handler(const char *key, unsigned int commands)
@@ -194,35 +194,35 @@ static size_t filter_count_key(const struct filters *f, const char *key)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < f->n; i++)
-		n += strcmp(f->v[i].key, key) == 0;
+	for (size_t i = 0; i < f->count; i++)
+		n += strcmp(f->items[i].key, key) == 0;
 
 	return n;
 }
 
 static int unknown_filter_error(const char *key, unsigned int commands, struct err *e)
 {
-	char known[128] = "";
+	char valid_keys[128] = "";
 
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
 		if (rules[i].commands & commands)
-			text_append(known, sizeof(known), ", ", "%s", rules[i].key);
+			text_append(valid_keys, sizeof(valid_keys), ", ", "%s", rules[i].key);
 
-	return err_msg(e, EINVAL, "invalid filter '%s': valid filters are %s", key, known);
+	return err_msg(e, EINVAL, "invalid filter '%s': valid filters are %s", key, valid_keys);
 }
 
 static int validate_filters(const struct filters *f, unsigned int commands, struct err *e)
 {
-	for (size_t i = 0; i < f->n; i++) {
-		const struct filter_rule *rule = filter_find_key_handler(f->v[i].key, commands);
+	for (size_t i = 0; i < f->count; i++) {
+		const struct filter_rule *rule = filter_find_key_handler(f->items[i].key, commands);
 		int r;
 
 		if (!rule)
-			return unknown_filter_error(f->v[i].key, commands, e);
-		if (rule->once && filter_count_key(f, rule->key) > 1)
+			return unknown_filter_error(f->items[i].key, commands, e);
+		if (rule->is_single && filter_count_key(f, rule->key) > 1)
 			return err_msg(e, EINVAL, "got more than one value for filter key '%s'",
 				       rule->key);
-		r = rule->check ? rule->check(f->v[i].value, e) : 0;
+		r = rule->check ? rule->check(f->items[i].value, e) : 0;
 		if (r < 0)
 			return r;
 	}
@@ -251,13 +251,13 @@ bool filters_match_network(const struct filters *f, const struct network *net, b
 		const struct filter_rule *rule = &rules[i];
 		size_t given = 0, matched = 0;
 
-		for (size_t k = 0; k < f->n; k++) {
-			if (strcmp(f->v[k].key, rule->key) != 0)
+		for (size_t k = 0; k < f->count; k++) {
+			if (strcmp(f->items[k].key, rule->key) != 0)
 				continue;
 			given++;
-			matched += rule->match(f->v[k].value, net, in_use);
+			matched += rule->match(f->items[k].value, net, in_use);
 		}
-		if (rule->all ? matched < given : given > 0 && matched == 0)
+		if (rule->needs_all ? matched < given : given > 0 && matched == 0)
 			return false;
 	}
 
@@ -293,23 +293,23 @@ int filters_add(struct filters *f, const char *text, struct err *e)
 	value = copy_trimmed(equals + 1, strlen(equals + 1));
 	for (char *c = key; *c; c++)
 		*c = (char)tolower((unsigned char)*c);
-	f->v = xreallocarray(f->v, f->n + 1, sizeof(*f->v));
-	f->v[f->n++] = (struct filter){ MOVE_PTR(key), MOVE_PTR(value) };
+	f->items = xreallocarray(f->items, f->count + 1, sizeof(*f->items));
+	f->items[f->count++] = (struct filter){ MOVE_PTR(key), MOVE_PTR(value) };
 
 	return 0;
 }
 
 void filters_clear(struct filters *f)
 {
-	for (size_t i = 0; i < f->n; i++) {
-		free(f->v[i].key);
-		free(f->v[i].value);
+	for (size_t i = 0; i < f->count; i++) {
+		free(f->items[i].key);
+		free(f->items[i].value);
 	}
-	free(f->v);
+	free(f->items);
 	*f = (struct filters){ 0 };
 }
 
 int filters_parse_option(const struct command_option *o, const char *text, struct err *e)
 {
-	return filters_add(o->to, text, e);
+	return filters_add(o->dest, text, e);
 }

@@ -25,8 +25,8 @@ struct filter {
 };
 
 struct filters {
-	struct filter *v;
-	size_t n;
+	struct filter *items;
+	size_t count;
 };
 
 /**
@@ -36,7 +36,7 @@ struct filters {
  * Return: 0; -EINVAL "bad format of filter".
  */
 int filters_add(struct filters *f, const char *text, struct err *e);
-/* filters_add() as an option parser; @o->to is the struct filters. */
+/* filters_add() as an option parser; @o->dest is the struct filters. */
 int filters_parse_option(const struct command_option *o, const char *text, struct err *e);
 void filters_clear(struct filters *f);
 

@@ -35,7 +35,7 @@ struct parse_state {
 /* A row with only a name is an alias of the previous option. */
 static bool is_option_alias(const struct command_option *o)
 {
-	return !o->help && !o->refused;
+	return !o->help && !o->refusal;
 }
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
@@ -65,8 +65,8 @@ static int store_option_value(const struct command_option *o, const char *text, 
 			text, o->name, o->value_hint ? "; " : "", o->value_hint ?: "");
 	if (o->given)
 		*o->given = true;
-	if (o->read)
-		return o->read(o, text, e);
+	if (o->parse)
+		return o->parse(o, text, e);
 	if (o->number && text)
 		return parse_integer_option(o, text, e);
 	if (o->number)
@@ -75,8 +75,8 @@ static int store_option_value(const struct command_option *o, const char *text, 
 		*o->flag = value;
 	if (o->text)
 		*o->text = text;
-	if (o->words)
-		strlist_add_csv(o->words, text);
+	if (o->list)
+		strlist_add_csv(o->list, text);
 
 	return 0;
 }
@@ -97,8 +97,8 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		return 0;
 	case ARGP_KEY_ARGS:
 		p->line->argv = state->argv + state->next;
-		p->line->n = state->argc - state->next;
-		p->line->quoted = state->quoted > 0;
+		p->line->argc = state->argc - state->next;
+		p->line->has_double_dash = state->quoted > 0;
 		return 0;
 	}
 	while (o->name && key != (o->letter ? o->letter : KEY_FIRST + (int)(o - p->options)))
@@ -109,8 +109,8 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		o--;
 	if (o->value_hint && !arg)
 		p->hint = o->value_hint;
-	if (o->refused)
-		command_exit_usage(p->line, "--%s: %s", named->name, o->refused);
+	if (o->refusal)
+		command_exit_usage(p->line, "--%s: %s", named->name, o->refusal);
 	else if (store_option_value(o, arg, &e) < 0)
 		command_exit_usage(p->line, "%s", e.msg);
 
@@ -123,10 +123,10 @@ static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 static void check_argument_count(const struct command_line *line, const char *args,
 				 const char *option, const char *last, const char *hint)
 {
-	int need = 0, most = 0;
+	int min_args = 0, max_args = 0;
 
 	/* Word processors and web pages turn "--" into a dash. */
-	for (int i = 0; i < line->n && !line->quoted; i++)
+	for (int i = 0; i < line->argc && !line->has_double_dash; i++)
 		for (size_t k = 0; k < ARRAY_SIZE(dashes); k++)
 			if (strncmp(line->argv[i], dashes[k], strlen(dashes[k])) == 0)
 				command_exit_usage(line,
@@ -137,42 +137,42 @@ static void check_argument_count(const struct command_line *line, const char *ar
 		const size_t len = strcspn(word, " ");
 
 		if (strncmp(word, "[--", len) == 0) {
-			most = line->quoted ? INT_MAX : most;
+			max_args = line->has_double_dash ? INT_MAX : max_args;
 			break;
 		}
-		if (*word != '[' && line->n == need && need == 0 && *last != '-')
+		if (*word != '[' && line->argc == min_args && min_args == 0 && *last != '-')
 			command_exit_usage(line, "missing argument %.*s: \"%s\" is the value of %s",
 					   (int)strcspn(word, " .["), word, last, option);
-		if (*word != '[' && line->n == need++)
+		if (*word != '[' && line->argc == min_args++)
 			command_exit_usage(line, "missing argument %.*s", (int)strcspn(word, " .["),
 					   word);
-		most = memmem(word, len, "...", 3) ? INT_MAX : most + 1;
+		max_args = memmem(word, len, "...", 3) ? INT_MAX : max_args + 1;
 	}
-	if (line->n > most && hint)
-		command_exit_usage(line, "\"%s\" is one argument too many; %s", line->argv[most],
-				   hint);
-	if (line->n > most)
+	if (line->argc > max_args && hint)
+		command_exit_usage(line, "\"%s\" is one argument too many; %s",
+				   line->argv[max_args], hint);
+	if (line->argc > max_args)
 		command_exit_usage(line,
-				   most == 0 ? "this command takes no arguments: '%s'"
-					     : "\"%s\" is one argument too many",
-				   line->argv[most]);
+				   max_args == 0 ? "this command takes no arguments: '%s'"
+						 : "\"%s\" is one argument too many",
+				   line->argv[max_args]);
 }
 
 /* Copies all rows, including nested tables, to @ret unless that is NULL. Return: their number. */
-static int flatten_option_tables(const struct command_option *options, void *to,
+static int flatten_option_tables(const struct command_option *options, void *dest,
 				 struct command_option *ret)
 {
 	int n = 0;
 
 	for (const struct command_option *o = options; o && o->name; o++) {
-		if (o->rows) {
-			n += flatten_option_tables(o->rows, o->to, ret ? ret + n : NULL);
+		if (o->children) {
+			n += flatten_option_tables(o->children, o->dest, ret ? ret + n : NULL);
 			continue;
 		}
 		if (ret)
 			ret[n] = *o;
-		if (ret && to)
-			ret[n].to = to;
+		if (ret && dest)
+			ret[n].dest = dest;
 		n++;
 	}
 
@@ -185,13 +185,13 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	const int n = flatten_option_tables(options, NULL, NULL);
 	AUTO_FREE struct command_option *rows = xcalloc((size_t)n + 1, sizeof(*rows));
 	struct parse_state input = { .line = line, .options = rows };
-	const char *last = line->n > 2 ? line->argv[line->n - 1] : "-";
-	const char *option = line->n > 2 ? line->argv[line->n - 2] : "";
+	const char *last = line->argc > 2 ? line->argv[line->argc - 1] : "-";
+	const char *option = line->argc > 2 ? line->argv[line->argc - 2] : "";
 	AUTO_FREE struct argp_option *all = NULL;
 	struct argp argp = { .parser = handle_argp_key, .args_doc = args, .doc = doc };
 	char **argv = line->argv;
 	bool hidden = false;
-	int argc = line->n;
+	int argc = line->argc;
 
 	(void)flatten_option_tables(options, NULL, rows);
 	argp.options = all = xcalloc((size_t)n + 3, sizeof(*all));
@@ -221,7 +221,7 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
 		if (strcmp(argv[i], "--json") == 0)
 			message_disable_terminal_layout();
-	line->n = 0;
+	line->argc = 0;
 	argp_err_exit_status = COMMAND_USAGE;
 	(void)argp_parse(&argp, argc, argv, 0, NULL, &input);
 	check_argument_count(line, args ? args : "", option, last, input.hint);
@@ -259,7 +259,7 @@ static int measure_trimmed(const char *text)
 int command_error(const struct err *e)
 {
 	static const char list[] = "invalid network config:\n";
-	const bool is_refused = (e->sys == EACCES || e->sys == EPERM) && geteuid() != 0 &&
+	const bool is_refused = (e->errnum == EACCES || e->errnum == EPERM) && geteuid() != 0 &&
 				!strstr(e->msg, PHRASE_AS_ROOT);
 	AUTO_FREE char *text = xasprintf("%.*s%s", measure_trimmed(e->msg), e->msg,
 					 is_refused ? ": run heddle as root" : "");

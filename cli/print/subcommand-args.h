@@ -46,9 +46,9 @@ enum command_exit {
 /* A subcommand's command line, which command_parse_args() parses. */
 struct command_line {
 	const char *name; /* "heddle network create" */
-	char **argv;	  /* after command_parse_args(): the @n positional arguments */
-	int n;
-	bool quoted; /* there was a "--" */
+	char **argv;	  /* after command_parse_args(): the @argc positional arguments */
+	int argc;
+	bool has_double_dash; /* there was a "--" */
 	bool json;
 };
 
@@ -63,7 +63,7 @@ struct command {
 	const struct command *sub; /* a table of sub-commands instead of run, or NULL */
 };
 
-/* An option. Its value goes to one of @flag, @text, @words, @number or @read. */
+/* An option. Its value goes to one of @flag, @text, @list, @number or @parse. */
 struct command_option {
 	const char *name;  /* NULL ends a table; a row with only a name is an alias */
 	char letter;	   /* 0: none */
@@ -71,17 +71,17 @@ struct command_option {
 	const char *help;
 	bool *flag; /* with @value: takes an optional true or false */
 	const char **text;
-	struct strlist *words; /* for a repeatable option */
+	struct strlist *list; /* for a repeatable option */
 	unsigned int *number;
 	int min, max;
 	unsigned long implicit_value; /* @number if the value is omitted; 0: it is required */
-	/* Parses @text into @to. Return: 0, or a negative errno with a message for the user. */
-	int (*read)(const struct command_option *o, const char *text, struct err *e);
-	void *to;
-	bool *given;			   /* set if the option is present */
-	const char *value_hint;		   /* for users who give @flag a value of another kind */
-	const char *refused;		   /* why the option is unsupported */
-	const struct command_option *rows; /* a nested table, whose rows use this @to */
+	/* Parses @text into @dest. Return: 0, or a negative errno with a message for the user. */
+	int (*parse)(const struct command_option *o, const char *text, struct err *e);
+	void *dest;
+	bool *given;		/* set if the option is present */
+	const char *value_hint; /* for users who give @flag a value of another kind */
+	const char *refusal;	/* why the option is unsupported */
+	const struct command_option *children; /* a nested table, whose rows use this @dest */
 };
 
 /**

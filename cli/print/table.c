@@ -24,11 +24,11 @@
 #define GAP	  "   "
 #define CELLS_MAX 64
 
-struct listing {
+struct table_layout {
 	const struct table_column *columns;
-	size_t n;
+	size_t n_columns;
 	const struct table_style *style;
-	bool cells; /* tabs separate cells, so values must not contain any */
+	bool is_tab_separated; /* tabs separate cells, so values must not contain any */
 };
 
 static char *replace_tabs_and_newlines(char *text)
@@ -78,7 +78,7 @@ char *table_value_to_string(const json_t *value)
 }
 
 /* A field truncated to its column's limit at a character boundary. Owned by the caller. */
-static char *format_table_cell(const struct listing *l, const struct table_column *c,
+static char *format_table_cell(const struct table_layout *layout, const struct table_column *c,
 			       const json_t *row)
 {
 	char *text = table_value_to_string(json_object_get(row, c->field));
@@ -88,7 +88,7 @@ static char *format_table_cell(const struct listing *l, const struct table_colum
 			     ? c->max_width + (digits && text[digits + 1] == '_' ? digits + 2 : 0)
 			     : 0;
 
-	if (cut > 0 && !l->style->no_trunc && strlen(text) > cut) {
+	if (cut > 0 && !layout->style->no_trunc && strlen(text) > cut) {
 		const char *id = container_id_strip_namespace(text);
 
 		memmove(text, id, strlen(id) + 1);
@@ -96,19 +96,19 @@ static char *format_table_cell(const struct listing *l, const struct table_colum
 			cut--;
 		text[cut] = '\0';
 	}
-	if (l->cells)
+	if (layout->is_tab_separated)
 		replace_tabs_and_newlines(text);
 
 	return text;
 }
 
 /* Copies a template-only map, such as the labels, without tabs if cells need that. */
-static json_t *copy_template_map(const struct listing *l, json_t *map)
+static json_t *copy_template_map(const struct table_layout *layout, json_t *map)
 {
 	json_t *copy, *value;
 	const char *key;
 
-	if (!l->cells || !json_is_object(map))
+	if (!layout->is_tab_separated || !json_is_object(map))
 		return json_incref(map);
 	copy = json_object();
 	json_object_foreach(map, key, value) {
@@ -121,35 +121,35 @@ static json_t *copy_template_map(const struct listing *l, json_t *map)
 }
 
 /* The values for a template, owned by the caller. */
-static json_t *stringify_table_row(const struct listing *l, const json_t *row)
+static json_t *stringify_table_row(const struct table_layout *layout, const json_t *row)
 {
 	json_t *texts = json_object(), *member;
 	const char *key;
 
-	for (size_t i = 0; i < l->n; i++) {
-		AUTO_FREE char *text = format_table_cell(l, &l->columns[i], row);
+	for (size_t i = 0; i < layout->n_columns; i++) {
+		AUTO_FREE char *text = format_table_cell(layout, &layout->columns[i], row);
 
-		json_object_set_new(texts, l->columns[i].field, json_string(text));
-		if (l->columns[i].alias)
-			json_object_set_new(texts, l->columns[i].alias, json_string(text));
+		json_object_set_new(texts, layout->columns[i].field, json_string(text));
+		if (layout->columns[i].alias)
+			json_object_set_new(texts, layout->columns[i].alias, json_string(text));
 	}
 	/* jansson's iterator needs a non-const pointer. */
 	json_object_foreach((json_t *)(uintptr_t)row, key, member)
 		if (key[0] == '.')
-			json_object_set_new(texts, key, copy_template_map(l, member));
+			json_object_set_new(texts, key, copy_template_map(layout, member));
 
 	return texts;
 }
 
 /* ---- lines for scripts --------------------------------------------------- */
 
-static void table_print_json_lines(const struct listing *l, const json_t *rows)
+static void table_print_json_lines(const struct table_layout *layout, const json_t *rows)
 {
 	const json_t *row;
 	size_t i;
 
 	json_array_foreach(rows, i, row) {
-		AUTO_JSON json_t *texts = stringify_table_row(l, row);
+		AUTO_JSON json_t *texts = stringify_table_row(layout, row);
 		AUTO_JSON json_t *visible = template_strip_hidden_keys(texts);
 
 		escape_print_json(stdout, visible, JSON_COMPACT | JSON_SORT_KEYS);
@@ -157,22 +157,22 @@ static void table_print_json_lines(const struct listing *l, const json_t *rows)
 }
 
 /* Return: as template_render(). */
-static int render_row_template(const struct listing *l, const char *template, const json_t *row,
-			       char **ret, struct err *e)
+static int render_row_template(const struct table_layout *layout, const char *template,
+			       const json_t *row, char **ret, struct err *e)
 {
-	AUTO_JSON json_t *texts = stringify_table_row(l, row);
+	AUTO_JSON json_t *texts = stringify_table_row(layout, row);
 
 	return template_render(template, texts, ret, e);
 }
 
-static int table_print_template_lines(const struct listing *l, const char *template,
+static int table_print_template_lines(const struct table_layout *layout, const char *template,
 				      const json_t *rows, struct err *e)
 {
 	const json_t *row;
 	size_t i;
 
 	json_array_foreach(rows, i, row) {
-		AUTO_JSON json_t *texts = stringify_table_row(l, row);
+		AUTO_JSON json_t *texts = stringify_table_row(layout, row);
 		int r = template_print_line(template, texts, e);
 
 		if (r < 0)
@@ -191,11 +191,11 @@ static void unref_scols_table(struct libscols_table **t)
 
 static struct libscols_table *new_scols_table(void)
 {
-	const char *term = getenv("TERM"), *refused = getenv("NO_COLOR");
+	const char *term = getenv("TERM"), *no_color = getenv("NO_COLOR");
 	struct libscols_table *t = xcheck_alloc(scols_new_table());
 
 	scols_table_set_column_separator(t, GAP);
-	scols_table_enable_colors(t, isatty(STDOUT_FILENO) && !(refused && *refused) && term &&
+	scols_table_enable_colors(t, isatty(STDOUT_FILENO) && !(no_color && *no_color) && term &&
 					     strcmp(term, "dumb") != 0);
 	/* libsmartcols would truncate on a terminal, and a truncated port number misleads. */
 	scols_table_set_termforce(t, SCOLS_TERMFORCE_NEVER);
@@ -235,9 +235,9 @@ static int print_scols_table(struct libscols_table *t, struct err *e)
 }
 
 /* libsmartcols escapes the control characters of @text, as \x1b. */
-static void table_set_cell(struct libscols_line *line, size_t at, const char *text)
+static void table_set_cell(struct libscols_line *line, size_t column_index, const char *text)
 {
-	if (scols_line_set_data(line, at, text) < 0)
+	if (scols_line_set_data(line, column_index, text) < 0)
 		xcheck_alloc(NULL);
 }
 
@@ -252,64 +252,66 @@ static size_t display_width(const char *text)
 }
 
 /*
- * On a narrow terminal, hides the columns that have @drops set, lowest value first. Return: whether
+ * On a narrow terminal, hides the columns that have @hide_order set, lowest value first. Return: whether
  * the table is still too wide.
  */
-static bool choose_visible_columns(const struct listing *l, const json_t *rows, bool *shown)
+static bool choose_visible_columns(const struct table_layout *layout, const json_t *rows,
+				   bool *shown)
 {
 	struct winsize size = { 0 };
-	AUTO_FREE size_t *widths = xcalloc(l->n, sizeof(*widths));
-	size_t i, k, all = 0;
+	AUTO_FREE size_t *widths = xcalloc(layout->n_columns, sizeof(*widths));
+	size_t i, k, total_width = 0;
 	const json_t *row;
 
-	for (i = 0; i < l->n; i++)
-		shown[i] = !l->columns[i].extra;
-	if (l->style->no_trunc || ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0 || size.ws_col == 0)
+	for (i = 0; i < layout->n_columns; i++)
+		shown[i] = !layout->columns[i].is_hidden;
+	if (layout->style->no_trunc || ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0 ||
+	    size.ws_col == 0)
 		return false;
-	for (i = 0; i < l->n; i++) {
-		widths[i] = strlen(l->columns[i].heading);
+	for (i = 0; i < layout->n_columns; i++) {
+		widths[i] = strlen(layout->columns[i].heading);
 		if (widths[i] < WIDTH_MIN)
 			widths[i] = WIDTH_MIN;
 		json_array_foreach(rows, k, row) {
-			AUTO_FREE char *text = format_table_cell(l, &l->columns[i], row);
+			AUTO_FREE char *text = format_table_cell(layout, &layout->columns[i], row);
 			const size_t width = shown[i] ? display_width(text) : 0;
 
 			widths[i] = width > widths[i] ? width : widths[i];
 		}
-		all += shown[i] ? widths[i] + strlen(GAP) : 0;
+		total_width += shown[i] ? widths[i] + strlen(GAP) : 0;
 	}
-	for (unsigned int drops = 1; drops <= TABLE_DROPS; drops++)
-		for (i = 0; i < l->n && all > size.ws_col + strlen(GAP); i++)
-			if (shown[i] && l->columns[i].drops == drops) {
+	for (unsigned int order = 1; order <= TABLE_HIDE_ORDER_MAX; order++)
+		for (i = 0; i < layout->n_columns && total_width > size.ws_col + strlen(GAP); i++)
+			if (shown[i] && layout->columns[i].hide_order == order) {
 				shown[i] = false;
-				all -= widths[i] + strlen(GAP);
+				total_width -= widths[i] + strlen(GAP);
 			}
 
-	return all > size.ws_col + strlen(GAP);
+	return total_width > size.ws_col + strlen(GAP);
 }
 
 /* If the table is too wide, each list item gets a line of its own. */
-static size_t count_row_lines(const struct listing *l, const json_t *row)
+static size_t count_row_lines(const struct table_layout *layout, const json_t *row)
 {
-	size_t most = 1;
+	size_t max_lines = 1;
 
-	for (size_t i = 0; i < l->n; i++) {
-		const size_t n = json_array_size(json_object_get(row, l->columns[i].field));
+	for (size_t i = 0; i < layout->n_columns; i++) {
+		const size_t n = json_array_size(json_object_get(row, layout->columns[i].field));
 
-		most = !l->columns[i].extra && n > most ? n : most;
+		max_lines = !layout->columns[i].is_hidden && n > max_lines ? n : max_lines;
 	}
 
-	return most;
+	return max_lines;
 }
 
-static void table_add_line(struct libscols_table *t, const struct listing *l, const bool *shown,
-			   const json_t *row, size_t n, bool multiline)
+static void table_add_line(struct libscols_table *t, const struct table_layout *layout,
+			   const bool *shown, const json_t *row, size_t n, bool multiline)
 {
 	struct libscols_line *line = xcheck_alloc(scols_table_new_line(t, NULL));
-	size_t at = 0;
+	size_t column_index = 0;
 
-	for (size_t i = 0; i < l->n; i++) {
-		const struct table_column *c = &l->columns[i];
+	for (size_t i = 0; i < layout->n_columns; i++) {
+		const struct table_column *c = &layout->columns[i];
 		const json_t *value = json_object_get(row, c->field);
 		AUTO_FREE char *text = NULL;
 
@@ -317,31 +319,32 @@ static void table_add_line(struct libscols_table *t, const struct listing *l, co
 			continue;
 		text = multiline && json_is_array(value)
 			       ? table_value_to_string(json_array_get(value, n))
-		       : n == 0 ? format_table_cell(l, c, row)
+		       : n == 0 ? format_table_cell(layout, c, row)
 				: xstrdup("");
-		table_set_cell(line, at, text);
+		table_set_cell(line, column_index, text);
 		if (c->red_value && strcmp(text, c->red_value) == 0)
-			(void)scols_cell_set_color(scols_line_get_cell(line, at), "red");
-		at++;
+			(void)scols_cell_set_color(scols_line_get_cell(line, column_index), "red");
+		column_index++;
 	}
 }
 
-static int table_print_default_columns(const struct listing *l, const json_t *rows, struct err *e)
+static int table_print_default_columns(const struct table_layout *layout, const json_t *rows,
+				       struct err *e)
 {
 	AUTO(unref_scols_table) struct libscols_table *t = new_scols_table();
-	AUTO_FREE bool *shown = xcalloc(l->n, sizeof(*shown));
-	const bool multiline = choose_visible_columns(l, rows, shown);
+	AUTO_FREE bool *shown = xcalloc(layout->n_columns, sizeof(*shown));
+	const bool multiline = choose_visible_columns(layout, rows, shown);
 	const json_t *row;
 	size_t i, k, last = 0;
 
-	for (i = 0; i < l->n; i++)
+	for (i = 0; i < layout->n_columns; i++)
 		last = shown[i] ? i : last;
-	for (i = 0; i < l->n; i++)
+	for (i = 0; i < layout->n_columns; i++)
 		if (shown[i])
-			table_add_column(t, l->columns[i].heading, i == last);
+			table_add_column(t, layout->columns[i].heading, i == last);
 	json_array_foreach(rows, k, row)
-		for (i = 0; i < (multiline ? count_row_lines(l, row) : 1); i++)
-			table_add_line(t, l, shown, row, i, multiline);
+		for (i = 0; i < (multiline ? count_row_lines(layout, row) : 1); i++)
+			table_add_line(t, layout, shown, row, i, multiline);
 
 	return print_scols_table(t, e);
 }
@@ -378,7 +381,7 @@ static void add_map_key_headings(json_t *headings, const char *member, const jso
 	json_object_set_new(headings, member, names);
 }
 
-static int table_add_template_columns(struct libscols_table *t, const struct listing *l,
+static int table_add_template_columns(struct libscols_table *t, const struct table_layout *layout,
 				      const char *template, const json_t *rows, struct err *e)
 {
 	AUTO_JSON json_t *headings = json_object();
@@ -389,7 +392,8 @@ static int table_add_template_columns(struct libscols_table *t, const struct lis
 	size_t n;
 	int r;
 
-	for (const struct table_column *c = l->columns; c < l->columns + l->n; c++) {
+	for (const struct table_column *c = layout->columns;
+	     c < layout->columns + layout->n_columns; c++) {
 		json_object_set_new(headings, c->field, json_string(c->heading));
 		if (c->alias)
 			json_object_set_new(headings, c->alias, json_string(c->heading));
@@ -407,12 +411,13 @@ static int table_add_template_columns(struct libscols_table *t, const struct lis
 	return 0;
 }
 
-static int table_print_template_columns(const struct listing *all, const char *template,
+static int table_print_template_columns(const struct table_layout *base, const char *template,
 					const json_t *rows, struct err *e)
 {
-	const struct listing l = { all->columns, all->n, all->style, .cells = true };
+	const struct table_layout layout = { base->columns, base->n_columns, base->style,
+					     .is_tab_separated = true };
 	AUTO(unref_scols_table) struct libscols_table *t = new_scols_table();
-	int r = table_add_template_columns(t, &l, template, rows, e);
+	int r = table_add_template_columns(t, &layout, template, rows, e);
 
 	for (size_t i = 0; i < json_array_size(rows) && r == 0; i++) {
 		AUTO_FREE char *text = NULL;
@@ -420,7 +425,7 @@ static int table_print_template_columns(const struct listing *all, const char *t
 		char *cells[CELLS_MAX];
 		size_t n;
 
-		r = render_row_template(&l, template, json_array_get(rows, i), &text, e);
+		r = render_row_template(&layout, template, json_array_get(rows, i), &text, e);
 		if (r < 0)
 			return r;
 		line = xcheck_alloc(scols_table_new_line(t, NULL));
@@ -448,36 +453,36 @@ static const char *find_table_template(const char *format)
 	return rest + strspn(rest, " ");
 }
 
-static int table_print_rows(const struct listing *l, const json_t *rows, struct err *e)
+static int table_print_rows(const struct table_layout *layout, const json_t *rows, struct err *e)
 {
-	const char *format = l->style->format;
+	const char *format = layout->style->format;
 
 	if (format && *format && strcmp(format, "table") != 0) {
 		const char *columns = find_table_template(format);
 
 		if (columns)
-			return table_print_template_columns(l, columns, rows, e);
+			return table_print_template_columns(layout, columns, rows, e);
 		if (strcmp(format, "json") != 0)
-			return table_print_template_lines(l, format, rows, e);
-		table_print_json_lines(l, rows);
-	} else if (l->style->quiet) {
+			return table_print_template_lines(layout, format, rows, e);
+		table_print_json_lines(layout, rows);
+	} else if (layout->style->quiet) {
 		const bool is_terminal = isatty(STDOUT_FILENO);
 
 		for (size_t i = 0; i < json_array_size(rows); i++) {
-			AUTO_FREE char *text =
-				format_table_cell(l, &l->columns[0], json_array_get(rows, i));
+			AUTO_FREE char *text = format_table_cell(layout, &layout->columns[0],
+								 json_array_get(rows, i));
 
 			if (is_terminal)
 				escape_print_line(stdout, "%s", text);
 			else
 				puts(text);
 		}
-	} else if (l->style->json) {
+	} else if (layout->style->json) {
 		AUTO_JSON json_t *visible = template_strip_hidden_keys(rows);
 
 		escape_print_json(stdout, visible, JSON_INDENT(4));
 	} else {
-		return table_print_default_columns(l, rows, e);
+		return table_print_default_columns(layout, rows, e);
 	}
 
 	return 0;
@@ -486,14 +491,14 @@ static int table_print_rows(const struct listing *l, const json_t *rows, struct 
 int table_check_format(const struct table_column *columns, size_t n_columns, const json_t *rows,
 		       const struct table_style *style, struct err *e)
 {
-	const struct listing l = { columns, n_columns, style, .cells = false };
+	const struct table_layout layout = { columns, n_columns, style, .is_tab_separated = false };
 	const char *format = style->format;
 	int r = 0;
 
 	for (size_t i = 0; format && r == 0 && i < json_array_size(rows); i++) {
 		AUTO_FREE char *text = NULL;
 
-		r = render_row_template(&l, format, json_array_get(rows, i), &text, e);
+		r = render_row_template(&layout, format, json_array_get(rows, i), &text, e);
 	}
 
 	return r;
@@ -502,8 +507,8 @@ int table_check_format(const struct table_column *columns, size_t n_columns, con
 int table_print(const struct table_column *columns, size_t n_columns, const json_t *rows,
 		const struct table_style *style, struct err *e)
 {
-	const struct listing l = { columns, n_columns, style, .cells = false };
-	int r = table_print_rows(&l, rows, e);
+	const struct table_layout layout = { columns, n_columns, style, .is_tab_separated = false };
+	int r = table_print_rows(&layout, rows, e);
 
 	if (r == 0 && (fflush(stdout) != 0 || ferror(stdout)))
 		r = err_sys(e, errno ? errno : EIO, "write to stdout");

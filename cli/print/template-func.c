@@ -536,16 +536,16 @@ json_t *template_call_function(const struct format_function *fn, json_t *const *
 	FILE *out;
 	int r = 0;
 
-	for (size_t i = 0; fn->args[i] && r == 0; i++) {
+	for (size_t i = 0; fn->arg_types[i] && r == 0; i++) {
 		const json_int_t number = json_integer_value(args[i]);
 
-		if (fn->args[i] == 's' && !json_is_string(args[i]))
+		if (fn->arg_types[i] == 's' && !json_is_string(args[i]))
 			r = err_msg(e, EINVAL, "expected a string, not %s",
 				    template_type_name(args[i]));
-		else if (fn->args[i] == 'l' && !json_is_array(args[i]))
+		else if (fn->arg_types[i] == 'l' && !json_is_array(args[i]))
 			r = err_msg(e, EINVAL, "expected a list, not %s",
 				    template_type_name(args[i]));
-		else if (fn->args[i] == 'n' &&
+		else if (fn->arg_types[i] == 'n' &&
 			 (!json_is_integer(args[i]) || number < 0 || number > WIDTH_MAX))
 			r = err_msg(e, EINVAL, "expected a number from 0 to %d", WIDTH_MAX);
 	}

@@ -43,38 +43,38 @@ struct format_variable {
 };
 
 struct format {
-	const char *template, *at; /* @at: the read position */
+	const char *template, *pos; /* @pos: the read position */
 	json_t *root;
 	FILE *out;
 	struct format_variable *variables; /* the innermost last */
 	size_t n_variables, steps;
 	unsigned int depth;
-	bool skips; /* in a branch that is not taken, or an argument that is not needed */
+	bool is_skipping; /* in a branch that is not taken, or an argument that is not needed */
 	bool is_heading;
-	struct err *e;
-	int r; /* the first error, which stops parsing */
+	struct err *err;
+	int result; /* the first error, which stops parsing */
 };
 
 static json_t *eval_template_pipeline(struct format *f, json_t *dot);
 
 /* "template, line 1, column 7: TEXT".  Return: NULL. */
 __attribute__((format(printf, 3, 4))) static json_t *
-template_error(struct format *f, const char *at, const char *fmt, ...)
+template_error(struct format *f, const char *pos, const char *fmt, ...)
 {
 	unsigned int line = 1, column = 1;
 	char text[512];
 	va_list ap;
 
-	if (f->r < 0)
+	if (f->result < 0)
 		return NULL;
-	for (const char *c = f->template; c < at; c++) {
+	for (const char *c = f->template; c < pos; c++) {
 		column = *c == '\n' ? 1 : column + 1;
 		line += *c == '\n';
 	}
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	f->r = err_msg(f->e, EINVAL, "template, line %u, column %u: %s", line, column, text);
+	f->result = err_msg(f->err, EINVAL, "template, line %u, column %u: %s", line, column, text);
 
 	return NULL;
 }
@@ -96,13 +96,13 @@ static size_t identifier_length(const char *text)
 
 static void skip_whitespace(struct format *f)
 {
-	f->at += strspn(f->at, " \t\r\n");
+	f->pos += strspn(f->pos, " \t\r\n");
 }
 
 static void push_nesting_level(struct format *f)
 {
 	if (++f->depth > DEPTH_MAX)
-		template_error(f, f->at, "more than %d nested blocks and parentheses", DEPTH_MAX);
+		template_error(f, f->pos, "more than %d nested blocks and parentheses", DEPTH_MAX);
 }
 
 /* Consumes @word if it is the next token. */
@@ -110,9 +110,9 @@ static bool accept_keyword(struct format *f, const char *word)
 {
 	const size_t len = strlen(word);
 
-	if (identifier_length(f->at) != len || strncmp(f->at, word, len) != 0)
+	if (identifier_length(f->pos) != len || strncmp(f->pos, word, len) != 0)
 		return false;
-	f->at += len;
+	f->pos += len;
 
 	return true;
 }
@@ -149,40 +149,40 @@ static void pop_template_variables(struct format *f, size_t n)
 /* The function or field at the start of a command, which may take arguments. */
 struct format_head {
 	const struct format_function *function;
-	const char *field, *at; /* @len bytes */
+	const char *field, *pos; /* @len bytes */
 	size_t len;
 };
 
 static json_t *parse_quoted_string(struct format *f)
 {
 	static const char from[] = "ntr\\\"'", to[] = "\n\t\r\\\"'";
-	const char *begin = f->at++, *found;
+	const char *begin = f->pos++, *found;
 	AUTO_FREE char *text = xcalloc(1, strlen(begin) + 1);
 	size_t len = 0;
 
-	for (; *f->at && *f->at != '"' && *f->at != '\n'; f->at++) {
-		text[len] = *f->at;
-		if (*f->at == '\\') {
-			found = f->at[1] ? strchr(from, f->at[1]) : NULL;
+	for (; *f->pos && *f->pos != '"' && *f->pos != '\n'; f->pos++) {
+		text[len] = *f->pos;
+		if (*f->pos == '\\') {
+			found = f->pos[1] ? strchr(from, f->pos[1]) : NULL;
 			if (!found)
-				return template_error(f, f->at,
+				return template_error(f, f->pos,
 						      "the only supported escapes are \\n \\t \\r "
 						      "\\\\ \\\" and \\'");
 			text[len] = to[found - from];
-			f->at++;
+			f->pos++;
 		}
 		len++;
 	}
-	if (*f->at != '"')
+	if (*f->pos != '"')
 		return template_error(f, begin, "a string without its closing \"");
-	f->at++;
+	f->pos++;
 
 	return json_stringn_nocheck(text, len);
 }
 
 static json_t *parse_template_identifier(struct format *f, struct format_head *head)
 {
-	const char *begin = f->at;
+	const char *begin = f->pos;
 
 	if (accept_keyword(f, "true"))
 		return json_true();
@@ -191,8 +191,8 @@ static json_t *parse_template_identifier(struct format *f, struct format_head *h
 	if (accept_keyword(f, "nil"))
 		return json_null();
 	head->function = format_function(begin, identifier_length(begin));
-	head->at = begin;
-	f->at += identifier_length(begin);
+	head->pos = begin;
+	f->pos += identifier_length(begin);
 	if (head->function)
 		return json_null();
 
@@ -202,7 +202,7 @@ static json_t *parse_template_identifier(struct format *f, struct format_head *h
 
 static json_t *eval_template_primary(struct format *f, json_t *dot, struct format_head *head)
 {
-	const char *begin = f->at, *end;
+	const char *begin = f->pos, *end;
 	struct format_variable *v;
 	json_t *value;
 	char *after;
@@ -211,13 +211,13 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 
 	switch (*begin) {
 	case '.':
-		f->at += !is_identifier_char(begin[1]);
+		f->pos += !is_identifier_char(begin[1]);
 		return json_incref(dot);
 	case '$':
 		len = identifier_length(begin + 1);
-		f->at += 1 + len;
+		f->pos += 1 + len;
 		v = len > 0 ? find_template_variable(f, begin + 1, len) : NULL;
-		if (len > 0 && !v && !f->skips)
+		if (len > 0 && !v && !f->is_skipping)
 			return template_error(f, begin, "no variable '$%.*s'", (int)len, begin + 1);
 		return json_incref(v ? v->value : f->root);
 	case '"':
@@ -226,18 +226,18 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 		end = strchr(begin + 1, '`');
 		if (!end)
 			return template_error(f, begin, "a string without its closing `");
-		f->at = end + 1;
+		f->pos = end + 1;
 		return json_stringn_nocheck(begin + 1, (size_t)(end - begin - 1));
 	case '(':
-		f->at++;
+		f->pos++;
 		push_nesting_level(f);
-		value = f->r == 0 ? eval_template_pipeline(f, dot) : NULL;
+		value = f->result == 0 ? eval_template_pipeline(f, dot) : NULL;
 		f->depth--;
 		skip_whitespace(f);
-		if (f->r == 0 && *f->at != ')')
+		if (f->result == 0 && *f->pos != ')')
 			template_error(f, begin, "a ( without its )");
-		if (f->r == 0) {
-			f->at++;
+		if (f->result == 0) {
+			f->pos++;
 			return value;
 		}
 		json_decref(value);
@@ -248,7 +248,7 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 		number = strtoll(begin, &after, 10);
 		if (errno != 0 || *after == '.' || is_identifier_char(*after))
 			return template_error(f, begin, "a number must be a 64-bit integer");
-		f->at = after;
+		f->pos = after;
 		return json_integer(number);
 	}
 	if (is_identifier_char(*begin))
@@ -280,11 +280,11 @@ static json_t *eval_template_field(struct format *f, json_t *base, const struct 
 	const char *key;
 	json_t *member;
 
-	if (f->skips || json_is_null(base))
+	if (f->is_skipping || json_is_null(base))
 		return json_null();
 	if (!json_is_object(base))
-		return template_error(f, head->at, "%s has no field '%s'", template_type_name(base),
-				      hidden + 1);
+		return template_error(f, head->pos, "%s has no field '%s'",
+				      template_type_name(base), hidden + 1);
 	member = json_object_get(base, hidden + 1) ?: json_object_get(base, hidden);
 	if (member)
 		return json_incref(member);
@@ -294,20 +294,20 @@ static json_t *eval_template_field(struct format *f, json_t *base, const struct 
 		if (*key != '.')
 			text_append(names, sizeof(names), ", ", "%s", key);
 
-	return template_error(f, head->at, "no field '%s'; there are: %s", hidden + 1, names);
+	return template_error(f, head->pos, "no field '%s'; there are: %s", hidden + 1, names);
 }
 
 static json_t *eval_template_operand(struct format *f, json_t *dot, struct format_head *head)
 {
-	const char *begin = f->at;
+	const char *begin = f->pos;
 	json_t *value = eval_template_primary(f, dot, head), *base;
 	bool is_dot = *begin == '.' || (*begin == '$' && !is_identifier_char(begin[1]));
 
-	for (; value && *f->at == '.' && is_identifier_char(f->at[1]); is_dot = false) {
-		*head = (struct format_head){ .field = f->at + 1,
-					      .len = identifier_length(f->at + 1),
-					      .at = f->at };
-		f->at += 1 + head->len;
+	for (; value && *f->pos == '.' && is_identifier_char(f->pos[1]); is_dot = false) {
+		*head = (struct format_head){ .field = f->pos + 1,
+					      .len = identifier_length(f->pos + 1),
+					      .pos = f->pos };
+		f->pos += 1 + head->len;
 		base = value;
 		value = eval_template_field(f, base, head, is_dot);
 		json_decref(base);
@@ -323,24 +323,24 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 					json_t *value, json_t *const *args, size_t n)
 {
 	const struct format_function *fn = head->function;
-	const size_t need = fn ? strlen(fn->args) : 0;
+	const size_t min_args = fn ? strlen(fn->arg_types) : 0;
 	struct err why = { 0 };
 	json_t *ret;
 
-	if (f->skips || (!fn && n == 0))
+	if (f->is_skipping || (!fn && n == 0))
 		return json_incref(value);
-	if (fn && (n < need || (n > need && !fn->more)))
-		return template_error(f, head->at, "%s expects %zu arguments%s, not %zu", fn->name,
-				      need, fn->more ? " or more" : "", n);
+	if (fn && (n < min_args || (n > min_args && !fn->is_variadic)))
+		return template_error(f, head->pos, "%s expects %zu arguments%s, not %zu", fn->name,
+				      min_args, fn->is_variadic ? " or more" : "", n);
 	if (fn && fn->keeps_heading && f->is_heading && n > 0 && json_is_string(args[0]))
 		return json_incref(args[0]);
 	if (fn) {
 		ret = template_call_function(fn, args, n, &why);
-		return ret ? ret : template_error(f, head->at, "%s: %s", fn->name, why.msg);
+		return ret ? ret : template_error(f, head->pos, "%s: %s", fn->name, why.msg);
 	}
 	/* .Label "k" */
 	if (n != 1 || !json_is_object(value) || !json_is_string(args[0]))
-		return template_error(f, head->at, ".%.*s does not take these arguments",
+		return template_error(f, head->pos, ".%.*s does not take these arguments",
 				      (int)head->len, head->field);
 	ret = json_object_get(value, json_string_value(args[0]));
 
@@ -350,8 +350,8 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 /* Whether another operand follows, as opposed to the end of the command or action. */
 static bool is_at_template_operand(const struct format *f)
 {
-	return f->r == 0 && *f->at && *f->at != '|' && *f->at != ')' &&
-	       strncmp(f->at, "}}", 2) != 0 && strncmp(f->at, "-}}", 3) != 0;
+	return f->result == 0 && *f->pos && *f->pos != '|' && *f->pos != ')' &&
+	       strncmp(f->pos, "}}", 2) != 0 && strncmp(f->pos, "-}}", 3) != 0;
 }
 
 /* Whether the argument @value decides the result of @fn, so that the later ones are not evaluated. */
@@ -366,31 +366,31 @@ static json_t *eval_template_command(struct format *f, json_t *dot, json_t *pipe
 	struct format_head head = { 0 };
 	AUTO_JSON json_t *first = NULL;
 	json_t *args[ARGS_MAX + 1], *ret = NULL;
-	const bool skips = f->skips;
+	const bool was_skipping = f->is_skipping;
 	size_t n = 0;
 
 	skip_whitespace(f);
 	first = eval_template_operand(f, dot, &head);
 	for (skip_whitespace(f); is_at_template_operand(f); skip_whitespace(f)) {
-		struct format_head own = { 0 };
+		struct format_head arg_head = { 0 };
 
 		if (!head.function && !head.field)
 			template_error(
-				f, f->at,
+				f, f->pos,
 				"unexpected argument: the preceding operand is not a function");
 		else if (n == ARGS_MAX)
-			template_error(f, f->at, "more than %d arguments", ARGS_MAX);
-		else if ((args[n] = eval_template_operand(f, dot, &own)))
+			template_error(f, f->pos, "more than %d arguments", ARGS_MAX);
+		else if ((args[n] = eval_template_operand(f, dot, &arg_head)))
 			n++;
 		if (n > 0 && is_short_circuit(head.function, args[n - 1]))
-			f->skips = true;
+			f->is_skipping = true;
 	}
-	f->skips = skips;
+	f->is_skipping = was_skipping;
 	if (piped && !head.function && !head.field)
 		template_error(f, bar, "the text after | is not a function");
 	if (piped)
 		args[n++] = json_incref(piped);
-	if (f->r == 0)
+	if (f->result == 0)
 		ret = apply_template_arguments(f, &head, first, args, n);
 	while (n > 0)
 		json_decref(args[--n]);
@@ -402,9 +402,9 @@ static json_t *eval_template_pipeline(struct format *f, json_t *dot)
 {
 	json_t *value = eval_template_command(f, dot, NULL, NULL);
 
-	while (value && *f->at == '|') {
+	while (value && *f->pos == '|') {
 		AUTO_JSON json_t *piped = value;
-		const char *bar = f->at++;
+		const char *bar = f->pos++;
 
 		value = eval_template_command(f, dot, piped, bar);
 	}
@@ -422,15 +422,15 @@ static enum format_end eval_template_body(struct format *f, json_t *dot);
 static void expect_template_action_end(struct format *f)
 {
 	skip_whitespace(f);
-	if (strncmp(f->at, "-}}", 3) == 0) {
-		f->at += 3;
+	if (strncmp(f->pos, "-}}", 3) == 0) {
+		f->pos += 3;
 		skip_whitespace(f);
-	} else if (strncmp(f->at, "}}", 2) == 0) {
-		f->at += 2;
-	} else if (*f->at == '\0') {
-		template_error(f, f->at, "{{ without its }}");
+	} else if (strncmp(f->pos, "}}", 2) == 0) {
+		f->pos += 2;
+	} else if (*f->pos == '\0') {
+		template_error(f, f->pos, "{{ without its }}");
 	} else {
-		template_error(f, f->at, "unexpected '%c'", *f->at);
+		template_error(f, f->pos, "unexpected '%c'", *f->pos);
 	}
 }
 
@@ -438,7 +438,7 @@ static void expect_template_action_end(struct format *f)
 static char parse_template_assignment(struct format *f, struct format_variable ret[2])
 {
 	struct format_variable names[2] = { { 0 } };
-	const char *c = f->at;
+	const char *c = f->pos;
 	size_t n = 0;
 
 	do {
@@ -453,7 +453,7 @@ static char parse_template_assignment(struct format *f, struct format_variable r
 	if (strncmp(c, ":=", 2) != 0 && *c != '=')
 		return 0;
 	memcpy(ret, names, sizeof(names));
-	f->at = c + (*c == ':' ? 2 : 1);
+	f->pos = c + (*c == ':' ? 2 : 1);
 
 	return *c;
 }
@@ -462,22 +462,22 @@ static char parse_template_assignment(struct format *f, struct format_variable r
 static void eval_output_or_assignment(struct format *f, json_t *dot)
 {
 	struct format_variable names[2] = { { 0 } }, *v;
-	const char how = parse_template_assignment(f, names), *at;
+	const char assign_op = parse_template_assignment(f, names), *pos;
 	AUTO_JSON json_t *value = NULL;
 
 	skip_whitespace(f);
-	at = f->at;
+	pos = f->pos;
 	value = eval_template_pipeline(f, dot);
-	if (f->r == 0)
+	if (f->result == 0)
 		expect_template_action_end(f);
-	if (f->r < 0 || f->skips)
+	if (f->result < 0 || f->is_skipping)
 		return;
-	if (how == ':') {
+	if (assign_op == ':') {
 		declare_template_variable(f, &names[0], value);
-	} else if (how == '=') {
+	} else if (assign_op == '=') {
 		v = find_template_variable(f, names[0].name, names[0].len);
 		if (!v) {
-			template_error(f, at, "no variable '$%.*s': := declares it",
+			template_error(f, pos, "no variable '$%.*s': := declares it",
 				       (int)names[0].len, names[0].name);
 			return;
 		}
@@ -486,18 +486,18 @@ static void eval_output_or_assignment(struct format *f, json_t *dot)
 	} else {
 		template_print_value(value, f->out);
 		if (ftell(f->out) > OUTPUT_MAX)
-			template_error(f, at, "the output exceeds %d MiB", OUTPUT_MAX >> 20);
+			template_error(f, pos, "the output exceeds %d MiB", OUTPUT_MAX >> 20);
 	}
 }
 
 static enum format_end eval_template_branch(struct format *f, json_t *dot, bool taken)
 {
-	const bool skips = f->skips;
+	const bool was_skipping = f->is_skipping;
 	enum format_end end;
 
-	f->skips = skips || !taken;
+	f->is_skipping = was_skipping || !taken;
 	end = eval_template_body(f, dot);
-	f->skips = skips;
+	f->is_skipping = was_skipping;
 
 	return end;
 }
@@ -510,15 +510,15 @@ static enum format_end eval_range_loop(struct format *f, json_t *dot, const json
 	const size_t n = json_is_object(value) ? template_sorted_keys(value, &keys)
 					       : json_array_size(value);
 	const size_t variables = f->n_variables;
-	const char *body = f->at;
+	const char *body = f->pos;
 	enum format_end end = FORMAT_NO_END;
 
-	for (size_t i = 0; i < n && f->r == 0; i++) {
+	for (size_t i = 0; i < n && f->result == 0; i++) {
 		AUTO_JSON json_t *key = keys ? json_string_nocheck(keys[i])
 					     : json_integer((json_int_t)i);
 		json_t *item = keys ? json_object_get(value, keys[i]) : json_array_get(value, i);
 
-		f->at = body;
+		f->pos = body;
 		if (names[1].name)
 			declare_template_variable(f, &names[0], key);
 		declare_template_variable(f, &names[names[1].name ? 1 : 0], item);
@@ -533,7 +533,7 @@ static enum format_end eval_range_loop(struct format *f, json_t *dot, const json
 static void eval_control_block(struct format *f, json_t *dot, char kind)
 {
 	struct format_variable names[2] = { { 0 } };
-	const char *begin = f->at, *at;
+	const char *begin = f->pos, *pos;
 	const size_t variables = f->n_variables;
 	AUTO_JSON json_t *value = NULL;
 	enum format_end end;
@@ -543,16 +543,16 @@ static void eval_control_block(struct format *f, json_t *dot, char kind)
 	skip_whitespace(f);
 	(void)parse_template_assignment(f, names);
 	skip_whitespace(f);
-	at = f->at;
-	value = f->r == 0 ? eval_template_pipeline(f, dot) : NULL;
-	if (f->r == 0)
+	pos = f->pos;
+	value = f->result == 0 ? eval_template_pipeline(f, dot) : NULL;
+	if (f->result == 0)
 		expect_template_action_end(f);
-	if (f->r < 0)
+	if (f->result < 0)
 		return;
-	taken = !f->skips && template_is_truthy(value);
-	if (kind == 'r' && !f->skips && !json_is_array(value) && !json_is_object(value) &&
+	taken = !f->is_skipping && template_is_truthy(value);
+	if (kind == 'r' && !f->is_skipping && !json_is_array(value) && !json_is_object(value) &&
 	    !json_is_null(value)) {
-		template_error(f, at, "range expects a list, not %s", template_type_name(value));
+		template_error(f, pos, "range expects a list, not %s", template_type_name(value));
 		return;
 	}
 	if (kind != 'r')
@@ -561,21 +561,21 @@ static void eval_control_block(struct format *f, json_t *dot, char kind)
 				   : eval_template_branch(f, kind == 'w' ? value : dot, taken);
 	if (end == FORMAT_NO_END)
 		template_error(f, begin, "a block without its {{end}}");
-	if (end == FORMAT_ELSE && f->r == 0) {
-		begin = f->at;
+	if (end == FORMAT_ELSE && f->result == 0) {
+		begin = f->pos;
 		skip_whitespace(f);
-		if (identifier_length(f->at) == 0) {
+		if (identifier_length(f->pos) == 0) {
 			expect_template_action_end(f);
 			if (eval_template_branch(f, dot, !taken) != FORMAT_END)
 				template_error(f, begin, "an else without its {{end}}");
 		} else if (kind == 'i' && accept_keyword(f, "if")) {
-			const bool skips = f->skips;
+			const bool was_skipping = f->is_skipping;
 
-			f->skips = skips || taken;
+			f->is_skipping = was_skipping || taken;
 			eval_control_block(f, dot, 'i');
-			f->skips = skips;
+			f->is_skipping = was_skipping;
 		} else {
-			template_error(f, f->at,
+			template_error(f, f->pos,
 				       "else can only be followed by if, and only in an if block");
 		}
 	}
@@ -590,13 +590,13 @@ static enum format_end eval_template_action(struct format *f, json_t *dot)
 	const char *end;
 
 	skip_whitespace(f);
-	if (strncmp(f->at, "/*", 2) == 0) {
-		end = strstr(f->at + 2, "*/");
+	if (strncmp(f->pos, "/*", 2) == 0) {
+		end = strstr(f->pos + 2, "*/");
 		if (!end) {
-			template_error(f, f->at, "a comment without its */");
+			template_error(f, f->pos, "a comment without its */");
 			return FORMAT_NO_END;
 		}
-		f->at = end + 2;
+		f->pos = end + 2;
 		expect_template_action_end(f);
 		return FORMAT_NO_END;
 	}
@@ -620,18 +620,18 @@ static enum format_end eval_template_action(struct format *f, json_t *dot)
 /* Copies text up to the next "{{", which is consumed. Return: whether there is one. */
 static bool emit_literal_text(struct format *f)
 {
-	const char *begin = f->at, *open = strstr(begin, "{{");
+	const char *begin = f->pos, *open = strstr(begin, "{{");
 	size_t len = open ? (size_t)(open - begin) : strlen(begin);
 
-	f->at = open ? open + 2 : begin + len;
-	if (open && *f->at == '-' && isspace((unsigned char)f->at[1])) {
+	f->pos = open ? open + 2 : begin + len;
+	if (open && *f->pos == '-' && isspace((unsigned char)f->pos[1])) {
 		/* "{{- " removes the white space before it. */
 		while (len > 0 && strchr(" \t\r\n", begin[len - 1]))
 			len--;
-		f->at++;
+		f->pos++;
 	}
 	/* Expand \t and \n, which shell quotes pass literally. */
-	for (size_t i = 0; i < len && !f->skips; i++) {
+	for (size_t i = 0; i < len && !f->is_skipping; i++) {
 		char c = begin[i];
 
 		if (c == '\\' && i + 1 < len && (begin[i + 1] == 't' || begin[i + 1] == 'n'))
@@ -647,7 +647,7 @@ static enum format_end eval_template_body(struct format *f, json_t *dot)
 	const size_t variables = f->n_variables;
 	enum format_end end = FORMAT_NO_END;
 
-	while (end == FORMAT_NO_END && f->r == 0 && emit_literal_text(f)) {
+	while (end == FORMAT_NO_END && f->result == 0 && emit_literal_text(f)) {
 		if (++f->steps > STEPS_MAX)
 			template_error(f, f->template, "the template takes more than %d steps",
 				       STEPS_MAX);
@@ -666,10 +666,10 @@ static int render(const char *template, const json_t *value, bool is_heading, ch
 {
 	struct format f = {
 		.template = template,
-		.at = template,
+		.pos = template,
 		.root = (json_t *)(uintptr_t)value, /* only its reference count changes */
 		.is_heading = is_heading,
-		.e = e,
+		.err = e,
 	};
 	AUTO_JSON json_t *valid = json_string(template);
 	AUTO_FREE char *text = NULL;
@@ -678,19 +678,19 @@ static int render(const char *template, const json_t *value, bool is_heading, ch
 
 	if (!valid) { /* string literals become JSON values */
 		template_error(&f, template, "the template is not UTF-8");
-		return f.r;
+		return f.result;
 	}
 	f.out = xcheck_alloc(open_memstream(&text, &len));
 	end = eval_template_body(&f, f.root);
 	if (end != FORMAT_NO_END)
-		template_error(&f, f.at, "{{%s}} without a block",
+		template_error(&f, f.pos, "{{%s}} without a block",
 			       end == FORMAT_ELSE ? "else" : "end");
 	free(f.variables);
 	(void)xcheck_alloc(ferror(f.out) || fclose(f.out) != 0 ? NULL : text);
-	if (f.r == 0)
+	if (f.result == 0)
 		*ret = MOVE_PTR(text);
 
-	return f.r;
+	return f.result;
 }
 
 int template_render(const char *template, const json_t *value, char **ret, struct err *e)

@@ -84,10 +84,10 @@ typedef int format_writer(json_t *const *args, size_t n, FILE *out, struct err *
 /* Like format_writer, but returns a new reference, or NULL with @e set. */
 typedef json_t *format_maker(json_t *const *args, size_t n, struct err *e);
 
-/* @args has a letter per argument: s string, n number, l list, x any. @more: variadic */
+/* @arg_types has a letter per argument: s string, n number, l list, x any. */
 struct format_function {
-	const char *name, *args;
-	bool more;
+	const char *name, *arg_types;
+	bool is_variadic;
 	bool keeps_heading; /* in a table's heading, it returns a string argument unchanged */
 	format_writer *write;
 	format_maker *make;

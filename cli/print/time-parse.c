@@ -81,19 +81,19 @@ static int64_t scan_duration_unit(const char *text, size_t *ret_len)
 static const char *scan_duration_term(const char *text, int64_t *ret_ns)
 {
 	int64_t n = 0, ns, whole_ns;
-	long part;
+	long fraction;
 	size_t len;
 
 	if (*text != '.')
 		n = decimal_scan(&text, 0, FAR_SEC);
 	if (n < 0)
 		return NULL;
-	text = scan_fraction(text, &part);
+	text = scan_fraction(text, &fraction);
 	ns = scan_duration_unit(text, &len);
 	if (ns == 0 || __builtin_mul_overflow(n, ns, &whole_ns))
 		return NULL;
-	if (__builtin_add_overflow(whole_ns, (int64_t)((double)part / NSEC_PER_SEC * (double)ns),
-				   ret_ns))
+	if (__builtin_add_overflow(whole_ns,
+				   (int64_t)((double)fraction / NSEC_PER_SEC * (double)ns), ret_ns))
 		return NULL;
 
 	return text + len;
@@ -118,12 +118,12 @@ bool go_duration_parse(const char *text, int64_t *ret_ns)
 /* ---- dates --------------------------------------------------------------- */
 
 /* Accepts "Z", "+02:00" or "" (local time), which must end the string. */
-static bool parse_utc_offset(const char *text, int *ret_east, bool *ret_local)
+static bool parse_utc_offset(const char *text, int *ret_offset_s, bool *ret_local)
 {
 	int hours, minutes, sign = *text == '-' ? -1 : 1;
 	const char *colon;
 
-	*ret_east = 0;
+	*ret_offset_s = 0;
 	*ret_local = *text == '\0';
 	if (*text == '\0' || strcmp(text, "Z") == 0)
 		return true;
@@ -133,7 +133,7 @@ static bool parse_utc_offset(const char *text, int *ret_east, bool *ret_local)
 	if (!colon || *colon != ':' || !(text = scan_fixed_digits(colon + 1, 2, &minutes)) ||
 	    *text || hours > 23 || minutes > 59)
 		return false;
-	*ret_east = sign * (hours * 60 + minutes) * 60;
+	*ret_offset_s = sign * (hours * 60 + minutes) * 60;
 
 	return true;
 }
@@ -156,25 +156,25 @@ static const char *scan_time_of_day(const char *text, struct tm *tm, long *ret_n
 
 static bool parse_date(const char *text, struct timespec *ret)
 {
-	struct tm tm = { .tm_isdst = -1 }, same;
+	struct tm tm = { .tm_isdst = -1 }, normalized;
 	bool local;
-	int east;
+	int utc_offset_s;
 
 	if (!(text = scan_fixed_digits(text, 4, &tm.tm_year)) || *text != '-' ||
 	    !(text = scan_fixed_digits(text + 1, 2, &tm.tm_mon)) || *text != '-' ||
 	    !(text = scan_fixed_digits(text + 1, 2, &tm.tm_mday)) ||
 	    !(text = scan_time_of_day(text, &tm, &ret->tv_nsec)) ||
-	    !parse_utc_offset(text, &east, &local))
+	    !parse_utc_offset(text, &utc_offset_s, &local))
 		return false;
 	tm.tm_year -= 1900;
 	tm.tm_mon -= 1;
 	/* timegm() normalises an invalid day into the next month. */
-	same = tm;
-	(void)timegm(&same);
-	if (same.tm_mon != tm.tm_mon || tm.tm_mon < 0 || tm.tm_mon > 11 || tm.tm_mday < 1 ||
+	normalized = tm;
+	(void)timegm(&normalized);
+	if (normalized.tm_mon != tm.tm_mon || tm.tm_mon < 0 || tm.tm_mon > 11 || tm.tm_mday < 1 ||
 	    tm.tm_mday > 31 || tm.tm_hour > 23 || tm.tm_min > 59 || tm.tm_sec > 60)
 		return false;
-	ret->tv_sec = local ? mktime(&tm) : timegm(&tm) - east;
+	ret->tv_sec = local ? mktime(&tm) : timegm(&tm) - utc_offset_s;
 
 	return true;
 }

@@ -45,15 +45,15 @@
 struct connections {
 	struct ip_addr ips[CONNECTIONS_IPS]; /* the container's */
 	size_t n_ips;
-	uint8_t ports[65536 / 8];     /* bitmap of ports seen listening so far */
-	uint8_t reachable[65536 / 8]; /* of those, the ones that are not bound to loopback */
-	bool accepts;		      /* there is such a port */
-	size_t open;		      /* TCP connections */
+	uint8_t listen_ports[65536 / 8];    /* bitmap of ports seen listening so far */
+	uint8_t reachable_ports[65536 / 8]; /* of those, the ones that are not bound to loopback */
+	bool has_tcp;			    /* there is such a port */
+	size_t n_open;			    /* TCP connections */
 	struct ip_addr clients[NAMED_CLIENTS + 1]; /* their first distinct peers */
 	size_t n_clients;
 	bool has_udp;	    /* it has an unconnected UDP socket */
 	uint64_t datagrams; /* received since the namespace was created */
-	bool found;	    /* a namespace has one of the addresses */
+	bool has_netns;	    /* a namespace has one of the addresses */
 };
 
 static bool is_container_address(const struct connections *c, const struct ip_addr *ip)
@@ -67,7 +67,7 @@ static bool is_container_address(const struct connections *c, const struct ip_ad
 
 static void count_inbound_connection(struct connections *c, const struct ip_addr *client)
 {
-	c->open++;
+	c->n_open++;
 	for (size_t i = 0; i < c->n_clients; i++)
 		if (ip_equal(&c->clients[i], client))
 			return;
@@ -79,21 +79,22 @@ static void count_inbound_connection(struct connections *c, const struct ip_addr
 static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
-	const struct ip_addr own = sock_diag_parse_ip(m, m->id.idiag_src);
+	const struct ip_addr local_ip = sock_diag_parse_ip(m, m->id.idiag_src);
 	const uint16_t port = ntohs(m->id.idiag_sport);
 	struct connections *c = data;
 
 	if (m->idiag_state != TCP_LISTEN) {
 		const struct ip_addr client = sock_diag_parse_ip(m, m->id.idiag_dst);
 
-		if ((c->ports[port / 8] >> port % 8 & 1) && is_container_address(c, &own))
+		if ((c->listen_ports[port / 8] >> port % 8 & 1) &&
+		    is_container_address(c, &local_ip))
 			count_inbound_connection(c, &client);
 		return 0;
 	}
-	c->ports[port / 8] |= (uint8_t)(1 << port % 8);
-	if (ip_is_unspecified(&own) || is_container_address(c, &own)) {
-		c->reachable[port / 8] |= (uint8_t)(1 << port % 8);
-		c->accepts = true;
+	c->listen_ports[port / 8] |= (uint8_t)(1 << port % 8);
+	if (ip_is_unspecified(&local_ip) || is_container_address(c, &local_ip)) {
+		c->reachable_ports[port / 8] |= (uint8_t)(1 << port % 8);
+		c->has_tcp = true;
 	}
 
 	return 0;
@@ -103,10 +104,10 @@ static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 static int note_udp_listener(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
-	const struct ip_addr own = sock_diag_parse_ip(m, m->id.idiag_src);
+	const struct ip_addr local_ip = sock_diag_parse_ip(m, m->id.idiag_src);
 	struct connections *c = data;
 
-	c->has_udp |= ip_is_unspecified(&own) || is_container_address(c, &own);
+	c->has_udp |= ip_is_unspecified(&local_ip) || is_container_address(c, &local_ip);
 
 	return 0;
 }
@@ -158,7 +159,7 @@ static int read_proc_table(const char *path, char **ret, struct err *e)
 
 static int count_conns_in_current_netns(void *data, struct err *e)
 {
-	const uint32_t open = 0x1fff & ~(1u << TCP_TIME_WAIT | 1u << TCP_CLOSE);
+	const uint32_t open_states = 0x1fff & ~(1u << TCP_TIME_WAIT | 1u << TCP_CLOSE);
 	AUTO_FREE char *snmp = NULL, *snmp6 = NULL;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct connections *c = data;
@@ -166,9 +167,9 @@ static int count_conns_in_current_netns(void *data, struct err *e)
 
 	if (!netns_has_container_address(c))
 		return 0;
-	c->found = true;
+	c->has_netns = true;
 	if ((r = nl_open(NETLINK_SOCK_DIAG, &nl, e)) < 0 ||
-	    (r = sock_diag_each_tcp(nl, open, count_tcp_socket, c, e)) < 0 ||
+	    (r = sock_diag_each_tcp(nl, open_states, count_tcp_socket, c, e)) < 0 ||
 	    (r = sock_diag_each_listener(nl, IPPROTO_UDP, note_udp_listener, c, e)) < 0 ||
 	    (r = read_proc_table("/proc/thread-self/net/snmp", &snmp, e)) < 0 ||
 	    (r = read_proc_table("/proc/thread-self/net/snmp6", &snmp6, e)) < 0)
@@ -190,7 +191,7 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
 	AUTO(cache_clear) struct cache cache = { 0 };
 	int r = cache_load_attachments(env, NULL, container, &cache, e);
 
-	for (size_t i = 0; r == 0 && !c->found && i < cache.n; i++) {
+	for (size_t i = 0; r == 0 && !c->has_netns && i < cache.count; i++) {
 		AUTO_FD int fd = cache_entry_open_netns(&cache.entries[i], NULL);
 
 		if (fd >= 0)
@@ -201,7 +202,7 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
 }
 
 /*
- * Count in the container's namespace.  Return: 0 with open, has_udp and datagrams set in @c;
+ * Count in the container's namespace.  Return: 0 with n_open, has_udp and datagrams set in @c;
  * -ENOENT if no namespace has the addresses; another negative errno.
  */
 static int count_container_connections(const struct host_paths *env, const char *container,
@@ -209,12 +210,12 @@ static int count_container_connections(const struct host_paths *env, const char 
 {
 	int r;
 
-	c->open = c->n_clients = 0;
-	c->found = c->has_udp = false;
+	c->n_open = c->n_clients = 0;
+	c->has_netns = c->has_udp = false;
 	r = netns_each(count_conns_in_netns, c, e);
-	if (!c->found)
+	if (!c->has_netns)
 		r = count_conns_in_cached_netns(env, container, c, e);
-	if (c->found)
+	if (c->has_netns)
 		return 0;
 
 	return r < 0 ? r
@@ -265,17 +266,17 @@ int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, str
 /* The datagram counter, and when it was last seen to change. */
 struct udp_activity {
 	uint64_t datagrams;
-	int64_t at; /* ms */
+	int64_t changed_ms; /* ms */
 };
 
 static bool poll_udp_idle(const struct connections *c, struct udp_activity *udp)
 {
 	const int64_t now = clock_ms();
 
-	if (udp->at == 0 || udp->datagrams != c->datagrams)
+	if (udp->changed_ms == 0 || udp->datagrams != c->datagrams)
 		*udp = (struct udp_activity){ c->datagrams, now };
 
-	return !c->has_udp || now - udp->at >= UDP_IDLE_MS;
+	return !c->has_udp || now - udp->changed_ms >= UDP_IDLE_MS;
 }
 
 /* Append "NAME (ADDRESS)" for a container on one of the networks of @endpoints, or else the address. */
@@ -289,11 +290,11 @@ static void append_client(char *list, size_t size, const json_t *endpoints,
 	json_array_foreach(endpoints, i, endpoint) {
 		AUTO(zone_clear) struct dns_zone zone = { 0 };
 		const struct zone_entry *entry;
-		size_t at = 0;
+		size_t cursor = 0;
 
 		if (zone_read(zone_dir(), json_text(endpoint, "network"), &zone, NULL) < 0)
 			continue;
-		while ((entry = zone_find_entry(&zone, NAMES_IP, ip, &at)))
+		while ((entry = zone_find_entry(&zone, NAMES_IP, ip, &cursor)))
 			if (entry->names[0] && !entry->draining) {
 				text_append(list, size, ", ", "%s (%s)",
 					    container_name_strip_mark(entry->names[0]),
@@ -334,7 +335,7 @@ static int drain_timeout_error(const struct host_paths *env, const char *ref,
 				    : "gets no new connections";
 	char clients[256] = "";
 
-	if (c->open == 0)
+	if (c->n_open == 0)
 		return err_msg(e, ETIMEDOUT,
 			       "container %s %s, %s still receives UDP traffic after %u s", ref,
 			       state, is_last ? "and" : "but", wait_s);
@@ -343,7 +344,7 @@ static int drain_timeout_error(const struct host_paths *env, const char *ref,
 
 	return err_msg(e, ETIMEDOUT,
 		       "container %s %s, and %zu %sare still open after %u s, from %s%s", ref,
-		       state, c->open, is_last ? "" : "old ones ", wait_s, clients,
+		       state, c->n_open, is_last ? "" : "old ones ", wait_s, clients,
 		       c->n_clients > NAMED_CLIENTS ? " and others" : "");
 }
 
@@ -367,7 +368,7 @@ static const char *read_endpoints(const json_t *endpoints, struct connections *c
 int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
 			     int64_t deadline, unsigned int wait_s, struct err *e)
 {
-	const struct drain_limit limit = { .deadline = deadline, .wait_s = wait_s };
+	const struct drain_limit limit = { .deadline_ms = deadline, .wait_s = wait_s };
 
 	return drain_wait_within(env, ref, endpoints, &limit, e);
 }
@@ -377,15 +378,15 @@ int drain_wait_within(const struct host_paths *env, const char *ref, const json_
 {
 	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
 	const char *container = read_endpoints(endpoints, c);
-	struct udp_activity udp = { .at = 0 };
+	struct udp_activity udp = { .changed_ms = 0 };
 	int r;
 
 	if (!container)
 		return err_msg(e, EPROTO, "cannot drain %s: netd's response names no container",
 			       ref);
 	while ((r = count_container_connections(env, container, c, e)) == 0 &&
-	       (!poll_udp_idle(c, &udp) || c->open > 0)) {
-		if (clock_ms() >= limit->deadline)
+	       (!poll_udp_idle(c, &udp) || c->n_open > 0)) {
+		if (clock_ms() >= limit->deadline_ms)
 			return drain_timeout_error(env, ref, endpoints, c, limit->wait_s, e);
 		if (limit->check && limit->check(limit->ctx, e) < 0)
 			return -ECANCELED;
@@ -408,7 +409,7 @@ bool service_task_listens(const struct host_paths *env, json_t *task, const char
 	if (strcmp(proto, "udp") == 0)
 		return c->has_udp;
 
-	return port ? c->reachable[port / 8] >> port % 8 & 1 : c->accepts;
+	return port ? c->reachable_ports[port / 8] >> port % 8 & 1 : c->has_tcp;
 }
 
 int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e)

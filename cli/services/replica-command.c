@@ -92,31 +92,31 @@ static bool takes_next_word(const char *option)
 struct run_option {
 	char name[32]; /* without dashes; of -itp the last letter */
 	const char *value;
-	size_t first; /* the index of its first word */
+	size_t first_index; /* the index of its first word */
 };
 
 /*
  * Iterate over the options between "run" and the image: later words are arguments of the container's
- * command.  *@at: 0 at first; then the index of the next word
+ * command.  *@pos: 0 at first; then the index of the next word
  */
-static bool next_run_option(const json_t *command, size_t *at, struct run_option *ret)
+static bool next_run_option(const json_t *command, size_t *pos, struct run_option *ret)
 {
 	const char *word, *name;
 	size_t len;
 
-	if (*at == 0)
-		*at = find_run_argument(command) + 1;
-	word = get_command_argument(command, *at);
+	if (*pos == 0)
+		*pos = find_run_argument(command) + 1;
+	word = get_command_argument(command, *pos);
 	if (!is_option(word) || strcmp(word, "--") == 0)
 		return false;
-	ret->first = (*at)++;
+	ret->first_index = (*pos)++;
 	name = word[1] == '-' ? word + 2 : word + 1 + strspn(word + 1, "diPqt");
 	len = word[1] == '-' ? strcspn(name, "=") : strnlen(name, 1);
 	snprintf(ret->name, sizeof(ret->name), "%.*s", (int)len, name);
 	ret->value = name + len + (name[len] == '=');
 	/* An unknown option that another one follows has no value. */
-	if (takes_next_word(word) && !is_option(get_command_argument(command, *at)))
-		ret->value = get_command_argument(command, (*at)++);
+	if (takes_next_word(word) && !is_option(get_command_argument(command, *pos)))
+		ret->value = get_command_argument(command, (*pos)++);
 
 	return true;
 }
@@ -127,7 +127,7 @@ static const char *get_option_value(const json_t *command, const char *name)
 	const char *value = NULL;
 	struct run_option o;
 
-	for (size_t at = 0; next_run_option(command, &at, &o);)
+	for (size_t pos = 0; next_run_option(command, &pos, &o);)
 		if (strcmp(o.name, name) == 0)
 			value = o.value;
 
@@ -167,22 +167,22 @@ int replica_check_count(const json_t *command, size_t count, struct err *e)
 const char *replica_get_image(const json_t *command)
 {
 	struct run_option o;
-	size_t at = 0;
+	size_t pos = 0;
 
-	while (next_run_option(command, &at, &o))
+	while (next_run_option(command, &pos, &o))
 		if (strcmp(o.name, "rootfs") == 0)
 			return NULL;
-	if (strcmp(get_command_argument(command, at), "--") == 0)
-		at++;
+	if (strcmp(get_command_argument(command, pos), "--") == 0)
+		pos++;
 
-	return json_string_value(json_array_get(command, at));
+	return json_string_value(json_array_get(command, pos));
 }
 
 /* Whether @field is one of the parts of @value between colons and commas. */
 static bool has_field(const char *value, const char *field)
 {
-	for (const char *at = value; *at; at += strcspn(at, ":,"), at += *at != '\0')
-		if (strcspn(at, ":,") == strlen(field) && strncmp(at, field, strlen(field)) == 0)
+	for (const char *pos = value; *pos; pos += strcspn(pos, ":,"), pos += *pos != '\0')
+		if (strcspn(pos, ":,") == strlen(field) && strncmp(pos, field, strlen(field)) == 0)
 			return true;
 
 	return false;
@@ -209,7 +209,7 @@ const char *replica_find_exclusive_resource(const json_t *command)
 {
 	struct run_option o;
 
-	for (size_t at = 0; next_run_option(command, &at, &o);) {
+	for (size_t pos = 0; next_run_option(command, &pos, &o);) {
 		if (is_writable_volume(&o))
 			return "a writable volume";
 		if (word_in_list(" p publish ", o.name))
@@ -257,9 +257,10 @@ static void append_arguments(json_t *command, const char *const words[])
 
 bool replica_commands_share_engine(const json_t *a, const json_t *b)
 {
-	AUTO_JSON json_t *of_a = copy_engine_argv_prefix(a), *of_b = copy_engine_argv_prefix(b);
+	AUTO_JSON json_t *a_prefix = copy_engine_argv_prefix(a),
+			 *b_prefix = copy_engine_argv_prefix(b);
 
-	return json_equal(of_a, of_b);
+	return json_equal(a_prefix, b_prefix);
 }
 
 /* Return: the label that tells the tasks of this command from those of others, for free(). */
@@ -273,7 +274,7 @@ static char *make_command_label(const struct replica_service *s)
 static void append_labels(json_t *to, const struct replica_service *s)
 {
 	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name), *hash = make_command_label(s);
-	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started);
+	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started_us);
 
 	append_arguments(to, (const char *const[]){ "--label", label, "--label", hash, "--label",
 						    started, NULL });
@@ -297,7 +298,7 @@ json_t *replica_build_run_command(const struct replica_service *s, const char *n
 {
 	json_t *ret = copy_engine_argv_prefix(s->command);
 	struct run_option o;
-	size_t at = 0;
+	size_t pos = 0;
 
 	append_arguments(ret,
 			 (const char *const[]){ "run", "--detach", "--name", name, "--network",
@@ -307,16 +308,16 @@ json_t *replica_build_run_command(const struct replica_service *s, const char *n
 	if (!replica_command_has_option(s->command, "rm") &&
 	    !replica_command_has_option(s->command, "restart"))
 		append_arguments(ret, (const char *const[]){ "--restart", "always", NULL });
-	while (next_run_option(s->command, &at, &o)) {
+	while (next_run_option(s->command, &pos, &o)) {
 		if (!is_repeated_network(&o, s->network))
-			copy_arguments(ret, s->command, o.first, at);
+			copy_arguments(ret, s->command, o.first_index, pos);
 		/* The last value wins, and heddle finds the container by its labels and its name. */
 		if (is_reserved_label(&o))
 			append_labels(ret, s);
 		if (strcmp(o.name, "name") == 0 && !*o.value)
 			append_arguments(ret, (const char *const[]){ "--name", name, NULL });
 	}
-	copy_arguments(ret, s->command, at, json_array_size(s->command));
+	copy_arguments(ret, s->command, pos, json_array_size(s->command));
 
 	return ret;
 }
@@ -332,9 +333,9 @@ json_t *replica_build_pull_command(const struct replica_service *s)
 	if (strcasecmp(get_option_value(s->command, "pull") ?: "", "never") == 0)
 		return NULL;
 	ret = replica_build_command(s, "pull", NULL);
-	for (size_t at = 0; next_run_option(s->command, &at, &o);)
+	for (size_t pos = 0; next_run_option(s->command, &pos, &o);)
 		if (word_in_list(shared_options, o.name))
-			copy_arguments(ret, s->command, o.first, at);
+			copy_arguments(ret, s->command, o.first_index, pos);
 	append_arguments(ret, (const char *const[]){ "--", replica_get_image(s->command), NULL });
 
 	return ret;
@@ -384,8 +385,8 @@ json_t *replica_build_command(const struct replica_service *s, const char *words
 {
 	json_t *ret = copy_engine_argv_prefix(s->command);
 
-	for (const char *at = words; *at; at += strcspn(at, " "), at += *at == ' ')
-		(void)json_array_append_new(ret, json_stringn(at, strcspn(at, " ")));
+	for (const char *pos = words; *pos; pos += strcspn(pos, " "), pos += *pos == ' ')
+		(void)json_array_append_new(ret, json_stringn(pos, strcspn(pos, " ")));
 	(void)json_array_extend(ret, names);
 
 	return ret;
@@ -432,8 +433,8 @@ void replica_lists_clear(struct replica_lists *lists)
 {
 	json_decref(lists->all);
 	json_decref(lists->running);
-	json_decref(lists->ended);
-	json_decref(lists->misplaced);
+	json_decref(lists->stopped);
+	json_decref(lists->off_network);
 	*lists = (struct replica_lists){ 0 };
 }
 
@@ -478,20 +479,21 @@ struct replica_lists replica_parse_list(const struct replica_service *s, const c
 	const struct replica_lists lists = { json_array(), json_array(), json_array(),
 					     json_array() };
 
-	for (const char *at = text; *at; at += strcspn(at, "\n"), at += *at == '\n') {
-		AUTO_FREE char *line = xstrndup(at, strcspn(at, "\n"));
+	for (const char *pos = text; *pos; pos += strcspn(pos, "\n"), pos += *pos == '\n') {
+		AUTO_FREE char *line = xstrndup(pos, strcspn(pos, "\n"));
 		AUTO_FREE char *name = xstrndup(line, strcspn(line, " "));
 		const char *state = line + strlen(name);
 		/* Podman 4.3 prints the status instead: "Up 2 seconds ago". */
-		bool runs = strncmp(state, " running", 8) == 0 || strncmp(state, " Up ", 4) == 0;
+		bool is_running = strncmp(state, " running", 8) == 0 ||
+				  strncmp(state, " Up ", 4) == 0;
 
 		if (replica_parse_number(s->name, name) == 0 &&
 		    !replica_list_has(fixed_names, name))
 			continue;
 		insert_by_number(lists.all, s->name, name);
-		insert_by_number(runs ? lists.running : lists.ended, s->name, name);
-		if (runs && is_on_other_network(line, s->network))
-			insert_by_number(lists.misplaced, s->name, name);
+		insert_by_number(is_running ? lists.running : lists.stopped, s->name, name);
+		if (is_running && is_on_other_network(line, s->network))
+			insert_by_number(lists.off_network, s->name, name);
 	}
 
 	return lists;
@@ -531,11 +533,11 @@ int64_t replica_get_start_time(const json_t *container)
 bool replica_has_own_label(const json_t *container, const json_t *image)
 {
 	static const char *const keys[] = { LABEL, COMMAND_LABEL, STARTED_LABEL };
-	const json_t *own = json_object_get(json_object_get(container, "Config"), "Labels");
+	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
 	const json_t *inherited = json_object_get(json_object_get(image, "Config"), "Labels");
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (strcmp(json_text(own, keys[i]), json_text(inherited, keys[i])) != 0)
+		if (strcmp(json_text(labels, keys[i]), json_text(inherited, keys[i])) != 0)
 			return true;
 
 	return false;

@@ -26,7 +26,7 @@ struct err;
 struct replica_service {
 	const char *name, *network;
 	const json_t *command;
-	int64_t started;       /* microseconds since 1970, for the label heddle.started */
+	int64_t started_us;    /* microseconds since 1970, for the label heddle.started */
 	const char *directory; /* in which the engine runs; NULL: the current one */
 };
 
@@ -79,8 +79,8 @@ json_t *replica_build_command(const struct replica_service *s, const char *words
 /* Arrays of containers' names.  A fixed name comes first, and the others ascend by number. */
 struct replica_lists {
 	json_t *all;
-	json_t *running, *ended;
-	json_t *misplaced; /* those of @running that are not on the service's network */
+	json_t *running, *stopped;
+	json_t *off_network; /* those of @running that are not on the service's network */
 };
 
 /**

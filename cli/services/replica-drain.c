@@ -126,7 +126,7 @@ int replica_drain_tasks(const struct host_paths *env, const char *service_id, co
 		return 0;
 	if (response)
 		drain_wait_for_peers(response);
-	limit->deadline = clock_ms() + 1000 * (int64_t)limit->wait_s;
+	limit->deadline_ms = clock_ms() + 1000 * (int64_t)limit->wait_s;
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		const char *name = replica_name_at(names, i);
 		const json_t *endpoints = json_object_get(draining, name);
@@ -155,7 +155,7 @@ int replica_drain_permanently(const struct host_paths *env, const char *ref, uns
 	if (r < 0 || wait_s == 0)
 		return r;
 	drain_wait_for_peers(response);
-	limit.deadline = clock_ms() + 1000 * (int64_t)wait_s;
+	limit.deadline_ms = clock_ms() + 1000 * (int64_t)wait_s;
 
 	return wait_for_connections(env, ref, endpoints, &limit, e);
 }
@@ -173,7 +173,7 @@ int replica_drain_release(const struct host_paths *env, const char *name, struct
 
 	if (r == 0 && replica_drain_is_temporary(env, name))
 		r = service_undrain_container(env, name, e);
-	if (r < 0 && e->cni != CNI_E_UNKNOWN)
+	if (r < 0 && e->cni_code != CNI_E_UNKNOWN)
 		return r;
 	replica_drain_unmark(env, name);
 

@@ -50,22 +50,22 @@ static int run_in_directory(const char *directory, const json_t *command, int ti
 
 int replica_engine_run(const struct replica_service *s, json_t *command, char **ret, struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	AUTO_JSON json_t *owned = command;
 	const char *engine = json_string_value(json_array_get(owned, 0));
-	const int r =
-		run_in_directory(s->directory, owned, ret ? ENGINE_PATIENT_TIMEOUT_S : 0, &end, e);
+	const int r = run_in_directory(s->directory, owned, ret ? ENGINE_PATIENT_TIMEOUT_S : 0,
+				       &result, e);
 
 	if (r < 0)
 		return r;
-	if (end.status != 0) {
-		AUTO_FREE char *cause = replica_parse_engine_error(end.errors);
+	if (result.status != 0) {
+		AUTO_FREE char *cause = replica_parse_engine_error(result.errors);
 
 		return err_msg(e, EIO, "%s failed: %s", engine,
 			       *cause ? cause : "it printed no error");
 	}
 	if (ret)
-		*ret = MOVE_PTR(end.output);
+		*ret = MOVE_PTR(result.output);
 
 	return 0;
 }
@@ -99,13 +99,13 @@ char *replica_engine_read_log(const struct replica_service *s, const char *name)
 {
 	AUTO_JSON json_t *names = json_pack("[s]", name);
 	AUTO_JSON json_t *command = replica_build_command(s, "logs --tail 10", names);
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	if (run_in_directory(s->directory, command, ENGINE_COMMAND_TIMEOUT_S, &end, NULL) < 0 ||
-	    end.status != 0 || (!*end.output && !*end.errors))
+	if (run_in_directory(s->directory, command, ENGINE_COMMAND_TIMEOUT_S, &result, NULL) < 0 ||
+	    result.status != 0 || (!*result.output && !*result.errors))
 		return NULL;
 
-	return xasprintf("%s%s", end.output, end.errors);
+	return xasprintf("%s%s", result.output, result.errors);
 }
 
 int replica_engine_ensure_image(const struct replica_service *s, struct err *e)
@@ -172,29 +172,29 @@ static int fetch_lists(const struct replica_set *set, json_t *command, struct re
 
 int replica_engine_list(struct replica_set *set, struct err *e)
 {
-	AUTO(replica_lists_clear) struct replica_lists found = { 0 }, same = { 0 };
-	AUTO_JSON json_t *foreign = json_array(), *placed = NULL;
+	AUTO(replica_lists_clear) struct replica_lists found = { 0 }, same_command = { 0 };
+	AUTO_JSON json_t *foreign = json_array(), *on_network = NULL;
 	const struct replica_service *s = &set->service;
 	int r = fetch_lists(set, replica_build_list_command(s), &found, e);
 
 	if (r == 0 && json_array_size(found.all) > 0)
-		r = fetch_lists(set, replica_build_list_current_command(s), &same, e);
+		r = fetch_lists(set, replica_build_list_current_command(s), &same_command, e);
 	if (r == 0 && json_array_size(found.all) > 0)
 		r = find_foreign_containers(s, found.all, foreign, e);
 	if (r < 0)
 		return r;
 	replica_lists_clear(&set->tasks);
-	json_decref(set->current);
+	json_decref(set->up_to_date);
 	json_decref(set->outdated);
 	set->tasks = (struct replica_lists){
 		.all = replica_list_subtract(found.all, foreign),
 		.running = replica_list_subtract(found.running, foreign),
-		.ended = replica_list_subtract(found.ended, foreign),
-		.misplaced = replica_list_subtract(found.misplaced, foreign),
+		.stopped = replica_list_subtract(found.stopped, foreign),
+		.off_network = replica_list_subtract(found.off_network, foreign),
 	};
-	placed = replica_list_subtract(set->tasks.all, set->tasks.misplaced);
-	set->current = replica_list_intersect(placed, same.all);
-	set->outdated = replica_list_subtract(set->tasks.running, set->current);
+	on_network = replica_list_subtract(set->tasks.all, set->tasks.off_network);
+	set->up_to_date = replica_list_intersect(on_network, same_command.all);
+	set->outdated = replica_list_subtract(set->tasks.running, set->up_to_date);
 
 	return 0;
 }
@@ -277,31 +277,31 @@ static int rename_task(struct replica_set *set, const char *from, const char *to
 
 int replica_engine_vacate_name(struct replica_set *set, const char *name, struct err *e)
 {
-	AUTO_FREE char *spare = choose_numbered_name(set);
+	AUTO_FREE char *temp_name = choose_numbered_name(set);
 	int r;
 
 	if (!replica_list_has(set->tasks.all, name))
 		return 0;
 	r = replica_set_store_progress(set, "renamedFrom", json_string(name), e);
 	if (r == 0)
-		r = replica_set_store_progress(set, "renamed", json_string(spare), e);
+		r = replica_set_store_progress(set, "renamed", json_string(temp_name), e);
 
-	return r < 0 ? r : rename_task(set, name, spare, e);
+	return r < 0 ? r : rename_task(set, name, temp_name, e);
 }
 
 /* Undo replica_engine_vacate_name(), unless a new task has the name. */
 static int restore_name(struct replica_set *set, struct err *e)
 {
-	const char *spare = replica_set_get_progress(set, "renamed");
+	const char *temp_name = replica_set_get_progress(set, "renamed");
 	const char *name = replica_set_get_progress(set, "renamedFrom");
 	int r = 0;
 
-	if (name && replica_list_has(set->tasks.all, spare)) {
+	if (name && replica_list_has(set->tasks.all, temp_name)) {
 		if (replica_list_has(set->tasks.all, name))
 			return 0;
 		r = replica_set_store_name(set, name, e);
 		if (r == 0)
-			r = rename_task(set, spare, name, e);
+			r = rename_task(set, temp_name, name, e);
 	}
 	if (r == 0)
 		r = replica_set_store_progress(set, "renamed", NULL, e);
@@ -421,7 +421,7 @@ static int remove_unready_task(struct replica_set *set, struct err *e)
 
 static int end_temporary_drains(struct replica_set *set, struct err *e)
 {
-	const char *unmarked = replica_set_get_progress(set, "drained");
+	const char *legacy_drained = replica_set_get_progress(set, "drained");
 	const char *stopped = replica_set_get_progress(set, "stopped");
 	struct err why = { 0 };
 
@@ -434,9 +434,9 @@ static int end_temporary_drains(struct replica_set *set, struct err *e)
 	}
 	if (stopped)
 		(void)replica_drain_release(set->env, stopped, &why);
-	if (unmarked) {
-		(void)service_hold_container(set->env, unmarked, false, &why);
-		(void)service_undrain_container(set->env, unmarked, &why);
+	if (legacy_drained) {
+		(void)service_hold_container(set->env, legacy_drained, false, &why);
+		(void)service_undrain_container(set->env, legacy_drained, &why);
 	}
 
 	return replica_set_store_progress(set, "drained", NULL, e);

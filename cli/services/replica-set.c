@@ -64,12 +64,12 @@ static void upgrade_document(struct replica_set *set)
 static int read_service(struct replica_set *set, struct err *e)
 {
 	struct replica_service *s = &set->service;
-	json_error_t where;
+	json_error_t json_error;
 	int r;
 
-	if (json_unpack_ex(set->doc, &where, 0, "{s:s, s:s, s:o}", "service", &s->name, "network",
-			   &s->network, "command", &s->command) < 0)
-		return err_msg(e, EINVAL, "%s: %s", set->path, where.text);
+	if (json_unpack_ex(set->doc, &json_error, 0, "{s:s, s:s, s:o}", "service", &s->name,
+			   "network", &s->network, "command", &s->command) < 0)
+		return err_msg(e, EINVAL, "%s: %s", set->path, json_error.text);
 	s->directory = json_string_value(json_object_get(set->doc, "directory"));
 	upgrade_document(set);
 	r = replica_check_names(s, e);
@@ -82,13 +82,13 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 {
 	AUTO_FREE char *lock = xasprintf("service tasks %s", name);
 	AUTO_FREE char *by_id = id ? xasprintf("%s/services/%s.json", env->state_dir, id) : NULL;
-	json_error_t where;
+	json_error_t json_error;
 	struct timeval now;
 
 	/* A user who may not lock has a state directory of their own, or none. */
 	*ret = (struct replica_set){ .env = env, .lock = lock_acquire(lock, LOCK_MS) };
 	(void)gettimeofday(&now, NULL);
-	ret->service.started = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
+	ret->service.started_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
 	if (ret->lock == -ETIMEDOUT)
 		return err_msg(e, EBUSY,
 			       "another heddle command is changing the tasks of service %s on this "
@@ -101,10 +101,10 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 		return err_msg(e, ENOENT,
 			       "this host has no command that starts a task: append one, such as "
 			       "-- podman run IMAGE");
-	ret->doc = json_load_file(ret->path, 0, &where);
+	ret->doc = json_load_file(ret->path, 0, &json_error);
 
 	return ret->doc ? read_service(ret, e)
-			: err_msg(e, EINVAL, "%s: %s", ret->path, where.text);
+			: err_msg(e, EINVAL, "%s: %s", ret->path, json_error.text);
 }
 
 void replica_set_clear(struct replica_set *set)
@@ -115,7 +115,7 @@ void replica_set_clear(struct replica_set *set)
 	json_decref(set->doc);
 	free(set->current_directory);
 	replica_lists_clear(&set->tasks);
-	json_decref(set->current);
+	json_decref(set->up_to_date);
 	json_decref(set->outdated);
 	*set = (struct replica_set){ .env = NULL };
 }
@@ -134,8 +134,10 @@ static int write_file(const struct replica_set *set, struct err *e)
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", dir);
 	r = json_file_save(fd, set->doc, JSON_INDENT(2),
-			   (struct file_new){
-				   .name = name, .temp = temp, .mode = 0600, .durable = true });
+			   (struct file_new){ .name = name,
+					      .temp_name = temp,
+					      .mode = 0600,
+					      .durable = true });
 
 	return r < 0 ? err_sys(e, -r, "write %s", set->path) : 0;
 }
@@ -158,7 +160,7 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 int replica_set_store_command(struct replica_set *set, const char *id, struct err *e)
 {
 	const struct replica_service *s = &set->service;
-	AUTO_FREE char *before = NULL;
+	AUTO_FREE char *old_path = NULL;
 	int r = cni_validate_id(id, "the service's ID", CNI_E_CONFIG, e);
 	json_t *doc;
 
@@ -172,7 +174,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	(void)json_object_update_missing(doc, set->doc);
 	if (!json_object_get(doc, "names"))
 		(void)json_object_set_new(doc, "names", json_array());
-	before = set->path;
+	old_path = set->path;
 	set->path = xasprintf("%s/services/%s.json", set->env->state_dir, id);
 	json_decref(set->doc);
 	set->doc = doc;
@@ -180,18 +182,18 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	if (r == 0)
 		r = write_file(set, e);
 	/* That file belonged to an earlier service with this name. */
-	if (r == 0 && before && strcmp(before, set->path) != 0)
-		(void)unlink(before);
+	if (r == 0 && old_path && strcmp(old_path, set->path) != 0)
+		(void)unlink(old_path);
 
 	return r;
 }
 
 int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e)
 {
-	const json_t *before = json_object_get(set->doc, key);
+	const json_t *old_value = json_object_get(set->doc, key);
 	AUTO_JSON json_t *owned = value;
 
-	if ((!before && !owned) || json_equal(before, owned))
+	if ((!old_value && !owned) || json_equal(old_value, owned))
 		return 0;
 	if (owned)
 		(void)json_object_set(set->doc, key, owned);

@@ -42,8 +42,8 @@ struct replica_set {
 	char *current_directory;
 	/* From replica_engine_list(). */
 	struct replica_lists tasks;
-	json_t *current;  /* the tasks, running or not, with @service's command and network */
-	json_t *outdated; /* the other running ones */
+	json_t *up_to_date; /* the tasks, running or not, with @service's command and network */
+	json_t *outdated;   /* the other running ones */
 };
 
 /**

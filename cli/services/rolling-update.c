@@ -49,16 +49,16 @@ static void print_progress(const struct rolling_update *u, const char *name, con
 
 static int wait_until_ready(struct rolling_update *u, struct err *e)
 {
-	const unsigned int limit_s = u->start_s ?: UPDATE_PORT_WAIT_S;
-	int64_t since = clock_ms();
+	const unsigned int limit_s = u->start_timeout_s ?: UPDATE_PORT_WAIT_S;
+	int64_t start_ms = clock_ms();
 	int r = 0;
 
 	notice_wait_begin("the tasks of %s to become ready", u->set.service.name);
 	while (!interrupted) {
 		r = task_watch_check(&u->watch, e);
-		if (r == TASK_AWAITS_CHECK && u->start_s == 0)
-			since = clock_ms();
-		if (r > TASK_READY && clock_ms() - since >= 1000 * (int64_t)limit_s)
+		if (r == TASK_AWAITS_CHECK && u->start_timeout_s == 0)
+			start_ms = clock_ms();
+		if (r > TASK_READY && clock_ms() - start_ms >= 1000 * (int64_t)limit_s)
 			r = err_wrap(e, -ETIMEDOUT, "not ready after %u s (--start-timeout)",
 				     limit_s);
 		if (r <= TASK_READY)
@@ -76,7 +76,7 @@ static int check_new_tasks(struct rolling_update *u, struct err *e)
 	const int r = interrupted ? err_msg(e, EINTR, "interrupted")
 				  : task_watch_check(&u->watch, e);
 
-	u->checked_at = clock_ms();
+	u->last_check_ms = clock_ms();
 
 	return r;
 }
@@ -85,24 +85,25 @@ static int check_new_tasks_if_due(void *ctx, struct err *e)
 {
 	struct rolling_update *u = ctx;
 
-	return clock_ms() - u->checked_at >= MONITOR_POLL_MS ? check_new_tasks(u, e) : 0;
+	return clock_ms() - u->last_check_ms >= MONITOR_POLL_MS ? check_new_tasks(u, e) : 0;
 }
 
 /* Check the new tasks for UPDATE_MONITOR_S.  The last check begins after that time. */
 static int monitor_new_tasks(struct rolling_update *u, struct err *e)
 {
-	const int64_t end = clock_ms() + 1000 * (int64_t)UPDATE_MONITOR_S;
+	const int64_t deadline_ms = clock_ms() + 1000 * (int64_t)UPDATE_MONITOR_S;
 	bool is_over = false;
 	int r = 0;
 
 	notice_wait_begin("the tasks of %s to stay healthy for %d s", u->set.service.name,
 			  UPDATE_MONITOR_S);
 	while (r == 0 && !is_over) {
-		const int64_t left = end - clock_ms();
+		const int64_t left_ms = deadline_ms - clock_ms();
 
-		if (left > 0)
-			(void)poll(NULL, 0, left < MONITOR_POLL_MS ? (int)left : MONITOR_POLL_MS);
-		is_over = clock_ms() >= end;
+		if (left_ms > 0)
+			(void)poll(NULL, 0,
+				   left_ms < MONITOR_POLL_MS ? (int)left_ms : MONITOR_POLL_MS);
+		is_over = clock_ms() >= deadline_ms;
 		r = check_new_tasks(u, e);
 	}
 	notice_wait_end();
@@ -150,14 +151,15 @@ static int add_task(struct rolling_update *u, struct err *e)
 /* Return: the old task to replace next, or else the one that an unfinished update has stopped; or NULL. */
 static const char *find_predecessor(const struct replica_set *set)
 {
-	const size_t left = json_array_size(set->outdated);
+	const size_t n_outdated = json_array_size(set->outdated);
 	const char *stopped = replica_set_get_progress(set, "renamed")
 				      ?: replica_set_get_progress(set, "stopped");
 
-	if (left > 0)
-		return replica_name_at(set->outdated, left - 1);
+	if (n_outdated > 0)
+		return replica_name_at(set->outdated, n_outdated - 1);
 	/* In a rollback, the stopped task may have the command in use, and then is not an old one. */
-	if (!replica_list_has(set->tasks.all, stopped) || replica_list_has(set->current, stopped))
+	if (!replica_list_has(set->tasks.all, stopped) ||
+	    replica_list_has(set->up_to_date, stopped))
 		return NULL;
 
 	return stopped;
@@ -174,8 +176,8 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 	const size_t watched = json_object_size(u->watch.tasks);
 	int r;
 
-	for (size_t i = 0; i < json_array_size(set->current); i++) {
-		const char *name = replica_name_at(set->current, i);
+	for (size_t i = 0; i < json_array_size(set->up_to_date); i++) {
+		const char *name = replica_name_at(set->up_to_date, i);
 
 		if (json_object_get(u->watch.tasks, name))
 			continue;
@@ -196,7 +198,7 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 /* Drain and stop an old task, unless a new one fails before. */
 static int stop_old_task(struct rolling_update *u, const char *name, struct err *e)
 {
-	struct drain_limit limit = { .wait_s = u->drain_s,
+	struct drain_limit limit = { .wait_s = u->drain_timeout_s,
 				     .check = check_new_tasks_if_due,
 				     .ctx = u };
 	AUTO_JSON json_t *names = json_pack("[s]", name);
@@ -205,7 +207,7 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 
 	print_progress(u, name, "draining");
 	r = replica_drain_tasks(u->set.env, u->watch.service_id, names, &limit, e);
-	u->keeps_drain = replica_drain_is_permanent(u->set.env, u->watch.service_id, name);
+	u->was_user_drained = replica_drain_is_permanent(u->set.env, u->watch.service_id, name);
 	if (r == 0)
 		r = check_new_tasks(u, e);
 	if (r == 0)
@@ -225,7 +227,7 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 /* If the new tasks are still healthy, store their command and remove the stopped tasks. */
 static int commit_replacement(struct rolling_update *u, struct err *e)
 {
-	AUTO_JSON json_t *ended = json_copy(u->set.tasks.ended);
+	AUTO_JSON json_t *ended = json_copy(u->set.tasks.stopped);
 	int r = check_new_tasks(u, e);
 
 	if (r == 0)
@@ -285,11 +287,11 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 	struct err ignored = { 0 };
 	int r;
 
-	if (!replica_list_has(set->tasks.ended, name) ||
+	if (!replica_list_has(set->tasks.stopped, name) ||
 	    json_array_size(set->tasks.running) >= u->replicas)
 		return 0;
 	r = replica_drain_hold(set->env, name, e);
-	if (u->keeps_drain)
+	if (u->was_user_drained)
 		replica_drain_unmark(set->env, name);
 	if (r == 0)
 		r = replica_engine_run_on(&set->service, "start", name, e);
@@ -321,7 +323,7 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 		notice_warn("%s", why.msg);
 	/* Without the saved number, the next update would count a replaced task as well. */
 	if (json_array_size(set->tasks.running) == u->replicas &&
-	    json_array_size(set->tasks.ended) == 0)
+	    json_array_size(set->tasks.stopped) == 0)
 		(void)replica_set_store(set, "update", NULL, &why);
 
 	return err_msg(e, -r,
@@ -342,9 +344,9 @@ static bool is_complete(const struct rolling_update *u)
 /* Return: the old task to replace next, for free(); or NULL. */
 static char *choose_old_task(const struct replica_set *set)
 {
-	const size_t left = json_array_size(set->outdated);
+	const size_t n_outdated = json_array_size(set->outdated);
 
-	return left > 0 ? xstrdup(replica_name_at(set->outdated, left - 1)) : NULL;
+	return n_outdated > 0 ? xstrdup(replica_name_at(set->outdated, n_outdated - 1)) : NULL;
 }
 
 /* Replace an old task; or only add or remove one, if too few or too many are running. */
@@ -380,7 +382,7 @@ static int prepare_stop_first(struct rolling_update *u, struct err *e)
 {
 	const int r = replica_engine_ensure_image(&u->set.service, e);
 
-	return r < 0 ? r : replica_engine_stop(&u->set, u->set.tasks.ended, e);
+	return r < 0 ? r : replica_engine_stop(&u->set, u->set.tasks.stopped, e);
 }
 
 static int check_fixed_name(const struct rolling_update *u, struct err *e)

@@ -23,15 +23,16 @@ struct rolling_update {
 	const json_t *service; /* netd's service.inspect */
 	json_t *command;       /* the new one */
 	bool stop_first;
-	unsigned int drain_s; /* time limit for an old task's connections */
-	unsigned int start_s; /* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
-	bool quiet;	      /* print no progress */
+	unsigned int drain_timeout_s; /* time limit for an old task's connections */
+	unsigned int
+		start_timeout_s; /* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
+	bool quiet;		 /* print no progress */
 	/* The rest is zeroed by the caller, and freed by rolling_update_clear(). */
 	struct replica_set set;
 	struct task_watch watch; /* of the tasks that run @command */
 	size_t replicas;	 /* the number of tasks to end with */
-	int64_t checked_at;	 /* ms of clock_ms(): the last look at @watch */
-	bool keeps_drain;	 /* the user had drained the old task that was stopped last */
+	int64_t last_check_ms;	 /* ms of clock_ms(): the last look at @watch */
+	bool was_user_drained;	 /* the user had drained the old task that was stopped last */
 };
 
 /*

@@ -11,16 +11,16 @@
 
 static bool matches_prefix(const json_t *value, const char *text)
 {
-	const char *all = json_string_value(value);
+	const char *string = json_string_value(value);
 
-	return all && strncmp(all, text, strlen(text)) == 0;
+	return string && strncmp(string, text, strlen(text)) == 0;
 }
 
 static bool matches_ignoring_case(const json_t *value, const char *text)
 {
-	const char *all = json_string_value(value);
+	const char *string = json_string_value(value);
 
-	return all && strcasecmp(all, text) == 0;
+	return string && strcasecmp(string, text) == 0;
 }
 
 /* "key" or "key=value" */
@@ -42,7 +42,7 @@ static const struct select_rule {
 	const char *key, *field;
 	bool (*matches)(const json_t *value, const char *text);
 	enum service_filter_kind kind;
-	bool all; /* all values of the key must match, not just one */
+	bool needs_all; /* all values of the key must match, not just one */
 } rules[] = {
 	{ "id", "ID", matches_prefix, SELECT_LS, false },
 	{ "label", "Labels", matches_label, SELECT_LS, true },
@@ -54,40 +54,42 @@ static const struct select_rule {
 	{ "node", "Node", matches_prefix, SELECT_PS, false },
 };
 
-static bool is_known_filter(enum service_filter_kind of, const char *key)
+static bool is_known_filter(enum service_filter_kind kind, const char *key)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		if (rules[i].kind == of && strcmp(rules[i].key, key) == 0)
+		if (rules[i].kind == kind && strcmp(rules[i].key, key) == 0)
 			return true;
 
 	return false;
 }
 
-int service_filter_check(const struct filters *f, enum service_filter_kind of, struct err *e)
+int service_filter_check(const struct filters *f, enum service_filter_kind kind, struct err *e)
 {
-	for (size_t i = 0; i < f->n; i++)
-		if (!is_known_filter(of, f->v[i].key))
+	for (size_t i = 0; i < f->count; i++)
+		if (!is_known_filter(kind, f->items[i].key))
 			return err_msg(e, EINVAL, "invalid filter '%s': valid filters are %s",
-				       f->v[i].key,
-				       of == SELECT_LS ? "id, label, mode, name"
-						       : "desired-state, id, name, node");
+				       f->items[i].key,
+				       kind == SELECT_LS ? "id, label, mode, name"
+							 : "desired-state, id, name, node");
 
 	return 0;
 }
 
-bool service_filter_matches(const struct filters *f, enum service_filter_kind of, const json_t *row)
+bool service_filter_matches(const struct filters *f, enum service_filter_kind kind,
+			    const json_t *row)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
 		const struct select_rule *rule = &rules[i];
 		size_t given = 0, matched = 0;
 
-		for (size_t k = 0; rule->kind == of && k < f->n; k++) {
-			if (strcmp(f->v[k].key, rule->key) != 0)
+		for (size_t k = 0; rule->kind == kind && k < f->count; k++) {
+			if (strcmp(f->items[k].key, rule->key) != 0)
 				continue;
 			given++;
-			matched += rule->matches(json_object_get(row, rule->field), f->v[k].value);
+			matched +=
+				rule->matches(json_object_get(row, rule->field), f->items[k].value);
 		}
-		if (rule->all ? matched < given : given > 0 && matched == 0)
+		if (rule->needs_all ? matched < given : given > 0 && matched == 0)
 			return false;
 	}
 

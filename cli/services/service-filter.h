@@ -22,10 +22,10 @@ struct err;
 enum service_filter_kind { SELECT_LS, SELECT_PS };
 
 /* Return: 0, or -EINVAL for a key that the command does not support. */
-int service_filter_check(const struct filters *f, enum service_filter_kind of, struct err *e);
+int service_filter_check(const struct filters *f, enum service_filter_kind kind, struct err *e);
 
 /* @row: from service_format_row() or service_format_task().  @f: has passed service_filter_check() */
-bool service_filter_matches(const struct filters *f, enum service_filter_kind of,
+bool service_filter_matches(const struct filters *f, enum service_filter_kind kind,
 			    const json_t *row);
 
 #endif

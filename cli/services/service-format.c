@@ -84,21 +84,22 @@ static int get_json_integer(const json_t *obj, const char *key)
 /* "*:8080->80/tcp", "127.0.0.1:8080->80/tcp" */
 static json_t *format_published_port(const json_t *port)
 {
-	const char *at = json_string_value(json_object_get(port, "hostIP")) ?: "*";
+	const char *host_ip = json_string_value(json_object_get(port, "hostIP")) ?: "*";
 
-	return json_sprintf(strchr(at, ':') ? "[%s]:%d->%d/%s" : "%s:%d->%d/%s", at,
+	return json_sprintf(strchr(host_ip, ':') ? "[%s]:%d->%d/%s" : "%s:%d->%d/%s", host_ip,
 			    get_json_integer(port, "publishedPort"),
 			    get_json_integer(port, "targetPort"), json_text(port, "protocol"));
 }
 
-static json_t *format_service_ports(const json_t *service, json_t *(*of)(const json_t *port))
+static json_t *format_service_ports(const json_t *service,
+				    json_t *(*format_port)(const json_t *port))
 {
 	AUTO_JSON json_t *list = json_array();
 	const json_t *port;
 	size_t i;
 
 	json_array_foreach(json_object_get(service, "ports"), i, port) {
-		if (json_array_append_new(list, of(port)) < 0)
+		if (json_array_append_new(list, format_port(port)) < 0)
 			return NULL;
 	}
 
@@ -192,22 +193,22 @@ static int compare_by_name_and_node(const void *a, const void *b)
 void service_sort_rows(json_t *rows)
 {
 	size_t n = json_array_size(rows);
-	AUTO_FREE json_t **v = xcalloc(n, sizeof(json_t *));
+	AUTO_FREE json_t **sorted = xcalloc(n, sizeof(json_t *));
 
 	for (size_t i = 0; i < n; i++)
-		v[i] = json_incref(json_array_get(rows, i));
-	qsort(v, n, sizeof(json_t *), compare_by_name_and_node);
+		sorted[i] = json_incref(json_array_get(rows, i));
+	qsort(sorted, n, sizeof(json_t *), compare_by_name_and_node);
 	for (size_t i = 0; i < n; i++)
-		(void)json_array_set_new(rows, i, v[i]);
+		(void)json_array_set_new(rows, i, sorted[i]);
 }
 
 /* ---- inspect -------------------------------------------------------------------------- */
 
 static json_t *format_timestamp(const json_t *service, const char *key)
 {
-	const struct timespec at = { .tv_sec = (time_t)json_integer_value(
-					     json_object_get(service, key)) };
-	AUTO_FREE char *text = network_time_str(&at);
+	const struct timespec timestamp = { .tv_sec = (time_t)json_integer_value(
+						    json_object_get(service, key)) };
+	AUTO_FREE char *text = network_time_str(&timestamp);
 
 	return json_string(text);
 }

@@ -34,28 +34,28 @@ static int parse_health_port(const char *text, size_t len, json_t *health)
 int service_parse_health_http(const char *text, json_t *health, struct err *e)
 {
 	static const char scheme[] = "http://";
-	const char *all = text, *path, *port;
+	const char *url = text, *path, *port;
 
 	if (strncmp(text, scheme, strlen(scheme)) == 0)
 		text += strlen(scheme);
 	path = strchrnul(text, '/');
 	port = memrchr(text, ':', (size_t)(path - text));
 	port = port ? port + 1 : text;
-	if (strstr(all, "://") > all && text == all)
+	if (strstr(url, "://") > url && text == url)
 		return err_msg(
 			e, EINVAL,
 			"--health-http %.80s: only http:// is supported: for TLS use --health-tcp",
-			all);
+			url);
 	if (parse_health_port(port, (size_t)(path - port), health) < 0)
 		return err_msg(
 			e, EINVAL,
-			"--health-http %.80s: expected [HOST]:PORT/PATH, such as :80/healthz", all);
+			"--health-http %.80s: expected [HOST]:PORT/PATH, such as :80/healthz", url);
 	if (json_object_set_new(health, "type", json_string("http")) < 0 ||
 	    json_object_set_new(health, "path", json_string(*path ? path : "/")) < 0 ||
 	    json_object_set_new(health, "host",
 				json_stringn(text, port > text ? (size_t)(port - 1 - text) : 0)) <
 		    0)
-		return err_msg(e, EINVAL, "--health-http %.80s: it is not UTF-8", all);
+		return err_msg(e, EINVAL, "--health-http %.80s: it is not UTF-8", url);
 
 	return 0;
 }
@@ -68,16 +68,16 @@ int service_parse_health_option(const struct command_option *o, const char *text
 	int64_t ns;
 
 	if (strcmp(o->name, "health-http") == 0)
-		return service_parse_health_http(text, o->to, e);
+		return service_parse_health_http(text, o->dest, e);
 	if (strcmp(o->name, "no-healthcheck") == 0) {
-		(void)json_object_clear(o->to);
-		return json_object_set_new(o->to, "type", json_string("none"));
+		(void)json_object_clear(o->dest);
+		return json_object_set_new(o->dest, "type", json_string("none"));
 	}
 	if (strcmp(o->name, "health-tcp") == 0) {
-		if (parse_health_port(text, strlen(text), o->to) < 0)
+		if (parse_health_port(text, strlen(text), o->dest) < 0)
 			return err_msg(e, EINVAL,
 				       "--health-tcp %s: expected a port from 1 to 65535", text);
-		return json_object_set_new(o->to, "type", json_string("tcp"));
+		return json_object_set_new(o->dest, "type", json_string("tcp"));
 	}
 	if (strcmp(o->name, "health-retries") == 0) {
 		const int64_t retries = decimal_parse(text, 1, 100);
@@ -86,7 +86,7 @@ int service_parse_health_option(const struct command_option *o, const char *text
 			return err_msg(e, EINVAL,
 				       "--health-retries %s: expected a number from 1 to 100",
 				       text);
-		return json_object_set_new(o->to, "retries", json_integer(retries));
+		return json_object_set_new(o->dest, "retries", json_integer(retries));
 	}
 	if (!go_duration_parse(text, &ns) || ns < 0)
 		return err_msg(e, EINVAL,
@@ -94,7 +94,8 @@ int service_parse_health_option(const struct command_option *o, const char *text
 			       o->name, text);
 	for (size_t i = 0; i < ARRAY_SIZE(times); i++)
 		if (strcmp(o->name, times[i][0]) == 0)
-			(void)json_object_set_new(o->to, times[i][1], json_integer(ns / NS_PER_MS));
+			(void)json_object_set_new(o->dest, times[i][1],
+						  json_integer(ns / NS_PER_MS));
 
 	return 0;
 }
@@ -146,7 +147,7 @@ static int add_short_syntax_ports(const char *text, const char *mode, json_t *po
 		return err_cni(e, CNI_E_CONFIG,
 			       "publish %.64s: the published and target ranges differ in length",
 			       text);
-	for (uint32_t i = 0; i <= (uint32_t)(spec.last - spec.port); i++) {
+	for (uint32_t i = 0; i <= (uint32_t)(spec.last_port - spec.port); i++) {
 		uint16_t published = spec.host_port ? (uint16_t)(spec.host_port + i) : 0;
 		uint16_t target = (uint16_t)(spec.port + i);
 		json_t *port = json_pack("{s:s, s:i, s:i, s:s, s:s*}", "protocol",
@@ -171,16 +172,17 @@ static int publish_syntax_error(const char *text, const char *why, const char *w
 	return err_cni(e, CNI_E_CONFIG, "publish %.64s: %s: \"%.64s\"", text, why, what);
 }
 
-static int parse_publish_field(const char *text, char *field, struct publish_long *l, struct err *e)
+static int parse_publish_field(const char *text, char *field, struct publish_long *fields,
+			       struct err *e)
 {
 	const struct {
 		const char *key;
 		const char **to;
-	} keys[] = { { "published", &l->published },
-		     { "target", &l->target },
-		     { "protocol", &l->protocol },
-		     { "mode", &l->mode },
-		     { "host_ip", &l->host_ip } };
+	} keys[] = { { "published", &fields->published },
+		     { "target", &fields->target },
+		     { "protocol", &fields->protocol },
+		     { "mode", &fields->mode },
+		     { "host_ip", &fields->host_ip } };
 	char *value = strchr(field, '=');
 
 	if (!value)
@@ -200,24 +202,25 @@ static int parse_publish_field(const char *text, char *field, struct publish_lon
 
 static int add_long_syntax_ports(const char *text, json_t *ports, struct err *e)
 {
-	struct publish_long l = { "", "", "tcp", "ingress", "" };
+	struct publish_long fields = { "", "", "tcp", "ingress", "" };
 	AUTO_FREE char *copy = xstrdup(text), *spec = NULL;
 	char *rest = copy, *field;
 	int r = 0;
 
 	while (r == 0 && (field = strsep(&rest, ",")))
-		r = parse_publish_field(text, field, &l, e);
+		r = parse_publish_field(text, field, &fields, e);
 	if (r < 0)
 		return r;
-	if (!*l.target)
+	if (!*fields.target)
 		return publish_syntax_error(text, "the target port is missing", "target", e);
-	if (strcmp(l.mode, "ingress") != 0 && strcmp(l.mode, "host") != 0)
-		return publish_syntax_error(text, "the mode is neither ingress nor host", l.mode,
-					    e);
-	spec = xasprintf("%s%s%s%s%s/%s", l.host_ip, *l.host_ip ? ":" : "", l.published,
-			 *l.published || *l.host_ip ? ":" : "", l.target, l.protocol);
+	if (strcmp(fields.mode, "ingress") != 0 && strcmp(fields.mode, "host") != 0)
+		return publish_syntax_error(text, "the mode is neither ingress nor host",
+					    fields.mode, e);
+	spec = xasprintf("%s%s%s%s%s/%s", fields.host_ip, *fields.host_ip ? ":" : "",
+			 fields.published, *fields.published || *fields.host_ip ? ":" : "",
+			 fields.target, fields.protocol);
 
-	return add_short_syntax_ports(spec, l.mode, ports, e);
+	return add_short_syntax_ports(spec, fields.mode, ports, e);
 }
 
 /* ---- --publish and --publish-rm -------------------------------------------- */
@@ -235,7 +238,7 @@ int service_remove_published_ports(const char *text, json_t *ports, struct err *
 
 	if (r < 0)
 		return r;
-	if (spec.host_port || ip_is_set(&spec.host_ip) || spec.last != spec.port)
+	if (spec.host_port || ip_is_set(&spec.host_ip) || spec.last_port != spec.port)
 		return err_cni(e, CNI_E_CONFIG,
 			       "publish-rm %.64s: expected one target port, such as 80 or 80/udp",
 			       text);

@@ -18,7 +18,7 @@ struct err;
  * Source: Docker's documentation of `docker service create`.
  */
 
-/* Parse one health option.  @o->to: the JSON object that becomes "health" of service.create */
+/* Parse one health option.  @o->dest: the JSON object that becomes "health" of service.create */
 int service_parse_health_option(const struct command_option *o, const char *text, struct err *e);
 
 /**

@@ -55,7 +55,7 @@ static json_t *inspect_task(const struct task_watch *w, const char *name)
 static bool has_restarted(const struct task_watch *w, const json_t *inspect)
 {
 	return json_integer_value(json_object_get(inspect, "RestartCount")) > 0 &&
-	       replica_get_start_time(inspect) >= w->predecessor_started;
+	       replica_get_start_time(inspect) >= w->old_started_us;
 }
 
 bool task_has_restarted(const struct task_watch *w, const char *name)
@@ -72,7 +72,7 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
-	w->predecessor_started = replica_get_start_time(inspect);
+	w->old_started_us = replica_get_start_time(inspect);
 	w->must_listen = task && (service_task_listens(w->env, task, "tcp", 0) ||
 				  service_task_listens(w->env, task, "udp", 0));
 }
@@ -115,7 +115,7 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 {
 	const bool is_established = json_is_true(json_object_get(record, "established"));
 	const json_t *state = json_object_get(v->inspect, "State");
-	const char *in_netd = json_text(v->task, "health"), *status = "none";
+	const char *netd_health = json_text(v->task, "health"), *status = "none";
 
 	if (!json_object_get(record, "startedAt"))
 		(void)json_object_set(record, "startedAt", json_object_get(state, "StartedAt"));
@@ -126,7 +126,7 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 		return err_msg(e, EIO, "it has exited");
 	/* The engine is asked directly, because netd knows its result only while a watcher runs. */
 	if (json_object_get(json_object_get(v->service, "health"), "port"))
-		status = *in_netd ? in_netd : "starting";
+		status = *netd_health ? netd_health : "starting";
 	else if (json_is_true(json_object_get(v->service, "engineHealth")))
 		status = engine_health_get_status(v->inspect, json_object_get(record, "history"),
 						  engine_health_has_timers(), clock_ms());
@@ -136,7 +136,8 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 		return TASK_READY;
 	if (!v->task)
 		return awaits(TASK_AWAITS_PORT, "netd does not list it as a task", e);
-	if (strcmp(status, "starting") == 0 || (*in_netd && strcmp(in_netd, "healthy") != 0))
+	if (strcmp(status, "starting") == 0 ||
+	    (*netd_health && strcmp(netd_health, "healthy") != 0))
 		return awaits(TASK_AWAITS_CHECK, "it has not passed its health check", e);
 
 	return is_established || strcmp(status, "healthy") == 0 ? TASK_READY : check_ports(w, v, e);
@@ -208,7 +209,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 			(void)json_array_append_new(w->failed, json_string(name));
 		if (r != TASK_READY && result >= 0) {
 			result = r;
-			(void)err_msg(e, why.sys, "%stask %s: %s", is_new ? "new " : "", name,
+			(void)err_msg(e, why.errnum, "%stask %s: %s", is_new ? "new " : "", name,
 				      why.msg);
 		}
 	}

@@ -45,17 +45,17 @@ static int make_unix_address(const char *path, struct sockaddr_un *ret)
 
 static int listen_unix(const char *path)
 {
-	struct sockaddr_un at;
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), r = make_unix_address(path, &at);
+	struct sockaddr_un addr;
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), r = make_unix_address(path, &addr);
 
 	if (fd < 0 || r < 0)
 		return fd < 0 ? -errno : r;
-	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0)
+	if (connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) == 0)
 		return -EADDRINUSE;
 	/* A relay that was killed leaves its socket. */
 	if (errno == ECONNREFUSED)
 		(void)unlink(path);
-	if (bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 || listen(fd, BACKLOG) < 0)
+	if (bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0 || listen(fd, BACKLOG) < 0)
 		return -errno;
 
 	return fd;
@@ -69,7 +69,7 @@ struct direction {
 
 struct connection {
 	const char *driver_path;
-	int dockerd;
+	int dockerd_fd;
 };
 
 static int write_all(int fd, const char *data, ssize_t len)
@@ -89,15 +89,15 @@ static int write_all(int fd, const char *data, ssize_t len)
 /* Copy one direction.  When either side closes, shut both down. */
 static void *copy_stream(void *data)
 {
-	const struct direction *w = data;
+	const struct direction *direction = data;
 	char buffer[16384];
 	ssize_t n;
 
-	while ((n = read(w->from, buffer, sizeof(buffer))) > 0)
-		if (write_all(w->to, buffer, n) < 0)
+	while ((n = read(direction->from, buffer, sizeof(buffer))) > 0)
+		if (write_all(direction->to, buffer, n) < 0)
 			break;
-	shutdown(w->from, SHUT_RDWR);
-	shutdown(w->to, SHUT_RDWR);
+	shutdown(direction->from, SHUT_RDWR);
+	shutdown(direction->to, SHUT_RDWR);
 
 	return NULL;
 }
@@ -106,19 +106,20 @@ static void *proxy_connection(void *data)
 {
 	struct connection *c = data;
 	const int driver = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	struct direction requests = { c->dockerd, driver }, responses = { driver, c->dockerd };
-	struct sockaddr_un at;
+	struct direction requests = { c->dockerd_fd, driver },
+			 responses = { driver, c->dockerd_fd };
+	struct sockaddr_un addr;
 	pthread_t thread;
 
-	if (driver >= 0 && make_unix_address(c->driver_path, &at) == 0 &&
-	    connect(driver, (const struct sockaddr *)&at, sizeof(at)) == 0 &&
+	if (driver >= 0 && make_unix_address(c->driver_path, &addr) == 0 &&
+	    connect(driver, (const struct sockaddr *)&addr, sizeof(addr)) == 0 &&
 	    pthread_create(&thread, NULL, copy_stream, &responses) == 0) {
 		copy_stream(&requests);
 		pthread_join(thread, NULL);
 	}
 	if (driver >= 0)
 		close(driver);
-	close(c->dockerd);
+	close(c->dockerd_fd);
 	free(c);
 
 	return NULL;

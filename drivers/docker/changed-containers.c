@@ -33,7 +33,7 @@ static json_t *load_owner(const struct host_paths *env, const struct docker_endp
 		(void)cache_load_attachment(env, record->network, record->id, record->ifname,
 					    &entry, NULL);
 
-	return json_string(json_text(entry.heddle, "container"));
+	return json_string(json_text(entry.metadata, "container"));
 }
 
 static bool has_pending_steps(const char *sandbox)
@@ -61,21 +61,22 @@ static enum changed_work check_endpoint(struct changed_containers *changed,
 					const struct host_paths *env, const char *id)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
-	const char *owner = json_text(before->owners, id);
+	const char *owner = json_text(before->by_endpoint, id);
 	enum changed_work work;
 
 	if (*owner)
-		(void)json_object_set(changed->owners, id, json_object_get(before->owners, id));
+		(void)json_object_set(changed->by_endpoint, id,
+				      json_object_get(before->by_endpoint, id));
 	if (*owner && !json_object_get(before->ids, owner))
 		return CHANGED_WORK_DONE;
 	record = docker_endpoint_load(id);
 	if (!record)
 		return CHANGED_WORK_DONE;
 	if (!*owner)
-		(void)json_object_set_new(changed->owners, id, load_owner(env, record));
+		(void)json_object_set_new(changed->by_endpoint, id, load_owner(env, record));
 	work = get_endpoint_work(record);
 	if (work == CHANGED_WORK_RUNNING)
-		changed_containers_add(changed, json_text(changed->owners, id));
+		changed_containers_add(changed, json_text(changed->by_endpoint, id));
 
 	return work;
 }
@@ -88,7 +89,7 @@ enum changed_work changed_containers_check(struct changed_containers *changed,
 	enum changed_work most_urgent = CHANGED_WORK_DONE;
 	const struct dirent *entry;
 
-	*changed = (struct changed_containers){ .owners = json_object() };
+	*changed = (struct changed_containers){ .by_endpoint = json_object() };
 	while (dir && (entry = readdir(dir))) {
 		enum changed_work work;
 
@@ -104,6 +105,6 @@ enum changed_work changed_containers_check(struct changed_containers *changed,
 void changed_containers_clear(struct changed_containers *changed)
 {
 	json_decref(changed->ids);
-	json_decref(changed->owners);
+	json_decref(changed->by_endpoint);
 	*changed = (struct changed_containers){ 0 };
 }

@@ -67,7 +67,7 @@ static void free_addresses_of_earlier_boot(const struct driver *d,
 
 	if (cache_load_attachments(d->env, record->network, NULL, &cache, NULL) < 0)
 		return;
-	for (size_t i = 0; i < cache.n; i++) {
+	for (size_t i = 0; i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
 
 		if (has_result_with_address_of(entry, record) && is_docker_endpoint(entry) &&
@@ -81,9 +81,9 @@ void dead_holders_free_addresses(const struct driver *d, const struct docker_end
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		if (is_dead_address_holder(all.v[i], record))
-			endpoint_delete_abandoned(d, all.v[i]->id);
+	for (size_t i = 0; i < all.count; i++)
+		if (is_dead_address_holder(all.items[i], record))
+			endpoint_delete_abandoned(d, all.items[i]->id);
 	free_addresses_of_earlier_boot(d, record);
 }
 
@@ -116,7 +116,7 @@ void dead_holders_free_ports(const struct driver *d)
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		if (is_dead_port_holder(d, all.v[i]))
-			endpoint_delete_abandoned(d, all.v[i]->id);
+	for (size_t i = 0; i < all.count; i++)
+		if (is_dead_port_holder(d, all.items[i]))
+			endpoint_delete_abandoned(d, all.items[i]->id);
 }

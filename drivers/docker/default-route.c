@@ -63,12 +63,13 @@ static json_int_t get_gateway_priority(const struct sandbox *s, const char *endp
 static bool has_gateway_precedence(const struct sandbox *s, const struct docker_endpoint *a,
 				   const struct docker_endpoint *b)
 {
-	const json_int_t pa = get_gateway_priority(s, a->id), pb = get_gateway_priority(s, b->id);
+	const json_int_t priority_a = get_gateway_priority(s, a->id),
+			 priority_b = get_gateway_priority(s, b->id);
 	const bool a_publishes = a->port_allocator != DOCKER_PORTS_NONE;
 	const bool b_publishes = b->port_allocator != DOCKER_PORTS_NONE;
 
-	if (pa != pb)
-		return pa > pb;
+	if (priority_a != priority_b)
+		return priority_a > priority_b;
 	if (a_publishes != b_publishes)
 		return a_publishes;
 	if (a->n_gateways != b->n_gateways)
@@ -81,11 +82,12 @@ static bool has_gateway_precedence(const struct sandbox *s, const struct docker_
 static bool precedes_foreign_network(const struct sandbox *s, const struct docker_endpoint *a,
 				     const struct sandbox_interface *b)
 {
-	const json_int_t pa = get_gateway_priority(s, a->id), pb = get_gateway_priority(s, b->id);
+	const json_int_t priority_a = get_gateway_priority(s, a->id),
+			 priority_b = get_gateway_priority(s, b->id);
 	const size_t n_gateways = (size_t)ip_is_set(&b->gateway[0]) + ip_is_set(&b->gateway[1]);
 
-	if (pa != pb)
-		return pa > pb;
+	if (priority_a != priority_b)
+		return priority_a > priority_b;
 	if (a->n_gateways != n_gateways)
 		return a->n_gateways > n_gateways;
 
@@ -102,7 +104,7 @@ static bool has_default_route(const struct route_list *routes,
 {
 	const struct ip_addr gateway = docker_endpoint_find_gateway(endpoint, AF_INET);
 
-	for (size_t i = 0; ip_is_set(&gateway) && i < routes->n; i++)
+	for (size_t i = 0; ip_is_set(&gateway) && i < routes->count; i++)
 		if (is_default_route(&routes->list[i]) && ip_equal(&routes->list[i].gw, &gateway))
 			return true;
 
@@ -113,8 +115,8 @@ static bool is_endpoint_link(const struct sandbox *s, const struct link *link)
 {
 	char mac[MAC_STRLEN];
 
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (strcmp(s->endpoints.v[i]->mac, mac_str(link->mac, mac)) == 0)
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (strcmp(s->endpoints.items[i]->mac, mac_str(link->mac, mac)) == 0)
 			return true;
 
 	return false;
@@ -125,9 +127,9 @@ static bool routes_via_docker_bridge(const struct sandbox *s, const struct route
 {
 	struct link link;
 
-	for (size_t i = 0; i < routes->n; i++)
+	for (size_t i = 0; i < routes->count; i++)
 		if (is_default_route(&routes->list[i]) &&
-		    link_get_by_index(s->route, routes->list[i].index, &link, NULL) == 0 &&
+		    link_get_by_index(s->rtnl, routes->list[i].index, &link, NULL) == 0 &&
 		    strcmp(link.kind, "veth") == 0 && !is_endpoint_link(s, &link))
 			return true;
 
@@ -140,9 +142,9 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const struct docker_endpoint *first = NULL;
 
-	(void)route_list_all(s->route, AF_INET, &routes, NULL);
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	(void)route_list_all(s->rtnl, AF_INET, &routes, NULL);
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		if (endpoint->port_allocator != allocator)
 			continue;
@@ -152,16 +154,17 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 			first = endpoint;
 	}
 
-	return first && first->is_bound && routes_via_docker_bridge(s, &routes) ? NULL : first;
+	return first && first->has_host_binding && routes_via_docker_bridge(s, &routes) ? NULL
+											: first;
 }
 
 /* ---- the spare interface -------------------------------------------------- */
 
 static bool expects_gwbridge_link(const struct sandbox *s)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (s->endpoints.v[i]->port_allocator == DOCKER_PORTS_BY_DOCKERD ||
-		    s->endpoints.v[i]->lists_exposed_ports)
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (s->endpoints.items[i]->port_allocator == DOCKER_PORTS_BY_DOCKERD ||
+		    s->endpoints.items[i]->lists_exposed_ports)
 			return true;
 
 	return false;
@@ -182,7 +185,7 @@ static int find_gwbridge_link(struct nl *inside, struct link *port, struct err *
 	    (r = link_list_all(inside, &links, e)) < 0 ||
 	    (r = link_find(host, DOCKER_GWBRIDGE, &bridge, e)) <= 0)
 		return r;
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		const struct link *link = &links.list[i];
 
 		if (link->peer_netns_id >= 0 &&
@@ -202,7 +205,7 @@ static bool has_docker_default_route(struct nl *inside, uint8_t family)
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
 	(void)route_list_all(inside, family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (is_default_route(&routes.list[i]) &&
 		    routes.list[i].priority != (family == AF_INET ? METRIC4 : METRIC6))
 			return true;
@@ -214,33 +217,34 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	const bool has_route =
-		has_docker_default_route(s->route, AF_INET); /* read before the spare */
-	const json_t *known = json_object_get(s->state, "spare");
+		has_docker_default_route(s->rtnl, AF_INET); /* read before the spare */
+	const json_t *saved_spare = json_object_get(s->state, "spare");
 	json_t *addresses;
 	bool has_ipv6 = false;
 	char text[IP_STRLEN];
 	struct link port = { 0 };
-	int r = expects_gwbridge_link(s) ? find_gwbridge_link(s->route, &port, e) : 0;
+	int r = expects_gwbridge_link(s) ? find_gwbridge_link(s->rtnl, &port, e) : 0;
 
 	if (r < 0)
 		return r;
-	s->spare = r;
-	s->spare_port = (port.flags & IFF_UP) ? port.index : 0;
-	if (!s->spare) {
-		if (json_object_get(known, "ports"))
-			json_object_set(s->state, "released", json_object_get(known, "ports"));
+	s->spare_ifindex = r;
+	s->spare_host_ifindex = (port.flags & IFF_UP) ? port.index : 0;
+	if (!s->spare_ifindex) {
+		if (json_object_get(saved_spare, "ports"))
+			json_object_set(s->state, "released",
+					json_object_get(saved_spare, "ports"));
 		json_object_del(s->state, "spare");
 		return has_route || json_object_get(s->state, "displaced") ||
 		       !expects_gwbridge_link(s);
 	}
 	json_object_del(s->state, "released");
-	if (json_integer_value(json_object_get(known, "index")) == s->spare)
+	if (json_integer_value(json_object_get(saved_spare, "index")) == s->spare_ifindex)
 		return 1;
-	r = addr_list_all(s->route, s->spare, &addrs, e);
+	r = addr_list_all(s->rtnl, s->spare_ifindex, &addrs, e);
 	if (r < 0)
 		return r;
 	addresses = json_array();
-	for (size_t i = 0; i < addrs.n; i++) {
+	for (size_t i = 0; i < addrs.count; i++) {
 		if (addrs.list[i].scope != RT_SCOPE_UNIVERSE)
 			continue;
 		has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6;
@@ -248,9 +252,10 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 				      json_string(ip_str(&addrs.list[i].net.addr, text)));
 	}
 	json_object_set_new(s->state, "spare",
-			    json_pack("{s:i, s:o}", "index", s->spare, "addresses", addresses));
+			    json_pack("{s:i, s:o}", "index", s->spare_ifindex, "addresses",
+				      addresses));
 
-	return has_route && (!has_ipv6 || has_docker_default_route(s->route, AF_INET6));
+	return has_route && (!has_ipv6 || has_docker_default_route(s->rtnl, AF_INET6));
 }
 
 /* A container with CAP_NET_ADMIN can set its own end up again, and would bypass its network's rules. */
@@ -268,8 +273,8 @@ static int disable_gwbridge_port(int index, struct err *e)
 
 static bool has_ipv4_endpoint(const struct sandbox *s)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (ip_is_set(&s->endpoints.v[i]->ipv4.addr))
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (ip_is_set(&s->endpoints.items[i]->ipv4.addr))
 			return true;
 
 	return false;
@@ -278,12 +283,12 @@ static bool has_ipv4_endpoint(const struct sandbox *s)
 static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	const int r = route_list_all(s->route, 0, &routes, e);
+	const int r = route_list_all(s->rtnl, 0, &routes, e);
 
-	for (size_t i = 0; i < routes.n; i++)
-		if (routes.list[i].index == s->spare && is_default_route(&routes.list[i])) {
-			route_put_del(s->route, &routes.list[i]);
-			(void)nl_commit(s->route, NULL); /* dockerd may have been quicker */
+	for (size_t i = 0; i < routes.count; i++)
+		if (routes.list[i].index == s->spare_ifindex && is_default_route(&routes.list[i])) {
+			route_put_del(s->rtnl, &routes.list[i]);
+			(void)nl_commit(s->rtnl, NULL); /* dockerd may have been quicker */
 		}
 
 	return r;
@@ -292,19 +297,19 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 int default_route_disable_spare(struct sandbox *s, struct err *e)
 {
 	json_t *spare = json_object_get(s->state, "spare");
-	int r = s->spare_port ? disable_gwbridge_port(s->spare_port, e) : 0;
+	int r = s->spare_host_ifindex ? disable_gwbridge_port(s->spare_host_ifindex, e) : 0;
 
 	if (r < 0 || !spare || json_object_get(spare, "down"))
 		return r;
-	link_put_alias(s->route, s->spare, DOCKER_SPARE_ALIAS);
+	link_put_alias(s->rtnl, s->spare_ifindex, DOCKER_SPARE_ALIAS);
 	/*
 	 * dockerd sets the spare's IPv4 gateway again when an IPv6-only network joins, of any driver,
 	 * and fails if that has no route.  The host's end is down already.
 	 */
 	if (!has_ipv4_endpoint(s))
-		return (r = nl_commit(s->route, e)) < 0 ? r : remove_spare_default_routes(s, e);
-	link_put_flags(s->route, s->spare, 0, IFF_UP);
-	r = nl_commit(s->route, e);
+		return (r = nl_commit(s->rtnl, e)) < 0 ? r : remove_spare_default_routes(s, e);
+	link_put_flags(s->rtnl, s->spare_ifindex, 0, IFF_UP);
+	r = nl_commit(s->rtnl, e);
 	if (r == 0)
 		json_object_set_new(spare, "down", json_true());
 
@@ -331,12 +336,13 @@ bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	bool has_lan = false;
 
-	if (s->spare || !expects_gwbridge_link(s) || link_list_all(s->route, &links, NULL) < 0)
+	if (s->spare_ifindex || !expects_gwbridge_link(s) ||
+	    link_list_all(s->rtnl, &links, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < links.n; i++)
+	for (size_t i = 0; i < links.count; i++)
 		has_lan |= is_lan_iface(&links.list[i]) && !is_endpoint_link(s, &links.list[i]);
 
-	return has_lan && route_list_all(s->route, 0, &routes, NULL) == 0 &&
+	return has_lan && route_list_all(s->rtnl, 0, &routes, NULL) == 0 &&
 	       !routes_via_docker_bridge(s, &routes);
 }
 
@@ -355,7 +361,7 @@ bool default_route_restore_spare(const struct sandbox *s)
 	    nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
 	    addr_list_all(host, port.master, &addrs, NULL) < 0)
 		return false;
-	for (size_t i = addrs.n; i-- > 0;)
+	for (size_t i = addrs.count; i-- > 0;)
 		if (addrs.list[i].net.addr.family == AF_INET)
 			route.gw = addrs.list[i].net.addr;
 	link_put_flags(host, port.index, IFF_UP, IFF_UP);
@@ -385,7 +391,7 @@ void default_route_delete_last_spare(const struct sandbox *s)
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
 	    link_list_all(inside, &links, NULL) < 0 || find_gwbridge_link(inside, &port, NULL) <= 0)
 		return;
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		const struct link *link = &links.list[i];
 
 		if (link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
@@ -413,13 +419,13 @@ static bool keeps_default_route(const struct sandbox *s, const struct docker_end
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
 	if (!json_object_get(s->state, get_route_key(family)) ||
-	    route_list_all(s->route, 0, &routes, NULL) < 0 || routes_via_docker_bridge(s, &routes))
+	    route_list_all(s->rtnl, 0, &routes, NULL) < 0 || routes_via_docker_bridge(s, &routes))
 		return false;
 	for (size_t i = 0; i < s->n_interfaces; i++) {
 		const struct sandbox_interface *other = &s->interfaces[i];
 
 		if (ip_is_set(&other->gateway[family == AF_INET6]) &&
-		    (other->endpoint ? other->endpoint->gateway == DOCKER_GATEWAY_RETURNED
+		    (other->endpoint ? other->endpoint->gateway_state == DOCKER_GATEWAY_RETURNED
 				     : !precedes_foreign_network(s, first, other)))
 			return false;
 	}
@@ -432,15 +438,15 @@ static const struct docker_endpoint *choose_default_gateway(const struct sandbox
 {
 	const struct docker_endpoint *first = NULL;
 
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		if (endpoint->sets_default_route &&
 		    docker_endpoint_find_gateway(endpoint, family).family &&
 		    (!first || has_gateway_precedence(s, endpoint, first)))
 			first = endpoint;
 	}
-	if (first && !s->spare && expects_gwbridge_link(s) &&
+	if (first && !s->spare_ifindex && expects_gwbridge_link(s) &&
 	    !keeps_default_route(s, first, family))
 		return NULL;
 
@@ -479,8 +485,8 @@ static void displace_foreign_route(struct sandbox *s, uint8_t family)
 
 		if (other->endpoint || !other->is_lan || !ip_is_set(&route.gw))
 			continue;
-		route_put_del(s->route, &route);
-		if (nl_commit(s->route, NULL) < 0)
+		route_put_del(s->rtnl, &route);
+		if (nl_commit(s->rtnl, NULL) < 0)
 			continue;
 		if (!json_object_get(s->state, "displaced"))
 			json_object_set_new(s->state, "displaced", json_object());
@@ -492,12 +498,12 @@ static void displace_foreign_route(struct sandbox *s, uint8_t family)
 static void restore_displaced_route(struct sandbox *s, uint8_t family)
 {
 	json_t *displaced = json_object_get(s->state, "displaced");
-	struct route route = { .dst.addr.family = family, .scope = -1, .only = true };
+	struct route route = { .dst.addr.family = family, .scope = -1, .exclusive = true };
 
 	if (ip_parse(json_text(displaced, get_route_key(family)), &route.gw) < 0)
 		return;
-	route_put_add(s->route, &route);
-	(void)nl_commit(s->route, NULL); /* its network may have left, or another one taken over */
+	route_put_add(s->rtnl, &route);
+	(void)nl_commit(s->rtnl, NULL); /* its network may have left, or another one taken over */
 	json_object_del(displaced, get_route_key(family));
 	if (json_object_size(displaced) == 0)
 		json_object_del(s->state, "displaced");
@@ -512,16 +518,16 @@ void default_route_restore_displaced(struct sandbox *s)
 /* Replies to clients of a published port must not leave by dockerd's route on a macvlan. */
 static void remove_interim_default_routes(struct sandbox *s, uint8_t family)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 		const struct route route = { .dst.addr.family = family,
 					     .gw = docker_endpoint_find_gateway(endpoint, family),
 					     .scope = -1 };
 
 		if (!ip_is_set(&route.gw) || !sandbox_has_interim_gateway(endpoint))
 			continue;
-		route_put_del(s->route, &route);
-		(void)nl_commit(s->route, NULL); /* an earlier pass may have done so */
+		route_put_del(s->rtnl, &route);
+		(void)nl_commit(s->rtnl, NULL); /* an earlier pass may have done so */
 	}
 }
 
@@ -550,7 +556,7 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 				   struct err *e)
 {
 	const char *key = get_route_key(family);
-	const json_t *had = json_object_get(s->state, key);
+	const json_t *saved_route = json_object_get(s->state, key);
 	const struct docker_endpoint *endpoint = choose_default_gateway(s, family);
 	struct route route = { .dst.addr.family = family,
 			       .priority = family == AF_INET ? METRIC4 : METRIC6,
@@ -566,20 +572,20 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 	else if (stage != SANDBOX_RESTORED)
 		displace_foreign_route(s, family);
 	/* dockerd has set an interim gateway's route, which stays until another one replaces it. */
-	if (strcmp(json_text(had, "endpoint"), endpoint ? endpoint->id : "") == 0 ||
-	    (!had && endpoint && sandbox_has_interim_gateway(endpoint)))
+	if (strcmp(json_text(saved_route, "endpoint"), endpoint ? endpoint->id : "") == 0 ||
+	    (!saved_route && endpoint && sandbox_has_interim_gateway(endpoint)))
 		return 0;
-	if (ip_parse(json_text(had, "gateway"), &route.gw) == 0) {
-		route_put_del(s->route, &route);
-		(void)nl_commit(s->route, NULL); /* it may have vanished with its interface */
+	if (ip_parse(json_text(saved_route, "gateway"), &route.gw) == 0) {
+		route_put_del(s->rtnl, &route);
+		(void)nl_commit(s->rtnl, NULL); /* it may have vanished with its interface */
 	}
 	json_object_del(s->state, key);
 	if (!endpoint)
 		return 0;
 	route.gw = docker_endpoint_find_gateway(endpoint, family);
-	if (family == AF_INET6 && s->endpoints.n > 1)
+	if (family == AF_INET6 && s->endpoints.count > 1)
 		(void)netns_run_inside(s->netns, solicit_gateway, &route.gw, NULL);
-	r = route_ensure(s->route, &route, e);
+	r = route_ensure(s->rtnl, &route, e);
 	if (r == 0)
 		json_object_set_new(s->state, key,
 				    json_pack("{s:s, s:s}", "endpoint", endpoint->id, "gateway",

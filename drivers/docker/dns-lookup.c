@@ -40,28 +40,28 @@
 struct cached_file {
 	char *path;
 	json_t *doc;
-	int fd;		   /* of @doc; a replaced file has no links left */
-	int64_t loaded_at; /* ms */
+	int fd;		      /* of @doc; a replaced file has no links left */
+	int64_t loaded_at_ms; /* ms */
 };
 
 struct lookup {
-	const char *dir;
-	int host; /* any socket of the host's namespace, for SIOCGIFINDEX */
+	const char *zone_dir;
+	int host_socket; /* any socket of the host's namespace, for SIOCGIFINDEX */
 	struct cached_file state, order;
-	struct dns_zone *nets;
-	int *files; /* of @nets, kept open so that a replacement gets another inode number */
-	size_t n;
+	struct dns_zone *zones;
+	int *zone_fds; /* of @zones, kept open so that a replacement gets another inode number */
+	size_t n_zones;
 	unsigned int rotation[ANSWER_ROTATIONS];
 	/* What has been checked since dns_lookup_expire_checks(): */
 	bool are_zones_checked, is_order_checked;
-	char alive[ALIVE_LINKS][IFNAMSIZ];
-	size_t n_alive;
+	char live_links[ALIVE_LINKS][IFNAMSIZ];
+	size_t n_live_links;
 };
 
 void dns_lookup_expire_checks(struct lookup *l)
 {
 	l->are_zones_checked = l->is_order_checked = false;
-	l->n_alive = 0;
+	l->n_live_links = 0;
 }
 
 /* Sleep briefly, after which files and interfaces are checked again. */
@@ -79,10 +79,11 @@ struct lookup *dns_lookup_create(const char *state_file)
 	l->state = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
 	l->order = (struct cached_file){ .path = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file),
 					 .fd = -1 };
-	l->dir = zone_dir();
+	l->zone_dir = zone_dir();
 	/* Unlike any other socket, an end of a pair cannot be connected to the host's servers. */
-	l->host = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 ? -1 : pair[0];
-	if (l->host >= 0)
+	l->host_socket = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 ? -1
+											 : pair[0];
+	if (l->host_socket >= 0)
 		close(pair[1]);
 
 	return l;
@@ -90,16 +91,16 @@ struct lookup *dns_lookup_create(const char *state_file)
 
 static void unload_dns_zone(struct lookup *l, size_t i)
 {
-	zone_clear(&l->nets[i]);
-	cleanup_fd(&l->files[i]);
-	l->n--;
-	l->nets[i] = l->nets[l->n];
-	l->files[i] = l->files[l->n];
+	zone_clear(&l->zones[i]);
+	cleanup_fd(&l->zone_fds[i]);
+	l->n_zones--;
+	l->zones[i] = l->zones[l->n_zones];
+	l->zone_fds[i] = l->zone_fds[l->n_zones];
 }
 
 void dns_lookup_flush_zones(struct lookup *l)
 {
-	while (l->n > 0)
+	while (l->n_zones > 0)
 		unload_dns_zone(l, 0);
 	network_order_flush_index();
 }
@@ -108,9 +109,9 @@ static bool is_dns_zone_current(struct lookup *l, size_t i)
 {
 	struct stat st;
 
-	return fstat(l->files[i], &st) == 0 && st.st_nlink > 0 && st.st_ino == l->nets[i].ino &&
-	       ((size_t)st.st_size == l->nets[i].len ||
-		zone_read_changes(l->dir, &l->nets[i]) == 0);
+	return fstat(l->zone_fds[i], &st) == 0 && st.st_nlink > 0 && st.st_ino == l->zones[i].ino &&
+	       ((size_t)st.st_size == l->zones[i].len ||
+		zone_read_changes(l->zone_dir, &l->zones[i]) == 0);
 }
 
 static void load_dns_zone(struct lookup *l, const char *name)
@@ -118,15 +119,15 @@ static void load_dns_zone(struct lookup *l, const char *name)
 	AUTO_FREE char *path = NULL;
 	AUTO_FD int fd = -1;
 
-	for (size_t i = 0; i < l->n; i++)
-		if (strcmp(l->nets[i].name, name) == 0)
+	for (size_t i = 0; i < l->n_zones; i++)
+		if (strcmp(l->zones[i].name, name) == 0)
 			return;
-	l->nets = xreallocarray(l->nets, l->n + 1, sizeof(*l->nets));
-	l->files = xreallocarray(l->files, l->n + 1, sizeof(*l->files));
-	path = xasprintf("%s/%s", l->dir, name);
+	l->zones = xreallocarray(l->zones, l->n_zones + 1, sizeof(*l->zones));
+	l->zone_fds = xreallocarray(l->zone_fds, l->n_zones + 1, sizeof(*l->zone_fds));
+	path = xasprintf("%s/%s", l->zone_dir, name);
 	fd = file_broker_open(path, O_RDONLY);
-	if (fd >= 0 && zone_read(l->dir, name, &l->nets[l->n], NULL) == 0)
-		l->files[l->n++] = MOVE_FD(fd);
+	if (fd >= 0 && zone_read(l->zone_dir, name, &l->zones[l->n_zones], NULL) == 0)
+		l->zone_fds[l->n_zones++] = MOVE_FD(fd);
 }
 
 /* An attachment exists as long as its interface on the host does. */
@@ -135,14 +136,14 @@ static bool is_attachment_alive(const struct zone_entry *entry, void *data)
 	struct lookup *l = data;
 	struct ifreq request = { .ifr_ifindex = 0 };
 
-	for (size_t i = 0; i < l->n_alive; i++)
-		if (strcmp(l->alive[i], entry->link) == 0)
+	for (size_t i = 0; i < l->n_live_links; i++)
+		if (strcmp(l->live_links[i], entry->host_ifname) == 0)
 			return true;
-	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", entry->link);
-	if (ioctl(l->host, SIOCGIFINDEX, &request) < 0)
+	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", entry->host_ifname);
+	if (ioctl(l->host_socket, SIOCGIFINDEX, &request) < 0)
 		return false;
-	if (l->n_alive < ALIVE_LINKS)
-		memcpy(l->alive[l->n_alive++], request.ifr_name, IFNAMSIZ);
+	if (l->n_live_links < ALIVE_LINKS)
+		memcpy(l->live_links[l->n_live_links++], request.ifr_name, IFNAMSIZ);
 
 	return true;
 }
@@ -162,7 +163,7 @@ static const json_t *reload_cached_file(struct cached_file *f)
 	f->doc = f->fd >= 0 && file_read(f->fd, STATE_MAX, &text, &len) == 0
 			 ? json_loadb(text, len, 0, NULL)
 			 : NULL;
-	f->loaded_at = clock_ms();
+	f->loaded_at_ms = clock_ms();
 
 	return f->doc;
 }
@@ -177,8 +178,8 @@ static json_t *reload_dns_zones(struct lookup *l)
 		return json_incref(json_object_get(l->state.doc, "names"));
 	l->are_zones_checked = true;
 	wanted = json_object_get(reload_cached_file(&l->state), "names");
-	for (size_t i = l->n; i-- > 0;)
-		if (!json_object_get(wanted, l->nets[i].name) || !is_dns_zone_current(l, i))
+	for (size_t i = l->n_zones; i-- > 0;)
+		if (!json_object_get(wanted, l->zones[i].name) || !is_dns_zone_current(l, i))
 			unload_dns_zone(l, i);
 	json_object_foreach(wanted, name, address)
 		load_dns_zone(l, name);
@@ -186,20 +187,20 @@ static json_t *reload_dns_zones(struct lookup *l)
 	return json_incref(wanted);
 }
 
-/* Return: whether @asker was set to the container's attachment to @net. */
+/* Return: whether @client was set to the container's attachment to @net. */
 static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
-				   const json_t *address, struct dns_client *asker)
+				   const json_t *address, struct dns_client *client)
 {
 	const struct zone_entry *entry;
 	struct ip_net ip;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (!json_is_string(address) || ip_net_parse(json_string_value(address), &ip) < 0)
 		return false;
-	while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &at)))
-		if (strcmp(entry->device, "-") != 0 && is_attachment_alive(entry, l)) {
-			asker->ip = ip.addr;
-			asker->device = entry->device;
+	while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &cursor)))
+		if (strcmp(entry->query_ifname, "-") != 0 && is_attachment_alive(entry, l)) {
+			client->ip = ip.addr;
+			client->device = entry->query_ifname;
 			return true;
 		}
 
@@ -222,7 +223,7 @@ static size_t find_zone_position(const struct lookup *l, const char *zone)
 }
 
 struct ranked_zone {
-	const struct dns_zone *net;
+	const struct dns_zone *zone;
 	size_t position;
 };
 
@@ -233,21 +234,21 @@ static int compare_ranked_zones(const void *one, const void *other)
 	if (a->position != b->position)
 		return a->position < b->position ? -1 : 1;
 
-	return strcmp(a->net->name, b->net->name);
+	return strcmp(a->zone->name, b->zone->name);
 }
 
-/* @ret: @l->n items.  Return: whether all positions are known. */
+/* @ret: @l->n_zones items.  Return: whether all positions are known. */
 static bool rank_dns_zones(struct lookup *l, struct ranked_zone *ret)
 {
 	if (!l->is_order_checked)
 		(void)reload_cached_file(&l->order);
 	l->is_order_checked = true;
-	for (size_t i = 0; i < l->n; i++)
-		ret[i] =
-			(struct ranked_zone){ &l->nets[i], find_zone_position(l, l->nets[i].name) };
-	qsort(ret, l->n, sizeof(*ret), compare_ranked_zones);
+	for (size_t i = 0; i < l->n_zones; i++)
+		ret[i] = (struct ranked_zone){ &l->zones[i],
+					       find_zone_position(l, l->zones[i].name) };
+	qsort(ret, l->n_zones, sizeof(*ret), compare_ranked_zones);
 
-	return l->n == 0 || ret[l->n - 1].position != SIZE_MAX;
+	return l->n_zones == 0 || ret[l->n_zones - 1].position != SIZE_MAX;
 }
 
 static bool is_on_dockers_own_network(const char *name)
@@ -269,11 +270,11 @@ static bool is_on_dockers_own_network(const char *name)
  */
 static bool wait_for_network_order(struct lookup *l, const char *name, struct ranked_zone *zones)
 {
-	const int64_t end = l->state.loaded_at + ORDER_WAIT_MS;
+	const int64_t deadline = l->state.loaded_at_ms + ORDER_WAIT_MS;
 
-	if (clock_ms() >= end || (l->n == 1 && !is_on_dockers_own_network(name)))
+	if (clock_ms() >= deadline || (l->n_zones == 1 && !is_on_dockers_own_network(name)))
 		return false;
-	while (!rank_dns_zones(l, zones) && clock_ms() < end)
+	while (!rank_dns_zones(l, zones) && clock_ms() < deadline)
 		wait_for_changes(l);
 
 	return true;
@@ -288,14 +289,14 @@ static bool may_lack_dockers_names(const struct lookup *l, const json_t *network
 {
 	const struct dns_zone *net = NULL;
 
-	for (size_t i = 0; i < l->n && !net; i++)
-		if (strcmp(l->nets[i].name, json_text(network, "zone")) == 0)
-			net = &l->nets[i];
-	for (size_t i = 0; net && i < net->n; i++) {
+	for (size_t i = 0; i < l->n_zones && !net; i++)
+		if (strcmp(l->zones[i].name, json_text(network, "zone")) == 0)
+			net = &l->zones[i];
+	for (size_t i = 0; net && i < net->n_entries; i++) {
 		const struct zone_entry *entry = &net->entries[i];
 
 		if (entry->key && entry->names[0] && !entry->names[1] &&
-		    strlen(entry->container) == DOCKER_ID_DIGITS)
+		    strlen(entry->container_id) == DOCKER_ID_DIGITS)
 			return true;
 	}
 
@@ -368,8 +369,8 @@ static bool is_known_to_docker(const struct lookup *l, const char *name)
 	const char *id;
 
 	json_object_foreach(networks, id, zone)
-		for (size_t i = 0; i < l->n; i++)
-			if (strcmp(json_string_value(zone) ?: "", l->nets[i].name) == 0)
+		for (size_t i = 0; i < l->n_zones; i++)
+			if (strcmp(json_string_value(zone) ?: "", l->zones[i].name) == 0)
 				return true;
 
 	return false;
@@ -428,7 +429,7 @@ bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t
 struct request {
 	const uint8_t *packet;
 	size_t len;
-	struct dns_query q;
+	struct dns_query query;
 	bool by_tcp;
 	const json_t *addresses; /* the container's, by network */
 	uint8_t *response;
@@ -444,8 +445,8 @@ static bool is_address_query(const struct dns_query *q)
 /* Return: a view of all of the container's zones, in no particular order. */
 static struct dns_zone_view get_zone_view(struct lookup *l)
 {
-	return (struct dns_zone_view){ .nets = l->nets,
-				       .n = l->n,
+	return (struct dns_zone_view){ .zones = l->zones,
+				       .n_zones = l->n_zones,
 				       .is_alive = is_attachment_alive,
 				       .data = l,
 				       .rotation = l->rotation };
@@ -459,19 +460,19 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 					 const struct request *rq)
 {
 	struct dns_zone_view view = get_zone_view(l);
-	struct dns_client asker = { .by_tcp = rq->by_tcp };
+	struct dns_client client = { .by_tcp = rq->by_tcp };
 	struct dns_route route;
 	enum dns_action kind;
 
-	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &asker))
+	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &client))
 		return DNS_DROP;
-	if (is_address_query(&rq->q)) {
-		view.nets = net;
-		view.n = 1;
+	if (is_address_query(&rq->query)) {
+		view.zones = net;
+		view.n_zones = 1;
 		view.wildcards = DNS_WILDCARDS_OFF;
 	}
 
-	kind = dns_respond_and_route(&view, &asker, rq->packet, rq->len, rq->response,
+	kind = dns_respond_and_route(&view, &client, rq->packet, rq->len, rq->response,
 				     rq->response_len, &route);
 	if (kind == DNS_FORWARD_WITH_FALLBACK && route.fallback == DNS_FALLBACK_ON_NXDOMAIN) {
 		*rq->name_exists = true;
@@ -489,27 +490,27 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 					   const struct request *rq, size_t *ret_position)
 {
 	const struct dns_zone *with_fallback = NULL;
-	bool is_ours = host_names_is_in_domain(rq->q.name);
+	bool is_ours = host_names_is_in_domain(rq->query.name);
 	struct dns_response resp;
 
-	for (size_t i = 0; i < l->n; i++) {
-		const enum dns_action kind = respond_from_zone(l, zones[i].net, rq);
+	for (size_t i = 0; i < l->n_zones; i++) {
+		const enum dns_action kind = respond_from_zone(l, zones[i].zone, rq);
 
 		if (kind == DNS_FORWARD_WITH_FALLBACK && !with_fallback)
-			with_fallback = zones[i].net;
+			with_fallback = zones[i].zone;
 		if (kind == DNS_RESPOND && dns_rcode(rq->response) == DNS_OK) {
 			*ret_position = zones[i].position;
 			/* Access lists of databases rely on Docker's reverse names, NAME.NETWORK. */
-			return rq->q.type == DNS_PTR ? LOOKUP_FALLBACK : LOOKUP_FOUND;
+			return rq->query.type == DNS_PTR ? LOOKUP_FALLBACK : LOOKUP_FOUND;
 		}
 		is_ours |= kind == DNS_RESPOND &&
-			   dns_name_is_below(rq->q.name, zones[i].net->domain);
+			   dns_name_is_below(rq->query.name, zones[i].zone->domain);
 	}
 	if (with_fallback && respond_from_zone(l, with_fallback, rq) == DNS_FORWARD_WITH_FALLBACK)
 		return LOOKUP_FALLBACK;
 	if (!is_ours)
 		return LOOKUP_UNKNOWN;
-	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->query, DNS_NXDOMAIN);
 	*rq->response_len = dns_response_finish(&resp);
 
 	return LOOKUP_FOUND;
@@ -517,28 +518,28 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 
 static struct lookup_verdict look_up_name(struct lookup *l, const struct request *rq)
 {
-	AUTO_FREE struct ranked_zone *zones = xcalloc(l->n + 1, sizeof(*zones));
+	AUTO_FREE struct ranked_zone *zones = xcalloc(l->n_zones + 1, sizeof(*zones));
 	const bool is_ranked = rank_dns_zones(l, zones);
 	size_t position = 0;
 	enum lookup_result result = search_dns_zones(l, zones, rq, &position);
 
-	if (result != LOOKUP_FOUND || (rq->q.type != DNS_A && rq->q.type != DNS_AAAA))
+	if (result != LOOKUP_FOUND || (rq->query.type != DNS_A && rq->query.type != DNS_AAAA))
 		return (struct lookup_verdict){ .result = result };
-	if (!is_ranked && wait_for_network_order(l, rq->q.name, zones) &&
+	if (!is_ranked && wait_for_network_order(l, rq->query.name, zones) &&
 	    (result = search_dns_zones(l, zones, rq, &position)) != LOOKUP_FOUND)
 		return (struct lookup_verdict){ .result = result };
 	/* Docker's resolver would forward the name. */
-	if (host_names_is_in_domain(rq->q.name))
+	if (host_names_is_in_domain(rq->query.name))
 		return (struct lookup_verdict){ .result = LOOKUP_FOUND };
 
-	return judge_found_name(l, &rq->q, position);
+	return judge_found_name(l, &rq->query, position);
 }
 
 /* ---- the upstream server -------------------------------------------------- */
 
 static struct docker_dns_view get_policy_view(const struct lookup *l)
 {
-	return (struct docker_dns_view){ l->state.doc, l->order.doc, l->nets, l->n };
+	return (struct docker_dns_view){ l->state.doc, l->order.doc, l->zones, l->n_zones };
 }
 
 /* Whether @q asks for the address of a container or link that only Docker's resolver knows. */
@@ -581,7 +582,7 @@ static bool is_container_closed(struct lookup *l)
 
 	if (!docker_dns_is_closed(&view))
 		return false;
-	while (!reload_cached_file(&l->order) && clock_ms() < l->state.loaded_at + ORDER_WAIT_MS)
+	while (!reload_cached_file(&l->order) && clock_ms() < l->state.loaded_at_ms + ORDER_WAIT_MS)
 		wait_for_changes(l);
 	view = get_policy_view(l);
 
@@ -594,21 +595,21 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 {
 	const bool is_closed = is_container_closed(l);
 	const struct docker_dns_view view = get_policy_view(l);
-	const enum docker_dns_upstream upstream = docker_dns_choose_upstream(&view, rq->q.name);
+	const enum docker_dns_upstream upstream = docker_dns_choose_upstream(&view, rq->query.name);
 	struct dns_response resp;
 
 	if (upstream == DOCKER_DNS_DOCKER)
 		return;
 	/* Docker's resolver has the name, or the reverse name of a container. */
-	if (!is_closed && (v->result == LOOKUP_CONTESTED || is_query_for_docker(l, &rq->q) ||
-			   (v->result == LOOKUP_FALLBACK && rq->q.type == DNS_PTR)))
+	if (!is_closed && (v->result == LOOKUP_CONTESTED || is_query_for_docker(l, &rq->query) ||
+			   (v->result == LOOKUP_FALLBACK && rq->query.type == DNS_PTR)))
 		return;
 	if (v->result != LOOKUP_UNKNOWN && is_closed) {
 		v->result = LOOKUP_FOUND;
 	} else if (upstream == DOCKER_DNS_HEDDLE_NAMES) {
 		v->names_server = choose_names_server(json_object_get(l->state.doc, "names"));
 	} else {
-		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q,
+		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->query,
 				   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
 		*rq->response_len = dns_response_finish(&resp);
 		v->result = LOOKUP_FOUND;
@@ -619,7 +620,7 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 static bool has_unread_aliases(const struct zone_entry *entry)
 {
 	return entry->key && entry->n_addrs > 0 && (!entry->names[0] || !entry->names[1]) &&
-	       strlen(entry->container) == DOCKER_ID_DIGITS;
+	       strlen(entry->container_id) == DOCKER_ID_DIGITS;
 }
 
 /*
@@ -632,14 +633,14 @@ static bool has_new_container(const struct lookup *l, size_t i)
 	struct stat st;
 	int64_t age_ms;
 
-	if (fstat(l->files[i], &st) < 0 || clock_gettime(CLOCK_REALTIME, &now) < 0)
+	if (fstat(l->zone_fds[i], &st) < 0 || clock_gettime(CLOCK_REALTIME, &now) < 0)
 		return false;
 	age_ms = (int64_t)(now.tv_sec - st.st_mtim.tv_sec) * 1000 +
 		 (now.tv_nsec - st.st_mtim.tv_nsec) / 1000000;
 	if (age_ms < 0 || age_ms >= ALIAS_WAIT_MS)
 		return false;
-	for (size_t k = 0; k < l->nets[i].n; k++)
-		if (has_unread_aliases(&l->nets[i].entries[k]))
+	for (size_t k = 0; k < l->zones[i].n_entries; k++)
+		if (has_unread_aliases(&l->zones[i].entries[k]))
 			return true;
 
 	return false;
@@ -654,26 +655,26 @@ static bool has_new_container(const struct lookup *l, size_t i)
 static bool may_ask_for_unread_alias(const struct lookup *l, const struct request *rq)
 {
 	const struct docker_dns_view view = get_policy_view(l);
-	const bool has_just_joined = clock_ms() < l->state.loaded_at + ALIAS_WAIT_MS;
+	const bool has_just_joined = clock_ms() < l->state.loaded_at_ms + ALIAS_WAIT_MS;
 	bool is_unread = false;
 
-	if (docker_dns_choose_upstream(&view, rq->q.name) == DOCKER_DNS_DOCKER ||
-	    (!dns_query_is_single_label(&rq->q) && !docker_dns_is_closed(&view)))
+	if (docker_dns_choose_upstream(&view, rq->query.name) == DOCKER_DNS_DOCKER ||
+	    (!dns_query_is_single_label(&rq->query) && !docker_dns_is_closed(&view)))
 		return false;
-	for (const struct dns_zone *net = l->nets; net < l->nets + l->n; net++) {
+	for (const struct dns_zone *net = l->zones; net < l->zones + l->n_zones; net++) {
 		const struct zone_entry *entry;
 		struct ip_net ip;
-		size_t at = 0;
+		size_t cursor = 0;
 
 		if (ip_net_parse(json_text(rq->addresses, net->name), &ip) < 0)
 			continue;
-		while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &at))) {
-			if (dns_policy_is_listed(entry, rq->q.name))
+		while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &cursor))) {
+			if (dns_policy_is_listed(entry, rq->query.name))
 				return false;
 			is_unread |= has_just_joined && (!entry->names[0] || !entry->names[1]);
 		}
 	}
-	for (size_t i = 0; i < l->n && !is_unread && rq->q.type != DNS_PTR; i++)
+	for (size_t i = 0; i < l->n_zones && !is_unread && rq->query.type != DNS_PTR; i++)
 		is_unread = has_new_container(l, i);
 
 	return is_unread;
@@ -685,11 +686,11 @@ static bool respond_to_lost_name(const struct lookup *l, const struct request *r
 	struct dns_response resp;
 	bool is_lost = false;
 
-	for (size_t i = 0; i < l->n; i++)
-		is_lost |= dns_query_is_for_lost_container(&rq->q, &l->nets[i]);
-	if (!is_lost || is_query_for_docker(l, &rq->q))
+	for (size_t i = 0; i < l->n_zones; i++)
+		is_lost |= dns_query_is_for_lost_container(&rq->query, &l->zones[i]);
+	if (!is_lost || is_query_for_docker(l, &rq->query))
 		return false;
-	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->q, DNS_NXDOMAIN);
+	dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->query, DNS_NXDOMAIN);
 	*rq->response_len = dns_response_finish(&resp);
 
 	return true;
@@ -719,25 +720,25 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 	AUTO_FREE struct dns_zone *nets = NULL; /* shallow copies, in Docker's order */
 	bool is_attached = false;
 
-	if (!responder_has_wildcard(&view) || !is_address_query(&rq->q) ||
-	    has_docker_network_suffix(l, rq->q.name))
+	if (!responder_has_wildcard(&view) || !is_address_query(&rq->query) ||
+	    has_docker_network_suffix(l, rq->query.name))
 		return false;
-	ranked = xcalloc(l->n, sizeof(*ranked));
-	nets = xcalloc(l->n, sizeof(*nets));
+	ranked = xcalloc(l->n_zones, sizeof(*ranked));
+	nets = xcalloc(l->n_zones, sizeof(*nets));
 	(void)rank_dns_zones(l, ranked);
-	for (size_t i = 0; i < l->n; i++) {
-		nets[i] = *ranked[i].net;
+	for (size_t i = 0; i < l->n_zones; i++) {
+		nets[i] = *ranked[i].zone;
 		is_attached |= find_client_attachment(l, &nets[i],
 						      json_object_get(rq->addresses, nets[i].name),
 						      &client);
 	}
-	view.nets = nets;
+	view.zones = nets;
 	view.wildcards = DNS_WILDCARDS_FIRST_NETWORK;
 	if (!is_attached || dns_respond(&view, &client, rq->packet, rq->len, rq->response,
 					rq->response_len) != DNS_RESPOND)
 		return false;
 
-	return dns_rcode(rq->response) == DNS_OK && !is_query_for_docker(l, &rq->q);
+	return dns_rcode(rq->response) == DNS_OK && !is_query_for_docker(l, &rq->query);
 }
 
 /*
@@ -746,11 +747,11 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
  */
 static bool is_inspection_pending(const struct lookup *l)
 {
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->n_zones; i++)
 		if (has_new_container(l, i))
 			return true;
 
-	return !l->order.doc && clock_ms() < l->state.loaded_at + ORDER_WAIT_MS;
+	return !l->order.doc && clock_ms() < l->state.loaded_at_ms + ORDER_WAIT_MS;
 }
 
 /* ---- the whole lookup ----------------------------------------------------- */
@@ -768,7 +769,7 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 	rq.name_exists = &name_exists;
 	rq.response = ret;
 	rq.response_len = ret_len;
-	if (dns_parse_query(query, len, &rq.q) < 0) {
+	if (dns_parse_query(query, len, &rq.query) < 0) {
 		const struct docker_dns_view view = get_policy_view(l);
 
 		/* Docker's resolver forwards some queries that heddle cannot parse. */

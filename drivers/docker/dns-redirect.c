@@ -119,10 +119,10 @@ void resolver_stop(const struct sandbox *s)
 static bool pid_runs_this_binary(pid_t pid)
 {
 	AUTO_FREE char *exe = xasprintf("/proc/%d/exe", pid);
-	struct stat its, ours;
+	struct stat its_exe, our_exe;
 
-	return stat(exe, &its) < 0 || stat(SELF, &ours) < 0 ||
-	       (its.st_dev == ours.st_dev && its.st_ino == ours.st_ino);
+	return stat(exe, &its_exe) < 0 || stat(SELF, &our_exe) < 0 ||
+	       (its_exe.st_dev == our_exe.st_dev && its_exe.st_ino == our_exe.st_ino);
 }
 
 /* Runs in a child, which forks again so that init reaps the resolver. */
@@ -145,14 +145,14 @@ static void __attribute__((noreturn)) exec_resolver(const char *sandbox, int rea
 
 int resolver_start(const struct sandbox *s, bool renew, struct err *e)
 {
-	const pid_t running = resolver_find_pid(s->state_file);
+	const pid_t running_pid = resolver_find_pid(s->state_file);
 	AUTO_FD int ready = -1;
 	char why[256];
 	int ends[2];
 	pid_t child;
 	ssize_t n;
 
-	if (running >= 0 && (!renew || pid_runs_this_binary(running)))
+	if (running_pid >= 0 && (!renew || pid_runs_this_binary(running_pid)))
 		return 0;
 	resolver_stop(s);
 	if (pipe2(ends, O_CLOEXEC) < 0)

@@ -21,11 +21,11 @@
 
 static bool shares_namespace(int pid, const char *kind)
 {
-	AUTO_FREE char *theirs = xasprintf("/proc/%d/ns/%s", pid, kind);
-	AUTO_FREE char *ours = xasprintf("/proc/self/ns/%s", kind);
+	AUTO_FREE char *its_path = xasprintf("/proc/%d/ns/%s", pid, kind);
+	AUTO_FREE char *our_path = xasprintf("/proc/self/ns/%s", kind);
 	struct stat a, b;
 
-	return stat(theirs, &a) == 0 && stat(ours, &b) == 0 && a.st_ino == b.st_ino;
+	return stat(its_path, &a) == 0 && stat(our_path, &b) == 0 && a.st_ino == b.st_ino;
 }
 
 /*
@@ -74,12 +74,13 @@ bool docker_proxy_parse_port(const char *proto, const char *host_ip, const char 
 	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
 
 	*ret = (struct publish_port){ .host_port = parse_port(host_port),
-				      .port = parse_port(port) };
+				      .container_port = parse_port(port) };
 	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
 		if (strcmp(proto, portmappings_proto_name(protocols[i])) == 0)
 			ret->proto = protocols[i];
 
-	return ret->proto && ret->host_port && ret->port && ip_parse(host_ip, &ret->host_ip) == 0;
+	return ret->proto && ret->host_port && ret->container_port &&
+	       ip_parse(host_ip, &ret->host_ip) == 0;
 }
 
 static bool json_array_has_string(const json_t *list, const char *text)
@@ -101,10 +102,10 @@ int docker_proxy_get_last_pid(void)
 	return sysctl_get(text, sizeof(text), "kernel/ns_last_pid") == 0 ? atoi(text) : 0;
 }
 
-size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publish_port **ret)
+size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct publish_port **ret)
 {
-	const int last = after ? docker_proxy_get_last_pid() : 0;
-	const bool has_wrapped = last < after;
+	const int last_pid = after_pid ? docker_proxy_get_last_pid() : 0;
+	const bool has_wrapped = last_pid < after_pid;
 	AUTO_DIR DIR *proc = opendir("/proc");
 	size_t n = 0, capacity = 0;
 	int dockerd = 0;
@@ -112,15 +113,15 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publis
 
 	*ret = NULL;
 	/* /proc lists processes in order, each at an offset that is a little above its PID. */
-	if (proc && last && !has_wrapped)
-		seekdir(proc, after);
+	if (proc && last_pid && !has_wrapped)
+		seekdir(proc, after_pid);
 	for (pid_t pid; (pid = proc_next_pid(proc));) {
-		const bool is_new = !last ||
-				    (has_wrapped ? pid > after || pid <= last : pid > after);
+		const bool is_new = !last_pid || (has_wrapped ? pid > after_pid || pid <= last_pid
+							      : pid > after_pid);
 		int parent;
 		size_t len;
 
-		if (last && !has_wrapped && pid > last)
+		if (last_pid && !has_wrapped && pid > last_pid)
 			break;
 		parent = is_new ? get_trusted_parent_pid(pid, "docker-proxy\n") : 0;
 		if (!parent || (parent != dockerd && !get_trusted_parent_pid(parent, "dockerd\n")))

@@ -27,9 +27,9 @@ struct err;
 
 struct driver {
 	const struct host_paths *env;
-	const char *dockerd; /* path of its API socket */
-	int connection;	     /* of the current request; background processes close it */
-	bool swarm;	     /* the request came through the plugin heddle:swarm */
+	const char *dockerd_socket; /* path of its API socket */
+	int connection_fd;	    /* of the current request; background processes close it */
+	bool via_swarm_plugin;	    /* the request came through the plugin heddle:swarm */
 };
 
 /* Return: 0 with @reply set (owned by the caller; NULL stands for {}), or a negative errno. */
@@ -41,7 +41,7 @@ struct driver_method {
 	const char
 		*required_key; /* required key: dockerd's retry of a call may have an empty body */
 	const char *response;  /* constant JSON response of a method without @fn */
-	const char *swarm;     /* the same for the plugin heddle:swarm; NULL: use @response */
+	const char *swarm_response; /* the same for the plugin heddle:swarm; NULL: use @response */
 };
 
 extern const struct driver_method network_methods[], ipam_methods[], endpoint_methods[];

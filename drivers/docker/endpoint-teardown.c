@@ -44,9 +44,9 @@ static void record_container_ifname(struct cache_entry *entry)
 	    link_list_all(nl, &all, NULL) < 0)
 		return;
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-	for (size_t i = 0; i < all.n && !entry->heddle; i++)
+	for (size_t i = 0; i < all.count && !entry->metadata; i++)
 		if (owner_tag_matches(&owner, all.list[i].alias, strlen(all.list[i].alias)))
-			entry->heddle = json_pack("{s:s}", "inside", all.list[i].name);
+			entry->metadata = json_pack("{s:s}", "inside", all.list[i].name);
 }
 
 /* Detach an endpoint that has joined, but whose cached result has been deleted. */

@@ -64,7 +64,7 @@ struct join {
 	struct port_spec *ports;   /* that the container publishes */
 	size_t n_ports;
 	char ifname[IFNAMSIZ]; /* @record borrows it */
-	int awaited; /* from docker_names_mark_awaited(); the background process inherits it */
+	int awaited_marker_fd; /* from docker_names_mark_awaited(); the background process inherits it */
 };
 
 static void join_clear(struct join *j)
@@ -73,7 +73,7 @@ static void join_clear(struct join *j)
 	docker_endpoint_list_clear(&j->siblings);
 	store_clear(&j->store);
 	free(j->ports);
-	cleanup_fd(&j->awaited);
+	cleanup_fd(&j->awaited_marker_fd);
 }
 
 /* ---- ports ---------------------------------------------------------------- */
@@ -95,11 +95,13 @@ static size_t parse_requested_ports(const json_t *rq, struct port_spec **ret)
 		const char *ip = json_text(port, "HostIP");
 
 		p->proto = (uint8_t)json_integer_value(json_object_get(port, "Proto"));
-		p->port = p->last = (uint16_t)json_integer_value(json_object_get(port, "Port"));
+		p->port = p->last_port =
+			(uint16_t)json_integer_value(json_object_get(port, "Port"));
 		p->host_port = (uint16_t)json_integer_value(json_object_get(port, "HostPort"));
-		p->host_last = (uint16_t)json_integer_value(json_object_get(port, "HostPortEnd"));
-		if (p->host_last == 0)
-			p->host_last = p->host_port;
+		p->last_host_port =
+			(uint16_t)json_integer_value(json_object_get(port, "HostPortEnd"));
+		if (p->last_host_port == 0)
+			p->last_host_port = p->host_port;
 		if (*ip)
 			(void)ip_parse(ip, &p->host_ip);
 	}
@@ -142,26 +144,26 @@ static bool network_can_publish_ports(const struct network *net)
 static const struct docker_endpoint *find_sibling(const struct join *j,
 						  bool (*matches)(const struct docker_endpoint *))
 {
-	for (size_t i = 0; i < j->siblings.n; i++)
-		if (matches(j->siblings.v[i]))
-			return j->siblings.v[i];
+	for (size_t i = 0; i < j->siblings.count; i++)
+		if (matches(j->siblings.items[i]))
+			return j->siblings.items[i];
 
 	return NULL;
 }
 
-static bool publishes_ports(const struct docker_endpoint *ep)
+static bool publishes_ports(const struct docker_endpoint *endpoint)
 {
-	return ep->port_allocator != DOCKER_PORTS_NONE;
+	return endpoint->port_allocator != DOCKER_PORTS_NONE;
 }
 
-static bool has_bound_ports(const struct docker_endpoint *ep)
+static bool has_bound_ports(const struct docker_endpoint *endpoint)
 {
-	return ep->is_bound;
+	return endpoint->has_host_binding;
 }
 
-static bool is_from_earlier_release(const struct docker_endpoint *ep)
+static bool is_from_earlier_release(const struct docker_endpoint *endpoint)
 {
-	return !ep->has_gateway_list;
+	return !endpoint->has_gateway_list;
 }
 
 /*
@@ -204,10 +206,11 @@ static enum port_mode choose_listing_mode(const struct join *j)
 	if (json_array_size(json_object_get(json_object_get(j->rq, "Options"), EXPOSED)) == 0 ||
 	    j->record->n_gateways == 0)
 		return PORTS_NONE;
-	for (size_t i = 0; i < j->siblings.n; i++) {
-		const struct docker_endpoint *sibling = j->siblings.v[i];
+	for (size_t i = 0; i < j->siblings.count; i++) {
+		const struct docker_endpoint *sibling = j->siblings.items[i];
 
-		if (sibling->gateway == DOCKER_GATEWAY_RETURNED || is_from_earlier_release(sibling))
+		if (sibling->gateway_state == DOCKER_GATEWAY_RETURNED ||
+		    is_from_earlier_release(sibling))
 			return PORTS_NONE;
 		is_listed |= sibling->lists_exposed_ports;
 	}
@@ -264,8 +267,8 @@ static json_t *inherit_sibling_port_mappings(const struct join *j)
 	bool is_reserved = false;
 	json_t *list;
 
-	for (size_t i = 0; i < j->siblings.n; i++) {
-		const struct docker_endpoint *sibling = j->siblings.v[i];
+	for (size_t i = 0; i < j->siblings.count; i++) {
+		const struct docker_endpoint *sibling = j->siblings.items[i];
 
 		if (sibling->port_mappings)
 			return json_deep_copy(sibling->port_mappings);
@@ -326,12 +329,12 @@ static void record_bound_ports(const struct join *j)
 	if (first) {
 		json_t *mappings = json_deep_copy(first->port_mappings);
 
-		host_binding_rebind_mappings(mappings, &first->bound_ip, j->net, j->ports,
+		host_binding_rebind_mappings(mappings, &first->host_binding_ip, j->net, j->ports,
 					     j->n_ports);
 		record_port_mappings(j->record, mappings);
 	}
-	j->record->is_bound = true;
-	j->record->bound_ip = host_binding_get_address(j->net);
+	j->record->has_host_binding = true;
+	j->record->host_binding_ip = host_binding_get_address(j->net);
 }
 
 /* ---- methods --------------------------------------------------------------- */
@@ -372,7 +375,7 @@ static int reserve_new_addresses(const struct driver *d, const struct network *n
 	int r = driver_reserve_addresses(net, record, e);
 
 	/* netd refuses an address with CNI_E_CONFIG, whatever the reason. */
-	if (r == -EEXIST || (r < 0 && e->cni == CNI_E_CONFIG)) {
+	if (r == -EEXIST || (r < 0 && e->cni_code == CNI_E_CONFIG)) {
 		dead_holders_free_addresses(d, record);
 		/* Containers often swap addresses then, and this one's old endpoint would keep its ports. */
 		dead_holders_free_ports(d);
@@ -394,7 +397,7 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_new();
 	const struct network *net;
 	uint8_t bytes[MAC_LEN];
-	char made[MAC_STRLEN];
+	char random_mac[MAC_STRLEN];
 	int r = driver_find_network(d, json_text(rq, "NetworkID"), &store, &net, NULL, e);
 
 	if (r < 0)
@@ -406,7 +409,7 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	if (!*mac) {
 		if ((r = link_random_mac(bytes, e)) < 0)
 			return r;
-		mac = mac_str(bytes, made);
+		mac = mac_str(bytes, random_mac);
 		*reply = json_pack("{s:{s:s}}", "Interface", "MacAddress", mac);
 	}
 	record->id = json_text(rq, "EndpointID");
@@ -504,31 +507,31 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	AUTO(endpoint_specs_clear) struct endpoint_specs specs = { 0 };
 	AUTO_FREE char *name = xstrndup(record->id, 12);
 	const struct container c = { .id = record->id, .name = name, .netns = "/proc/self/ns/net" };
-	struct container_request wish = { .networks = &specs, .engine = true };
+	struct container_request attach_request = { .networks = &specs, .is_from_engine = true };
 	struct host_paths call_env = *j->driver->env;
 	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
 	int r = lock;
 
 	if (r < 0 || (r = endpoint_specs_add(&specs, j->net->name, e)) < 0 ||
-	    (r = endpoint_spec_set_option(&specs.v[0], "mac", record->mac, e)) < 0)
+	    (r = endpoint_spec_set_option(&specs.items[0], "mac", record->mac, e)) < 0)
 		return r;
-	specs.v[0].ip4 = record->ipv4.addr;
-	specs.v[0].ip6 = record->ipv6.addr;
+	specs.items[0].ip4 = record->ipv4.addr;
+	specs.items[0].ip6 = record->ipv6.addr;
 	if (ip_is_set(&record->ipv4.addr) && !ip_is_set(&record->ipv6.addr))
 		strip_ipv6_from_conflist(j->net);
 	allow_routed_sources(j->net);
 	yield_host_access_address(j->net, &record->ipv4.addr);
 	yield_host_access_address(j->net, &record->ipv6.addr);
-	specs.v[0].ifname = xstrdup(record->ifname);
+	specs.items[0].ifname = xstrdup(record->ifname);
 	if (allocates) {
-		wish.ports = j->ports;
-		wish.n_ports = j->n_ports;
+		attach_request.ports = j->ports;
+		attach_request.n_ports = j->n_ports;
 	}
 	/* Release the reservation: netd gives the address only to the ADD that requests it. */
 	if (record->in_cluster)
 		driver_release_addresses(j->net, record);
-	call_env.plugin_env.bare = true;
-	r = container_attach(&call_env, &j->store, &c, &wish, NULL, e);
+	call_env.plugin_env.skips_ip_config = true;
+	r = container_attach(&call_env, &j->store, &c, &attach_request, NULL, e);
 	if (r < 0)
 		(void)driver_reserve_addresses(j->net, record, NULL);
 
@@ -538,7 +541,7 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 /* Attach the endpoint that allocates its container's ports, and note these in its record. */
 static int attach_endpoint_with_ports(struct join *j, struct err *e)
 {
-	const bool is_beside_docker_macvlan = !j->direct_ports && !j->record->is_bound &&
+	const bool is_beside_docker_macvlan = !j->direct_ports && !j->record->has_host_binding &&
 					      !has_gateway_without_ports(j);
 	int r = host_listeners_check_ports(j->net, j->record, j->ports, j->n_ports, e);
 
@@ -571,8 +574,8 @@ static int choose_dns_route_prefix(const struct docker_endpoint_list *siblings)
 	uint64_t used = 0;
 	int len = 32;
 
-	for (size_t i = 0; i < siblings->n; i++)
-		used |= 1ULL << (siblings->v[i]->dns_route_len & 63);
+	for (size_t i = 0; i < siblings->count; i++)
+		used |= 1ULL << (siblings->items[i]->dns_route_len & 63);
 	while (len >= 24 && used >> len & 1)
 		len--;
 
@@ -602,15 +605,15 @@ static json_t *make_join_response(const struct network *net, const struct docker
 {
 	const struct network_subnet *subnet =
 		network_find_subnet(net, &docker_endpoint_get_address(record)->addr);
-	const struct ip_net to = driver_get_dns_route(record);
+	const struct ip_net dns_route = driver_get_dns_route(record);
 	const struct driver_options o = driver_options_get(net);
 	json_t *response;
 
 	response = json_pack("{s:{s:s, s:s}, s:b}", "InterfaceName", "SrcName", record->ifname,
 			     "DstPrefix", o.ifprefix ?: "eth", "DisableGatewayService",
 			     no_gwbridge);
-	for (size_t i = 0; record->gateway == DOCKER_GATEWAY_RETURNED && i < record->n_gateways;
-	     i++) {
+	for (size_t i = 0;
+	     record->gateway_state == DOCKER_GATEWAY_RETURNED && i < record->n_gateways; i++) {
 		const struct ip_addr *gateway = &record->gateways[i];
 
 		ip_json_set(response, gateway->family == AF_INET ? "Gateway" : "GatewayIPv6",
@@ -619,8 +622,8 @@ static json_t *make_join_response(const struct network *net, const struct docker
 	/* heddle-names is on this host, even if the default gateway is another machine. */
 	if (driver_has_dns_route(record) && subnet && ip_is_set(&subnet->gateway))
 		json_object_set_new(response, "StaticRoutes",
-				    json_pack("[{s:o, s:i, s:o}]", "Destination", ip_net_json(&to),
-					      "RouteType", 0, "NextHop",
+				    json_pack("[{s:o, s:i, s:o}]", "Destination",
+					      ip_net_json(&dns_route), "RouteType", 0, "NextHop",
 					      ip_json(&subnet->gateway)));
 
 	return response;
@@ -636,7 +639,7 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 	snprintf(j->ifname, sizeof(j->ifname), DOCKER_ENDPOINT_IFNAME, record->id);
 	record->ifname = j->ifname;
 	record->sandbox = json_text(j->rq, "SandboxKey");
-	record->gateway = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
+	record->gateway_state = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
 	record->has_dns = j->net->dns;
 	record->dns_route_len = choose_dns_route_prefix(&j->siblings);
 	record->in_cluster = j->net->scope == NETWORK_SWARM;
@@ -686,7 +689,8 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	AUTO(join_clear)
 	struct join j = { .driver = d,
 			  .rq = rq,
-			  .awaited = docker_names_mark_awaited(json_text(rq, "EndpointID")) };
+			  .awaited_marker_fd =
+				  docker_names_mark_awaited(json_text(rq, "EndpointID")) };
 	enum port_mode mode;
 	int r;
 
@@ -725,8 +729,8 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0 ||
 	    (r = cross_network_sources_sync(d->env, NULL, j.record, e)) < 0)
 		return r;
-	if (j.record->gateway == DOCKER_GATEWAY_RETURNED && !ip_is_set(&j.record->ipv4.addr) &&
-	    j.siblings.n > 0)
+	if (j.record->gateway_state == DOCKER_GATEWAY_RETURNED &&
+	    !ip_is_set(&j.record->ipv4.addr) && j.siblings.count > 0)
 		default_route_prepare_spare_removal(j.record->sandbox);
 	if (driver_fork_background(d)) {
 		driver_finish_endpoint_join(d, j.record);

@@ -80,7 +80,8 @@ static void save_plain_containers(const json_t *ids)
 	AUTO_FREE char *temp = xasprintf(PLAIN_FILE ".%d", getpid());
 
 	(void)json_file_save(AT_FDCWD, ids, JSON_COMPACT,
-			     (struct file_new){ .name = PLAIN_FILE, .temp = temp, .mode = 0600 });
+			     (struct file_new){
+				     .name = PLAIN_FILE, .temp_name = temp, .mode = 0600 });
 }
 
 static json_t *load_plain_containers(void)
@@ -94,13 +95,14 @@ static json_t *load_plain_containers(void)
 
 static bool has_container_for_traefik(const struct network *net, const char *docker_id)
 {
-	AUTO_JSON json_t *known = load_plain_containers(), *plain = json_object(), *networks = NULL;
+	AUTO_JSON json_t *saved_ids = load_plain_containers(), *plain_ids = json_object(),
+			 *networks = NULL;
 	AUTO_DIR DIR *dir = dockerd_store_open_containers();
 	bool found = false;
 
 	for (const struct dirent *entry; dir && (entry = readdir(dir));) {
 		const char *id = entry->d_name;
-		const bool is_known = json_object_get(known, id);
+		const bool is_known = json_object_get(saved_ids, id);
 		AUTO_JSON json_t *container =
 			is_known || found || *id == '.'
 				? NULL
@@ -109,10 +111,10 @@ static bool has_container_for_traefik(const struct network *net, const char *doc
 		if (container && needs_listed_ports(container))
 			found = is_on_network(container, net, docker_id, &networks);
 		else if (container || is_known)
-			json_object_set_new(plain, id, json_true());
+			json_object_set_new(plain_ids, id, json_true());
 	}
-	if (!json_equal(known, plain))
-		save_plain_containers(plain);
+	if (!json_equal(saved_ids, plain_ids))
+		save_plain_containers(plain_ids);
 
 	return found;
 }

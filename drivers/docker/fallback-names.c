@@ -38,7 +38,7 @@ static bool has_network(const struct driver *d, bool (*matches)(const struct net
 	bool found = false;
 
 	(void)store_load_skip_bridge_subnet(d->env, &s, NULL);
-	for (size_t i = 0; i < s.n; i++)
+	for (size_t i = 0; i < s.n_networks; i++)
 		found |= matches(&s.networks[i]);
 
 	return found;
@@ -68,7 +68,7 @@ static struct network *find_unnamed_network(const struct driver *d, const struct
 
 static void set_aliases(const struct driver *d)
 {
-	AUTO_JSON json_t *entries = dockerd_get_json(d->dockerd, "/networks");
+	AUTO_JSON json_t *entries = dockerd_get_json(d->dockerd_socket, "/networks");
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = store_lock(d->env, NULL);
 	const json_t *entry;
@@ -106,12 +106,12 @@ static bool network_awaits_rename(const struct network *net)
 static int rename_network(const struct network_remover *remover, const struct network *old,
 			  struct err *e)
 {
-	const struct network *there =
+	const struct network *existing =
 		store_network_by_name(&remover->store, ownership_get_network_alias(old));
 	struct network net = *old; /* a shallow copy; the fields below are replaced */
 	int r;
 
-	if (there && strcmp(ownership_get_network_alias(there), old->name) != 0)
+	if (existing && strcmp(ownership_get_network_alias(existing), old->name) != 0)
 		return 0;
 	net.name = xstrdup(ownership_get_network_alias(old));
 	net.file = NULL;
@@ -120,7 +120,7 @@ static int rename_network(const struct network_remover *remover, const struct ne
 	json_object_set_new(net.conf, "name", json_string(net.name));
 	network_id(net.name, net.id);
 	r = hook_users_rename_network(remover->env, old->name, net.name, e);
-	if (r == 0 && !there) {
+	if (r == 0 && !existing) {
 		ownership_set_network_alias(&net, old->name);
 		r = store_add_network(remover->env, &net, e);
 	}
@@ -143,7 +143,7 @@ static int rename_unused_networks(const void *driver)
 
 	if (network_remover_open(&remover, d->env, NULL) < 0)
 		return 0;
-	for (size_t i = 0; i < remover.store.n; i++) {
+	for (size_t i = 0; i < remover.store.n_networks; i++) {
 		const struct network *net = &remover.store.networks[i];
 
 		if (network_awaits_rename(net) &&

@@ -29,8 +29,8 @@
 
 struct conntrack_search {
 	struct ip_addr ips[2];
-	size_t n;
-	struct conntrack_delete_queue found;
+	size_t n_ips;
+	struct conntrack_delete_queue to_delete;
 };
 
 /* Even with NAT, a container is the source of one of its connection's two directions. */
@@ -38,13 +38,14 @@ static int collect_conntrack_flow(const struct nlmsghdr *nlh, void *data)
 {
 	struct conntrack_search *s = data;
 	bool matches = false;
-	struct conntrack_entry f;
+	struct conntrack_entry flow;
 
-	conntrack_parse_entry(nlh, &f);
-	for (size_t i = 0; i < s->n; i++)
-		matches |= ip_equal(&f.orig.src, &s->ips[i]) || ip_equal(&f.reply.src, &s->ips[i]);
+	conntrack_parse_entry(nlh, &flow);
+	for (size_t i = 0; i < s->n_ips; i++)
+		matches |= ip_equal(&flow.orig.src, &s->ips[i]) ||
+			   ip_equal(&flow.reply.src, &s->ips[i]);
 	if (matches)
-		conntrack_queue_delete(&s->found, &f);
+		conntrack_queue_delete(&s->to_delete, &flow);
 
 	return 0;
 }
@@ -52,11 +53,11 @@ static int collect_conntrack_flow(const struct nlmsghdr *nlh, void *data)
 static struct conntrack_search make_search(const struct docker_endpoint *endpoint)
 {
 	const struct ip_addr ips[] = { endpoint->ipv4.addr, endpoint->ipv6.addr };
-	struct conntrack_search s = { .n = 0 };
+	struct conntrack_search s = { .n_ips = 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
 		if (ip_is_set(&ips[i]))
-			s.ips[s.n++] = ips[i];
+			s.ips[s.n_ips++] = ips[i];
 
 	return s;
 }
@@ -75,8 +76,8 @@ static int flush_conntrack(const struct docker_endpoint *endpoint, struct err *e
 	conntrack_put_dump(nl);
 	r = nl_query(nl, collect_conntrack_flow, &s, e);
 	if (r == 0)
-		r = conntrack_delete_queued(nl, &s.found, e);
-	free(s.found.list);
+		r = conntrack_delete_queued(nl, &s.to_delete, e);
+	free(s.to_delete.list);
 
 	/* The kernel has no ctnetlink. */
 	return r == -EOPNOTSUPP || r == -EINVAL ? 0 : r;
@@ -146,7 +147,7 @@ static void delete_neighbour(int bridge, const struct ip_addr *ip)
 	ndm = mnl_nlmsg_put_extra_header(req, sizeof(*ndm));
 	ndm->ndm_family = ip->family;
 	ndm->ndm_ifindex = bridge;
-	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->b);
+	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->bytes);
 	(void)nl_commit(nl, NULL); /* usually there is none */
 }
 
@@ -191,7 +192,7 @@ int address_reuse_flush_and_announce(const struct driver *d, const struct networ
 	if (net->scope == NETWORK_SWARM || network_is_macvlan(net))
 		return 0;
 	bridge = net->link ? (int)if_nametoindex(net->link) : 0;
-	for (size_t i = 0; bridge > 0 && i < s.n; i++) {
+	for (size_t i = 0; bridge > 0 && i < s.n_ips; i++) {
 		delete_neighbour(bridge, &s.ips[i]);
 		/* The bridge's own frames are not in the network's VLAN. */
 		if (!network_get_vlan_id(net) && mac_parse(endpoint->mac, bytes) == 0)

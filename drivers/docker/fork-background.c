@@ -15,7 +15,7 @@ bool driver_fork_background(const struct driver *d)
 		return false;
 	if (fork() != 0) /* init reaps the grandchild */
 		_exit(0);
-	close(d->connection);
+	close(d->connection_fd);
 
 	return true;
 }

@@ -23,19 +23,19 @@ struct ip_addr host_binding_get_address(const struct network *net)
 static bool has_socket_at(struct ip_addr ip, uint8_t proto, uint16_t port)
 {
 	const int type = proto == IPPROTO_UDP ? SOCK_DGRAM : SOCK_STREAM, on = 1;
-	struct sockaddr_storage at;
+	struct sockaddr_storage addr;
 	AUTO_FD int fd = -1;
 	socklen_t len;
 
 	ip.family = ip.family ?: AF_INET;
-	len = ip_to_sockaddr(&ip, port, &at);
+	len = ip_to_sockaddr(&ip, port, &addr);
 	fd = socket(ip.family, type | SOCK_CLOEXEC, proto);
 	if (fd < 0)
 		return false;
 	if (proto == IPPROTO_TCP)
 		(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 
-	return bind(fd, (struct sockaddr *)&at, len) < 0 && errno == EADDRINUSE;
+	return bind(fd, (struct sockaddr *)&addr, len) < 0 && errno == EADDRINUSE;
 }
 
 bool host_binding_needs_direct_ports(const struct network *net, const struct port_spec *ports,
@@ -70,7 +70,8 @@ static const struct port_spec *find_unbound_port(const json_t *mapping,
 		if (!ip_is_set(&p->host_ip) && p->port == port &&
 		    strcmp(json_text(mapping, "protocol"), portmappings_proto_name(p->proto)) ==
 			    0 &&
-		    (p->host_port == 0 || (host_port >= p->host_port && host_port <= p->host_last)))
+		    (p->host_port == 0 ||
+		     (host_port >= p->host_port && host_port <= p->last_host_port)))
 			return p;
 
 	return NULL;

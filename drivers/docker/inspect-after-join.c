@@ -85,14 +85,14 @@ static int update_cached_result(const struct driver *d, const struct docker_endp
 
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
-	if (container && !container->inspect && *json_text(entry.heddle, "container"))
+	if (container && !container->inspect && *json_text(entry.metadata, "container"))
 		return -EALREADY;
 	r = driver_record_sandbox(record, netns, container ? container->inspect : NULL, &entry, e);
 	if (r <= 0)
 		return r;
 	if (container) {
-		json_object_set_new(entry.heddle, "container", json_string(container->id));
-		json_object_set(entry.heddle, "name", json_array_get(container->names, 0));
+		json_object_set_new(entry.metadata, "container", json_string(container->id));
+		json_object_set(entry.metadata, "name", json_array_get(container->names, 0));
 		json_object_set_new(entry.capability_args, "aliases",
 				    json_pack("{s:o}", network,
 					      filter_valid_dns_names(container->names)));
@@ -121,13 +121,13 @@ static int write_dns_names(const struct docker_endpoint *record,
 	json_array_foreach(names, i, name)
 		list[n++] = json_string_value(name);
 	owner_init_attachment_tags(&owner, network, record->id, record->ifname);
-	for (i = 0; i < net.n; i++) {
+	for (i = 0; i < net.n_entries; i++) {
 		if (!net.entries[i].key ||
 		    strncmp(net.entries[i].key, owner.tag, OWNER_KEY_LEN) != 0)
 			continue;
 		entry = net.entries[i];
 		entry.names = list;
-		entry.container = container->id; /* identical on all of its networks */
+		entry.container_id = container->id; /* identical on all of its networks */
 		return zone_put_entry(zone_dir(), network, net.domain, &entry, e);
 	}
 
@@ -149,16 +149,16 @@ static void write_name_to_log(const struct docker_endpoint *record,
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id);
-	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd, what);
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->network_id);
+	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd_socket, api_path);
 	const char *key;
-	const json_t *c;
+	const json_t *entry;
 
-	json_object_foreach(json_object_get(net, "Containers"), key, c)
-		if (strcmp(json_text(c, "EndpointID"), record->id) == 0 &&
+	json_object_foreach(json_object_get(net, "Containers"), key, entry)
+		if (strcmp(json_text(entry, "EndpointID"), record->id) == 0 &&
 		    strncmp(key, "ep-", 3) != 0) {
 			*container = xstrdup(key);
-			json_array_append(names, json_object_get(c, "Name"));
+			json_array_append(names, json_object_get(entry, "Name"));
 			return true;
 		}
 
@@ -220,7 +220,7 @@ static json_t *list_dns_names(const struct driver *d, const json_t *container,
 	json_t *names = json_pack("[s]", name + (*name == '/'));
 
 	json_array_extend(names, json_object_get(network, "Aliases"));
-	swarm_names_add(d->dockerd, container, names);
+	swarm_names_add(d->dockerd_socket, container, names);
 	network_order_add_implicit_names(container, network, names);
 
 	return names;
@@ -240,7 +240,7 @@ static bool has_outdated_names(const struct driver *d, const json_t *container,
 					     &entry, NULL) <= 0)
 		return false;
 
-	return !*json_text(entry.heddle, "container") ||
+	return !*json_text(entry.metadata, "container") ||
 	       !json_equal(valid, json_object_get(json_object_get(entry.capability_args, "aliases"),
 						  record->network));
 }
@@ -266,7 +266,7 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 /* A container that exits at once makes its last updates fail, which is not worth a message. */
 static bool is_container_running(const struct driver *d, const char *inspect)
 {
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd, inspect);
+	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, inspect);
 
 	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
 }
@@ -275,8 +275,8 @@ static bool is_container_running(const struct driver *d, const char *inspect)
 static void refresh_container_networking(const struct driver *d, const char *id,
 					 const char *endpoint, enum sandbox_stage stage)
 {
-	AUTO_FREE char *what = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd, what);
+	AUTO_FREE char *api_path = xasprintf("/containers/%s/json", id);
+	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, api_path);
 	const json_t *settings = json_object_get(container, "NetworkSettings"), *network;
 	struct err e = { 0 };
 	const char *key;
@@ -286,7 +286,7 @@ static void refresh_container_networking(const struct driver *d, const char *id,
 		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
 				  e.msg);
 	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
-	    stage != SANDBOX_RETRIED && is_container_running(d, what))
+	    stage != SANDBOX_RETRIED && is_container_running(d, api_path))
 		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
 				  e.msg);
 	json_object_foreach(json_object_get(settings, "Networks"), key, network)

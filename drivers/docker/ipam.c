@@ -64,11 +64,11 @@ static const struct network *find_pool_network(const struct store *s, const stru
 {
 	const struct network *oldest = NULL;
 
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
-		const struct network_subnet *has = network_find_subnet(net, &pool->subnet.addr);
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
+		const struct network_subnet *subnet = network_find_subnet(net, &pool->subnet.addr);
 
-		if (net->config_only || !has || !ip_net_same(&has->subnet, &pool->subnet) ||
-		    (ip_is_set(&pool->range.addr) && !ip_net_same(&has->range, &pool->range)))
+		if (net->config_only || !subnet || !ip_net_same(&subnet->subnet, &pool->subnet) ||
+		    (ip_is_set(&pool->range.addr) && !ip_net_same(&subnet->range, &pool->range)))
 			continue;
 		if (pool->is_adopted && ownership_get_network_creator(net) == CREATOR_DOCKER)
 			return net;
@@ -101,7 +101,7 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
 {
 	const char *id = json_text(rq, "PoolID"), *comma = strchr(id, ',');
 	AUTO_FREE char *subnet = NULL;
-	char *c;
+	char *separator;
 
 	*ret = (struct pool){ 0 };
 	if (strchr(id, '/')) {
@@ -118,9 +118,9 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
 	if (!subnet)
 		return -ENOENT;
 	ret->is_adopted = true;
-	c = strchr(subnet, '_');
-	if (c)
-		*c = '/';
+	separator = strchr(subnet, '_');
+	if (separator)
+		*separator = '/';
 
 	return ip_net_parse(subnet, &ret->subnet);
 }
@@ -135,7 +135,7 @@ static int refuse_overlapping_pool(const struct store *s, const struct pool *poo
 	char text[IP_NET_STRLEN];
 
 	ip_range_set_block(&wanted, pool->range);
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++)
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++)
 		for (size_t k = 0; !net->config_only && k < net->n_subnets; k++)
 			if (ip_net_overlaps(&net->subnets[k].subnet, &pool->subnet) &&
 			    !network_can_share_subnet(net, &net->subnets[k], &wanted))
@@ -210,13 +210,13 @@ static int choose_pool(const struct driver *d, bool ipv6, const char *size,
 static int request_automatic_ipam_pool(const struct driver *d, bool ipv6, const char *size,
 				       json_t **reply, struct err *e)
 {
-	AUTO(network_request_clear) struct network_request fresh = { .may_span = true };
+	AUTO(network_request_clear) struct network_request fresh = { .may_span_cluster = true };
 	const struct store none = { 0 };
 	int r = choose_pool(d, ipv6, size, &fresh, e);
 
 	if (r == -ENOSPC) {
 		network_request_clear(&fresh);
-		fresh = (struct network_request){ .may_span = false };
+		fresh = (struct network_request){ .may_span_cluster = false };
 		r = choose_pool(d, ipv6, size, &fresh, e);
 	}
 	if (r == 0)
@@ -236,7 +236,7 @@ static bool overlaps_host_route(const struct ip_net *subnet)
 	if (subnet->addr.family != AF_INET || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_list_all(nl, AF_INET, &routes, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].table == RT_TABLE_MAIN && routes.list[i].dst.len > 0 &&
 		    ip_net_overlaps(&routes.list[i].dst, subnet))
 			return true;
@@ -308,16 +308,16 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 	const bool is_gateway = strcmp(type, GATEWAY) == 0;
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
-	struct ip_net at = { 0 };
+	struct ip_net address = { 0 };
 	struct pool pool;
 	char text[IP_NET_STRLEN];
 	int r = parse_pool_id(d, rq, &pool);
 
-	if (r < 0 || (*wanted && ip_parse(wanted, &at.addr) < 0))
+	if (r < 0 || (*wanted && ip_parse(wanted, &address.addr) < 0))
 		return err_msg(e, EINVAL, "invalid pool or address");
 	if ((r = store_load(d->env, NULL, &store, e)) < 0)
 		return r;
-	at.len = pool.subnet.len;
+	address.len = pool.subnet.len;
 	net = find_pool_network(&store, &pool);
 	/* A container may start before its new network has been named and stored. */
 	if (!net && !is_gateway) {
@@ -335,9 +335,9 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 	if (is_gateway || !net) {
 		/* Nothing to reserve: gateway and --aux-address addresses are never allocated. */
 		if (!*wanted)
-			at.addr = ip_net_first_host(&pool.subnet);
+			address.addr = ip_net_first_host(&pool.subnet);
 	} else if (*wanted) {
-		r = reservation_add(net, &at.addr, e);
+		r = reservation_add(net, &address.addr, e);
 		if (r < 0)
 			address_holder_name_in_error(d->env, e);
 	} else {
@@ -348,10 +348,10 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 		AUTO_FREE struct ip_addr *avoid = NULL;
 		const size_t n = recent_addresses_list(net->name, &avoid);
 
-		r = reservation_add_lowest(net, &pool.subnet, avoid, n, &at.addr, e);
+		r = reservation_add_lowest(net, &pool.subnet, avoid, n, &address.addr, e);
 	}
 	if (r == 0)
-		*reply = json_pack("{s:s}", "Address", ip_net_str(&at, text));
+		*reply = json_pack("{s:s}", "Address", ip_net_str(&address, text));
 
 	return r;
 }

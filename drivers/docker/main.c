@@ -141,7 +141,8 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	int r;
 
 	if (m && m->response)
-		return xstrdup(d->swarm && m->swarm ? m->swarm : m->response);
+		return xstrdup(d->via_swarm_plugin && m->swarm_response ? m->swarm_response
+									: m->response);
 	if (!m)
 		r = err_msg(&e, ENOSYS, "no such method: %s", path);
 	else if (!is_teardown_method(path) && docker_mirror_is_disabled())
@@ -158,7 +159,7 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 		AUTO_JSON json_t *error = escape_to_json_string(text);
 
 		escape_print_line(stderr, "%s: %s", path, text);
-		count->refused++;
+		count->refused_calls++;
 		json_decref(reply);
 		reply = json_pack("{s:O, s:O}", "Err", error, "Error", error);
 	}
@@ -184,7 +185,7 @@ static void exit_with_parent(pid_t main)
 
 static bool wait_for_dockerd_request(const struct driver *d)
 {
-	struct pollfd call = { .fd = d->connection, .events = POLLIN };
+	struct pollfd call = { .fd = d->connection_fd, .events = POLLIN };
 
 	return driver_poll_and_reap(&call, 1, -1) > 0;
 }
@@ -204,7 +205,7 @@ static void share_records_with_netd(const struct driver *d)
 
 static void serve_dockerd_connection(const struct driver *d)
 {
-	FILE *in = fdopen(d->connection, "r");
+	FILE *in = fdopen(d->connection_fd, "r");
 	char path[64];
 	json_t *rq;
 
@@ -217,9 +218,9 @@ static void serve_dockerd_connection(const struct driver *d)
 		AUTO_FREE char *text = dispatch_driver_request(d, path, rq, &count);
 
 		json_decref(rq);
-		count.late = clock_ms() - start >= DOCKERD_TIMEOUT_MS;
+		count.late_responses = clock_ms() - start >= DOCKERD_TIMEOUT_MS;
 		docker_counters_add(&count);
-		dprintf(d->connection,
+		dprintf(d->connection_fd,
 			"HTTP/1.1 200 OK\r\nContent-Type: " CONTENT_TYPE
 			"\r\nContent-Length: %zu\r\n\r\n%s",
 			strlen(text), text);
@@ -272,9 +273,9 @@ static void accept_dockerd_connection(struct driver *d, const struct pollfd fds[
 {
 	const pid_t main = getpid();
 
-	d->swarm = swarm;
-	d->connection = accept4(fds[swarm].fd, NULL, NULL, SOCK_CLOEXEC);
-	if (d->connection < 0)
+	d->via_swarm_plugin = swarm;
+	d->connection_fd = accept4(fds[swarm].fd, NULL, NULL, SOCK_CLOEXEC);
+	if (d->connection_fd < 0)
 		return;
 	if (fork() == 0) {
 		exit_with_parent(main);
@@ -283,7 +284,7 @@ static void accept_dockerd_connection(struct driver *d, const struct pollfd fds[
 		serve_dockerd_connection(d);
 		_exit(0);
 	}
-	close(d->connection);
+	close(d->connection_fd);
 }
 
 /* For heddle-docker-names without arguments.  If not, tells how to start a watcher. */
@@ -307,7 +308,7 @@ static int sync_networks(struct driver *d)
 {
 	struct err e = { 0 };
 
-	dockerd_gate_set_typed();
+	dockerd_gate_set_interactive();
 	(void)adopt_all_docker_networks(d);
 	fallback_names_replace(d);
 	if (engines_sync_networks(d->env, &e) >= 0)
@@ -328,7 +329,7 @@ int main(int argc, char **argv)
 	const bool has_watcher_name =
 		strcmp(program_invocation_short_name, "heddle-docker-names") == 0;
 	struct host_paths env;
-	struct driver d = { .env = &env, .dockerd = DOCKERD_SOCKET };
+	struct driver d = { .env = &env, .dockerd_socket = DOCKERD_SOCKET };
 	struct pollfd fds[2];
 	int r;
 

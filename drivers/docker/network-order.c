@@ -35,7 +35,7 @@ struct ranked_network {
 	bool is_swarm, is_internal;
 	json_int_t priority;
 	size_t n_gateways;
-	json_t *saved; /* its item of "networks" */
+	json_t *json; /* its item of "networks" */
 };
 
 static int compare_ranked_networks(const void *one, const void *other)
@@ -173,11 +173,11 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 				      ? record->n_gateways
 				      : (size_t) !!*json_text(endpoint, "Gateway") +
 						!!*json_text(endpoint, "IPv6Gateway"),
-		.saved = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
-				   "zone", has_zone ? record->network : NULL, "external",
-				   is_external ? json_true() : NULL, "addresses",
-				   list_endpoint_addresses(endpoint), "names", names, "links",
-				   map_link_aliases(endpoint)),
+		.json = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
+				  "zone", has_zone ? record->network : NULL, "external",
+				  is_external ? json_true() : NULL, "addresses",
+				  list_endpoint_addresses(endpoint), "names", names, "links",
+				  map_link_aliases(endpoint)),
 	};
 }
 
@@ -187,7 +187,7 @@ static json_t *list_ordered_networks(const struct driver *d, const json_t *conta
 	json_t *endpoints =
 		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
 	const size_t count = json_object_size(endpoints);
-	AUTO_JSON json_t *all = count > 1 ? dockerd_get_json(d->dockerd, "/networks") : NULL;
+	AUTO_JSON json_t *all = count > 1 ? dockerd_get_json(d->dockerd_socket, "/networks") : NULL;
 	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
 	json_t *list = json_array();
 	const json_t *endpoint;
@@ -199,7 +199,7 @@ static json_t *list_ordered_networks(const struct driver *d, const json_t *conta
 			ranked[n++] = rank_network(container, name, endpoint, all);
 	qsort(ranked, n, sizeof(*ranked), compare_ranked_networks);
 	for (size_t i = 0; i < n; i++)
-		json_array_append_new(list, ranked[i].saved);
+		json_array_append_new(list, ranked[i].json);
 
 	return list;
 }
@@ -213,7 +213,7 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
-	const struct file_new new = { .name = file, .temp = next, .mode = 0644 };
+	const struct file_new new = { .name = file, .temp_name = next, .mode = 0644 };
 	AUTO_JSON json_t *saved = NULL, *order = NULL;
 	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
 	bool affects_guard;

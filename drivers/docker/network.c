@@ -76,14 +76,14 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 	    (r = store_find_network(store, name, ret, e)) < 0)
 		return r;
 	if (direct_ports)
-		*direct_ports = link_is_direct || driver_options_get(*ret).maps_ports;
+		*direct_ports = link_is_direct || driver_options_get(*ret).heddle_publishes_ports;
 
 	return 0;
 }
 
 /* ---- create --------------------------------------------------------------- */
 
-static void add_requested_subnets(const json_t *list, struct network_request *n)
+static void add_requested_subnets(const json_t *list, struct network_request *request)
 {
 	const json_t *data, *aux;
 	const char *name;
@@ -95,20 +95,20 @@ static void add_requested_subnets(const json_t *list, struct network_request *n)
 		char range[IP_NET_STRLEN];
 		struct ip_net subnet;
 
-		strlist_add_csv(&n->ipam.subnets, json_text(data, "Pool"));
+		strlist_add_csv(&request->ipam.subnets, json_text(data, "Pool"));
 		if (*ip)
-			strlist_add_csv(&n->ipam.gateways, ip);
+			strlist_add_csv(&request->ipam.gateways, ip);
 		/* Docker's own IPAM allocates from the bottom, without consulting heddle. */
 		if (strcmp(json_text(data, "AddressSpace"), "heddle") != 0)
-			n->net.from_top = true;
+			request->net.allocates_from_top = true;
 		else if (ip_net_parse(json_text(data, "Pool"), &subnet) == 0 &&
 			 pending_ip_range_read(&subnet, range))
-			strlist_add_csv(&n->ipam.ranges, range);
+			strlist_add_csv(&request->ipam.ranges, range);
 		json_object_foreach(json_object_get(data, "AuxAddresses"), name, aux) {
 			const char *text = json_string_value(aux);
-			AUTO_FREE char *at = xstrndup(text, strcspn(text, "/"));
+			AUTO_FREE char *aux_ip = xstrndup(text, strcspn(text, "/"));
 
-			network_pairs_add(&n->ipam.aux, name, at);
+			network_pairs_add(&request->ipam.aux, name, aux_ip);
 		}
 	}
 }
@@ -117,7 +117,7 @@ static void add_requested_subnets(const json_t *list, struct network_request *n)
  * netd cannot allocate from the top, so beside Docker's own IPAM it gets the upper half of the
  * subnet.
  */
-static void add_upper_half_ranges(const json_t *list, struct network_request *n)
+static void add_upper_half_ranges(const json_t *list, struct network_request *request)
 {
 	const json_t *data;
 	size_t i;
@@ -129,8 +129,8 @@ static void add_upper_half_ranges(const json_t *list, struct network_request *n)
 		if (ip_net_parse(json_text(data, "Pool"), &half) < 0 || half.len > 28)
 			continue;
 		half.len++;
-		half.addr.b[(half.len - 1) / 8] |= (uint8_t)(0x80 >> (half.len - 1) % 8);
-		strlist_add_csv(&n->ipam.ranges, ip_net_str(&half, text));
+		half.addr.bytes[(half.len - 1) / 8] |= (uint8_t)(0x80 >> (half.len - 1) % 8);
+		strlist_add_csv(&request->ipam.ranges, ip_net_str(&half, text));
 	}
 }
 
@@ -150,12 +150,12 @@ static json_t *get_generic_options(const json_t *rq)
 /* Options that select the kind of network, or belong to Docker's entry.  They are not passed on. */
 static bool is_entry_option(const json_t *options, const char *key, const char *value)
 {
-	const bool spans = strcmp(json_text(options, "scope"), "swarm") == 0;
+	const bool spans_hosts = strcmp(json_text(options, "scope"), "swarm") == 0;
 
 	if (strcmp(key, "scope") == 0)
-		return spans || strcmp(value, "local") == 0;
+		return spans_hosts || strcmp(value, "local") == 0;
 	if (strcmp(key, "network") == 0 || strcmp(key, "ports") == 0)
-		return spans;
+		return spans_hosts;
 	if (strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0)
 		return !is_option_enabled(options, key);
 
@@ -180,22 +180,22 @@ static int check_options_applied(const json_t *rq, const struct network *net, st
 }
 
 static void parse_create_network_request(const json_t *rq, const char *name,
-					 struct network_request *n)
+					 struct network_request *request)
 {
 	const json_t *options = json_object_get(rq, "Options");
 	const json_t *generic = json_object_get(options, GENERIC);
 	const json_t *ipv4 = json_object_get(rq, "IPv4Data"), *value;
 	const char *key;
 
-	n->net.name = xstrdup(name);
-	n->net.ipv4 = json_array_size(ipv4) > 0;
-	n->net.ipv6 = json_array_size(json_object_get(rq, "IPv6Data")) > 0;
-	n->net.internal = json_is_true(json_object_get(options, INTERNAL)) ||
-			  is_option_enabled(generic, INTERNAL);
-	n->names_default = true;
-	n->force = true;
-	add_requested_subnets(ipv4, n);
-	add_requested_subnets(json_object_get(rq, "IPv6Data"), n);
+	request->net.name = xstrdup(name);
+	request->net.ipv4 = json_array_size(ipv4) > 0;
+	request->net.ipv6 = json_array_size(json_object_get(rq, "IPv6Data")) > 0;
+	request->net.internal = json_is_true(json_object_get(options, INTERNAL)) ||
+				is_option_enabled(generic, INTERNAL);
+	request->dns_by_default = true;
+	request->force = true;
+	add_requested_subnets(ipv4, request);
+	add_requested_subnets(json_object_get(rq, "IPv6Data"), request);
 	json_object_foreach((json_t *)(uintptr_t)generic, key, value) {
 		const char *text = json_text(generic, key);
 
@@ -203,25 +203,25 @@ static void parse_create_network_request(const json_t *rq, const char *name,
 			continue;
 		if ((strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0) && !*text)
 			text = "true";
-		network_pairs_add(&n->net.options, key, text);
+		network_pairs_add(&request->net.options, key, text);
 	}
 	/* Compose has no other way to choose heddle's driver. */
-	if (!n->scope && json_object_get(generic, "parent"))
-		n->driver = "macvlan";
+	if (!request->scope && json_object_get(generic, "parent"))
+		request->driver = "macvlan";
 }
 
 /* Add the ranges and labels from Docker's entry, which CreateNetwork does not pass. */
-static void add_ranges_and_labels(const json_t *doc, struct network_request *n)
+static void add_ranges_and_labels(const json_t *doc, struct network_request *request)
 {
 	const json_t *config, *value;
 	const char *key;
 	size_t i;
 
 	json_array_foreach(json_object_get(json_object_get(doc, "IPAM"), "Config"), i, config)
-		if (n->net.from_top && *json_text(config, "IPRange"))
-			strlist_add_csv(&n->ipam.ranges, json_text(config, "IPRange"));
+		if (request->net.allocates_from_top && *json_text(config, "IPRange"))
+			strlist_add_csv(&request->ipam.ranges, json_text(config, "IPRange"));
 	json_object_foreach(json_object_get(doc, "Labels"), key, value)
-		network_pairs_add(&n->net.labels, key, json_string_value(value));
+		network_pairs_add(&request->net.labels, key, json_string_value(value));
 }
 
 /*
@@ -229,29 +229,30 @@ static void add_ranges_and_labels(const json_t *doc, struct network_request *n)
  */
 static json_t *wait_for_docker_network(const struct driver *d, const char *id)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", id);
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", id);
 	const int64_t end = clock_ms() + NAMING_MS;
 	json_t *doc = NULL;
 
 	dockerd_set_timeout(NAMING_MS);
-	for (int ms = 2; !doc && clock_ms() < end && access(d->dockerd, F_OK) == 0; ms += ms < 50) {
+	for (int ms = 2; !doc && clock_ms() < end && access(d->dockerd_socket, F_OK) == 0;
+	     ms += ms < 50) {
 		sleep_ms(ms);
-		doc = dockerd_get_json(d->dockerd, what);
+		doc = dockerd_get_json(d->dockerd_socket, api_path);
 	}
 
 	return doc;
 }
 
-/* @doc: Docker's entry, or NULL.  @n: zeroed.  Return: as network_create_and_save(). */
+/* @doc: Docker's entry, or NULL.  @request: zeroed.  Return: as network_create_and_save(). */
 static int create_local_network(const struct driver *d, const json_t *rq, const json_t *doc,
-				const char *name, struct network_request *n, struct err *e)
+				const char *name, struct network_request *request, struct err *e)
 {
-	n->creator = CREATOR_DOCKER;
-	n->docker_id = json_text(rq, "NetworkID");
-	parse_create_network_request(rq, name, n);
-	add_ranges_and_labels(doc, n);
+	request->creator = CREATOR_DOCKER;
+	request->docker_id = json_text(rq, "NetworkID");
+	parse_create_network_request(rq, name, request);
+	add_ranges_and_labels(doc, request);
 
-	return network_create_and_save(d->env, n, e);
+	return network_create_and_save(d->env, request, e);
 }
 
 /*
@@ -262,7 +263,7 @@ static int create_local_network(const struct driver *d, const json_t *rq, const 
 static void create_network_once_named(const struct driver *d, const json_t *rq, const char *id)
 {
 	AUTO_FREE char *fallback = xasprintf("docker-%.12s", id);
-	AUTO(network_request_clear) struct network_request n = { 0 };
+	AUTO(network_request_clear) struct network_request request = { 0 };
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO_JSON json_t *doc = wait_for_docker_network(d, id);
 	const char *name = json_text(doc, "Name");
@@ -271,7 +272,7 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 
 	name = network_check_name(name, NULL) == 0 ? name : fallback;
 	(void)forward_guard_save_policy(d->env, NULL);
-	r = create_local_network(d, rq, doc, name, &n, &e);
+	r = create_local_network(d, rq, doc, name, &request, &e);
 	if (r == -EEXIST && store_load(d->env, NULL, &store, NULL) == 0 &&
 	    store_network_by_name_or_alias(&store, name)) {
 		escape_print_line(
@@ -280,13 +281,13 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 			"name",
 			name, fallback);
 		name = fallback;
-		network_request_clear(&n);
-		r = create_local_network(d, rq, doc, name, &n, &e);
+		network_request_clear(&request);
+		r = create_local_network(d, rq, doc, name, &request, &e);
 	}
 	if (r < 0)
 		escape_print_line(stderr, "network %s: %s", name, e.msg);
 	else
-		podman_mirror_add_network(d->env, &n.net);
+		podman_mirror_add_network(d->env, &request.net);
 	(void)docker_ids_map_to_network(d->env, id, name, false, NULL);
 }
 
@@ -297,21 +298,22 @@ static int check_pools_match(const json_t *list, const struct network *net, stru
 	size_t i;
 
 	json_array_foreach(list, i, data) {
-		const struct network_subnet *own = NULL;
+		const struct network_subnet *subnet = NULL;
 		struct ip_net pool, gateway;
 		char text[IP_STRLEN];
 
 		if (ip_net_parse(json_text(data, "Pool"), &pool) == 0)
-			own = network_find_subnet(net, &pool.addr);
+			subnet = network_find_subnet(net, &pool.addr);
 		/* As at the second `compose up`.  heddle's IPAM would refuse --subnet, too. */
-		if ((!own || !ip_net_same(&own->subnet, &pool)) && net->scope == NETWORK_SWARM)
+		if ((!subnet || !ip_net_same(&subnet->subnet, &pool)) &&
+		    net->scope == NETWORK_SWARM)
 			return err_msg(e, EEXIST,
 				       "network %s does not have the subnet %s: it exists in the "
 				       "cluster already, and Docker knows it on every host; in a "
 				       "Compose file, replace its settings with `name: %s` and "
 				       "`external: true`, or use docker run --network %s",
 				       net->name, json_text(data, "Pool"), net->name, net->name);
-		if (!own || !ip_net_same(&own->subnet, &pool))
+		if (!subnet || !ip_net_same(&subnet->subnet, &pool))
 			return err_msg(e, EEXIST,
 				       "network %s does not have the subnet %s: give the one that "
 				       "heddle network inspect shows with --subnet",
@@ -323,13 +325,13 @@ static int check_pools_match(const json_t *list, const struct network *net, stru
 				"network %s has icc-except, and Docker's own IPAM could give that "
 				"address to any container: use docker run --network %s",
 				net->name, net->name);
-		if (ip_is_set(&own->gateway) &&
+		if (ip_is_set(&subnet->gateway) &&
 		    ip_net_parse(json_text(data, "Gateway"), &gateway) == 0 &&
-		    !ip_equal(&gateway.addr, &own->gateway))
+		    !ip_equal(&gateway.addr, &subnet->gateway))
 			return err_msg(e, EEXIST,
 				       "network %s does not have the gateway %s: use --gateway %s",
 				       net->name, json_text(data, "Gateway"),
-				       ip_str(&own->gateway, text));
+				       ip_str(&subnet->gateway, text));
 	}
 
 	return 0;
@@ -359,33 +361,33 @@ static int create_cluster_network(const struct driver *d, const json_t *rq, cons
 				  struct err *e)
 {
 	const char *ports = json_string_value(json_object_get(get_generic_options(rq), "ports"));
-	AUTO(network_request_clear) struct network_request n = { .scope = "swarm" };
+	AUTO(network_request_clear) struct network_request request = { .scope = "swarm" };
 
 	/* The only option that netd does not validate. */
 	if (ports && strcmp(ports, "docker") != 0 && strcmp(ports, "heddle") != 0)
 		return err_msg(e, EINVAL,
 			       "failed to parse ports value: %s (must be docker or heddle)", ports);
-	parse_create_network_request(rq, name, &n);
-	if (n.net.from_top)
-		add_upper_half_ranges(json_object_get(rq, "IPv4Data"), &n);
-	n.net.from_top = false;
+	parse_create_network_request(rq, name, &request);
+	if (request.net.allocates_from_top)
+		add_upper_half_ranges(json_object_get(rq, "IPv4Data"), &request);
+	request.net.allocates_from_top = false;
 
-	return network_create_and_save(d->env, &n, e);
+	return network_create_and_save(d->env, &request, e);
 }
 
 /*
- * Link Docker's entry to an existing network.  With -o scope=swarm (@spans), first create the
+ * Link Docker's entry to an existing network.  With -o scope=swarm (@spans_hosts), first create the
  * network in the cluster if it is missing.
  */
 static int link_existing_network(const struct driver *d, const json_t *rq, const char *name,
-				 bool spans, struct err *e)
+				 bool spans_hosts, struct err *e)
 {
 	const bool direct_ports = strcmp(json_text(get_generic_options(rq), "ports"), "heddle") ==
 				  0;
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
 	int r = store_load(d->env, NULL, &store, e);
-	const bool is_new = r == 0 && spans && !store_network_by_name(&store, name);
+	const bool is_new = r == 0 && spans_hosts && !store_network_by_name(&store, name);
 
 	if (r < 0 || (is_new && (r = create_cluster_network(d, rq, name, e)) < 0))
 		return r;
@@ -393,7 +395,7 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 		(void)store_wait_for_network(d->env, name, &store);
 	r = store_find_network(&store, name, &net, e);
 	/* A swarm repeats this call for its existing networks, whenever a host gets their first task. */
-	if (r == 0 && !is_new && !d->swarm)
+	if (r == 0 && !is_new && !d->via_swarm_plugin)
 		r = check_link_settings(rq, net, e);
 
 	return r < 0 ? r
@@ -405,26 +407,27 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 {
 	const char *id = json_text(rq, "NetworkID");
 	const json_t *generic = get_generic_options(rq);
-	const char *joins = json_text(generic, "network");
-	const bool spans = strcmp(json_text(generic, "scope"), "swarm") == 0;
+	const char *joined_network = json_text(generic, "network");
+	const bool spans_hosts = strcmp(json_text(generic, "scope"), "swarm") == 0;
 	AUTO_FREE char *name = xasprintf("docker-%.12s", id);
-	AUTO(network_request_clear) struct network_request n = { .force = false };
+	AUTO(network_request_clear) struct network_request request = { .force = false };
 	int r;
 
-	if (d->swarm && !*joins)
+	if (d->via_swarm_plugin && !*joined_network)
 		return err_msg(
 			e, EINVAL,
 			"a heddle:swarm network needs --config-from heddle-NAME, where NAME is in "
 			"heddle network ls: otherwise each host would choose its own subnet");
-	if (spans || *joins)
-		return link_existing_network(d, rq, *joins ? joins : name, spans, e);
+	if (spans_hosts || *joined_network)
+		return link_existing_network(d, rq, *joined_network ? joined_network : name,
+					     spans_hosts, e);
 	if (is_option_enabled(generic, "encrypted") || is_option_enabled(generic, "secure"))
 		return err_msg(e, EINVAL,
 			       "encrypted: a single-host network has no traffic between hosts to "
 			       "encrypt: add -o scope=swarm to span hosts");
 	/* Validate now, while an error can still be returned to dockerd. */
-	parse_create_network_request(rq, name, &n);
-	if ((r = network_prepare_for_engine(d->env, &n, e)) < 0 ||
+	parse_create_network_request(rq, name, &request);
+	if ((r = network_prepare_for_engine(d->env, &request, e)) < 0 ||
 	    (r = docker_ids_map_to_network(d->env, id, DOCKER_IDS_NAMELESS, false, e)) < 0)
 		return r;
 	if (driver_fork_background(d)) {
@@ -489,7 +492,7 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 }
 
 struct network_removal {
-	const struct driver *d;
+	const struct driver *driver;
 	const char *id, *name;
 };
 
@@ -499,7 +502,7 @@ static int remove_network_or_log(const void *data)
 	const struct network_removal *job = data;
 	struct err why = { 0 };
 
-	if (remove_network_if_owned(job->d, job->id, job->name, &why) >= 0)
+	if (remove_network_if_owned(job->driver, job->id, job->name, &why) >= 0)
 		return 0;
 	escape_print_line(stderr, "network %s is kept: %s", job->name, why.msg);
 
@@ -555,8 +558,8 @@ const struct driver_method network_methods[] = {
 	  .response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"local\","
 		      "\"GwAllocChecker\":true}",
 	  /* With "global", Docker's resolver knows the tasks on other hosts. */
-	  .swarm = "{\"Scope\":\"local\",\"ConnectivityScope\":\"global\","
-		   "\"GwAllocChecker\":true}" },
+	  .swarm_response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"global\","
+			    "\"GwAllocChecker\":true}" },
 	/* Docker 28 asks whether a network needs a gateway address for its bridge: yes. */
 	{ "/NetworkDriver.GwAllocCheck", .response = "{\"SkipIPv4\":false,\"SkipIPv6\":false}" },
 	{ "/NetworkDriver.AllocateNetwork", .response = "{}" },

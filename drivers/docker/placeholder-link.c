@@ -47,7 +47,7 @@ bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFN
 		return false;
 	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
 	(void)link_find(host, owner.host_ifname, &port, NULL);
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		struct nl *const side = port.index ? host : inside;
 
 		if (!is_attachment_link(&links.list[i], &owner, &port))

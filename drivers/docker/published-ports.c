@@ -37,17 +37,19 @@
  */
 static size_t read_inspected_ports(const json_t *container, struct publish_port **ret)
 {
-	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *b;
+	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *binding;
 	size_t i, n = 0, capacity = 0;
 	const char *key; /* "80/tcp" */
 
 	json_object_foreach(json_object_get(settings, "Ports"), key, bindings)
-		json_array_foreach(bindings, i, b) {
+		json_array_foreach(bindings, i, binding) {
 			const char *slash = strchr(key, '/');
 
 			*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-			n += docker_proxy_parse_port(slash ? slash + 1 : "", json_text(b, "HostIp"),
-						     json_text(b, "HostPort"), key, &(*ret)[n]);
+			n += docker_proxy_parse_port(slash ? slash + 1 : "",
+						     json_text(binding, "HostIp"),
+						     json_text(binding, "HostPort"), key,
+						     &(*ret)[n]);
 		}
 
 	return n;
@@ -55,8 +57,9 @@ static size_t read_inspected_ports(const json_t *container, struct publish_port 
 
 static bool is_same_wildcard_binding(const struct publish_port *a, const struct publish_port *b)
 {
-	return a->proto == b->proto && a->host_port == b->host_port && a->port == b->port &&
-	       ip_is_unspecified(&a->host_ip) && ip_is_unspecified(&b->host_ip);
+	return a->proto == b->proto && a->host_port == b->host_port &&
+	       a->container_port == b->container_port && ip_is_unspecified(&a->host_ip) &&
+	       ip_is_unspecified(&b->host_ip);
 }
 
 /* dockerd has a binding each for 0.0.0.0 and ::, which become one mapping without an address. */
@@ -73,7 +76,7 @@ static json_t *make_port_mappings(struct publish_port *ports, size_t n)
 			spec.host_ip = (struct ip_addr){ 0 };
 			i++;
 		}
-		port_spec_append_mapping(&spec, ports[i].host_port, ports[i].port, list);
+		port_spec_append_mapping(&spec, ports[i].host_port, ports[i].container_port, list);
 	}
 
 	return list;
@@ -90,14 +93,14 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 	const json_t *addresses = json_object_get(json_object_get(s->state, "spare"), "addresses");
 	const json_t *settings = json_object_get(s->container, "NetworkSettings");
 	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
-					s->endpoints.n;
-	const int after = stage == SANDBOX_RESTORED
-				  ? 0
-				  : (int)json_integer_value(json_object_get(s->state, "pid"));
+					s->endpoints.count;
+	const int after_pid = stage == SANDBOX_RESTORED
+				      ? 0
+				      : (int)json_integer_value(json_object_get(s->state, "pid"));
 	AUTO_FREE struct publish_port *inspected = NULL;
-	const size_t n = docker_proxy_find_ports(addresses, after, ret);
+	const size_t n = docker_proxy_find_ports(addresses, after_pid, ret);
 
-	if (!after || n >= read_inspected_ports(s->container, &inspected) ||
+	if (!after_pid || n >= read_inspected_ports(s->container, &inspected) ||
 	    (n == 0 && !has_other_networks)) /* --userland-proxy=false */
 		return n;
 	free(*ret);
@@ -231,7 +234,7 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 	const struct publish p = { .owner = &owner,
 				   .container_id = entry->container_id,
 				   .network = entry->network,
-				   .inside = cache_entry_container_ifname(entry),
+				   .container_ifname = cache_entry_container_ifname(entry),
 				   .ifname = "" };
 	int r = nl_open(NETLINK_NETFILTER, &nft, e);
 
@@ -247,7 +250,7 @@ static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
 	size_t i;
 
 	json_array_foreach(mappings, i, mapping) {
-		if (s->spare) {
+		if (s->spare_ifindex) {
 			json_object_set_new(mapping, "reserved", json_true());
 		} else {
 			json_object_del(mapping, "reservedAllIPv4");
@@ -258,8 +261,8 @@ static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
 	return mappings;
 }
 
-/* Whether @had is @ports as a release up to 2.0.0-5 has published them: without any mark. */
-static bool lacks_only_marks(const json_t *had, const json_t *ports)
+/* Whether @cached_ports is @ports as a release up to 2.0.0-5 has published them: without any mark. */
+static bool lacks_only_marks(const json_t *cached_ports, const json_t *ports)
 {
 	AUTO_JSON json_t *unmarked = json_deep_copy(ports);
 	json_t *mapping;
@@ -270,7 +273,7 @@ static bool lacks_only_marks(const json_t *had, const json_t *ports)
 		json_object_del(mapping, "reservedAllIPv6");
 	}
 
-	return json_equal(had, unmarked);
+	return json_equal(cached_ports, unmarked);
 }
 
 /* @ports: NULL for none */
@@ -282,20 +285,21 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
-	const json_t *had;
+	const json_t *cached_ports;
 	int r = lock;
 
 	if (r < 0 || (r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname,
 						&entry, e)) <= 0)
 		return r;
-	had = json_object_get(entry.capability_args, "portMappings");
-	if (mappings ? json_equal(had, mappings) : !had)
+	cached_ports = json_object_get(entry.capability_args, "portMappings");
+	if (mappings ? json_equal(cached_ports, mappings) : !cached_ports)
 		return mappings && has_failed ? run_portmap_repair(d, entry, e) : 0;
 	if (mappings &&
 	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
 		return r;
 	/* Ports that only get their marks stay open meanwhile. */
-	if (had && !lacks_only_marks(had, ports) && (r = unpublish_ports(&entry, e)) < 0)
+	if (cached_ports && !lacks_only_marks(cached_ports, ports) &&
+	    (r = unpublish_ports(&entry, e)) < 0)
 		return r;
 	if (mappings)
 		json_object_set(entry.capability_args, "portMappings", mappings);
@@ -317,20 +321,20 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 			      struct err *e)
 {
 	const struct docker_endpoint *holder =
-		default_route_choose_port_endpoint(s, s->spare ? DOCKER_PORTS_BY_DOCKERD
-							       : DOCKER_PORTS_BY_HEDDLE);
-	const json_t *ports = s->spare ? find_reserved_ports(s, stage) : NULL;
+		default_route_choose_port_endpoint(s, s->spare_ifindex ? DOCKER_PORTS_BY_DOCKERD
+								       : DOCKER_PORTS_BY_HEDDLE);
+	const json_t *ports = s->spare_ifindex ? find_reserved_ports(s, stage) : NULL;
 	AUTO_JSON json_t *mappings = NULL;
 	int r;
 
-	if (holder && !s->spare) {
+	if (holder && !s->spare_ifindex) {
 		ports = holder->port_mappings;
 	} else if (!holder && default_route_has_lost_spare_to_lan(s)) {
 		holder = default_route_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
 		ports = json_object_get(s->state, "released");
 	}
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE &&
 		    (r = set_port_mappings(s, endpoint, NULL, false, e)) < 0)

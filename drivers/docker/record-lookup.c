@@ -46,12 +46,12 @@ bool driver_has_dns_route(const struct docker_endpoint *record)
 
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)
 {
-	return endpoint->gateway == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
+	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
 	       endpoint->port_allocator != DOCKER_PORTS_NONE;
 }
 
 bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
 {
-	return endpoint->gateway == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
+	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
 	       endpoint->port_allocator == DOCKER_PORTS_NONE;
 }

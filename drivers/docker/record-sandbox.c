@@ -46,15 +46,15 @@ bool sandbox_lacks_dns_route(const struct docker_endpoint *record, int netns)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const struct ip_net to = driver_get_dns_route(record);
+	const struct ip_net dns_route = driver_get_dns_route(record);
 
 	if (!driver_has_dns_route(record) ||
-	    !docker_endpoint_find_gateway(record, to.addr.family).family)
+	    !docker_endpoint_find_gateway(record, dns_route.addr.family).family)
 		return false;
 	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)route_list_all(nl, to.addr.family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
-		if (ip_net_same(&routes.list[i].dst, &to) &&
+		(void)route_list_all(nl, dns_route.addr.family, &routes, NULL);
+	for (size_t i = 0; i < routes.count; i++)
+		if (ip_net_same(&routes.list[i].dst, &dns_route) &&
 		    ip_net_contains(docker_endpoint_get_address(record), &routes.list[i].gw))
 			return false;
 
@@ -110,7 +110,7 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 {
 	const char separator = ip_is_set(&record->ipv4.addr) ? '.' : ':';
 	const json_t *ip, *gateway = NULL;
-	const struct ip_net to = driver_get_dns_route(record);
+	const struct ip_net dns_route = driver_get_dns_route(record);
 	json_t *routes;
 	size_t i;
 
@@ -121,8 +121,8 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 			gateway = json_object_get(ip, "gateway");
 	routes = json_array();
 	if (gateway && driver_has_dns_route(record))
-		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst", ip_net_json(&to), "gw",
-							gateway));
+		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst",
+							ip_net_json(&dns_route), "gw", gateway));
 	else if (gateway && record->has_dns)
 		json_array_append_new(routes, make_subnet_route(record));
 	json_object_set_new(result, "routes", routes);
@@ -131,7 +131,7 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
 			  struct cache_entry *entry, struct err *e)
 {
-	const bool was_recorded = json_object_get(entry->heddle, "inside");
+	const bool was_recorded = json_object_get(entry->metadata, "inside");
 	struct link_search link;
 	json_t *heddle;
 
@@ -146,12 +146,12 @@ int driver_record_sandbox(const struct docker_endpoint *record, int netns, const
 	heddle = cache_make_metadata(container_name(entry), netns, e);
 	if (!heddle)
 		return -EIO;
-	json_object_update_missing(heddle, entry->heddle);
+	json_object_update_missing(heddle, entry->metadata);
 	json_object_set_new(heddle, "inside", json_string(link.name));
 	if (!json_object_get(heddle, "container"))
 		json_object_set_new(heddle, "container", json_string(""));
-	json_decref(entry->heddle);
-	entry->heddle = heddle;
+	json_decref(entry->metadata);
+	entry->metadata = heddle;
 	set_cni_result_sandbox(entry, record->sandbox, link.name);
 	replace_cni_result_routes(record, entry->result);
 

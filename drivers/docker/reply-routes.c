@@ -45,7 +45,8 @@ static int find_default_interface(const struct route_list *routes, uint8_t famil
 {
 	const struct route *best = NULL;
 
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (route->dst.addr.family == family && route->dst.len == 0 &&
 		    route->table == RT_TABLE_MAIN && (!best || route->priority < best->priority))
 			best = route;
@@ -61,12 +62,12 @@ static struct rule make_reply_rule(struct ip_net src, uint32_t table)
 			      .protocol = RULE_PROTOCOL,
 			      .mark = REPLY_MARK,
 			      .mark_mask = UINT32_MAX,
-			      .specific = table == RT_TABLE_MAIN };
+			      .suppress_wider = table == RT_TABLE_MAIN };
 }
 
 static bool has_rule(const struct rule_list *rules, const struct rule *wanted)
 {
-	for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++)
+	for (const struct rule *rule = rules->list; rule < rules->list + rules->count; rule++)
 		if (rule->table == wanted->table && rule->mark == wanted->mark &&
 		    ip_net_same(&rule->src, &wanted->src) && rule->dst.len == wanted->dst.len &&
 		    (rule->dst.len == 0 || ip_net_same(&rule->dst, &wanted->dst)))
@@ -81,10 +82,10 @@ static int sync_reply_rules(struct nl *inside, const struct rule_list *wanted, s
 	AUTO(fib_rule_list_clear) struct rule_list all = { 0 };
 	int r = fib_rule_list_all(inside, &all, e);
 
-	for (size_t i = 0; r == 0 && i < wanted->n; i++)
+	for (size_t i = 0; r == 0 && i < wanted->count; i++)
 		if (!has_rule(&all, &wanted->list[i]))
 			fib_rule_put_add(inside, &wanted->list[i]);
-	for (const struct rule *rule = all.list; r == 0 && rule < all.list + all.n; rule++)
+	for (const struct rule *rule = all.list; r == 0 && rule < all.list + all.count; rule++)
 		if (rule->protocol == RULE_PROTOCOL && rule->mark == REPLY_MARK &&
 		    !has_rule(wanted, rule))
 			fib_rule_put_del(inside, rule);
@@ -99,8 +100,8 @@ static void want_rule(struct rule_list *wanted, struct rule rule)
 {
 	if (has_rule(wanted, &rule))
 		return;
-	wanted->list = array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(rule));
-	wanted->list[wanted->n++] = rule;
+	wanted->list = array_grow(wanted->list, wanted->count, &wanted->capacity, sizeof(rule));
+	wanted->list[wanted->count++] = rule;
 }
 
 /*
@@ -116,8 +117,9 @@ static void want_main_rules(struct rule_list *wanted, const struct route_list *r
 		want_rule(wanted, rule);
 		return;
 	}
-	rule.specific = false;
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+	rule.suppress_wider = false;
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (route->dst.addr.family == AF_INET6 && route->dst.len > 0 &&
 		    route->table == RT_TABLE_MAIN) {
 			rule.dst = route->dst;
@@ -130,33 +132,35 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 			    const struct route_list *routes, struct rule_list *wanted,
 			    struct err *e)
 {
-	const size_t n_before = wanted->n;
+	const size_t n_before = wanted->count;
 
 	for (size_t i = 0; i < ARRAY_SIZE(iface->gateway); i++) {
 		const uint8_t family = iface->gateway[i].family;
-		const struct route back = { .dst.addr.family = family,
-					    .gw = iface->gateway[i],
-					    .index = iface->index,
-					    .table = IFACE_FIRST_TABLE + (uint32_t)iface->index,
-					    .scope = -1 };
+		const struct route reply_route = { .dst.addr.family = family,
+						   .gw = iface->gateway[i],
+						   .index = iface->index,
+						   .table = IFACE_FIRST_TABLE +
+							    (uint32_t)iface->index,
+						   .scope = -1 };
 
 		/* The route fails if the container has set the interface down, or disabled IPv6. */
 		if (!family || !ip_is_set(&iface->address[i]) ||
 		    iface->index == find_default_interface(routes, family) ||
-		    route_ensure(s->route, &back, NULL) < 0)
+		    route_ensure(s->rtnl, &reply_route, NULL) < 0)
 			continue;
-		want_main_rules(wanted, routes, back.dst);
-		want_rule(wanted, make_reply_rule(ip_host_net(&iface->address[i]), back.table));
+		want_main_rules(wanted, routes, reply_route.dst);
+		want_rule(wanted,
+			  make_reply_rule(ip_host_net(&iface->address[i]), reply_route.table));
 	}
 
-	return wanted->n > n_before ? udp_reply_source_ensure(s->netns, iface->ifname, e) : 0;
+	return wanted->count > n_before ? udp_reply_source_ensure(s->netns, iface->ifname, e) : 0;
 }
 
 void reply_routes_remove(struct sandbox *s)
 {
 	if (!json_object_get(s->state, "replies"))
 		return;
-	(void)sync_reply_rules(s->route, &(struct rule_list){ 0 }, NULL);
+	(void)sync_reply_rules(s->rtnl, &(struct rule_list){ 0 }, NULL);
 	reply_mark_remove(s->netns);
 	json_object_del(s->state, "replies");
 }
@@ -172,13 +176,13 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 		return 0;
 	}
 	json_object_set_new(s->state, "replies", json_true());
-	r = route_list_all(s->route, 0, &routes, e);
+	r = route_list_all(s->rtnl, 0, &routes, e);
 	for (size_t i = 0; r == 0 && i < s->n_interfaces; i++)
 		r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);
 	if (r == 0)
-		r = sync_reply_rules(s->route, &wanted, e);
-	for (size_t i = 0; r == 0 && wanted.n > 0 && i < s->n_interfaces; i++)
+		r = sync_reply_rules(s->rtnl, &wanted, e);
+	for (size_t i = 0; r == 0 && wanted.count > 0 && i < s->n_interfaces; i++)
 		r = reply_mark_ensure(s->netns, s->interfaces[i].ifname, e);
 
-	return r < 0 ? r : lan_route_replies(s->route, s->netns, LAN_PRIORITY, e);
+	return r < 0 ? r : lan_route_replies(s->rtnl, s->netns, LAN_PRIORITY, e);
 }

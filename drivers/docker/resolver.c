@@ -51,7 +51,7 @@
 /* A UDP query that Docker's resolver has not answered yet. */
 struct pending {
 	struct sockaddr_in client;
-	int64_t deadline; /* ms */
+	int64_t deadline_ms; /* ms */
 	struct lookup_verdict verdict;
 	uint8_t *response; /* the fallback response, or SERVFAIL */
 	size_t len;
@@ -60,7 +60,7 @@ struct pending {
 /* A UDP query whose verdict was premature. */
 struct deferred {
 	struct sockaddr_in client;
-	int64_t deadline; /* ms */
+	int64_t deadline_ms; /* ms */
 	uint8_t *packet;
 	size_t len;
 };
@@ -71,18 +71,18 @@ struct resolver {
 	struct lookup *lookup;
 	struct nl *nft;
 	int netns;
-	pid_t broker;
+	pid_t broker_pid;
 	struct pollfd fds[LISTENERS + UDP_PENDING];
 	struct pending pending[UDP_PENDING]; /* of fds[LISTENERS + i] */
 	struct deferred deferred[UDP_DEFERRED];
 	size_t n_pending, n_deferred, n_clients;
-	int64_t retry_at; /* ms; of @deferred */
+	int64_t retry_at_ms; /* ms; of @deferred */
 };
 
 static volatile sig_atomic_t stopping, child_ended = 1;
 
 /* Room for the length that precedes a message on TCP. */
-static uint8_t query[2 + DNS_SIZE], local[2 + DNS_SIZE], remote[2 + DNS_SIZE];
+static uint8_t query[2 + DNS_SIZE], local_response[2 + DNS_SIZE], remote_response[2 + DNS_SIZE];
 
 static struct sockaddr_in make_resolver_sockaddr(uint16_t port)
 {
@@ -94,14 +94,14 @@ static struct sockaddr_in make_resolver_sockaddr(uint16_t port)
 /* IP_FREEBIND: the loopback interface of a new container may still be down. */
 static int bind_resolver_socket(int type, uint16_t port)
 {
-	const struct sockaddr_in at = make_resolver_sockaddr(port);
+	const struct sockaddr_in addr = make_resolver_sockaddr(port);
 	AUTO_FD int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
 	const int on = 1;
 
 	if (fd < 0 || setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) < 0 ||
 	    (port && type & SOCK_STREAM &&
 	     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0) ||
-	    bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+	    bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return -errno;
 
 	return MOVE_FD(fd);
@@ -151,34 +151,34 @@ static int choose_forward_timeout_ms(const struct lookup_verdict *v)
 
 /* ---- UDP ------------------------------------------------------------------ */
 
-static void send_dns_udp_response(const struct resolver *r, const struct sockaddr_in *to,
+static void send_dns_udp_response(const struct resolver *resolver, const struct sockaddr_in *to,
 				  const uint8_t *response, size_t len)
 {
 	if (len > 0)
-		(void)sendto(r->fds[UDP].fd, response, len, 0, (const struct sockaddr *)to,
+		(void)sendto(resolver->fds[UDP].fd, response, len, 0, (const struct sockaddr *)to,
 			     sizeof(*to));
 }
 
 /* @len: of Docker's response in @remote, 0 if there is none */
-static void finish_pending_dns_query(struct resolver *r, size_t i, size_t len)
+static void finish_pending_dns_query(struct resolver *resolver, size_t i, size_t len)
 {
-	struct pending *p = &r->pending[i];
+	struct pending *p = &resolver->pending[i];
 
-	lookup_verdict_correct_rcode(&p->verdict, remote, len);
-	if (lookup_verdict_prefers_docker(&p->verdict, remote, len))
-		send_dns_udp_response(r, &p->client, remote, len);
+	lookup_verdict_correct_rcode(&p->verdict, remote_response, len);
+	if (lookup_verdict_prefers_docker(&p->verdict, remote_response, len))
+		send_dns_udp_response(resolver, &p->client, remote_response, len);
 	else
-		send_dns_udp_response(r, &p->client, p->response, p->len);
+		send_dns_udp_response(resolver, &p->client, p->response, p->len);
 	free(p->response);
 	lookup_verdict_clear(&p->verdict);
-	close(r->fds[LISTENERS + i].fd);
-	r->n_pending--;
-	*p = r->pending[r->n_pending];
-	r->fds[LISTENERS + i] = r->fds[LISTENERS + r->n_pending];
+	close(resolver->fds[LISTENERS + i].fd);
+	resolver->n_pending--;
+	*p = resolver->pending[resolver->n_pending];
+	resolver->fds[LISTENERS + i] = resolver->fds[LISTENERS + resolver->n_pending];
 }
 
 /* Answer or forward a query.  Return: false if it has done neither, since @may_wait and the verdict is premature. */
-static bool handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
+static bool handle_dns_udp_query(struct resolver *resolver, const struct sockaddr_in *client,
 				 const uint8_t *packet, size_t len, bool may_wait)
 {
 	struct pending p = { .client = *client };
@@ -186,62 +186,64 @@ static bool handle_dns_udp_query(struct resolver *r, const struct sockaddr_in *c
 
 	if (len < DNS_HEADER)
 		return true;
-	p.verdict = dns_lookup_answer_query(r->lookup, packet, len, false, local, &p.len);
+	p.verdict = dns_lookup_answer_query(resolver->lookup, packet, len, false, local_response,
+					    &p.len);
 	if (p.verdict.is_premature && may_wait) {
 		lookup_verdict_clear(&p.verdict);
 		return false;
 	}
 	if (p.verdict.result == LOOKUP_UNKNOWN)
-		p.len = make_servfail(packet, len, local);
-	if (p.verdict.result != LOOKUP_FOUND && r->n_pending < UDP_PENDING)
+		p.len = make_servfail(packet, len, local_response);
+	if (p.verdict.result != LOOKUP_FOUND && resolver->n_pending < UDP_PENDING)
 		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
 	if (fd < 0 || send(fd, packet, len, 0) < 0) {
-		send_dns_udp_response(r, &p.client, local, p.len);
+		send_dns_udp_response(resolver, &p.client, local_response, p.len);
 		lookup_verdict_clear(&p.verdict);
 		return true;
 	}
-	p.deadline = clock_ms() + choose_forward_timeout_ms(&p.verdict);
-	p.response = memcpy(xmalloc(p.len + 1), local, p.len);
-	r->fds[LISTENERS + r->n_pending] = (struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
-	r->pending[r->n_pending++] = p;
+	p.deadline_ms = clock_ms() + choose_forward_timeout_ms(&p.verdict);
+	p.response = memcpy(xmalloc(p.len + 1), local_response, p.len);
+	resolver->fds[LISTENERS + resolver->n_pending] =
+		(struct pollfd){ .fd = MOVE_FD(fd), .events = POLLIN };
+	resolver->pending[resolver->n_pending++] = p;
 
 	return true;
 }
 
-static void defer_dns_udp_query(struct resolver *r, const struct sockaddr_in *client,
+static void defer_dns_udp_query(struct resolver *resolver, const struct sockaddr_in *client,
 				const uint8_t *packet, size_t len)
 {
-	r->deferred[r->n_deferred++] =
+	resolver->deferred[resolver->n_deferred++] =
 		(struct deferred){ .client = *client,
-				   .deadline = clock_ms() + ALIAS_WAIT_MS,
+				   .deadline_ms = clock_ms() + ALIAS_WAIT_MS,
 				   .packet = memcpy(xmalloc(len), packet, len),
 				   .len = len };
 }
 
 /* Look the deferred queries up again, at most every RETRY_MS. */
-static void retry_deferred_dns_queries(struct resolver *r)
+static void retry_deferred_dns_queries(struct resolver *resolver)
 {
 	const int64_t now = clock_ms();
 	size_t n = 0;
 
-	if (r->n_deferred == 0 || now < r->retry_at)
+	if (resolver->n_deferred == 0 || now < resolver->retry_at_ms)
 		return;
-	dns_lookup_expire_checks(r->lookup);
-	for (size_t i = 0; i < r->n_deferred; i++) {
-		const struct deferred *one = &r->deferred[i];
+	dns_lookup_expire_checks(resolver->lookup);
+	for (size_t i = 0; i < resolver->n_deferred; i++) {
+		const struct deferred *deferred = &resolver->deferred[i];
 
-		if (handle_dns_udp_query(r, &one->client, one->packet, one->len,
-					 now < one->deadline))
-			free(one->packet);
+		if (handle_dns_udp_query(resolver, &deferred->client, deferred->packet,
+					 deferred->len, now < deferred->deadline_ms))
+			free(deferred->packet);
 		else
-			r->deferred[n++] = *one;
+			resolver->deferred[n++] = *deferred;
 	}
-	r->n_deferred = n;
-	r->retry_at = clock_ms() + RETRY_MS;
+	resolver->n_deferred = n;
+	resolver->retry_at_ms = clock_ms() + RETRY_MS;
 }
 
 /* Answer, forward or defer the queries that have arrived, at most UDP_BATCH. */
-static void handle_dns_udp_queries(struct resolver *r)
+static void handle_dns_udp_queries(struct resolver *resolver)
 {
 	static uint8_t packets[UDP_BATCH][DNS_SIZE];
 	struct sockaddr_in clients[UDP_BATCH];
@@ -256,27 +258,27 @@ static void handle_dns_udp_queries(struct resolver *r)
 						    .msg_iov = &parts[i],
 						    .msg_iovlen = 1 };
 	}
-	n = recvmmsg(r->fds[UDP].fd, batch, UDP_BATCH, 0, NULL);
-	dns_lookup_expire_checks(r->lookup);
+	n = recvmmsg(resolver->fds[UDP].fd, batch, UDP_BATCH, 0, NULL);
+	dns_lookup_expire_checks(resolver->lookup);
 	for (int i = 0; i < n; i++)
-		if (!handle_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len,
-					  r->n_deferred < UDP_DEFERRED))
-			defer_dns_udp_query(r, &clients[i], packets[i], batch[i].msg_len);
+		if (!handle_dns_udp_query(resolver, &clients[i], packets[i], batch[i].msg_len,
+					  resolver->n_deferred < UDP_DEFERRED))
+			defer_dns_udp_query(resolver, &clients[i], packets[i], batch[i].msg_len);
 }
 
 /* Return: the earliest deadline of the queries that stay pending, at most @latest. */
-static int64_t handle_pending_dns_queries(struct resolver *r, int64_t latest)
+static int64_t handle_pending_dns_queries(struct resolver *resolver, int64_t latest)
 {
 	const int64_t now = clock_ms();
 
-	for (size_t i = r->n_pending; i-- > 0;) {
-		const struct pollfd *fd = &r->fds[LISTENERS + i];
-		const ssize_t len = fd->revents ? recv(fd->fd, remote, DNS_SIZE, 0) : 0;
+	for (size_t i = resolver->n_pending; i-- > 0;) {
+		const struct pollfd *fd = &resolver->fds[LISTENERS + i];
+		const ssize_t len = fd->revents ? recv(fd->fd, remote_response, DNS_SIZE, 0) : 0;
 
-		if (fd->revents || r->pending[i].deadline <= now)
-			finish_pending_dns_query(r, i, len > 0 ? (size_t)len : 0);
-		else if (r->pending[i].deadline < latest)
-			latest = r->pending[i].deadline;
+		if (fd->revents || resolver->pending[i].deadline_ms <= now)
+			finish_pending_dns_query(resolver, i, len > 0 ? (size_t)len : 0);
+		else if (resolver->pending[i].deadline_ms < latest)
+			latest = resolver->pending[i].deadline_ms;
 	}
 
 	return latest;
@@ -318,7 +320,8 @@ static struct lookup_verdict look_up_dns_tcp_query(struct lookup *lookup, size_t
 
 		dns_lookup_expire_checks(lookup);
 		*ret_len = 0;
-		v = dns_lookup_answer_query(lookup, query + 2, len, true, local + 2, ret_len);
+		v = dns_lookup_answer_query(lookup, query + 2, len, true, local_response + 2,
+					    ret_len);
 		if (!v.is_premature || clock_ms() >= deadline)
 			return v;
 		lookup_verdict_clear(&v);
@@ -339,31 +342,32 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 	if (v.result != LOOKUP_FOUND)
 		docker = connect_upstream(&v, SOCK_STREAM);
 	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
-		remote_len = dns_tcp_receive_message(docker, remote, choose_forward_timeout_ms(&v));
-	lookup_verdict_correct_rcode(&v, remote + 2, remote_len);
-	if (lookup_verdict_prefers_docker(&v, remote + 2, remote_len))
-		return dns_tcp_send_message(client, remote, remote_len);
+		remote_len = dns_tcp_receive_message(docker, remote_response,
+						     choose_forward_timeout_ms(&v));
+	lookup_verdict_correct_rcode(&v, remote_response + 2, remote_len);
+	if (lookup_verdict_prefers_docker(&v, remote_response + 2, remote_len))
+		return dns_tcp_send_message(client, remote_response, remote_len);
 	if (v.result == LOOKUP_UNKNOWN)
-		local_len = make_servfail(query + 2, len, local + 2);
+		local_len = make_servfail(query + 2, len, local_response + 2);
 
-	return dns_tcp_send_message(client, local, local_len);
+	return dns_tcp_send_message(client, local_response, local_len);
 }
 
-static void accept_dns_tcp_connection(struct resolver *r)
+static void accept_dns_tcp_connection(struct resolver *resolver)
 {
-	AUTO_FD int client = accept4(r->fds[TCP].fd, NULL, NULL, SOCK_CLOEXEC);
+	AUTO_FD int client = accept4(resolver->fds[TCP].fd, NULL, NULL, SOCK_CLOEXEC);
 	const pid_t child = client >= 0 ? fork() : -1;
 
-	r->n_clients += child > 0;
+	resolver->n_clients += child > 0;
 	if (child != 0)
 		return;
 	/* The listeners and the owned nftables table must not outlive the parent. */
-	for (size_t i = 0; i < LISTENERS + r->n_pending; i++)
-		close(r->fds[i].fd);
-	nl_closep(&r->nft);
+	for (size_t i = 0; i < LISTENERS + resolver->n_pending; i++)
+		close(resolver->fds[i].fd);
+	nl_closep(&resolver->nft);
 	do
 		alarm((IDLE_MS + 2 * FORWARD_MS) / 1000); /* for a client that does not read */
-	while (handle_dns_tcp_query(r->lookup, client));
+	while (handle_dns_tcp_query(resolver->lookup, client));
 	_exit(0);
 }
 
@@ -385,67 +389,69 @@ static struct stat sandbox_file;
 static bool is_sandbox_gone(const char *sandbox)
 {
 	AUTO_FD int fd = file_broker_open(sandbox, O_RDONLY);
-	struct stat now;
+	struct stat current;
 
 	if (fd < 0)
 		return sandbox_file.st_ino && errno != EMFILE && errno != ENFILE;
 
-	return fstat(fd, &now) < 0 || now.st_dev != sandbox_file.st_dev ||
-	       now.st_ino != sandbox_file.st_ino;
+	return fstat(fd, &current) < 0 || current.st_dev != sandbox_file.st_dev ||
+	       current.st_ino != sandbox_file.st_ino;
 }
 
 /* Return: false if the file broker has died. */
-static bool reap_children(struct resolver *r)
+static bool reap_children(struct resolver *resolver)
 {
 	pid_t child;
 
 	/* ppoll() delivers no signal while queries keep arriving. */
-	if (!child_ended && r->n_clients == 0)
+	if (!child_ended && resolver->n_clients == 0)
 		return true;
 	child_ended = 0;
-	while ((child = waitpid(-1, NULL, WNOHANG)) > 0 && child != r->broker)
-		r->n_clients--;
+	while ((child = waitpid(-1, NULL, WNOHANG)) > 0 && child != resolver->broker_pid)
+		resolver->n_clients--;
 
-	return child != r->broker;
+	return child != resolver->broker_pid;
 }
 
-static void serve_dns_queries(struct resolver *r, const char *sandbox)
+static void serve_dns_queries(struct resolver *resolver, const char *sandbox)
 {
-	int64_t check = clock_ms() + IDLE_MS, wake = check;
+	int64_t check_at_ms = clock_ms() + IDLE_MS, wake_at_ms = check_at_ms;
 	bool was_used = false;
 	sigset_t none;
 
 	sigemptyset(&none);
 	while (!stopping) {
-		const int64_t now = clock_ms(), ms = wake > now ? wake - now : 0;
+		const int64_t now = clock_ms(), ms = wake_at_ms > now ? wake_at_ms - now : 0;
 		const struct timespec timeout = { .tv_sec = ms / 1000,
 						  .tv_nsec = ms % 1000 * 1000000 };
 
-		if (!reap_children(r))
+		if (!reap_children(resolver))
 			return;
-		r->fds[TCP].events = r->n_clients < TCP_CLIENTS ? POLLIN : 0;
-		if (ppoll(r->fds, LISTENERS + r->n_pending, &timeout, &none) < 0)
+		resolver->fds[TCP].events = resolver->n_clients < TCP_CLIENTS ? POLLIN : 0;
+		if (ppoll(resolver->fds, LISTENERS + resolver->n_pending, &timeout, &none) < 0)
 			continue;
-		if (r->fds[UDP].revents)
-			handle_dns_udp_queries(r);
-		if (r->fds[TCP].revents)
-			accept_dns_tcp_connection(r);
-		retry_deferred_dns_queries(r);
-		was_used |= r->fds[UDP].revents != 0;
-		if (clock_ms() >= check) {
+		if (resolver->fds[UDP].revents)
+			handle_dns_udp_queries(resolver);
+		if (resolver->fds[TCP].revents)
+			accept_dns_tcp_connection(resolver);
+		retry_deferred_dns_queries(resolver);
+		was_used |= resolver->fds[UDP].revents != 0;
+		if (clock_ms() >= check_at_ms) {
 			if (is_sandbox_gone(sandbox))
 				return;
 			if (!was_used)
-				dns_lookup_flush_zones(r->lookup);
+				dns_lookup_flush_zones(resolver->lookup);
 			was_used = false;
-			check = clock_ms() + IDLE_MS;
+			check_at_ms = clock_ms() + IDLE_MS;
 		}
-		wake = handle_pending_dns_queries(r, r->n_deferred > 0 ? r->retry_at : check);
+		wake_at_ms = handle_pending_dns_queries(resolver, resolver->n_deferred > 0
+									  ? resolver->retry_at_ms
+									  : check_at_ms);
 	}
 }
 
 /* Return: as dns_redirect_add_rules(). */
-static int open_dns_listeners(struct resolver *r, struct err *e)
+static int open_dns_listeners(struct resolver *resolver, struct err *e)
 {
 	static const int types[] = { [UDP] = SOCK_DGRAM, [TCP] = SOCK_STREAM };
 	int ret;
@@ -460,11 +466,12 @@ static int open_dns_listeners(struct resolver *r, struct err *e)
 		if (fd < 0 || (i == TCP && listen(fd, SOMAXCONN) < 0))
 			return err_sys(e, fd < 0 ? -fd : errno, "listen at %s:%d in the container",
 				       RESOLVER_ADDRESS, RESOLVER_PORT);
-		r->fds[i] = (struct pollfd){ .fd = fd, .events = POLLIN };
+		resolver->fds[i] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	}
-	ret = nl_open(NETLINK_NETFILTER, &r->nft, e);
-	for (int tries = 0; ret == 0 && (ret = dns_redirect_add_rules(r->nft, e)) == -EPERM &&
-			    ++tries < BIND_TRIES;
+	ret = nl_open(NETLINK_NETFILTER, &resolver->nft, e);
+	for (int tries = 0;
+	     ret == 0 && (ret = dns_redirect_add_rules(resolver->nft, e)) == -EPERM &&
+	     ++tries < BIND_TRIES;
 	     ret = 0)
 		(void)poll(NULL, 0, 10);
 
@@ -531,27 +538,27 @@ static void install_signal_handlers(void)
 
 int resolver_main(const char *sandbox)
 {
-	static struct resolver r;
+	static struct resolver resolver;
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	struct err e = { 0 };
 	int owned = -1;
 
 	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
 	install_signal_handlers();
-	r.lookup = dns_lookup_create(state_file);
+	resolver.lookup = dns_lookup_create(state_file);
 	(void)stat(sandbox, &sandbox_file);
-	r.netns = netns_open(sandbox, &e);
-	if (r.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
-	    (r.broker = start_file_broker(sandbox, state_file, &e)) < 0 ||
-	    netns_enter(r.netns, &e) < 0 || (owned = open_dns_listeners(&r, &e)) < 0 ||
-	    confine_resolver(!owned, &e) < 0) {
+	resolver.netns = netns_open(sandbox, &e);
+	if (resolver.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
+	    (resolver.broker_pid = start_file_broker(sandbox, state_file, &e)) < 0 ||
+	    netns_enter(resolver.netns, &e) < 0 ||
+	    (owned = open_dns_listeners(&resolver, &e)) < 0 || confine_resolver(!owned, &e) < 0) {
 		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
 			escape_print_line(stderr, "heddle-docker: %s", e.msg);
 		return EXIT_FAILURE;
 	}
 	close(RESOLVER_READY);
-	serve_dns_queries(&r, sandbox);
+	serve_dns_queries(&resolver, sandbox);
 	if (!owned)
-		dns_redirect_remove_rules(r.nft);
+		dns_redirect_remove_rules(resolver.nft);
 	_exit(EXIT_SUCCESS);
 }

@@ -17,8 +17,8 @@
 
 static bool is_own_endpoint(const struct sandbox *s, const char *id)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (strcmp(s->endpoints.v[i]->id, id) == 0)
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (strcmp(s->endpoints.items[i]->id, id) == 0)
 			return true;
 
 	return false;
@@ -83,9 +83,9 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 	char text[MAC_STRLEN];
 	struct link link;
 
-	for (const struct addr *a = addrs->list; a < addrs->list + addrs->n; a++) {
+	for (const struct addr *a = addrs->list; a < addrs->list + addrs->count; a++) {
 		if (!ip_equal(&a->net.addr, &iface.address[a->net.addr.family == AF_INET6]) ||
-		    link_get_by_index(s->route, a->index, &link, NULL) < 0 ||
+		    link_get_by_index(s->rtnl, a->index, &link, NULL) < 0 ||
 		    (*mac && strcmp(mac, mac_str(link.mac, text)) != 0))
 			continue;
 		iface.index = link.index;
@@ -102,16 +102,16 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	json_t *foreign = json_object_get(s->state, "foreign"), *saved;
-	const size_t n = s->endpoints.n + json_object_size(foreign);
-	const int r = n > 1 ? addr_list_all(s->route, 0, &addrs, e) : 0;
+	const size_t n = s->endpoints.count + json_object_size(foreign);
+	const int r = n > 1 ? addr_list_all(s->rtnl, 0, &addrs, e) : 0;
 	const char *id;
 	void *next;
 
 	if (r < 0 || n <= 1)
 		return r;
 	s->interfaces = xcalloc(n, sizeof(*s->interfaces));
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		(void)add_interface(s, &addrs, describe_own_endpoint(s->endpoints.v[i]), "");
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		(void)add_interface(s, &addrs, describe_own_endpoint(s->endpoints.items[i]), "");
 	json_object_foreach_safe(foreign, next, id, saved)
 		if (is_own_endpoint(s, id) ||
 		    !add_interface(s, &addrs, describe_foreign_endpoint(id, saved),

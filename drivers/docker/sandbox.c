@@ -40,9 +40,9 @@ static void list_endpoints_in_state(struct sandbox *s, const char *except)
 {
 	json_t *ids = json_array();
 
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (strcmp(s->endpoints.v[i]->id, except) != 0)
-			json_array_append_new(ids, json_string(s->endpoints.v[i]->id));
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (strcmp(s->endpoints.items[i]->id, except) != 0)
+			json_array_append_new(ids, json_string(s->endpoints.items[i]->id));
 	json_object_set_new(s->state, "endpoints", ids);
 }
 
@@ -52,7 +52,7 @@ static void sandbox_clear(struct sandbox *s)
 	free(s->state_file);
 	json_decref(s->state);
 	docker_endpoint_list_clear(&s->endpoints);
-	nl_closep(&s->route);
+	nl_closep(&s->rtnl);
 	cleanup_fd(&s->netns);
 }
 
@@ -77,7 +77,7 @@ static int save_sandbox_state(const struct sandbox *s, struct err *e)
 {
 	AUTO_JSON json_t *saved = json_load_file(s->state_file, 0, NULL);
 	AUTO_FREE char *next = xasprintf("%s.next", s->state_file);
-	const struct file_new new = { .name = s->state_file, .temp = next, .mode = 0644 };
+	const struct file_new new = { .name = s->state_file, .temp_name = next, .mode = 0644 };
 	const int r = json_equal(saved, s->state) ? 0 : json_file_save(AT_FDCWD, s->state, 0, new);
 
 	return r < 0 ? err_sys(e, -r, "write %s", s->state_file) : 0;
@@ -88,8 +88,8 @@ static json_t *list_external_networks(const struct sandbox *s)
 {
 	json_t *networks = json_object();
 
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		if (sandbox_endpoint_is_external(endpoint))
 			json_object_set_new(networks, endpoint->network, json_true());
@@ -166,8 +166,8 @@ static json_t *map_owner_tags(const struct sandbox *s)
 	json_t *tags = json_object();
 	struct owner owner;
 
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		owner_init_attachment_tags(&owner, endpoint->network, endpoint->id,
 					   endpoint->ifname);
@@ -185,8 +185,8 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err 
 	json_t *names = json_object();
 	int r;
 
-	for (size_t i = 0; i < s->endpoints.n; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.v[i];
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 		const struct ip_net *address = docker_endpoint_get_address(endpoint);
 
 		if (endpoint->has_dns)
@@ -210,8 +210,8 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err 
 
 static bool has_published_ports(const struct sandbox *s)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (s->endpoints.v[i]->port_allocator != DOCKER_PORTS_NONE)
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (s->endpoints.items[i]->port_allocator != DOCKER_PORTS_NONE)
 			return true;
 
 	return false;
@@ -219,8 +219,8 @@ static bool has_published_ports(const struct sandbox *s)
 
 static bool has_own_default_route(const struct sandbox *s)
 {
-	for (size_t i = 0; i < s->endpoints.n; i++)
-		if (s->endpoints.v[i]->sets_default_route)
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (s->endpoints.items[i]->sets_default_route)
 			return true;
 
 	return false;
@@ -234,14 +234,14 @@ static bool has_routes_to_undo(const struct sandbox *s)
 static bool needs_routes_or_ports(const struct sandbox *s)
 {
 	return has_published_ports(s) || has_own_default_route(s) || has_routes_to_undo(s) ||
-	       s->endpoints.n + json_object_size(json_object_get(s->state, "foreign")) > 1;
+	       s->endpoints.count + json_object_size(json_object_get(s->state, "foreign")) > 1;
 }
 
 /* The container may keep running on other drivers' networks. */
 static void undo_routes(struct sandbox *s)
 {
 	if (!has_routes_to_undo(s) || (s->netns = netns_open(s->path, NULL)) < 0 ||
-	    netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, NULL) < 0)
+	    netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, NULL) < 0)
 		return;
 	default_route_restore_displaced(s);
 	reply_routes_remove(s);
@@ -261,7 +261,7 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 	struct err next = { 0 };
 	int r;
 
-	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->route, e)) < 0 ||
+	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, e)) < 0 ||
 	    (r = default_route_find_spare(s, e)) < 0)
 		return record_step(s, stage, STEP_ROUTES, r, e);
 	if (r == 0 && stage == SANDBOX_STARTING)
@@ -334,7 +334,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	else
 		sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
 	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
-	if (s.endpoints.n == 0) {
+	if (s.endpoints.count == 0) {
 		resolver_stop(&s);
 		undo_routes(&s);
 		default_route_delete_last_spare(&s);

@@ -62,9 +62,9 @@ struct sandbox {
 	struct docker_endpoint_list endpoints;
 	const json_t *container; /* `docker inspect`, or NULL */
 	int netns;
-	struct nl *route;		      /* rtnetlink in @netns */
-	int spare;			      /* index of the spare interface, 0: none */
-	int spare_port;			      /* index of its end on the host, if that is up */
+	struct nl *rtnl;		      /* rtnetlink in @netns */
+	int spare_ifindex;		      /* index of the spare interface, 0: none */
+	int spare_host_ifindex;		      /* index of its end on the host, if that is up */
 	struct sandbox_interface *interfaces; /* none for a container with one network */
 	size_t n_interfaces;
 };
@@ -156,7 +156,7 @@ pid_t resolver_find_pid(const char *state_file);
 /* ---- default-route.c ----------------------------------------------------------- */
 
 /*
- * Set @s->spare, and note its addresses in the state.  Return: 1; 0 if dockerd has not added its
+ * Set @s->spare_ifindex, and note its addresses in the state.  Return: 1; 0 if dockerd has not added its
  * default route yet; a negative errno.
  */
 int default_route_find_spare(struct sandbox *s, struct err *e);
@@ -215,7 +215,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 /**
  * docker_proxy_find_ports() - the ports that dockerd has reserved for a container
  * @addresses:	of its spare interface, an array of strings
- * @after:	only processes that were started after this PID are read; 0: all
+ * @after_pid:	only processes that were started after this PID are read; 0: all
  * @ret:	owned by the caller
  *
  * `docker inspect` blocks until a container has started.  The arguments of its docker-proxy
@@ -223,7 +223,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
  *
  * Return: their number; 0 with --userland-proxy=false.
  */
-size_t docker_proxy_find_ports(const json_t *addresses, int after, struct publish_port **ret);
+size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct publish_port **ret);
 
 /* Return: the PID that the kernel has allocated last, or 0 if it does not tell. */
 int docker_proxy_get_last_pid(void);

@@ -13,11 +13,11 @@
 static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 					   const struct docker_endpoint *record)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", record->network_id), *why = NULL;
-	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd, what);
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->network_id), *why = NULL;
+	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd_socket, api_path);
 
 	return network ? !docker_pending_is_listed(network, record->id)
-		       : dockerd_call(d->dockerd, "GET", what, NULL, &why) == 404;
+		       : dockerd_call(d->dockerd_socket, "GET", api_path, NULL, &why) == 404;
 }
 
 size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
@@ -27,13 +27,13 @@ size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
 
 	*suspects = json_object();
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++) {
-		const char *id = all.v[i]->id;
+	for (size_t i = 0; i < all.count; i++) {
+		const char *id = all.items[i]->id;
 
-		if (!docker_pending_may_need_teardown(all.v[i]))
+		if (!docker_pending_may_need_teardown(all.items[i]))
 			continue;
 		if ((!earlier || json_object_get(earlier, id)) &&
-		    is_endpoint_unknown_to_dockerd(d, all.v[i]))
+		    is_endpoint_unknown_to_dockerd(d, all.items[i]))
 			endpoint_delete_abandoned(d, id);
 		if (docker_endpoint_exists(id))
 			json_object_set_new(*suspects, id, json_true());

@@ -43,8 +43,8 @@ static bool is_task_name(const char *name, const char *service)
  */
 static bool is_stack_from_image(const char *dockerd, const json_t *container, const char *stack)
 {
-	AUTO_FREE char *what = xasprintf("/images/%s/json", json_text(container, "Image"));
-	AUTO_JSON json_t *image = dockerd_get_json(dockerd, what);
+	AUTO_FREE char *api_path = xasprintf("/images/%s/json", json_text(container, "Image"));
+	AUTO_JSON json_t *image = dockerd_get_json(dockerd, api_path);
 
 	return strcmp(get_label(image, STACK_LABEL), stack) == 0;
 }

@@ -62,7 +62,7 @@
 /* Events were missed while dockerd or this process was not running. */
 static void refresh_all_containers(const struct driver *d)
 {
-	AUTO_JSON json_t *all = dockerd_get_json(d->dockerd, "/containers/json");
+	AUTO_JSON json_t *all = dockerd_get_json(d->dockerd_socket, "/containers/json");
 	const json_t *container;
 	size_t i;
 
@@ -78,9 +78,9 @@ static json_t *inspect_containers(const json_t *ids, const void *ctx)
 	size_t i;
 
 	json_array_foreach(ids, i, id) {
-		AUTO_FREE char *what = xasprintf("/containers/%s/json", json_string_value(id));
+		AUTO_FREE char *api_path = xasprintf("/containers/%s/json", json_string_value(id));
 
-		(void)json_array_append_new(all, dockerd_get_json(d->dockerd, what));
+		(void)json_array_append_new(all, dockerd_get_json(d->dockerd_socket, api_path));
 	}
 
 	return all;
@@ -95,11 +95,11 @@ static bool can_have_services(const struct driver *d)
 
 /* When to look again for starts and teardowns that have not finished. */
 struct retry {
-	int64_t at; /* in all containers */
+	int64_t check_all_at_ms; /* in all containers */
 	int pause_ms;
 	json_t *suspects; /* of stale_endpoints_remove() */
 	struct changed_containers changed;
-	int64_t changed_at; /* in those; INT64_MAX: there are none */
+	int64_t check_changed_at_ms; /* in those; INT64_MAX: there are none */
 };
 
 static void retry_clear(struct retry *retry)
@@ -136,7 +136,7 @@ static void retry_pending_work(const struct driver *d, struct retry *retry)
 
 	json_array_foreach(starts, i, state)
 		retry_start(d, state);
-	retry->at =
+	retry->check_all_at_ms =
 		clock_ms() +
 		(n_teardowns + n_busy + json_array_size(starts) > 0 ? retry->pause_ms : RESYNC_MS);
 	retry->pause_ms = MIN(2 * retry->pause_ms, RESYNC_MS);
@@ -145,23 +145,23 @@ static void retry_pending_work(const struct driver *d, struct retry *retry)
 /* Search all containers on the timer, or if a changed one has pending work. */
 static void retry_when_due(const struct driver *d, struct retry *retry)
 {
-	if (clock_ms() >= retry->changed_at) {
+	if (clock_ms() >= retry->check_changed_at_ms) {
 		const enum changed_work work = changed_containers_check(&retry->changed, d->env);
 
-		retry->changed_at = work == CHANGED_WORK_RUNNING ? clock_ms() + FIRST_PAUSE_MS
-								 : INT64_MAX;
+		retry->check_changed_at_ms =
+			work == CHANGED_WORK_RUNNING ? clock_ms() + FIRST_PAUSE_MS : INT64_MAX;
 		if (work == CHANGED_WORK_PENDING) {
 			retry->pause_ms = FIRST_PAUSE_MS;
-			retry->at = clock_ms();
+			retry->check_all_at_ms = clock_ms();
 		}
 	}
-	if (clock_ms() >= retry->at)
+	if (clock_ms() >= retry->check_all_at_ms)
 		retry_pending_work(d, retry);
 }
 
 /* When to sync the networks again. */
 struct network_sync {
-	int64_t at;		 /* ms */
+	int64_t due_ms;		 /* ms */
 	bool has_outdated_entry; /* which may become unused */
 };
 
@@ -173,7 +173,7 @@ static void sync_networks(const struct driver *d, struct network_sync *sync)
 	if (r < 0)
 		escape_print_line(stderr, "%s", e.msg);
 	sync->has_outdated_entry = r > 0;
-	sync->at = clock_ms() + RESYNC_MS;
+	sync->due_ms = clock_ms() + RESYNC_MS;
 }
 
 /* @health: NULL if no service can exist */
@@ -187,12 +187,12 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	const bool is_removal = strcmp(action, "destroy") == 0;
 
 	if (sync->has_outdated_entry && (is_removal || strcmp(action, "disconnect") == 0))
-		sync->at = MIN(sync->at, clock_ms() + RELEASE_MS);
+		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
 	/* The removed network may have had the name of an overlay. */
 	if (health && is_removal && strcmp(type, "network") == 0)
-		sync->at = MIN(sync->at, clock_ms() + RELEASE_MS);
+		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
 	if (strcmp(type, "plugin") == 0)
-		sync->at = 0;
+		sync->due_ms = 0;
 	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
 		(void)health_reporter_run(health, json_text(actor, "ID"));
 	else if (strcmp(action, "rename") == 0)
@@ -201,7 +201,8 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0) {
 		refresh_in_child(d, json_text(attributes, "container"), REFRESH_NETWORKS);
 		changed_containers_add(&retry->changed, json_text(attributes, "container"));
-		retry->changed_at = MIN(retry->changed_at, clock_ms() + FIRST_PAUSE_MS);
+		retry->check_changed_at_ms =
+			MIN(retry->check_changed_at_ms, clock_ms() + FIRST_PAUSE_MS);
 	}
 }
 
@@ -213,12 +214,12 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 				{ .fd = fileno(events), .events = POLLIN },
 				{ .fd = idle, .events = POLLIN } };
 	AUTO(retry_clear)
-	struct retry retry = { .at = clock_ms() + FIRST_PAUSE_MS,
+	struct retry retry = { .check_all_at_ms = clock_ms() + FIRST_PAUSE_MS,
 			       .pause_ms = FIRST_PAUSE_MS,
-			       .changed_at = clock_ms() + FIRST_PAUSE_MS };
+			       .check_changed_at_ms = clock_ms() + FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
 	bool adopted = false, reports_health = false;
-	struct network_sync sync = { .at = 0 };
+	struct network_sync sync = { .due_ms = 0 };
 	size_t size = 0;
 	int64_t next_at;
 	int wait_ms;
@@ -230,29 +231,29 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	/* From here on, a container that blocks its inspection must not hold up the events. */
 	dockerd_set_timeout(ENGINE_DOCKER_TIMEOUT_MS);
 	for (;;) {
-		const bool networks = clock_ms() >= sync.at;
+		const bool is_sync_due = clock_ms() >= sync.due_ms;
 
-		if (networks || (!adopted && adopt_can_read_netd_records(d))) {
+		if (is_sync_due || (!adopted && adopt_can_read_netd_records(d))) {
 			adopted = adopt_all_docker_networks(d);
 			fallback_names_replace(d);
 		}
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->env, files);
-		if (networks) {
+		if (is_sync_due) {
 			sync_networks(d, &sync);
 			sandbox_restart_resolvers(d);
 			reports_health = can_have_services(d);
 		}
 		retry_when_due(d, &retry);
 		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
-		next_at = MIN(sync.at, MIN(retry.at, retry.changed_at));
+		next_at = MIN(sync.due_ms, MIN(retry.check_all_at_ms, retry.check_changed_at_ms));
 		wait_ms = (int)MIN(wait_ms, MAX(next_at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
 					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
 		if (fds[2].revents)
 			return;
 		if (store_has_changed(files))
-			sync.at = 0;
+			sync.due_ms = 0;
 		if (!fds[1].revents)
 			continue;
 		if (getline(&line, &size, events) <= 0)
@@ -265,16 +266,16 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 static void watch_until_dockerd_stops(const struct driver *d, struct health_reporter *health,
 				      struct file_watch *files)
 {
-	AUTO_FD int idle = dockerd_open_idle(d->dockerd);
-	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd, EVENTS, 0);
-	AUTO_FD int reporting = -1;
+	AUTO_FD int idle = dockerd_open_idle(d->dockerd_socket);
+	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd_socket, EVENTS, 0);
+	AUTO_FD int obstacle_lock = -1;
 
 	if (!events)
 		return;
-	(void)lock_acquire_shared(&reporting, OBSTACLE_DOCKER_LOCK, OBSTACLE_LOCK_MS);
-	dockerd_gate_vouch(idle);
+	(void)lock_acquire_shared(&obstacle_lock, OBSTACLE_DOCKER_LOCK, OBSTACLE_LOCK_MS);
+	dockerd_gate_mark_ready(idle);
 	follow_docker_events(d, health, files, events, idle);
-	dockerd_gate_stop_vouching();
+	dockerd_gate_unmark_ready();
 	/* Children may have a copy of the descriptor. */
 	(void)shutdown(fileno(events), SHUT_RDWR);
 }

@@ -77,16 +77,17 @@ static int attach_container(const struct host_paths *env, const struct request *
 			    const char *netns, json_t **ret, struct err *e)
 {
 	const struct container c = { .id = request->id, .name = request->name, .netns = netns };
-	const struct container_request wish = {
+	const struct container_request attach_request = {
 		.networks = &request->spec,
 		.ports = request->ports,
 		.n_ports = request->n_ports,
-		.engine = true,
-		.starts = true,
+		.is_from_engine = true,
+		.is_starting = true,
 	};
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = cache_lock_container(env, request->id, e);
-	int r = lock < 0 ? lock : container_attach(env, &request->store, &c, &wish, &rows, e);
+	int r = lock < 0 ? lock
+			 : container_attach(env, &request->store, &c, &attach_request, &rows, e);
 
 	if (r < 0)
 		return r;
@@ -103,7 +104,7 @@ int netavark_handle_setup(const struct host_paths *env, const char *netns, json_
 
 	if (r == 0)
 		r = attach_container(env, &request, netns, ret, e);
-	if (r < 0 && request.is_own && request.net)
+	if (r < 0 && request.is_podman_network && request.net)
 		(void)remove_unused_bridge(env, request.net, NULL);
 
 	return r;
@@ -116,7 +117,7 @@ static int detach_container(const struct host_paths *env, const struct request *
 			    const char *netns, struct err *e)
 {
 	AUTO(cache_entry_clear) struct cache_entry cached = { 0 };
-	const char *ifname = request->spec.v[0].ifname;
+	const char *ifname = request->spec.items[0].ifname;
 	const struct cache_entry entry = {
 		.network = (char *)(uintptr_t)request->network,
 		.container_id = (char *)(uintptr_t)request->id,
@@ -149,7 +150,7 @@ int netavark_handle_teardown(const struct host_paths *env, const char *netns, js
 		return r;
 	r = detach_container(env, &request, netns, e);
 	/* The bridge of a heddle network stays until `heddle network rm`. */
-	if (!request.is_own)
+	if (!request.is_podman_network)
 		return r;
 
 	return err_keep_first(r, e, remove_unused_bridge(env, request.net, &next), &next);

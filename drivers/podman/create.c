@@ -89,7 +89,7 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 		return r;
 	net = *found;
 	/* Only networks that Podman defines have these keys. */
-	net.dns = net.adopted = net.dns_bound = false;
+	net.dns = net.has_adopted_bridge = net.binds_dns_to_tunnel = false;
 
 	netavark_update_network_json(&net, doc);
 
@@ -177,11 +177,11 @@ static void complete_bare_isolate_option(json_t *doc)
 static int move_dns_servers_to_option(json_t *doc, struct err *e)
 {
 	const char *option = json_text(json_object_get(doc, "options"), "dns-servers");
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	int r = netavark_add_dns_servers(doc, &servers, e);
 	AUTO_FREE char *text = NULL;
 
-	if (r < 0 || servers.n == 0 ||
+	if (r < 0 || servers.count == 0 ||
 	    (*option && (r = dns_servers_add_text(&servers, option, e)) < 0))
 		return r;
 	text = dns_servers_format(&servers);
@@ -194,12 +194,12 @@ static int move_dns_servers_to_option(json_t *doc, struct err *e)
 }
 
 /* Podman stores @doc, whose options must follow what driver_options_normalize() has done. */
-static void store_normalized_options(json_t *doc, json_t *given, const struct network *net)
+static void store_normalized_options(json_t *doc, json_t *given_options, const struct network *net)
 {
 	const json_t *value;
 	const char *key;
 
-	json_object_foreach(given, key, value) {
+	json_object_foreach(given_options, key, value) {
 		const struct network_pair *renamed = driver_option_find(net, key);
 
 		/* Releases before 2.2.0 cannot parse a list with comments. */
@@ -234,15 +234,15 @@ static void warn_about_rootless_list(const struct network *net)
 int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
 {
 	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
-	const char *joins = netavark_get_joined_network(doc);
-	AUTO(network_request_clear) struct network_request n = { 0 };
-	AUTO(network_clear) struct network again = { 0 };
-	AUTO_JSON json_t *given = NULL;
-	struct network *net = &n.net;
+	const char *joined_network = netavark_get_joined_network(doc);
+	AUTO(network_request_clear) struct network_request request = { 0 };
+	AUTO(network_clear) struct network reparsed = { 0 };
+	AUTO_JSON json_t *given_options = NULL;
+	struct network *net = &request.net;
 	int r;
 
-	if (joins)
-		return create_network_reference(env, doc, joins, e);
+	if (joined_network)
+		return create_network_reference(env, doc, joined_network, e);
 	complete_bare_isolate_option(doc);
 	if ((r = refuse_unsupported_options(doc, e)) < 0 ||
 	    (r = move_dns_servers_to_option(doc, e)) < 0 ||
@@ -258,8 +258,8 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 			s->gateway = ip_net_first_host(&s->subnet);
 	}
 	free(MOVE_PTR(net->driver)); /* network_prepare_for_engine() sets it */
-	n.ipv4_given = net->n_subnets > 0;
-	n.ipv6_given = net->ipv6 || wants_ipv6;
+	request.ipv4_given = net->n_subnets > 0;
+	request.ipv6_given = net->ipv6 || wants_ipv6;
 	/* With "ipv6_enabled" a network has both families, whichever subnets were given. */
 	net->ipv4 = net->ipv4 || net->n_subnets == 0 || wants_ipv6;
 	net->ipv6 = net->ipv6 || wants_ipv6;
@@ -268,18 +268,18 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 		net->dns = is_json_key_true(doc, "dns_enabled");
 	if (net->link)
 		network_pairs_set(&net->options, BRIDGE_NAME, net->link);
-	given = network_pairs_to_json(&net->options);
+	given_options = network_pairs_to_json(&net->options);
 
-	r = network_prepare_for_engine(env, &n, e);
+	r = network_prepare_for_engine(env, &request, e);
 	if (r == -EEXIST)
 		err_detail(e, "to use the existing network, pass -o network=NAME");
 	if (r < 0)
 		return r;
 	if (host_is_rootless())
 		warn_about_rootless_list(net);
-	store_normalized_options(doc, given, net);
+	store_normalized_options(doc, given_options, net);
 	netavark_update_network_json(net, doc);
 
 	/* Routes are parsed when the conflist is generated, at each setup.  Validate them now. */
-	return netavark_parse_network(doc, NULL, &again, e);
+	return netavark_parse_network(doc, NULL, &reparsed, e);
 }

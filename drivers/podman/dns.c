@@ -23,7 +23,7 @@ int dns_add_network_server(const char *network, const char *netns, json_t *statu
 	json_t *servers = json_object_get(status, "dns_server_ips");
 	json_t *interface = json_object_iter(json_object_get(status, "interfaces"));
 	struct block_request rq = { .network = network, .ifname = json_object_iter_key(interface) };
-	struct block_servers ours;
+	struct block_servers assigned;
 	struct ip_addr ip;
 	AUTO_FD int fd = -1;
 	size_t n = 0;
@@ -37,13 +37,13 @@ int dns_add_network_server(const char *network, const char *netns, json_t *statu
 	if (n == 0)
 		return 0;
 	rq.netns = fd = netns_open(netns, e);
-	r = fd < 0 ? fd : per_network_dns_assign(&rq, &ours, e);
+	r = fd < 0 ? fd : per_network_dns_assign(&rq, &assigned, e);
 	if (r < 0)
 		return r;
 	while (n-- > 0)
 		(void)json_array_remove(servers, 0);
-	for (size_t i = 0; i < ours.n; i++)
-		(void)json_array_insert_new(servers, i, ip_json(&ours.list[i]));
+	for (size_t i = 0; i < assigned.count; i++)
+		(void)json_array_insert_new(servers, i, ip_json(&assigned.list[i]));
 
 	return 0;
 }

@@ -20,7 +20,7 @@ struct request {
 	struct store store;	    /* owns the network */
 	const char *network;	    /* its name; borrowed from the JSON or from store */
 	const struct network *net;  /* in store; NULL: it is gone */
-	bool is_own;		    /* defined by Podman, not a reference to a heddle network */
+	bool is_podman_network;	    /* defined by Podman, not a reference to a heddle network */
 	struct endpoint_specs spec; /* one element: addresses, MAC, interface and aliases */
 	struct port_spec *ports;
 	size_t n_ports; /* 0 if the network publishes none */
@@ -28,7 +28,7 @@ struct request {
 
 /* ---- request.c ------------------------------------------------------------- */
 
-void netavark_request_clear(struct request *c);
+void netavark_request_clear(struct request *request);
 
 /*
  * Parse a setup request.  A network that Podman defines is in the JSON, as `create` returned it;

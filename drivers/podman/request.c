@@ -27,28 +27,28 @@
 #include "lib/names/zone-file.h"
 #include "drivers/podman/plugin.h"
 
-void netavark_request_clear(struct request *c)
+void netavark_request_clear(struct request *request)
 {
-	endpoint_specs_clear(&c->spec);
-	store_clear(&c->store);
-	free(c->ports);
-	*c = (struct request){ 0 };
+	endpoint_specs_clear(&request->spec);
+	store_clear(&request->store);
+	free(request->ports);
+	*request = (struct request){ 0 };
 }
 
 /* ---- the network --------------------------------------------------------- */
 
 static int parse_request_network(const struct host_paths *env, const struct jnode *root,
-				 struct request *c, struct err *e)
+				 struct request *request, struct err *e)
 {
 	struct jnode network;
-	const char *joins;
+	const char *joined_network;
 	int r;
 
 	if (!jn_get(root, "network", &network))
 		return jn_error(root, e, "the network is missing");
-	joins = netavark_get_joined_network(network.json);
-	c->is_own = !joins;
-	if (c->is_own) {
+	joined_network = netavark_get_joined_network(network.json);
+	request->is_podman_network = !joined_network;
+	if (request->is_podman_network) {
 		AUTO_FREE char *leases = store_get_lease_dir(env);
 		struct network *own = xcalloc(1, sizeof(*own));
 
@@ -57,19 +57,19 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 			free(own);
 			return r;
 		}
-		c->store = (struct store){ .networks = own, .n = 1 };
-		c->net = own;
-		c->network = own->name;
+		request->store = (struct store){ .networks = own, .n_networks = 1 };
+		request->net = own;
+		request->network = own->name;
 		return 0;
 	}
-	c->network = joins;
-	r = store_load(env, NULL, &c->store, e);
+	request->network = joined_network;
+	r = store_load(env, NULL, &request->store, e);
 	if (r == 0)
-		r = store_find_network(&c->store, joins, &c->net, e);
+		r = store_find_network(&request->store, joined_network, &request->net, e);
 	if (r == 0)
-		netavark_default_route_metrics(c->net->conf);
+		netavark_default_route_metrics(request->net->conf);
 
-	return r < 0 ? err_wrap(e, r, "-o network=%s", joins) : 0;
+	return r < 0 ? err_wrap(e, r, "-o network=%s", joined_network) : 0;
 }
 
 /* ---- the endpoint -------------------------------------------------------- */
@@ -130,21 +130,21 @@ static int copy_string_option(const struct jnode *options, const char *from, con
 	return r < 0 || !*text ? r : endpoint_spec_set_option(spec, to, text, e);
 }
 
-static int parse_network_options(const struct jnode *root, struct request *c, struct err *e)
+static int parse_network_options(const struct jnode *root, struct request *request, struct err *e)
 {
-	struct jnode options, more;
+	struct jnode options, extra_options;
 	struct endpoint_spec *spec;
 	const char *key;
 	json_t *value;
-	int r = endpoint_specs_add(&c->spec, c->net->name, e);
+	int r = endpoint_specs_add(&request->spec, request->net->name, e);
 
 	if (r < 0)
 		return r;
-	spec = &c->spec.v[0];
+	spec = &request->spec.items[0];
 	if (!jn_get(root, "network_options", &options))
 		return jn_error(root, e, "network_options are missing");
-	if (jn_get(&options, "options", &more))
-		json_object_foreach(more.json, key, value)
+	if (jn_get(&options, "options", &extra_options))
+		json_object_foreach(extra_options.json, key, value)
 			return err_cni(e, CNI_E_FIELD,
 				       "option %s of --network is not supported: set options with "
 				       "podman network create",
@@ -156,20 +156,20 @@ static int parse_network_options(const struct jnode *root, struct request *c, st
 	if (!spec->ifname)
 		return jn_error(&options, e, "interface_name is missing");
 
-	return c->net->dns ? copy_list_option(&options, "aliases", "alias", spec, e) : 0;
+	return request->net->dns ? copy_list_option(&options, "aliases", "alias", spec, e) : 0;
 }
 
 /* heddle's own file of the network lacks the servers that Podman has for its mirror. */
-static int parse_mirror_dns_servers(const json_t *doc, struct request *c, struct err *e)
+static int parse_mirror_dns_servers(const json_t *doc, struct request *request, struct err *e)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	int r;
 
-	if (c->is_own || !c->net->dns)
+	if (request->is_podman_network || !request->net->dns)
 		return 0;
 	r = netavark_add_dns_servers(json_object_get(doc, "network"), &servers, e);
 	if (r == 0)
-		c->spec.v[0].dns_servers = dns_servers_format(&servers);
+		request->spec.items[0].dns_servers = dns_servers_format(&servers);
 
 	return r;
 }
@@ -182,7 +182,7 @@ struct port_mapping {
 };
 
 /* One mapping may be for several protocols: "tcp,udp". */
-static int parse_port_mapping(const struct jnode *n, struct request *c, struct err *e)
+static int parse_port_mapping(const struct jnode *n, struct request *request, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "host_ip", JN_STR, offsetof(struct port_mapping, host_ip) },
@@ -196,7 +196,7 @@ static int parse_port_mapping(const struct jnode *n, struct request *c, struct e
 	int r = jn_read_object_keys(n, keys, &p, e);
 	const char *protocol = p.protocols;
 	const bool is_ipv6 = strchr(p.host_ip, ':');
-	const uint32_t more = p.range > 0 ? p.range - 1 : 0;
+	const uint32_t last_offset = p.range > 0 ? p.range - 1 : 0;
 
 	if (r == 0 && (p.port == 0 || p.host_port == 0))
 		return jn_error(n, e, "a port needs a host_port and a container_port");
@@ -210,13 +210,14 @@ static int parse_port_mapping(const struct jnode *n, struct request *c, struct e
 		const size_t len = strcspn(protocol, ",");
 		char text[IP_STRLEN + 64]; /* in the syntax of -p */
 
-		c->ports = xreallocarray(c->ports, c->n_ports + 1, sizeof(*c->ports));
+		request->ports = xreallocarray(request->ports, request->n_ports + 1,
+					       sizeof(*request->ports));
 		snprintf(text, sizeof(text), "%s%.45s%s%s%u-%u:%u-%u/%.*s", is_ipv6 ? "[" : "",
 			 p.host_ip, is_ipv6 ? "]" : "", *p.host_ip ? ":" : "", p.host_port,
-			 p.host_port + more, p.port, p.port + more, len < 8 ? (int)len : 8,
-			 protocol);
-		r = port_spec_parse(text, &c->ports[c->n_ports], e);
-		c->n_ports += r == 0;
+			 p.host_port + last_offset, p.port, p.port + last_offset,
+			 len < 8 ? (int)len : 8, protocol);
+		r = port_spec_parse(text, &request->ports[request->n_ports], e);
+		request->n_ports += r == 0;
 		protocol += len + (protocol[len] == ',');
 	}
 
@@ -291,7 +292,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	}
 	if (r == 0 && ret->n_ports > 0 && has_pasta_forwarder())
 		for (size_t i = 0; i < ret->n_ports; i++)
-			ret->ports[i].direct = true;
+			ret->ports[i].is_direct = true;
 
 	return r;
 }
@@ -306,14 +307,15 @@ int netavark_parse_teardown_request(const struct host_paths *env, json_t *doc, s
 	if (r == 0)
 		r = parse_request_network(env, &root, ret, e);
 	/* The cached result has the config with which the container was attached. */
-	if (r == -ENOENT && !ret->is_own && ret->network)
+	if (r == -ENOENT && !ret->is_podman_network && ret->network)
 		r = 0;
 	if (r < 0 || (r = endpoint_specs_add(&ret->spec, ret->network, e)) < 0)
 		return r;
 	if (!jn_get(&root, "network_options", &options))
 		return jn_error(&root, e, "network_options are missing");
-	r = copy_string_option(&options, "interface_name", "ifname", &ret->spec.v[0], e);
+	r = copy_string_option(&options, "interface_name", "ifname", &ret->spec.items[0], e);
 
-	return r < 0 || ret->spec.v[0].ifname ? r
-					      : jn_error(&options, e, "interface_name is missing");
+	return r < 0 || ret->spec.items[0].ifname
+		       ? r
+		       : jn_error(&options, e, "interface_name is missing");
 }

@@ -31,11 +31,11 @@ const char *request_get_referenced_network(const json_t *doc)
 
 bool rootless_uses_rootful_network(const struct host_paths *env, const json_t *doc)
 {
-	AUTO(store_clear) struct store own = { 0 };
+	AUTO(store_clear) struct store user_store = { 0 };
 	const char *name = request_get_referenced_network(doc);
 
-	return name && host_is_rootless() && store_load(env, NULL, &own, NULL) == 0 &&
-	       !store_network_by_name(&own, name);
+	return name && host_is_rootless() && store_load(env, NULL, &user_store, NULL) == 0 &&
+	       !store_network_by_name(&user_store, name);
 }
 
 int rootless_create_network(json_t *doc, struct err *e)
@@ -75,14 +75,14 @@ static void add_port_mapping_params(json_t *list, const json_t *port)
 	protocol = protocol ? protocol : "tcp";
 	while (*protocol) {
 		const size_t len = strcspn(protocol, ",");
-		json_t *one = json_pack("{s:s%}", "protocol", protocol, len);
+		json_t *mapping = json_pack("{s:s%}", "protocol", protocol, len);
 
-		copy_key_if_set(one, "hostPort", port, "host_port");
-		copy_key_if_set(one, "containerPort", port, "container_port");
-		copy_key_if_set(one, "hostIP", port, "host_ip");
+		copy_key_if_set(mapping, "hostPort", port, "host_port");
+		copy_key_if_set(mapping, "containerPort", port, "container_port");
+		copy_key_if_set(mapping, "hostIP", port, "host_ip");
 		if (json_integer_value(json_object_get(port, "range")) > 0)
-			copy_key_if_set(one, "range", port, "range");
-		json_array_append_new(list, one);
+			copy_key_if_set(mapping, "range", port, "range");
+		json_array_append_new(list, mapping);
 		protocol += len + (protocol[len] == ',');
 	}
 }
@@ -134,5 +134,5 @@ int rootless_detach_container(const json_t *doc, struct err *e)
 	r = users_daemon_call("detach", params, -1, NULL, e);
 
 	/* The container is already detached, or will be when it exits. */
-	return r == -ENOENT || r == -ECONNREFUSED || e->cni == CNI_E_UNKNOWN ? 0 : r;
+	return r == -ENOENT || r == -ECONNREFUSED || e->cni_code == CNI_E_UNKNOWN ? 0 : r;
 }

@@ -22,7 +22,7 @@ void address_holder_name_in_error(const struct host_paths *env, struct err *e)
 		return;
 	holder += strlen(PHRASE_LEASED_TO);
 	id = xstrndup(holder, strcspn(holder, " ;"));
-	if (cache_load_attachments(env, NULL, id, &cache, NULL) < 0 || cache.n == 0 ||
+	if (cache_load_attachments(env, NULL, id, &cache, NULL) < 0 || cache.count == 0 ||
 	    strcmp(container_name(cache.entries), id) == 0)
 		return;
 	end = holder + strlen(id);

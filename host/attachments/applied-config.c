@@ -61,13 +61,13 @@ void applied_config_read(const struct host_paths *env, const char *network,
 	config_keys_normalize(json_object_get(doc, "conflist"));
 	*ret = (struct applied_config){
 		.exists = true,
-		.is_held = json_is_true(json_object_get(doc, "held")),
+		.is_held_by_upgrade = json_is_true(json_object_get(doc, "held")),
 		.conf = json_incref(json_object_get(doc, "conflist")),
 		.mtus = json_incref(json_object_get(doc, "mtus")),
-		.applied = (time_t)json_integer_value(json_object_get(doc, "applied")),
-		.must_judge = json_is_true(json_object_get(doc, "mustJudge")),
-		.judged = json_incref(json_object_get(doc, "judged")),
-		.ended = (int)json_integer_value(json_object_get(doc, "ended")),
+		.applied_time = (time_t)json_integer_value(json_object_get(doc, "applied")),
+		.must_recheck_conns = json_is_true(json_object_get(doc, "mustJudge")),
+		.rechecked_attachments = json_incref(json_object_get(doc, "judged")),
+		.n_ended_conns = (int)json_integer_value(json_object_get(doc, "ended")),
 	};
 }
 
@@ -75,18 +75,19 @@ void applied_config_clear(struct applied_config *record)
 {
 	json_decref(record->conf);
 	json_decref(record->mtus);
-	json_decref(record->judged);
+	json_decref(record->rechecked_attachments);
 	*record = (struct applied_config){ 0 };
 }
 
 int applied_config_write(const struct host_paths *env, const char *network,
 			 const struct applied_config *record, struct err *e)
 {
-	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version",
-					  RECORD_VERSION, "held", record->is_held, "applied",
-					  (json_int_t)record->applied, "mtus", record->mtus,
-					  "conflist", record->conf, "mustJudge", record->must_judge,
-					  "judged", record->judged, "ended", record->ended);
+	AUTO_JSON json_t *doc =
+		json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version", RECORD_VERSION,
+			  "held", record->is_held_by_upgrade, "applied",
+			  (json_int_t)record->applied_time, "mtus", record->mtus, "conflist",
+			  record->conf, "mustJudge", record->must_recheck_conns, "judged",
+			  record->rechecked_attachments, "ended", record->n_ended_conns);
 	AUTO_FREE char *name = format_record_name(env, network);
 	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
 	AUTO_FREE char *temp = xasprintf(RECORD_DIR "/.%s", name);
@@ -94,7 +95,8 @@ int applied_config_write(const struct host_paths *env, const char *network,
 
 	if (r == 0)
 		r = json_file_save(AT_FDCWD, doc, JSON_COMPACT,
-				   (struct file_new){ .name = path, .temp = temp, .mode = 0600 });
+				   (struct file_new){
+					   .name = path, .temp_name = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
 }
@@ -116,14 +118,14 @@ void applied_config_remove_stale(const struct host_paths *env, const struct stor
 bool applied_config_is_held(const struct applied_config *record, const struct network *net,
 			    const struct cache_entry *entry)
 {
-	AUTO(attach_record_clear) struct attach_record add = { 0 };
+	AUTO(attach_record_clear) struct attach_record add_record = { 0 };
 	struct owner owner;
 
 	if (record->exists)
-		return record->is_held && json_equal(record->conf, net->conf);
+		return record->is_held_by_upgrade && json_equal(record->conf, net->conf);
 	cache_entry_init_owner(entry, &owner);
 
-	return !attach_record_read(owner.tag, &add) || !add.follows_config;
+	return !attach_record_read(owner.tag, &add_record) || !add_record.follows_config;
 }
 
 /* ---- validation ------------------------------------------------------------ */
@@ -135,10 +137,10 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
 static int run_status_of_own_plugins(const struct host_paths *env, const json_t *conf,
 				     struct err *e)
 {
-	AUTO_JSON json_t *own = json_array();
+	AUTO_JSON json_t *own_plugins = json_array();
 	struct network probe = { .name = (char *)(uintptr_t)json_text(conf, "name") };
 	AUTO_JSON json_t *doc = json_pack("{s:s, s:s, s:O}", "cniVersion", "1.1.0", "name",
-					  probe.name, "plugins", own);
+					  probe.name, "plugins", own_plugins);
 	json_t *plugin;
 	size_t i;
 
@@ -151,11 +153,11 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 		(void)json_object_del(copy, "pinned"); /* it needs ipam */
 		if (strcmp(type, "overlay") != 0 && plugin_find(env, type, path, NULL) == 0 &&
 		    plugin_is_heddle(path))
-			(void)json_array_append(own, copy);
+			(void)json_array_append(own_plugins, copy);
 	}
 	probe.conf = doc;
 
-	return json_array_size(own) > 0 ? plugin_chain_run_status(env, &probe, e) : 0;
+	return json_array_size(own_plugins) > 0 ? plugin_chain_run_status(env, &probe, e) : 0;
 }
 
 int applied_config_validate(const struct host_paths *env, const struct network *net, struct err *e)
@@ -167,7 +169,8 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 	if (json_equal(last_valid, net->conf))
 		return 0;
 	if (run_status_of_own_plugins(env, net->conf, &why) < 0 &&
-	    (why.cni == CNI_E_CONFIG || why.cni == CNI_E_FIELD || why.cni == CNI_E_DECODE))
+	    (why.cni_code == CNI_E_CONFIG || why.cni_code == CNI_E_FIELD ||
+	     why.cni_code == CNI_E_DECODE))
 		return err_msg(e, EINVAL, "%s", why.msg);
 	json_decref(last_valid);
 	last_valid = json_deep_copy(net->conf);
@@ -183,7 +186,8 @@ static bool tighten_for_shared_bridge(const struct host_paths *env, const struct
 {
 	bool is_shared = false, covers_all = true;
 
-	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+	     other++)
 		if (other != net && live_settings_share_firewall(conf, other->conf) &&
 		    cache_has_network_entries(env, other->name, NULL) > 0) {
 			covers_all &= live_settings_tighten(conf, other->conf,
@@ -210,16 +214,18 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 	if (!net || (!json_equal(merged, entry->conf) && !json_equal(record.conf, net->conf) &&
 		     applied_config_validate(env, net, NULL) < 0)) {
 		/* An attachment that is younger than the record has a newer config. */
-		ret->conf = live_settings_merge(entry, net,
-						cache_entry_attach_time(entry) <= record.applied
-							? record.conf
-							: NULL,
-						record.is_held);
+		ret->conf =
+			live_settings_merge(entry, net,
+					    cache_entry_attach_time(entry) <= record.applied_time
+						    ? record.conf
+						    : NULL,
+					    record.is_held_by_upgrade);
 		return;
 	}
 	if (!is_held && live_settings_can_follow(entry->conf, net->conf)) {
 		is_shared = tighten_for_shared_bridge(env, s, net, merged);
-		ret->prune = live_settings_list_prunable(entry, merged, net->conf, is_shared);
+		ret->prunable_parts =
+			live_settings_list_prunable(entry, merged, net->conf, is_shared);
 	}
 	ret->conf = MOVE_PTR(merged);
 }
@@ -227,6 +233,6 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 void attachment_config_clear(struct attachment_config *config)
 {
 	json_decref(config->conf);
-	free(config->prune);
+	free(config->prunable_parts);
 	*config = (struct attachment_config){ 0 };
 }

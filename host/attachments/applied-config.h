@@ -28,18 +28,18 @@ struct store;
 
 struct applied_config {
 	bool exists;
-	bool is_held;	/* @conf was found at the upgrade, and has not been applied */
-	json_t *conf;	/* owned; NULL: unknown */
-	json_t *mtus;	/* owned; the values of the key mtu that attachments may have, or NULL */
-	time_t applied; /* when @conf was recorded */
-	/* Other restrictions than @conf's may have been in force, so open connections must be judged. */
-	bool must_judge;
+	bool is_held_by_upgrade; /* @conf was found at the upgrade, and has not been applied */
+	json_t *conf;		 /* owned; NULL: unknown */
+	json_t *mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
+	time_t applied_time; /* when @conf was recorded */
+	/* Other restrictions than @conf's may have been in force, so open connections must be rechecked. */
+	bool must_recheck_conns;
 	/*
 	 * Owned; has a key for each attachment whose ADD had other restrictions than @conf, and whose
-	 * connections were judged since.  NULL in a record of 2.1.0.
+	 * connections were rechecked since.  NULL in a record of 2.1.0.
 	 */
-	json_t *judged;
-	int ended; /* connections that the watcher ended when it applied @conf */
+	json_t *rechecked_attachments;
+	int n_ended_conns; /* connections that the watcher ended when it applied @conf */
 };
 
 /* @ret: empty if there is no readable record; applied_config_clear() frees it. */
@@ -67,8 +67,8 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 
 /* The config by which one attachment is checked and repaired. */
 struct attachment_config {
-	json_t *conf; /* owned; NULL if the cache entry has none */
-	char *prune;  /* owned; for struct plugin_env, NULL: nothing */
+	json_t *conf;	      /* owned; NULL if the cache entry has none */
+	char *prunable_parts; /* owned; for struct plugin_env, NULL: nothing */
 };
 
 /**

@@ -58,8 +58,8 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
 		return record.is_chained ? ORIGIN_CHAINED : ORIGIN_HEDDLE;
 
 	/* With --cni-plugin-path, `heddle attach` also runs upstream's plugins. */
-	return entry->heddle && !has_host_interface(entry, UPSTREAM_VETH_PREFIX) ? ORIGIN_HEDDLE
-										 : ORIGIN_OTHER;
+	return entry->metadata && !has_host_interface(entry, UPSTREAM_VETH_PREFIX) ? ORIGIN_HEDDLE
+										   : ORIGIN_OTHER;
 }
 
 enum attachment_origin attachment_find_origin(const struct cache_entry *entry)

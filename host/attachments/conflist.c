@@ -33,20 +33,20 @@ bool conflist_has_version(const bool versions[CNI_N_VERSIONS])
 /* Reads a boolean.  Some configs write disableCheck and disableGC as strings. */
 static bool get_lenient_bool(const struct jnode *root, const char *key)
 {
-	struct jnode n;
+	struct jnode node;
 
-	if (!jn_get(root, key, &n))
+	if (!jn_get(root, key, &node))
 		return false;
 
-	return json_is_true(n.json) ||
-	       (json_is_string(n.json) && boolean_parse(json_string_value(n.json)) > 0);
+	return json_is_true(node.json) ||
+	       (json_is_string(node.json) && boolean_parse(json_string_value(node.json)) > 0);
 }
 
-static int parse_cni_version(const struct jnode *n, struct conflist *conf, struct err *e)
+static int parse_cni_version(const struct jnode *node, struct conflist *conf, struct err *e)
 {
 	enum cni_version v;
 	const char *text;
-	int r = jn_str(n, &text, e);
+	int r = jn_str(node, &text, e);
 
 	/* Ignore unknown, newer versions: the list may also have known ones. */
 	if (r == 0 && cni_version_parse(text, &v) == 0)
@@ -58,9 +58,9 @@ static int parse_cni_version(const struct jnode *n, struct conflist *conf, struc
 static int parse_cni_versions(const struct jnode *root, struct conflist *conf, struct err *e)
 {
 	const char *text;
-	struct jnode one, list;
-	bool has_one = jn_get(root, "cniVersion", &one);
-	int r = has_one ? parse_cni_version(&one, conf, e) : 0;
+	struct jnode version, list;
+	bool has_version = jn_get(root, "cniVersion", &version);
+	int r = has_version ? parse_cni_version(&version, conf, e) : 0;
 
 	if (r == 0 && jn_get(root, "cniVersions", &list)) {
 		r = jn_array(&list, e);
@@ -69,14 +69,14 @@ static int parse_cni_versions(const struct jnode *root, struct conflist *conf, s
 
 			r = parse_cni_version(&item, conf, e);
 		}
-	} else if (r == 0 && !has_one) {
+	} else if (r == 0 && !has_version) {
 		conf->versions[CNI_0_1_0] = true;
 	}
 	if (r < 0 || conflist_has_version(conf->versions))
 		return r;
 
-	return has_one && jn_str(&one, &text, NULL) == 0
-		       ? jn_error(&one, e, "no supported CNI version (0.1.0 to 1.1.0): \"%s\"",
+	return has_version && jn_str(&version, &text, NULL) == 0
+		       ? jn_error(&version, e, "no supported CNI version (0.1.0 to 1.1.0): \"%s\"",
 				  text)
 		       : jn_error(root, e, "no supported CNI version (0.1.0 to 1.1.0)");
 }
@@ -93,9 +93,9 @@ static int parse_plugin_list(const struct jnode *root, struct conflist *conf, st
 	if (n == 0)
 		return jn_error(&list, e, "a network needs a plugin");
 	conf->plugins = xcalloc(n, sizeof(*conf->plugins));
-	for (; conf->n < n; conf->n++) {
-		struct jnode item = is_list ? jn_item(&list, conf->n) : *root;
-		struct chain_plugin *plugin = &conf->plugins[conf->n];
+	for (; conf->n_plugins < n; conf->n_plugins++) {
+		struct jnode item = is_list ? jn_item(&list, conf->n_plugins) : *root;
+		struct chain_plugin *plugin = &conf->plugins[conf->n_plugins];
 
 		if ((r = jn_object(&item, e)) < 0)
 			return r;
@@ -156,7 +156,7 @@ static bool plugin_has_capability(const struct chain_plugin *plugin, const char 
 
 bool conflist_has_capability(const struct conflist *conf, const char *capability)
 {
-	for (size_t i = 0; i < conf->n; i++) {
+	for (size_t i = 0; i < conf->n_plugins; i++) {
 		if (plugin_has_capability(&conf->plugins[i], capability))
 			return true;
 	}
@@ -176,17 +176,17 @@ json_t *conflist_build_plugin_config(const struct conflist *conf, size_t i,
 
 	(void)json_object_set_new(doc, "name", json_string(conf->name));
 	(void)json_object_set_new(doc, "cniVersion", json_string(cni_version_str(version)));
-	if (input->prev)
-		(void)json_object_set(doc, "prevResult", input->prev);
+	if (input->prev_result)
+		(void)json_object_set(doc, "prevResult", input->prev_result);
 	json_object_foreach(input->capability_args, key, value)
 		if (plugin_has_capability(plugin, key))
 			(void)json_object_set(runtime, key, value);
 	if (json_object_size(runtime) > 0)
 		(void)json_object_set(doc, "runtimeConfig", runtime);
 	/* Set both keys: the first edition of specification 1.1.0 used the second. */
-	if (input->valid) {
-		(void)json_object_set(doc, "cni.dev/valid-attachments", input->valid);
-		(void)json_object_set(doc, "cni.dev/attachments", input->valid);
+	if (input->valid_attachments) {
+		(void)json_object_set(doc, "cni.dev/valid-attachments", input->valid_attachments);
+		(void)json_object_set(doc, "cni.dev/attachments", input->valid_attachments);
 	}
 
 	return doc;

@@ -55,7 +55,7 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 
 	attachment_config_load(env, store, entry, false, &config);
 	conf = attachment_filter_conflist(env, entry, config.conf, origin);
-	call_env.plugin_env.prune = config.prune;
+	call_env.plugin_env.pruned_parts = config.prunable_parts;
 	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
 		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
 	a.conf = conf;
@@ -78,38 +78,38 @@ struct planned_add {
 
 /* The attachments of one call, and their common data. */
 struct attach_plan {
-	const struct container *c;
-	struct nl *inside;
-	json_t *heddle;		 /* cache_make_metadata() */
-	struct cache cached;	 /* the container's attachments so far */
-	struct cache others;	 /* those of its namespace that have other container IDs */
-	bool is_elsewhere;	 /* one of @cached is alive in another namespace */
-	struct port_spec *specs; /* as requested, with the network's default host address */
-	struct host_ports ports; /* of specs */
-	struct planned_add *joins;
-	size_t n;
+	const struct container *container;
+	struct nl *container_nl;
+	json_t *metadata;	       /* cache_make_metadata() */
+	struct cache cached;	       /* the container's attachments so far */
+	struct cache other_id_entries; /* those of its namespace that have other container IDs */
+	bool is_in_other_netns;	       /* one of @cached is alive in another namespace */
+	struct port_spec *port_specs;  /* as requested, with the network's default host address */
+	struct host_ports ports;       /* of specs */
+	struct planned_add *adds;
+	size_t n_adds;
 };
 
 static void attach_plan_clear(struct attach_plan *p)
 {
-	for (size_t i = 0; i < p->n; i++) {
-		conflist_clear(&p->joins[i].conf);
-		free(p->joins[i].args);
-		json_decref(p->joins[i].capability_args);
+	for (size_t i = 0; i < p->n_adds; i++) {
+		conflist_clear(&p->adds[i].conf);
+		free(p->adds[i].args);
+		json_decref(p->adds[i].capability_args);
 	}
-	free(p->joins);
-	nl_close(p->inside);
-	json_decref(p->heddle);
+	free(p->adds);
+	nl_close(p->container_nl);
+	json_decref(p->metadata);
 	cache_clear(&p->cached);
-	cache_clear(&p->others);
+	cache_clear(&p->other_id_entries);
 	host_ports_release(&p->ports);
-	free(p->specs);
+	free(p->port_specs);
 }
 
 /* Whether root has typed the request.  Engines and heddle-users manage their containers' namespaces. */
-static bool is_typed(const struct attach_plan *p, const struct container_request *request)
+static bool is_manual_request(const struct attach_plan *p, const struct container_request *request)
 {
-	return !request->engine && !p->c->user;
+	return !request->is_from_engine && !p->container->rootless_uid;
 }
 
 /* ---- validation, with Docker's errors -------------------------------------- */
@@ -155,7 +155,7 @@ void container_warn_attached_twice(const char *name, const char *network)
 /* Whether one of @entries is on @network.  @requester: for that container or member; NULL: for any */
 static bool is_on_network(const struct cache *entries, const char *network, const char *requester)
 {
-	for (size_t i = 0; i < entries->n; i++) {
+	for (size_t i = 0; i < entries->count; i++) {
 		const struct cache_entry *entry = &entries->entries[i];
 		const char *id = cache_entry_member_id(entry) ?: entry->container_id;
 
@@ -168,38 +168,40 @@ static bool is_on_network(const struct cache *entries, const char *network, cons
 }
 
 static int validate_attachment(const struct attach_plan *p, const struct container_request *request,
-			       struct planned_add *j, struct err *e)
+			       struct planned_add *add, struct err *e)
 {
-	const char *requester = p->c->member_id ?: p->c->id, *network = j->net->name;
-	const bool has_none = is_none_network(j->net) || is_on_network(&p->cached, "none", NULL);
-	bool twice = is_on_network(&p->cached, network, requester) ||
-		     is_on_network(&p->others, network, requester);
+	const char *requester = p->container->member_id ?: p->container->id,
+		   *network = add->net->name;
+	const bool has_none = is_none_network(add->net) || is_on_network(&p->cached, "none", NULL);
+	bool is_attached = is_on_network(&p->cached, network, requester) ||
+			   is_on_network(&p->other_id_entries, network, requester);
 	int r;
 
-	if (j->net->config_only)
+	if (add->net->config_only)
 		return err_msg(e, EINVAL,
 			       "network %s is config-only: it is a template for other networks",
-			       j->net->name);
-	if (j->net->origin == NETWORK_BUILTIN && strcmp(j->net->driver, "host") == 0)
+			       add->net->name);
+	if (add->net->origin == NETWORK_BUILTIN && strcmp(add->net->driver, "host") == 0)
 		return err_msg(e, EOPNOTSUPP,
 			       "cannot connect container to host network - container must be "
 			       "created in host network mode");
-	if (!j->net->conf)
-		return err_msg(e, EINVAL, "network %s has no config", j->net->name);
+	if (!add->net->conf)
+		return err_msg(e, EINVAL, "network %s has no config", add->net->name);
 
-	for (size_t i = 0; i < p->n; i++)
-		twice |= p->joins[i].net == j->net;
-	if (has_none && (request->networks->n != 1 || p->cached.n > 0))
+	for (size_t i = 0; i < p->n_adds; i++)
+		is_attached |= p->adds[i].net == add->net;
+	if (has_none && (request->networks->count != 1 || p->cached.count > 0))
 		return err_msg(e, EINVAL,
 			       "container cannot be connected to multiple networks with one of the "
 			       "networks in private (none) mode");
-	if (twice && !j->spec->ifname)
-		return container_attached_twice_error(p->c->name, network, e);
-	j->is_duplicate = !j->spec->ifname && (is_on_network(&p->cached, network, NULL) ||
-					       is_on_network(&p->others, network, NULL));
-	r = validate_requested_ip(j->net, &j->spec->ip4, e);
+	if (is_attached && !add->spec->ifname)
+		return container_attached_twice_error(p->container->name, network, e);
+	add->is_duplicate = !add->spec->ifname &&
+			    (is_on_network(&p->cached, network, NULL) ||
+			     is_on_network(&p->other_id_entries, network, NULL));
+	r = validate_requested_ip(add->net, &add->spec->ip4, e);
 
-	return r < 0 ? r : validate_requested_ip(j->net, &j->spec->ip6, e);
+	return r < 0 ? r : validate_requested_ip(add->net, &add->spec->ip6, e);
 }
 
 /* ---- preparing the ADDs ---------------------------------------------------- */
@@ -208,22 +210,22 @@ static bool is_ifname_taken(const struct attach_plan *p, const char *ifname)
 {
 	struct link link;
 
-	for (size_t i = 0; i < p->n; i++) {
-		if (strcmp(p->joins[i].ifname, ifname) == 0)
+	for (size_t i = 0; i < p->n_adds; i++) {
+		if (strcmp(p->adds[i].ifname, ifname) == 0)
 			return true;
 	}
-	for (size_t i = 0; i < p->cached.n; i++) {
+	for (size_t i = 0; i < p->cached.count; i++) {
 		if (strcmp(p->cached.entries[i].ifname, ifname) == 0)
 			return true;
 	}
 
-	return link_get(p->inside, ifname, &link, NULL) == 0;
+	return link_get(p->container_nl, ifname, &link, NULL) == 0;
 }
 
 /* Sets the aliases capability: the container's own name, then its aliases. */
-static int set_dns_aliases(struct planned_add *j, const char *name, struct err *e)
+static int set_dns_aliases(struct planned_add *add, const char *name, struct err *e)
 {
-	const struct strlist *aliases = &j->spec->aliases, *links = &j->spec->links;
+	const struct strlist *aliases = &add->spec->aliases, *links = &add->spec->links;
 	AUTO_JSON json_t *list = json_array();
 	bool has_names = false;
 
@@ -231,23 +233,24 @@ static int set_dns_aliases(struct planned_add *j, const char *name, struct err *
 	 * DNS is enabled by the dnsname plugin, chained or built in, or by the bridge's "names"
 	 * key.
 	 */
-	for (size_t i = 0; i < j->conf.n; i++)
-		has_names |= strcmp(j->conf.plugins[i].type, "dnsname") == 0 ||
-			     json_object_get(j->conf.plugins[i].conf, "dnsname") ||
-			     json_object_get(j->conf.plugins[i].conf, "names");
-	if (!has_names && (aliases->n > 0 || links->n > 0))
+	for (size_t i = 0; i < add->conf.n_plugins; i++)
+		has_names |= strcmp(add->conf.plugins[i].type, "dnsname") == 0 ||
+			     json_object_get(add->conf.plugins[i].conf, "dnsname") ||
+			     json_object_get(add->conf.plugins[i].conf, "names");
+	if (!has_names && (aliases->count > 0 || links->count > 0))
 		return err_cni(e, CNI_E_FIELD,
 			       "%s %s: network %s has no name resolution: create it with --dns",
-			       aliases->n > 0 ? "alias" : "link",
-			       aliases->n > 0 ? aliases->v[0] : links->v[0], j->net->name);
+			       aliases->count > 0 ? "alias" : "link",
+			       aliases->count > 0 ? aliases->items[0] : links->items[0],
+			       add->net->name);
 	if (!has_names)
 		return 0;
 	if (dns_name_is_valid(name))
 		(void)json_array_append_new(list, json_string(name));
-	for (size_t i = 0; i < aliases->n; i++)
-		(void)json_array_append_new(list, json_string(aliases->v[i]));
-	(void)json_object_set_new(j->capability_args, "aliases",
-				  json_pack("{s:O}", j->conf.name, list));
+	for (size_t i = 0; i < aliases->count; i++)
+		(void)json_array_append_new(list, json_string(aliases->items[i]));
+	(void)json_object_set_new(add->capability_args, "aliases",
+				  json_pack("{s:O}", add->conf.name, list));
 
 	return 0;
 }
@@ -255,22 +258,22 @@ static int set_dns_aliases(struct planned_add *j, const char *name, struct err *
 /*
  * Builds CNI_ARGS and capability arguments as Podman does.  Omits a name that CNI_ARGS cannot hold.
  */
-static int build_cni_args(struct planned_add *j, const char *name, struct err *e)
+static int build_cni_args(struct planned_add *add, const char *name, struct err *e)
 {
-	const struct ip_addr *const ips[] = { &j->spec->ip4, &j->spec->ip6 };
-	const struct strlist *links = &j->spec->links;
+	const struct ip_addr *const ips[] = { &add->spec->ip4, &add->spec->ip6 };
+	const struct strlist *links = &add->spec->links;
 	AUTO_JSON json_t *list = json_array();
-	const char *mac = j->spec->mac;
+	const char *mac = add->spec->mac;
 	char ip[IP_STRLEN];
 	size_t len;
 	FILE *f;
 	int r;
 
-	j->capability_args = json_object();
-	r = set_dns_aliases(j, name, e);
+	add->capability_args = json_object();
+	r = set_dns_aliases(add, name, e);
 	if (r < 0)
 		return r;
-	f = xcheck_alloc(open_memstream(&j->args, &len));
+	f = xcheck_alloc(open_memstream(&add->args, &len));
 	fputs("IgnoreUnknown=1", f);
 	if (!strpbrk(name, ";="))
 		fprintf(f, ";" CNI_ARG_NAME "=%s", name);
@@ -282,64 +285,65 @@ static int build_cni_args(struct planned_add *j, const char *name, struct err *e
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
 		if (ip_is_set(ips[i]))
 			(void)json_array_append_new(list, json_string(ip_str(ips[i], ip)));
-	if (json_array_size(list) > 0 && conflist_has_capability(&j->conf, "ips"))
-		(void)json_object_set(j->capability_args, "ips", list);
+	if (json_array_size(list) > 0 && conflist_has_capability(&add->conf, "ips"))
+		(void)json_object_set(add->capability_args, "ips", list);
 	else
 		for (size_t i = 0; i < json_array_size(list); i++)
 			fprintf(f, "%s%s",
 				i ? "," : ";IP=", json_string_value(json_array_get(list, i)));
-	if (mac && conflist_has_capability(&j->conf, "mac"))
-		(void)json_object_set_new(j->capability_args, "mac", json_string(mac));
+	if (mac && conflist_has_capability(&add->conf, "mac"))
+		(void)json_object_set_new(add->capability_args, "mac", json_string(mac));
 	if (mac)
 		fprintf(f, ";MAC=%s", mac);
 
-	for (size_t i = 0; i < links->n; i++)
-		fprintf(f, "%s%s", i ? "," : ";HEDDLE_LINKS=", links->v[i]);
-	if (j->spec->dns_servers)
-		fprintf(f, ";" DNS_SERVERS_ARG "=%s", j->spec->dns_servers);
-	(void)xcheck_alloc(fclose(f) == 0 ? j->args : NULL);
+	for (size_t i = 0; i < links->count; i++)
+		fprintf(f, "%s%s", i ? "," : ";HEDDLE_LINKS=", links->items[i]);
+	if (add->spec->dns_servers)
+		fprintf(f, ";" DNS_SERVERS_ARG "=%s", add->spec->dns_servers);
+	(void)xcheck_alloc(fclose(f) == 0 ? add->args : NULL);
 
 	return 0;
 }
 
 /* Uses the requested interface name, or else the prefix with the lowest free number. */
 static void container_choose_ifname(const struct attach_plan *p,
-				    const struct container_request *request, struct planned_add *j)
+				    const struct container_request *request,
+				    struct planned_add *add)
 {
 	struct driver_options o = { 0 };
 	const char *prefix = request->ifprefix;
 
-	if (is_none_network(j->net) || j->spec->ifname) {
-		snprintf(j->ifname, sizeof(j->ifname), "%s",
-			 is_none_network(j->net) ? "lo" : j->spec->ifname);
+	if (is_none_network(add->net) || add->spec->ifname) {
+		snprintf(add->ifname, sizeof(add->ifname), "%s",
+			 is_none_network(add->net) ? "lo" : add->spec->ifname);
 		return;
 	}
-	if (!prefix && j->net->origin == NETWORK_OURS)
-		(void)driver_options_parse(j->net, &o, NULL);
+	if (!prefix && add->net->origin == NETWORK_OURS)
+		(void)driver_options_parse(add->net, &o, NULL);
 	if (!prefix)
 		prefix = o.ifprefix ? o.ifprefix : "eth";
-	for (unsigned int i = 0; i == 0 || is_ifname_taken(p, j->ifname); i++)
-		snprintf(j->ifname, sizeof(j->ifname), "%s%u", prefix, i);
+	for (unsigned int i = 0; i == 0 || is_ifname_taken(p, add->ifname); i++)
+		snprintf(add->ifname, sizeof(add->ifname), "%s%u", prefix, i);
 }
 
 static int plan_network_attachment(struct attach_plan *p, const struct store *store,
 				   const struct container_request *request,
 				   const struct endpoint_spec *spec, struct err *e)
 {
-	struct planned_add *j = &p->joins[p->n];
+	struct planned_add *add = &p->adds[p->n_adds];
 	int r;
 
-	*j = (struct planned_add){ .spec = spec };
-	r = store_find_network(store, spec->network, &j->net, e);
-	if (r == 0 && p->c->user)
-		r = network_enable_antispoof(store_network_by_name(store, j->net->name), e);
-	if (r < 0 || (r = validate_attachment(p, request, j, e)) < 0 ||
-	    (r = conflist_parse(j->net->conf, &j->conf, e)) < 0)
+	*add = (struct planned_add){ .spec = spec };
+	r = store_find_network(store, spec->network, &add->net, e);
+	if (r == 0 && p->container->rootless_uid)
+		r = network_enable_antispoof(store_network_by_name(store, add->net->name), e);
+	if (r < 0 || (r = validate_attachment(p, request, add, e)) < 0 ||
+	    (r = conflist_parse(add->net->conf, &add->conf, e)) < 0)
 		return r;
-	container_choose_ifname(p, request, j);
-	p->n++; /* from here on attach_plan_clear() frees it */
+	container_choose_ifname(p, request, add);
+	p->n_adds++; /* from here on attach_plan_clear() frees it */
 
-	return build_cni_args(j, p->c->name, e);
+	return build_cni_args(add, p->container->name, e);
 }
 
 /* Whether containers on @net get addresses: from IPAM, or from netd on an overlay network. */
@@ -380,43 +384,43 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
 				const struct container_request *request, struct err *e)
 {
 	struct driver_options o = { 0 };
-	struct planned_add j;
-	size_t i = p->n;
+	struct planned_add add;
+	size_t i = p->n_adds;
 	int r;
 
 	if (request->n_ports == 0)
 		return 0;
 	while (i > 0 &&
-	       (p->joins[i - 1].net->internal || !network_assigns_addresses(p->joins[i - 1].net) ||
-		!conflist_has_capability(&p->joins[i - 1].conf, "portMappings")))
+	       (p->adds[i - 1].net->internal || !network_assigns_addresses(p->adds[i - 1].net) ||
+		!conflist_has_capability(&p->adds[i - 1].conf, "portMappings")))
 		i--;
 	if (i == 0)
-		return cannot_publish_error(p->joins[0].net, e);
-	j = p->joins[--i];
+		return cannot_publish_error(p->adds[0].net, e);
+	add = p->adds[--i];
 
 	/* Ports without an address get the network's host address. */
-	if (j.net->origin == NETWORK_OURS)
-		(void)driver_options_parse(j.net, &o, NULL);
-	p->specs = xcalloc(request->n_ports, sizeof(*p->specs));
+	if (add.net->origin == NETWORK_OURS)
+		(void)driver_options_parse(add.net, &o, NULL);
+	p->port_specs = xcalloc(request->n_ports, sizeof(*p->port_specs));
 	for (size_t k = 0; k < request->n_ports; k++) {
-		p->specs[k] = request->ports[k];
-		if (!ip_is_set(&p->specs[k].host_ip))
-			p->specs[k].host_ip = o.host_ip;
+		p->port_specs[k] = request->ports[k];
+		if (!ip_is_set(&p->port_specs[k].host_ip))
+			p->port_specs[k].host_ip = o.host_ip;
 	}
-	r = host_ports_allocate(env, p->specs, request->n_ports, &p->ports, e);
+	r = host_ports_allocate(env, p->port_specs, request->n_ports, &p->ports, e);
 	if (r == 0 && request->refuse_used_ports)
 		r = host_ports_check_listeners(&p->ports, e);
 	if (r < 0)
 		return r;
-	(void)json_object_set(j.capability_args, "portMappings", p->ports.mappings);
+	(void)json_object_set(add.capability_args, "portMappings", p->ports.mappings);
 
 	/*
 	 * Move it after the other non-internal networks: the last one attached gets the default
 	 * route.
 	 */
-	for (; i + 1 < p->n && !p->joins[i + 1].net->internal; i++)
-		p->joins[i] = p->joins[i + 1];
-	p->joins[i] = j;
+	for (; i + 1 < p->n_adds && !p->adds[i + 1].net->internal; i++)
+		p->adds[i] = p->adds[i + 1];
+	p->adds[i] = add;
 
 	return 0;
 }
@@ -426,34 +430,35 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
  * That one may outlive its path, and a killed engine even leaves it mounted.
  */
 static bool is_stale_entry(struct attach_plan *p, const struct cache_entry *entry, int netns,
-			   bool starts)
+			   bool is_starting)
 {
 	struct liveness liveness;
 
-	if (!entry->heddle || !entry->result)
-		return entry->heddle;
+	if (!entry->metadata || !entry->result)
+		return entry->metadata;
 	if (cache_entry_is_in_netns(entry, netns))
 		return false;
-	if (starts)
+	if (is_starting)
 		return true;
 	if (cache_entry_check_liveness(entry, NULL, &liveness) != LIVENESS_ALIVE)
 		return liveness.state == LIVENESS_DEAD;
-	p->is_elsewhere |= liveness.netns == LIVENESS_NETNS_SAME;
+	p->is_in_other_netns |= liveness.netns == LIVENESS_NETNS_SAME;
 
 	return liveness.netns == LIVENESS_NETNS_GONE || liveness.netns == LIVENESS_NETNS_OTHER;
 }
 
 /* Loads @p->cached, and removes what is stale.  @netns: the container's, open */
 static int load_current_entries(struct attach_plan *p, const struct host_paths *env,
-				const struct store *store, int netns, bool starts, struct err *e)
+				const struct store *store, int netns, bool is_starting,
+				struct err *e)
 {
-	int r = cache_load_attachments(env, NULL, p->c->id, &p->cached, e);
+	int r = cache_load_attachments(env, NULL, p->container->id, &p->cached, e);
 	size_t n = 0;
 
 	/* The caller has the container's lock, so no other process changes it. */
-	for (size_t i = 0; i < p->cached.n; i++) {
+	for (size_t i = 0; i < p->cached.count; i++) {
 		struct cache_entry *entry = &p->cached.entries[i];
-		const bool is_stale = r == 0 && is_stale_entry(p, entry, netns, starts);
+		const bool is_stale = r == 0 && is_stale_entry(p, entry, netns, is_starting);
 
 		if (is_stale)
 			r = container_detach(env, store, entry, e);
@@ -462,7 +467,7 @@ static int load_current_entries(struct attach_plan *p, const struct host_paths *
 		else
 			p->cached.entries[n++] = *entry;
 	}
-	p->cached.n = n;
+	p->cached.count = n;
 
 	return r;
 }
@@ -470,21 +475,23 @@ static int load_current_entries(struct attach_plan *p, const struct host_paths *
 static int make_metadata(struct attach_plan *p, const struct container_request *request, int netns,
 			 struct err *e)
 {
-	p->heddle = cache_make_metadata_by_socket(p->c->name, netns, nl_fd(p->inside), e);
-	if (!p->heddle)
+	p->metadata =
+		cache_make_metadata_by_socket(p->container->name, netns, nl_fd(p->container_nl), e);
+	if (!p->metadata)
 		return -EIO;
-	json_object_set_new(p->heddle, "attached", json_integer(time(NULL)));
-	if (request->engine)
-		json_object_set_new(p->heddle, "engine", json_true());
-	if (p->c->member_id)
-		json_object_set_new(p->heddle, "member", json_string(p->c->member_id));
-	if (p->c->program)
-		json_object_set_new(p->heddle, "program", json_string(p->c->program));
-	if (p->c->user) {
-		json_object_set_new(p->heddle, "user", json_integer(p->c->user));
-		json_object_set_new(p->heddle, "number", json_integer(p->c->nsid));
-		if (p->c->ports)
-			json_object_set(p->heddle, "ports", p->c->ports);
+	json_object_set_new(p->metadata, "attached", json_integer(time(NULL)));
+	if (request->is_from_engine)
+		json_object_set_new(p->metadata, "engine", json_true());
+	if (p->container->member_id)
+		json_object_set_new(p->metadata, "member", json_string(p->container->member_id));
+	if (p->container->engine_command)
+		json_object_set_new(p->metadata, "program",
+				    json_string(p->container->engine_command));
+	if (p->container->rootless_uid) {
+		json_object_set_new(p->metadata, "user", json_integer(p->container->rootless_uid));
+		json_object_set_new(p->metadata, "number", json_integer(p->container->nsid));
+		if (p->container->ports)
+			json_object_set(p->metadata, "ports", p->container->ports);
 	}
 
 	return 0;
@@ -494,26 +501,26 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 			     const struct store *store, const struct container_request *request,
 			     struct err *e)
 {
-	const bool starts = request->starts || p->c->has_engines_netns;
-	AUTO_FD int netns = netns_open(p->c->netns, e);
+	const bool is_starting = request->is_starting || p->container->is_netns_from_engine;
+	AUTO_FD int netns = netns_open(p->container->netns, e);
 	int r;
 
 	if (netns < 0)
 		return netns;
-	if ((r = netns_nl_open(netns, NETLINK_ROUTE, &p->inside, e)) < 0 ||
+	if ((r = netns_nl_open(netns, NETLINK_ROUTE, &p->container_nl, e)) < 0 ||
 	    (r = make_metadata(p, request, netns, e)) < 0 ||
-	    (r = load_current_entries(p, env, store, netns, starts, e)) < 0 ||
-	    (r = loopback_set_up_or_down(p->inside, true, e)) < 0)
+	    (r = load_current_entries(p, env, store, netns, is_starting, e)) < 0 ||
+	    (r = loopback_set_up_or_down(p->container_nl, true, e)) < 0)
 		return r;
-	if (is_typed(p, request) &&
-	    (r = netns_attachments_load_others(env, netns, p->inside, &p->cached, &p->others, e)) <
-		    0)
+	if (is_manual_request(p, request) &&
+	    (r = netns_attachments_load_others(env, netns, p->container_nl, &p->cached,
+					       &p->other_id_entries, e)) < 0)
 		return r;
 
-	p->joins = xcalloc(request->networks->n, sizeof(*p->joins));
-	for (size_t i = 0; i < request->networks->n; i++)
-		if ((r = plan_network_attachment(p, store, request, &request->networks->v[i], e)) <
-		    0)
+	p->adds = xcalloc(request->networks->count, sizeof(*p->adds));
+	for (size_t i = 0; i < request->networks->count; i++)
+		if ((r = plan_network_attachment(p, store, request, &request->networks->items[i],
+						 e)) < 0)
 			return r;
 
 	return plan_published_ports(p, env, request, e);
@@ -552,14 +559,14 @@ static const struct cni_iface *find_container_interface(const struct cni_result 
 }
 
 /* Adds the row of a new attachment, with texts such as "8080->80/tcp, 127.0.0.1:53->53/udp". */
-static int add_attachment_row(const struct container *c, const struct planned_add *j,
+static int add_attachment_row(const struct container *c, const struct planned_add *add,
 			      json_t *result, json_t *rows, struct err *e)
 {
 	AUTO_JSON json_t *list =
-		port_mappings_format(json_object_get(j->capability_args, "portMappings"));
+		port_mappings_format(json_object_get(add->capability_args, "portMappings"));
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	AUTO_FREE char *ips = NULL, *ports = NULL;
-	const char *ifname = j->ifname, *mac = NULL;
+	const char *ifname = add->ifname, *mac = NULL;
 	struct jnode root = jn_root(result);
 	enum cni_version v = CNI_1_0_0;
 	const struct cni_iface *iface;
@@ -571,34 +578,34 @@ static int add_attachment_row(const struct container *c, const struct planned_ad
 		append_with_comma(&ips, ip_net_str(&res.ips[i].address, ip));
 	for (size_t i = 0; i < json_array_size(list); i++)
 		append_with_comma(&ports, json_string_value(json_array_get(list, i)));
-	iface = find_container_interface(&res, j->ifname);
+	iface = find_container_interface(&res, add->ifname);
 	if (iface)
 		ifname = iface->name;
-	if (iface && strcmp(iface->name, j->ifname) == 0)
+	if (iface && strcmp(iface->name, add->ifname) == 0)
 		mac = iface->mac;
 
 	return json_array_append_new(rows,
 				     json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:O}", "Network",
-					       j->net->name, "Container", c->name, "Interface",
+					       add->net->name, "Container", c->name, "Interface",
 					       ifname, "IPAddress", ips ? ips : "", "MacAddress",
 					       mac ? mac : "", "Ports", ports ? ports : "",
 					       "Result", result)) < 0
 		       ? err_msg(e, EINVAL, "cannot attach to %s: a name or option is not UTF-8",
-				 j->net->name)
+				 add->net->name)
 		       : 0;
 }
 
 static struct chain_attachment attachment_from_plan(const struct attach_plan *p,
-						    const struct planned_add *j)
+						    const struct planned_add *add)
 {
 	return (struct chain_attachment){
-		.network = j->net->name,
-		.container_id = p->c->id,
-		.ifname = j->ifname,
-		.netns = p->c->netns,
-		.args = j->args,
-		.capability_args = j->capability_args,
-		.heddle = p->heddle,
+		.network = add->net->name,
+		.container_id = p->container->id,
+		.ifname = add->ifname,
+		.netns = p->container->netns,
+		.args = add->args,
+		.capability_args = add->capability_args,
+		.metadata = p->metadata,
 	};
 }
 
@@ -613,13 +620,13 @@ static void record_deferred_signal(int signal)
  * Defers termination signals, or restores their handlers, so that an interrupted attach can roll
  * back.  The running plugin still gets the signal.
  */
-static void defer_signals(struct sigaction *saved, bool hold)
+static void defer_signals(struct sigaction *saved, bool defer)
 {
 	static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 	const struct sigaction action = { .sa_handler = record_deferred_signal };
 
 	for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
-		if (!hold)
+		if (!defer)
 			(void)sigaction(signals[i], &saved[i], NULL);
 		else if (sigaction(signals[i], NULL, &saved[i]) == 0 &&
 			 saved[i].sa_handler != SIG_IGN)
@@ -631,8 +638,8 @@ static void defer_signals(struct sigaction *saved, bool hold)
 static struct container_undo {
 	const struct host_paths *env;
 	char *id;
-	char **networks, **variables; /* @n of each; a variable names the interface */
-	size_t n;
+	char **networks, **variables; /* @n_networks of each; a variable names the interface */
+	size_t n_networks;
 	char **environment; /* this process's, after one free element */
 } undo;
 
@@ -641,7 +648,7 @@ static void roll_back_attach_in_subprocess(void *)
 	const struct host_paths *env = undo.env;
 
 	close_range(STDERR_FILENO + 1, ~0U, 0); /* the container's lock is among them */
-	for (size_t i = 0; i < undo.n; i++) {
+	for (size_t i = 0; i < undo.n_networks; i++) {
 		const pid_t child = fork();
 
 		if (child == 0) {
@@ -668,16 +675,16 @@ static void prepare_rollback_without_memory(const struct host_paths *env,
 	while (environ && environ[n_variables])
 		n_variables++;
 	undo = (struct container_undo){ .env = env,
-					.id = xstrdup(p->c->id),
-					.networks = xcalloc(p->n, sizeof(char *)),
-					.variables = xcalloc(p->n, sizeof(char *)),
+					.id = xstrdup(p->container->id),
+					.networks = xcalloc(p->n_adds, sizeof(char *)),
+					.variables = xcalloc(p->n_adds, sizeof(char *)),
 					.environment = xcalloc(n_variables + 2, sizeof(char *)) };
 	for (size_t i = 0; i < n_variables; i++)
 		undo.environment[i + 1] = environ[i];
-	for (; undo.n < p->n; undo.n++) {
-		undo.networks[undo.n] = xstrdup(p->joins[undo.n].net->name);
-		undo.variables[undo.n] =
-			xasprintf(CONTAINER_ROLLBACK_VARIABLE "=%s", p->joins[undo.n].ifname);
+	for (; undo.n_networks < p->n_adds; undo.n_networks++) {
+		undo.networks[undo.n_networks] = xstrdup(p->adds[undo.n_networks].net->name);
+		undo.variables[undo.n_networks] = xasprintf(CONTAINER_ROLLBACK_VARIABLE "=%s",
+							    p->adds[undo.n_networks].ifname);
 	}
 	memory_set_oom_handler(roll_back_attach_in_subprocess, NULL);
 }
@@ -687,61 +694,61 @@ static void prepare_rollback_without_memory(const struct host_paths *env,
  * allow-lists back on the bridge, for all containers.  The repair of any attachment corrects them.
  */
 static void follow_updated_network(const struct host_paths *env, const struct attach_plan *p,
-				   const struct planned_add *j)
+				   const struct planned_add *add)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(cache_clear) struct cache own = { 0 }, all = { 0 };
 	struct err e = { 0 };
-	int r = cache_load_attachments(env, j->net->name, p->c->id, &own, &e);
+	int r = cache_load_attachments(env, add->net->name, p->container->id, &own, &e);
 
 	reconcile_report_init(&report, REPAIR_OURS);
 	if (r == 0)
 		r = reconcile_cached_attachments(env, &own, &report, &e);
 	/* A Docker endpoint cannot be repaired before it is in its container. */
-	if (r == 0 && report.checked == 0)
-		r = cache_load_attachments(env, j->net->name, NULL, &all, &e);
-	for (size_t i = 0; r >= 0 && report.checked == 0 && i < all.n; i++)
+	if (r == 0 && report.n_checked == 0)
+		r = cache_load_attachments(env, add->net->name, NULL, &all, &e);
+	for (size_t i = 0; r >= 0 && report.n_checked == 0 && i < all.count; i++)
 		r = reconcile_container(env, all.entries[i].container_id, &report, &e);
 	if (r < 0 || json_array_size(report.failed) > 0)
 		notice_warn("network %s was updated while %s was being attached, and may have its "
 			    "former settings again (run heddle repair): %s",
-			    j->net->name, p->c->name,
+			    add->net->name, p->container->name,
 			    r < 0 ? e.msg : json_text(json_array_get(report.failed, 0), "why"));
 }
 
 static int attach_all_networks(const struct host_paths *env, const struct attach_plan *p,
 			       const struct container_request *request, json_t *rows, struct err *e)
 {
-	size_t done = 0;
+	size_t n_attached = 0;
 	int r = 0;
 
 	prepare_rollback_without_memory(env, p);
-	while (r == 0 && done < p->n && !pending_signal) {
-		const struct planned_add *j = &p->joins[done];
-		const struct chain_attachment a = attachment_from_plan(p, j);
+	while (r == 0 && n_attached < p->n_adds && !pending_signal) {
+		const struct planned_add *add = &p->adds[n_attached];
+		const struct chain_attachment a = attachment_from_plan(p, add);
 		AUTO_JSON json_t *result = NULL;
 
 		notice_wait_begin("%s of network %s",
-				  network_is_overlay(j->net) ? "other hosts" : "the plugins",
-				  j->net->name);
-		r = plugin_chain_run_add(env, j->net, &a, &result, e);
+				  network_is_overlay(add->net) ? "other hosts" : "the plugins",
+				  add->net->name);
+		r = plugin_chain_run_add(env, add->net, &a, &result, e);
 		notice_wait_end();
 		if (r < 0)
 			break;
-		done++;
-		if (store_has_file_changed(j->net))
-			follow_updated_network(env, p, j);
-		r = add_attachment_row(p->c, j, result, rows, e);
+		n_attached++;
+		if (store_has_file_changed(add->net))
+			follow_updated_network(env, p, add);
+		r = add_attachment_row(p->container, add, result, rows, e);
 	}
 	if (r == 0 && pending_signal)
 		r = err_msg(e, EINTR, "interrupted: %s was not attached to any of these networks",
-			    p->c->name);
+			    p->container->name);
 	if (r == 0 && request->finish)
 		r = request->finish(request->finish_data, rows, e);
-	while (r < 0 && done-- > 0) {
-		const struct chain_attachment a = attachment_from_plan(p, &p->joins[done]);
+	while (r < 0 && n_attached-- > 0) {
+		const struct chain_attachment a = attachment_from_plan(p, &p->adds[n_attached]);
 
-		(void)plugin_chain_run_del(env, p->joins[done].net, &a, NULL);
+		(void)plugin_chain_run_del(env, p->adds[n_attached].net, &a, NULL);
 	}
 
 	return r;
@@ -749,27 +756,27 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 
 static void warn_about_duplicates(const struct attach_plan *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		if (p->joins[i].is_duplicate)
-			container_warn_attached_twice(p->c->name, p->joins[i].net->name);
-	if (p->is_elsewhere)
+	for (size_t i = 0; i < p->n_adds; i++)
+		if (p->adds[i].is_duplicate)
+			container_warn_attached_twice(p->container->name, p->adds[i].net->name);
+	if (p->is_in_other_netns)
 		notice_warn("another network namespace is attached as %s already, so that name now "
 			    "stands for both; give each its own with --name",
-			    p->c->id);
+			    p->container->id);
 }
 
 int container_attach(const struct host_paths *env, const struct store *store,
 		     const struct container *c, const struct container_request *request,
 		     json_t **ret, struct err *e)
 {
-	AUTO(attach_plan_clear) struct attach_plan p = { .c = c };
+	AUTO(attach_plan_clear) struct attach_plan p = { .container = c };
 	AUTO_JSON json_t *rows = json_array();
 	struct sigaction saved[3];
 	struct err why = { 0 };
 	int r = attach_plan_build(&p, env, store, request, e);
 
-	for (size_t i = 0; r == 0 && request->hook && i < p.n; i++)
-		hook_users_record_container(env, p.joins[i].net, c->name);
+	for (size_t i = 0; r == 0 && request->is_from_hook && i < p.n_adds; i++)
+		hook_users_record_container(env, p.adds[i].net, c->name);
 	if (r == 0) {
 		defer_signals(saved, true);
 		r = attach_all_networks(env, &p, request, rows, e);
@@ -782,9 +789,9 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		address_holder_name_in_error(env, e);
 		return r;
 	}
-	if (p.n + p.cached.n > 1 && external_dns_register(env, store, c->id, &why) < 0)
+	if (p.n_adds + p.cached.count > 1 && external_dns_register(env, store, c->id, &why) < 0)
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
-	if (is_typed(&p, request)) {
+	if (is_manual_request(&p, request)) {
 		warn_about_duplicates(&p);
 		if (!request->writes_resolv_conf && resolv_file_exists(c->netns) &&
 		    resolv_file_update_servers(env, c->id, &why) < 0)

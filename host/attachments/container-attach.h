@@ -29,15 +29,15 @@ struct store;
 #define CONTAINER_ROLLBACK_VARIABLE "HEDDLE_ROLLBACK_INTERFACE"
 
 struct container {
-	const char *id;	   /* CNI_CONTAINERID */
-	const char *name;  /* for display */
-	const char *netns; /* path */
-	uid_t user;	   /* the rootless user (heddle-users), 0: none */
-	int nsid;	   /* with @user: the namespace's nsid, netns_assign_nsid() */
-	json_t *ports;	   /* with @user: ports for heddle-users to publish, or NULL; borrowed */
+	const char *id;	    /* CNI_CONTAINERID */
+	const char *name;   /* for display */
+	const char *netns;  /* path */
+	uid_t rootless_uid; /* the rootless user (heddle-users), 0: none */
+	int nsid;	    /* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
+	json_t *ports; /* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
 	const char *member_id; /* the member (container-find.h) that the user has named, or NULL */
-	const char *program;   /* the command of its engine, if a user attaches it; or NULL */
-	bool has_engines_netns; /* its engine has given @netns: attachments in another one are stale */
+	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */
+	bool is_netns_from_engine; /* its engine has given @netns: attachments in another one are stale */
 };
 
 /* The requested attachments; all borrowed. */
@@ -46,9 +46,9 @@ struct container_request {
 	const struct port_spec *ports; /* n_ports; published on the last network that can */
 	size_t n_ports;
 	bool refuse_used_ports;	 /* refuse ports on which a host process listens */
-	bool engine;		 /* requested by the container's engine, which will detach it */
-	bool hook;		 /* requested by a hook (hook-attached-containers.h) */
-	bool starts;		 /* it is starting: attachments in another namespace are stale */
+	bool is_from_engine;	 /* requested by the container's engine, which will detach it */
+	bool is_from_hook;	 /* requested by a hook (hook-attached-containers.h) */
+	bool is_starting;	 /* it is starting: attachments in another namespace are stale */
 	const char *ifprefix;	 /* "net": interfaces without a name are net0, net1 …; NULL: the
 			       * network's (driver-options.h), or "eth" */
 	bool writes_resolv_conf; /* @finish does, so an existing one is not updated */

@@ -64,27 +64,28 @@ int container_detach(const struct host_paths *env, const struct store *store,
 void container_republish_ports(const struct host_paths *env, const char *id,
 			       struct reconcile_pass *pass)
 {
-	AUTO(reconcile_pass_freep) struct reconcile_pass *own = NULL;
+	AUTO(reconcile_pass_freep) struct reconcile_pass *own_pass = NULL;
 	AUTO(cache_clear) struct cache c = { 0 };
-	AUTO_JSON json_t *found = json_array();
+	AUTO_JSON json_t *differences = json_array();
 	struct err e = { 0 };
-	int first = cache_load_attachments(env, NULL, id, &c, &e);
+	int first_error = cache_load_attachments(env, NULL, id, &c, &e);
 
 	if (!pass) {
-		own = reconcile_pass_create();
-		pass = own;
+		own_pass = reconcile_pass_create();
+		pass = own_pass;
 	}
-	for (size_t i = 0; i < c.n; i++) {
+	for (size_t i = 0; i < c.count; i++) {
 		struct err step = { 0 };
 
 		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
-			first = err_keep_first(first, &e,
+			first_error =
+				err_keep_first(first_error, &e,
 					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
 								    REPAIR_SCOPE_AUTOMATIC, pass,
-								    found, &step),
+								    differences, &step),
 					       &step);
 	}
-	if (first < 0)
+	if (first_error < 0)
 		notice_warn("ports of container %s may no longer be published (run heddle "
 			    "repair): %s",
 			    id, e.msg);
@@ -107,16 +108,16 @@ bool detach_selects_entry(const struct detach_request *request, const struct cac
 {
 	const struct strlist *networks = request->networks;
 
-	if ((networks && networks->n > 0 && !strlist_has(networks, entry->network)) ||
+	if ((networks && networks->count > 0 && !strlist_has(networks, entry->network)) ||
 	    (request->ifname && strcmp(request->ifname, entry->ifname) != 0))
 		return false;
 	if (request->container && !belongs_to_container(entry, request->container))
 		return false;
-	switch (request->engines) {
+	switch (request->engine_policy) {
 	case DETACH_ENGINES_IF_GONE:
 		return !cache_entry_is_engine_owned(entry) || is_netns_gone(entry);
 	case DETACH_ENGINES_THROUGH_HEDDLE:
-		return entry->heddle;
+		return entry->metadata;
 	case DETACH_ENGINES_NEVER:
 		return !cache_entry_is_engine_owned(entry) && !cache_entry_is_uncached(entry);
 	case DETACH_ENGINES_TOO:
@@ -130,42 +131,43 @@ int container_detach_selected(const struct host_paths *env, const struct store *
 			      const struct cache *attachments, const struct detach_request *request,
 			      struct err *e)
 {
-	AUTO(strlist_clear) struct strlist staying = { 0 }; /* container IDs */
+	AUTO(strlist_clear) struct strlist remaining_ids = { 0 }; /* container IDs */
 	const struct cache_entry *removed = NULL;
 	struct err why = { 0 };
-	int first = 0;
+	int first_error = 0;
 
-	for (size_t i = 0; i < attachments->n; i++) {
+	for (size_t i = 0; i < attachments->count; i++) {
 		const struct cache_entry *entry = &attachments->entries[i];
 		struct err step = { 0 };
 
 		if (detach_selects_entry(request, entry)) {
 			const int r = run_cni_del(env, store, entry, request->force, &step);
 
-			first = err_keep_first(first, e, r, &step);
+			first_error = err_keep_first(first_error, e, r, &step);
 			removed = entry;
-		} else if (!strlist_has(&staying, entry->container_id)) {
-			strlist_add(&staying, entry->container_id);
+		} else if (!strlist_has(&remaining_ids, entry->container_id)) {
+			strlist_add(&remaining_ids, entry->container_id);
 		}
 	}
 	if (!removed)
 		return 0;
-	for (size_t i = 0; i < staying.n; i++) {
-		container_republish_ports(env, staying.v[i], NULL);
-		if (first == 0 && resolv_file_update_servers(env, staying.v[i], &why) < 0)
+	for (size_t i = 0; i < remaining_ids.count; i++) {
+		container_republish_ports(env, remaining_ids.items[i], NULL);
+		if (first_error == 0 &&
+		    resolv_file_update_servers(env, remaining_ids.items[i], &why) < 0)
 			notice_warn("%s", why.msg);
 	}
-	if (first == 0 && staying.n == 0 && request->removes_resolv_conf &&
+	if (first_error == 0 && remaining_ids.count == 0 && request->removes_resolv_conf &&
 	    resolv_file_remove_by_attachment(removed, &why) < 0)
 		notice_warn("%s; run heddle gc to try again", why.msg);
 
-	return first;
+	return first_error;
 }
 
 int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
 			   struct err *e)
 {
-	const struct detach_request request = { .engines = DETACH_ENGINES_THROUGH_HEDDLE };
+	const struct detach_request request = { .engine_policy = DETACH_ENGINES_THROUGH_HEDDLE };
 	AUTO(cache_clear) struct cache attachments = { 0 };
 	const int r = cache_load_attachments(env, NULL, id, &attachments, e);
 

@@ -26,21 +26,21 @@ struct search {
 	const struct host_paths *env;
 	const struct container_query *query;
 	const char *ref;
-	struct cache known; /* the entries that have been read so far */
-	bool knows_all;
+	struct cache cache; /* the entries that have been read so far */
+	bool has_whole_cache;
 	struct target netns; /* the namespace that @ref names */
 	bool has_tried_netns;
 	struct err netns_error;
-	struct engine_container answer; /* the engines' container for @ref */
-	bool has_asked;
-	struct err unreachable; /* why the found container's namespace cannot be opened */
+	struct engine_container from_engine; /* the engines' container for @ref */
+	bool has_queried_engines;
+	struct err open_error; /* why the found container's namespace cannot be opened */
 };
 
 static void search_clear(struct search *s)
 {
-	cache_clear(&s->known);
+	cache_clear(&s->cache);
 	netns_target_close(&s->netns);
-	engine_container_clear(&s->answer);
+	engine_container_clear(&s->from_engine);
 }
 
 void found_container_clear(struct found_container *found)
@@ -79,11 +79,11 @@ static bool open_named_netns(struct search *s)
 
 static bool ask_engines(struct search *s)
 {
-	if (!s->has_asked && !s->query->skips_engines && !is_path_or_pid(s->ref))
-		(void)engine_find_container(s->ref, &s->answer);
-	s->has_asked = true;
+	if (!s->has_queried_engines && !s->query->skips_engines && !is_path_or_pid(s->ref))
+		(void)engine_find_container(s->ref, &s->from_engine);
+	s->has_queried_engines = true;
 
-	return s->answer.inspect;
+	return s->from_engine.inspect;
 }
 
 static int load_all_entries(struct search *s, struct err *e)
@@ -91,12 +91,12 @@ static int load_all_entries(struct search *s, struct err *e)
 	const struct cache *uncached = s->query->uncached;
 	int r = 0;
 
-	cache_clear(&s->known);
+	cache_clear(&s->cache);
 	if (!s->query->skips_cache)
-		r = cache_load_attachments(s->env, NULL, NULL, &s->known, e);
-	for (size_t i = 0; uncached && i < uncached->n; i++)
-		cache_add_copy(&s->known, &uncached->entries[i]);
-	s->knows_all = true;
+		r = cache_load_attachments(s->env, NULL, NULL, &s->cache, e);
+	for (size_t i = 0; uncached && i < uncached->count; i++)
+		cache_add_copy(&s->cache, &uncached->entries[i]);
+	s->has_whole_cache = true;
 
 	return r;
 }
@@ -104,7 +104,7 @@ static int load_all_entries(struct search *s, struct err *e)
 /* Return: the first entry that an engine has requested, or NULL. */
 static const struct cache_entry *find_engine_entry(const struct cache *entries)
 {
-	for (size_t i = 0; i < entries->n; i++)
+	for (size_t i = 0; i < entries->count; i++)
 		if (cache_entry_is_engine_owned(&entries->entries[i]))
 			return &entries->entries[i];
 
@@ -118,15 +118,16 @@ static int load_entries(struct search *s, struct err *e)
 
 	if (s->query->skips_cache || s->query->uncached)
 		return load_all_entries(s, e);
-	r = cache_load_attachments(s->env, NULL, s->ref, &s->known, e);
+	r = cache_load_attachments(s->env, NULL, s->ref, &s->cache, e);
 	if (r < 0)
 		return r;
 	/* Docker's endpoints, and those of a member's owner, have other IDs. */
-	if (s->known.n > 0 && (!container_id_is_generated(s->ref) || find_engine_entry(&s->known)))
+	if (s->cache.count > 0 &&
+	    (!container_id_is_generated(s->ref) || find_engine_entry(&s->cache)))
 		return 0;
-	if (s->known.n == 0 && strchr(s->ref, '/') && open_named_netns(s) &&
-	    netns_attachments_load_by_tags(s->env, s->netns.fd, &s->known) &&
-	    cache_entry_is_in_netns(&s->known.entries[0], s->netns.fd))
+	if (s->cache.count == 0 && strchr(s->ref, '/') && open_named_netns(s) &&
+	    netns_attachments_load_by_tags(s->env, s->netns.fd, &s->cache) &&
+	    cache_entry_is_in_netns(&s->cache.entries[0], s->netns.fd))
 		return 0;
 
 	return load_all_entries(s, e);
@@ -182,7 +183,7 @@ static bool matches_entry(const struct search *s, enum match_kind kind,
 		       (s->netns.fd >= 0 && cache_entry_is_in_netns(entry, s->netns.fd));
 	case BY_ALIAS:
 		/* Docker's containers only: the others are known by the name that their user gave. */
-		return json_object_get(entry->heddle, "inside") && has_dns_alias(entry, s->ref);
+		return json_object_get(entry->metadata, "inside") && has_dns_alias(entry, s->ref);
 	case BY_DERIVED_NAME:
 		derived = cache_entry_derive_name(entry);
 		return derived && strcmp(derived, s->ref) == 0;
@@ -213,15 +214,15 @@ static bool is_same_container(const struct cache_entry *a, const struct cache_en
 static struct match find_match(const struct search *s, enum match_kind kind)
 {
 	struct match match = { .kind = kind };
-	AUTO_FREE const struct cache_entry **matching = xcalloc(s->known.n + 1, sizeof(void *));
+	AUTO_FREE const struct cache_entry **matching = xcalloc(s->cache.count + 1, sizeof(void *));
 	bool has_rivals = false;
 	int best = -1;
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->known.n; i++) {
-		if (!matches_entry(s, kind, &s->known.entries[i]))
+	for (size_t i = 0; i < s->cache.count; i++) {
+		if (!matches_entry(s, kind, &s->cache.entries[i]))
 			continue;
-		matching[n++] = &s->known.entries[i];
+		matching[n++] = &s->cache.entries[i];
 		has_rivals |= !is_same_container(matching[0], matching[n - 1]);
 	}
 	match.entry = matching[0];
@@ -244,8 +245,8 @@ static struct match find_match(const struct search *s, enum match_kind kind)
 static void add_entries_of_container(const struct search *s, const char *id,
 				     struct found_container *found)
 {
-	for (size_t i = 0; i < s->known.n; i++) {
-		const struct cache_entry *entry = &s->known.entries[i];
+	for (size_t i = 0; i < s->cache.count; i++) {
+		const struct cache_entry *entry = &s->cache.entries[i];
 
 		if (container_id_is_same(container_engine_id(entry), id) &&
 		    !cache_has_attachment(&found->attachments, entry))
@@ -255,14 +256,14 @@ static void add_entries_of_container(const struct search *s, const char *id,
 
 static void list_entries_in_netns(const struct search *s, int netns, struct cache *ret)
 {
-	for (size_t i = 0; i < s->known.n; i++)
-		if (cache_entry_is_in_netns(&s->known.entries[i], netns))
-			cache_add_copy(ret, &s->known.entries[i]);
+	for (size_t i = 0; i < s->cache.count; i++)
+		if (cache_entry_is_in_netns(&s->cache.entries[i], netns))
+			cache_add_copy(ret, &s->cache.entries[i]);
 }
 
 static void add_entries(const struct cache *entries, struct found_container *found)
 {
-	for (size_t i = 0; i < entries->n; i++)
+	for (size_t i = 0; i < entries->count; i++)
 		if (!cache_has_attachment(&found->attachments, &entries->entries[i]))
 			cache_add_copy(&found->attachments, &entries->entries[i]);
 }
@@ -271,28 +272,28 @@ static void add_entries(const struct cache *entries, struct found_container *fou
 static void set_owner(const struct search *s, const struct cache_entry *entry,
 		      struct found_container *found)
 {
-	const struct cache_entry *named;
+	const struct cache_entry *engine_entry;
 
 	if (container_id_is_same(container_engine_id(entry), found->id))
 		return;
 	found->owner_id = xstrdup(container_engine_id(entry));
 	add_entries_of_container(s, found->owner_id, found);
-	named = find_engine_entry(&found->attachments);
-	found->owner_name = xstrdup(container_name(named ?: entry));
+	engine_entry = find_engine_entry(&found->attachments);
+	found->owner_name = xstrdup(container_name(engine_entry ?: entry));
 }
 
 /* Opens the namespace of the first entry that leads to one.  An engine's entry has the latest. */
 static void open_netns_of_entries(struct search *s, struct found_container *found)
 {
-	for (int is_engines = 1; is_engines >= 0; is_engines--) {
-		for (size_t i = 0; i < found->attachments.n && found->netns.fd < 0; i++) {
+	for (int is_engine_owned = 1; is_engine_owned >= 0; is_engine_owned--) {
+		for (size_t i = 0; i < found->attachments.count && found->netns.fd < 0; i++) {
 			const struct cache_entry *entry = &found->attachments.entries[i];
 			const char *path = cache_entry_netns(entry);
 
-			if (cache_entry_is_engine_owned(entry) != is_engines ||
+			if (cache_entry_is_engine_owned(entry) != is_engine_owned ||
 			    strcmp(path, CACHE_NETNS_PENDING) == 0)
 				continue;
-			found->netns.fd = cache_entry_open_netns(entry, &s->unreachable);
+			found->netns.fd = cache_entry_open_netns(entry, &s->open_error);
 			if (found->netns.fd >= 0)
 				found->netns.path = xstrdup(path);
 		}
@@ -313,90 +314,92 @@ static bool names_member(const struct search *s, const struct match *match)
 static void select_attached(struct search *s, const struct match *match,
 			    struct found_container *found)
 {
-	const struct cache_entry *entry = match->entry, *engines;
-	AUTO(cache_clear) struct cache shared = { 0 };
+	const struct cache_entry *entry = match->entry, *engine_entry;
+	AUTO(cache_clear) struct cache netns_entries = { 0 };
 	const bool is_member = names_member(s, match);
 	bool may_be_member;
 
 	found->id = xstrdup(is_member ? cache_entry_member_id(entry) : container_engine_id(entry));
 	add_entries_of_container(s, container_engine_id(entry), found);
-	engines = find_engine_entry(&found->attachments);
-	found->name = xstrdup(container_name(engines && !is_member ? engines : entry));
-	found->program = cache_entry_engine_program(engines ?: entry);
+	engine_entry = find_engine_entry(&found->attachments);
+	found->name = xstrdup(container_name(engine_entry && !is_member ? engine_entry : entry));
+	found->engine_command = cache_entry_engine_program(engine_entry ?: entry);
 	/* Releases up to 2.4.0 attached a member under its own ID. */
-	may_be_member = !engines && container_id_is_generated(found->id) && s->knows_all;
+	may_be_member = !engine_entry && container_id_is_generated(found->id) && s->has_whole_cache;
 	if (s->query->purpose != CONTAINER_TO_DETACH || may_be_member)
 		open_netns_of_entries(s, found);
 	if (may_be_member && found->netns.fd >= 0)
-		list_entries_in_netns(s, found->netns.fd, &shared);
-	engines = find_engine_entry(&shared);
-	if (engines) {
-		add_entries(&shared, found);
-		found->program = cache_entry_engine_program(engines);
+		list_entries_in_netns(s, found->netns.fd, &netns_entries);
+	engine_entry = find_engine_entry(&netns_entries);
+	if (engine_entry) {
+		add_entries(&netns_entries, found);
+		found->engine_command = cache_entry_engine_program(engine_entry);
 	}
-	set_owner(s, engines ?: entry, found);
+	set_owner(s, engine_entry ?: entry, found);
 }
 
 /* The driver records the container of a Docker endpoint only a moment after the start. */
 static void label_docker_endpoints(struct search *s)
 {
-	const json_t *settings = json_object_get(s->answer.inspect, "NetworkSettings"), *endpoint;
+	const json_t *settings = json_object_get(s->from_engine.inspect, "NetworkSettings"),
+		     *endpoint;
 	const char *network;
 
 	json_object_foreach(json_object_get(settings, "Networks"), network, endpoint) {
-		for (size_t i = 0; i < s->known.n; i++) {
-			struct cache_entry *entry = &s->known.entries[i];
+		for (size_t i = 0; i < s->cache.count; i++) {
+			struct cache_entry *entry = &s->cache.entries[i];
 
 			if (strcmp(entry->container_id, json_text(endpoint, "EndpointID")) == 0)
-				json_object_set_new(entry->heddle, "container",
-						    json_string(s->answer.id));
+				json_object_set_new(entry->metadata, "container",
+						    json_string(s->from_engine.id));
 		}
 	}
 }
 
-static void open_netns_of_answer(struct search *s, struct found_container *found)
+static void open_netns_from_engine(struct search *s, struct found_container *found)
 {
-	const struct engine_container *answer = &s->answer;
+	const struct engine_container *container = &s->from_engine;
 	char pid[32];
 	int r;
 
-	if (answer->pid <= 0) {
-		(void)err_msg(&s->unreachable, EINVAL, "the container %s does not run: %s start %s",
-			      s->ref, answer->program, s->ref);
+	if (container->pid <= 0) {
+		(void)err_msg(&s->open_error, EINVAL, "the container %s does not run: %s start %s",
+			      s->ref, container->engine_command, s->ref);
 		return;
 	}
-	snprintf(pid, sizeof(pid), "%d", answer->pid);
-	r = netns_target_open(pid, &found->netns, &s->unreachable);
+	snprintf(pid, sizeof(pid), "%d", container->pid);
+	r = netns_target_open(pid, &found->netns, &s->open_error);
 	if (r < 0)
-		(void)err_wrap(&s->unreachable, r, "container %s of %s", s->ref, answer->program);
+		(void)err_wrap(&s->open_error, r, "container %s of %s", s->ref,
+			       container->engine_command);
 }
 
 /* Describes the engines' container. */
-static int select_answer(struct search *s, struct found_container *found, struct err *e)
+static int select_engine_container(struct search *s, struct found_container *found, struct err *e)
 {
 	const char *mode =
-		json_text(json_object_get(s->answer.inspect, "HostConfig"), "NetworkMode");
-	AUTO(cache_clear) struct cache shared = { 0 };
-	const struct cache_entry *owners;
-	const int r = s->knows_all ? 0 : load_all_entries(s, e);
+		json_text(json_object_get(s->from_engine.inspect, "HostConfig"), "NetworkMode");
+	AUTO(cache_clear) struct cache netns_entries = { 0 };
+	const struct cache_entry *owner_entry;
+	const int r = s->has_whole_cache ? 0 : load_all_entries(s, e);
 
 	if (r < 0)
 		return r;
-	found->id = xstrdup(s->answer.id);
-	found->name = xstrdup(s->answer.name);
-	found->program = s->answer.program;
+	found->id = xstrdup(s->from_engine.id);
+	found->name = xstrdup(s->from_engine.name);
+	found->engine_command = s->from_engine.engine_command;
 	found->is_named_by_engine = true;
-	found->is_stopped = s->answer.pid <= 0;
+	found->is_stopped = s->from_engine.pid <= 0;
 	found->has_network_mode_none = strcmp(mode, "none") == 0;
 	label_docker_endpoints(s);
 	add_entries_of_container(s, found->id, found);
-	open_netns_of_answer(s, found);
+	open_netns_from_engine(s, found);
 	if (found->netns.fd >= 0)
-		list_entries_in_netns(s, found->netns.fd, &shared);
-	add_entries(&shared, found);
-	owners = find_engine_entry(&shared);
-	if (owners) {
-		set_owner(s, owners, found);
+		list_entries_in_netns(s, found->netns.fd, &netns_entries);
+	add_entries(&netns_entries, found);
+	owner_entry = find_engine_entry(&netns_entries);
+	if (owner_entry) {
+		set_owner(s, owner_entry, found);
 	} else if (strncmp(mode, JOINED_MODE, strlen(JOINED_MODE)) == 0 &&
 		   container_id_is_generated(mode + strlen(JOINED_MODE))) {
 		found->owner_id = xstrdup(mode + strlen(JOINED_MODE));
@@ -422,7 +425,7 @@ static void select_namespace(struct search *s, struct found_container *found)
 
 static bool has_live_attachment(const struct found_container *found)
 {
-	for (size_t i = 0; i < found->attachments.n; i++)
+	for (size_t i = 0; i < found->attachments.count; i++)
 		if (cache_entry_check_liveness(&found->attachments.entries[i], NULL, NULL) ==
 		    LIVENESS_ALIVE)
 			return true;
@@ -441,7 +444,7 @@ static bool is_known_to_run(const struct search *s, const struct found_container
 		return false;
 
 	/* A killed engine leaves the old namespace mounted, and starts the container in a new one. */
-	return !found->program || proc_list_netns_pids(found->netns.fd, &pids) > 0;
+	return !found->engine_command || proc_list_netns_pids(found->netns.fd, &pids) > 0;
 }
 
 /* Whether the engines' container is a match of the same kind as @match, and so may replace @found. */
@@ -451,12 +454,12 @@ static bool has_rival_in_engines(struct search *s, const struct match *match,
 	const bool is_given_name = match->kind == BY_ID && !container_id_is_generated(s->ref);
 
 	if (match->kind == BY_NAME || (is_given_name && is_attaching(s)))
-		return ask_engines(s) && s->answer.is_exact;
+		return ask_engines(s) && s->from_engine.is_exact;
 	if (is_given_name || (match->kind == BY_ID && s->query->purpose == CONTAINER_TO_DETACH))
 		return false;
 
 	return match->kind != BY_NETNS && ask_engines(s) && found->id &&
-	       container_id_is_same(s->answer.id, found->id);
+	       container_id_is_same(s->from_engine.id, found->id);
 }
 
 /*
@@ -475,7 +478,8 @@ static bool is_name_of_running_container(struct search *s, const struct match *m
 			container_id_is_generated(container_engine_id(match->entry)) &&
 			!cache_entry_is_docker_endpoint(match->entry) && !open_named_netns(s);
 
-	return may_be_engines && ask_engines(s) && s->answer.is_exact && s->answer.pid > 0;
+	return may_be_engines && ask_engines(s) && s->from_engine.is_exact &&
+	       s->from_engine.pid > 0;
 }
 
 static int ambiguous_error(const struct search *s, struct err *e)
@@ -494,7 +498,7 @@ static int select_match(struct search *s, const struct match *match, struct foun
 	int r;
 
 	if (is_name_of_running_container(s, match))
-		return select_answer(s, found, e);
+		return select_engine_container(s, found, e);
 	if (!match->is_ambiguous) {
 		select_attached(s, match, found);
 		if ((is_id && purpose == CONTAINER_TO_DETACH) || is_known_to_run(s, found))
@@ -505,11 +509,11 @@ static int select_match(struct search *s, const struct match *match, struct foun
 		select_namespace(s, &rival);
 		is_replaced = true;
 	} else if (has_rival_in_engines(s, match, found)) {
-		r = select_answer(s, &rival, e);
+		r = select_engine_container(s, &rival, e);
 		if (r < 0)
 			return r;
 		if (purpose == CONTAINER_TO_DETACH)
-			is_replaced = !rival.is_stopped && rival.attachments.n > 0;
+			is_replaced = !rival.is_stopped && rival.attachments.count > 0;
 		else
 			is_replaced = !rival.is_stopped || is_attaching(s);
 	}
@@ -527,9 +531,9 @@ static bool is_prefix_contested(const struct search *s, const struct match *matc
 {
 	const char *member = cache_entry_member_id(match->entry);
 
-	return s->answer.pid > 0 &&
-	       !container_id_is_same(s->answer.id, container_engine_id(match->entry)) &&
-	       !matches_id(member, BY_ID, s->answer.id);
+	return s->from_engine.pid > 0 &&
+	       !container_id_is_same(s->from_engine.id, container_engine_id(match->entry)) &&
+	       !matches_id(member, BY_ID, s->from_engine.id);
 }
 
 /* Whether the user has typed a short ID of the cache, as `heddle ps -q` prints it.  No engine need be asked for a name then. */
@@ -557,14 +561,14 @@ static int search_by_kinds(struct search *s, struct found_container *found, stru
 			select_namespace(s, found);
 			return 0;
 		}
-		if (!is_cached_short_id(s) && ask_engines(s) && s->answer.is_exact)
-			return select_answer(s, found, e);
+		if (!is_cached_short_id(s) && ask_engines(s) && s->from_engine.is_exact)
+			return select_engine_container(s, found, e);
 	}
 	if (ask_engines(s))
-		return select_answer(s, found, e);
-	if (s->query->purpose == CONTAINER_TO_CONNECT && s->netns_error.sys != ENOENT && e) {
+		return select_engine_container(s, found, e);
+	if (s->query->purpose == CONTAINER_TO_CONNECT && s->netns_error.errnum != ENOENT && e) {
 		*e = s->netns_error;
-		return -e->sys;
+		return -e->errnum;
 	}
 	(void)err_msg(e, ENOENT, "No such container: %s", s->ref);
 	if (s->query->purpose == CONTAINER_TO_ATTACH && e)
@@ -578,17 +582,17 @@ static int search_by_kinds(struct search *s, struct found_container *found, stru
 static int unreachable_error(const struct search *s, const struct found_container *found,
 			     struct err *e)
 {
-	const int sys = s->unreachable.sys ?: ENOENT;
+	const int sys = s->open_error.errnum ?: ENOENT;
 
 	if (found->is_named_by_engine)
-		return err_msg(e, sys, "%s", s->unreachable.msg);
+		return err_msg(e, sys, "%s", s->open_error.msg);
 	if (netns_is_gone(-sys) && has_live_attachment(found))
 		return err_msg(
 			e, sys,
 			"the network namespace of container %s is no longer at %s: attach it "
 			"by one of its processes, with `heddle attach --name %s PID`",
 			s->ref, cache_entry_netns(&found->attachments.entries[0]), found->id);
-	(void)err_msg(e, sys, "container %s: %s", s->ref, s->unreachable.msg);
+	(void)err_msg(e, sys, "container %s: %s", s->ref, s->open_error.msg);
 	engine_add_silence_details(e);
 
 	return -sys;
@@ -606,10 +610,10 @@ int container_find(const struct host_paths *env, const struct container_query *q
 			select_namespace(&s, ret);
 			return 0;
 		}
-		if (s.netns_error.sys != ENOENT || is_path_or_pid(s.ref)) {
+		if (s.netns_error.errnum != ENOENT || is_path_or_pid(s.ref)) {
 			if (e)
 				*e = s.netns_error;
-			return -s.netns_error.sys;
+			return -s.netns_error.errnum;
 		}
 	}
 	if ((r = load_entries(&s, e)) < 0 || (r = search_by_kinds(&s, ret, e)) < 0)
@@ -646,7 +650,7 @@ int container_find_attachments(const struct host_paths *env, const char *ref, st
 
 	if (r < 0)
 		return r;
-	if (found.attachments.n == 0)
+	if (found.attachments.count == 0)
 		return container_unattached_error(&found, ref, e);
 	*ret = found.attachments;
 	found.attachments = (struct cache){ 0 };
@@ -665,26 +669,26 @@ int container_lock(const struct host_paths *env, struct found_container *found, 
 	AUTO(cache_clear) struct cache before = found->attachments;
 
 	found->attachments = (struct cache){ 0 };
-	for (size_t i = 0; i < before.n; i++)
+	for (size_t i = 0; i < before.count; i++)
 		if (!strlist_has(&ids, before.entries[i].container_id))
 			strlist_add(&ids, before.entries[i].container_id);
 	/* In one order for all commands, or two could wait for each other. */
-	if (ids.n > 1)
-		qsort(ids.v, ids.n, sizeof(*ids.v), compare_strings);
-	found->locks = xcalloc(ids.n + 1, sizeof(*found->locks));
-	for (size_t i = 0; i < ids.n; i++) {
+	if (ids.count > 1)
+		qsort(ids.items, ids.count, sizeof(*ids.items), compare_strings);
+	found->locks = xcalloc(ids.count + 1, sizeof(*found->locks));
+	for (size_t i = 0; i < ids.count; i++) {
 		AUTO(cache_clear) struct cache current = { 0 };
-		int r = cache_lock_container(env, ids.v[i], e);
+		int r = cache_lock_container(env, ids.items[i], e);
 
 		if (r < 0)
 			return r;
 		found->locks[found->n_locks++] = r;
-		r = cache_load_attachments(env, NULL, ids.v[i], &current, e);
+		r = cache_load_attachments(env, NULL, ids.items[i], &current, e);
 		if (r < 0)
 			return r;
 		add_entries(&current, found);
 	}
-	for (size_t i = 0; i < before.n; i++)
+	for (size_t i = 0; i < before.count; i++)
 		if (cache_entry_is_uncached(&before.entries[i]) &&
 		    !cache_has_attachment(&found->attachments, &before.entries[i]))
 			cache_add_copy(&found->attachments, &before.entries[i]);
@@ -709,7 +713,7 @@ int container_find_locked(const struct host_paths *env, const char *ref,
 
 	if (r == 0)
 		r = container_lock(env, ret, e);
-	if (r == 0 && ret->attachments.n == 0)
+	if (r == 0 && ret->attachments.count == 0)
 		r = container_unattached_error(ret, ref, e);
 
 	return r;
@@ -717,7 +721,7 @@ int container_find_locked(const struct host_paths *env, const char *ref,
 
 const struct cache_entry *container_find_docker_endpoint(const struct found_container *found)
 {
-	for (size_t i = 0; i < found->attachments.n; i++)
+	for (size_t i = 0; i < found->attachments.count; i++)
 		if (*cache_entry_docker_id(&found->attachments.entries[i]))
 			return &found->attachments.entries[i];
 
@@ -726,26 +730,26 @@ const struct cache_entry *container_find_docker_endpoint(const struct found_cont
 
 void container_prepare_attach(const struct found_container *found, struct container *ret)
 {
-	const struct cache_entry *engines = NULL;
+	const struct cache_entry *engine_entry = NULL;
 
 	*ret = (struct container){
 		.id = found->owner_id ?: found->id,
 		.name = found->name,
 		.netns = found->netns.path,
 		.member_id = found->owner_id ? found->id : NULL,
-		.program = found->program,
+		.engine_command = found->engine_command,
 	};
-	for (size_t i = 0; i < found->attachments.n; i++) {
+	for (size_t i = 0; i < found->attachments.count; i++) {
 		const struct cache_entry *entry = &found->attachments.entries[i];
 
 		if (strcmp(entry->container_id, ret->id) == 0 &&
 		    cache_entry_owner_uid(entry) != 0) {
-			ret->user = cache_entry_owner_uid(entry);
+			ret->rootless_uid = cache_entry_owner_uid(entry);
 			ret->nsid = cache_entry_nsid(entry);
 		}
 		if (cache_entry_is_engine_owned(entry) &&
 		    strcmp(cache_entry_netns(entry), ret->netns) == 0)
-			engines = entry;
+			engine_entry = entry;
 	}
-	ret->has_engines_netns = found->is_named_by_engine || engines;
+	ret->is_netns_from_engine = found->is_named_by_engine || engine_entry;
 }

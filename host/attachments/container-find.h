@@ -45,11 +45,11 @@ struct container_query {
 	const struct cache *uncached; /* attachments whose results were deleted; may be NULL */
 };
 
-/* Initialise it with FOUND_CONTAINER_NONE.  It owns all members but @program. */
+/* Initialise it with FOUND_CONTAINER_NONE.  It owns all members but @engine_command. */
 struct found_container {
 	char *id, *name;	     /* NULL for a namespace without a name or attachments */
 	char *owner_id, *owner_name; /* NULL unless it is a member */
-	const char *program;	     /* "docker", "podman" or "nerdctl"; NULL: none, or not known */
+	const char *engine_command;  /* "docker", "podman" or "nerdctl"; NULL: none, or not known */
 	struct target netns;	     /* fd is negative if it cannot be opened */
 	struct cache attachments;    /* not loaded for a namespace with CONTAINER_TO_ATTACH */
 	bool is_namespace;	     /* only its namespace is known */

@@ -38,11 +38,11 @@ struct inside_view {
 	struct owner owner;
 	const char *ifname;
 	struct cni_result result;
-	int iface; /* the interface's index in @result */
+	int iface_index; /* the interface's index in @result */
 	int netns;
 	struct nl *nl;
 	struct link_list links;
-	const struct link *own; /* the attachment's interface in @links; NULL: not there */
+	const struct link *link; /* the attachment's interface in @links; NULL: not there */
 	bool needs_interface;
 };
 
@@ -75,16 +75,16 @@ static bool open_inside_view(const struct cache_entry *entry, struct inside_view
 	*v = (struct inside_view){ .ifname = cache_entry_container_ifname(entry), .netns = -1 };
 	cache_entry_init_owner(entry, &v->owner);
 	if (cache_entry_parse_result(entry, &v->result) < 0 ||
-	    (v->iface = find_iface_in_result(&v->result, v->ifname)) < 0 ||
+	    (v->iface_index = find_iface_in_result(&v->result, v->ifname)) < 0 ||
 	    (v->netns = cache_entry_open_netns(entry, NULL)) < 0 ||
 	    netns_nl_open(v->netns, NETLINK_ROUTE, &v->nl, NULL) < 0 ||
 	    link_list_all(v->nl, &v->links, NULL) < 0)
 		return false;
-	for (const struct link *link = v->links.list; link < v->links.list + v->links.n; link++)
+	for (const struct link *link = v->links.list; link < v->links.list + v->links.count; link++)
 		if (strcmp(link->name, v->ifname) == 0 ||
 		    owner_tag_matches(&v->owner, link->alias, strlen(link->alias)))
-			v->own = link;
-	v->needs_interface = (!v->own && !has_host_veth(&v->owner)) ||
+			v->link = link;
+	v->needs_interface = (!v->link && !has_host_veth(&v->owner)) ||
 			     attach_record_is_unfinished(v->owner.tag);
 
 	return true;
@@ -102,7 +102,7 @@ static bool needs_interface(const struct cache_entry *entry)
 static bool has_ipv6_address(const struct inside_view *v)
 {
 	for (size_t i = 0; i < v->result.n_ips; i++)
-		if (v->result.ips[i].iface == v->iface &&
+		if (v->result.ips[i].iface == v->iface_index &&
 		    v->result.ips[i].address.addr.family == AF_INET6)
 			return true;
 
@@ -117,8 +117,8 @@ static int is_ipv6_disabled(void *data, struct err *)
 {
 	const struct inside_view *v = data;
 
-	if (v->own && !v->needs_interface)
-		return sysctl_equals("1", "net/ipv6/conf/%s/disable_ipv6", v->own->name);
+	if (v->link && !v->needs_interface)
+		return sysctl_equals("1", "net/ipv6/conf/%s/disable_ipv6", v->link->name);
 
 	return sysctl_equals("1", "net/ipv6/conf/default/disable_ipv6") &&
 	       sysctl_equals("1", "net/ipv6/conf/lo/disable_ipv6");
@@ -166,10 +166,10 @@ static bool is_redirected_to_guest(const struct inside_view *v)
 {
 	struct tc_redirect redirect;
 
-	for (const struct link *link = v->links.list; link < v->links.list + v->links.n; link++)
+	for (const struct link *link = v->links.list; link < v->links.list + v->links.count; link++)
 		if (strcmp(link->kind, "tun") == 0 &&
-		    tc_get_redirect(v->nl, v->own->index, &redirect, NULL) > 0 &&
-		    redirect.to == link->index)
+		    tc_get_redirect(v->nl, v->link->index, &redirect, NULL) > 0 &&
+		    redirect.target_ifindex == link->index)
 			return true;
 
 	return false;
@@ -211,7 +211,7 @@ static bool answers_for_address(const struct inside_view *v, struct ip_addr ip)
 	if (nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
 	    link_get(host, v->owner.host_ifname, &port, NULL) < 0)
 		return false;
-	probe.index = port.index;
+	probe.ifindex = port.index;
 	for (int i = 0; r == 0 && i < STACK_PROBES; i++)
 		r = dad_probe_run(&probe, NULL);
 
@@ -227,7 +227,7 @@ static bool has_userspace_stack(const struct inside_view *v)
 	for (size_t i = 0; i < v->result.n_ips; i++) {
 		const struct ip_addr *ip = &v->result.ips[i].address.addr;
 
-		if (v->result.ips[i].iface != v->iface ||
+		if (v->result.ips[i].iface != v->iface_index ||
 		    route_is_local_address(v->nl, ip, NULL) > 0)
 			continue;
 		if (has_gvisor_process(v->netns) ||
@@ -241,7 +241,7 @@ static bool has_userspace_stack(const struct inside_view *v)
 
 static bool is_sandbox(const struct inside_view *v)
 {
-	return v->own && !v->needs_interface &&
+	return v->link && !v->needs_interface &&
 	       (is_redirected_to_guest(v) || has_userspace_stack(v));
 }
 
@@ -260,8 +260,8 @@ static bool lacks_default_route(const struct inside_view *v, bool is_ipv6_off)
 		const struct ip_net *dst = &v->result.routes[i].dst;
 
 		if (dst->len == 0 && !(is_ipv6_off && dst->addr.family == AF_INET6) &&
-		    (!v->own ||
-		     iface_has_result_route(v->nl, v->own, &v->result, v->iface, i) <= 0))
+		    (!v->link ||
+		     iface_has_result_route(v->nl, v->link, &v->result, v->iface_index, i) <= 0))
 			return true;
 	}
 
@@ -301,7 +301,7 @@ bool inside_is_closed(const struct inside_state *state)
 
 void inside_keep_closed(const struct inside_state *state, struct plugin_env *env)
 {
-	env->keep_inside = state->is_sandbox;
+	env->skips_container_side = state->is_sandbox;
 	env->keep_ipv6_off = state->is_ipv6_off;
 	env->no_default_route = may_run_vpn(state);
 }
@@ -328,17 +328,18 @@ char *inside_describe_reopening(const struct inside_state *state)
 /* ---- the repair -------------------------------------------------------------- */
 
 static int repair_host_side(const struct host_paths *env, const struct cache_entry *entry,
-			    enum repair_mode how, json_t *found, struct err *e)
+			    enum repair_mode mode, json_t *differences, struct err *e)
 {
 	struct host_paths call_env = *env;
 
-	call_env.plugin_env.keep_inside = true;
+	call_env.plugin_env.skips_container_side = true;
 
-	return plugin_chain_run_repair(&call_env, entry, how, found, e);
+	return plugin_chain_run_repair(&call_env, entry, mode, differences, e);
 }
 
 static int repair_both_sides(const struct host_paths *env, const struct cache_entry *entry,
-			     enum repair_mode how, bool reopens, json_t *found, struct err *e)
+			     enum repair_mode mode, bool reopens, json_t *differences,
+			     struct err *e)
 {
 	struct host_paths call_env = *env;
 	struct inside_state state;
@@ -349,27 +350,28 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 	inside_read_state(entry, &state);
 	if (!reopens || state.is_sandbox)
 		inside_keep_closed(&state, &call_env.plugin_env);
-	if (!state.needs_interface || how == REPAIR_DRY_RUN)
-		return plugin_chain_run_repair(&call_env, entry, how, found, e);
+	if (!state.needs_interface || mode == REPAIR_DRY_RUN)
+		return plugin_chain_run_repair(&call_env, entry, mode, differences, e);
 	attach_record_set_unfinished(owner.tag, true);
-	r = plugin_chain_run_repair(&call_env, entry, how, found, e);
+	r = plugin_chain_run_repair(&call_env, entry, mode, differences, e);
 	attach_record_set_unfinished(owner.tag, r < 0);
 
 	return r;
 }
 
 int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
-		      enum repair_mode how, enum repair_scope scope, json_t *found, struct err *e)
+		      enum repair_mode mode, enum repair_scope scope, json_t *differences,
+		      struct err *e)
 {
 	if (scope <= REPAIR_SCOPE_UPDATE && !needs_interface(entry)) {
-		const size_t n_found = json_array_size(found);
+		const size_t n_found = json_array_size(differences);
 		struct err why = { 0 };
-		const int r = repair_host_side(env, entry, how, found, &why);
+		const int r = repair_host_side(env, entry, mode, differences, &why);
 
 		/* The interface may have gone meanwhile, or with a host-side part that was replaced. */
-		if ((r == 0 && json_array_size(found) == n_found) || !needs_interface(entry))
+		if ((r == 0 && json_array_size(differences) == n_found) || !needs_interface(entry))
 			return err_keep_first(0, e, r, &why);
 	}
 
-	return repair_both_sides(env, entry, how, scope == REPAIR_SCOPE_NAMED, found, e);
+	return repair_both_sides(env, entry, mode, scope == REPAIR_SCOPE_NAMED, differences, e);
 }

@@ -68,6 +68,7 @@ char *inside_describe_reopening(const struct inside_state *state);
 
 /* plugin_chain_run_repair(), limited to @scope. */
 int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
-		      enum repair_mode how, enum repair_scope scope, json_t *found, struct err *e);
+		      enum repair_mode mode, enum repair_scope scope, json_t *differences,
+		      struct err *e);
 
 #endif

@@ -26,10 +26,10 @@ struct attachment {
 	struct owner owner;
 	struct ip_addr address[2]; /* IPv4, IPv6 */
 	struct ip_addr source[2];  /* their SNAT addresses; unset: that of the outgoing interface */
-	bool is_masqueraded[2];	   /* false unless @is_open */
+	bool is_masqueraded[2];	   /* false unless @is_unrestricted */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */
-	bool is_open; /* still attached, to a network that has no list and is not internal */
+	bool is_unrestricted; /* still attached, to a network that has no list and is not internal */
 };
 
 struct sync {
@@ -38,7 +38,7 @@ struct sync {
 	struct nl *nft;
 	const struct docker_endpoint **endpoints; /* the one to sync, and then the others */
 	struct attachment *attachments;		  /* of @endpoints */
-	size_t n;
+	size_t n_endpoints;
 };
 
 /* Return: 1 if heddle masquerades @ip, 0, or a negative errno.  @source: gets its SNAT address, if any. */
@@ -48,16 +48,16 @@ static int find_masquerade(struct nl *nft, const struct ip_addr *ip, const char 
 	const bool ipv4 = ip->family == AF_INET;
 	const struct nft_set *masq = ipv4 ? &ruleset_masq4 : &ruleset_masq6;
 	const struct nft_value key = nft_build_key(masq, ip, bridge);
-	struct nft_lookup in[] = { { masq, &key },
-				   { ipv4 ? &ruleset_snat4 : &ruleset_snat6, &key } };
-	const int r = nft_lookup_elems(nft, in, ARRAY_SIZE(in), NULL, e);
+	struct nft_lookup lookups[] = { { masq, &key },
+					{ ipv4 ? &ruleset_snat4 : &ruleset_snat6, &key } };
+	const int r = nft_lookup_elems(nft, lookups, ARRAY_SIZE(lookups), NULL, e);
 
-	if (r == 0 && in[1].found) {
+	if (r == 0 && lookups[1].found) {
 		source->family = ip->family;
-		memcpy(source->b, in[1].elem.data.b, ip_size(ip->family));
+		memcpy(source->bytes, lookups[1].elem.data.bytes, ip_size(ip->family));
 	}
 
-	return r < 0 ? r : in[0].found;
+	return r < 0 ? r : lookups[0].found;
 }
 
 static int read_attachment(const struct sync *s, const struct docker_endpoint *endpoint,
@@ -81,8 +81,8 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 			      ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6, ip,
 			      ret->bridge);
 	r = owned_elements_match(s->nft, &admitted, element_filter_by_owner(&ret->owner), e);
-	ret->is_open = r > 0;
-	for (size_t i = 0; ret->is_open && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
+	ret->is_unrestricted = r > 0;
+	for (size_t i = 0; ret->is_unrestricted && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
 		if (!ip_is_set(&ret->address[i]))
 			continue;
 		r = find_masquerade(s->nft, &ret->address[i], ret->bridge, &ret->source[i], e);
@@ -99,7 +99,7 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 static void list_elements(const struct attachment *from, const struct attachment *via,
 			  struct owned_elements *wanted, struct owned_elements *possible)
 {
-	const size_t first = wanted->n;
+	const size_t first = wanted->count;
 
 	for (size_t i = 0; i < ARRAY_SIZE(from->address); i++) {
 		const struct ip_net host = ip_host_net(&from->address[i]);
@@ -107,16 +107,17 @@ static void list_elements(const struct attachment *from, const struct attachment
 				  .addrs = &host,
 				  .n_addrs = 1,
 				  .has_mac = true,
-				  .floating = from->is_masqueraded[i] && via->is_open };
+				  .covers_floating = from->is_masqueraded[i] &&
+						     via->is_unrestricted };
 
 		if (!ip_is_set(&host.addr))
 			continue;
 		memcpy(m.mac, via->mac, sizeof(m.mac));
-		m.source[i] = from->source[i];
+		m.snat_source[i] = from->source[i];
 		masq_list_floating_elements(wanted, &m, false);
 		masq_list_floating_elements(possible, &m, true);
 	}
-	for (size_t i = first; i < wanted->n; i++)
+	for (size_t i = first; i < wanted->count; i++)
 		wanted->list[i].owner = &from->owner;
 }
 
@@ -128,17 +129,17 @@ static void remove_repeated_keys(struct owned_elements *elements)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < elements->n; i++) {
-		const struct owned_element *one = &elements->list[i];
+	for (size_t i = 0; i < elements->count; i++) {
+		const struct owned_element *element = &elements->list[i];
 		bool is_repeated = false;
 
 		for (size_t k = 0; k < n && !is_repeated; k++)
-			is_repeated = elements->list[k].set == one->set &&
-				      nft_value_equal(&elements->list[k].key, &one->key);
+			is_repeated = elements->list[k].set == element->set &&
+				      nft_value_equal(&elements->list[k].key, &element->key);
 		if (!is_repeated)
-			elements->list[n++] = *one;
+			elements->list[n++] = *element;
 	}
-	elements->n = n;
+	elements->count = n;
 }
 
 /* Whether @tag is that of an attachment in the struct sync @data. */
@@ -146,7 +147,7 @@ static bool is_tag_of_container(const char *tag, size_t len, const void *data)
 {
 	const struct sync *s = data;
 
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_endpoints; i++)
 		if (*s->attachments[i].bridge &&
 		    owner_tag_matches(&s->attachments[i].owner, tag, len))
 			return true;
@@ -159,10 +160,10 @@ static int add_elements(const struct sync *s, struct owned_elements *wanted, str
 {
 	int r, added = 0;
 
-	if (wanted->n == 0)
+	if (wanted->count == 0)
 		return 0;
 	r = owned_elements_acquire(s->nft, &ruleset_masq, wanted, &s->attachments[0].owner, e);
-	for (size_t i = 0; i < wanted->n; i++)
+	for (size_t i = 0; i < wanted->count; i++)
 		added += wanted->list[i].state != OWNERSHIP_OURS;
 
 	return r < 0 ? r : added;
@@ -173,11 +174,11 @@ static int sync_elements(const struct sync *s, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements wanted = { .is_mostly_present = true };
 	AUTO(owned_elements_clear) struct owned_elements surplus = { 0 };
-	const struct element_filter mine = { .match = is_tag_of_container, .data = s };
+	const struct element_filter own_filter = { .match = is_tag_of_container, .data = s };
 	const struct attachment *own = &s->attachments[0];
 	int deleted, added;
 
-	for (size_t i = 0; i < s->n; i++) {
+	for (size_t i = 0; i < s->n_endpoints; i++) {
 		const struct attachment *other = &s->attachments[i];
 		const int r = read_attachment(s, s->endpoints[i], &s->attachments[i], e);
 
@@ -193,7 +194,7 @@ static int sync_elements(const struct sync *s, struct err *e)
 	remove_repeated_keys(&wanted);
 	surplus_elements_subtract(&surplus, &wanted);
 	remove_repeated_keys(&surplus);
-	deleted = owned_elements_release(s->nft, &surplus, mine, e);
+	deleted = owned_elements_release(s->nft, &surplus, own_filter, e);
 	if (deleted < 0)
 		return deleted;
 	added = add_elements(s, &wanted, e);
@@ -221,20 +222,20 @@ int cross_network_sources_sync(const struct host_paths *env, struct store_snapsh
 			       const struct docker_endpoint *endpoint, struct err *e)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO(store_snapshot_clear) struct store_snapshot own = { 0 };
-	struct sync s = { .env = env, .networks = networks ?: &own };
+	AUTO(store_snapshot_clear) struct store_snapshot own_snapshot = { 0 };
+	struct sync s = { .env = env, .networks = networks ?: &own_snapshot };
 	int r = 0;
 
 	if (!endpoint)
 		return 0;
 	sandbox_load_endpoints(endpoint->sandbox, &all);
-	s.endpoints = xcalloc(all.n + 1, sizeof(const struct docker_endpoint *));
-	s.attachments = xcalloc(all.n + 1, sizeof(*s.attachments));
-	s.endpoints[s.n++] = endpoint;
-	for (size_t i = 0; i < all.n; i++)
-		if (strcmp(all.v[i]->id, endpoint->id) != 0)
-			s.endpoints[s.n++] = all.v[i];
-	if (s.n > 1)
+	s.endpoints = xcalloc(all.count + 1, sizeof(const struct docker_endpoint *));
+	s.attachments = xcalloc(all.count + 1, sizeof(*s.attachments));
+	s.endpoints[s.n_endpoints++] = endpoint;
+	for (size_t i = 0; i < all.count; i++)
+		if (strcmp(all.items[i]->id, endpoint->id) != 0)
+			s.endpoints[s.n_endpoints++] = all.items[i];
+	if (s.n_endpoints > 1)
 		r = nl_open(NETLINK_NETFILTER, &s.nft, e);
 	if (s.nft)
 		r = sync_until_unchanged(&s, e);
@@ -259,9 +260,9 @@ static bool is_heddle_tag(const char *tag, size_t len, const void *)
 static bool is_key_via(const struct nft_value *key, const uint8_t mac[6], const char *bridge)
 {
 	const size_t half = key->len / 2U;
-	const uint8_t *ifname = key->b + half - IFNAMSIZ;
+	const uint8_t *ifname = key->bytes + half - IFNAMSIZ;
 
-	return memcmp(key->b, key->b + half, half) == 0 &&
+	return memcmp(key->bytes, key->bytes + half, half) == 0 &&
 	       memcmp(ifname - NLA_ALIGN(6), mac, 6) == 0 &&
 	       (!bridge || strncmp((const char *)ifname, bridge, IFNAMSIZ) == 0);
 }
@@ -289,16 +290,17 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 	int r;
 
 	sandbox_load_endpoints(endpoint->sandbox, &all);
-	if (all.n < 2 || mac_parse(endpoint->mac, mac) < 0)
+	if (all.count < 2 || mac_parse(endpoint->mac, mac) < 0)
 		return 0;
 	owner_init_attachment_tags(&owner, endpoint->network, endpoint->id, endpoint->ifname);
 	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) == 0)
 		r = owned_elements_find(nft, sets, any, &found, e);
-	for (const struct owned_element *one = found.list; one < found.list + found.n; one++)
-		if (owner_tag_matches(&owner, one->tag, strlen(one->tag)) ||
-		    is_key_via(&one->key, mac, bridge))
-			found.list[n++] = *one;
-	found.n = n;
+	for (const struct owned_element *element = found.list; element < found.list + found.count;
+	     element++)
+		if (owner_tag_matches(&owner, element->tag, strlen(element->tag)) ||
+		    is_key_via(&element->key, mac, bridge))
+			found.list[n++] = *element;
+	found.count = n;
 	if (r == 0)
 		r = owned_elements_release(nft, &found, any, e);
 	if (nft)

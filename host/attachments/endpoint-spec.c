@@ -45,16 +45,16 @@ static bool is_too_long_for_dns(const char *name)
 static int parse_fixed_address(struct endpoint_spec *spec, bool needs_ipv6, const char *value,
 			       struct err *e)
 {
-	struct ip_addr ip, *to;
+	struct ip_addr ip, *slot;
 
 	if (ip_parse(value, &ip) < 0 || (needs_ipv6 && ip.family != AF_INET6))
 		return invalid_value_error(e,
 					   needs_ipv6 ? "not an IPv6 address" : "not an IP address",
 					   value);
-	to = ip.family == AF_INET ? &spec->ip4 : &spec->ip6;
-	if (ip_is_set(to))
+	slot = ip.family == AF_INET ? &spec->ip4 : &spec->ip6;
+	if (ip_is_set(slot))
 		return invalid_value_error(e, "only one address per family is allowed", value);
-	*to = ip;
+	*slot = ip;
 
 	return 0;
 }
@@ -171,17 +171,17 @@ int endpoint_specs_add(struct endpoint_specs *specs, const char *text, struct er
 {
 	int r;
 
-	specs->v = xreallocarray(specs->v, specs->n + 1, sizeof(*specs->v));
-	r = endpoint_spec_parse(text, &specs->v[specs->n], e);
-	specs->n += r == 0;
+	specs->items = xreallocarray(specs->items, specs->count + 1, sizeof(*specs->items));
+	r = endpoint_spec_parse(text, &specs->items[specs->count], e);
+	specs->count += r == 0;
 
 	return r;
 }
 
 void endpoint_specs_clear(struct endpoint_specs *specs)
 {
-	for (size_t i = 0; i < specs->n; i++)
-		endpoint_spec_clear(&specs->v[i]);
-	free(specs->v);
+	for (size_t i = 0; i < specs->count; i++)
+		endpoint_spec_clear(&specs->items[i]);
+	free(specs->items);
 	*specs = (struct endpoint_specs){ 0 };
 }

@@ -51,8 +51,8 @@ int endpoint_spec_set_option(struct endpoint_spec *spec, const char *key, const 
 			     struct err *e);
 
 struct endpoint_specs {
-	struct endpoint_spec *v;
-	size_t n;
+	struct endpoint_spec *items;
+	size_t count;
 };
 
 /* Parses @text and appends it to @specs.  Return: as endpoint_spec_parse(). */

@@ -40,14 +40,16 @@ static int register_attachment(const struct cache_entry *entry, struct err *e)
 	/* A macvlan has no interface on the host. */
 	const struct zone_entry line = {
 		.key = owner.tag,
-		.link = conflist_find_plugin(entry->conf, "macvlan") ? "lo" : owner.host_ifname,
-		.device = "-",
-		.container = entry->container_id,
+		.host_ifname = conflist_find_plugin(entry->conf, "macvlan") ? "lo"
+									    : owner.host_ifname,
+		.query_ifname = "-",
+		.container_id = entry->container_id,
 		.names = (const char *[]){ NULL },
 	};
 
 	cache_entry_init_owner(entry, &owner);
-	if (zone_read_entry(zone_dir(), entry->network, owner.tag, &zone, NULL) == 0 && zone.n > 0)
+	if (zone_read_entry(zone_dir(), entry->network, owner.tag, &zone, NULL) == 0 &&
+	    zone.n_entries > 0)
 		return 0;
 
 	return zone_put_entry(zone_dir(), entry->network, "", &line, e);
@@ -60,9 +62,9 @@ int external_dns_register(const struct host_paths *env, const struct store *stor
 	int r = cache_load_attachments(env, NULL, container, &cache, e);
 	bool uses_names_server = false;
 
-	for (size_t i = 0; i < cache.n; i++)
+	for (size_t i = 0; i < cache.count; i++)
 		uses_names_server |= cache_entry_has_dns(&cache.entries[i]);
-	for (size_t i = 0; r == 0 && uses_names_server && i < cache.n; i++)
+	for (size_t i = 0; r == 0 && uses_names_server && i < cache.count; i++)
 		if (!cache_entry_has_dns(&cache.entries[i]) && can_register(&cache.entries[i]) &&
 		    !is_internal(store, &cache.entries[i]))
 			r = register_attachment(&cache.entries[i], e);

@@ -10,8 +10,8 @@ struct link_list;
 
 /*
  * Whether a port of docker_gwbridge that is up leads to the namespace of @entry.  The port of a spare
- * interface is down.  @all: the host's links.
+ * interface is down.  @links: the host's links.
  */
-bool attachment_has_gwbridge_port(const struct cache_entry *entry, const struct link_list *all);
+bool attachment_has_gwbridge_port(const struct cache_entry *entry, const struct link_list *links);
 
 #endif

@@ -75,7 +75,7 @@ static int reservation_run_ipam(const struct host_paths *env, const struct confl
 	AUTO_FREE char *text = NULL, *result = NULL;
 	char path[PATH_MAX];
 	size_t len;
-	struct exec x = {
+	struct exec exec = {
 		.path = path,
 		.name = IPAM,
 		.command = command,
@@ -99,10 +99,10 @@ static int reservation_run_ipam(const struct host_paths *env, const struct confl
 	if (json_array_size(ips) > 0)
 		(void)json_object_set_new(doc, "runtimeConfig", json_pack("{s:O}", "ips", ips));
 	text = json_dumps(doc, JSON_COMPACT);
-	x.config = text;
-	x.config_len = strlen(text);
+	exec.config = text;
+	exec.config_len = strlen(text);
 
-	return exec_plugin(&x, &result, &len, e);
+	return exec_plugin(&exec, &result, &len, e);
 }
 
 /* ---- leases -------------------------------------------------------------- */
@@ -159,7 +159,7 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 	if ((r = cni_validate_id(name, "name", CNI_E_ENV, e)) < 0 ||
 	    (r = cache_load_attachments(env, net->name, name, &attached, e)) < 0)
 		return r;
-	if (attached.n > 0)
+	if (attached.count > 0)
 		return err_msg(
 			e, EEXIST,
 			"container %s is attached to network %s: cannot reserve an address for it",

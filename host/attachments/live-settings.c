@@ -56,11 +56,13 @@ static bool has_same_json_value(const json_t *a, const json_t *b, const char *ke
 
 bool live_settings_can_follow(json_t *cached, json_t *current)
 {
-	const json_t *was = live_settings_get_interface_plugin(cached);
-	const json_t *now = live_settings_get_interface_plugin(current);
+	const json_t *cached_plugin = live_settings_get_interface_plugin(cached);
+	const json_t *current_plugin = live_settings_get_interface_plugin(current);
 
-	return was && now && has_same_json_string(was, now, "type") &&
-	       has_same_json_string(was, now, "bridge") && has_same_json_string(was, now, "master");
+	return cached_plugin && current_plugin &&
+	       has_same_json_string(cached_plugin, current_plugin, "type") &&
+	       has_same_json_string(cached_plugin, current_plugin, "bridge") &&
+	       has_same_json_string(cached_plugin, current_plugin, "master");
 }
 
 /* ---- heddle's networks ------------------------------------------------------- */
@@ -68,7 +70,8 @@ bool live_settings_can_follow(json_t *cached, json_t *current)
 /* The chained plugins that follow, built in or not. */
 static const struct live_part {
 	const char *type;
-	const char *fixed; /* keys that keep the value of the ADD, as word_in_list() takes them */
+	const char
+		*fixed_keys; /* keys that keep the value of the ADD, as word_in_list() takes them */
 	bool can_be_added;
 } parts[] = {
 	/* Docker's driver sets routedSources for its own endpoints. */
@@ -135,7 +138,7 @@ static void follow_part(json_t *conf, const json_t *current, const struct live_p
 		from = json_array_get(want, i);
 		if (from ? has_same_json_string(to, from, "backend")
 			 : strcmp(part->type, "bandwidth") == 0)
-			replace_live_keys(to, from, part->fixed);
+			replace_live_keys(to, from, part->fixed_keys);
 	}
 	for (; part->can_be_added && (from = json_array_get(want, i)); i++) {
 		if (json_object_get(from, "type"))
@@ -201,12 +204,13 @@ bool live_settings_share_firewall(json_t *conf, json_t *other)
 {
 	const json_t *a = live_settings_get_interface_plugin(conf);
 	const json_t *b = live_settings_get_interface_plugin(other);
-	const struct firewall_conf own = conflist_get_firewall(conf);
-	const struct firewall_conf theirs = conflist_get_firewall(other);
+	const struct firewall_conf firewall = conflist_get_firewall(conf);
+	const struct firewall_conf other_firewall = conflist_get_firewall(other);
 
-	return own.exists && theirs.exists && strcmp(json_text(a, "type"), "bridge") == 0 &&
+	return firewall.exists && other_firewall.exists &&
+	       strcmp(json_text(a, "type"), "bridge") == 0 &&
 	       live_settings_can_follow(conf, other) && has_same_json_value(a, b, "vlan") &&
-	       !own.uses_iptables && !theirs.uses_iptables;
+	       !firewall.uses_iptables && !other_firewall.uses_iptables;
 }
 
 bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge)
@@ -214,25 +218,27 @@ bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge
 	const struct firewall_conf a = conflist_get_firewall(conf);
 	const struct firewall_conf b = conflist_get_firewall(other);
 	const bool is_closed = a.closes_unpublished || b.closes_unpublished;
-	json_t *own = conflist_find_plugin(conf, "firewall");
-	const json_t *theirs = conflist_find_plugin(other, "firewall");
+	json_t *firewall = conflist_find_plugin(conf, "firewall");
+	const json_t *other_firewall = conflist_find_plugin(other, "firewall");
 
-	if (!has_same_json_value(own, theirs, "fastpath") || (a.wants_fastpath && b.is_internal))
-		(void)json_object_set_new(own, "fastpath", json_false());
+	if (!has_same_json_value(firewall, other_firewall, "fastpath") ||
+	    (a.wants_fastpath && b.is_internal))
+		(void)json_object_set_new(firewall, "fastpath", json_false());
 	if (is_lan_bridge && (a.isolation != b.isolation || a.is_internal != b.is_internal))
 		return false;
 	if (b.isolation > a.isolation)
-		(void)json_object_set_new(own, "ingressPolicy",
-					  json_string(json_text(theirs, "ingressPolicy")));
-	(void)json_object_set_new(own, "unpublished", json_string(is_closed ? "closed" : "open"));
-	(void)json_object_set_new(own, "hairpin",
+		(void)json_object_set_new(firewall, "ingressPolicy",
+					  json_string(json_text(other_firewall, "ingressPolicy")));
+	(void)json_object_set_new(firewall, "unpublished",
+				  json_string(is_closed ? "closed" : "open"));
+	(void)json_object_set_new(firewall, "hairpin",
 				  json_boolean(!a.blocks_hairpin && !b.blocks_hairpin));
-	if (!has_same_json_value(own, theirs, "iccExcept"))
-		(void)json_object_del(own, "iccExcept");
+	if (!has_same_json_value(firewall, other_firewall, "iccExcept"))
+		(void)json_object_del(firewall, "iccExcept");
 	if (b.is_internal)
-		(void)json_object_set_new(own, "internal", json_true());
+		(void)json_object_set_new(firewall, "internal", json_true());
 	if (b.is_strict)
-		(void)json_object_set_new(own, "strict", json_true());
+		(void)json_object_set_new(firewall, "strict", json_true());
 
 	return true;
 }

@@ -27,29 +27,30 @@ bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, str
 	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	char network[OWNER_TAG_SIZE], id[OWNER_TAG_SIZE], ifname[OWNER_TAG_SIZE];
-	char first[OWNER_TAG_SIZE] = "";
+	char first_id[OWNER_TAG_SIZE] = "";
 
 	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
 		(void)link_list_all(inside, &links, NULL);
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		struct owner owner;
-		struct link outer;
+		struct link host_end;
 
 		if (links.list[i].type != ARPHRD_ETHER)
 			continue;
-		if (!find_host_end(&host, &links.list[i], &outer) ||
-		    sscanf(owner_tag_description(outer.alias), "%128s %128s %128s", network, id,
+		if (!find_host_end(&host, &links.list[i], &host_end) ||
+		    sscanf(owner_tag_description(host_end.alias), "%128s %128s %128s", network, id,
 			   ifname) != 3)
 			return false;
 		/* The names in a long tag are truncated, so verify them by the hash. */
 		owner_init_attachment_tags(&owner, network, id, ifname);
-		if (!owner_tag_matches(&owner, outer.alias, strlen(outer.alias)) ||
-		    (*first && strcmp(first, id) != 0))
+		if (!owner_tag_matches(&owner, host_end.alias, strlen(host_end.alias)) ||
+		    (*first_id && strcmp(first_id, id) != 0))
 			return false;
-		strcpy(first, id);
+		strcpy(first_id, id);
 	}
 
-	return *first && cache_load_attachments(env, NULL, first, ret, NULL) == 0 && ret->n > 0;
+	return *first_id && cache_load_attachments(env, NULL, first_id, ret, NULL) == 0 &&
+	       ret->count > 0;
 }
 
 static bool has_owner_tag(const struct link *link)
@@ -61,7 +62,7 @@ static bool has_owner_tag(const struct link *link)
 
 static bool has_interface(const struct cache *entries, const char *ifname)
 {
-	for (size_t i = 0; i < entries->n; i++)
+	for (size_t i = 0; i < entries->count; i++)
 		if (strcmp(cache_entry_container_ifname(&entries->entries[i]), ifname) == 0)
 			return true;
 
@@ -77,17 +78,17 @@ int netns_attachments_load_others(const struct host_paths *env, int netns, struc
 	int r = link_list_all(inside, &links, e);
 	bool has_others = false;
 
-	for (size_t i = 0; i < links.n && !has_others; i++) {
+	for (size_t i = 0; i < links.count && !has_others; i++) {
 		const struct link *link = &links.list[i];
-		struct link outer;
+		struct link host_end;
 
 		has_others = !has_interface(own, link->name) &&
 			     (has_owner_tag(link) ||
-			      (find_host_end(&host, link, &outer) && has_owner_tag(&outer)));
+			      (find_host_end(&host, link, &host_end) && has_owner_tag(&host_end)));
 	}
 	if (has_others)
 		r = cache_load_attachments(env, NULL, NULL, &all, e);
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (!cache_has_attachment(own, &all.entries[i]) &&
 		    cache_entry_is_in_netns(&all.entries[i], netns))
 			cache_add_copy(ret, &all.entries[i]);

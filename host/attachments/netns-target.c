@@ -76,7 +76,7 @@ static void identify_netns(const char *text, struct target *t)
 int netns_target_open(const char *text, struct target *ret, struct err *e)
 {
 	AUTO(netns_target_close) struct target t = TARGET_NONE;
-	AUTO_FD int own = -1;
+	AUTO_FD int own_netns = -1;
 
 	if (strchr(text, '/'))
 		t.path = xstrdup(text);
@@ -95,10 +95,10 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 					 text);
 	if (t.fd < 0)
 		return t.fd;
-	own = netns_open_self(e);
-	if (own < 0)
-		return own;
-	if (netns_same(own, t.fd))
+	own_netns = netns_open_self(e);
+	if (own_netns < 0)
+		return own_netns;
+	if (netns_same(own_netns, t.fd))
 		return err_cni(e, CNI_E_NETNS,
 			       "%s is in the network namespace of the host itself: there is "
 			       "nothing to attach",
@@ -112,18 +112,18 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 
 int netns_create_anonymous(struct err *e)
 {
-	AUTO_FD int own = netns_open_current(e);
-	AUTO_FD int made = -1;
+	AUTO_FD int own_netns = netns_open_current(e);
+	AUTO_FD int new_netns = -1;
 	int r;
 
-	if (own < 0)
-		return own;
+	if (own_netns < 0)
+		return own_netns;
 	if (unshare(CLONE_NEWNET) < 0)
 		return err_sys(e, errno, "make a network namespace");
-	made = netns_open_self(e);
-	r = netns_enter(own, e);
+	new_netns = netns_open_self(e);
+	r = netns_enter(own_netns, e);
 	if (r < 0)
 		abort(); /* everything else would run in the wrong namespace */
 
-	return made < 0 ? made : MOVE_FD(made);
+	return new_netns < 0 ? new_netns : MOVE_FD(new_netns);
 }

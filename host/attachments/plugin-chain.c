@@ -40,7 +40,7 @@ static int negotiate_cni_version(const struct host_paths *env, const struct conf
 	memcpy(versions, conf->versions, sizeof(versions));
 	for (int v = 0; v < CNI_N_VERSIONS; v++)
 		n += versions[v];
-	for (size_t i = 0; n > 1 && i < conf->n; i++) {
+	for (size_t i = 0; n > 1 && i < conf->n_plugins; i++) {
 		const char *type = conf->plugins[i].type;
 		bool supported[CNI_N_VERSIONS] = { false };
 		char path[PATH_MAX];
@@ -124,8 +124,8 @@ struct chain_call {
 	const struct conflist *conf;
 	enum cni_command command;
 	enum cni_version version;
-	const struct chain_attachment *a; /* NULL: GC and STATUS */
-	const char *args;		  /* CNI_ARGS, NULL: none */
+	const struct chain_attachment *attachment; /* NULL: GC and STATUS */
+	const char *args;			   /* CNI_ARGS, NULL: none */
 	struct chain_input input;
 	size_t n_added; /* plugins whose ADD was done */
 };
@@ -140,7 +140,7 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 		conflist_build_plugin_config(call->conf, i, call->version, &call->input);
 	AUTO_FREE char *text = json_dumps(conf, JSON_COMPACT);
 	char path[PATH_MAX];
-	struct exec x = {
+	struct exec exec = {
 		.path = path,
 		.name = call->conf->plugins[i].type,
 		.command = call->command,
@@ -153,23 +153,23 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 	};
 	int r;
 
-	x.env.strict_check = true;
-	if (call->a) {
-		x.container_id = call->a->container_id;
-		x.ifname = call->a->ifname;
-		x.netns = call->a->netns;
+	exec.env.strict_check = true;
+	if (call->attachment) {
+		exec.container_id = call->attachment->container_id;
+		exec.ifname = call->attachment->ifname;
+		exec.netns = call->attachment->netns;
 	}
-	r = plugin_find(call->env, x.name, path, e);
+	r = plugin_find(call->env, exec.name, path, e);
 
-	return r < 0 ? r : exec_plugin(&x, ret, ret_len, e);
+	return r < 0 ? r : exec_plugin(&exec, ret, ret_len, e);
 }
 
 /* ---- results ------------------------------------------------------------- */
 
-/* Runs ADD of each with the previous result; @call->input.prev is owned, and becomes the last. */
+/* Runs ADD of each with the previous result; @call->input.prev_result is owned, and becomes the last. */
 static int chain_run_cni_add(struct chain_call *call, struct err *e)
 {
-	for (size_t i = 0; i < call->conf->n; i++) {
+	for (size_t i = 0; i < call->conf->n_plugins; i++) {
 		AUTO_FREE char *text = NULL;
 		AUTO_JSON json_t *doc = NULL;
 		json_t *result = NULL;
@@ -183,8 +183,8 @@ static int chain_run_cni_add(struct chain_call *call, struct err *e)
 			r = convert_result_version(doc, call->version, &result, e);
 		if (r < 0)
 			return err_wrap(e, r, "output of %s", call->conf->plugins[i].type);
-		json_decref(call->input.prev);
-		call->input.prev = result;
+		json_decref(call->input.prev_result);
+		call->input.prev_result = result;
 		call->n_added = i + 1;
 	}
 
@@ -198,17 +198,18 @@ static int chain_run_cni_add(struct chain_call *call, struct err *e)
  */
 static int chain_run_cni_del(const struct chain_call *call, struct err *e)
 {
-	int first = 0;
+	int first_error = 0;
 
-	for (size_t i = call->conf->n; i-- > 0 && (first == 0 || call->a->force);) {
+	for (size_t i = call->conf->n_plugins;
+	     i-- > 0 && (first_error == 0 || call->attachment->force);) {
 		struct err step = { 0 };
 		int r = chain_run_plugin(call, i, NULL, NULL, &step);
 		bool refused = i >= call->n_added && r != -EINTR && r != -ETIMEDOUT;
 
-		first = err_keep_first(first, e, refused ? 0 : r, &step);
+		first_error = err_keep_first(first_error, e, refused ? 0 : r, &step);
 	}
 
-	return first;
+	return first_error;
 }
 
 /* CHECK and STATUS stop at the first failure. */
@@ -216,7 +217,7 @@ static int run_plugins_in_order(const struct chain_call *call, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < call->conf->n; i++)
+	for (size_t i = 0; r == 0 && i < call->conf->n_plugins; i++)
 		r = chain_run_plugin(call, i, NULL, NULL, e);
 
 	return r;
@@ -241,20 +242,20 @@ static struct cache_entry make_cache_entry(const char *network, const struct cha
 		.ifname = (char *)(uintptr_t)a->ifname,
 		.netns = (char *)(uintptr_t)a->netns,
 		.capability_args = a->capability_args,
-		.heddle = a->heddle,
+		.metadata = a->metadata,
 	};
 }
 
 static int write_cache_entry(const struct chain_call *call, json_t *conf, struct err *e)
 {
-	struct cache_entry entry = make_cache_entry(call->conf->name, call->a);
+	struct cache_entry entry = make_cache_entry(call->conf->name, call->attachment);
 	AUTO_JSON json_t *args = cni_args_to_json(call->args ? call->args : "");
 
 	if (!args)
 		return err_msg(e, EINVAL, "CNI_ARGS %s: not UTF-8", call->args);
 	entry.conf = conf;
 	entry.args = json_array_size(args) > 0 ? args : NULL;
-	entry.result = call->input.prev;
+	entry.result = call->input.prev_result;
 
 	return cache_write_attachment(call->env, &entry, e);
 }
@@ -280,10 +281,10 @@ static int chain_prepare_cni_add(const struct host_paths *env, const struct conf
 			       a->container_id, conf->name, a->ifname);
 	if (r == 0)
 		r = cache_check_name_collision(env, conf->name, a->container_id, a->ifname, e);
-	for (size_t i = 0; r == 0 && i < conf->n; i++) {
+	for (size_t i = 0; r == 0 && i < conf->n_plugins; i++) {
 		r = plugin_find(env, conf->plugins[i].type, path, e);
 		/* No warning if the user chose the directories. */
-		if (r == 0 && env->default_plugins && !plugin_is_heddle(path))
+		if (r == 0 && env->is_default_plugin_path && !plugin_is_heddle(path))
 			notice_warn("network %s: its plugin %s is not heddle's: running %s",
 				    conf->name, conf->plugins[i].type, path);
 	}
@@ -299,15 +300,15 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 		.env = env,
 		.conf = &conf,
 		.command = CNI_ADD,
-		.a = a,
+		.attachment = a,
 		.args = a->args,
 		.input.capability_args = a->capability_args,
 	};
 	int r = conflist_parse(net->conf, &conf, e);
 	struct cache_entry entry;
-	AUTO_FD int hold = -1;
+	AUTO_FD int network_lock = -1;
 
-	if (r == 0 && (r = store_hold_network(net, &hold, e)) < 0)
+	if (r == 0 && (r = store_hold_network(net, &network_lock, e)) < 0)
 		return r;
 	if (r == 0)
 		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
@@ -321,16 +322,16 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 		r = write_cache_entry(&call, net->conf, e);
 	if (r < 0) {
 		/* If DEL fails, the cached result stays. */
-		entry = make_cache_entry(call.conf->name, call.a);
+		entry = make_cache_entry(call.conf->name, call.attachment);
 		call.command = CNI_DEL;
 		if (chain_run_cni_del(&call, NULL) == 0)
 			(void)cache_remove_attachment(call.env, &entry, NULL);
-		json_decref(call.input.prev);
+		json_decref(call.input.prev_result);
 		return err_wrap(e, r, "network %s", net->name);
 	}
 	if (ret)
-		*ret = json_incref(call.input.prev);
-	json_decref(call.input.prev);
+		*ret = json_incref(call.input.prev_result);
+	json_decref(call.input.prev_result);
 
 	return 0;
 }
@@ -349,64 +350,64 @@ struct chain_attachment chain_attachment_from_entry(const struct cache_entry *en
 
 /* Data of an attachment, from the cache and from the caller. */
 struct attachment_state {
-	bool cached;
+	bool is_cached;
 	struct cache_entry entry; /* owned */
 	struct conflist conf;	  /* of the entry's document, or the network's */
 	char *args;		  /* owned */
-	json_t *prev;		  /* owned, NULL: none */
+	json_t *prev_result;	  /* owned, NULL: none */
 };
 
-static void cached_attachment_clear(struct attachment_state *k)
+static void cached_attachment_clear(struct attachment_state *state)
 {
-	conflist_clear(&k->conf);
-	cache_entry_clear(&k->entry);
-	free(k->args);
-	json_decref(k->prev);
+	conflist_clear(&state->conf);
+	cache_entry_clear(&state->entry);
+	free(state->args);
+	json_decref(state->prev_result);
 }
 
 static int load_cached_attachment(const struct host_paths *env, const struct network *net,
 				  const char *network, const struct chain_attachment *a,
-				  struct attachment_state *k, struct err *e)
+				  struct attachment_state *state, struct err *e)
 {
 	json_t *doc;
-	int r = load_cache_entry(env, network, a, &k->entry, e);
+	int r = load_cache_entry(env, network, a, &state->entry, e);
 
 	if (r < 0)
 		return r;
-	k->cached = r > 0;
-	doc = a->conf ? a->conf : k->entry.conf ? k->entry.conf : net ? net->conf : NULL;
+	state->is_cached = r > 0;
+	doc = a->conf ? a->conf : state->entry.conf ? state->entry.conf : net ? net->conf : NULL;
 	if (!doc)
 		return err_sys(e, ENOENT, "no such network, and no cached configuration of it");
-	k->args = k->entry.args ? cni_args_from_json(k->entry.args)
-				: xstrdup(a->args ? a->args : "");
+	state->args = state->entry.args ? cni_args_from_json(state->entry.args)
+					: xstrdup(a->args ? a->args : "");
 
-	return conflist_parse(doc, &k->conf, e);
+	return conflist_parse(doc, &state->conf, e);
 }
 
 static void init_chain_call_from_cache(const struct host_paths *env,
-				       const struct attachment_state *k,
+				       const struct attachment_state *state,
 				       const struct chain_attachment *a, struct chain_call *ret)
 {
 	*ret = (struct chain_call){
 		.env = env,
-		.conf = &k->conf,
-		.n_added = k->conf.n,
-		.a = a,
-		.args = k->args,
-		.input.capability_args = k->entry.capability_args ? k->entry.capability_args
-								  : a->capability_args,
+		.conf = &state->conf,
+		.n_added = state->conf.n_plugins,
+		.attachment = a,
+		.args = state->args,
+		.input.capability_args = state->entry.capability_args ? state->entry.capability_args
+								      : a->capability_args,
 	};
 }
 
 /* Sets prevResult, which DEL and CHECK get since CNI 0.4.0. */
-static int set_prev_result(struct chain_call *call, struct attachment_state *k, struct err *e)
+static int set_prev_result(struct chain_call *call, struct attachment_state *state, struct err *e)
 {
 	int r;
 
-	if (!k->entry.result || call->version < CNI_0_4_0)
+	if (!state->entry.result || call->version < CNI_0_4_0)
 		return 0;
-	r = convert_result_version(k->entry.result, call->version, &k->prev, e);
-	call->input.prev = k->prev;
+	r = convert_result_version(state->entry.result, call->version, &state->prev_result, e);
+	call->input.prev_result = state->prev_result;
 
 	return r;
 }
@@ -416,18 +417,18 @@ int plugin_chain_run_del(const struct host_paths *env, const struct network *net
 {
 	const char *network = net ? net->name : a->network;
 	const struct cache_entry entry = make_cache_entry(network, a);
-	AUTO(cached_attachment_clear) struct attachment_state k = { 0 };
+	AUTO(cached_attachment_clear) struct attachment_state state = { 0 };
 	struct chain_call call;
-	int r = load_cached_attachment(env, net, network, a, &k, e);
+	int r = load_cached_attachment(env, net, network, a, &state, e);
 
 	if (r == 0) {
-		init_chain_call_from_cache(env, &k, a, &call);
+		init_chain_call_from_cache(env, &state, a, &call);
 		call.command = CNI_DEL;
-		r = cni_version_for_result(env, &k.conf, k.entry.result, &call.version, e);
+		r = cni_version_for_result(env, &state.conf, state.entry.result, &call.version, e);
 	}
 	if (r == 0) {
 		/* Run DEL without prevResult if the cached result is unreadable. */
-		(void)set_prev_result(&call, &k, NULL);
+		(void)set_prev_result(&call, &state, NULL);
 		r = chain_run_cni_del(&call, e);
 	}
 	if (r == 0)
@@ -440,25 +441,25 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 			   const struct chain_attachment *a, struct err *e)
 {
 	const char *network = net ? net->name : a->network;
-	AUTO(cached_attachment_clear) struct attachment_state k = { 0 };
+	AUTO(cached_attachment_clear) struct attachment_state state = { 0 };
 	struct chain_call call;
-	int r = load_cached_attachment(env, net, network, a, &k, e);
+	int r = load_cached_attachment(env, net, network, a, &state, e);
 
-	if (r == 0 && k.conf.disable_check)
+	if (r == 0 && state.conf.disable_check)
 		return 0;
-	if (r == 0 && !k.entry.result)
+	if (r == 0 && !state.entry.result)
 		r = err_msg(e, ENOENT, "%s is not attached with interface %s: no result is cached",
 			    a->container_id, a->ifname);
 	if (r == 0) {
-		init_chain_call_from_cache(env, &k, a, &call);
+		init_chain_call_from_cache(env, &state, a, &call);
 		call.command = CNI_CHECK;
-		r = cni_version_for_result(env, &k.conf, k.entry.result, &call.version, e);
+		r = cni_version_for_result(env, &state.conf, state.entry.result, &call.version, e);
 	}
 	if (r == 0 && call.version < CNI_0_4_0)
 		r = err_msg(e, ENOTSUP, "its cniVersion is %s, but CHECK needs 0.4.0 or later",
 			    cni_version_str(call.version));
 	if (r == 0)
-		r = set_prev_result(&call, &k, e);
+		r = set_prev_result(&call, &state, e);
 	if (r == 0)
 		r = run_plugins_in_order(&call, e);
 
@@ -473,7 +474,7 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 	const bool is_ours = net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN;
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	struct chain_call call = {
-		.env = env, .conf = &conf, .command = CNI_GC, .input.valid = valid
+		.env = env, .conf = &conf, .command = CNI_GC, .input.valid_attachments = valid
 	};
 	int r = conflist_parse(net->conf, &conf, e);
 
@@ -487,7 +488,7 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 		return err_wrap(e, r, "network %s", net->name);
 
 	/* Run GC of every plugin, even if one fails. */
-	for (size_t i = 0; call.version >= CNI_1_1_0 && i < conf.n; i++) {
+	for (size_t i = 0; call.version >= CNI_1_1_0 && i < conf.n_plugins; i++) {
 		struct err step = { 0 };
 		int next = chain_run_plugin(&call, i, NULL, NULL, &step);
 
@@ -513,9 +514,9 @@ int plugin_chain_run_status(const struct host_paths *env, const struct network *
 
 /* ---- chain-repair ------------------------------------------------------------------- */
 
-/* Runs REPAIR or CHECK of plugin @i.  @found: gets the difference that it reports */
+/* Runs REPAIR or CHECK of plugin @i.  @differences: gets the difference that it reports */
 static int chain_repair_plugin(struct chain_call *call, const struct cache_entry *entry, size_t i,
-			       enum repair_mode how, json_t *found, struct err *e)
+			       enum repair_mode mode, json_t *differences, struct err *e)
 {
 	const char *type = call->conf->plugins[i].type, *difference;
 	AUTO_JSON json_t *prev = NULL, *doc = NULL;
@@ -526,7 +527,7 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	int r = plugin_find(call->env, type, path, e);
 	const bool is_ours = r == 0 && plugin_is_heddle(path);
 
-	if (r < 0 || (!is_ours && how == REPAIR_OURS))
+	if (r < 0 || (!is_ours && mode == REPAIR_OURS))
 		return r;
 	/* Results of the newest version have all data of the older ones. */
 	call->version = CNI_1_1_0;
@@ -534,18 +535,18 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 						     &call->version, e)) < 0 ||
 			 call->version < CNI_0_4_0 || call->conf->disable_check))
 		return r;
-	call->command = is_ours && how != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
+	call->command = is_ours && mode != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
 	r = convert_result_version(entry->result, call->version, &prev, &why);
-	call->input.prev = prev;
+	call->input.prev_result = prev;
 	if (r == 0 && call->command == CNI_CHECK)
 		r = chain_run_plugin(call, i, NULL, NULL, &why);
 	else if (r == 0 && (r = chain_run_plugin(call, i, &text, &len, &why)) == 0 && len > 0)
 		r = jn_parse(text, len, &doc, &why);
-	difference = r < 0 && how == REPAIR_DRY_RUN && why.cni == CNI_E_CHECK
+	difference = r < 0 && mode == REPAIR_DRY_RUN && why.cni_code == CNI_E_CHECK
 			     ? (*why.details ? why.details : why.msg)
 			     : json_string_value(json_object_get(doc, "repaired"));
 	if (difference)
-		return json_array_append_new(found, json_string(difference)) < 0
+		return json_array_append_new(differences, json_string(difference)) < 0
 			       ? err_msg(e, EINVAL,
 					 "cannot report the repair: a name or message is not UTF-8")
 			       : 0;
@@ -560,7 +561,7 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 }
 
 int plugin_chain_run_repair(const struct host_paths *env, const struct cache_entry *entry,
-			    enum repair_mode how, json_t *ret, struct err *e)
+			    enum repair_mode mode, json_t *ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	AUTO_FREE char *args = cni_args_from_json(entry->args);
@@ -570,7 +571,7 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 	struct chain_call call = { .env = &call_env,
 				   .conf = &conf,
-				   .a = &a,
+				   .attachment = &a,
 				   .args = args,
 				   .input.capability_args = entry->capability_args };
 	int r;
@@ -580,10 +581,10 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 			       entry->ifname);
 	r = conflist_parse(entry->conf, &conf, e);
 	/* Continue after a failure, so that ports and isolation are restored in any case. */
-	for (size_t i = 0; i < conf.n; i++) {
+	for (size_t i = 0; i < conf.n_plugins; i++) {
 		struct err next = { 0 };
 
-		r = err_keep_first(r, e, chain_repair_plugin(&call, entry, i, how, ret, &next),
+		r = err_keep_first(r, e, chain_repair_plugin(&call, entry, i, mode, ret, &next),
 				   &next);
 	}
 

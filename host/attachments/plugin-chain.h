@@ -58,7 +58,7 @@ struct chain_plugin {
 struct conflist {
 	const char *name; /* borrowed from the document, like all strings */
 	struct chain_plugin *plugins;
-	size_t n;		       /* 1 or more */
+	size_t n_plugins;	       /* 1 or more */
 	bool versions[CNI_N_VERSIONS]; /* those that the config allows; at least one */
 	bool disable_check, disable_gc;
 };
@@ -84,9 +84,9 @@ bool conflist_has_capability(const struct conflist *conf, const char *capability
 
 /* The input that differs between calls; each may be NULL.  All borrowed. */
 struct chain_input {
-	json_t *prev;		 /* prevResult */
-	json_t *capability_args; /* a plugin receives those of its capabilities */
-	json_t *valid;		 /* array of {"containerID", "ifname"}, for GC */
+	json_t *prev_result;	   /* prevResult */
+	json_t *capability_args;   /* a plugin receives those of its capabilities */
+	json_t *valid_attachments; /* array of {"containerID", "ifname"}, for GC */
 };
 
 /**
@@ -110,7 +110,7 @@ struct chain_attachment {
 	json_t *capability_args; /* {"ips": [...], "mac": ..., "portMappings": [...]}, borrowed;
 				    NULL: none */
 	json_t *conf;		 /* replaces the cached conflist, borrowed; NULL: none */
-	json_t *heddle;		 /* kept in the cache, borrowed; NULL: nothing */
+	json_t *metadata;	 /* kept in the cache, borrowed; NULL: nothing */
 	bool force;		 /* DEL of all plugins, also after one has failed */
 };
 
@@ -177,6 +177,6 @@ enum repair_mode {
  * a plugin.
  */
 int plugin_chain_run_repair(const struct host_paths *env, const struct cache_entry *entry,
-			    enum repair_mode how, json_t *ret, struct err *e);
+			    enum repair_mode mode, json_t *ret, struct err *e);
 
 #endif

@@ -36,7 +36,7 @@ int plugin_query_cni_versions(const struct host_paths *env, const char *type, co
 			      int timeout_ms, bool ret[CNI_N_VERSIONS], struct err *e)
 {
 	static const char config[] = "{\"cniVersion\":\"1.1.0\"}";
-	const struct exec x = {
+	const struct exec exec = {
 		.path = path,
 		.name = type,
 		.command = CNI_VERSION,
@@ -56,7 +56,7 @@ int plugin_query_cni_versions(const struct host_paths *env, const char *type, co
 	size_t len, i;
 	int r;
 
-	r = exec_plugin(&x, &text, &len, e);
+	r = exec_plugin(&exec, &text, &len, e);
 	if (r < 0)
 		return r;
 	r = jn_parse(text, len, &doc, e);

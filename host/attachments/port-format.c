@@ -13,18 +13,19 @@
 
 static uint64_t get_port_number(const struct jnode *mapping, const char *key)
 {
-	struct jnode n;
+	struct jnode node;
 	uint64_t number;
 
-	return jn_get(mapping, key, &n) && jn_uint(&n, 0, UINT16_MAX, &number, NULL) == 0 ? number
-											  : 0;
+	return jn_get(mapping, key, &node) && jn_uint(&node, 0, UINT16_MAX, &number, NULL) == 0
+		       ? number
+		       : 0;
 }
 
 /* Consecutive ports of the host, forwarded to as many of the container. */
 struct port_range {
 	char host[IP_STRLEN + 4]; /* "127.0.0.1:", "[::1]:", or "" for every address */
 	char proto[9];
-	uint64_t host_port, port, n; /* n 0: none */
+	uint64_t host_port, port, count; /* n 0: none */
 };
 
 static bool parse_port_mapping(const struct jnode *mapping, struct port_range *ret)
@@ -32,17 +33,17 @@ static bool parse_port_mapping(const struct jnode *mapping, struct port_range *r
 	const char *proto = "tcp", *host;
 	char text[IP_STRLEN];
 	struct ip_addr ip;
-	struct jnode n;
+	struct jnode node;
 
 	*ret = (struct port_range){
 		.host_port = get_port_number(mapping, "hostPort"),
 		.port = get_port_number(mapping, "containerPort"),
-		.n = 1,
+		.count = 1,
 	};
-	if (jn_get(mapping, "protocol", &n) && json_string_length(n.json) > 0)
-		proto = json_string_value(n.json);
+	if (jn_get(mapping, "protocol", &node) && json_string_length(node.json) > 0)
+		proto = json_string_value(node.json);
 	snprintf(ret->proto, sizeof(ret->proto), "%s", proto);
-	if (jn_get(mapping, "hostIP", &n) && jn_str(&n, &host, NULL) == 0 &&
+	if (jn_get(mapping, "hostIP", &node) && jn_str(&node, &host, NULL) == 0 &&
 	    ip_parse(host, &ip) == 0 && !ip_is_unspecified(&ip))
 		snprintf(ret->host, sizeof(ret->host),
 			 ip.family == AF_INET6 ? "[%s]:" : "%s:", ip_str(&ip, text));
@@ -52,8 +53,8 @@ static bool parse_port_mapping(const struct jnode *mapping, struct port_range *r
 
 static bool extends_port_range(const struct port_range *range, const struct port_range *next)
 {
-	return range->n > 0 && next->host_port == range->host_port + range->n &&
-	       next->port == range->port + range->n && strcmp(range->host, next->host) == 0 &&
+	return range->count > 0 && next->host_port == range->host_port + range->count &&
+	       next->port == range->port + range->count && strcmp(range->host, next->host) == 0 &&
 	       strcmp(range->proto, next->proto) == 0;
 }
 
@@ -72,11 +73,11 @@ static int append_port_range_string(const struct port_range *range, json_t *text
 {
 	char text[128], host[24], container[24];
 
-	if (range->n == 0)
+	if (range->count == 0)
 		return 0;
 	snprintf(text, sizeof(text), "%s%s->%s/%s", range->host,
-		 format_port_range(range->host_port, range->n, host),
-		 format_port_range(range->port, range->n, container), range->proto);
+		 format_port_range(range->host_port, range->count, host),
+		 format_port_range(range->port, range->count, container), range->proto);
 
 	return json_array_append_new(texts, json_string(text));
 }
@@ -85,7 +86,7 @@ json_t *port_mappings_format(const json_t *mappings)
 {
 	const struct jnode list = jn_root((json_t *)(uintptr_t)mappings);
 	AUTO_JSON json_t *texts = json_array();
-	struct port_range range = { .n = 0 };
+	struct port_range range = { .count = 0 };
 
 	for (size_t i = 0; i < jn_count(&list); i++) {
 		const struct jnode mapping = jn_item(&list, i);
@@ -94,7 +95,7 @@ json_t *port_mappings_format(const json_t *mappings)
 		if (!parse_port_mapping(&mapping, &next))
 			continue;
 		if (extends_port_range(&range, &next)) {
-			range.n++;
+			range.count++;
 			continue;
 		}
 		if (append_port_range_string(&range, texts) < 0)

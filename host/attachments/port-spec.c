@@ -84,11 +84,11 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 	}
 	if (proto && port_parse_proto(proto, &spec.proto) < 0)
 		return port_spec_error(text, e, "the protocol is not tcp, udp or sctp", proto);
-	if (decimal_parse_port_range(port, &spec.port, &spec.last) < 0)
+	if (decimal_parse_port_range(port, &spec.port, &spec.last_port) < 0)
 		return port_spec_error(
 			text, e, "the container's port is not a port or range from 1 to 65535",
 			port);
-	if (*host && decimal_parse_port_range(host, &spec.host_port, &spec.host_last) < 0)
+	if (*host && decimal_parse_port_range(host, &spec.host_port, &spec.last_host_port) < 0)
 		return port_spec_error(text, e,
 				       "the host's port is not a port or range from 1 to 65535",
 				       host);
@@ -96,7 +96,7 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 		return port_spec_error(text, e,
 				       "not an IPv4 address or an IPv6 address in brackets",
 				       host_ip);
-	if (spec.host_port && spec.last != spec.port && port_spec_needs_host_port(&spec))
+	if (spec.host_port && spec.last_port != spec.port && port_spec_needs_host_port(&spec))
 		return port_spec_error(text, e, "the ranges of host and container differ in length",
 				       text);
 	*ret = spec;
@@ -113,7 +113,7 @@ void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, 
 
 	if (ip_is_set(&spec->host_ip))
 		(void)json_object_set_new(entry, "hostIP", json_string(ip_str(&spec->host_ip, ip)));
-	if (spec->direct)
+	if (spec->is_direct)
 		(void)json_object_set_new(entry, "direct", json_true());
 	(void)json_array_append_new(list, entry);
 }

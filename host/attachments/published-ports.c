@@ -32,9 +32,9 @@
 
 void host_ports_release(struct host_ports *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		cleanup_fd(&p->chosen[i].fd);
-	free(p->chosen);
+	for (size_t i = 0; i < p->count; i++)
+		cleanup_fd(&p->items[i].fd);
+	free(p->items);
 	json_decref(p->mappings);
 	*p = (struct host_ports){ 0 };
 }
@@ -44,7 +44,7 @@ void host_ports_release(struct host_ports *p)
 /* A host port of a cached attachment. */
 struct publication {
 	struct publish_port port;
-	size_t entry; /* index into the cache */
+	size_t entry_index; /* index into the cache */
 };
 
 enum holder_state { HOLDER_UNCHECKED, HOLDER_MAY_BE_ALIVE, HOLDER_DEAD };
@@ -54,7 +54,7 @@ struct publications {
 	struct cache cache;
 	enum holder_state *holders; /* for each entry of @cache */
 	struct publication *list;
-	size_t n;
+	size_t count;
 };
 
 static void publications_clear(struct publications *all)
@@ -66,23 +66,24 @@ static void publications_clear(struct publications *all)
 
 static int load_publications(const struct host_paths *env, struct publications *all, struct err *e)
 {
-	const struct ip_addr every = { 0 };
+	const struct ip_addr any_address = { 0 };
 	const int r = cache_load_attachments(env, NULL, NULL, &all->cache, e);
 
 	if (r < 0)
 		return r;
-	all->holders = xcalloc(all->cache.n + 1, sizeof(*all->holders));
-	for (size_t i = 0; i < all->cache.n; i++) {
+	all->holders = xcalloc(all->cache.count + 1, sizeof(*all->holders));
+	for (size_t i = 0; i < all->cache.count; i++) {
 		struct jnode root = jn_root(all->cache.entries[i].capability_args), list;
 		AUTO_FREE struct publish_port *ports = NULL;
 		size_t n = 0;
 
 		if (!root.json || !jn_get(&root, "portMappings", &list) ||
-		    portmappings_parse(&list, &every, &ports, &n, NULL) < 0 || n == 0)
+		    portmappings_parse(&list, &any_address, &ports, &n, NULL) < 0 || n == 0)
 			continue;
-		all->list = xreallocarray(all->list, all->n + n, sizeof(*all->list));
+		all->list = xreallocarray(all->list, all->count + n, sizeof(*all->list));
 		for (size_t k = 0; k < n; k++)
-			all->list[all->n++] = (struct publication){ .port = ports[k], .entry = i };
+			all->list[all->count++] =
+				(struct publication){ .port = ports[k], .entry_index = i };
 	}
 
 	return 0;
@@ -117,12 +118,12 @@ static bool can_share_port(const struct ip_addr *one, const struct ip_addr *othe
 static bool check_port_is_published(struct publications *all, const struct port_spec *spec,
 				    uint16_t port)
 {
-	for (size_t i = 0; i < all->n; i++) {
+	for (size_t i = 0; i < all->count; i++) {
 		const struct publication *other = &all->list[i];
 
 		if (other->port.host_port == port && other->port.proto == spec->proto &&
 		    !can_share_port(&other->port.host_ip, &spec->host_ip) &&
-		    !check_holder_is_dead(all, other->entry))
+		    !check_holder_is_dead(all, other->entry_index))
 			return true;
 	}
 
@@ -136,10 +137,10 @@ static int port_bind_address(const struct ip_addr *ip, uint8_t proto, uint16_t p
 {
 	const int type = proto == IPPROTO_UDP ? SOCK_DGRAM : SOCK_STREAM;
 	AUTO_FD int fd = socket(ip->family, type | SOCK_CLOEXEC, proto);
-	struct sockaddr_storage at;
-	const socklen_t len = ip_to_sockaddr(ip, port, &at);
+	struct sockaddr_storage addr;
+	const socklen_t len = ip_to_sockaddr(ip, port, &addr);
 
-	return fd < 0 || bind(fd, (struct sockaddr *)&at, len) < 0 ? -errno : MOVE_FD(fd);
+	return fd < 0 || bind(fd, (struct sockaddr *)&addr, len) < 0 ? -errno : MOVE_FD(fd);
 }
 
 /* On a host with IPv6, binding to :: reserves the port in both families. */
@@ -160,11 +161,11 @@ static int bind_host_port(const struct port_spec *spec, uint16_t port)
 /* ---- choosing ------------------------------------------------------------ */
 
 /* Closes the previous socket only now, so that the kernel could not choose its port again. */
-static void hold_host_port(struct host_port *c, int fd, uint16_t port)
+static void hold_host_port(struct host_port *mapping, int fd, uint16_t port)
 {
-	cleanup_fd(&c->fd);
-	c->fd = fd;
-	c->host_port = port;
+	cleanup_fd(&mapping->fd);
+	mapping->fd = fd;
+	mapping->host_port = port;
 }
 
 static int bind_error(int error, struct err *e)
@@ -178,12 +179,13 @@ static int bind_error(int error, struct err *e)
 }
 
 /* Lets the kernel choose a port that is not in @published. */
-static int choose_ephemeral_port(struct host_port *c, struct publications *published, struct err *e)
+static int choose_ephemeral_port(struct host_port *mapping, struct publications *published,
+				 struct err *e)
 {
 	for (int tries = 0; tries < KERNEL_TRIES; tries++) {
 		struct sockaddr_in6 addr = { 0 };
 		socklen_t len = sizeof(addr);
-		AUTO_FD int fd = bind_host_port(c->spec, 0);
+		AUTO_FD int fd = bind_host_port(mapping->spec, 0);
 
 		if (fd == -EADDRINUSE)
 			break;
@@ -192,8 +194,8 @@ static int choose_ephemeral_port(struct host_port *c, struct publications *publi
 		if (getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 			return bind_error(errno, e);
 		/* sockaddr_in and sockaddr_in6 have the port at the same offset. */
-		hold_host_port(c, MOVE_FD(fd), ntohs(addr.sin6_port));
-		if (!check_port_is_published(published, c->spec, c->host_port))
+		hold_host_port(mapping, MOVE_FD(fd), ntohs(addr.sin6_port));
+		if (!check_port_is_published(published, mapping->spec, mapping->host_port))
 			return 0;
 	}
 
@@ -201,12 +203,13 @@ static int choose_ephemeral_port(struct host_port *c, struct publications *publi
 }
 
 /* Chooses the next port of the spec's range that is not in @published, and can be bound. */
-static int choose_port_of_range(struct host_port *c, struct publications *published, struct err *e)
+static int choose_port_of_range(struct host_port *mapping, struct publications *published,
+				struct err *e)
 {
-	const struct port_spec *spec = c->spec;
-	const uint32_t first = c->host_port > 0 ? c->host_port + 1u : spec->host_port;
+	const struct port_spec *spec = mapping->spec;
+	const uint32_t first = mapping->host_port > 0 ? mapping->host_port + 1u : spec->host_port;
 
-	for (uint32_t port = first; port <= spec->host_last; port++) {
+	for (uint32_t port = first; port <= spec->last_host_port; port++) {
 		int fd;
 
 		if (check_port_is_published(published, spec, (uint16_t)port))
@@ -216,12 +219,12 @@ static int choose_port_of_range(struct host_port *c, struct publications *publis
 			continue;
 		if (fd < 0)
 			return bind_error(-fd, e);
-		hold_host_port(c, fd, (uint16_t)port);
+		hold_host_port(mapping, fd, (uint16_t)port);
 		return 0;
 	}
 
 	return err_msg(e, EADDRINUSE, "publish: every port of the host from %u to %u is in use",
-		       spec->host_port, spec->host_last);
+		       spec->host_port, spec->last_host_port);
 }
 
 /*
@@ -232,18 +235,19 @@ static int choose_host_ports(struct host_ports *p, struct publications *publishe
 {
 	int n_chosen = 0;
 
-	for (size_t i = 0; i < p->n; i++) {
-		struct host_port *c = &p->chosen[i];
+	for (size_t i = 0; i < p->count; i++) {
+		struct host_port *mapping = &p->items[i];
 		int r;
 
-		if (!port_spec_needs_host_port(c->spec))
+		if (!port_spec_needs_host_port(mapping->spec))
 			continue;
-		if (c->fd >= 0 && !check_port_is_published(published, c->spec, c->host_port))
+		if (mapping->fd >= 0 &&
+		    !check_port_is_published(published, mapping->spec, mapping->host_port))
 			continue;
-		if (c->spec->host_port == 0)
-			r = choose_ephemeral_port(c, published, e);
+		if (mapping->spec->host_port == 0)
+			r = choose_ephemeral_port(mapping, published, e);
 		else
-			r = choose_port_of_range(c, published, e);
+			r = choose_port_of_range(mapping, published, e);
 		if (r < 0)
 			return r;
 		n_chosen++;
@@ -259,8 +263,8 @@ static int allocate_host_ports(const struct host_paths *env, struct host_ports *
 	size_t n_sockets = 0;
 	int r;
 
-	for (size_t i = 0; i < p->n; i++)
-		if (port_spec_needs_host_port(p->chosen[i].spec))
+	for (size_t i = 0; i < p->count; i++)
+		if (port_spec_needs_host_port(p->items[i].spec))
 			n_sockets++;
 	if (n_sockets > 0)
 		open_file_limit_raise(n_sockets + OTHER_FILES);
@@ -288,11 +292,11 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 	int r;
 
 	for (size_t i = 0; i < n; i++)
-		total += specs[i].last - specs[i].port + 1u;
-	p.chosen = xcalloc(total, sizeof(*p.chosen));
+		total += specs[i].last_port - specs[i].port + 1u;
+	p.items = xcalloc(total, sizeof(*p.items));
 	for (size_t i = 0; i < n; i++) {
-		for (uint32_t k = 0; k <= (uint32_t)(specs[i].last - specs[i].port); k++)
-			p.chosen[p.n++] = (struct host_port){
+		for (uint32_t k = 0; k <= (uint32_t)(specs[i].last_port - specs[i].port); k++)
+			p.items[p.count++] = (struct host_port){
 				.spec = &specs[i],
 				.port = (uint16_t)(specs[i].port + k),
 				.host_port = port_spec_needs_host_port(&specs[i])
@@ -305,8 +309,8 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 	if (r < 0)
 		return r;
 	p.mappings = json_array();
-	for (size_t i = 0; i < p.n; i++)
-		port_spec_append_mapping(p.chosen[i].spec, p.chosen[i].host_port, p.chosen[i].port,
+	for (size_t i = 0; i < p.count; i++)
+		port_spec_append_mapping(p.items[i].spec, p.items[i].host_port, p.items[i].port,
 					 p.mappings);
 	*ret = p;
 	p = (struct host_ports){ 0 };
@@ -317,9 +321,9 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 /* ---- conflicts with host processes ----------------------------------------- */
 
 struct port_search {
-	const struct host_ports *p;
-	const struct publish *all;
-	struct err found;
+	const struct host_ports *ports;
+	const struct publish *publish;
+	struct err conflict;
 };
 
 /* Whether the socket @inode is the one of ours that holds the allocated @port. */
@@ -327,9 +331,9 @@ static bool is_port_reservation_socket(const struct host_ports *p, uint16_t port
 {
 	struct stat st;
 
-	for (size_t i = 0; i < p->n; i++)
-		if (p->chosen[i].host_port == port && p->chosen[i].fd >= 0 &&
-		    fstat(p->chosen[i].fd, &st) == 0 && st.st_ino == inode)
+	for (size_t i = 0; i < p->count; i++)
+		if (p->items[i].host_port == port && p->items[i].fd >= 0 &&
+		    fstat(p->items[i].fd, &st) == 0 && st.st_ino == inode)
 			return true;
 
 	return false;
@@ -347,21 +351,21 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 				      void *data)
 {
 	struct port_search *s = data;
-	char who[SOCKET_OWNER_STRLEN];
+	char process[SOCKET_OWNER_STRLEN];
 
-	if (l->proxy_pid || l->is_local || *s->found.msg ||
-	    is_port_reservation_socket(s->p, port->host_port, l->inode))
+	if (l->proxy_pid || l->is_loopback || *s->conflict.msg ||
+	    is_port_reservation_socket(s->ports, port->host_port, l->inode))
 		return false;
 	/* Earlier releases accept such a mapping, so only portmap warns of it. */
-	if (l->is_mapped && !has_ipv6_wildcard(s->all, *port))
+	if (l->is_v4_mapped && !has_ipv6_wildcard(s->publish, *port))
 		return false;
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
-	if (!socket_owner_is_program(socket_owner_describe(l->inode, who), "heddle-names"))
-		(void)err_msg(&s->found, EADDRINUSE,
+	if (!socket_owner_is_program(socket_owner_describe(l->inode, process), "heddle-names"))
+		(void)err_msg(&s->conflict, EADDRINUSE,
 			      "publish: %s" PHRASE_LISTENS_ON
 			      "%s port %u of this host, and would get no more connections: choose "
 			      "another port of the host, or use --force",
-			      who, portmappings_proto_name(port->proto), port->host_port);
+			      process, portmappings_proto_name(port->proto), port->host_port);
 
 	return true;
 }
@@ -369,13 +373,13 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 {
 	const struct jnode list = jn_root(p->mappings);
-	const struct ip_addr every = { 0 };
+	const struct ip_addr any_address = { 0 };
 	AUTO_FREE struct publish_port *ports = NULL;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct publish all = { 0 };
-	struct port_search search = { .p = p, .all = &all };
+	struct port_search search = { .ports = p, .publish = &all };
 	char text[IP_STRLEN];
-	int r = portmappings_parse(&list, &every, &ports, &all.n_ports, e);
+	int r = portmappings_parse(&list, &any_address, &ports, &all.n_ports, e);
 
 	all.ports = ports;
 	for (size_t i = 0; r == 0 && i < all.n_ports; i++) {
@@ -391,10 +395,10 @@ int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 	}
 	if (r == 0 && all.n_ports > 0)
 		r = for_each_shadowed_listener(&all, note_conflicting_listener, &search, e);
-	if (r < 0 || !*search.found.msg)
+	if (r < 0 || !*search.conflict.msg)
 		return r;
 	if (e)
-		*e = search.found;
+		*e = search.conflict;
 
 	return -EADDRINUSE;
 }

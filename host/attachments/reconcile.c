@@ -68,13 +68,13 @@ void reconcile_pass_freep(struct reconcile_pass **pass)
 	free(*pass);
 }
 
-void reconcile_report_init(struct reconcile_report *report, enum repair_mode how)
+void reconcile_report_init(struct reconcile_report *report, enum repair_mode mode)
 {
-	*report = (struct reconcile_report){ .how = how,
-					     .scope = how == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
-									 : REPAIR_SCOPE_PLAIN,
-					     .left = json_array(),
-					     .restart = json_array(),
+	*report = (struct reconcile_report){ .mode = mode,
+					     .scope = mode == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
+									  : REPAIR_SCOPE_PLAIN,
+					     .left_unchanged = json_array(),
+					     .needs_restart = json_array(),
 					     .repaired = json_array(),
 					     .failed = json_array(),
 					     .pass = reconcile_pass_create() };
@@ -84,8 +84,8 @@ void reconcile_report_clear(struct reconcile_report *report)
 {
 	json_decref(report->repaired);
 	json_decref(report->failed);
-	json_decref(report->left);
-	json_decref(report->restart);
+	json_decref(report->left_unchanged);
+	json_decref(report->needs_restart);
 	reconcile_pass_freep(&report->pass);
 }
 
@@ -120,13 +120,13 @@ void reconcile_add_network_row(json_t *rows, const struct network *net, const ch
 								    net->link ?: "-", why));
 }
 
-void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
+void reconcile_print_report_rows(FILE *out, const char *verb, const json_t *rows)
 {
 	const json_t *row;
 	size_t i;
 
 	json_array_foreach(rows, i, row)
-		escape_print_line(to, "%s %s %s of %s: %s", verb, json_text(row, "container"),
+		escape_print_line(out, "%s %s %s of %s: %s", verb, json_text(row, "container"),
 				  json_text(row, "interface"), json_text(row, "network"),
 				  json_text(row, "why"));
 }
@@ -165,17 +165,17 @@ static json_t *describe_bridge(const struct attachment_config *config)
 	const json_t *plugin = live_settings_get_interface_plugin(config->conf);
 
 	return json_pack("[s, s, O?, s?]", json_text(plugin, "type"), json_text(plugin, "bridge"),
-			 json_object_get(plugin, "firewall"), config->prune);
+			 json_object_get(plugin, "firewall"), config->prunable_parts);
 }
 
 /* If the config was edited during a repair, that repair may have undone the edit. */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, enum repair_scope scope, struct reconcile_pass *pass,
-			 json_t *found, struct err *e)
+			 enum repair_mode mode, enum repair_scope scope,
+			 struct reconcile_pass *pass, json_t *differences, struct err *e)
 {
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	struct cache_entry merged = *entry;
-	AUTO_JSON json_t *used = NULL;
+	AUTO_JSON json_t *used_conf = NULL;
 	struct host_paths call_env = *env;
 	struct owner owner;
 	int r = 0;
@@ -185,30 +185,30 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	if (origin == ORIGIN_OTHER || !reconcile_can_repair_attachment(entry))
 		return 0;
 	for (int i = 0; i < CONFIG_TRIES; i++) {
-		const size_t n_found = json_array_size(found);
+		const size_t n_found = json_array_size(differences);
 		AUTO(attachment_config_clear) struct attachment_config config = { 0 };
 		AUTO_JSON json_t *bridge = NULL;
 
 		if ((r = load_attachment_conflist(env, entry, origin, scope, &pass->networks,
 						  &config, e)) < 0 ||
-		    json_equal(config.conf, used))
+		    json_equal(config.conf, used_conf))
 			break;
 		bridge = describe_bridge(&config);
 		call_env.plugin_env.bridge_checked =
 			json_equal(bridge, json_object_get(pass->bridges, entry->network));
-		json_decref(used);
-		merged.conf = used = MOVE_PTR(config.conf);
-		call_env.plugin_env.prune = config.prune;
-		r = inside_run_repair(&call_env, &merged, how, scope, found, e);
-		if (r < 0 || (how == REPAIR_DRY_RUN && json_array_size(found) > n_found))
+		json_decref(used_conf);
+		merged.conf = used_conf = MOVE_PTR(config.conf);
+		call_env.plugin_env.pruned_parts = config.prunable_parts;
+		r = inside_run_repair(&call_env, &merged, mode, scope, differences, e);
+		if (r < 0 || (mode == REPAIR_DRY_RUN && json_array_size(differences) > n_found))
 			(void)json_object_del(pass->bridges, entry->network);
 		else
 			(void)json_object_set(pass->bridges, entry->network, bridge);
-		if (r < 0 || how == REPAIR_DRY_RUN || json_array_size(found) == n_found)
+		if (r < 0 || mode == REPAIR_DRY_RUN || json_array_size(differences) == n_found)
 			break;
 	}
 	/* Also after an error: the restriction that ends them may be in place. */
-	if (how != REPAIR_DRY_RUN) {
+	if (mode != REPAIR_DRY_RUN) {
 		AUTO(docker_endpoint_freep)
 		struct docker_endpoint *endpoint = docker_endpoint_load(entry->container_id);
 		const int synced = cross_network_sources_sync(env, &pass->networks, endpoint,
@@ -268,27 +268,28 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 {
 	int r = 0;
 
-	for (size_t i = 0; i < c->n && r == 0; i++) {
+	for (size_t i = 0; i < c->count && r == 0; i++) {
 		const struct cache_entry *entry = &c->entries[i];
-		AUTO_JSON json_t *found = json_array();
+		AUTO_JSON json_t *differences = json_array();
 		struct err why = { 0 };
-		const int done = reconcile_attachment(env, entry, report->how, report->scope,
-						      report->pass, found, &why);
+		const int outcome = reconcile_attachment(env, entry, report->mode, report->scope,
+							 report->pass, differences, &why);
 
-		report->checked += done != 0;
+		report->n_checked += outcome != 0;
 		/* For the watcher it is no failure that a container has just ended. */
-		if (done < 0 &&
-		    (report->how != REPAIR_OURS ||
+		if (outcome < 0 &&
+		    (report->mode != REPAIR_OURS ||
 		     (!is_being_detached(entry) && reconcile_can_repair_attachment(entry))))
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
-		if (done > 0 && report->scope == REPAIR_SCOPE_PLAIN)
-			r = add_row_if_closed(report->left, entry, e);
-		if (done == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
+		if (outcome > 0 && report->scope == REPAIR_SCOPE_PLAIN)
+			r = add_row_if_closed(report->left_unchanged, entry, e);
+		if (outcome == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
 		    cache_entry_has_unreachable_netns(entry))
-			r = reconcile_add_report_row(report->left, entry, RECONCILE_UNREACHABLE, e);
-		for (size_t k = 0; k < json_array_size(found) && r == 0; k++)
+			r = reconcile_add_report_row(report->left_unchanged, entry,
+						     RECONCILE_UNREACHABLE, e);
+		for (size_t k = 0; k < json_array_size(differences) && r == 0; k++)
 			r = add_repaired_row(report->repaired, entry,
-					     json_string_value(json_array_get(found, k)), e);
+					     json_string_value(json_array_get(differences, k)), e);
 	}
 
 	return r;
@@ -316,12 +317,12 @@ static int restore_host_access(const struct host_paths *env, const struct networ
 			       struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = network_restore_host_access(net, report->how == REPAIR_DRY_RUN, e);
+	int r = network_restore_host_access(net, report->mode == REPAIR_DRY_RUN, e);
 
-	if (r <= 0 || report->how == REPAIR_DRY_RUN)
+	if (r <= 0 || report->mode == REPAIR_DRY_RUN)
 		return r;
 	r = cache_load_attachments(env, net->name, NULL, &c, e);
-	for (size_t i = 0; r >= 0 && i < c.n; i++)
+	for (size_t i = 0; r >= 0 && i < c.count; i++)
 		r = reconcile_container(env, c.entries[i].container_id, report, e);
 
 	return r < 0 ? r : 1;
@@ -336,18 +337,19 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 	char reason[WITHDRAWAL_REASON_SIZE];
 	AUTO_FREE char *withdrawn = NULL;
 	struct err why = { 0 };
-	time_t since;
+	time_t withdrawn_time;
 	int r = 0;
 
 	if (!host_access_is_enabled(&a))
 		return;
-	if ((since = withdrawal_find(&a, reason))) {
+	if ((withdrawn_time = withdrawal_find(&a, reason))) {
 		change = "its host access was withdrawn, and the address is free again";
 		/* A try creates and deletes a link, which wakes the watcher. */
-		if (report->how != REPAIR_OURS || llabs(time(NULL) - since) >= HOST_ACCESS_RETRY_S)
+		if (report->mode != REPAIR_OURS ||
+		    llabs(time(NULL) - withdrawn_time) >= HOST_ACCESS_RETRY_S)
 			r = restore_host_access(env, net, report, &why);
-	} else if ((r = host_access_repair_filter(&a, report->how == REPAIR_DRY_RUN, &why)) >= 0 &&
-		   host_access_withdraw_if_taken(&a, report->how == REPAIR_DRY_RUN, &why) ==
+	} else if ((r = host_access_repair_filter(&a, report->mode == REPAIR_DRY_RUN, &why)) >= 0 &&
+		   host_access_withdraw_if_taken(&a, report->mode == REPAIR_DRY_RUN, &why) ==
 			   -EADDRINUSE) {
 		withdrawn = xasprintf("its host access is withdrawn, because %s", why.msg);
 		change = withdrawn;
@@ -376,10 +378,10 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 		return 0;
 	lock = store_lock_for_reading(env, e);
 	r = lock < 0 ? lock : store_load(env, NULL, &s, e);
-	for (size_t i = 0; r >= 0 && i < s.n; i++) {
+	for (size_t i = 0; r >= 0 && i < s.n_networks; i++) {
 		const struct network *net = &s.networks[i];
 		struct err why = { 0 };
-		const int state = network_ensure_bridge(net, report->how == REPAIR_DRY_RUN, &why);
+		const int state = network_ensure_bridge(net, report->mode == REPAIR_DRY_RUN, &why);
 
 		if (state != BRIDGE_INTACT)
 			reconcile_add_network_row(state < 0 ? report->failed : report->repaired,
@@ -402,7 +404,7 @@ static void reconcile_localnet_guard(struct reconcile_report *report)
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    localnet_find_unguarded(nft, ifname, NULL) <= 0)
 		return;
-	if (report->how != REPAIR_DRY_RUN)
+	if (report->mode != REPAIR_DRY_RUN)
 		r = ruleset_ensure(nft, &ruleset_localnet, &why);
 	(void)json_array_append_new(
 		r < 0 ? report->failed : report->repaired,
@@ -421,7 +423,7 @@ static void remove_damaged_rules(struct reconcile_report *report)
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    damaged_rules_remove(nft, true, NULL) <= 0)
 		return;
-	if (report->how != REPAIR_DRY_RUN)
+	if (report->mode != REPAIR_DRY_RUN)
 		r = damaged_rules_remove(nft, false, &why);
 	(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
 				    reconcile_make_report_row("this host", "chain", "", "mesh-way",
@@ -432,16 +434,16 @@ static void remove_damaged_rules(struct reconcile_report *report)
 /* For the watcher it is no repair that the fast path follows other tools' rules. */
 static void reconcile_fastpath(const struct host_paths *env, struct reconcile_report *report)
 {
-	struct fastpath_request req = { .dry_run = report->how == REPAIR_DRY_RUN };
+	struct fastpath_request req = { .dry_run = report->mode == REPAIR_DRY_RUN };
 	struct err why = { 0 };
 	const int r = fastpath_repair_host(env, &req, &why);
 
-	if (r < 0 || (*req.change && report->how != REPAIR_OURS))
+	if (r < 0 || (*req.first_change && report->mode != REPAIR_OURS))
 		(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
 					    reconcile_make_report_row("this host", "fastpath", "",
 								      "state",
 								      r < 0 ? why.msg
-									    : req.change));
+									    : req.first_change));
 }
 
 /* Docker containers that netd attached up to release 2.0.0-3 are in a separate cache. */
@@ -454,7 +456,7 @@ static int reconcile_adopted_containers(const struct host_paths *env,
 
 	adopted.cache_dir = ADOPTED_CACHE_DIR;
 	r = cache_load_attachments(&adopted, NULL, NULL, &all, e);
-	for (size_t i = 0; r >= 0 && i < all.n; i++)
+	for (size_t i = 0; r >= 0 && i < all.count; i++)
 		r = reconcile_container(&adopted, all.entries[i].container_id, report, e);
 
 	return r < 0 ? r : 0;
@@ -468,7 +470,7 @@ int reconcile_host(const struct host_paths *env, struct reconcile_report *report
 	remove_damaged_rules(report);
 	reconcile_localnet_guard(report);
 	reconcile_fastpath(env, report);
-	if (report->how == REPAIR_ALL)
+	if (report->mode == REPAIR_ALL)
 		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &next), &next);
 
 	return err_keep_first(r, e, reconcile_network_devices(env, report, &next), &next);

@@ -29,18 +29,18 @@ struct reconcile_pass *reconcile_pass_create(void);
 void reconcile_pass_freep(struct reconcile_pass **pass); /* *pass may be NULL */
 
 struct reconcile_report {
-	enum repair_mode how;
+	enum repair_mode mode;
 	enum repair_scope scope;
 	json_t *repaired,
-		*failed; /* arrays of {"network", "container", "id", "interface", "why"} */
-	json_t *left;	 /* likewise: what the container's owner has changed */
-	json_t *restart; /* likewise: containers that get a changed setting only by a restart */
-	size_t checked;	 /* attachments */
+		*failed;	/* arrays of {"network", "container", "id", "interface", "why"} */
+	json_t *left_unchanged; /* likewise: what the container's owner has changed */
+	json_t *needs_restart; /* likewise: containers that get a changed setting only by a restart */
+	size_t n_checked;      /* attachments */
 	struct reconcile_pass *pass;
 };
 
 /* The scope is automatic for REPAIR_OURS, and plain otherwise; the caller may change it. */
-void reconcile_report_init(struct reconcile_report *report, enum repair_mode how);
+void reconcile_report_init(struct reconcile_report *report, enum repair_mode mode);
 void reconcile_report_clear(struct reconcile_report *report);
 
 /* Return: a row, owned by the caller; NULL if a string is not UTF-8. */
@@ -59,11 +59,11 @@ void reconcile_add_network_row(json_t *rows, const struct network *net, const ch
 bool reconcile_can_repair_attachment(const struct cache_entry *entry);
 
 /* Prints a line for each row: "@verb CONTAINER INTERFACE of NETWORK: WHY". */
-void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows);
+void reconcile_print_report_rows(FILE *out, const char *verb, const json_t *rows);
 
 /**
  * reconcile_attachment() - inside_run_repair() of an attachment that is alive
- * @found:	an array; a text of each difference is appended
+ * @differences:	an array; a text of each difference is appended
  *
  * The caller holds the container's lock.  The network's current config applies (applied-config.h),
  * unless an upgrade has held it and @scope is automatic.
@@ -71,8 +71,8 @@ void reconcile_print_report_rows(FILE *to, const char *verb, const json_t *rows)
  * Return: 1; 0 if it was left alone; the error of plugin_chain_run_repair().
  */
 int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
-			 enum repair_mode how, enum repair_scope scope, struct reconcile_pass *pass,
-			 json_t *found, struct err *e);
+			 enum repair_mode mode, enum repair_scope scope,
+			 struct reconcile_pass *pass, json_t *differences, struct err *e);
 
 /* The same for each entry of @c.  Failed repairs are rows of @report.  Return: 0 or an errno. */
 int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,

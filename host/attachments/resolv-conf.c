@@ -84,9 +84,9 @@ static void append_unique_strings(struct strlist *to, char *const *from)
 	for (; from && *from; from++) {
 		size_t i = 0;
 
-		while (i < to->n && strcmp(to->v[i], *from) != 0)
+		while (i < to->count && strcmp(to->items[i], *from) != 0)
 			i++;
-		if (i == to->n)
+		if (i == to->count)
 			strlist_add_csv(to, *from);
 	}
 }
@@ -98,7 +98,7 @@ static void append_unique_strings(struct strlist *to, char *const *from)
 static void merge_host_resolv_conf(struct resolv_file *all)
 {
 	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
-	const bool no_servers = all->servers.n == 0;
+	const bool no_servers = all->servers.count == 0;
 	struct ip_addr ip;
 
 	if (resolv_conf_read(HOST_RESOLV_CONF, &dns, NULL) < 0)
@@ -112,25 +112,25 @@ static void merge_host_resolv_conf(struct resolv_file *all)
 
 static void resolv_file_print_list(FILE *f, const char *key, const struct strlist *words)
 {
-	for (size_t i = 0; i < words->n; i++)
-		fprintf(f, "%s%s", i ? " " : key, words->v[i]);
-	if (words->n > 0)
+	for (size_t i = 0; i < words->count; i++)
+		fprintf(f, "%s%s", i ? " " : key, words->items[i]);
+	if (words->count > 0)
 		fputc('\n', f);
 }
 
 static void print_servers_and_search(FILE *f, const struct strlist *servers,
 				     const struct strlist *search)
 {
-	for (size_t i = 0; i < servers->n; i++)
-		fprintf(f, "nameserver %s\n", servers->v[i]);
+	for (size_t i = 0; i < servers->count; i++)
+		fprintf(f, "nameserver %s\n", servers->items[i]);
 	/* "." is how Docker and Podman are told to leave out the domains. */
-	if (search->n != 1 || strcmp(search->v[0], ".") != 0)
+	if (search->count != 1 || strcmp(search->items[0], ".") != 0)
 		resolv_file_print_list(f, "search ", search);
 }
 
 static void merge_result_dns(struct resolv_file *all, const struct cache *cached)
 {
-	for (size_t i = 0; i < cached->n; i++) {
+	for (size_t i = 0; i < cached->count; i++) {
 		AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
 		const struct jnode root = jn_root(cached->entries[i].result);
 		struct jnode node;
@@ -148,10 +148,10 @@ static bool print_network_dns(FILE *f, const struct cache *cached)
 	AUTO(resolv_file_clear) struct resolv_file all = { 0 };
 
 	merge_result_dns(&all, cached);
-	if (all.servers.n > 0)
+	if (all.servers.count > 0)
 		print_servers_and_search(f, &all.servers, &all.search);
 
-	return all.servers.n > 0;
+	return all.servers.count > 0;
 }
 
 /* ---- the file ------------------------------------------------------------ */
@@ -187,7 +187,7 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
 		      struct err *e)
 {
 	AUTO(resolv_file_clear) struct resolv_file all = { 0 };
-	const struct strlist *servers = file->servers.n ? &file->servers : &all.servers;
+	const struct strlist *servers = file->servers.count ? &file->servers : &all.servers;
 	AUTO_FREE char *text = NULL;
 	size_t len;
 	FILE *f = xcheck_alloc(open_memstream(&text, &len));
@@ -196,10 +196,10 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
 	merge_result_dns(&all, cached);
 	merge_host_resolv_conf(&all);
 	fputs(MARK "  heddle detach removes the file, unless you remove this line.\n", f);
-	print_servers_and_search(f, servers, file->search.n ? &file->search : &all.search);
-	resolv_file_print_list(f, "options ", file->options.n ? &file->options : &all.options);
+	print_servers_and_search(f, servers, file->search.count ? &file->search : &all.search);
+	resolv_file_print_list(f, "options ", file->options.count ? &file->options : &all.options);
 	(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
-	if (servers->n == 0)
+	if (servers->count == 0)
 		return err_msg(e, ENOENT,
 			       "neither the networks nor " HOST_RESOLV_CONF
 			       " name a DNS server that %s can reach: name one with --dns",
@@ -262,7 +262,7 @@ int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err
  */
 static bool filter_servers(char *text, const struct strlist *offered, FILE *f, struct strlist *kept)
 {
-	const bool are_hosts = strstr(text, HOST_SERVERS_MARK);
+	const bool has_host_servers = strstr(text, HOST_SERVERS_MARK);
 	bool has_dropped = false;
 	char *line;
 
@@ -273,9 +273,10 @@ static bool filter_servers(char *text, const struct strlist *offered, FILE *f, s
 		if (sscanf(line, "nameserver %63s", server) != 1) {
 			if (*line && strcmp(line, HOST_SERVERS_MARK) != 0)
 				fprintf(f, "%s\n", line);
-		} else if (are_hosts ? offered->n > 0
-				     : ip_parse(server, &ip) == 0 && dns_is_server_address(&ip) &&
-					       !strlist_has(offered, server)) {
+		} else if (has_host_servers
+				   ? offered->count > 0
+				   : ip_parse(server, &ip) == 0 && dns_is_server_address(&ip) &&
+					     !strlist_has(offered, server)) {
 			has_dropped = true;
 		} else {
 			strlist_add(kept, server);
@@ -301,16 +302,16 @@ static int replace_servers(int fd, const char *path, const struct cache *cached,
 	merge_result_dns(&offered, cached);
 	f = xcheck_alloc(open_memstream(&text, &len));
 	has_dropped = filter_servers(old, &offered.servers, f, &kept.servers);
-	if (kept.servers.n + offered.servers.n == 0) {
+	if (kept.servers.count + offered.servers.count == 0) {
 		merge_host_resolv_conf(&kept);
 		fputs(HOST_SERVERS_MARK "\n", f);
 	}
-	servers = kept.servers.n > 0 ? &kept.servers : &offered.servers;
+	servers = kept.servers.count > 0 ? &kept.servers : &offered.servers;
 	print_servers_and_search(f, servers, &(struct strlist){ 0 });
 	(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
 	if (!has_dropped)
 		return 0;
-	if (servers->n == 0)
+	if (servers->count == 0)
 		return err_msg(e, ENOENT,
 			       "neither the remaining networks nor " HOST_RESOLV_CONF
 			       " name a DNS server that the container can reach: write one into %s",
@@ -329,7 +330,7 @@ int resolv_file_update_servers(const struct host_paths *env, const char *id, str
 	char path[PATH_MAX];
 	AUTO_FD int fd = -1;
 
-	if (r < 0 || cached.n == 0 || !get_netns_name(&cached.entries[0]))
+	if (r < 0 || cached.count == 0 || !get_netns_name(&cached.entries[0]))
 		return r;
 	resolv_file_path(get_netns_name(&cached.entries[0]), "resolv.conf", path);
 	if (resolv_file_is_ours(path) <= 0)
@@ -399,24 +400,24 @@ static void copy_selinux_label(int from, int to)
  */
 static int mount_over_resolv_conf(int file, int tree, pid_t pid, const char *path)
 {
-	AUTO_FD int mounts = -1, above = -1, root = -1, fd = -1;
+	AUTO_FD int mount_ns = -1, process_root = -1, root = -1, fd = -1;
 	AUTO_FREE char *text = NULL;
-	struct stat own, its;
+	struct stat own_stat, container_stat;
 	char proc[64];
 
 	snprintf(proc, sizeof(proc), "/proc/%d/root", pid);
-	above = open(proc, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	process_root = open(proc, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	snprintf(proc, sizeof(proc), "/proc/%d/ns/mnt", pid);
-	mounts = open(proc, O_RDONLY | O_CLOEXEC);
-	if (above < 0 || mounts < 0 || fstat(mounts, &its) < 0 ||
-	    stat("/proc/self/ns/mnt", &own) < 0)
+	mount_ns = open(proc, O_RDONLY | O_CLOEXEC);
+	if (process_root < 0 || mount_ns < 0 || fstat(mount_ns, &container_stat) < 0 ||
+	    stat("/proc/self/ns/mnt", &own_stat) < 0)
 		return -errno;
-	if (its.st_ino == own.st_ino)
+	if (container_stat.st_ino == own_stat.st_ino)
 		return -EXDEV;
-	if (setns(mounts, CLONE_NEWNS) < 0)
+	if (setns(mount_ns, CLONE_NEWNS) < 0)
 		return -errno;
 
-	root = open_in_container_root(above, path, O_PATH | O_DIRECTORY);
+	root = open_in_container_root(process_root, path, O_PATH | O_DIRECTORY);
 	if (root < 0)
 		return root;
 	fd = open_in_container_root(root, RESOLV_CONF, O_RDONLY | O_NONBLOCK);
@@ -514,7 +515,7 @@ int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err
 {
 	AUTO_FD int root = -1, fd = -1;
 	AUTO_FREE char *text = NULL, *lines = NULL;
-	struct stat own, its;
+	struct stat own_stat, container_stat;
 	char path[64];
 	int pid, end = 0, r;
 	size_t len;
@@ -524,15 +525,15 @@ int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err
 	    json_array_size(json_object_get(dns, "nameservers")) == 0)
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%d/ns/mnt", pid);
-	if (stat(path, &its) < 0 || stat("/proc/self/ns/mnt", &own) < 0)
+	if (stat(path, &container_stat) < 0 || stat("/proc/self/ns/mnt", &own_stat) < 0)
 		return err_sys(e, errno, "open the files of process %d", pid);
-	if (its.st_ino == own.st_ino)
+	if (container_stat.st_ino == own_stat.st_ino)
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%d/root", pid);
 	root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	fd = root < 0 ? -errno
 		      : open_in_container_root(root, RESOLV_CONF, O_RDWR | O_CREAT | O_NONBLOCK);
-	if (fd < 0 || fstat(fd, &its) < 0 || !S_ISREG(its.st_mode))
+	if (fd < 0 || fstat(fd, &container_stat) < 0 || !S_ISREG(container_stat.st_mode))
 		return err_sys(e, fd < 0 ? -fd : EINVAL, "write its /etc/resolv.conf");
 	r = file_read(fd, MAX_FILE_SIZE, &text, NULL);
 	if (r == 0 && (strncmp(text, "nameserver", 10) == 0 || strstr(text, "\nnameserver")))

@@ -24,7 +24,7 @@ struct err;
  */
 
 struct resolv_file {
-	bool wanted;				 /* --resolv-conf */
+	bool is_requested;			 /* --resolv-conf */
 	struct strlist servers, search, options; /* --dns, --dns-search, --dns-option: imply it */
 };
 

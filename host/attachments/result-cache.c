@@ -59,7 +59,7 @@ static json_t *find_name_arg(const struct cache_entry *entry)
 
 const char *cache_entry_container_name(const struct cache_entry *entry)
 {
-	const char *name = json_text(entry->heddle, "name");
+	const char *name = json_text(entry->metadata, "name");
 
 	if (!*name)
 		name = json_string_value(json_array_get(find_name_arg(entry), 1));
@@ -73,7 +73,7 @@ const char *cache_entry_container_name(const struct cache_entry *entry)
  */
 static void set_docker_name_arg(struct cache_entry *entry)
 {
-	const char *name = json_text(entry->heddle, "name");
+	const char *name = json_text(entry->metadata, "name");
 	json_t *pair = find_name_arg(entry);
 
 	if (!*name || !*cache_entry_docker_id(entry))
@@ -111,12 +111,12 @@ void cache_entry_init_owner(const struct cache_entry *entry, struct owner *ret)
 
 bool cache_entry_is_docker_endpoint(const struct cache_entry *entry)
 {
-	return json_object_get(entry->heddle, "container");
+	return json_object_get(entry->metadata, "container");
 }
 
 const char *cache_entry_docker_id(const struct cache_entry *entry)
 {
-	return json_text(entry->heddle, "container");
+	return json_text(entry->metadata, "container");
 }
 
 const char *container_engine_id(const struct cache_entry *entry)
@@ -144,7 +144,7 @@ bool cache_entry_omits_default_route(const struct cache_entry *entry, uint8_t fa
 	size_t i;
 
 	/* Results before CNI 0.3.0 have no "ips", and their routes elsewhere. */
-	if (!entry || entry->heddle || !json_object_get(entry->result, "ips"))
+	if (!entry || entry->metadata || !json_object_get(entry->result, "ips"))
 		return false;
 	json_array_foreach(json_object_get(entry->result, "routes"), i, route)
 		if (ip_net_parse(json_text(route, "dst"), &dst) == 0 && dst.len == 0 &&
@@ -186,7 +186,7 @@ void cache_entry_clear(struct cache_entry *entry)
 	json_decref(entry->args);
 	json_decref(entry->capability_args);
 	json_decref(entry->result);
-	json_decref(entry->heddle);
+	json_decref(entry->metadata);
 	memset(entry, 0, sizeof(*entry));
 }
 
@@ -210,7 +210,7 @@ const char *cache_entry_netns(const struct cache_entry *entry)
 
 bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns)
 {
-	const json_t *inode = json_object_get(entry->heddle, "netns");
+	const json_t *inode = json_object_get(entry->metadata, "netns");
 	struct stat st;
 
 	return !json_is_integer(inode) || fstat(netns, &st) < 0 ||
@@ -219,29 +219,30 @@ bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns)
 
 const char *cache_entry_container_ifname(const struct cache_entry *entry)
 {
-	const char *inside = json_string_value(json_object_get(entry->heddle, "inside"));
+	const char *inside = json_string_value(json_object_get(entry->metadata, "inside"));
 
 	return inside && *inside ? inside : entry->ifname;
 }
 
 bool cache_entry_has_ports_reserved(const struct cache_entry *entry)
 {
-	return json_is_true(json_object_get(entry->heddle, "reserved"));
+	return json_is_true(json_object_get(entry->metadata, "reserved"));
 }
 
 void cache_entry_set_ports_reserved(struct cache_entry *entry)
 {
-	json_object_set_new(entry->heddle, "reserved", json_true());
+	json_object_set_new(entry->metadata, "reserved", json_true());
 }
 
 struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 					      const struct cache_entry *entry)
 {
-	const json_t *heddle = entry->heddle;
+	const json_t *metadata = entry->metadata;
 	struct host_paths copy = *env;
 
-	copy.plugin_env.inside_ifname = json_string_value(json_object_get(heddle, "inside"));
-	copy.plugin_env.engine_id = json_string_value(json_object_get(heddle, "container"));
+	copy.plugin_env.container_ifname = json_string_value(json_object_get(metadata, "inside"));
+	copy.plugin_env.engine_container_id =
+		json_string_value(json_object_get(metadata, "container"));
 	copy.plugin_env.ports_reserved = cache_entry_has_ports_reserved(entry);
 
 	return copy;
@@ -250,17 +251,17 @@ struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 bool cache_entry_is_engine_owned(const struct cache_entry *entry)
 {
 	return entry->result &&
-	       (!entry->heddle || json_is_true(json_object_get(entry->heddle, "engine")));
+	       (!entry->metadata || json_is_true(json_object_get(entry->metadata, "engine")));
 }
 
 bool cache_entry_is_uncached(const struct cache_entry *entry)
 {
-	return entry->written == 0 && !entry->conf && !entry->result;
+	return entry->mtime == 0 && !entry->conf && !entry->result;
 }
 
 const char *cache_entry_member_id(const struct cache_entry *entry)
 {
-	return json_string_value(json_object_get(entry->heddle, "member"));
+	return json_string_value(json_object_get(entry->metadata, "member"));
 }
 
 const char *cache_entry_engine_program(const struct cache_entry *entry)
@@ -269,7 +270,7 @@ const char *cache_entry_engine_program(const struct cache_entry *entry)
 	const char *file = strrchr(cache_entry_netns(entry), '/');
 
 	for (size_t i = 0; i < ARRAY_SIZE(programs); i++)
-		if (strcmp(json_text(entry->heddle, "program"), programs[i]) == 0)
+		if (strcmp(json_text(entry->metadata, "program"), programs[i]) == 0)
 			return programs[i];
 	if (cache_entry_is_docker_endpoint(entry))
 		return "docker";
@@ -282,24 +283,24 @@ const char *cache_entry_engine_program(const struct cache_entry *entry)
 
 uid_t cache_entry_owner_uid(const struct cache_entry *entry)
 {
-	return (uid_t)json_integer_value(json_object_get(entry->heddle, "user"));
+	return (uid_t)json_integer_value(json_object_get(entry->metadata, "user"));
 }
 
 int cache_entry_nsid(const struct cache_entry *entry)
 {
-	return (int)json_integer_value(json_object_get(entry->heddle, "number"));
+	return (int)json_integer_value(json_object_get(entry->metadata, "number"));
 }
 
 time_t cache_entry_attach_time(const struct cache_entry *entry)
 {
-	const json_t *attached = json_object_get(entry->heddle, "attached");
+	const json_t *attached = json_object_get(entry->metadata, "attached");
 
-	return json_is_integer(attached) ? (time_t)json_integer_value(attached) : entry->written;
+	return json_is_integer(attached) ? (time_t)json_integer_value(attached) : entry->mtime;
 }
 
 bool cache_entry_is_rebuilt(const struct cache_entry *entry)
 {
-	const json_t *attached = json_object_get(entry->heddle, "attached");
+	const json_t *attached = json_object_get(entry->metadata, "attached");
 
 	return json_is_integer(attached) && json_integer_value(attached) == 0;
 }
@@ -315,23 +316,23 @@ static bool may_use_host_netns(const struct cache_entry *entry)
 
 bool cache_entry_has_earlier_boot_id(const struct cache_entry *entry)
 {
-	const char *boot = json_text(entry->heddle, "boot");
+	const char *boot = json_text(entry->metadata, "boot");
 	struct lease_host host;
 
 	if (!*boot)
 		return false;
 	lease_read_host_ids(&host);
 
-	return *host.boot && strcmp(host.boot, boot) != 0;
+	return *host.boot_id && strcmp(host.boot_id, boot) != 0;
 }
 
 static bool predates_boot(const struct cache_entry *entry)
 {
-	struct timespec up = { 0 };
+	struct timespec uptime = { 0 };
 
-	(void)clock_gettime(CLOCK_BOOTTIME, &up);
+	(void)clock_gettime(CLOCK_BOOTTIME, &uptime);
 
-	return cache_entry_attach_time(entry) < time(NULL) - up.tv_sec;
+	return cache_entry_attach_time(entry) < time(NULL) - uptime.tv_sec;
 }
 
 bool cache_entry_is_before_boot(const struct cache_entry *entry)
@@ -352,18 +353,18 @@ static bool netns_awaits_first_process(const struct cache_entry *entry)
 static struct netns_identity get_netns_identity(const struct cache_entry *entry)
 {
 	return (struct netns_identity){
-		.inode = (uint64_t)json_integer_value(json_object_get(entry->heddle, "netns")),
-		.cookie = (uint64_t)json_integer_value(json_object_get(entry->heddle, "cookie")),
+		.inode = (uint64_t)json_integer_value(json_object_get(entry->metadata, "netns")),
+		.cookie = (uint64_t)json_integer_value(json_object_get(entry->metadata, "cookie")),
 	};
 }
 
 enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
-					       const struct liveness_query *known,
+					       const struct liveness_query *base_query,
 					       struct liveness *ret)
 {
 	const struct netns_identity identity = get_netns_identity(entry);
-	struct liveness_query q = known ? *known
-					: (struct liveness_query){ .scope = LIVENESS_ONE_NETNS };
+	struct liveness_query q =
+		base_query ? *base_query : (struct liveness_query){ .scope = LIVENESS_ONE_NETNS };
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	const char *path = cache_entry_netns(entry);
 	struct liveness details = { 0 };
@@ -427,19 +428,19 @@ int cache_entry_open_netns(const struct cache_entry *entry, struct err *e)
 bool cache_entry_is_in_netns(const struct cache_entry *entry, int netns)
 {
 	const struct netns_identity identity = get_netns_identity(entry);
-	AUTO_FD int at_path = -1, own = -1;
+	AUTO_FD int path_netns = -1, entry_netns = -1;
 
 	if (identity.inode && netns_identity_matches(&identity, netns) <= 0)
 		return false;
 	if (identity.inode && identity.cookie)
 		return !cache_entry_has_earlier_boot_id(entry);
 	/* This comparison is much cheaper than the check that follows it. */
-	at_path = netns_open(cache_entry_netns(entry), NULL);
-	if (at_path < 0 || !netns_same(at_path, netns))
+	path_netns = netns_open(cache_entry_netns(entry), NULL);
+	if (path_netns < 0 || !netns_same(path_netns, netns))
 		return false;
-	own = cache_entry_open_netns(entry, NULL);
+	entry_netns = cache_entry_open_netns(entry, NULL);
 
-	return own >= 0;
+	return entry_netns >= 0;
 }
 
 json_t *cache_make_metadata(const char *name, int netns, struct err *e)
@@ -464,7 +465,7 @@ json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, s
 		return NULL;
 	}
 	ret = json_pack("{s:i, s:s, s:I, s:I, s:s}", "version", 1, "name", name, "netns",
-			(json_int_t)st.st_ino, "cookie", (json_int_t)cookie, "boot", host.boot);
+			(json_int_t)st.st_ino, "cookie", (json_int_t)cookie, "boot", host.boot_id);
 	if (!ret)
 		(void)err_msg(e, EINVAL, "the container's name %s is not UTF-8", name);
 
@@ -473,7 +474,7 @@ json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, s
 
 void cache_clear(struct cache *c)
 {
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		cache_entry_clear(&c->entries[i]);
 	free(c->entries);
 	*c = (struct cache){ 0 };
@@ -492,13 +493,13 @@ static int compare_cache_entries(const void *a, const void *b)
 
 void cache_sort(struct cache *c)
 {
-	if (c->n > 0)
-		qsort(c->entries, c->n, sizeof(*c->entries), compare_cache_entries);
+	if (c->count > 0)
+		qsort(c->entries, c->count, sizeof(*c->entries), compare_cache_entries);
 }
 
 bool cache_has_attachment(const struct cache *c, const struct cache_entry *entry)
 {
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		if (compare_cache_entries(&c->entries[i], entry) == 0)
 			return true;
 
@@ -507,8 +508,8 @@ bool cache_has_attachment(const struct cache *c, const struct cache_entry *entry
 
 void cache_add_copy(struct cache *c, const struct cache_entry *entry)
 {
-	c->entries = xreallocarray(c->entries, c->n + 1, sizeof(*c->entries));
-	c->entries[c->n++] = (struct cache_entry){
+	c->entries = xreallocarray(c->entries, c->count + 1, sizeof(*c->entries));
+	c->entries[c->count++] = (struct cache_entry){
 		.network = xstrdup(entry->network),
 		.container_id = xstrdup(entry->container_id),
 		.ifname = xstrdup(entry->ifname),
@@ -517,8 +518,8 @@ void cache_add_copy(struct cache *c, const struct cache_entry *entry)
 		.args = json_incref(entry->args),
 		.capability_args = json_incref(entry->capability_args),
 		.result = json_incref(entry->result),
-		.heddle = json_incref(entry->heddle),
-		.written = entry->written,
+		.metadata = json_incref(entry->metadata),
+		.mtime = entry->mtime,
 	};
 }
 
@@ -550,7 +551,7 @@ static json_t *get_json_member_of_type(const json_t *doc, const char *key, json_
  *
  * Return: 0, with NULL if the file is gone, not ours, or not JSON; or a negative errno.
  */
-static int cache_read_json(int dir, const char *name, json_t **ret, time_t *ret_written)
+static int cache_read_json(int dir, const char *name, json_t **ret, time_t *ret_mtime)
 {
 	AUTO_FD int fd = openat(dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	AUTO_FREE char *text = NULL;
@@ -568,7 +569,7 @@ static int cache_read_json(int dir, const char *name, json_t **ret, time_t *ret_
 	if (r < 0)
 		return r == -EFBIG ? 0 : r;
 	(void)jn_parse(text, len, ret, NULL);
-	*ret_written = st.st_mtime;
+	*ret_mtime = st.st_mtime;
 
 	return 0;
 }
@@ -579,8 +580,8 @@ static int cache_read_json(int dir, const char *name, json_t **ret, time_t *ret_
  */
 static void refresh_rootless_netns_path(struct cache_entry *entry)
 {
-	const ino_t inode = (ino_t)json_integer_value(json_object_get(entry->heddle, "netns"));
-	const json_int_t cookie = json_integer_value(json_object_get(entry->heddle, "cookie"));
+	const ino_t inode = (ino_t)json_integer_value(json_object_get(entry->metadata, "netns"));
+	const json_int_t cookie = json_integer_value(json_object_get(entry->metadata, "cookie"));
 	const char *path = netns_path_find(inode, (uint64_t)cookie);
 	json_t *iface;
 	size_t i;
@@ -593,19 +594,20 @@ static void refresh_rootless_netns_path(struct cache_entry *entry)
 }
 
 /*
- * Parses one cache file.  @known: memoizes decoded configs, which a network's attachments share;
+ * Parses one cache file.  @decoded_configs: memoizes decoded configs, which a network's attachments share;
  * may be NULL
  *
  * Return: 1; 0 if the file is not an entry or has the wrong name; a negative errno.
  */
-static int cache_read_entry(int dir, const char *name, json_t *known, struct cache_entry *ret)
+static int cache_read_entry(int dir, const char *name, json_t *decoded_configs,
+			    struct cache_entry *ret)
 {
 	AUTO_JSON json_t *doc = NULL;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FREE char *own_name = NULL, *bytes = NULL;
 	const char *kind, *config;
 	size_t len;
-	int r = cache_read_json(dir, name, &doc, &entry.written);
+	int r = cache_read_json(dir, name, &doc, &entry.mtime);
 
 	if (r < 0)
 		return r;
@@ -619,13 +621,13 @@ static int cache_read_entry(int dir, const char *name, json_t *known, struct cac
 	entry.args = get_json_member_of_type(doc, "cniArgs", JSON_ARRAY);
 	entry.capability_args = get_json_member_of_type(doc, "capabilityArgs", JSON_OBJECT);
 	entry.result = get_json_member_of_type(doc, "result", JSON_OBJECT);
-	entry.heddle = get_json_member_of_type(doc, "heddle", JSON_OBJECT);
+	entry.metadata = get_json_member_of_type(doc, "heddle", JSON_OBJECT);
 	config = json_string_value(json_object_get(doc, "config"));
-	entry.conf = config ? json_incref(json_object_get(known, config)) : NULL;
+	entry.conf = config ? json_incref(json_object_get(decoded_configs, config)) : NULL;
 	if (config && !entry.conf && base64_decode(config, &bytes, &len) == 0 &&
 	    jn_parse(bytes, len, &entry.conf, NULL) == 0) {
 		config_keys_normalize(entry.conf);
-		(void)json_object_set(known, config, entry.conf);
+		(void)json_object_set(decoded_configs, config, entry.conf);
 	}
 
 	own_name = cache_file_name(&entry);
@@ -683,26 +685,26 @@ static int read_matching_cache_entries(int fd, const char *network, const char *
 				       bool (*accept)(struct cache_entry *), size_t max,
 				       struct cache *c)
 {
-	AUTO_JSON json_t *known = json_object();
+	AUTO_JSON json_t *decoded_configs = json_object();
 	const struct dirent *file;
 	size_t capacity = 0;
 	DIR *dir = fdopendir(fd);
 	int r = dir ? 0 : -errno;
 
-	while (dir && r >= 0 && c->n < max && (errno = 0, file = readdir(dir))) {
+	while (dir && r >= 0 && c->count < max && (errno = 0, file = readdir(dir))) {
 		AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
 		if (!cache_file_name_may_match(file->d_name, network, container))
 			continue;
-		r = cache_read_entry(dirfd(dir), file->d_name, known, &entry);
+		r = cache_read_entry(dirfd(dir), file->d_name, decoded_configs, &entry);
 		if (r <= 0 || !cache_entry_matches_filter(&entry, network, container) ||
 		    (accept && !accept(&entry)))
 			continue;
-		c->entries = array_grow(c->entries, c->n, &capacity, sizeof(*c->entries));
-		c->entries[c->n++] = entry;
+		c->entries = array_grow(c->entries, c->count, &capacity, sizeof(*c->entries));
+		c->entries[c->count++] = entry;
 		entry = (struct cache_entry){ 0 };
 	}
-	r = r < 0 ? r : c->n < max ? -errno : 0;
+	r = r < 0 ? r : c->count < max ? -errno : 0;
 	dir ? closedir(dir) : close(fd);
 
 	return r;
@@ -719,7 +721,7 @@ static int add_cri_dockerd_entries(const struct host_paths *env, const char *net
 				   struct err *e)
 {
 	AUTO(cache_clear) struct cache pods = { 0 };
-	const size_t n = c->n;
+	const size_t n = c->count;
 	int r = open_cri_dockerd_dir(env, e);
 
 	if (r < 0)
@@ -728,14 +730,14 @@ static int add_cri_dockerd_entries(const struct host_paths *env, const char *net
 					&pods);
 	if (r < 0)
 		return err_sys(e, -r, "read %s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
-	c->entries = xreallocarray(c->entries, n + pods.n + 1, sizeof(*c->entries));
-	for (size_t i = 0; i < pods.n; i++) {
+	c->entries = xreallocarray(c->entries, n + pods.count + 1, sizeof(*c->entries));
+	for (size_t i = 0; i < pods.count; i++) {
 		size_t k = 0;
 
 		while (k < n && compare_cache_entries(&c->entries[k], &pods.entries[i]) != 0)
 			k++;
 		if (k == n)
-			k = c->n++;
+			k = c->count++;
 		else if (cache_entry_is_rebuilt(&c->entries[k]))
 			cache_entry_clear(&c->entries[k]);
 		else
@@ -760,8 +762,8 @@ static int load_cache_entries_up_to(const struct host_paths *env, const char *ne
 		r = read_matching_cache_entries(fd, network, container, NULL, max, &c);
 	if (r < 0)
 		return err_sys(e, -r, "read %s/results", env->cache_dir);
-	if (c.n < max &&
-	    (r = add_cri_dockerd_entries(env, network, container, max - c.n, &c, e)) < 0)
+	if (c.count < max &&
+	    (r = add_cri_dockerd_entries(env, network, container, max - c.count, &c, e)) < 0)
 		return r;
 	cache_sort(&c);
 	*ret = c;
@@ -781,7 +783,7 @@ int cache_has_network_entries(const struct host_paths *env, const char *network,
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = load_cache_entries_up_to(env, network, NULL, 1, &c, e);
 
-	return r < 0 ? r : c.n > 0;
+	return r < 0 ? r : c.count > 0;
 }
 
 /* Reads the file named after an attachment, even if it belongs to another attachment. */
@@ -819,7 +821,7 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 	if (r < 0 || (r > 0 && !cache_entry_is_rebuilt(ret)))
 		return r;
 	failed = add_cri_dockerd_entries(env, network, container, SIZE_MAX, &pods, e);
-	for (size_t i = 0; i < pods.n; i++) {
+	for (size_t i = 0; i < pods.count; i++) {
 		if (strcmp(pods.entries[i].ifname, ifname) != 0)
 			continue;
 		if (r > 0)
@@ -953,7 +955,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 			"containerId", entry->container_id, "config", config, "ifName",
 			entry->ifname, "networkName", entry->network, "netns", netns, "cniArgs",
 			entry->args, "capabilityArgs", entry->capability_args, "result",
-			entry->result, "heddle", entry->heddle);
+			entry->result, "heddle", entry->metadata);
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",
 			       name);
@@ -964,7 +966,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	/* Readers ignore names with a dot in front. */
 	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
 	r = json_file_save(dir, doc, JSON_COMPACT,
-			   (struct file_new){ .name = name, .temp = temp, .mode = 0600 });
+			   (struct file_new){ .name = name, .temp_name = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "write %s/results/%s", env->cache_dir, name) : 0;
 }

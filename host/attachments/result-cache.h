@@ -36,8 +36,8 @@ struct cache_entry {
 	json_t *args;		 /* [[key, value], ...], NULL: none */
 	json_t *capability_args; /* NULL: none */
 	json_t *result;		 /* as the last plugin gave it */
-	json_t *heddle;		 /* heddle's metadata, NULL: written by an engine */
-	time_t written;		 /* mtime of its file */
+	json_t *metadata;	 /* heddle's metadata, NULL: written by an engine */
+	time_t mtime;		 /* mtime of its file */
 };
 
 /* The path of its namespace, "" if unknown: early libcni has it only in the result. */
@@ -63,11 +63,11 @@ const char *cache_entry_docker_id(const struct cache_entry *entry);
 
 /**
  * cache_entry_check_liveness() - liveness_check() with all that the entry says
- * @known:	what the caller knows besides, and the scope; NULL: LIVENESS_ONE_NETNS
+ * @base_query:	what the caller knows besides, and the scope; NULL: LIVENESS_ONE_NETNS
  * @ret:	the details, may be NULL
  */
 enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
-					       const struct liveness_query *known,
+					       const struct liveness_query *base_query,
 					       struct liveness *ret);
 
 /* Whether `heddle repair` wrote the entry from the kernel's state (host/repair/cache-rebuild.h). */
@@ -192,7 +192,7 @@ void cache_entry_clear(struct cache_entry *entry);
 
 struct cache {
 	struct cache_entry *entries; /* by network, container, interface */
-	size_t n;
+	size_t count;
 };
 
 /**

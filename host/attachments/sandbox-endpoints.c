@@ -49,8 +49,8 @@ void sandbox_search_endpoints(const char *path, struct docker_endpoint_list *lis
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 
 	docker_endpoint_list_load(&all);
-	for (size_t i = 0; i < all.n; i++)
-		add_if_in_sandbox(path, MOVE_PTR(all.v[i]), list);
+	for (size_t i = 0; i < all.count; i++)
+		add_if_in_sandbox(path, MOVE_PTR(all.items[i]), list);
 }
 
 void sandbox_load_listed_endpoints(const char *path, const json_t *state,

@@ -28,8 +28,8 @@ struct netns_path {
 
 /* Allocated individually, because callers keep pointers to the paths. */
 static struct {
-	struct netns_path **v;
-	size_t n, capacity;
+	struct netns_path **items;
+	size_t count, capacity;
 	bool has_scanned; /* all namespaces have been opened */
 } netns_paths;
 
@@ -45,17 +45,17 @@ bool netns_path_add(int fd)
 	p->inode = st.st_ino;
 	p->fd = fd;
 	snprintf(p->path, sizeof(p->path), "/proc/%d/fd/%d", getpid(), fd);
-	netns_paths.v = array_grow(netns_paths.v, netns_paths.n, &netns_paths.capacity,
-				   sizeof(struct netns_path *));
-	netns_paths.v[netns_paths.n++] = p;
+	netns_paths.items = array_grow(netns_paths.items, netns_paths.count, &netns_paths.capacity,
+				       sizeof(struct netns_path *));
+	netns_paths.items[netns_paths.count++] = p;
 
 	return true;
 }
 
 static const char *lookup_open_netns(ino_t inode, uint64_t cookie)
 {
-	for (size_t i = 0; i < netns_paths.n; i++) {
-		const struct netns_path *p = netns_paths.v[i];
+	for (size_t i = 0; i < netns_paths.count; i++) {
+		const struct netns_path *p = netns_paths.items[i];
 
 		if (p->inode == inode && (cookie == 0 || p->cookie == 0 || p->cookie == cookie))
 			return p->path;
@@ -66,10 +66,10 @@ static const char *lookup_open_netns(ino_t inode, uint64_t cookie)
 
 static int keep_netns_open(int fd, const char *, void *, struct err *)
 {
-	AUTO_FD int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	AUTO_FD int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
-	if (own >= 0 && netns_path_add(own))
-		(void)MOVE_FD(own);
+	if (copy >= 0 && netns_path_add(copy))
+		(void)MOVE_FD(copy);
 
 	return 0;
 }
@@ -97,10 +97,10 @@ const char *netns_path_find(ino_t inode, uint64_t cookie)
 
 void netns_path_close_all(void)
 {
-	for (size_t i = 0; i < netns_paths.n; i++) {
-		close(netns_paths.v[i]->fd);
-		free(netns_paths.v[i]);
+	for (size_t i = 0; i < netns_paths.count; i++) {
+		close(netns_paths.items[i]->fd);
+		free(netns_paths.items[i]);
 	}
-	netns_paths.n = 0;
+	netns_paths.count = 0;
 	netns_paths.has_scanned = false;
 }

@@ -66,12 +66,12 @@ static bool find_host_subnet(struct ip_net *ret)
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_list_all(nl, AF_INET, &routes, NULL) < 0 || addr_list_all(nl, 0, &own, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < routes.n; i++) {
+	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
 		if (route->dst.len != 0 || route->table != RT_TABLE_MAIN)
 			continue;
-		for (size_t k = 0; k < own.n; k++) {
+		for (size_t k = 0; k < own.count; k++) {
 			const struct ip_net *net = &own.list[k].net;
 
 			if (ip_net_contains(net, &route->gw)) {

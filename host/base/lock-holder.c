@@ -31,15 +31,15 @@ static bool has_lock(pid_t pid, const char *fd, ino_t ino, const struct flock *r
 {
 	AUTO_FREE char *name = xasprintf("fdinfo/%s", fd);
 	char text[4096], kind[16], last[24];
-	unsigned long long locked;
+	unsigned long long locked_ino;
 	long long first;
 
 	(void)file_read_proc(pid, name, text, sizeof(text));
 	/* lock:	1: OFDLCK ADVISORY  WRITE -1 00:2f:1234 0 EOF */
 	for (const char *at = text; (at = strstr(at, "\nlock:")); at++) {
-		if (sscanf(at, " lock: %*s %15s %*s %*s %*s %*x:%*x:%llu %lld %23s", kind, &locked,
-			   &first, last) != 4 ||
-		    locked != ino || (strcmp(kind, "FLOCK") == 0) != !range)
+		if (sscanf(at, " lock: %*s %15s %*s %*s %*s %*x:%*x:%llu %lld %23s", kind,
+			   &locked_ino, &first, last) != 4 ||
+		    locked_ino != ino || (strcmp(kind, "FLOCK") == 0) != !range)
 			continue;
 		if (!range || range->l_len == 0 || first == range->l_start ||
 		    strcmp(last, "EOF") == 0)

@@ -81,16 +81,16 @@ static const char *default_plugin_path(void)
 {
 	static char path[PATH_MAX + sizeof(":" DEFAULT_CNI_PLUGIN_PATH)];
 	const char *dir = DEFAULT_CNI_PLUGIN_PATH;
-	char own[PATH_MAX];
+	char own_dir[PATH_MAX];
 
-	if (!find_own_plugin_dir(own))
+	if (!find_own_plugin_dir(own_dir))
 		return DEFAULT_CNI_PLUGIN_PATH;
 
-	snprintf(path, sizeof(path), "%s", own);
+	snprintf(path, sizeof(path), "%s", own_dir);
 	while (*dir) {
 		const size_t len = strcspn(dir, ":");
 
-		if (strlen(own) != len || strncmp(dir, own, len) != 0)
+		if (strlen(own_dir) != len || strncmp(dir, own_dir, len) != 0)
 			text_append(path, sizeof(path), ":", "%.*s", (int)len, dir);
 		dir += len + (dir[len] == ':');
 	}
@@ -141,23 +141,23 @@ const char *host_user_conf_dir(void)
 
 void host_paths_init(struct host_paths *ret)
 {
-	const char *above = access(DEFAULT_CNI_CACHE_DIR, F_OK) == 0 ? DEFAULT_CNI_CACHE_DIR
-								     : "/var/lib";
+	const char *nearest_dir = access(DEFAULT_CNI_CACHE_DIR, F_OK) == 0 ? DEFAULT_CNI_CACHE_DIR
+									   : "/var/lib";
 
 	*ret = (struct host_paths){
 		.conf_dir = getenv_or("NETCONFPATH", DEFAULT_CNI_CONF_DIR),
 		.podman_dir = default_podman_dir(),
-		.default_podman_dir = true,
+		.is_default_podman_dir = true,
 		.state_dir = DEFAULT_HEDDLE_STATE_DIR,
 		.cache_dir = DEFAULT_CNI_CACHE_DIR,
 		.plugin_path = getenv_or("CNI_PATH", default_plugin_path()),
-		.default_plugins = !*getenv_or("CNI_PATH", ""),
+		.is_default_plugin_path = !*getenv_or("CNI_PATH", ""),
 		.netd_socket = getenv_or("HEDDLE_NETD_SOCKET", NETD_SOCKET),
 	};
 	/*
 	 * Rootless Podman mounts private directories over /run and, with CNI, over /var/lib/cni or
 	 * its nearest existing parent.
 	 */
-	if (is_in_podman_userns() && access(above, W_OK) < 0)
+	if (is_in_podman_userns() && access(nearest_dir, W_OK) < 0)
 		ret->cache_dir = ROOTLESS_CACHE;
 }

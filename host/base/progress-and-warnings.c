@@ -29,11 +29,11 @@ static long elapsed_ms(const struct timespec *from, const struct timespec *to)
 void progress_bar_begin(struct progress *p, const char *what, size_t total)
 {
 	*p = (struct progress){
-		.what = what,
+		.label = what,
 		.total = total,
-		.terminal = isatty(STDERR_FILENO),
+		.is_terminal = isatty(STDERR_FILENO),
 	};
-	clock_gettime(CLOCK_MONOTONIC, &p->begin);
+	clock_gettime(CLOCK_MONOTONIC, &p->start_time);
 }
 
 const char *progress_format_bar(const struct progress *p, size_t width, char *buf, size_t len)
@@ -42,9 +42,9 @@ const char *progress_format_bar(const struct progress *p, size_t width, char *bu
 	size_t used, bar_width, full;
 
 	snprintf(count, sizeof(count), "%zu/%zu", p->done, p->total);
-	used = strlen(p->what) + strlen("  []  ") + strlen(count);
+	used = strlen(p->label) + strlen("  []  ") + strlen(count);
 	if (width < used + 4) {
-		snprintf(buf, len, "%s  %s", p->what, count);
+		snprintf(buf, len, "%s  %s", p->label, count);
 		return buf;
 	}
 	bar_width = width - used;
@@ -56,7 +56,7 @@ const char *progress_format_bar(const struct progress *p, size_t width, char *bu
 	if (full < bar_width)
 		bar[full] = '>';
 	bar[bar_width] = '\0';
-	snprintf(buf, len, "%s  [%s]  %s", p->what, bar, count);
+	snprintf(buf, len, "%s  [%s]  %s", p->label, bar, count);
 
 	return buf;
 }
@@ -68,13 +68,14 @@ void progress_bar_step(struct progress *p)
 	char line[256];
 
 	p->done++;
-	if (!p->terminal)
+	if (!p->is_terminal)
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	if (elapsed_ms(&p->begin, &now) < DELAY_MS || elapsed_ms(&p->drawn, &now) < REDRAW_MS)
+	if (elapsed_ms(&p->start_time, &now) < DELAY_MS ||
+	    elapsed_ms(&p->redraw_time, &now) < REDRAW_MS)
 		return;
-	p->drawn = now;
-	p->visible = true;
+	p->redraw_time = now;
+	p->is_visible = true;
 	(void)ioctl(STDERR_FILENO, TIOCGWINSZ, &size);
 	/* Leave the last column free: some terminals wrap there. */
 	dprintf(STDERR_FILENO, "\r%s\033[K",
@@ -84,10 +85,10 @@ void progress_bar_step(struct progress *p)
 
 void progress_bar_hide(struct progress *p)
 {
-	if (!p->visible)
+	if (!p->is_visible)
 		return;
 	dprintf(STDERR_FILENO, "\r\033[K");
-	p->visible = false;
+	p->is_visible = false;
 }
 
 void progress_bar_end(struct progress *p)

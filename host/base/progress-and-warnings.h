@@ -23,10 +23,10 @@
  */
 
 struct progress {
-	const char *what; /* borrowed */
+	const char *label; /* borrowed */
 	size_t total, done;
-	struct timespec begin, drawn; /* CLOCK_MONOTONIC: start and last redraw */
-	bool terminal, visible;
+	struct timespec start_time, redraw_time; /* CLOCK_MONOTONIC: start and last redraw */
+	bool is_terminal, is_visible;
 };
 
 void progress_bar_begin(struct progress *p, const char *what, size_t total);

@@ -22,25 +22,25 @@
 /* ---- statements ------------------------------------------------------------ */
 
 struct slice {
-	const char *p;
+	const char *start;
 	size_t len;
 };
 
 struct slices {
 	struct slice part[TOML_DEPTH];
-	size_t n;
+	size_t n_parts;
 };
 
 /* A table header or a key/value pair, including its whole lines. */
 struct statement {
 	const char *begin, *end; /* with the newline */
-	bool header;
-	struct slices key;	     /* as it is written, without the table */
-	struct slice written, value; /* the key's text; the text after '=' */
+	bool is_header;
+	struct slices key;	      /* as it is written, without the table */
+	struct slice key_text, value; /* the key's text; the text after '=' */
 };
 
 struct scan {
-	const char *text, *at;
+	const char *text, *pos;
 	struct slices table; /* the current table */
 };
 
@@ -53,51 +53,51 @@ static const char *skip_bom(const char *text)
 static int toml_syntax_error(const struct scan *s, const char *why, struct err *e)
 {
 	const char *begin = skip_bom(s->text);
-	struct text_position odd;
+	struct text_position invalid;
 	size_t line = 1, column = 1;
 
-	for (const char *p = begin; p < s->at; p++) {
+	for (const char *p = begin; p < s->pos; p++) {
 		/* Continuation bytes of UTF-8 are not columns. */
 		column = *p == '\n' ? 1 : column + ((*p & 0xc0) != 0x80);
 		line += *p == '\n';
 	}
-	if (text_find_invalid_char(s->at, strnlen(s->at, 4), &odd) && odd.line == 1 &&
-	    odd.column == 1)
+	if (text_find_invalid_char(s->pos, strnlen(s->pos, 4), &invalid) && invalid.line == 1 &&
+	    invalid.column == 1)
 		return err_msg(e, EINVAL, "line %zu, column %zu: %s: %s", line, column, why,
-			       odd.name);
+			       invalid.name);
 
 	return err_msg(e, EINVAL, "line %zu, column %zu: %s", line, column, why);
 }
 
 static void toml_skip_blanks(struct scan *s)
 {
-	s->at += strspn(s->at, " \t");
+	s->pos += strspn(s->pos, " \t");
 }
 
 static void toml_skip_line(struct scan *s)
 {
-	s->at += strcspn(s->at, "\n");
-	s->at += *s->at == '\n';
+	s->pos += strcspn(s->pos, "\n");
+	s->pos += *s->pos == '\n';
 }
 
 /* Advances past the string that starts at the current position. */
 static int toml_skip_string(struct scan *s, struct err *e)
 {
-	const char quote = *s->at;
-	const bool lines = s->at[1] == quote && s->at[2] == quote;
-	const char *p = s->at + (lines ? 3 : 1);
+	const char quote = *s->pos;
+	const bool is_multiline = s->pos[1] == quote && s->pos[2] == quote;
+	const char *p = s->pos + (is_multiline ? 3 : 1);
 
-	for (; *p && (lines || *p != '\n'); p++) {
+	for (; *p && (is_multiline || *p != '\n'); p++) {
 		if (*p == '\\' && quote == '"' && p[1]) {
 			p++;
 			continue;
 		}
-		if (*p != quote || (lines && (p[1] != quote || p[2] != quote)))
+		if (*p != quote || (is_multiline && (p[1] != quote || p[2] != quote)))
 			continue;
 		/* Up to two more quotes before the delimiter belong to the string. */
-		if (lines)
+		if (is_multiline)
 			p += 2 + strspn(p + 3, quote == '"' ? "\"" : "'");
-		s->at = p + 1;
+		s->pos = p + 1;
 		return 0;
 	}
 
@@ -107,71 +107,71 @@ static int toml_skip_string(struct scan *s, struct err *e)
 /* Advances past a value, which ends with its line unless brackets or quotes are open. */
 static int toml_skip_value(struct scan *s, struct slice *ret, struct err *e)
 {
-	const char *last = s->at;
+	const char *last = s->pos;
 	size_t depth = 0;
 	int r;
 
-	ret->p = s->at;
-	while (*s->at && (*s->at != '\n' || depth > 0)) {
-		if (*s->at == '#') {
-			s->at += strcspn(s->at, "\n");
+	ret->start = s->pos;
+	while (*s->pos && (*s->pos != '\n' || depth > 0)) {
+		if (*s->pos == '#') {
+			s->pos += strcspn(s->pos, "\n");
 			continue;
 		}
-		if (*s->at == '"' || *s->at == '\'') {
+		if (*s->pos == '"' || *s->pos == '\'') {
 			r = toml_skip_string(s, e);
 			if (r < 0)
 				return r;
-			last = s->at;
+			last = s->pos;
 			continue;
 		}
-		depth += *s->at == '[' || *s->at == '{';
-		depth -= depth > 0 && (*s->at == ']' || *s->at == '}');
-		s->at++;
-		if (!strchr(" \t\r\n", s->at[-1]))
-			last = s->at;
+		depth += *s->pos == '[' || *s->pos == '{';
+		depth -= depth > 0 && (*s->pos == ']' || *s->pos == '}');
+		s->pos++;
+		if (!strchr(" \t\r\n", s->pos[-1]))
+			last = s->pos;
 	}
 	if (depth > 0)
 		return toml_syntax_error(s, "unterminated array or inline table", e);
-	ret->len = (size_t)(last - ret->p);
+	ret->len = (size_t)(last - ret->start);
 
 	return ret->len > 0 ? 0 : toml_syntax_error(s, "a key has no value", e);
 }
 
 /* Parses a dotted key, such as a."b c".d */
-static int toml_parse_dotted_key(struct scan *s, struct slices *ret, struct slice *written,
+static int toml_parse_dotted_key(struct scan *s, struct slices *ret, struct slice *key_text,
 				 struct err *e)
 {
 	static const char bare[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 				   "_-";
 
-	ret->n = 0;
-	written->p = s->at;
+	ret->n_parts = 0;
+	key_text->start = s->pos;
 	static_assert(TOML_DEPTH == 16, "the message names the limit");
 	do {
-		struct slice *part = &ret->part[ret->n];
+		struct slice *part = &ret->part[ret->n_parts];
 
-		if (ret->n == TOML_DEPTH)
+		if (ret->n_parts == TOML_DEPTH)
 			return toml_syntax_error(s, "a key has more than 16 parts", e);
-		s->at += ret->n > 0;
+		s->pos += ret->n_parts > 0;
 		toml_skip_blanks(s);
-		part->p = s->at;
-		if (*s->at == '"' || *s->at == '\'') {
+		part->start = s->pos;
+		if (*s->pos == '"' || *s->pos == '\'') {
 			int r = toml_skip_string(s, e);
 
 			if (r < 0)
 				return r;
-			part->p++;
-			part->len = (size_t)(s->at - part->p - 1);
+			part->start++;
+			part->len = (size_t)(s->pos - part->start - 1);
 		} else {
-			part->len = strspn(s->at, bare);
+			part->len = strspn(s->pos, bare);
 			if (part->len == 0)
 				return toml_syntax_error(s, "a key is expected", e);
-			s->at += part->len;
+			s->pos += part->len;
 		}
-		ret->n++;
-		written->len = (size_t)(s->at - written->p);
+		ret->n_parts++;
+		key_text->len = (size_t)(s->pos - key_text->start);
 		toml_skip_blanks(s);
-	} while (*s->at == '.');
+	} while (*s->pos == '.');
 
 	return 0;
 }
@@ -183,37 +183,37 @@ static int toml_next_statement(struct scan *s, struct statement *ret, struct err
 	int r;
 
 	for (;;) {
-		*ret = (struct statement){ .begin = s->at };
-		s->at += strspn(s->at, " \t\r");
-		if (!*s->at)
+		*ret = (struct statement){ .begin = s->pos };
+		s->pos += strspn(s->pos, " \t\r");
+		if (!*s->pos)
 			return 0;
-		if (*s->at != '\n' && *s->at != '#')
+		if (*s->pos != '\n' && *s->pos != '#')
 			break;
 		toml_skip_line(s);
 	}
 
-	brackets = *s->at != '[' ? 0 : s->at[1] == '[' ? 2 : 1;
-	s->at += brackets;
+	brackets = *s->pos != '[' ? 0 : s->pos[1] == '[' ? 2 : 1;
+	s->pos += brackets;
 	toml_skip_blanks(s);
-	r = toml_parse_dotted_key(s, &ret->key, &ret->written, e);
+	r = toml_parse_dotted_key(s, &ret->key, &ret->key_text, e);
 	if (r < 0)
 		return r;
 	if (brackets > 0) {
-		if (strncmp(s->at, "]]", brackets) != 0)
+		if (strncmp(s->pos, "]]", brackets) != 0)
 			return toml_syntax_error(s, "unterminated table header", e);
 		s->table = ret->key;
-		ret->header = true;
+		ret->is_header = true;
 	} else {
-		if (*s->at != '=')
+		if (*s->pos != '=')
 			return toml_syntax_error(s, "expected '=' after the key", e);
-		s->at++;
+		s->pos++;
 		toml_skip_blanks(s);
 		r = toml_skip_value(s, &ret->value, e);
 		if (r < 0)
 			return r;
 	}
 	toml_skip_line(s);
-	ret->end = s->at;
+	ret->end = s->pos;
 
 	return 1;
 }
@@ -226,13 +226,13 @@ static int toml_next_statement(struct scan *s, struct statement *ret, struct err
 static size_t count_matching_key_parts(const struct toml_key *key, const struct slices *a,
 				       const struct slices *b)
 {
-	size_t n = a->n + b->n;
+	size_t n = a->n_parts + b->n_parts;
 
-	for (size_t i = 0; i < n && i < key->n; i++) {
-		const struct slice *part = i < a->n ? &a->part[i] : &b->part[i - a->n];
+	for (size_t i = 0; i < n && i < key->n_parts; i++) {
+		const struct slice *part = i < a->n_parts ? &a->part[i] : &b->part[i - a->n_parts];
 
 		if (strlen(key->part[i]) != part->len ||
-		    memcmp(key->part[i], part->p, part->len) != 0)
+		    memcmp(key->part[i], part->start, part->len) != 0)
 			return i;
 	}
 
@@ -241,36 +241,38 @@ static size_t count_matching_key_parts(const struct toml_key *key, const struct 
 
 /* Where a key is, or where it would go. */
 struct key_location {
-	struct statement pair; /* of the key; .begin is NULL if it is not there */
-	const char *in_table;  /* just past its table's header; NULL: no such header */
-	bool inline_table;     /* the key would be inside an inline table */
-	bool dotted;	       /* its table is defined by dotted keys */
+	struct statement pair;	 /* of the key; .begin is NULL if it is not there */
+	const char *table_body;	 /* just past its table's header; NULL: no such header */
+	bool is_in_inline_table; /* the key would be inside an inline table */
+	bool has_dotted_table;	 /* its table is defined by dotted keys */
 };
 
 static int toml_locate_key(const char *text, const struct toml_key *key, struct key_location *ret,
 			   struct err *e)
 {
 	static const struct slices none;
-	struct scan s = { .text = text, .at = skip_bom(text) };
-	struct statement st;
+	struct scan s = { .text = text, .pos = skip_bom(text) };
+	struct statement statement;
 	int r;
 
 	*ret = (struct key_location){ 0 };
-	while ((r = toml_next_statement(&s, &st, e)) > 0) {
-		const size_t n = (st.header ? 0 : s.table.n) + st.key.n;
-		const size_t same =
-			count_matching_key_parts(key, st.header ? &none : &s.table, &st.key);
+	while ((r = toml_next_statement(&s, &statement, e)) > 0) {
+		const size_t n =
+			(statement.is_header ? 0 : s.table.n_parts) + statement.key.n_parts;
+		const size_t n_matching =
+			count_matching_key_parts(key, statement.is_header ? &none : &s.table,
+						 &statement.key);
 
-		if (st.header && n == key->n - 1 && same == n)
-			ret->in_table = st.end;
-		if (st.header)
+		if (statement.is_header && n == key->n_parts - 1 && n_matching == n)
+			ret->table_body = statement.end;
+		if (statement.is_header)
 			continue;
-		if (same == key->n && n == key->n)
-			ret->pair = st;
-		else if (same == n && n < key->n)
-			ret->inline_table = true;
-		else if (same >= key->n - 1 && s.table.n < key->n - 1)
-			ret->dotted = true;
+		if (n_matching == key->n_parts && n == key->n_parts)
+			ret->pair = statement;
+		else if (n_matching == n && n < key->n_parts)
+			ret->is_in_inline_table = true;
+		else if (n_matching >= key->n_parts - 1 && s.table.n_parts < key->n_parts - 1)
+			ret->has_dotted_table = true;
 	}
 
 	return r;
@@ -282,31 +284,32 @@ int toml_get(const char *text, const struct toml_key *key, char **ret, struct er
 	int r = toml_locate_key(text, key, &place, e);
 
 	if (r == 0)
-		*ret = place.pair.begin ? xstrndup(place.pair.value.p, place.pair.value.len) : NULL;
+		*ret = place.pair.begin ? xstrndup(place.pair.value.start, place.pair.value.len)
+					: NULL;
 
 	return r;
 }
 
 void toml_list_strings(const char *value, struct strlist *ret)
 {
-	struct scan s = { .text = value, .at = value };
+	struct scan s = { .text = value, .pos = value };
 
 	if (!value)
 		return;
 	for (;;) {
-		const char *begin = strpbrk(s.at, "\"'#");
+		const char *begin = strpbrk(s.pos, "\"'#");
 		AUTO_FREE char *item = NULL;
 
 		if (!begin)
 			return;
-		s.at = begin;
+		s.pos = begin;
 		if (*begin == '#') {
 			toml_skip_line(&s);
 			continue;
 		}
 		if (toml_skip_string(&s, NULL) < 0)
 			return;
-		item = xstrndup(begin, (size_t)(s.at - begin));
+		item = xstrndup(begin, (size_t)(s.pos - begin));
 		strlist_add(ret, item);
 	}
 }
@@ -318,51 +321,52 @@ bool toml_first_string_equals(const char *value, const char *text)
 
 	toml_list_strings(value, &items);
 
-	return items.n > 0 && strlen(items.v[0]) == len + 2 &&
-	       strncmp(items.v[0] + 1, text, len) == 0;
+	return items.count > 0 && strlen(items.items[0]) == len + 2 &&
+	       strncmp(items.items[0] + 1, text, len) == 0;
 }
 
 /* ---- changes ---------------------------------------------------------------- */
 
 /* Comments out the statement's lines, and prints the new pair below them. */
-static void toml_print_replaced_pair(FILE *f, const struct statement *st, const char *value)
+static void toml_print_replaced_pair(FILE *f, const struct statement *statement, const char *value)
 {
-	const char *line = st->begin;
+	const char *line = statement->begin;
 	const int indent = (int)strspn(line, " \t");
 
-	while (line < st->end) {
-		const char *newline = memchr(line, '\n', (size_t)(st->end - line));
-		const int len = (int)((newline ? newline : st->end) - line);
+	while (line < statement->end) {
+		const char *newline = memchr(line, '\n', (size_t)(statement->end - line));
+		const int len = (int)((newline ? newline : statement->end) - line);
 
-		fprintf(f, "%.*s" WAS "%.*s\n", indent, st->begin, len, line);
+		fprintf(f, "%.*s" WAS "%.*s\n", indent, statement->begin, len, line);
 		line += len + 1;
 	}
-	fprintf(f, "%.*s%.*s = %s " MARK "\n", indent, st->begin, (int)st->written.len,
-		st->written.p, value);
+	fprintf(f, "%.*s%.*s = %s " MARK "\n", indent, statement->begin,
+		(int)statement->key_text.len, statement->key_text.start, value);
 }
 
 static void toml_print_pair(FILE *f, const struct toml_key *key, const char *value)
 {
-	fprintf(f, "%s%s = %s " MARK "\n", key->n > 1 ? "  " : "", key->part[key->n - 1], value);
+	fprintf(f, "%s%s = %s " MARK "\n", key->n_parts > 1 ? "  " : "",
+		key->part[key->n_parts - 1], value);
 }
 
 /* Adds the key with a new table at the end of the text, or a top-level key at the start. */
 static void toml_append_new_key(FILE *f, const char *text, const struct toml_key *key,
 				const char *value)
 {
-	const size_t len = strlen(text), mark = (size_t)(skip_bom(text) - text);
+	const size_t len = strlen(text), bom_len = (size_t)(skip_bom(text) - text);
 
-	if (key->n == 1) {
-		fwrite(text, 1, mark, f);
+	if (key->n_parts == 1) {
+		fwrite(text, 1, bom_len, f);
 		toml_print_pair(f, key, value);
-		fputs(text + mark, f);
+		fputs(text + bom_len, f);
 		return;
 	}
 	fputs(text, f);
 	if (len > 0 && text[len - 1] != '\n')
 		fputc('\n', f);
 	fputc('[', f);
-	for (size_t i = 0; i + 1 < key->n; i++) {
+	for (size_t i = 0; i + 1 < key->n_parts; i++) {
 		const bool bare = !strpbrk(key->part[i], ". ");
 
 		fprintf(f, "%s%s%s%s", i > 0 ? "." : "", bare ? "" : "\"", key->part[i],
@@ -383,23 +387,24 @@ int toml_set(const char *text, const struct toml_key *key, const char *value, ch
 
 	if (r < 0)
 		return r;
-	if (place.inline_table || (place.dotted && !place.pair.begin && !place.in_table))
+	if (place.is_in_inline_table ||
+	    (place.has_dotted_table && !place.pair.begin && !place.table_body))
 		return err_msg(e, EINVAL,
 			       "the table of %s is an inline table or uses dotted keys, which "
 			       "heddle cannot extend: set %s = %s there yourself",
-			       key->part[key->n - 1], key->part[key->n - 1], value);
+			       key->part[key->n_parts - 1], key->part[key->n_parts - 1], value);
 
 	f = xcheck_alloc(open_memstream(&changed, &len));
 	if (place.pair.begin) {
 		fwrite(text, 1, (size_t)(place.pair.begin - text), f);
 		toml_print_replaced_pair(f, &place.pair, value);
 		fputs(place.pair.end, f);
-	} else if (place.in_table) {
-		fwrite(text, 1, (size_t)(place.in_table - text), f);
-		if (place.in_table[-1] != '\n')
+	} else if (place.table_body) {
+		fwrite(text, 1, (size_t)(place.table_body - text), f);
+		if (place.table_body[-1] != '\n')
 			fputc('\n', f);
 		toml_print_pair(f, key, value);
-		fputs(place.in_table, f);
+		fputs(place.table_body, f);
 	} else {
 		toml_append_new_key(f, text, key, value);
 	}
@@ -457,30 +462,30 @@ int toml_is_heddle_line(const char *line, size_t len)
 
 char *toml_undo_edits(const char *text)
 {
-	const size_t mark = (size_t)(skip_bom(text) - text);
-	char *ret = xstrdup(text), *to = ret + mark;
+	const size_t bom_len = (size_t)(skip_bom(text) - text);
+	char *ret = xstrdup(text), *to = ret + bom_len;
 
-	text += mark;
+	text += bom_len;
 	while (*text) {
-		const size_t len = strcspn(text, "\n"), all = len + (text[len] == '\n');
+		const size_t len = strcspn(text, "\n"), full_len = len + (text[len] == '\n');
 		size_t skip = 0;
 
 		if (is_commented_out_line(text, len))
 			skip = strspn(text, " \t") + strlen(WAS);
 		else if (is_line_added_by_heddle(text, len))
-			skip = all;
+			skip = full_len;
 		/* Without our header, the user's keys would move to the table above. */
-		if (skip == all && *text == '[' && toml_table_has_user_keys(text + all)) {
+		if (skip == full_len && *text == '[' && toml_table_has_user_keys(text + full_len)) {
 			const size_t end = length_without_cr(text, len);
 
 			to = mempcpy(to, text, end - strlen(MARK));
 			while (to[-1] == ' ')
 				to--;
-			to = mempcpy(to, text + end, all - end);
+			to = mempcpy(to, text + end, full_len - end);
 		}
-		memcpy(to, text + skip, all - skip);
-		to += all - skip;
-		text += all;
+		memcpy(to, text + skip, full_len - skip);
+		to += full_len - skip;
+		text += full_len;
 	}
 	*to = '\0';
 

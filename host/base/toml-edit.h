@@ -29,7 +29,7 @@ struct strlist;
 /* A key with its table path, such as {"plugins", "cri", "cni", "bin_dir"}. */
 struct toml_key {
 	const char *part[TOML_DEPTH];
-	size_t n;
+	size_t n_parts;
 };
 
 /**

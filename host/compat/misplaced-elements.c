@@ -31,7 +31,7 @@
 
 /* ---- upstream's rules ------------------------------------------------------ */
 
-/* Listings of iptables, of IPv4 and IPv6; NULL: it cannot be listed, so upstream did not use it. */
+/* Dumps of iptables, of IPv4 and IPv6; NULL: it cannot be listed, so upstream did not use it. */
 struct upstream_rules {
 	char *nat[2], *filter[2];
 	bool has_nft_ports; /* upstream's portmap uses its nftables backend on this host */
@@ -61,15 +61,15 @@ static void read_upstream_rules(struct nl *nft, struct upstream_rules *ret)
 	}
 }
 
-/* @listings: of both families.  @prefix: as for iptables_parse_comment() */
-static bool has_commented_rule(char *const *listings, const char *prefix,
+/* @dumps: of both families.  @prefix: as for iptables_parse_comment() */
+static bool has_commented_rule(char *const *dumps, const char *prefix,
 			       const struct inventory_endpoint *ep)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	struct iptables_line line;
 
 	for (int v6 = 0; v6 < 2; v6++)
-		for (const char *at = listings[v6]; at && iptables_next_line(&at, &line);)
+		for (const char *at = dumps[v6]; at && iptables_next_line(&at, &line);)
 			if (line.is_rule && iptables_parse_comment(&line, prefix, network, id) &&
 			    strcmp(network, ep->network) == 0 && strcmp(id, ep->container_id) == 0)
 				return true;
@@ -83,12 +83,12 @@ static bool has_upstream_forward_rule(const struct upstream_rules *rules,
 {
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct ip_net host = ip_host_net(&ep->ips[i].addr);
-		const char *listing = rules->filter[host.addr.family == AF_INET6];
+		const char *dump = rules->filter[host.addr.family == AF_INET6];
 		char text[IP_NET_STRLEN];
 		AUTO_FREE char *rule =
 			xasprintf("-A CNI-FORWARD -s %s -j ACCEPT\n", ip_net_str(&host, text));
 
-		if (listing && strstr(listing, rule))
+		if (dump && strstr(dump, rule))
 			return true;
 	}
 
@@ -124,7 +124,7 @@ static void record_chained_add(const struct cache_entry *entry, const struct own
 {
 	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 	const struct cni_request rq = { .container_id = entry->container_id,
-					.own_ifname = entry->ifname,
+					.orig_ifname = entry->ifname,
 					.netns = cache_entry_netns(entry),
 					.netns_fd = netns,
 					.owner = *owner };
@@ -139,7 +139,7 @@ static int remove_elements_and_rules(struct nl *nft, const struct upstream_rules
 				     struct inventory_endpoint *ep, const struct owner *owner,
 				     struct err *e)
 {
-	const struct gc gc = { .network = ep->network, .only = ep->container_id };
+	const struct gc gc = { .network = ep->network, .only_container = ep->container_id };
 	int r = owned_elements_release(nft, &ep->elements, element_filter_by_owner(owner), e);
 
 	if (r >= 0 && has_commented_rule(rules->filter, "", ep))
@@ -180,7 +180,7 @@ static int may_have_other_attachments(const struct host_paths *env, struct err *
 	AUTO(cache_clear) struct cache all = { 0 };
 	int r = cache_load_attachments(env, NULL, NULL, &all, e);
 
-	for (size_t i = 0; r == 0 && i < all.n; i++)
+	for (size_t i = 0; r == 0 && i < all.count; i++)
 		r = attachment_find_recorded_origin(&all.entries[i]) == ORIGIN_OTHER;
 
 	return r;
@@ -189,7 +189,7 @@ static int may_have_other_attachments(const struct host_paths *env, struct err *
 int misplaced_elements_remove(const struct host_paths *env, struct reconcile_report *report,
 			      struct err *e)
 {
-	const bool dry_run = report->how == REPAIR_DRY_RUN;
+	const bool dry_run = report->mode == REPAIR_DRY_RUN;
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(upstream_rules_clear) struct upstream_rules rules = { 0 };
@@ -200,10 +200,10 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 	if (r <= 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
 		return r;
-	for (size_t i = 0; i < inv.n && r >= 0; i++) {
-		struct inventory_endpoint *ep = inv.v[i];
+	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {
+		struct inventory_endpoint *ep = inv.endpoints[i];
 
-		if (ep->origin != ORIGIN_OTHER || !ep->entry || ep->elements.n == 0)
+		if (ep->origin != ORIGIN_OTHER || !ep->entry || ep->elements.count == 0)
 			continue;
 		if (!nft) {
 			if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0)

@@ -20,17 +20,17 @@ static int run_under_timeout(const char *const argv[], int timeout_s, struct sub
 {
 	char seconds[16];
 	const char *const prefix[] = { "timeout", "-k", "1", seconds };
-	AUTO_FREE const char **all = NULL;
+	AUTO_FREE const char **full_argv = NULL;
 	size_t n = 0;
 
 	while (argv[n])
 		n++;
 	snprintf(seconds, sizeof(seconds), "%d", timeout_s);
-	all = xcalloc(ARRAY_SIZE(prefix) + n + 1, sizeof(*all));
-	memcpy(all, prefix, sizeof(prefix));
-	memcpy(all + ARRAY_SIZE(prefix), argv, n * sizeof(*argv));
+	full_argv = xcalloc(ARRAY_SIZE(prefix) + n + 1, sizeof(*full_argv));
+	memcpy(full_argv, prefix, sizeof(prefix));
+	memcpy(full_argv + ARRAY_SIZE(prefix), argv, n * sizeof(*argv));
 
-	return subprocess_run(all, "", ret, e);
+	return subprocess_run(full_argv, "", ret, e);
 }
 
 enum engine_reply command_run_limited(const char *const argv[], int timeout_s, char **ret,
@@ -39,32 +39,32 @@ enum engine_reply command_run_limited(const char *const argv[], int timeout_s, c
 	const enum engine engine = strcmp(argv[0], "docker") == 0   ? ENGINE_DOCKER
 				   : strcmp(argv[0], "podman") == 0 ? ENGINE_PODMAN
 								    : N_ENGINES;
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const bool is_tracked = engine != N_ENGINES;
-	AUTO_FD int pass = -1;
+	AUTO_FD int gate_fd = -1;
 	struct err e = { 0 };
 
 	if (is_tracked && silence_is_remembered(engine))
 		return ENGINE_SILENT;
 	if (engine == ENGINE_DOCKER &&
-	    dockerd_gate_enter_unless_typed(timeout_s * 1000, &pass) < 0) {
+	    dockerd_gate_enter_if_unattended(timeout_s * 1000, &gate_fd) < 0) {
 		if (!dockerd_is_running())
 			return ENGINE_ABSENT;
 
 		return silence_record(engine, false, "dockerd is starting or stopping");
 	}
-	if (run_under_timeout(argv, timeout_s, &end, &e) < 0)
+	if (run_under_timeout(argv, timeout_s, &result, &e) < 0)
 		return is_tracked ? silence_record(engine, false, "%s", e.msg) : ENGINE_SILENT;
-	if (end.status == TIMED_OUT || end.status == KILLED || end.status < 0)
+	if (result.status == TIMED_OUT || result.status == KILLED || result.status < 0)
 		return is_tracked ? silence_record(engine, true, "%s does not answer within %d s",
 						   argv[0], timeout_s)
 				  : ENGINE_SILENT;
 	if (is_tracked)
 		silence_clear(engine);
-	if (end.status == NOT_INSTALLED)
+	if (result.status == NOT_INSTALLED)
 		return ENGINE_ABSENT;
-	*ret = MOVE_PTR(end.output);
-	*status = end.status;
+	*ret = MOVE_PTR(result.output);
+	*status = result.status;
 
 	return ENGINE_ANSWERED;
 }

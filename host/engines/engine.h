@@ -58,11 +58,11 @@ enum engine_reply engine_inspect_network(enum engine engine, const char *name, j
 /* ---- find-container.c ------------------------------------------------------ */
 
 struct engine_container {
-	const char *program;   /* "podman", "docker" or "nerdctl" */
-	json_t *inspect;       /* owned; in the format of `docker inspect` */
-	const char *id, *name; /* within @inspect */
-	pid_t pid;	       /* 0: it does not run */
-	bool is_exact;	       /* it was found by its name or full ID, and not by a prefix */
+	const char *engine_command; /* "podman", "docker" or "nerdctl" */
+	json_t *inspect;	    /* owned; in the format of `docker inspect` */
+	const char *id, *name;	    /* within @inspect */
+	pid_t pid;		    /* 0: it does not run */
+	bool is_exact;		    /* it was found by its name or full ID, and not by a prefix */
 };
 
 /**

@@ -84,7 +84,7 @@ static struct engine_container parse_container(const char *program, const char *
 	const json_t *state = json_object_get(inspect, "State");
 	const char *name = json_text(inspect, "Name");
 	struct engine_container container = {
-		.program = program,
+		.engine_command = program,
 		.inspect = inspect,
 		.id = json_text(inspect, "Id"),
 		.name = name + (*name == '/'),

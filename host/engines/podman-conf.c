@@ -57,23 +57,23 @@ char *podman_conf_format_user_path(const char *name)
 
 void podman_conf_list_files(const char *root, glob_t *ret)
 {
-	const char *only = *root ? NULL : getenv("CONTAINERS_CONF");
-	const char *last = *root ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
-	AUTO_FREE char *own = podman_conf_format_user_path("containers.conf");
+	const char *only_file = *root ? NULL : getenv("CONTAINERS_CONF");
+	const char *override_file = *root ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
+	AUTO_FREE char *user_file = podman_conf_format_user_path("containers.conf");
 
-	if (only && *only) {
-		add_files(ret, only, "");
+	if (only_file && *only_file) {
+		add_files(ret, only_file, "");
 	} else {
 		add_files(ret, root, "/usr/share/containers/containers.conf");
 		add_files(ret, root, "/etc/containers/containers.conf");
 		add_drop_ins(ret, root);
 		if (!*root) {
-			add_files(ret, own, "");
-			add_files(ret, own, ".d/*.conf");
+			add_files(ret, user_file, "");
+			add_files(ret, user_file, ".d/*.conf");
 		}
 	}
-	if (last && *last)
-		add_files(ret, last, "");
+	if (override_file && *override_file)
+		add_files(ret, override_file, "");
 }
 
 char *podman_conf_read_value(const char *path, const struct toml_key *key)

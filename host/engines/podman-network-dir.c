@@ -115,8 +115,8 @@ static char *find_own_storage_conf(void)
 /* Podman reads one storage.conf.  Return: the graph root that it sets, owned by the caller; or NULL. */
 static char *find_configured_graph_root(void)
 {
-	AUTO_FREE char *own = find_own_storage_conf();
-	const char *file = own;
+	AUTO_FREE char *user_file = find_own_storage_conf();
+	const char *file = user_file;
 	char *root = NULL;
 
 	if (!file && access(PODMAN_STORAGE_CONF, F_OK) == 0)
@@ -125,7 +125,7 @@ static char *find_configured_graph_root(void)
 		file = PODMAN_VENDOR_STORAGE_CONF;
 
 	/* The graphroot of the system's file is root's. */
-	if (own || !host_is_rootless())
+	if (user_file || !host_is_rootless())
 		root = read_storage_path(file, "graphroot");
 	if (!root && host_is_rootless())
 		root = read_storage_path(file, "rootless_storage_path");
@@ -186,7 +186,7 @@ static bool is_same_dir(const char *one, const char *other)
 bool podman_network_dir_update(struct host_paths *env, enum podman_backend backend)
 {
 	static char path[PATH_MAX];
-	AUTO_FREE char *dir = env->default_podman_dir ? find_configured_dir(backend) : NULL;
+	AUTO_FREE char *dir = env->is_default_podman_dir ? find_configured_dir(backend) : NULL;
 
 	if (!dir || *dir != '/' || strlen(dir) >= sizeof(path) ||
 	    is_same_dir(dir, env->podman_dir) || is_same_dir(dir, env->conf_dir) ||
@@ -194,7 +194,7 @@ bool podman_network_dir_update(struct host_paths *env, enum podman_backend backe
 		return false;
 	snprintf(path, sizeof(path), "%s", dir);
 	env->podman_dir = path;
-	env->default_podman_dir = false;
+	env->is_default_podman_dir = false;
 
 	return true;
 }

@@ -38,21 +38,21 @@
 /* ---- without the plugins --------------------------------------------------------------- */
 
 /* Releases a lease, unless a new ADD of the same container has rewritten it since the listing. */
-static int release_stale_lease(const struct inventory_endpoint *ep, const json_t *trace,
+static int release_stale_lease(const struct inventory_endpoint *ep, const json_t *resource,
 			       struct err *e)
 {
 	AUTO(lease_store_close) struct lease_store store = LEASE_CLOSED;
-	const char *name = json_text(trace, "name");
+	const char *name = json_text(resource, "name");
 	struct lease_owner owner;
 	struct ip_addr ip;
 	struct stat st;
-	int r = lease_store_open(&store, json_text(trace, "where"), ep->network, LEASE_CHANGE,
+	int r = lease_store_open(&store, json_text(resource, "where"), ep->network, LEASE_CHANGE,
 				 LEASE_LOCK_MS, e);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	if (ip_parse(name, &ip) < 0 || fstatat(store.dir, name, &st, 0) < 0 ||
-	    stat_mtime_ns(&st) != json_integer_value(json_object_get(trace, "made")))
+	    stat_mtime_ns(&st) != json_integer_value(json_object_get(resource, "made")))
 		return 0;
 	r = lease_owner_init(&owner, ep->container_id, ep->ifname, e);
 	if (r == 0)
@@ -69,42 +69,42 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 {
 	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
 	struct owner owner = { .group = 0 };
-	const struct backup_location at = { .dir = BACKUP_DIR,
-					    .container_id = ep->container_id,
-					    .ifname = ep->ifname,
-					    .owner = &owner };
-	const json_t *trace;
+	const struct backup_location backup = { .dir = BACKUP_DIR,
+						.container_id = ep->container_id,
+						.ifname = ep->ifname,
+						.owner = &owner };
+	const json_t *resource;
 	struct link link;
 	struct err next;
 	bool is_unused;
-	int r, gone;
+	int r, n_released;
 	size_t i;
 
 	/* With a truncated tag, only the key is known. */
-	memcpy(owner.tag, ep->key, OWNER_KEY_LEN);
-	attach_record_remove(ep->key);
+	memcpy(owner.tag, ep->owner_key, OWNER_KEY_LEN);
+	attach_record_remove(ep->owner_key);
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
-	json_array_foreach(ep->traces, i, trace)
-		if (strcmp(json_text(trace, "kind"), "interface") == 0 &&
-		    link_get(route, json_text(trace, "name"), &link, NULL) == 0 &&
+	json_array_foreach(ep->resources, i, resource)
+		if (strcmp(json_text(resource, "kind"), "interface") == 0 &&
+		    link_get(route, json_text(resource, "name"), &link, NULL) == 0 &&
 		    owner_tag_matches(&owner, link.alias, strlen(link.alias)))
 			r = err_keep_first(r, e, link_del_async(route, link.index, &next), &next);
-	if (ep->elements.n > 0) {
-		gone = nl_open(NETLINK_NETFILTER, &nft, &next);
-		if (gone == 0)
-			gone = owned_elements_release(nft, &ep->elements,
-						      element_filter_by_owner(&owner), &next);
-		r = err_keep_first(r, e, gone < 0 ? gone : 0, &next);
+	if (ep->elements.count > 0) {
+		n_released = nl_open(NETLINK_NETFILTER, &nft, &next);
+		if (n_released == 0)
+			n_released = owned_elements_release(nft, &ep->elements,
+							    element_filter_by_owner(&owner), &next);
+		r = err_keep_first(r, e, n_released < 0 ? n_released : 0, &next);
 	}
 	is_unused = r >= 0;
 	if (*ep->container_id && *ep->ifname) {
 		owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-		r = err_keep_first(r, e, tuning_backup_remove(&at, &next), &next);
+		r = err_keep_first(r, e, tuning_backup_remove(&backup, &next), &next);
 	}
-	json_array_foreach(ep->traces, i, trace)
-		if (is_unused && strcmp(json_text(trace, "kind"), "lease") == 0)
-			r = err_keep_first(r, e, release_stale_lease(ep, trace, &next), &next);
+	json_array_foreach(ep->resources, i, resource)
+		if (is_unused && strcmp(json_text(resource, "kind"), "lease") == 0)
+			r = err_keep_first(r, e, release_stale_lease(ep, resource, &next), &next);
 
 	return r;
 }
@@ -142,12 +142,12 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		.netns = "",
 	};
 	struct host_paths call_env = *c->env;
-	AUTO_FD int lock = -1, lock_fd = -1;
+	AUTO_FD int container_lock_fd = -1, attachment_lock = -1;
 	int r = 1;
 
 	if (*ep->container_id)
-		r = cache_try_lock_container(c->env, &lock, ep->container_id, e);
-	if (r <= 0 || !lock_attachment(ep->key, &lock_fd) ||
+		r = cache_try_lock_container(c->env, &container_lock_fd, ep->container_id, e);
+	if (r <= 0 || !lock_attachment(ep->owner_key, &attachment_lock) ||
 	    !inventory_confirm_endpoint_gone(c->env, c->inventory, ep))
 		return r < 0 ? r : 0;
 	call_env.plugin_env.has_lock = true;
@@ -163,18 +163,19 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 	return r < 0 ? r : 1;
 }
 
-static int remove_dead_attachments(struct gc_context *c, struct inventory_endpoint *const *v,
-				   size_t n, struct err *e)
+static int remove_dead_attachments(struct gc_context *c,
+				   struct inventory_endpoint *const *endpoints, size_t n,
+				   struct err *e)
 {
 	struct err next;
-	int r = 0, one;
+	int r = 0, removed;
 
 	for (size_t i = 0; i < n; i++) {
-		if (v[i]->state != INVENTORY_GONE)
+		if (endpoints[i]->state != INVENTORY_GONE)
 			continue;
-		one = remove_dead_attachment(c, v[i], &next);
-		v[i]->ended = one > 0;
-		r = err_keep_first(r, e, one < 0 ? one : 0, &next);
+		removed = remove_dead_attachment(c, endpoints[i], &next);
+		endpoints[i]->is_removed = removed > 0;
+		r = err_keep_first(r, e, removed < 0 ? removed : 0, &next);
 		if (c->progress)
 			progress_bar_step(c->progress);
 	}
@@ -188,13 +189,13 @@ static void remove_dead_attach_records(const struct attachment_inventory *inv)
 	AUTO(attach_record_keys_clear) struct attach_record_keys keys = { 0 };
 
 	attach_record_list(NULL, &keys);
-	for (size_t i = 0; i < keys.n; i++) {
+	for (size_t i = 0; i < keys.count; i++) {
 		AUTO_FD int lock_fd = -1;
 
-		if (!inventory_has_owner_key(inv, keys.v[i]) &&
-		    lock_attachment(keys.v[i], &lock_fd) &&
-		    !inventory_has_newer_cni_add(inv, keys.v[i]))
-			liveness_remove_dead_record(keys.v[i], LIVENESS_ONE_NETNS);
+		if (!inventory_has_owner_key(inv, keys.items[i]) &&
+		    lock_attachment(keys.items[i], &lock_fd) &&
+		    !inventory_has_newer_cni_add(inv, keys.items[i]))
+			liveness_remove_dead_record(keys.items[i], LIVENESS_ONE_NETNS);
 	}
 }
 
@@ -232,9 +233,10 @@ static bool is_heddle_plugin_type(const struct host_paths *env, const char *type
 static bool needs_plugin_gc(const struct host_paths *env, const struct network *net,
 			    bool *is_heddle)
 {
-	static const char marked[] = " bridge ptp macvlan portmap firewall tuning bandwidth sbr "
-				     "loopback none host ";
-	bool is_marked = true;
+	static const char tagging_plugins[] =
+		" bridge ptp macvlan portmap firewall tuning bandwidth sbr "
+		"loopback none host ";
+	bool is_tagged = true;
 	const json_t *plugin;
 	size_t i;
 
@@ -244,12 +246,12 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 		const char *ipam = json_text(json_object_get(plugin, "ipam"), "type");
 
 		*is_heddle = *is_heddle && is_heddle_plugin_type(env, type);
-		is_marked = is_marked && word_in_list(marked, type) &&
+		is_tagged = is_tagged && word_in_list(tagging_plugins, type) &&
 			    (!*ipam || (word_in_list(" host-local static ", ipam) &&
 					is_heddle_plugin_type(env, ipam)));
 	}
 
-	return net->conf && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_marked);
+	return net->conf && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_tagged);
 }
 
 /* Runs CNI GC for @net; the valid attachments are those in @inv that are not gone. */
@@ -258,16 +260,17 @@ static int run_plugin_gc(const struct host_paths *env, const struct network *net
 {
 	AUTO_JSON json_t *valid = json_array();
 	size_t n, i;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, net->name, &n);
+	struct inventory_endpoint *const *endpoints =
+		inventory_network_endpoints(inv, net->name, &n);
 	int r = inventory_check_ids_known(inv, net->name, e);
 
 	if (r < 0)
 		return r;
 	for (i = 0; i < n; i++)
-		if (v[i]->state != INVENTORY_GONE &&
-		    json_array_append_new(valid,
-					  json_pack("{s:s, s:s}", "containerID", v[i]->container_id,
-						    "ifname", v[i]->ifname)) < 0)
+		if (endpoints[i]->state != INVENTORY_GONE &&
+		    json_array_append_new(valid, json_pack("{s:s, s:s}", "containerID",
+							   endpoints[i]->container_id, "ifname",
+							   endpoints[i]->ifname)) < 0)
 			return err_msg(e, EINVAL,
 				       "network %s: the name of an attachment is not UTF-8",
 				       net->name);
@@ -291,11 +294,11 @@ int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct 
 	const int64_t deadline = clock_ms() + ADDS_WAIT_MS;
 
 	do {
-		p->containers = cache_lock_all_containers(env, e);
-		if (p->containers < 0)
-			return p->containers;
-		p->adds = lock_acquire(CNI_GC_LOCK, 1);
-		if (p->adds != -ETIMEDOUT)
+		p->containers_lock = cache_lock_all_containers(env, e);
+		if (p->containers_lock < 0)
+			return p->containers_lock;
+		p->adds_lock = lock_acquire(CNI_GC_LOCK, 1);
+		if (p->adds_lock != -ETIMEDOUT)
 			return 0;
 		gc_resume_cni_adds(p);
 		(void)poll(NULL, 0, ADDS_POLL_MS);
@@ -306,8 +309,8 @@ int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct 
 
 void gc_resume_cni_adds(struct add_pause *p)
 {
-	cleanup_fd(&p->adds);
-	cleanup_fd(&p->containers);
+	cleanup_fd(&p->adds_lock);
+	cleanup_fd(&p->containers_lock);
 	*p = ADD_PAUSE_NONE;
 }
 
@@ -315,8 +318,8 @@ size_t gc_count_dead_attachments(const struct gc_context *c)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < c->inventory->n; i++)
-		n += c->inventory->v[i]->state == INVENTORY_GONE;
+	for (size_t i = 0; i < c->inventory->n_endpoints; i++)
+		n += c->inventory->endpoints[i]->state == INVENTORY_GONE;
 
 	return n;
 }
@@ -325,33 +328,35 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
-	int64_t begin, until = 0; /* ms */
+	int64_t start_ms, resume_ms = 0; /* ms */
 	bool is_heddle;
 	struct err next;
-	int r = remove_dead_attachments(c, c->inventory->v, c->inventory->n, e);
+	int r = remove_dead_attachments(c, c->inventory->endpoints, c->inventory->n_endpoints, e);
 
 	remove_dead_attach_records(c->inventory);
 	r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
-	for (size_t i = 0; i < c->store->n; i++) {
+	for (size_t i = 0; i < c->store->n_networks; i++) {
 		const struct network *net = &c->store->networks[i];
-		int listed = 0;
+		int list_result = 0;
 
 		if (!needs_plugin_gc(c->env, net, &is_heddle) ||
-		    (c->only_own && net->origin != NETWORK_OURS && net->origin != NETWORK_BUILTIN))
+		    (c->only_heddle_networks && net->origin != NETWORK_OURS &&
+		     net->origin != NETWORK_BUILTIN))
 			continue;
-		if (pause.containers >= 0 && clock_ms() > until) {
+		if (pause.containers_lock >= 0 && clock_ms() > resume_ms) {
 			gc_resume_cni_adds(&pause);
 			inventory_clear_attachments(&inv);
 		}
-		if (pause.containers < 0) {
-			listed = gc_pause_cni_adds(c->env, &pause, &next);
-			begin = clock_ms();
-			if (listed == 0)
-				listed = inventory_load_attachments(c->env, c->store, &inv, &next);
-			until = clock_ms() + 2 * (clock_ms() - begin);
+		if (pause.containers_lock < 0) {
+			list_result = gc_pause_cni_adds(c->env, &pause, &next);
+			start_ms = clock_ms();
+			if (list_result == 0)
+				list_result =
+					inventory_load_attachments(c->env, c->store, &inv, &next);
+			resume_ms = clock_ms() + 2 * (clock_ms() - start_ms);
 		}
-		if (listed < 0)
-			return err_keep_first(r, e, listed, &next);
+		if (list_result < 0)
+			return err_keep_first(r, e, list_result, &next);
 		r = err_keep_first(r, e, run_plugin_gc(c->env, net, is_heddle, &inv, &next), &next);
 	}
 
@@ -362,9 +367,9 @@ int gc_remove_dead_attachments(struct gc_context *c, const struct network *net, 
 {
 	struct err next;
 	size_t n;
-	struct inventory_endpoint *const *v =
+	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(c->inventory, net->name, &n);
-	int r = remove_dead_attachments(c, v, n, e);
+	int r = remove_dead_attachments(c, endpoints, n, e);
 
 	if (n > 0)
 		r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
@@ -375,21 +380,21 @@ int gc_remove_dead_attachments(struct gc_context *c, const struct network *net, 
 int gc_one_network(struct gc_context *c, const struct network *net, struct add_pause *pause,
 		   struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory now = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory current = { 0 };
 	bool is_heddle;
 	struct err next;
-	int r = gc_remove_dead_attachments(c, net, e), done;
+	int r = gc_remove_dead_attachments(c, net, e), result;
 
 	if (!needs_plugin_gc(c->env, net, &is_heddle))
 		return r;
 
 	/* An engine may have started a container since the caller made its list. */
-	pause->adds = lock_acquire(CNI_GC_LOCK, REMOVE_ADDS_WAIT_MS);
-	done = pause->adds == -ETIMEDOUT
-		       ? report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &next)
-		       : inventory_load_network(c->env, c->store, net->name, &now, &next);
-	if (done == 0)
-		done = run_plugin_gc(c->env, net, is_heddle, &now, &next);
+	pause->adds_lock = lock_acquire(CNI_GC_LOCK, REMOVE_ADDS_WAIT_MS);
+	result = pause->adds_lock == -ETIMEDOUT
+			 ? report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &next)
+			 : inventory_load_network(c->env, c->store, net->name, &current, &next);
+	if (result == 0)
+		result = run_plugin_gc(c->env, net, is_heddle, &current, &next);
 
-	return err_keep_first(r, e, done, &next);
+	return err_keep_first(r, e, result, &next);
 }

@@ -48,7 +48,7 @@ int network_remover_open(struct network_remover *remover, const struct host_path
 
 void network_remover_close(struct network_remover *remover)
 {
-	if (remover->store.n > 0)
+	if (remover->store.n_networks > 0)
 		store_fsync_conf_dir(remover->env);
 	inventory_clear_attachments(&remover->inventory);
 	store_clear(&remover->store);
@@ -63,13 +63,14 @@ static int refuse_if_active_endpoints(const struct attachment_inventory *invento
 				      const struct network *net, struct err *e)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(inventory, net->name, &n);
+	struct inventory_endpoint *const *endpoints =
+		inventory_network_endpoints(inventory, net->name, &n);
 	char alive[sizeof(e->msg)] = "";
 
 	for (size_t i = 0; i < n; i++)
-		if (v[i]->state == INVENTORY_ALIVE)
+		if (endpoints[i]->state == INVENTORY_ALIVE)
 			text_append(alive, sizeof(alive), ", ", "name:\"%s\" id:\"%.12s\"",
-				    v[i]->name, v[i]->id);
+				    endpoints[i]->name, endpoints[i]->id);
 	if (*alive)
 		return err_msg(e, EBUSY, "network %s has active endpoints (%s)", net->name, alive);
 
@@ -84,7 +85,7 @@ int network_remover_check(const struct network_remover *remover, const struct ne
 			       net->name);
 	if (net->file && access(net->file, F_OK) < 0 && errno == ENOENT)
 		return err_msg(e, ENOENT, "network %s not found", net->name);
-	for (size_t i = 0; net->config_only && i < remover->store.n; i++) {
+	for (size_t i = 0; net->config_only && i < remover->store.n_networks; i++) {
 		const char *from = remover->store.networks[i].config_from;
 
 		if (!from || strcmp(from, net->name) != 0)
@@ -104,14 +105,14 @@ int network_remover_check(const struct network_remover *remover, const struct ne
 static int exclude_new_endpoints(const struct network_remover *remover, const struct network *net,
 				 int *lock, struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory now = { 0 };
+	AUTO(inventory_clear_attachments) struct attachment_inventory current = { 0 };
 	int r = store_lock_network(net, lock, e);
 
 	if (r < 0 || cache_has_network_entries(remover->env, net->name, NULL) == 0)
 		return r;
-	r = inventory_load_network(remover->env, &remover->store, net->name, &now, e);
+	r = inventory_load_network(remover->env, &remover->store, net->name, &current, e);
 
-	return r < 0 ? r : refuse_if_active_endpoints(&now, net, e);
+	return r < 0 ? r : refuse_if_active_endpoints(&current, net, e);
 }
 
 /* ---- leases -------------------------------------------------------------- */
@@ -130,7 +131,7 @@ static int remove_empty_lease_dir(const struct network *net, struct err *e)
 				 LEASE_LOCK_MS, e);
 	AUTO_DIR DIR *dir = NULL;
 	const struct dirent *d;
-	bool left = false;
+	bool has_other_files = false;
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
@@ -140,12 +141,12 @@ static int remove_empty_lease_dir(const struct network *net, struct err *e)
 	if (!dir)
 		return err_sys(e, errno, "list %s", s.path);
 	while ((d = readdir(dir)))
-		left |= !is_ipam_metadata_file(d->d_name) && strcmp(d->d_name, ".") != 0 &&
-			strcmp(d->d_name, "..") != 0;
+		has_other_files |= !is_ipam_metadata_file(d->d_name) &&
+				   strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0;
 	rewinddir(dir);
-	while (!left && (d = readdir(dir)))
+	while (!has_other_files && (d = readdir(dir)))
 		(void)unlinkat(dirfd(dir), d->d_name, 0);
-	if (!left && rmdir(s.path) < 0 && errno != ENOENT && errno != ENOTEMPTY)
+	if (!has_other_files && rmdir(s.path) < 0 && errno != ENOENT && errno != ENOTEMPTY)
 		return err_sys(e, errno, "remove %s", s.path);
 
 	return 0;
@@ -163,7 +164,7 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 	if (!net->link || !network_is_macvlan(net))
 		return 0;
 	/* Another network that still exists may use the same interface. */
-	for (size_t i = 0; i < s->n; i++) {
+	for (size_t i = 0; i < s->n_networks; i++) {
 		const struct network *other = &s->networks[i];
 
 		if (strcmp(other->name, net->name) != 0 && other->link &&
@@ -206,7 +207,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 		 * A global network may exist only on this host, if it was created while netd was
 		 * not running.
 		 */
-		if (r == 0 || e->cni != CNI_E_UNKNOWN || net->scope == NETWORK_SWARM)
+		if (r == 0 || e->cni_code != CNI_E_UNKNOWN || net->scope == NETWORK_SWARM)
 			return r;
 	}
 	if (net->config_only || net->origin == NETWORK_FOREIGN ||
@@ -222,12 +223,12 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	r = bridge_remove(net, &users, e);
 	if (r < 0)
 		return r;
-	if (users.ports > 0)
+	if (users.n_ports > 0)
 		notice_warn("the bridge %s is kept: it still has %zu port%s", net->link,
-			    users.ports, users.ports == 1 ? "" : "s");
-	else if (*users.stacked)
+			    users.n_ports, users.n_ports == 1 ? "" : "s");
+	else if (*users.upper_ifname)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
-			    users.stacked);
+			    users.upper_ifname);
 	if (network_is_macvlan(net) && (r = host_access_remove(net->name, e)) < 0)
 		return r;
 	if ((r = remove_vlan_parent(&remover->store, net, e)) < 0 ||

@@ -42,7 +42,7 @@
 struct firewall_scan {
 	const struct host_paths *env;
 	const struct store *store;
-	json_t *found; /* candidates, whose container may be gone */
+	json_t *candidates; /* candidates, whose container may be gone */
 };
 
 /* ---- iptables ---------------------------------------------------------------------- */
@@ -93,26 +93,26 @@ static void add_iptables_gc_candidate(const struct firewall_scan *s,
 		return;
 	net = store_network_by_name(s->store, network);
 	if (!net || !uses_iptables_backend(json_object_get(net->conf, "plugins")) ||
-	    has_gc_candidate(s->found, network, "container", container))
+	    has_gc_candidate(s->candidates, network, "container", container))
 		return;
-	(void)json_array_append_new(s->found,
+	(void)json_array_append_new(s->candidates,
 				    json_pack("{s:s, s:s, s:s, s:s, s:s}", "kind", RULE, "name",
 					      line->target, "network", network, "container",
 					      container, "why", "its container is gone"));
 }
 
-static int scan_iptables_rules(const void *what, uint8_t family, struct err *e)
+static int scan_iptables_rules(const void *scan, uint8_t family, struct err *e)
 {
 	static const char *const tables[] = { "nat", "filter" };
 	int r = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables) && r == 0; i++) {
-		AUTO_FREE char *listing = NULL;
+		AUTO_FREE char *dump = NULL;
 		struct iptables_line line;
 
-		r = iptables_list_table(family, tables[i], &listing, e);
-		for (const char *at = listing; r == 0 && iptables_next_line(&at, &line);)
-			add_iptables_gc_candidate(what, &line);
+		r = iptables_list_table(family, tables[i], &dump, e);
+		for (const char *at = dump; r == 0 && iptables_next_line(&at, &line);)
+			add_iptables_gc_candidate(scan, &line);
 	}
 
 	return r;
@@ -131,10 +131,10 @@ static const struct network *find_network_by_source_ip(const struct store *store
 
 	if (ip_net_parse(source, &ip) < 0 || ip.len != ip_bits(ip.addr.family))
 		return NULL;
-	for (size_t i = 0; i < store->n; i++) {
+	for (size_t i = 0; i < store->n_networks; i++) {
 		const struct network *net = &store->networks[i];
 
-		if (net->origin == NETWORK_FOREIGN || net->adopted || !net->driver ||
+		if (net->origin == NETWORK_FOREIGN || net->has_adopted_bridge || !net->driver ||
 		    !network_is_bridge(net))
 			continue;
 		for (size_t k = 0; k < net->n_subnets; k++)
@@ -147,22 +147,23 @@ static const struct network *find_network_by_source_ip(const struct store *store
 
 static int scan_firewalld_zone(const struct firewall_scan *s, const char *zone, struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char helper[PATH_MAX], *source, *rest;
 	int r = plugin_find(s->env, FIREWALLD_HELPER, helper, NULL);
 
 	/* Without the helper, no plugin can have added a source to firewalld. */
 	if (r < 0)
 		return 0;
-	r = subprocess_run((const char *const[]){ helper, "list", zone, NULL }, "", &end, e);
-	for (rest = end.output; r == 0 && end.status == 0 && (source = strsep(&rest, "\n"));) {
+	r = subprocess_run((const char *const[]){ helper, "list", zone, NULL }, "", &result, e);
+	for (rest = result.output;
+	     r == 0 && result.status == 0 && (source = strsep(&rest, "\n"));) {
 		const struct network *net = find_network_by_source_ip(s->store, source);
 
 		/*
 		 * A source may be listed twice: in the runtime and in the permanent configuration.
 		 */
-		if (net && !has_gc_candidate(s->found, net->name, "name", source))
-			(void)json_array_append_new(s->found,
+		if (net && !has_gc_candidate(s->candidates, net->name, "name", source))
+			(void)json_array_append_new(s->candidates,
 						    json_pack("{s:s, s:s, s:s, s:s, s:s}", "kind",
 							      SOURCE, "name", source, "network",
 							      net->name, "zone", zone, "why",
@@ -185,7 +186,7 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 		r = firewalld_has_rules(nft, e);
 	if (r <= 0 || !firewalld_bus_allowed())
 		return r == -EOPNOTSUPP ? 0 : r < 0 ? r : 0;
-	for (size_t i = 0; i < s->store->n; i++) {
+	for (size_t i = 0; i < s->store->n_networks; i++) {
 		zone = conflist_get_firewall(s->store->networks[i].conf).firewalld_zone;
 		if (*zone)
 			(void)json_object_set_new(zones, zone, json_true());
@@ -208,8 +209,8 @@ static bool is_gc_candidate_in_use(const struct attachment_inventory *inv, const
 
 	if (!*container && ip_net_parse(json_text(item, "name"), &source) < 0)
 		return true;
-	for (size_t i = 0; i < inv->n; i++) {
-		const struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inv->endpoints[i];
 
 		if (ep->state == INVENTORY_GONE)
 			continue;
@@ -225,11 +226,11 @@ static bool is_gc_candidate_in_use(const struct attachment_inventory *inv, const
 }
 
 static int find_stale_firewall_rules(const struct host_paths *env, const struct store *store,
-				     json_t *gone, struct err *e)
+				     json_t *stale, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
-	AUTO_JSON json_t *found = json_array();
-	const struct firewall_scan s = { .env = env, .store = store, .found = found };
+	AUTO_JSON json_t *candidates = json_array();
+	const struct firewall_scan s = { .env = env, .store = store, .candidates = candidates };
 	json_t *item;
 	size_t i;
 	int r;
@@ -238,13 +239,13 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 	 * Ignore errors: what iptables cannot list it cannot remove, and the plugins' GC reports
 	 * that.
 	 */
-	for (i = 0; i < store->n; i++)
+	for (i = 0; i < store->n_networks; i++)
 		if (uses_iptables_backend(json_object_get(store->networks[i].conf, "plugins"))) {
 			(void)iptables_cleanup_each_family(scan_iptables_rules, &s, NULL);
 			break;
 		}
 	r = scan_firewalld_zones(&s, e);
-	if (r < 0 || json_array_size(found) == 0)
+	if (r < 0 || json_array_size(candidates) == 0)
 		return r;
 
 	/*
@@ -252,9 +253,9 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 	 * owner.
 	 */
 	r = inventory_load_attachments(env, store, &inventory, e);
-	json_array_foreach(found, i, item)
+	json_array_foreach(candidates, i, item)
 		if (r == 0 && !is_gc_candidate_in_use(&inventory, item))
-			(void)json_array_append(gone, item);
+			(void)json_array_append(stale, item);
 
 	return r;
 }
@@ -266,8 +267,8 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 				      struct err *e)
 {
 	const struct gc gc = { .network = json_text(item, "network"),
-			       .only = json_text(item, "container") };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+			       .only_container = json_text(item, "container") };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *kind = json_text(item, "kind");
 	char helper[PATH_MAX];
 	struct err next;
@@ -289,9 +290,9 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 	if (r == 0)
 		r = subprocess_run((const char *const[]){ helper, "remove", json_text(item, "zone"),
 							  json_text(item, "name"), NULL },
-				   "", &end, e);
-	if (r == 0 && end.status != 0)
-		r = err_msg(e, EIO, "firewalld: %.400s", end.errors);
+				   "", &result, e);
+	if (r == 0 && result.status != 0)
+		r = err_msg(e, EIO, "firewalld: %.400s", result.errors);
 
 	return r < 0 ? r : 1;
 }
@@ -317,7 +318,7 @@ static int has_network_policy_table(struct err *e)
 
 bool policy_table_is_wanted(const struct store *store)
 {
-	for (size_t i = 0; i < store->n; i++)
+	for (size_t i = 0; i < store->n_networks; i++)
 		if (store->networks[i].conf &&
 		    conflist_find_plugin(store->networks[i].conf, "policy"))
 			return true;
@@ -339,7 +340,7 @@ static int has_pods_with_policy(const struct host_paths *env, struct err *e)
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = cache_load_attachments(env, NULL, NULL, &c, e);
 
-	for (size_t i = 0; r == 0 && i < c.n; i++)
+	for (size_t i = 0; r == 0 && i < c.count; i++)
 		r = conflist_find_plugin(c.entries[i].conf, "policy") &&
 		    cache_entry_check_liveness(&c.entries[i], NULL, NULL) != LIVENESS_DEAD;
 
@@ -373,7 +374,7 @@ static int remove_network_policy_tables(struct err *e)
 
 /* Finds heddle's bridges that belong to no network.  Those in use go to @kept. */
 static int find_orphaned_bridges(const struct host_paths *env, const struct store *store,
-				 json_t *gone, json_t *kept, struct err *e)
+				 json_t *stale, json_t *kept, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
@@ -381,7 +382,7 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 
 	if (r < 0 || (r = link_list_all(nl, &links, e)) < 0)
 		return r;
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		bool used = strcmp(links.list[i].kind, "bridge") != 0 ||
 			    !is_heddle_ifname(links.list[i].name) ||
 			    strcmp(links.list[i].name, "hb-bridge") == 0 || /* predefined */
@@ -389,19 +390,19 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 		AUTO_FREE char *why = NULL;
 		struct bridge_users users;
 
-		for (size_t k = 0; k < store->n && !used; k++)
+		for (size_t k = 0; k < store->n_networks && !used; k++)
 			used = store->networks[k].link &&
 			       strcmp(store->networks[k].link, links.list[i].name) == 0;
 		used = used || draft_is_host_bridge(env, links.list[i].name);
 		if (!used && bridge_is_in_use(&links, &links.list[i], true, &users))
-			why = users.ports > 0
+			why = users.n_ports > 0
 				      ? xstrdup("its network is gone, but it has ports: containers "
 						"still use it")
 				      : xasprintf("its network is gone, but the interface %s is "
 						  "stacked on it",
-						  users.stacked);
+						  users.upper_ifname);
 		if (!used)
-			(void)json_array_append_new(why ? kept : gone,
+			(void)json_array_append_new(why ? kept : stale,
 						    json_pack("{s:s, s:s, s:s*}", "kind", "bridge",
 							      "name", links.list[i].name, "why",
 							      why));
@@ -411,7 +412,8 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 }
 
 /* Those without a network and without a route to a container. */
-static int find_orphaned_host_access_devices(const struct store *store, json_t *gone, struct err *e)
+static int find_orphaned_host_access_devices(const struct store *store, json_t *stale,
+					     struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
@@ -420,15 +422,15 @@ static int find_orphaned_host_access_devices(const struct store *store, json_t *
 
 	if (r < 0 || (r = link_list_all(nl, &links, e)) < 0)
 		return r;
-	for (const struct link *link = links.list; link < links.list + links.n; link++) {
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		bool used = !is_host_access_device(link);
 
-		for (size_t k = 0; k < store->n && !used; k++) {
+		for (size_t k = 0; k < store->n_networks && !used; k++) {
 			host_access_format_ifname(store->networks[k].name, name);
 			used = strcmp(name, link->name) == 0;
 		}
 		if (!used && host_access_has_routes(nl, link, NULL) == 0)
-			(void)json_array_append_new(gone,
+			(void)json_array_append_new(stale,
 						    json_pack("{s:s, s:s}", "kind", "interface",
 							      "name", link->name));
 	}
@@ -436,42 +438,42 @@ static int find_orphaned_host_access_devices(const struct store *store, json_t *
 	return 0;
 }
 
-int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *gone,
+int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *stale,
 			     json_t *kept, struct err *e)
 {
-	AUTO(strlist_clear) struct strlist left = { 0 };
+	AUTO(strlist_clear) struct strlist stale_netns = { 0 };
 	int r;
 
-	resolv_file_find_stale(&left);
-	for (size_t i = 0; i < left.n; i++)
-		if (json_array_append_new(gone, json_pack("{s:s, s:s}", "kind", "resolv.conf",
-							  "name", left.v[i])) < 0)
-			return err_msg(e, EINVAL, "the path %s is not UTF-8", left.v[i]);
+	resolv_file_find_stale(&stale_netns);
+	for (size_t i = 0; i < stale_netns.count; i++)
+		if (json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "resolv.conf",
+							   "name", stale_netns.items[i])) < 0)
+			return err_msg(e, EINVAL, "the path %s is not UTF-8", stale_netns.items[i]);
 	r = policy_table_is_wanted(store) || is_policy_agent_running()
 		    ? 0
 		    : has_network_policy_table(e);
 	if (r > 0 && (r = has_pods_with_policy(env, e)) == 0)
-		(void)json_array_append_new(gone, json_pack("{s:s, s:s}", "kind", "table", "name",
-							    "inet heddle_policy"));
+		(void)json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "table", "name",
+							     "inet heddle_policy"));
 	if (r >= 0)
-		r = find_stale_firewall_rules(env, store, gone, e);
+		r = find_stale_firewall_rules(env, store, stale, e);
 	/* A device does not say which network it belongs to. */
 	if (store_may_have_unreadable(store, NULL))
 		return r < 0 ? r : 0;
 	if (r >= 0 && !is_draft_conf_dir(env))
-		r = find_orphaned_host_access_devices(store, gone, e);
+		r = find_orphaned_host_access_devices(store, stale, e);
 
-	return r < 0 ? r : find_orphaned_bridges(env, store, gone, kept, e);
+	return r < 0 ? r : find_orphaned_bridges(env, store, stale, kept, e);
 }
 
 /* ---- removing -------------------------------------------------------------------- */
 
-int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struct err *e)
+int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, struct err *e)
 {
-	int first = 0;
+	int first_error = 0;
 
-	for (size_t i = 0; i < json_array_size(gone);) {
-		const json_t *item = json_array_get(gone, i);
+	for (size_t i = 0; i < json_array_size(stale);) {
+		const json_t *item = json_array_get(stale, i);
 		const char *name = json_text(item, "name"), *kind = json_text(item, "kind");
 		AUTO(nl_closep) struct nl *nl = NULL;
 		struct link link;
@@ -491,12 +493,12 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struc
 			 (r = in_use = bridge_find_users(nl, &link, true, &users, &next)) == 0)
 			r = link_del_async(nl, link.index, &next);
 		r = r == -ENODEV ? 0 : r;
-		first = err_keep_first(first, e, r < 0 ? r : 0, &next);
+		first_error = err_keep_first(first_error, e, r < 0 ? r : 0, &next);
 		if (r < 0 || in_use > 0)
-			(void)json_array_remove(gone, i);
+			(void)json_array_remove(stale, i);
 		else
 			i++;
 	}
 
-	return first;
+	return first_error;
 }

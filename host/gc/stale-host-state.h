@@ -32,20 +32,20 @@ struct store;
 /**
  * gc_find_stale_host_state() - find stale host state
  * @store: the existing networks
- * @gone: array; gets {"kind", "name"} for each stale object, some with "why" and their owner
+ * @stale: array; gets {"kind", "name"} for each stale object, some with "why" and their owner
  * @kept: array; gets the objects that may still be in use, with "why"
  *
  * Return: 0 or a negative errno.
  */
-int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *gone,
+int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *stale,
 			     json_t *kept, struct err *e);
 
 /*
  * Removes what gc_find_stale_host_state() found, except bridges that have gained ports.  Call both under one
  * gc_pause_cni_adds().  Continues after a failure, and reports the first.  Objects that were not
- * removed are dropped from @gone.
+ * removed are dropped from @stale.
  */
-int gc_remove_stale_host_state(const struct host_paths *env, json_t *gone, struct err *e);
+int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, struct err *e);
 
 /* Whether any network uses the `policy` plugin, chained or built into another plugin. */
 bool policy_table_is_wanted(const struct store *store);

@@ -111,17 +111,18 @@ static json_t *exchange_with_netd(const struct health_reporter *h, json_t *resul
 }
 
 /*
- * Make @h->containers those of @listed, which is {ID: status in netd}.  Return: the IDs of those
+ * Make @h->containers those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of those
  * that are due, as a new array.
  */
-static json_t *select_due_containers(struct health_reporter *h, json_t *listed, const char *changed)
+static json_t *select_due_containers(struct health_reporter *h, json_t *netd_statuses,
+				     const char *changed_id)
 {
 	AUTO_JSON json_t *before = MOVE_PTR(h->containers);
 	json_t *ids = json_array(), *status;
 	const char *id;
 
 	h->containers = json_object();
-	json_object_foreach(listed, id, status) {
+	json_object_foreach(netd_statuses, id, status) {
 		json_t *history;
 
 		if (cni_validate_id(id, "", CNI_E_CONFIG, NULL) < 0)
@@ -131,19 +132,19 @@ static json_t *select_due_containers(struct health_reporter *h, json_t *listed, 
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
 		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
-		    (changed && strcmp(id, changed) == 0))
+		    (changed_id && strcmp(id, changed_id) == 0))
 			(void)json_array_append_new(ids, json_string(id));
 	}
 
 	return ids;
 }
 
-static const json_t *find_container(const json_t *all, const char *id)
+static const json_t *find_container(const json_t *inspections, const char *id)
 {
 	const json_t *inspect;
 	size_t i;
 
-	json_array_foreach(all, i, inspect)
+	json_array_foreach(inspections, i, inspect)
 		if (strcmp(json_text(inspect, "Id"), id) == 0)
 			return inspect;
 
@@ -151,22 +152,23 @@ static const json_t *find_container(const json_t *all, const char *id)
 }
 
 /*
- * Record a container's status and its next inspection.  @all: as from @h->inspect()
+ * Record a container's status and its next inspection.  @inspections: as from @h->inspect()
  * Return: the status to report, borrowed; NULL after a first failure, so that netd keeps the last
  * one: "none" would send connections to an unhealthy task.
  */
-static json_t *update_history(const struct health_reporter *h, const json_t *all, const char *id)
+static json_t *update_history(const struct health_reporter *h, const json_t *inspections,
+			      const char *id)
 {
 	json_t *history = json_object_get(h->containers, id);
-	const json_t *inspect = find_container(all, id);
-	const bool has_failed = !inspect && !(all && h->gets_foreign_ids);
+	const json_t *inspect = find_container(inspections, id);
+	const bool has_failed = !inspect && !(inspections && h->gets_foreign_ids);
 	const bool had_failed = json_is_true(json_object_get(history, "failed"));
 	const int64_t now = clock_ms(), interval = get_check_ms(inspect, "Interval");
 	const char *status =
 		engine_health_get_status(inspect, history, engine_health_has_timers(), now);
 	const bool has_check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck") !=
 			       NULL;
-	int64_t due = now + MAX(INSPECT_MIN_MS, MIN(interval ?: INSPECT_MAX_MS, INSPECT_MAX_MS));
+	int64_t due_ms = now + MAX(INSPECT_MIN_MS, MIN(interval ?: INSPECT_MAX_MS, INSPECT_MAX_MS));
 
 	(void)json_object_set_new(history, "failed", json_boolean(has_failed));
 	if (has_failed && !had_failed) {
@@ -174,29 +176,29 @@ static json_t *update_history(const struct health_reporter *h, const json_t *all
 		return NULL;
 	}
 	if (strcmp(status, "starting") == 0)
-		due = now + INSPECT_MIN_MS;
+		due_ms = now + INSPECT_MIN_MS;
 	else if (!has_failed && !has_check)
-		due = INT64_MAX;
-	(void)json_object_set_new(history, "due", json_integer(due));
+		due_ms = INT64_MAX;
+	(void)json_object_set_new(history, "due", json_integer(due_ms));
 	(void)json_object_set_new(history, "status", json_string(status));
 
 	return json_object_get(history, "status");
 }
 
-int health_reporter_run(struct health_reporter *h, const char *changed)
+int health_reporter_run(struct health_reporter *h, const char *changed_id)
 {
 	AUTO_JSON json_t *list = exchange_with_netd(h, NULL);
 	AUTO_JSON json_t *ids =
-		select_due_containers(h, json_object_get(list, "containers"), changed);
-	AUTO_JSON json_t *all = json_array_size(ids) > 0 ? h->inspect(ids, h->ctx) : NULL;
+		select_due_containers(h, json_object_get(list, "containers"), changed_id);
+	AUTO_JSON json_t *inspections = json_array_size(ids) > 0 ? h->inspect(ids, h->ctx) : NULL;
 	AUTO_JSON json_t *results = json_object();
 	const json_t *item;
-	int64_t wait = LIST_MS;
+	int64_t wait_ms = LIST_MS;
 	const char *id;
 	size_t i;
 
 	json_array_foreach(ids, i, item) {
-		json_t *status = update_history(h, all, json_string_value(item));
+		json_t *status = update_history(h, inspections, json_string_value(item));
 
 		if (status)
 			(void)json_object_set(results, json_string_value(item), status);
@@ -204,7 +206,8 @@ int health_reporter_run(struct health_reporter *h, const char *changed)
 	if (json_object_size(results) > 0)
 		json_decref(exchange_with_netd(h, results));
 	json_object_foreach(h->containers, id, item)
-		wait = MIN(wait, json_integer_value(json_object_get(item, "due")) - clock_ms());
+		wait_ms =
+			MIN(wait_ms, json_integer_value(json_object_get(item, "due")) - clock_ms());
 
-	return (int)MAX(wait, INSPECT_MIN_MS / 2);
+	return (int)MAX(wait_ms, INSPECT_MIN_MS / 2);
 }

@@ -60,11 +60,11 @@ struct health_reporter {
 
 /**
  * health_reporter_run() - inspect the containers that are due, and report them
- * @changed: the ID of a container that is due in any case, or NULL
+ * @changed_id: the ID of a container that is due in any case, or NULL
  *
  * Failures are retried by the next call.  Return: ms until that call.
  */
-int health_reporter_run(struct health_reporter *h, const char *changed);
+int health_reporter_run(struct health_reporter *h, const char *changed_id);
 
 /*
  * Start or stop the child process that reports on root's Podman.  It ends with this process.

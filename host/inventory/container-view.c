@@ -34,10 +34,10 @@ static const uint8_t families[VIEW_FAMILIES] = { [VIEW_IPV4] = AF_INET, [VIEW_IP
 struct ip_addr view_get_outside_ip(uint8_t family)
 {
 	if (family == AF_INET)
-		return (struct ip_addr){ .family = AF_INET, .b = { 198, 51, 100, 9 } };
+		return (struct ip_addr){ .family = AF_INET, .bytes = { 198, 51, 100, 9 } };
 
 	return (struct ip_addr){ .family = AF_INET6,
-				 .b = { 0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff, [15] = 9 } };
+				 .bytes = { 0x20, 0x01, 0x0d, 0xb8, 0xff, 0xff, [15] = 9 } };
 }
 
 /* ---- heddle's attachments -------------------------------------------------- */
@@ -50,7 +50,7 @@ static enum view_access get_list_access(const char *list, enum allow_direction d
 	if (!list || allow_list_parse(list, direction, &parsed, NULL) < 0 || !parsed.is_set)
 		return VIEW_OPEN;
 
-	return parsed.n > 0 ? VIEW_LISTED : VIEW_CLOSED;
+	return parsed.count > 0 ? VIEW_LISTED : VIEW_CLOSED;
 }
 
 static void set_internal(struct view_attachment *a, bool is_internal)
@@ -91,8 +91,9 @@ static void apply_network_settings(struct view_attachment *a, const struct netwo
 
 void container_view_set_network(struct container_view *view, const struct network *net)
 {
-	for (struct view_attachment *a = view->v; a < view->v + view->n; a++)
-		if (a->ep && strcmp(a->network, net->name) == 0)
+	for (struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++)
+		if (a->endpoint && strcmp(a->network, net->name) == 0)
 			apply_network_settings(a, net);
 }
 
@@ -101,7 +102,7 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 {
 	bool is_standby = false;
 
-	for (size_t i = 0; i < ep->elements.n; i++) {
+	for (size_t i = 0; i < ep->elements.count; i++) {
 		const struct nft_set *set = ep->elements.list[i].set;
 
 		if (set == &ruleset_port4 || set == &ruleset_port6 || set == &ruleset_hostport4 ||
@@ -115,7 +116,7 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 
 static bool has_ipv4_port(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.n; i++)
+	for (size_t i = 0; i < ep->elements.count; i++)
 		if (ep->elements.list[i].set == &ruleset_port4 ||
 		    ep->elements.list[i].set == &ruleset_hostport4)
 			return true;
@@ -156,7 +157,8 @@ static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t fami
 	struct ip_addr gateway;
 	size_t i;
 
-	if (!ep->entry || (!ep->engine_id && !conflist_get_firewall(ep->entry->conf).is_internal))
+	if (!ep->entry ||
+	    (!ep->engine_container_id && !conflist_get_firewall(ep->entry->conf).is_internal))
 		return false;
 	json_array_foreach(json_object_get(ep->entry->result, "ips"), i, ip)
 		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)
@@ -167,7 +169,7 @@ static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t fami
 
 static void read_endpoint(const struct store *store, struct view_attachment *a)
 {
-	const struct inventory_endpoint *ep = a->ep;
+	const struct inventory_endpoint *ep = a->endpoint;
 	const struct network *net = store_network_by_name(store, ep->network);
 	const json_t *conf = net ? net->conf : ep->entry ? ep->entry->conf : NULL;
 
@@ -184,15 +186,15 @@ static void read_endpoint(const struct store *store, struct view_attachment *a)
 
 /* `heddle attach` may give a namespace attachments under another ID than its engine's. */
 static const struct inventory_endpoint *find_link_endpoint(const struct attachment_inventory *inv,
-							   const struct inventory_endpoint *of,
+							   const struct inventory_endpoint *sibling,
 							   const char *ifname)
 {
-	for (size_t i = 0; i < inv->n; i++) {
-		const struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inv->endpoints[i];
 
 		if (ep->state == INVENTORY_ALIVE && strcmp(inventory_get_ifname(ep), ifname) == 0 &&
-		    (strcmp(ep->netns, of->netns) == 0 ||
-		     strcmp(inventory_get_engine_id(ep), inventory_get_engine_id(of)) == 0))
+		    (strcmp(ep->netns, sibling->netns) == 0 ||
+		     strcmp(inventory_get_engine_id(ep), inventory_get_engine_id(sibling)) == 0))
 			return ep;
 	}
 
@@ -234,18 +236,20 @@ static void ask_dockerd(const char *id, struct container_view *view)
 	bool has_foreign = false, has_ports = false;
 	const char *name;
 
-	for (size_t i = 0; i < view->n; i++) {
-		has_foreign |= !view->v[i].ep && !view->v[i].is_tunnel;
-		has_ports |= json_array_size(view->v[i].ports) > 0;
+	for (size_t i = 0; i < view->n_attachments; i++) {
+		has_foreign |= !view->attachments[i].endpoint && !view->attachments[i].is_tunnel;
+		has_ports |= json_array_size(view->attachments[i].ports) > 0;
 	}
 	if (!has_foreign || engine_inspect_docker_container(id, &container) != ENGINE_ANSWERED)
 		return;
 	settings = json_object_get(container, "NetworkSettings");
-	for (struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		json_object_foreach(json_object_get(settings, "Networks"), name, endpoint)
 			if (!a->network && strcmp(json_text(endpoint, "MacAddress"), a->mac) == 0)
 				read_docker_network(name, endpoint, a);
-		if (!a->ep && !has_ports && a->offers_ports && a == view->route[VIEW_IPV4])
+		if (!a->endpoint && !has_ports && a->offers_ports &&
+		    a == view->route_via[VIEW_IPV4])
 			read_docker_ports(settings, a);
 	}
 }
@@ -255,9 +259,9 @@ static void ask_dockerd(const char *id, struct container_view *view)
 static void add_link(const struct store *store, const struct inventory_endpoint *ep,
 		     const struct link *link, struct container_view *view)
 {
-	struct view_attachment *a = &view->v[view->n++];
+	struct view_attachment *a = &view->attachments[view->n_attachments++];
 
-	*a = (struct view_attachment){ .ep = ep, .index = link->index };
+	*a = (struct view_attachment){ .endpoint = ep, .ifindex = link->index };
 	snprintf(a->ifname, sizeof(a->ifname), "%s", link->name);
 	(void)mac_str(link->mac, a->mac);
 	if (ep) {
@@ -272,28 +276,29 @@ static void add_link(const struct store *store, const struct inventory_endpoint 
 
 static struct view_attachment *find_by_index(const struct container_view *view, int index)
 {
-	for (size_t i = 0; i < view->n; i++)
-		if (view->v[i].index == index)
-			return &view->v[i];
+	for (size_t i = 0; i < view->n_attachments; i++)
+		if (view->attachments[i].ifindex == index)
+			return &view->attachments[i];
 
 	return NULL;
 }
 
 static void read_routes(struct nl *nl, const struct route_list *routes, struct container_view *view)
 {
-	for (const struct route *r = routes->list; r < routes->list + routes->n; r++) {
-		const enum view_family f = view_family_of(r->dst.addr.family);
-		struct view_attachment *a = find_by_index(view, r->index);
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++) {
+		const enum view_family f = view_family_of(route->dst.addr.family);
+		struct view_attachment *a = find_by_index(view, route->index);
 
-		view->has_default_route[f] |= r->dst.len <= 1;
-		if (a && r->dst.len == 0)
+		view->has_default_route[f] |= route->dst.len <= 1;
+		if (a && route->dst.len == 0)
 			a->offers_route[f] = true;
 	}
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		const struct ip_addr outside = view_get_outside_ip(families[f]);
 
 		if (view->has_default_route[f])
-			view->route[f] =
+			view->route_via[f] =
 				find_by_index(view, route_lookup_oif(nl, NULL, &outside, NULL));
 	}
 }
@@ -319,18 +324,20 @@ bool container_view_load(const struct store *store, const struct attachment_inve
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    link_list_all(nl, &links, NULL) < 0 || route_list_all(nl, 0, &routes, NULL) < 0)
 		return false;
-	ret->v = xcalloc(links.n + 1, sizeof(*ret->v));
-	for (const struct link *link = links.list; link < links.list + links.n; link++) {
-		const struct inventory_endpoint *own = find_link_endpoint(inv, ep, link->name);
+	ret->attachments = xcalloc(links.count + 1, sizeof(*ret->attachments));
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
+		const struct inventory_endpoint *link_endpoint =
+			find_link_endpoint(inv, ep, link->name);
 
 		/* Docker's spare interface is down, as are the kernel's fallback tunnels. */
-		if (!(link->flags & IFF_LOOPBACK) && (own || link->flags & IFF_UP))
-			add_link(store, own, link, ret);
+		if (!(link->flags & IFF_LOOPBACK) && (link_endpoint || link->flags & IFF_UP))
+			add_link(store, link_endpoint, link, ret);
 	}
 	read_routes(nl, &routes, ret);
-	if (ep->engine_id)
-		ask_dockerd(ep->engine_id, ret);
-	for (struct view_attachment *a = ret->v; a < ret->v + ret->n; a++) {
+	if (ep->engine_container_id)
+		ask_dockerd(ep->engine_container_id, ret);
+	for (struct view_attachment *a = ret->attachments;
+	     a < ret->attachments + ret->n_attachments; a++) {
 		a->label = a->network ? xasprintf("network %s", a->network)
 				      : xasprintf("interface %s", a->ifname);
 		/* Without a default route, an unknown network is presumably internal. */
@@ -338,8 +345,8 @@ bool container_view_load(const struct store *store, const struct attachment_inve
 			set_internal(a, !a->offers_route[VIEW_IPV4] && !a->offers_route[VIEW_IPV6]);
 		if (!a->network)
 			a->network = xstrdup("");
-		if (!ret->dns && a->has_dns)
-			ret->dns = a;
+		if (!ret->dns_via && a->has_dns)
+			ret->dns_via = a;
 	}
 
 	return true;
@@ -347,13 +354,13 @@ bool container_view_load(const struct store *store, const struct attachment_inve
 
 void container_view_clear(struct container_view *view)
 {
-	for (size_t i = 0; i < view->n; i++) {
-		free(view->v[i].network);
-		free(view->v[i].label);
-		json_decref(view->v[i].ports);
-		json_decref(view->v[i].outside_ports);
+	for (size_t i = 0; i < view->n_attachments; i++) {
+		free(view->attachments[i].network);
+		free(view->attachments[i].label);
+		json_decref(view->attachments[i].ports);
+		json_decref(view->attachments[i].outside_ports);
 	}
-	free(view->v);
+	free(view->attachments);
 	*view = (struct container_view){ 0 };
 }
 
@@ -361,10 +368,10 @@ void container_view_clear(struct container_view *view)
 
 bool container_view_has_outbound(const struct container_view *view, enum view_family family)
 {
-	const struct view_attachment *route = view->route[family];
+	const struct view_attachment *route = view->route_via[family];
 
-	for (size_t i = 0; route && route->is_tunnel && i < view->n; i++)
-		if (!view->v[i].is_tunnel && view->v[i].egress != VIEW_CLOSED)
+	for (size_t i = 0; route && route->is_tunnel && i < view->n_attachments; i++)
+		if (!view->attachments[i].is_tunnel && view->attachments[i].egress != VIEW_CLOSED)
 			return true;
 
 	return route && !route->is_tunnel && route->egress != VIEW_CLOSED;
@@ -375,7 +382,8 @@ const struct view_attachment *container_view_find_next_route(const struct contai
 {
 	const struct view_attachment *first = NULL;
 
-	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (const struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		if (a->is_internal || a->is_tunnel || !a->offers_route[family])
 			continue;
 		if (a->egress == VIEW_CLOSED)
@@ -390,7 +398,8 @@ const struct view_attachment *container_view_find_next_ports(const struct contai
 {
 	const struct view_attachment *first = NULL;
 
-	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (const struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		if (a->is_internal || !a->offers_ports)
 			continue;
 		if (a->ingress == VIEW_CLOSED)
@@ -407,7 +416,8 @@ container_view_find_list_bypass(const struct container_view *view,
 {
 	const struct view_attachment *listed = NULL, *open = NULL;
 
-	for (const struct view_attachment *a = view->v; a < view->v + view->n; a++) {
+	for (const struct view_attachment *a = view->attachments;
+	     a < view->attachments + view->n_attachments; a++) {
 		if (a->is_internal || a->is_tunnel)
 			continue;
 		if (a->egress == VIEW_OPEN)

@@ -45,11 +45,12 @@ struct view_network_access {
 enum view_family { VIEW_IPV4, VIEW_IPV6, VIEW_FAMILIES };
 
 struct view_attachment {
-	const struct inventory_endpoint *ep; /* NULL: another driver's, or the container's own */
-	char *network;			     /* owned; "" if no engine tells */
-	char *label; /* owned, for messages: "network web", or else "interface eth1" */
+	const struct inventory_endpoint
+		*endpoint; /* NULL: another driver's, or the container's own */
+	char *network;	   /* owned; "" if no engine tells */
+	char *label;	   /* owned, for messages: "network web", or else "interface eth1" */
 	char ifname[IFNAMSIZ];
-	int index;
+	int ifindex;
 	char mac[MAC_STRLEN];
 	bool is_tunnel; /* the container has made it, as a VPN client does */
 	bool is_internal, has_dns, masquerades;
@@ -61,12 +62,12 @@ struct view_attachment {
 	json_t *outside_ports;
 };
 
-/* The pointers to attachments point into @v; NULL: none carries that. */
+/* The pointers to attachments point into @attachments; NULL: none carries that. */
 struct container_view {
-	struct view_attachment *v; /* by ifindex */
-	size_t n;
-	const struct view_attachment *route[VIEW_FAMILIES]; /* to view_get_outside_ip() */
-	const struct view_attachment *dns;		    /* the first one with heddle's DNS */
+	struct view_attachment *attachments; /* by ifindex */
+	size_t n_attachments;
+	const struct view_attachment *route_via[VIEW_FAMILIES]; /* to view_get_outside_ip() */
+	const struct view_attachment *dns_via; /* the first one with heddle's DNS */
 	/* In any table, or as the two halves that VPN clients set. */
 	bool has_default_route[VIEW_FAMILIES];
 };

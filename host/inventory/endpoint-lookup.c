@@ -25,37 +25,38 @@ static int compare_endpoint_names(const void *a, const void *b)
 	if (r == 0)
 		r = natural_cmp(x->ifname, y->ifname);
 
-	return r != 0 ? r : strcmp(x->key, y->key);
+	return r != 0 ? r : strcmp(x->owner_key, y->owner_key);
 }
 
 void inventory_sort_endpoints(struct attachment_inventory *inv)
 {
-	if (inv->n > 0)
-		qsort(inv->v, inv->n, sizeof(struct inventory_endpoint *), compare_endpoint_names);
+	if (inv->n_endpoints > 0)
+		qsort(inv->endpoints, inv->n_endpoints, sizeof(struct inventory_endpoint *),
+		      compare_endpoint_names);
 }
 
 struct inventory_endpoint *const *
 inventory_network_endpoints(const struct attachment_inventory *inv, const char *network, size_t *n)
 {
-	size_t from = 0, to = inv->n;
+	size_t from = 0, to = inv->n_endpoints;
 
 	/* Binary search for the network's first endpoint; see compare_endpoint_names(). */
 	while (from < to) {
 		const size_t middle = from + (to - from) / 2;
-		int r = natural_cmp(inv->v[middle]->network, network);
+		int r = natural_cmp(inv->endpoints[middle]->network, network);
 
 		if (r == 0)
-			r = strcmp(inv->v[middle]->network, network);
+			r = strcmp(inv->endpoints[middle]->network, network);
 		if (r < 0)
 			from = middle + 1;
 		else
 			to = middle;
 	}
-	while (to < inv->n && strcmp(inv->v[to]->network, network) == 0)
+	while (to < inv->n_endpoints && strcmp(inv->endpoints[to]->network, network) == 0)
 		to++;
 	*n = to - from;
 
-	return *n > 0 ? &inv->v[from] : NULL;
+	return *n > 0 ? &inv->endpoints[from] : NULL;
 }
 
 size_t inventory_count_endpoints(const struct attachment_inventory *inv, const char *network)
@@ -70,17 +71,19 @@ size_t inventory_count_endpoints(const struct attachment_inventory *inv, const c
 json_t *inventory_find_duplicate_macs(const struct attachment_inventory *inv, const char *network)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, network, &n);
+	struct inventory_endpoint *const *endpoints = inventory_network_endpoints(inv, network, &n);
 	json_t *by_mac = json_object(), *names;
 	const char *mac;
 	void *next;
 
 	for (size_t i = 0; i < n; i++) {
-		if (v[i]->state != INVENTORY_ALIVE || !*v[i]->mac || !*v[i]->host_ifname)
+		if (endpoints[i]->state != INVENTORY_ALIVE || !*endpoints[i]->mac ||
+		    !*endpoints[i]->host_ifname)
 			continue;
-		if (!json_object_get(by_mac, v[i]->mac))
-			json_object_set_new(by_mac, v[i]->mac, json_array());
-		json_array_append_new(json_object_get(by_mac, v[i]->mac), json_string(v[i]->name));
+		if (!json_object_get(by_mac, endpoints[i]->mac))
+			json_object_set_new(by_mac, endpoints[i]->mac, json_array());
+		json_array_append_new(json_object_get(by_mac, endpoints[i]->mac),
+				      json_string(endpoints[i]->name));
 	}
 	json_object_foreach_safe(by_mac, next, mac, names)
 		if (json_array_size(names) < 2)
@@ -89,18 +92,18 @@ json_t *inventory_find_duplicate_macs(const struct attachment_inventory *inv, co
 	return by_mac;
 }
 
-/* Returns the first endpoint in state @wanted or, with @other, the first in any other state. */
+/* Returns the first endpoint in state @wanted or, with @negate, the first in any other state. */
 static const struct inventory_endpoint *
 find_endpoint_by_state(const struct attachment_inventory *inv, const char *network,
-		       enum inventory_state wanted, bool other)
+		       enum inventory_state wanted, bool negate)
 {
-	size_t n = inv->n;
-	struct inventory_endpoint *const *v =
-		network ? inventory_network_endpoints(inv, network, &n) : inv->v;
+	size_t n = inv->n_endpoints;
+	struct inventory_endpoint *const *endpoints =
+		network ? inventory_network_endpoints(inv, network, &n) : inv->endpoints;
 
 	for (size_t i = 0; i < n; i++)
-		if ((v[i]->state == wanted) != other)
-			return v[i];
+		if ((endpoints[i]->state == wanted) != negate)
+			return endpoints[i];
 
 	return NULL;
 }
@@ -121,15 +124,15 @@ int inventory_check_ids_known(const struct attachment_inventory *inv, const char
 			      struct err *e)
 {
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(inv, network, &n);
+	struct inventory_endpoint *const *endpoints = inventory_network_endpoints(inv, network, &n);
 
 	for (size_t i = 0; i < n; i++)
-		if (v[i]->state != INVENTORY_GONE && *v[i]->container_id == '\0')
+		if (endpoints[i]->state != INVENTORY_GONE && *endpoints[i]->container_id == '\0')
 			return err_msg(
 				e, EBUSY,
 				"cannot list the attachments of %s for GC: one is in use, but only "
 				"its owner tag %s is known",
-				network, v[i]->key);
+				network, endpoints[i]->owner_key);
 
 	return 0;
 }
@@ -143,13 +146,13 @@ bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep)
 struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)
 {
 	const struct jnode node = jn_root(ep->ports);
-	const struct ip_addr every = { 0 };
+	const struct ip_addr any_address = { 0 };
 	struct publish_port *ports = NULL;
 
 	*n = 0;
 	/* A damaged result is reported by another check. */
 	if (ep->ports && ep->state == INVENTORY_ALIVE)
-		(void)portmappings_parse(&node, &every, &ports, n, NULL);
+		(void)portmappings_parse(&node, &any_address, &ports, n, NULL);
 
 	return ports;
 }

@@ -73,7 +73,7 @@ void inventory_expand_truncated_names(struct inventory_endpoint *ep, const char 
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, network, container_id, ifname);
-	if (owner_tag_matches(&owner, ep->key, OWNER_KEY_LEN))
+	if (owner_tag_matches(&owner, ep->owner_key, OWNER_KEY_LEN))
 		set_endpoint_names(ep, &owner, network, container_id, ifname);
 }
 
@@ -91,8 +91,8 @@ static struct ip_net *endpoint_add_ip(struct inventory_endpoint *ep, const struc
 static int endpoint_add_resource(struct inventory_endpoint *ep, const char *kind, const char *name,
 				 const char *where, struct err *e)
 {
-	if (json_array_append_new(ep->traces, json_pack("{s:s, s:s, s:s*}", "kind", kind, "name",
-							name, "where", where)) < 0)
+	if (json_array_append_new(ep->resources, json_pack("{s:s, s:s, s:s*}", "kind", kind, "name",
+							   name, "where", where)) < 0)
 		return err_msg(e, EINVAL, "%s %s%s%s: the name is not UTF-8", kind, name,
 			       where ? " of " : "", where ? where : "");
 
@@ -120,18 +120,19 @@ static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventor
 	if (found)
 		return *found;
 	ep = xcalloc(1, sizeof(*ep));
-	memcpy(ep->key, key, OWNER_KEY_LEN);
+	memcpy(ep->owner_key, key, OWNER_KEY_LEN);
 	/* The key ends with the first half of the same hash. */
-	snprintf(ep->id, sizeof(ep->id), "%s", ep->key + OWNER_NET_LEN + 1);
+	snprintf(ep->id, sizeof(ep->id), "%s", ep->owner_key + OWNER_NET_LEN + 1);
 	ep->network = xstrdup("");
 	ep->container_id = xstrdup("");
 	ep->ifname = xstrdup("");
 	ep->name = xstrdup("");
 	ep->netns = xstrdup("");
-	ep->traces = json_array();
+	ep->resources = json_array();
 	(void)xcheck_alloc(tsearch(ep, &inv->by_key, compare_endpoint_keys));
-	inv->v = array_grow(inv->v, inv->n, &inv->capacity, sizeof(struct inventory_endpoint *));
-	inv->v[inv->n++] = ep;
+	inv->endpoints = array_grow(inv->endpoints, inv->n_endpoints, &inv->capacity,
+				    sizeof(struct inventory_endpoint *));
+	inv->endpoints[inv->n_endpoints++] = ep;
 
 	return ep;
 }
@@ -155,29 +156,31 @@ static struct inventory_endpoint *find_or_create_endpoint(struct attachment_inve
 /* Whether the owner tag @tag belongs to a network that is being listed. */
 static bool is_tag_of_listed_network(const struct attachment_inventory *inv, const char *tag)
 {
-	return !inv->only || owner_tag_matches_network(&inv->owner, tag, strlen(tag));
+	return !inv->only_network || owner_tag_matches_network(&inv->owner, tag, strlen(tag));
 }
 
 /* Returns the names in an owner tag.  A moved host device has "was NAME for " before them. */
 static const char *names_in_owner_tag(const char *tag)
 {
-	const char *words = owner_tag_description(tag), *own = strstr(words, " for ");
+	const char *description = owner_tag_description(tag),
+		   *separator = strstr(description, " for ");
 
-	return strncmp(words, "was ", 4) == 0 && own ? own + strlen(" for ") : words;
+	return strncmp(description, "was ", 4) == 0 && separator ? separator + strlen(" for ")
+								 : description;
 }
 
 /* Finds or creates the endpoint of an owner tag, from an nftables comment or an interface alias. */
 static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_inventory *inv,
 							    const char *tag)
 {
-	char words[OWNER_TAG_SIZE], guess[IFNAMSIZ], *rest = words;
+	char description[OWNER_TAG_SIZE], guess[IFNAMSIZ], *rest = description;
 	struct inventory_endpoint *ep = get_endpoint_by_key(inv, tag);
 	const char *network, *container_id, *ifname;
 	struct owner owner;
 
 	if (*ep->container_id || *ep->name)
 		return ep;
-	snprintf(words, sizeof(words), "%s", names_in_owner_tag(tag));
+	snprintf(description, sizeof(description), "%s", names_in_owner_tag(tag));
 	network = strsep(&rest, " ");
 	container_id = strsep(&rest, " ");
 	ifname = strsep(&rest, " ");
@@ -191,7 +194,7 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 	 * after a 64-digit container ID, so guess the interface name and verify it by the hash.
 	 */
 	owner_init_network(&owner, network);
-	if (!owner_tag_matches_network(&owner, ep->key, OWNER_KEY_LEN))
+	if (!owner_tag_matches_network(&owner, ep->owner_key, OWNER_KEY_LEN))
 		return ep;
 	for (unsigned int i = 0; container_id && i < 8; i++) {
 		snprintf(guess, sizeof(guess), "eth%u", i);
@@ -210,8 +213,8 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 
 void inventory_clear_attachments(struct attachment_inventory *inv)
 {
-	for (size_t i = 0; i < inv->n; i++) {
-		struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		struct inventory_endpoint *ep = inv->endpoints[i];
 
 		tdelete(ep, &inv->by_key, compare_endpoint_keys);
 		free(ep->network);
@@ -222,10 +225,10 @@ void inventory_clear_attachments(struct attachment_inventory *inv)
 		free(ep->ips);
 		owned_elements_clear(&ep->elements);
 		json_decref(ep->ports);
-		json_decref(ep->traces);
+		json_decref(ep->resources);
 		free(ep);
 	}
-	free(inv->v);
+	free(inv->endpoints);
 	cache_clear(&inv->cache);
 	docker_endpoint_list_clear(&inv->docker_endpoints);
 	*inv = (struct attachment_inventory){ 0 };
@@ -240,15 +243,16 @@ static bool is_endpoint_interface(const struct cni_result *res, int i,
 				  const struct inventory_endpoint *ep)
 {
 	return i < 0 || ((size_t)i < res->n_ifaces && res->ifaces[i].sandbox &&
-			 strcmp(res->ifaces[i].name, ep->inside ? ep->inside : ep->ifname) == 0);
+			 strcmp(res->ifaces[i].name,
+				ep->container_ifname ? ep->container_ifname : ep->ifname) == 0);
 }
 
 static int load_cached_results(const struct host_paths *env, struct attachment_inventory *inv,
 			       struct err *e)
 {
-	int r = cache_load_attachments(env, inv->only, NULL, &inv->cache, e);
+	int r = cache_load_attachments(env, inv->only_network, NULL, &inv->cache, e);
 
-	for (size_t k = 0; k < inv->cache.n && r == 0; k++) {
+	for (size_t k = 0; k < inv->cache.count && r == 0; k++) {
 		const struct cache_entry *entry = &inv->cache.entries[k];
 		AUTO(cni_result_clear) struct cni_result res = { 0 };
 		struct inventory_endpoint *ep = find_or_create_endpoint(inv, entry->network,
@@ -262,8 +266,8 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 		replace_string(&ep->netns, cache_entry_netns(entry));
 		if (name)
 			replace_string(&ep->name, name);
-		ep->engine_id = *text ? text : NULL;
-		ep->inside = cache_entry_container_ifname(entry);
+		ep->engine_container_id = *text ? text : NULL;
+		ep->container_ifname = cache_entry_container_ifname(entry);
 		ep->entry = entry;
 		ep->ports = json_incref(cache_entry_port_mappings(entry));
 		/* A result of an unknown version counts as empty. */
@@ -287,17 +291,17 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 
 /* The directory that is being read. */
 struct lease_scan {
-	struct attachment_inventory *u;
-	const struct store *s;
+	struct attachment_inventory *inventory;
+	const struct store *store;
 	const char *data_dir, *network;
 	const struct network *net; /* NULL: the store has no network of that name */
 	struct lease_host host;
 };
 
 /* Opens a directory.  Leaves @ret unchanged, and succeeds, if it does not exist. */
-static int open_dir_if_exists(int at, const char *path, DIR **ret, struct err *e)
+static int open_dir_if_exists(int parent_fd, const char *path, DIR **ret, struct err *e)
 {
-	int fd = openat(at, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int fd = openat(parent_fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? 0 : err_sys(e, errno, "open %s", path);
@@ -310,11 +314,11 @@ static int open_dir_if_exists(int at, const char *path, DIR **ret, struct err *e
  * Ignores a lease that has just vanished.  Leases of early releases name no interface, and are
  * listed under "".
  */
-static int load_lease(const struct lease_scan *w, int dir, const char *name,
+static int load_lease(const struct lease_scan *scan, int dir, const char *name,
 		      const struct ip_addr *ip, struct err *e)
 {
-	const struct ip_net address = w->net ? network_add_prefix_length(w->net, ip)
-					     : ip_host_net(ip);
+	const struct ip_net address = scan->net ? network_add_prefix_length(scan->net, ip)
+						: ip_host_net(ip);
 	char content[LEASE_TEXT_MAX + 1], stamp[LEASE_STAMP_LEN];
 	struct inventory_endpoint *ep;
 	struct lease_text text;
@@ -324,47 +328,47 @@ static int load_lease(const struct lease_scan *w, int dir, const char *name,
 	int len = lease_file_read(dir, name, content, &fd), r;
 
 	if (len < 0 && len != -ENOENT)
-		return err_sys(e, -len, "read lease %s of %s", name, w->network);
+		return err_sys(e, -len, "read lease %s of %s", name, scan->network);
 	if (len < 0 || !lease_text_parse(content, (size_t)len, &text))
 		return 0;
-	ep = find_or_create_endpoint(w->u, w->network, text.container_id,
+	ep = find_or_create_endpoint(scan->inventory, scan->network, text.container_id,
 				     text.ifname ? text.ifname : "");
 	endpoint_add_ip(ep, &address);
 	if (fstat(fd, &st) < 0)
-		return err_sys(e, errno, "read lease %s of %s", name, w->network);
+		return err_sys(e, errno, "read lease %s of %s", name, scan->network);
 	len = (int)fgetxattr(fd, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
 	if (len == strlen(RESERVATION_STAMP) && memcmp(stamp, RESERVATION_STAMP, (size_t)len) == 0)
-		ep->reserved = true;
+		ep->has_reservation = true;
 	else if (len != LEASE_STAMP_LEN) /* not a boot stamp */
-		ep->foreign = true;
-	else if (lease_stamp_is_stale(&w->host, stamp, (size_t)len))
-		ep->stale = true;
+		ep->has_foreign_lease = true;
+	else if (lease_stamp_is_stale(&scan->host, stamp, (size_t)len))
+		ep->has_stale_lease = true;
 	age = time(NULL) - st.st_mtime;
-	ep->young |= age < YOUNG_S;
-	ep->fresh |= age < FRESH_S;
-	r = endpoint_add_resource(ep, "lease", name, w->data_dir, e);
+	ep->has_lease_under_60s |= age < YOUNG_S;
+	ep->is_just_added |= age < FRESH_S;
+	r = endpoint_add_resource(ep, "lease", name, scan->data_dir, e);
 	if (r == 0)
-		(void)json_object_set_new(json_array_get(ep->traces,
-							 json_array_size(ep->traces) - 1),
+		(void)json_object_set_new(json_array_get(ep->resources,
+							 json_array_size(ep->resources) - 1),
 					  "made", json_integer(stat_mtime_ns(&st)));
 
 	return r;
 }
 
-static int load_network_leases(struct lease_scan *w, int parent, const char *name, struct err *e)
+static int load_network_leases(struct lease_scan *scan, int parent, const char *name, struct err *e)
 {
 	AUTO_DIR DIR *dir = NULL;
 	const struct dirent *d;
 	struct ip_addr ip;
 	int r = open_dir_if_exists(parent, name, &dir, e);
 
-	w->network = name;
-	w->net = store_network_by_name(w->s, name);
+	scan->network = name;
+	scan->net = store_network_by_name(scan->store, name);
 	while (r == 0 && dir && (errno = 0, d = readdir(dir)))
 		if (ip_parse(d->d_name, &ip) == 0)
-			r = load_lease(w, dirfd(dir), d->d_name, &ip, e);
+			r = load_lease(scan, dirfd(dir), d->d_name, &ip, e);
 	if (r == 0 && dir && errno != 0)
-		r = err_sys(e, errno, "read %s/%s", w->data_dir, name);
+		r = err_sys(e, errno, "read %s/%s", scan->data_dir, name);
 
 	return r;
 }
@@ -386,34 +390,34 @@ static void add_ipam_data_dirs(json_t *dirs, const json_t *conf)
 static int load_all_leases(const struct host_paths *env, const struct store *s,
 			   struct attachment_inventory *inv, struct err *e)
 {
-	struct lease_scan w = { .u = inv, .s = s };
+	struct lease_scan scan = { .inventory = inv, .store = s };
 	AUTO_JSON json_t *dirs = json_object();
-	AUTO_FREE char *usual = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
+	AUTO_FREE char *default_dir = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
 	const struct dirent *d;
 	const char *path;
 	json_t *value;
 	int r = 0;
 
-	if (json_object_set_new(dirs, usual, json_true()) < 0)
-		return err_msg(e, EINVAL, "the path %s is not UTF-8", usual);
-	for (size_t i = 0; i < s->n; i++)
+	if (json_object_set_new(dirs, default_dir, json_true()) < 0)
+		return err_msg(e, EINVAL, "the path %s is not UTF-8", default_dir);
+	for (size_t i = 0; i < s->n_networks; i++)
 		add_ipam_data_dirs(dirs, s->networks[i].conf);
-	for (size_t i = 0; i < inv->cache.n; i++)
+	for (size_t i = 0; i < inv->cache.count; i++)
 		add_ipam_data_dirs(dirs, inv->cache.entries[i].conf);
-	lease_read_host_ids(&w.host);
+	lease_read_host_ids(&scan.host);
 	json_object_foreach(dirs, path, value) {
 		AUTO_DIR DIR *dir = NULL;
 
 		if (r < 0 || (r = open_dir_if_exists(AT_FDCWD, path, &dir, e)) < 0 || !dir)
 			continue;
-		w.data_dir = path;
-		if (inv->only) {
-			r = load_network_leases(&w, dirfd(dir), inv->only, e);
+		scan.data_dir = path;
+		if (inv->only_network) {
+			r = load_network_leases(&scan, dirfd(dir), inv->only_network, e);
 			continue;
 		}
 		while (r == 0 && (errno = 0, d = readdir(dir)))
 			if (d->d_name[0] != '.')
-				r = load_network_leases(&w, dirfd(dir), d->d_name, e);
+				r = load_network_leases(&scan, dirfd(dir), d->d_name, e);
 		if (r == 0 && errno != 0)
 			r = err_sys(e, errno, "read %s", path);
 	}
@@ -434,7 +438,7 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 	char id[PREALLOC_ID_LEN];
 
 	if (!record->is_adopted || !*record->network ||
-	    (inv->only && strcmp(record->network, inv->only) != 0))
+	    (inv->only_network && strcmp(record->network, inv->only_network) != 0))
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++) {
 		struct inventory_endpoint *ep;
@@ -445,8 +449,9 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 					     reservation_owner_id(&ips[i]->addr, id),
 					     PREALLOC_IFNAME);
 		endpoint_add_ip(ep, ips[i]);
-		ep->old = true;
-		ep->engine_id = *record->adopted.container_id ? record->adopted.container_id : NULL;
+		ep->is_legacy_docker = true;
+		ep->engine_container_id =
+			*record->adopted.container_id ? record->adopted.container_id : NULL;
 		if (*record->adopted.name)
 			replace_string(&ep->name, record->adopted.name);
 	}
@@ -486,9 +491,9 @@ static bool may_be_network_wide_tag(const struct attachment_inventory *inv, cons
  */
 static bool is_legacy_docker_tag(const char *tag)
 {
-	const char *words = owner_tag_description(tag);
+	const char *description = owner_tag_description(tag);
 
-	return strspn(words, "0123456789abcdef") == 64 && words[64] == ' ';
+	return strspn(description, "0123456789abcdef") == 64 && description[64] == ' ';
 }
 
 /*
@@ -499,23 +504,25 @@ static void add_port_from_dnat_element(struct inventory_endpoint *ep,
 				       const struct owned_element *elem)
 {
 	const struct nft_set *set = elem->set;
-	const bool any = set == &ruleset_port4 || set == &ruleset_port6;
+	const bool is_wildcard = set == &ruleset_port4 || set == &ruleset_port6;
 	const bool ipv6 = set == &ruleset_port6 || set == &ruleset_hostport6;
 	struct ip_addr host = { .family = ipv6 ? AF_INET6 : AF_INET };
 	const size_t ip_len = ip_size(host.family);
 	/* Fields of nftables keys and data are aligned to 4 bytes. */
-	const uint8_t *key = elem->key.b + (any ? 0 : ip_len), *to = elem->data.b + ip_len;
+	const uint8_t *key = elem->key.bytes + (is_wildcard ? 0 : ip_len),
+		      *container_port = elem->data.bytes + ip_len;
 	AUTO_JSON json_t *port = NULL;
 	const json_t *other;
 	char text[IP_STRLEN];
 	size_t i;
 
-	if (ep->entry || (!any && set != &ruleset_hostport4 && set != &ruleset_hostport6))
+	if (ep->entry || (!is_wildcard && set != &ruleset_hostport4 && set != &ruleset_hostport6))
 		return;
 	port = json_pack("{s:i, s:i, s:s}", "hostPort", key[4] << 8 | key[5], "containerPort",
-			 to[0] << 8 | to[1], "protocol", portmappings_proto_name(*key));
-	if (!any) {
-		memcpy(host.b, elem->key.b, ip_len);
+			 container_port[0] << 8 | container_port[1], "protocol",
+			 portmappings_proto_name(*key));
+	if (!is_wildcard) {
+		memcpy(host.bytes, elem->key.bytes, ip_len);
 		(void)json_object_set_new(port, "hostIP", json_string(ip_str(&host, text)));
 	}
 	if (!ep->ports)
@@ -542,15 +549,17 @@ static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
 	int r = owned_elements_find(nl, rs->sets, wanted, &found, e);
 
-	for (size_t i = 0; r == 0 && i < found.n; i++) {
-		const struct owned_element *el = &found.list[i];
-		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(inv, el->tag);
+	for (size_t i = 0; r == 0 && i < found.count; i++) {
+		const struct owned_element *element = &found.list[i];
+		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(inv, element->tag);
 		char key[NFT_KEY_STRLEN];
 
-		owned_elements_append_value(&ep->elements, el->set, &el->key, &el->data);
-		add_port_from_dnat_element(ep, el);
-		r = endpoint_add_resource(ep, "element", nft_key_str(el->set, &el->key, key),
-					  el->set->name, e);
+		owned_elements_append_value(&ep->elements, element->set, &element->key,
+					    &element->data);
+		add_port_from_dnat_element(ep, element);
+		r = endpoint_add_resource(ep, "element",
+					  nft_key_str(element->set, &element->key, key),
+					  element->set->name, e);
 	}
 
 	return r;
@@ -566,14 +575,14 @@ static int load_rootless_ports(struct attachment_inventory *inv, struct nl *nl, 
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
 	int r = owned_elements_find(nl, rootless_container_sets, wanted, &found, e);
 
-	for (size_t i = 0; i < found.n; i++)
-		for (size_t k = 0; k < inv->n; k++) {
-			struct inventory_endpoint *ep = inv->v[k];
+	for (size_t i = 0; i < found.count; i++)
+		for (size_t k = 0; k < inv->n_endpoints; k++) {
+			struct inventory_endpoint *ep = inv->endpoints[k];
 
 			if (ep->entry && !ep->ports &&
-			    strncmp(found.list[i].tag, ep->key, OWNER_KEY_LEN) == 0)
+			    strncmp(found.list[i].tag, ep->owner_key, OWNER_KEY_LEN) == 0)
 				ep->ports =
-					json_incref(json_object_get(ep->entry->heddle, "ports"));
+					json_incref(json_object_get(ep->entry->metadata, "ports"));
 		}
 
 	return r;
@@ -591,7 +600,7 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct e
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = link_list_all(route, &links, e)) < 0)
 		return r;
-	for (size_t i = 0; i < links.n && r == 0; i++)
+	for (size_t i = 0; i < links.count && r == 0; i++)
 		if (strncmp(links.list[i].name, IFB_PREFIX, strlen(IFB_PREFIX)) == 0 &&
 		    strcmp(links.list[i].kind, "ifb") == 0 &&
 		    owner_tag_to_ifname(links.list[i].alias, strlen(links.list[i].alias), name) &&
@@ -625,27 +634,27 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct e
 struct veth_ends {
 	struct veth_end {
 		int index; /* ifindex in the namespace being scanned */
-		struct inventory_endpoint *ep;
+		struct inventory_endpoint *endpoint;
 		bool is_peer; /* found as the peer of the host's end, not by a tag of its own */
-	} * v;
-	size_t n, capacity;
+	} * items;
+	size_t count, capacity;
 };
 
 struct netns_scan {
-	struct attachment_inventory *u;
-	int host;		/* this host's namespace */
-	int netns;		/* the scanned namespace */
-	int host_id;		/* the host's nsid in the scanned namespace, -1: none */
-	bool inside;		/* the scanned namespace is not the host's */
-	bool unsure;		/* an interface there has its parent in a third namespace */
-	struct veth_ends pairs; /* host ends of endpoints without a cached result */
-	struct veth_ends found; /* their container ends */
+	struct attachment_inventory *inventory;
+	int host_netns;		    /* this host's namespace */
+	int netns;		    /* the scanned namespace */
+	int host_nsid;		    /* the host's nsid in the scanned namespace, -1: none */
+	bool is_other_netns;	    /* the scanned namespace is not the host's */
+	bool has_foreign_parent;    /* an interface there has its parent in a third namespace */
+	struct veth_ends host_ends; /* host ends of endpoints without a cached result */
+	struct veth_ends container_ends; /* their container ends */
 };
 
 static void veth_ends_append(struct veth_ends *ends, struct veth_end end)
 {
-	ends->v = array_grow(ends->v, ends->n, &ends->capacity, sizeof(*ends->v));
-	ends->v[ends->n++] = end;
+	ends->items = array_grow(ends->items, ends->count, &ends->capacity, sizeof(*ends->items));
+	ends->items[ends->count++] = end;
 }
 
 static int compare_by_ifindex(const void *a, const void *b)
@@ -664,17 +673,19 @@ static int compare_by_ifindex(const void *a, const void *b)
 static bool is_tag_credible(const struct netns_scan *s, const struct link *link)
 {
 	const char *tag = link->alias;
-	const bool has_host_parent = s->host_id >= 0 && link->peer_netns_id == s->host_id &&
+	const bool has_host_parent = s->host_nsid >= 0 && link->peer_netns_id == s->host_nsid &&
 				     strcmp(link->kind, "veth") != 0;
-	struct inventory_endpoint **known = tfind(tag, &s->u->by_key, compare_endpoint_keys);
+	struct inventory_endpoint **endpoint =
+		tfind(tag, &s->inventory->by_key, compare_endpoint_keys);
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-	if (!s->inside || (known && (*known)->entry) || !netns_is_of_other_user(s->netns))
+	if (!s->is_other_netns || (endpoint && (*endpoint)->entry) ||
+	    !netns_is_of_other_user(s->netns))
 		return true;
 	if (attach_record_read(tag, &record) && record.identity.inode != 0)
 		return has_host_parent || netns_identity_matches(&record.identity, s->netns) != 0;
 
-	return known || attach_record_exists(tag);
+	return endpoint || attach_record_exists(tag);
 }
 
 /*
@@ -692,32 +703,32 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 		return;
 	if (!owner_tag_to_ifname(link->alias, strlen(link->alias), name)) {
 		/* It may be the container's end of a pair whose host end is tagged. */
-		if (s->inside && strcmp(link->kind, "veth") == 0 && s->host_id >= 0 &&
-		    link->peer_netns_id == s->host_id && s->pairs.n > 0)
-			pair = bsearch(&wanted, s->pairs.v, s->pairs.n, sizeof(wanted),
-				       compare_by_ifindex);
+		if (s->is_other_netns && strcmp(link->kind, "veth") == 0 && s->host_nsid >= 0 &&
+		    link->peer_netns_id == s->host_nsid && s->host_ends.count > 0)
+			pair = bsearch(&wanted, s->host_ends.items, s->host_ends.count,
+				       sizeof(wanted), compare_by_ifindex);
 		if (pair)
-			veth_ends_append(&s->found,
-					 (struct veth_end){ link->index, pair->ep, true });
+			veth_ends_append(&s->container_ends,
+					 (struct veth_end){ link->index, pair->endpoint, true });
 		return;
 	}
-	if (!is_tag_of_listed_network(s->u, link->alias) ||
-	    may_be_network_wide_tag(s->u, link->alias))
+	if (!is_tag_of_listed_network(s->inventory, link->alias) ||
+	    may_be_network_wide_tag(s->inventory, link->alias))
 		return;
-	if (s->inside && link->peer_netns_id >= 0 && link->peer_netns_id != s->host_id) {
-		s->unsure = true;
+	if (s->is_other_netns && link->peer_netns_id >= 0 && link->peer_netns_id != s->host_nsid) {
+		s->has_foreign_parent = true;
 		return;
 	}
 	is_host_end = strcmp(link->name, name) == 0;
-	if ((s->inside && is_host_end) || is_legacy_docker_tag(link->alias) ||
+	if ((s->is_other_netns && is_host_end) || is_legacy_docker_tag(link->alias) ||
 	    !is_tag_credible(s, link))
 		return;
-	ep = get_endpoint_by_owner_tag(s->u, link->alias);
-	ep->linked = true;
+	ep = get_endpoint_by_owner_tag(s->inventory, link->alias);
+	ep->has_tagged_link = true;
 	if (is_host_end)
 		snprintf(ep->host_ifname, sizeof(ep->host_ifname), "%s", link->name);
 	if (!ep->entry)
-		veth_ends_append(is_host_end ? &s->pairs : &s->found,
+		veth_ends_append(is_host_end ? &s->host_ends : &s->container_ends,
 				 (struct veth_end){ link->index, ep, false });
 }
 
@@ -726,10 +737,10 @@ static void expand_names_from_attach_record(struct inventory_endpoint *ep, const
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-	if (*ep->container_id || !attach_record_read(ep->key, &record))
+	if (*ep->container_id || !attach_record_read(ep->owner_key, &record))
 		return;
 	inventory_expand_truncated_names(ep, network, record.container_id, record.ifname);
-	ep->fresh |= time(NULL) - attach_record_mtime(ep->key) / 1000000000 < FRESH_S;
+	ep->is_just_added |= time(NULL) - attach_record_mtime(ep->owner_key) / 1000000000 < FRESH_S;
 }
 
 enum netns_evidence { EVIDENCE_NONE, EVIDENCE_THIS_NETNS, EVIDENCE_OTHER_NETNS };
@@ -758,18 +769,19 @@ static enum netns_evidence find_netns_evidence(const struct veth_end *end, int n
 
 	if (end->is_peer)
 		return EVIDENCE_THIS_NETNS;
-	if (attach_record_read(end->ep->key, &record) && record.identity.inode != 0)
+	if (attach_record_read(end->endpoint->owner_key, &record) && record.identity.inode != 0)
 		return netns_identity_matches(&record.identity, netns) == 1 ? EVIDENCE_THIS_NETNS
 									    : EVIDENCE_OTHER_NETNS;
 
-	return *end->ep->host_ifname ? EVIDENCE_OTHER_NETNS : check_docker_sandbox(end->ep, netns);
+	return *end->endpoint->host_ifname ? EVIDENCE_OTHER_NETNS
+					   : check_docker_sandbox(end->endpoint, netns);
 }
 
 /* Fills in an endpoint without a cached result from its interface in the namespace @netns. */
 static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct nl *nl,
 				   const char *path, struct err *e)
 {
-	struct inventory_endpoint *ep = end->ep;
+	struct inventory_endpoint *ep = end->endpoint;
 	char network[OWNER_TAG_SIZE], mac[MAC_STRLEN];
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	enum netns_evidence evidence;
@@ -784,16 +796,16 @@ static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct
 	evidence = find_netns_evidence(end, netns);
 	if (evidence == EVIDENCE_OTHER_NETNS)
 		return 0;
-	ep->netns_proven = evidence == EVIDENCE_THIS_NETNS;
+	ep->is_netns_verified = evidence == EVIDENCE_THIS_NETNS;
 	if (link.has_mac)
 		snprintf(ep->mac, sizeof(ep->mac), "%s", mac_str(link.mac, mac));
 	/* Docker renames the interface, but leases and owner tags keep the name that ADD had. */
 	if (!*ep->container_id)
 		replace_string(&ep->ifname, link.name);
-	ep->inside = memcpy(ep->found_ifname, link.name, sizeof(ep->found_ifname));
+	ep->container_ifname = memcpy(ep->found_ifname, link.name, sizeof(ep->found_ifname));
 	replace_string(&ep->netns, path);
 	r = addr_list_all(nl, end->index, &addrs, e);
-	for (size_t i = 0; i < addrs.n; i++) /* a lease has no prefix length */
+	for (size_t i = 0; i < addrs.count; i++) /* a lease has no prefix length */
 		if (!ip_is_link_local(&addrs.list[i].net.addr))
 			endpoint_add_ip(ep, &addrs.list[i].net)->len = addrs.list[i].net.len;
 
@@ -809,10 +821,10 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 	int r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e);
 
 	s->netns = fd;
-	s->inside = !netns_same(s->host, fd);
-	s->host_id = -1;
-	if (r == 0 && s->inside && s->pairs.n > 0)
-		r = netns_get_nsid(nl, s->host, &s->host_id, e);
+	s->is_other_netns = !netns_same(s->host_netns, fd);
+	s->host_nsid = -1;
+	if (r == 0 && s->is_other_netns && s->host_ends.count > 0)
+		r = netns_get_nsid(nl, s->host_netns, &s->host_nsid, e);
 	if (r == 0)
 		r = link_list_all(nl, &links, e);
 	/*
@@ -821,14 +833,15 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 	 * host's.
 	 */
 	do {
-		s->found.n = 0;
-		s->unsure = false;
-		for (size_t i = 0; i < links.n; i++)
+		s->container_ends.count = 0;
+		s->has_foreign_parent = false;
+		for (size_t i = 0; i < links.count; i++)
 			match_link_to_endpoint(s, &links.list[i]);
-	} while (r >= 0 && s->unsure && s->host_id < 0 &&
-		 (r = netns_get_nsid(nl, s->host, &s->host_id, e)) == 0 && s->host_id >= 0);
-	for (size_t i = 0; i < s->found.n && r >= 0 && s->inside; i++)
-		r = fill_endpoint_from_link(&s->found.v[i], fd, nl, path, e);
+	} while (r >= 0 && s->has_foreign_parent && s->host_nsid < 0 &&
+		 (r = netns_get_nsid(nl, s->host_netns, &s->host_nsid, e)) == 0 &&
+		 s->host_nsid >= 0);
+	for (size_t i = 0; i < s->container_ends.count && r >= 0 && s->is_other_netns; i++)
+		r = fill_endpoint_from_link(&s->container_ends.items[i], fd, nl, path, e);
 
 	return r < 0 ? ignore_eperm_if_rootless(r) : 0;
 }
@@ -837,15 +850,16 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 static int scan_all_namespaces(struct attachment_inventory *inv, struct err *e)
 {
 	AUTO_FD int host = netns_open_self(e);
-	struct netns_scan s = { .u = inv, .host = host };
+	struct netns_scan s = { .inventory = inv, .host_netns = host };
 	int r = host < 0 ? host : scan_netns_links(host, "/proc/self/ns/net", &s, e);
 
-	if (s.pairs.n > 0)
-		qsort(s.pairs.v, s.pairs.n, sizeof(*s.pairs.v), compare_by_ifindex);
+	if (s.host_ends.count > 0)
+		qsort(s.host_ends.items, s.host_ends.count, sizeof(*s.host_ends.items),
+		      compare_by_ifindex);
 	if (r >= 0)
 		r = ignore_eperm_if_rootless(netns_each_incl_processes(scan_netns_links, &s, e));
-	free(s.pairs.v);
-	free(s.found.v);
+	free(s.host_ends.items);
+	free(s.container_ends.items);
 
 	return r;
 }
@@ -856,15 +870,16 @@ static void set_endpoint_state(struct inventory_endpoint *ep, enum inventory_sta
 			       const char *why)
 {
 	ep->state = state;
-	snprintf(ep->why, sizeof(ep->why), "%s", why);
+	snprintf(ep->state_reason, sizeof(ep->state_reason), "%s", why);
 }
 
 /* Why an attachment with neither an interface nor a cached result may be in use.  NULL: it is not. */
 static const char *reason_maybe_in_use(const struct inventory_endpoint *ep, bool has_results)
 {
-	return ep->young      ? "its lease is less than a minute old: it may be starting"
-	       : ep->foreign  ? "it may be in use: heddle did not write its lease, and no CNI "
-				"result is cached"
+	return ep->has_lease_under_60s ? "its lease is less than a minute old: it may be starting"
+	       : ep->has_foreign_lease
+		       ? "it may be in use: heddle did not write its lease, and no CNI "
+			 "result is cached"
 	       : !has_results ? "there is no directory of cached results"
 			      : NULL;
 }
@@ -875,20 +890,23 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 	static const enum inventory_state states[] = { [LIVENESS_ALIVE] = INVENTORY_ALIVE,
 						       [LIVENESS_DEAD] = INVENTORY_GONE,
 						       [LIVENESS_UNKNOWN] = INVENTORY_UNKNOWN };
-	struct liveness_query q = { .tag = ep->key, .scan = scan, .earlier_boot = ep->stale };
+	struct liveness_query q = { .tag = ep->owner_key,
+				    .scan = scan,
+				    .earlier_boot = ep->has_stale_lease };
 	struct liveness l;
 
-	scan->is_marked = ep->linked;
-	if (ep->entry && !ep->linked) {
+	scan->has_tagged_link = ep->has_tagged_link;
+	if (ep->entry && !ep->has_tagged_link) {
 		/* Its namespace may be mounted only in another mount namespace.  Every one has lo. */
-		if (ep->n_ips > 0 && !ep->stale && strcmp(ep->ifname, "lo") != 0 &&
+		if (ep->n_ips > 0 && !ep->has_stale_lease && strcmp(ep->ifname, "lo") != 0 &&
 		    !cache_entry_is_before_boot(ep->entry))
 			q.ip = &ep->ips[0].addr;
 		(void)cache_entry_check_liveness(ep->entry, &q, &l);
 	} else {
 		q.inconclusive_reason = reason_maybe_in_use(ep, has_results);
-		q.ip = ep->n_ips > 0 && !q.inconclusive_reason && !ep->stale ? &ep->ips[0].addr
-									     : NULL;
+		q.ip = ep->n_ips > 0 && !q.inconclusive_reason && !ep->has_stale_lease
+			       ? &ep->ips[0].addr
+			       : NULL;
 		(void)liveness_check(&q, &l);
 	}
 	set_endpoint_state(ep, states[l.state], l.why);
@@ -897,35 +915,38 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 /* A lease's stamp outlasts a reboot.  Without a cached result, only a lease can be another's. */
 static enum attachment_origin find_endpoint_origin(const struct inventory_endpoint *ep)
 {
-	if (ep->linked || ep->stale || ep->old)
+	if (ep->has_tagged_link || ep->has_stale_lease || ep->is_legacy_docker)
 		return ORIGIN_HEDDLE;
 	if (ep->entry)
 		return attachment_find_recorded_origin(ep->entry);
 
-	return ep->foreign && ep->elements.n == 0 && !attach_record_exists(ep->key) ? ORIGIN_OTHER
-										    : ORIGIN_HEDDLE;
+	return ep->has_foreign_lease && ep->elements.count == 0 &&
+			       !attach_record_exists(ep->owner_key)
+		       ? ORIGIN_OTHER
+		       : ORIGIN_HEDDLE;
 }
 
 static void set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
 {
 	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
-	AUTO_FREE char *pods = xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *cri_dockerd_path =
+		xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
 	AUTO(liveness_scan_clear) struct liveness_scan scan = { 0 };
-	const bool has_results = access(path, X_OK) == 0 || access(pods, X_OK) == 0;
+	const bool has_results = access(path, X_OK) == 0 || access(cri_dockerd_path, X_OK) == 0;
 
-	for (size_t i = 0; i < inv->n; i++) {
-		struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		struct inventory_endpoint *ep = inv->endpoints[i];
 
-		if (ep->old && !ep->linked)
+		if (ep->is_legacy_docker && !ep->has_tagged_link)
 			set_endpoint_state(ep, INVENTORY_ALIVE, "Docker has not stopped it");
-		else if (ep->reserved && !ep->linked)
+		else if (ep->has_reservation && !ep->has_tagged_link)
 			set_endpoint_state(ep, INVENTORY_RESERVED, "its address is reserved");
 		else
 			check_endpoint_liveness(ep, &scan, has_results);
 		ep->origin = find_endpoint_origin(ep);
-		ep->from_earlier_boot =
-			ep->state == INVENTORY_GONE &&
-			(ep->stale || (ep->entry && cache_entry_is_before_boot(ep->entry)));
+		ep->from_earlier_boot = ep->state == INVENTORY_GONE &&
+					(ep->has_stale_lease ||
+					 (ep->entry && cache_entry_is_before_boot(ep->entry)));
 	}
 }
 
@@ -940,12 +961,13 @@ int inventory_load_attachments(const struct host_paths *env, const struct store 
 int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
 			   struct attachment_inventory *ret, struct err *e)
 {
-	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { .only = network };
+	AUTO(inventory_clear_attachments)
+	struct attachment_inventory inv = { .only_network = network };
 	struct timespec now = { 0 };
 	int r;
 
 	(void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
-	inv.taken = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+	inv.load_time_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	if (network)
 		owner_init_network(&inv.owner, network);
 	if ((r = load_cached_results(env, &inv, e)) < 0 ||
@@ -953,8 +975,8 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	    (r = load_ifbs_and_nft_elements(&inv, e)) < 0 || (r = scan_all_namespaces(&inv, e)) < 0)
 		return r;
 	docker_endpoint_list_load(&inv.docker_endpoints);
-	for (size_t i = 0; i < inv.docker_endpoints.n; i++)
-		add_legacy_docker_endpoint(&inv, inv.docker_endpoints.v[i]);
+	for (size_t i = 0; i < inv.docker_endpoints.count; i++)
+		add_legacy_docker_endpoint(&inv, inv.docker_endpoints.items[i]);
 	set_endpoint_states(&inv, env);
 	inventory_sort_endpoints(&inv);
 	*ret = inv;

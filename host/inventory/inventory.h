@@ -50,44 +50,45 @@ struct store;
 enum inventory_state { INVENTORY_ALIVE, INVENTORY_RESERVED, INVENTORY_UNKNOWN, INVENTORY_GONE };
 
 struct inventory_endpoint {
-	char key[OWNER_KEY_LEN + 1]; /* owner key of network, container and interface */
+	char owner_key[OWNER_KEY_LEN + 1]; /* owner key of network, container and interface */
 	char id[INVENTORY_ID_LEN +
 		1];    /* SHA-256 of the same; 32 digits if only a truncated tag is left */
 	char *network; /* "" if the owner tag is truncated within the name */
 	char *container_id, *ifname; /* "" if known only from a truncated owner tag */
 	const char *
-		engine_id; /* Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed */
-	const char *inside; /* the interface's name in the container, NULL: not known.  Borrowed */
-	char found_ifname[IFNAMSIZ]; /* holds @inside if no result is cached */
-	char *name;	   /* for display: the container's name, else its ID or a prefix of it */
-	char *netns;	   /* path, "" if it is not known */
-	bool netns_proven; /* without a cached result: more than a tag in it points to @netns */
+		engine_container_id; /* Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed */
+	const char *
+		container_ifname; /* the interface's name in the container, NULL: not known.  Borrowed */
+	char found_ifname[IFNAMSIZ]; /* holds @container_ifname if no result is cached */
+	char *name;  /* for display: the container's name, else its ID or a prefix of it */
+	char *netns; /* path, "" if it is not known */
+	bool is_netns_verified; /* without a cached result: more than a tag in it points to @netns */
 	char mac[MAC_STRLEN];
 	char host_ifname[IFNAMSIZ]; /* the host's end of its veth pair, "": none */
 	struct ip_net *ips;	    /* n_ips of them; a lease gets its subnet's prefix length */
 	size_t n_ips;
 	json_t *ports;			 /* portMappings, NULL: none */
 	const struct cache_entry *entry; /* in the list's cache, NULL: no result is cached */
-	json_t *traces; /* [{"kind": "lease", "name": "10.1.0.5", "where": DATADIR}, ...] */
+	json_t *resources; /* [{"kind": "lease", "name": "10.1.0.5", "where": DATADIR}, ...] */
 	struct owned_elements elements; /* its elements in heddle's nftables sets */
-	bool foreign;			/* it has a lease without heddle's stamp */
-	bool young;			/* it has a lease less than a minute old */
-	bool fresh;			/* it has a lease less than ten seconds old */
-	bool stale;			/* it has a lease from an earlier boot */
-	bool reserved;			/* it has a lease that is a reservation */
-	bool linked;			/* an interface has its owner tag */
-	bool old;		/* a Docker endpoint that an earlier release's netd created */
+	bool has_foreign_lease;		/* it has a lease without heddle's stamp */
+	bool has_lease_under_60s;	/* it has a lease less than a minute old */
+	bool is_just_added;		/* it has a lease less than ten seconds old */
+	bool has_stale_lease;		/* it has a lease from an earlier boot */
+	bool has_reservation;		/* it has a lease that is a reservation */
+	bool has_tagged_link;		/* an interface has its owner tag */
+	bool is_legacy_docker;	/* a Docker endpoint that an earlier release's netd created */
 	bool from_earlier_boot; /* it is gone, and was made before this boot */
-	bool ended;		/* garbage collection has removed it */
+	bool is_removed;	/* garbage collection has removed it */
 	enum attachment_origin origin;
 	enum inventory_state state;
-	char why[256]; /* for display: the reason for the state */
+	char state_reason[256]; /* for display: the reason for the state */
 };
 
 /* The ID by which the engine knows the container, the same on all of its networks. */
 static inline const char *inventory_get_engine_id(const struct inventory_endpoint *ep)
 {
-	return ep->engine_id ? ep->engine_id : ep->container_id;
+	return ep->engine_container_id ? ep->engine_container_id : ep->container_id;
 }
 
 static inline bool inventory_has_ip(const struct inventory_endpoint *ep, const struct ip_addr *ip)
@@ -102,13 +103,13 @@ static inline bool inventory_has_ip(const struct inventory_endpoint *ep, const s
 /* The program whose `network connect` is right for the container.  @ep may be NULL. */
 static inline const char *inventory_get_connect_program(const struct inventory_endpoint *ep)
 {
-	return ep && ep->engine_id ? "docker" : "heddle";
+	return ep && ep->engine_container_id ? "docker" : "heddle";
 }
 
 /* The interface's name in the container. */
 static inline const char *inventory_get_ifname(const struct inventory_endpoint *ep)
 {
-	return ep->inside ? ep->inside : ep->ifname;
+	return ep->container_ifname ? ep->container_ifname : ep->ifname;
 }
 
 /* Its first address of @family.  Return: borrowed; NULL: none. */
@@ -131,12 +132,12 @@ static inline const struct ip_addr *inventory_get_ip(const struct inventory_endp
 struct attachment_inventory {
 	struct cache cache;
 	struct docker_endpoint_list docker_endpoints;
-	struct inventory_endpoint **v; /* sorted by network, container name and interface */
-	size_t n, capacity;
-	void *by_key;	    /* of tsearch() */
-	int64_t taken;	    /* when the listing began: ns of CLOCK_REALTIME_COARSE, as file times */
-	const char *only;   /* the network whose records are read, NULL: all */
-	struct owner owner; /* of @only */
+	struct inventory_endpoint **endpoints; /* sorted by network, container name and interface */
+	size_t n_endpoints, capacity;
+	void *by_key;	      /* of tsearch() */
+	int64_t load_time_ns; /* when loading began: ns of CLOCK_REALTIME_COARSE, as file times */
+	const char *only_network; /* the network whose records are read, NULL: all */
+	struct owner owner;	  /* of @only_network */
 };
 
 /**
@@ -156,7 +157,7 @@ void inventory_clear_attachments(struct attachment_inventory *inv);
 int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
 			   struct attachment_inventory *ret, struct err *e);
 
-/* Restores the order of @inv->v after endpoints were appended. */
+/* Restores the order of @inv->endpoints after endpoints were appended. */
 void inventory_sort_endpoints(struct attachment_inventory *inv);
 
 /*
@@ -178,7 +179,7 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 /* Whether @inv has an endpoint with that key. */
 bool inventory_has_owner_key(const struct attachment_inventory *inv, const char *key);
 
-/* Whether an ADD of the attachment @key has finished since the listing of @inv began. */
+/* Whether an ADD of the attachment @key has finished since the loading of @inv began. */
 bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const char *key);
 
 /* The number of endpoints of a network, including those that are gone. */
@@ -227,7 +228,7 @@ void inventory_expand_truncated_names(struct inventory_endpoint *ep, const char 
  */
 void heap_use_huge_pages(void);
 
-/* A file's mtime in nanoseconds.  Stored as "made" in a trace, to detect that it was replaced. */
+/* A file's mtime in nanoseconds.  Stored as "made" in a resource, to detect that it was replaced. */
 static inline json_int_t stat_mtime_ns(const struct stat *st)
 {
 	return (json_int_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec;

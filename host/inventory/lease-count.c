@@ -36,13 +36,13 @@ static void count_range_set_capacity(const struct range_set *set, struct leases_
 	uint64_t n;
 
 	/* Only the ranges of this subnet, with the exclusions of the whole set. */
-	part.n = 0;
-	part.ranges = xcalloc(set->n, sizeof(*part.ranges));
-	for (size_t i = 0; i < set->n; i++)
+	part.n_ranges = 0;
+	part.ranges = xcalloc(set->n_ranges, sizeof(*part.ranges));
+	for (size_t i = 0; i < set->n_ranges; i++)
 		if (set->ranges[i].subnet.len == c->subnet.len &&
 		    ip_equal(&set->ranges[i].subnet.addr, &c->subnet.addr))
-			part.ranges[part.n++] = set->ranges[i];
-	if (part.n > 0) {
+			part.ranges[part.n_ranges++] = set->ranges[i];
+	if (part.n_ranges > 0) {
 		n = range_set_size(&part);
 		c->available = n > LEASES_MANY - c->available ? LEASES_MANY : c->available + n;
 		/* Gateways and excluded addresses count as in use. */
@@ -57,7 +57,7 @@ static void count_lease(const struct host_local_conf *conf, const struct ip_addr
 {
 	bool is_dynamic = false;
 
-	for (size_t i = 0; i < conf->n; i++) {
+	for (size_t i = 0; i < conf->n_sets; i++) {
 		/* Another program may have leased a reserved address, which is counted already. */
 		if (range_set_is_reserved(&conf->sets[i], ip))
 			return;
@@ -78,8 +78,8 @@ static size_t list_distinct_subnets(const struct host_local_conf *conf, struct l
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < conf->n; i++) {
-		for (size_t k = 0; k < conf->sets[i].n; k++) {
+	for (size_t i = 0; i < conf->n_sets; i++) {
+		for (size_t k = 0; k < conf->sets[i].n_ranges; k++) {
 			const struct ip_net *subnet = &conf->sets[i].ranges[k].subnet;
 
 			if (find_subnet_lease_count(counts, n, subnet))
@@ -154,12 +154,12 @@ int leases_count(const struct network *net, struct leases_count **ret, size_t *r
 		*ret_n = 0;
 		return 0;
 	}
-	for (size_t i = 0; i < conf.n; i++)
-		capacity += conf.sets[i].n;
+	for (size_t i = 0; i < conf.n_sets; i++)
+		capacity += conf.sets[i].n_ranges;
 	counts = xcalloc(capacity, sizeof(*counts));
 	n = list_distinct_subnets(&conf, counts);
 	for (size_t i = 0; i < n; i++)
-		for (size_t k = 0; k < conf.n; k++)
+		for (size_t k = 0; k < conf.n_sets; k++)
 			count_range_set_capacity(&conf.sets[k], &counts[i]);
 
 	path = xasprintf("%s/%s", network_get_lease_dir(net), net->name);

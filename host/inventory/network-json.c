@@ -154,10 +154,11 @@ static json_t *dns_names_json(const struct inventory_endpoint *ep, const struct 
 {
 	const struct zone_entry *entry = NULL;
 	AUTO_JSON json_t *list = json_array();
-	size_t at = 0;
+	size_t cursor = 0;
 
-	if (names->n > 0 && *ep->container_id)
-		entry = zone_find_entry(names, NAMES_CONTAINER, inventory_get_engine_id(ep), &at);
+	if (names->n_entries > 0 && *ep->container_id)
+		entry = zone_find_entry(names, NAMES_CONTAINER, inventory_get_engine_id(ep),
+					&cursor);
 	for (size_t i = 0; entry && entry->names[i]; i++)
 		(void)json_array_append_new(list, json_string(container_name_strip_mark(
 							  entry->names[i])));
@@ -172,21 +173,22 @@ static json_t *network_containers_json(const struct network *net,
 	AUTO(zone_clear) struct dns_zone names = { 0 };
 	AUTO_JSON json_t *containers = json_object();
 	size_t n;
-	struct inventory_endpoint *const *v = inventory_network_endpoints(inventory, net->name, &n);
+	struct inventory_endpoint *const *endpoints =
+		inventory_network_endpoints(inventory, net->name, &n);
 
 	(void)zone_read(zone_dir(), net->name, &names, NULL);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct inventory_endpoint *ep = v[i];
-		char second[sizeof("ep-") + INVENTORY_ID_LEN];
+		const struct inventory_endpoint *ep = endpoints[i];
+		char endpoint_key[sizeof("ep-") + INVENTORY_ID_LEN];
 		const char *key = *ep->container_id ? inventory_get_engine_id(ep) : ep->name;
 		json_t *endpoint;
 
 		if (ep->state == INVENTORY_GONE)
 			continue;
-		snprintf(second, sizeof(second), "ep-%s", ep->id);
+		snprintf(endpoint_key, sizeof(endpoint_key), "ep-%s", ep->id);
 		if (json_object_get(containers, key))
-			key = second;
+			key = endpoint_key;
 		endpoint = json_pack("{s:s, s:s, s:s, s:o, s:o, s:o*}", "Name", ep->name,
 				     "EndpointID", ep->id, "MacAddress", ep->mac, "IPv4Address",
 				     first_address_json(ep, AF_INET), "IPv6Address",
@@ -216,10 +218,10 @@ json_t *network_json_inspect(const struct network *net,
 		"Options", network_pairs_to_json(&net->options), "Labels",
 		network_pairs_to_json(&net->labels), "Containers",
 		network_containers_json(net, inventory));
-	AUTO_JSON json_t *own = json_pack("{s:s, s:s, s:s}", "Origin",
-					  network_origin_name(net->origin), "Interface",
-					  string_or_empty(net->link), "File",
-					  string_or_empty(net->file));
+	AUTO_JSON json_t *heddle_fields = json_pack("{s:s, s:s, s:s}", "Origin",
+						    network_origin_name(net->origin), "Interface",
+						    string_or_empty(net->link), "File",
+						    string_or_empty(net->file));
 	AUTO_JSON json_t *subnets = json_object();
 	char subnet[IP_NET_STRLEN], hidden[16];
 	const char *key;
@@ -231,14 +233,14 @@ json_t *network_json_inspect(const struct network *net,
 						    (json_int_t)counts[i].in_use,
 						    "DynamicIPsAvailable",
 						    (json_int_t)counts[i].available));
-	if (!doc || !own)
+	if (!doc || !heddle_fields)
 		return NULL;
 	(void)json_object_set_new(doc, verbose ? "Services" : ".Services", json_object());
 	(void)json_object_set_new(doc, n_counts > 0 ? "Status" : ".Status",
 				  json_pack("{s:{s:O}}", "IPAM", "Subnets", subnets));
 	if (verbose)
-		(void)json_object_set(doc, "Heddle", own);
-	json_object_foreach(own, key, value) { /* hidden keys, for templates only */
+		(void)json_object_set(doc, "Heddle", heddle_fields);
+	json_object_foreach(heddle_fields, key, value) { /* hidden keys, for templates only */
 		snprintf(hidden, sizeof(hidden), ".%s", key);
 		(void)json_object_set(doc, hidden, value);
 	}
@@ -253,8 +255,10 @@ json_t *network_json_inspect(const struct network *net,
 
 static json_t *attach_time_json(const struct inventory_endpoint *ep)
 {
-	const struct timespec at = { .tv_sec = ep->entry ? cache_entry_attach_time(ep->entry) : 0 };
-	AUTO_FREE char *text = at.tv_sec ? network_time_str(&at) : NULL;
+	const struct timespec attach_time = { .tv_sec = ep->entry
+								? cache_entry_attach_time(ep->entry)
+								: 0 };
+	AUTO_FREE char *text = attach_time.tv_sec ? network_time_str(&attach_time) : NULL;
 
 	return network_json_format_time(text);
 }
@@ -275,18 +279,19 @@ json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoi
 		(void)json_array_append_new(addresses, json_string(ip_net_str(&ep->ips[i], text)));
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:O, s:s, s:o, s:s, s:s, s:s, s:o, s:s}", "ID",
-			 ep->engine_id	     ? ep->engine_id
-			 : *ep->container_id ? ep->container_id
-					     : ep->name,
+			 ep->engine_container_id ? ep->engine_container_id
+			 : *ep->container_id	 ? ep->container_id
+						 : ep->name,
 			 "Name",
 			 derived
 				 ?: is_named ? ep->name
 					     : "",
-			 "Network", ep->network, "Interface", ep->inside ? ep->inside : ep->ifname,
-			 "HostInterface", ep->host_ifname, "Addresses", addresses, "MacAddress",
-			 ep->mac, "Ports", port_mappings_format(ep->ports), "NetNS", ep->netns,
-			 "Status", status, "EndpointID", ep->id, "AttachedAt", attach_time_json(ep),
-			 "Origin", attachment_origin_str(ep->origin));
+			 "Network", ep->network, "Interface",
+			 ep->container_ifname ? ep->container_ifname : ep->ifname, "HostInterface",
+			 ep->host_ifname, "Addresses", addresses, "MacAddress", ep->mac, "Ports",
+			 port_mappings_format(ep->ports), "NetNS", ep->netns, "Status", status,
+			 "EndpointID", ep->id, "AttachedAt", attach_time_json(ep), "Origin",
+			 attachment_origin_str(ep->origin));
 }
 
 int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,
@@ -311,13 +316,14 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 					 ret, e);
 	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
-	for (size_t i = 0; i < inventory.n; i++)
-		if (inventory_is_endpoint_listed(inventory.v[i]) &&
-		    json_array_append_new(rows, ps_format_attachment_row(route, inventory.v[i])) <
+	for (size_t i = 0; i < inventory.n_endpoints; i++)
+		if (inventory_is_endpoint_listed(inventory.endpoints[i]) &&
+		    json_array_append_new(rows,
+					  ps_format_attachment_row(route, inventory.endpoints[i])) <
 			    0)
 			return err_msg(e, EINVAL,
 				       "cannot list the attachments of %s: a name is not UTF-8",
-				       inventory.v[i]->network);
+				       inventory.endpoints[i]->network);
 	*ret = MOVE_PTR(rows);
 
 	return 0;

@@ -23,30 +23,30 @@ static bool json_equal_or_both_null(const json_t *a, const json_t *b)
 /* A record from the future means that the clock was set back, not that an ADD has run. */
 bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const char *key)
 {
-	const int64_t written = attach_record_mtime(key);
+	const int64_t mtime_ns = attach_record_mtime(key);
 
-	return written >= inv->taken && written / 1000000000 <= time(NULL) + 1;
+	return mtime_ns >= inv->load_time_ns && mtime_ns / 1000000000 <= time(NULL) + 1;
 }
 
 /* Whether a lease was rewritten since the listing, as by the ADD of a third-party plugin. */
 static bool has_new_lease(const struct inventory_endpoint *ep)
 {
-	const json_t *trace;
+	const json_t *resource;
 	struct stat st;
 	size_t i;
 
-	json_array_foreach(ep->traces, i, trace) {
+	json_array_foreach(ep->resources, i, resource) {
 		AUTO_FREE char *path = NULL;
 		char content[LEASE_TEXT_MAX + 1];
 		struct lease_text text;
 		int len;
 
-		if (strcmp(json_text(trace, "kind"), "lease") != 0)
+		if (strcmp(json_text(resource, "kind"), "lease") != 0)
 			continue;
-		path = xasprintf("%s/%s/%s", json_text(trace, "where"), ep->network,
-				 json_text(trace, "name"));
+		path = xasprintf("%s/%s/%s", json_text(resource, "where"), ep->network,
+				 json_text(resource, "name"));
 		if (stat(path, &st) < 0 ||
-		    stat_mtime_ns(&st) == json_integer_value(json_object_get(trace, "made")))
+		    stat_mtime_ns(&st) == json_integer_value(json_object_get(resource, "made")))
 			continue;
 		len = lease_file_read(AT_FDCWD, path, content, NULL);
 		if (len >= 0 && lease_text_parse(content, (size_t)len, &text) &&
@@ -62,21 +62,21 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 				     const struct inventory_endpoint *ep)
 {
 	const struct liveness_query q = { .scope = LIVENESS_ONE_NETNS,
-					  .tag = ep->key,
-					  .earlier_boot = ep->stale };
-	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
+					  .tag = ep->owner_key,
+					  .earlier_boot = ep->has_stale_lease };
+	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 	int r = 0;
 
-	if (inventory_has_newer_cni_add(inv, ep->key) || has_new_lease(ep))
+	if (inventory_has_newer_cni_add(inv, ep->owner_key) || has_new_lease(ep))
 		return false;
 	if (*ep->container_id != '\0' && *ep->ifname != '\0')
-		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &now,
+		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &current,
 					  NULL);
 	if (r <= 0 || !ep->entry)
 		return r == 0 && !ep->entry && liveness_check(&q, NULL) == LIVENESS_DEAD;
 
-	return strcmp(cache_entry_netns(&now), cache_entry_netns(ep->entry)) == 0 &&
-	       json_equal_or_both_null(now.heddle, ep->entry->heddle) &&
-	       json_equal_or_both_null(now.result, ep->entry->result) &&
-	       cache_entry_check_liveness(&now, &q, NULL) == LIVENESS_DEAD;
+	return strcmp(cache_entry_netns(&current), cache_entry_netns(ep->entry)) == 0 &&
+	       json_equal_or_both_null(current.metadata, ep->entry->metadata) &&
+	       json_equal_or_both_null(current.result, ep->entry->result) &&
+	       cache_entry_check_liveness(&current, &q, NULL) == LIVENESS_DEAD;
 }

@@ -60,9 +60,10 @@ void search_twins_clear(struct search_twins *t)
 static bool has_looked_up(const struct allow_log_entries *events, const char *container,
 			  const char *name)
 {
-	for (size_t i = 0; i < events->n; i++)
-		if (events->v[i].kind == ALLOW_LOG_LOOKUP && strcmp(events->v[i].name, name) == 0 &&
-		    strcmp(events->v[i].container.name, container) == 0)
+	for (size_t i = 0; i < events->count; i++)
+		if (events->items[i].kind == ALLOW_LOG_LOOKUP &&
+		    strcmp(events->items[i].name, name) == 0 &&
+		    strcmp(events->items[i].container.name, container) == 0)
 			return true;
 
 	return false;
@@ -78,12 +79,13 @@ bool search_twins_match(const struct search_twins *t, const struct allow_log_ent
 {
 	for (const char *dot = strchr(lookup->name, '.'); dot; dot = strchr(dot + 1, '.')) {
 		AUTO_FREE char *stem = xstrndup(lookup->name, (size_t)(dot - lookup->name));
-		const bool is_hosts = strlist_has(&t->domains, dot + 1);
-		size_t at = 0;
+		const bool is_host_domain = strlist_has(&t->domains, dot + 1);
+		size_t cursor = 0;
 
-		if (is_hosts && t->zone.n > 0 && zone_find_entry(&t->zone, NAMES_NAME, stem, &at))
+		if (is_host_domain && t->zone.n_entries > 0 &&
+		    zone_find_entry(&t->zone, NAMES_NAME, stem, &cursor))
 			return true;
-		if ((is_hosts || strchr(dot + 1, '.')) && strchr(stem, '.') &&
+		if ((is_host_domain || strchr(dot + 1, '.')) && strchr(stem, '.') &&
 		    has_looked_up(events, lookup->container.name, stem))
 			return true;
 	}

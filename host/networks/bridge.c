@@ -60,7 +60,7 @@ static int remove_gateway_addresses(struct nl *nl, const struct network *net, in
 	const struct driver_options o = driver_options_get(net);
 	int r = 0;
 
-	if (!o.bridge_address || o.vlan > 0)
+	if (!o.bridge_has_gateway || o.vlan > 0)
 		return 0;
 	for (size_t i = 0; r == 0 && i < net->n_subnets; i++) {
 		const struct ip_net gateway = { net->subnets[i].gateway,
@@ -97,7 +97,7 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 	r = bridge_find_users(nl, &link, false, users, e);
 	/* Any port may use the gateway, also a container of another network. */
 	if (r > 0)
-		return users->ports == 0 ? remove_gateway_addresses(nl, net, link.index, e) : 0;
+		return users->n_ports == 0 ? remove_gateway_addresses(nl, net, link.index, e) : 0;
 	if (r < 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
 		return r;
 
@@ -113,7 +113,7 @@ static int bridge_has_container_ports(struct nl *nl, const char *name, struct er
 
 	if (r <= 0 || (r = link_list_all(nl, &all, e)) < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (all.list[i].master == bridge.index && is_heddle_ifname(all.list[i].name))
 			return 1;
 
@@ -146,10 +146,10 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
 	    (r = allow_bridge_remove(net->name, net->link, e)) < 0 ||
-	    (!net->adopted && (r = delete_bridge(nl, net, users, e)) < 0) ||
+	    (!net->has_adopted_bridge && (r = delete_bridge(nl, net, users, e)) < 0) ||
 	    (r = restore_bridge_settings(nl, net, e)) < 0)
 		return r;
-	if (conflist_get_firewall(net->conf).icc_except && users->ports == 0)
+	if (conflist_get_firewall(net->conf).icc_except && users->n_ports == 0)
 		r = icc_chain_remove(net->link, e);
 	if (r < 0)
 		return r;
@@ -162,7 +162,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 		const char *bridge = net->link;
 		struct fastpath_request off = {
 			.bridges = &bridge,
-			.n = bridge_has_container_ports(nl, bridge, NULL) == 0,
+			.n_bridges = bridge_has_container_ports(nl, bridge, NULL) == 0,
 			.mode = FASTPATH_DISABLED,
 		};
 
@@ -178,24 +178,24 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 static bool needs_own_bridge(const struct network *net, struct driver_options *o)
 {
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL && !net->config_only &&
-	       !net->adopted && net->link && network_is_bridge(net) &&
-	       driver_options_parse(net, o, NULL) == 0 && o->bridge_address;
+	       !net->has_adopted_bridge && net->link && network_is_bridge(net) &&
+	       driver_options_parse(net, o, NULL) == 0 && o->bridge_has_gateway;
 }
 
 /* Adds the gateway address of each subnet to @gateway_link. */
 static int assign_gateway_addresses(struct nl *nl, const struct network *net,
 				    const struct link *gateway_link, struct err *e)
 {
-	AUTO_FREE struct ip_net *own = xcalloc(net->n_subnets + 1, sizeof(*own));
+	AUTO_FREE struct ip_net *gateways = xcalloc(net->n_subnets + 1, sizeof(*gateways));
 	size_t n = 0;
 	int r = 0;
 
 	for (size_t i = 0; i < net->n_subnets; i++)
 		if (ip_is_set(&net->subnets[i].gateway))
-			own[n++] = (struct ip_net){ net->subnets[i].gateway,
-						    net->subnets[i].subnet.len };
+			gateways[n++] = (struct ip_net){ net->subnets[i].gateway,
+							 net->subnets[i].subnet.len };
 	for (size_t i = 0; i < n && r >= 0; i++)
-		r = bridge_set_gateway(nl, gateway_link, &own[i], own, n, false, e);
+		r = bridge_set_gateway(nl, gateway_link, &gateways[i], gateways, n, false, e);
 
 	return r;
 }

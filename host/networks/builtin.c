@@ -61,19 +61,19 @@ struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t 
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(subnet_pools_clear) struct pools host = { 0 };
-	AUTO(addr_list_clear) struct addr_list there = { 0 };
-	struct ip_net subnet = { 0 }, one;
+	AUTO(addr_list_clear) struct addr_list bridge_addrs = { 0 };
+	struct ip_net subnet = { 0 }, candidate;
 	struct link link;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 && link_get(nl, BRIDGE_NAME, &link, NULL) == 0)
-		(void)addr_list_all(nl, link.index, &there, NULL);
+		(void)addr_list_all(nl, link.index, &bridge_addrs, NULL);
 	/* Running containers may use the current subnet, so keep it. */
-	for (size_t k = 0; k < there.n; k++)
+	for (size_t k = 0; k < bridge_addrs.count; k++)
 		for (size_t i = 0; i < ARRAY_SIZE(builtin_subnets); i++) {
-			(void)ip_net_parse(builtin_subnets[i], &one);
-			if (there.list[k].net.len == one.len &&
-			    ip_net_contains(&one, &there.list[k].net.addr))
-				subnet = one;
+			(void)ip_net_parse(builtin_subnets[i], &candidate);
+			if (bridge_addrs.list[k].net.len == candidate.len &&
+			    ip_net_contains(&candidate, &bridge_addrs.list[k].net.addr))
+				subnet = candidate;
 		}
 	if (ip_is_set(&subnet.addr) || !is_used || subnet_pools_init(&host, NULL) < 0)
 		n = 0;
@@ -90,7 +90,7 @@ struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t 
 
 /* ---- the networks -------------------------------------------------------- */
 
-int builtin_network_build(size_t i, const struct ip_net *subnet, const char *leases,
+int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lease_dir,
 			  struct network *ret, struct err *e)
 {
 	AUTO(network_clear)
@@ -110,7 +110,7 @@ int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lea
 		network_add_subnet(&net, subnet)->gateway = ip_net_first_host(subnet);
 		net.ipv4 = true;
 		network_pairs_set(&net.options, "com.docker.network.bridge.name", BRIDGE_NAME);
-		r = network_build_conflist(&net, leases, e);
+		r = network_build_conflist(&net, lease_dir, e);
 	}
 	if (r < 0)
 		return r;

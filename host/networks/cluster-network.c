@@ -45,7 +45,7 @@ bool is_cluster_network(const struct host_paths *env, const struct network *net)
 
 bool store_has_service_network(const struct store *s)
 {
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (s->networks[i].scope == NETWORK_SWARM)
 			return true;
 
@@ -128,7 +128,7 @@ void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *poo
 void cluster_network_warn_conflicts(const struct host_paths *env)
 {
 	AUTO_JSON json_t *response = NULL;
-	const json_t *net, *c;
+	const json_t *net, *conflict;
 	size_t i, k;
 
 	if (netd_request_send(env, "network.list", json_object(), LIST_MS, &response, NULL) < 0)
@@ -136,12 +136,12 @@ void cluster_network_warn_conflicts(const struct host_paths *env)
 	json_array_foreach(json_object_get(response, "networks"), i, net) {
 		if (json_object_get(net, "unsupported"))
 			notice_warn("%s", json_text(net, "unsupported"));
-		json_array_foreach(json_object_get(net, "conflicts"), k, c)
+		json_array_foreach(json_object_get(net, "conflicts"), k, conflict)
 			notice_warn("network %s (%s) has lost %s in a conflict with network %s "
 				    "(%s), and takes no new containers: see heddle doctor",
 				    json_text(net, "name"), json_text(net, "id"),
-				    json_text(c, "text"), json_text(c, "network"),
-				    json_text(c, "id"));
+				    json_text(conflict, "text"), json_text(conflict, "network"),
+				    json_text(conflict, "id"));
 	}
 }
 
@@ -153,9 +153,10 @@ static json_t *format_remote_container(const struct network *net, const json_t *
 	const json_t *names = json_object_get(endpoint, "names"), *text;
 	const char *id = json_string_value(json_object_get(endpoint, "container"));
 	const char *name = json_string_value(json_array_get(names, 0));
-	json_t *c = json_pack("{s:s, s:s, s:O, s:s, s:s}", "Name", name ? name : id, "EndpointID",
-			      "", "MacAddress", json_object_get(endpoint, "mac"), "IPv4Address", "",
-			      "IPv6Address", "");
+	json_t *container = json_pack("{s:s, s:s, s:O, s:s, s:s}", "Name", name ? name : id,
+				      "EndpointID", "", "MacAddress",
+				      json_object_get(endpoint, "mac"), "IPv4Address", "",
+				      "IPv6Address", "");
 	struct ip_net with_length; /* netd sends addresses without a prefix length */
 	struct ip_addr ip;
 	size_t i;
@@ -164,11 +165,12 @@ static json_t *format_remote_container(const struct network *net, const json_t *
 		if (ip_parse(json_string_value(text), &ip) < 0)
 			continue;
 		with_length = network_add_prefix_length(net, &ip);
-		(void)json_object_set_new(c, ip.family == AF_INET ? "IPv4Address" : "IPv6Address",
+		(void)json_object_set_new(container,
+					  ip.family == AF_INET ? "IPv4Address" : "IPv6Address",
 					  ip_net_json(&with_length));
 	}
 
-	return c;
+	return container;
 }
 
 /* A named namespace uses its name as ID, so IDs can repeat across hosts; those get "@NODE". */
@@ -181,16 +183,17 @@ static int add_remote_containers(const struct network *net, const json_t *endpoi
 	json_array_foreach(endpoints, i, endpoint) {
 		const char *id = json_text(endpoint, "container");
 		const char *node = json_text(endpoint, "node");
-		json_t *there = json_object_get(containers, id);
-		AUTO_FREE char *key = xasprintf("%s%s%s", id, there ? "@" : "", there ? node : "");
+		json_t *container = json_object_get(containers, id);
+		AUTO_FREE char *key =
+			xasprintf("%s%s%s", id, container ? "@" : "", container ? node : "");
 
-		if (!there ||
-		    strcmp(json_text(there, "MacAddress"), json_text(endpoint, "mac")) != 0) {
-			there = format_remote_container(net, endpoint);
-			if (json_object_set_new(containers, key, there) < 0)
+		if (!container ||
+		    strcmp(json_text(container, "MacAddress"), json_text(endpoint, "mac")) != 0) {
+			container = format_remote_container(net, endpoint);
+			if (json_object_set_new(containers, key, container) < 0)
 				return -1;
 		}
-		if (json_object_set_new(there, "Node", json_string(node)) < 0)
+		if (json_object_set_new(container, "Node", json_string(node)) < 0)
 			return -1;
 	}
 
@@ -201,16 +204,17 @@ static int add_remote_containers(const struct network *net, const json_t *endpoi
 static void set_address_status(const json_t *counts, json_t *doc)
 {
 	AUTO_JSON json_t *subnets = json_object();
-	const json_t *c;
+	const json_t *count;
 	size_t i;
 
-	json_array_foreach(counts, i, c)
+	json_array_foreach(counts, i, count)
 		(void)json_object_set_new(
-			subnets, json_text(c, "subnet"),
-			json_pack("{s:O, s:O, s:O, s:O}", "IPsInUse", json_object_get(c, "inUse"),
-				  "DynamicIPsAvailable", json_object_get(c, "available"),
-				  "IPsInQuarantine", json_object_get(c, "quarantined"),
-				  "QuarantineSeconds", json_object_get(c, "quarantineSeconds")));
+			subnets, json_text(count, "subnet"),
+			json_pack("{s:O, s:O, s:O, s:O}", "IPsInUse",
+				  json_object_get(count, "inUse"), "DynamicIPsAvailable",
+				  json_object_get(count, "available"), "IPsInQuarantine",
+				  json_object_get(count, "quarantined"), "QuarantineSeconds",
+				  json_object_get(count, "quarantineSeconds")));
 	if (json_object_size(subnets) == 0)
 		return;
 	(void)json_object_del(doc, ".Status");
@@ -223,18 +227,18 @@ int cluster_network_inspect(const struct host_paths *env, const struct network *
 {
 	AUTO_JSON json_t *response = NULL, *peers = json_array(), *conflicts = json_array();
 	const json_t *item;
-	json_int_t unheard;
+	json_int_t n_missing;
 	size_t i;
 	int r = netd_request_send(env, "network.inspect", json_pack("{s:s}", "name", net->name),
 				  INSPECT_MS, &response, e);
 
 	if (r < 0)
 		return r;
-	unheard = json_integer_value(json_object_get(response, "unheard"));
-	if (unheard > 0)
+	n_missing = json_integer_value(json_object_get(response, "unheard"));
+	if (n_missing > 0)
 		notice_warn("network %s: %d containers of other nodes are missing from this list: "
 			    "try again",
-			    net->name, (int)unheard);
+			    net->name, (int)n_missing);
 
 	json_array_foreach(json_object_get(response, "peers"), i, item)
 		r |= json_array_append_new(peers, json_pack("{s:O, s:O}", "Name",

@@ -22,14 +22,14 @@ static const char *get_revision_id(const struct network *net)
 }
 
 void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
-			      const struct store *s, const enum obstacle *found)
+			      const struct store *s, const enum obstacle *obstacles)
 {
 	AUTO_JSON json_t *results = json_object();
 
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (is_managed_by_netd(&s->networks[i]))
 			json_object_set_new(results, get_revision_id(&s->networks[i]),
-					    json_string(obstacle_get_name(found[i])));
+					    json_string(obstacle_get_name(obstacles[i])));
 	if (json_object_size(results) > 0)
 		(void)netd_request_send(env, "network.checked",
 					json_pack("{s:s, s:O}", "engine", engine, "results",

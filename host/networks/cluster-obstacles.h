@@ -13,12 +13,12 @@ struct store;
 /**
  * obstacles_report_to_netd() - send an engine's result for each cluster network of @s
  * @engine:	"docker" or "podman"
- * @found:	one for each network of @s, in its order
+ * @obstacles:	one for each network of @s, in its order
  *
  * Does nothing if @s has no cluster network.  Errors are ignored, as the watchers repeat the report.
  */
 void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
-			      const struct store *s, const enum obstacle *found);
+			      const struct store *s, const enum obstacle *obstacles);
 
 /**
  * obstacles_warn_of_other_nodes() - print a warning for each obstacle to network @name on another node

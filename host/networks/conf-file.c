@@ -46,18 +46,18 @@ static int read_config_file(const char *path, char **ret, size_t *ret_len, struc
 
 static void note_encoding_problem(const char *text, size_t len, char ret[400])
 {
-	struct text_position odd;
+	struct text_position invalid;
 
 	if (len >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0))
 		snprintf(ret, 400,
 			 "only heddle can use this network: containerd, CRI-O and Podman cannot "
 			 "read UTF-16: save the file as UTF-8");
-	else if (text_find_invalid_char(text, len, &odd))
+	else if (text_find_invalid_char(text, len, &invalid))
 		snprintf(ret, 400,
 			 "only heddle can use this network: containerd, CRI-O and Podman cannot "
 			 "read line %zu, column %zu: %s: save the file as UTF-8 without that "
 			 "character",
-			 odd.line, odd.column, odd.name);
+			 invalid.line, invalid.column, invalid.name);
 }
 
 /* ---- drop-in plugins ------------------------------------------------------- */
@@ -79,7 +79,7 @@ static int append_dropin_plugin_file(const char *path, json_t *plugins, char not
 {
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *doc = NULL;
-	char odd[400] = "";
+	char encoding_problem[400] = "";
 	struct jnode root, type;
 	struct stat st;
 	size_t len = 0;
@@ -92,16 +92,16 @@ static int append_dropin_plugin_file(const char *path, json_t *plugins, char not
 	root = jn_root(doc);
 	if (!jn_get(&root, "type", &type))
 		return jn_error(&root, e, "a plugin needs a type");
-	note_encoding_problem(text, len, odd);
-	if (*odd && !*note)
-		snprintf(note, 512, "%s (in its plugin %s)", odd, path);
+	note_encoding_problem(text, len, encoding_problem);
+	if (*encoding_problem && !*note)
+		snprintf(note, 512, "%s (in its plugin %s)", encoding_problem, path);
 
 	return json_array_append(plugins, doc);
 }
 
 static bool allows_dropin_plugins(const struct jnode *doc, const char **ret_name)
 {
-	struct jnode name, only, type;
+	struct jnode name, only_inlined, type;
 
 	if (!jn_get(doc, "name", &name) || !json_is_string(name.json) ||
 	    cni_validate_id(json_string_value(name.json), "name", CNI_E_CONFIG, NULL) < 0)
@@ -111,9 +111,10 @@ static bool allows_dropin_plugins(const struct jnode *doc, const char **ret_name
 		return false;
 
 	/* libcni also accepts the value as a string. */
-	return !jn_get(doc, "loadOnlyInlinedPlugins", &only) ||
-	       !(json_is_true(only.json) ||
-		 (json_is_string(only.json) && boolean_parse(json_string_value(only.json)) > 0));
+	return !jn_get(doc, "loadOnlyInlinedPlugins", &only_inlined) ||
+	       !(json_is_true(only_inlined.json) ||
+		 (json_is_string(only_inlined.json) &&
+		  boolean_parse(json_string_value(only_inlined.json)) > 0));
 }
 
 static int append_dropin_plugins(const char *path, const struct jnode *doc, char note[512],
@@ -158,14 +159,14 @@ static int append_dropin_plugins(const char *path, const struct jnode *doc, char
 
 /* ---- conflist files -------------------------------------------------------- */
 
-int conf_file_read(const char *path, bool beside, struct conf_file *ret, struct stat *st,
+int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, struct stat *st,
 		   struct err *e)
 {
 	const char *dot = strrchr(path, '.');
 	const bool is_list = dot && strcmp(dot, ".conflist") == 0;
 	struct conf_file f = { 0 };
 	AUTO_FREE char *text = NULL;
-	struct jnode root, n;
+	struct jnode root, node;
 	bool has_list;
 	size_t len = 0;
 	int r;
@@ -177,20 +178,20 @@ int conf_file_read(const char *path, bool beside, struct conf_file *ret, struct 
 
 	/* libcni tells a list from a single plugin by the file name extension. */
 	root = jn_root(f.doc);
-	has_list = jn_get(&root, "plugins", &n);
+	has_list = jn_get(&root, "plugins", &node);
 	if (!is_list && has_list)
-		snprintf(f.note, sizeof(f.note),
+		snprintf(f.compat_warning, sizeof(f.compat_warning),
 			 "only heddle can use this network: containerd, CRI-O and Podman expect "
 			 "one plugin in a %s file, and this is a list: rename it to .conflist",
 			 dot ? dot : "");
-	else if (is_list && !has_list && jn_get(&root, "type", &n))
-		snprintf(f.note, sizeof(f.note),
+	else if (is_list && !has_list && jn_get(&root, "type", &node))
+		snprintf(f.compat_warning, sizeof(f.compat_warning),
 			 "only heddle can use this network: containerd, CRI-O and Podman expect a "
 			 "list of plugins in a .conflist file, and this is one plugin: rename it "
 			 "to .conf");
-	note_encoding_problem(text, len, f.note);
+	note_encoding_problem(text, len, f.compat_warning);
 
-	r = beside ? append_dropin_plugins(path, &root, f.note, e) : 0;
+	r = with_dropins ? append_dropin_plugins(path, &root, f.compat_warning, e) : 0;
 	if (r < 0)
 		json_decref(f.doc);
 	else

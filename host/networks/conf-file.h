@@ -22,20 +22,20 @@ struct stat;
 #define CONF_FILE_MAX (1u << 20)
 
 struct conf_file {
-	json_t *doc;	/* owned by the caller */
-	char note[512]; /* why engines cannot read the file although heddle can, or "" */
+	json_t *doc;		  /* owned by the caller */
+	char compat_warning[512]; /* why engines cannot read the file although heddle can, or "" */
 };
 
 /**
  * conf_file_read() - parse a config file, tolerating the encodings that editors produce
  * @path: absolute or relative
- * @beside: also append the drop-in plugins from the directory named after the network
+ * @with_dropins: also append the drop-in plugins from the directory named after the network
  * @ret: the document, and a note if engines cannot read it
  * @st: receives the file's status
  *
  * Return: 0; -EFBIG above CONF_FILE_MAX; -EINVAL for invalid JSON; the errno of reading.
  */
-int conf_file_read(const char *path, bool beside, struct conf_file *ret, struct stat *st,
+int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, struct stat *st,
 		   struct err *e);
 
 /* ---- import ---------------------------------------------------------------- */

@@ -21,16 +21,17 @@
 /* "" if it is missing or not a string. */
 static const char *get_json_string(const struct jnode *obj, const char *key)
 {
-	struct jnode n;
+	struct jnode node;
 
-	return jn_get(obj, key, &n) && json_is_string(n.json) ? json_string_value(n.json) : "";
+	return jn_get(obj, key, &node) && json_is_string(node.json) ? json_string_value(node.json)
+								    : "";
 }
 
 static bool get_json_bool(const struct jnode *obj, const char *key)
 {
-	struct jnode n;
+	struct jnode node;
 
-	return jn_get(obj, key, &n) && json_is_true(n.json);
+	return jn_get(obj, key, &node) && json_is_true(node.json);
 }
 
 /* ---- origin ---------------------------------------------------------------- */
@@ -141,25 +142,25 @@ static int import_ipam_ranges(const struct jnode *ipam, struct network *net, str
 
 /* ---- plugin settings ------------------------------------------------------- */
 
-static void import_integer_option(struct network *net, const struct jnode *plugin, const char *from,
-				  const char *to)
+static void import_integer_option(struct network *net, const struct jnode *plugin,
+				  const char *plugin_key, const char *option_key)
 {
-	struct jnode n;
+	struct jnode node;
 	char text[24];
 
-	if (!jn_get(plugin, from, &n) || json_integer_value(n.json) <= 0)
+	if (!jn_get(plugin, plugin_key, &node) || json_integer_value(node.json) <= 0)
 		return;
-	snprintf(text, sizeof(text), "%lld", (long long)json_integer_value(n.json));
-	network_pairs_set(&net->options, to, text);
+	snprintf(text, sizeof(text), "%lld", (long long)json_integer_value(node.json));
+	network_pairs_set(&net->options, option_key, text);
 }
 
-static void import_string_option(struct network *net, const struct jnode *plugin, const char *from,
-				 const char *to)
+static void import_string_option(struct network *net, const struct jnode *plugin,
+				 const char *plugin_key, const char *option_key)
 {
-	const char *text = get_json_string(plugin, from);
+	const char *text = get_json_string(plugin, plugin_key);
 
 	if (*text)
-		network_pairs_set(&net->options, to, text);
+		network_pairs_set(&net->options, option_key, text);
 }
 
 /*
@@ -198,8 +199,8 @@ static struct jnode find_interface_plugin(const struct jnode *plugins)
 	return jn_item(plugins, 0);
 }
 
-/* Replace the subnets of @net by those of @read.  One that stays keeps its auxiliary addresses. */
-static void merge_edited_subnets(struct network *net, const struct network *read)
+/* Replace the subnets of @net by those of @imported.  One that stays keeps its auxiliary addresses. */
+static void merge_edited_subnets(struct network *net, const struct network *imported)
 {
 	const size_t n_before = net->n_subnets;
 
@@ -207,17 +208,17 @@ static void merge_edited_subnets(struct network *net, const struct network *read
 	for (size_t i = 0; i < n_before; i++) {
 		struct network_subnet *s = &net->subnets[i];
 
-		if (find_subnet(read, &s->subnet) && !find_subnet(net, &s->subnet))
+		if (find_subnet(imported, &s->subnet) && !find_subnet(net, &s->subnet))
 			net->subnets[net->n_subnets++] = *s;
 		else
 			network_subnet_clear(s);
 	}
-	if (net->n_subnets != n_before || net->n_subnets != read->n_subnets) {
-		net->ipv4 = read->ipv4;
-		net->ipv6 = read->ipv6;
+	if (net->n_subnets != n_before || net->n_subnets != imported->n_subnets) {
+		net->ipv4 = imported->ipv4;
+		net->ipv6 = imported->ipv6;
 	}
-	for (size_t i = 0; i < read->n_subnets; i++) {
-		const struct network_subnet *edited = &read->subnets[i];
+	for (size_t i = 0; i < imported->n_subnets; i++) {
+		const struct network_subnet *edited = &imported->subnets[i];
 		struct network_subnet *s = find_subnet(net, &edited->subnet);
 
 		if (!s)
@@ -237,22 +238,22 @@ static void merge_edited_subnets(struct network *net, const struct network *read
 static int apply_manual_conflist_edits(const struct jnode *doc, struct network *net, struct err *e)
 {
 	static const char *const mtu_keys[] = { "com.docker.network.driver.mtu", "mtu" };
-	AUTO(network_clear) struct network read = { 0 };
+	AUTO(network_clear) struct network imported = { 0 };
 	struct jnode plugins, plugin, ipam = { 0 }, mtu;
 	int r;
 
 	(void)jn_get(doc, "plugins", &plugins);
 	plugin = find_interface_plugin(&plugins);
 	(void)jn_get(&plugin, "ipam", &ipam);
-	r = import_ipam_ranges(&ipam, &read, e);
+	r = import_ipam_ranges(&ipam, &imported, e);
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(mtu_keys); i++) {
-		const char *was = network_pairs_get(&net->options, mtu_keys[i]);
+		const char *old_value = network_pairs_get(&net->options, mtu_keys[i]);
 
-		if (was && jn_get(&plugin, "mtu", &mtu) && json_is_integer(mtu.json))
+		if (old_value && jn_get(&plugin, "mtu", &mtu) && json_is_integer(mtu.json))
 			import_integer_option(net, &plugin, "mtu", mtu_keys[i]);
 	}
-	if (r == 0 && read.n_subnets > 0)
-		merge_edited_subnets(net, &read);
+	if (r == 0 && imported.n_subnets > 0)
+		merge_edited_subnets(net, &imported);
 
 	return r;
 }
@@ -361,7 +362,7 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 {
 	AUTO(network_clear) struct network net = { 0 };
 	const struct jnode given = jn_root(doc);
-	struct jnode root, heddle = { 0 }, n;
+	struct jnode root, heddle = { 0 }, node;
 	const char *name;
 	bool is_ours;
 	int r = jn_object(&given, e);
@@ -370,10 +371,10 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 		return r;
 	net.conf = convert_to_conflist(&given);
 	root = jn_root(net.conf);
-	if (!jn_get(&root, "name", &n))
+	if (!jn_get(&root, "name", &node))
 		return jn_error(&root, e,
 				"a network needs a name: write \"name\": \"NAME\" into the file");
-	if ((r = jn_str(&n, &name, e)) < 0 ||
+	if ((r = jn_str(&node, &name, e)) < 0 ||
 	    (r = cni_validate_id(name, "name", CNI_E_CONFIG, e)) < 0)
 		return r;
 	net.name = xstrdup(name);
@@ -382,7 +383,7 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 
 	/* A config-only network of ours has no plugins. */
 	is_ours = jn_get(&root, "heddle", &heddle) && network_metadata_is_supported(&heddle);
-	if (!(is_ours && jn_get(&heddle, "configOnly", &n) && json_is_true(n.json)) &&
+	if (!(is_ours && jn_get(&heddle, "configOnly", &node) && json_is_true(node.json)) &&
 	    (r = validate_plugin_list(&root, e)) < 0)
 		return r;
 	r = is_ours ? import_heddle_conflist(&root, &heddle, &net, e)

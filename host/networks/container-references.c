@@ -174,15 +174,16 @@ static json_t *list_podman_references(void)
 static int check_podman_references(struct references *refs, const struct network *net,
 				   struct err *e)
 {
-	const struct network_pairs *joined = &refs->store->joined;
+	const struct network_pairs *joined = &refs->store->podman_aliases;
 	int r;
 
 	if (!refs->podman)
 		refs->podman = list_podman_references();
 	r = check_network_unreferenced(refs->podman, net->name, "Podman", e);
-	for (size_t i = 0; r == 0 && i < joined->n; i++)
-		if (ownership_has_name_or_alias(net, joined->v[i].value))
-			r = check_network_unreferenced(refs->podman, joined->v[i].key, "Podman", e);
+	for (size_t i = 0; r == 0 && i < joined->count; i++)
+		if (ownership_has_name_or_alias(net, joined->items[i].value))
+			r = check_network_unreferenced(refs->podman, joined->items[i].key, "Podman",
+						       e);
 
 	return r;
 }

@@ -21,7 +21,7 @@ static void parse_dns_servers(char *array, struct dns_servers *servers)
 	char *line, *word;
 
 	if (!attribute || !strstr(attribute, "true"))
-		servers->n = 0;
+		servers->count = 0;
 	while ((line = strsep(&array, "\n"))) {
 		line[strcspn(line, "#")] = '\0';
 		while ((word = strsep(&line, "\"'"))) {
@@ -49,17 +49,17 @@ char *containers_conf_get_dns_servers(const char *root, struct dns_servers *ret)
 		file = files.gl_pathv[i];
 	}
 
-	return file && ret->n > 0 ? xstrdup(file) : NULL;
+	return file && ret->count > 0 ? xstrdup(file) : NULL;
 }
 
 char *containers_conf_find_subnet_pools(const char *root)
 {
 	static const struct toml_key array = { { "network", "default_subnet_pools" }, 2 };
 	static const struct toml_key tables = { { "network", "default_subnet_pools", "base" }, 3 };
-	AUTO_FREE char *own = xasprintf("%s" POOLS_FILE, root);
+	AUTO_FREE char *pools_file = xasprintf("%s" POOLS_FILE, root);
 	AUTO(globfree) glob_t files = { 0 };
 
-	if (access(own, F_OK) == 0)
+	if (access(pools_file, F_OK) == 0)
 		return NULL;
 	podman_conf_list_files(root, &files);
 	for (size_t i = files.gl_pathc; i-- > 0;) {

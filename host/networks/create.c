@@ -45,22 +45,22 @@
 
 /* ---- creation -------------------------------------------------------------- */
 
-void network_request_clear(struct network_request *n)
+void network_request_clear(struct network_request *request)
 {
-	network_clear(&n->net);
-	network_ipam_clear(&n->ipam);
+	network_clear(&request->net);
+	network_ipam_clear(&request->ipam);
 }
 
 /* ---- flags ----------------------------------------------------------------- */
 
 /* Access and scope settings belong to the network created from the template. */
-static int validate_config_only_network(const struct network_request *n, struct err *e)
+static int validate_config_only_network(const struct network_request *request, struct err *e)
 {
-	if (n->net.config_from)
+	if (request->net.config_from)
 		return err_msg(e, EINVAL,
 			       "a configuration network cannot depend on another configuration "
 			       "network");
-	if (n->net.internal || n->net.attachable || n->net.dns || n->scope)
+	if (request->net.internal || request->net.attachable || request->net.dns || request->scope)
 		return err_msg(
 			e, EINVAL,
 			"configuration network can only contain network specific fields; "
@@ -71,27 +71,27 @@ static int validate_config_only_network(const struct network_request *n, struct 
 }
 
 /* Only an overlay spans hosts, so scope and driver imply each other. */
-static int resolve_scope_and_driver(struct network_request *n, struct err *e)
+static int resolve_scope_and_driver(struct network_request *request, struct err *e)
 {
-	bool overlay = n->driver && strcmp(n->driver, "overlay") == 0;
+	bool overlay = request->driver && strcmp(request->driver, "overlay") == 0;
 
-	if (overlay && !n->scope)
-		n->scope = "swarm";
-	if (n->scope && network_scope_parse(n->scope, &n->net.scope) < 0)
+	if (overlay && !request->scope)
+		request->scope = "swarm";
+	if (request->scope && network_scope_parse(request->scope, &request->net.scope) < 0)
 		return err_msg(e, EINVAL, "invalid scope %s: must be local, global or swarm",
-			       n->scope);
-	if (overlay && n->net.scope != NETWORK_SWARM)
+			       request->scope);
+	if (overlay && request->net.scope != NETWORK_SWARM)
 		return err_msg(e, EINVAL,
 			       "--scope %s: an overlay spans the hosts of a cluster, so its scope "
 			       "is swarm",
-			       n->scope);
-	if (n->net.scope == NETWORK_SWARM && !n->driver)
-		n->driver = "overlay";
-	if (n->net.scope == NETWORK_SWARM && strcmp(n->driver, "overlay") != 0)
+			       request->scope);
+	if (request->net.scope == NETWORK_SWARM && !request->driver)
+		request->driver = "overlay";
+	if (request->net.scope == NETWORK_SWARM && strcmp(request->driver, "overlay") != 0)
 		return err_msg(e, EINVAL,
 			       "--driver %s: swarm scope needs the overlay driver; for a separate "
 			       "copy of the network on every host, use --scope global",
-			       n->driver);
+			       request->driver);
 
 	return 0;
 }
@@ -109,43 +109,45 @@ static void resolve_parent_altname(struct network *net)
 }
 
 /* Runs the checks that do not depend on other networks. */
-static int validate_create_flags(struct network_request *n, struct err *e)
+static int validate_create_flags(struct network_request *request, struct err *e)
 {
 	struct timespec now;
 	const char *driver;
-	int r = network_check_name(n->net.name, e);
+	int r = network_check_name(request->net.name, e);
 
 	if (r < 0)
 		return r;
-	if (n->ingress)
+	if (request->ingress)
 		return err_msg(e, ENOTSUP,
 			       "an ingress network belongs to a swarm: publish ports with -p");
-	if (n->ipam_driver && strcmp(n->ipam_driver, "default") != 0 &&
-	    strcmp(n->ipam_driver, "host-local") != 0)
+	if (request->ipam_driver && strcmp(request->ipam_driver, "default") != 0 &&
+	    strcmp(request->ipam_driver, "host-local") != 0)
 		return err_msg(
 			e, ENOTSUP,
 			"IPAM plugin \"%s\" not found: only default (host-local) is supported",
-			n->ipam_driver);
-	if (n->net.config_from && n->net.options.n > 0)
+			request->ipam_driver);
+	if (request->net.config_from && request->net.options.count > 0)
 		return err_msg(e, EINVAL,
 			       "network driver options are not supported if the network depends "
 			       "on a configuration network");
-	if ((r = resolve_scope_and_driver(n, e)) < 0)
+	if ((r = resolve_scope_and_driver(request, e)) < 0)
 		return r;
-	resolve_parent_altname(&n->net);
-	driver = n->driver ? n->driver : "bridge";
-	if ((n->driver || !n->net.config_only) && (r = network_check_driver(driver, e)) < 0)
+	resolve_parent_altname(&request->net);
+	driver = request->driver ? request->driver : "bridge";
+	if ((request->driver || !request->net.config_only) &&
+	    (r = network_check_driver(driver, e)) < 0)
 		return r;
-	n->net.driver = xstrdup(n->net.config_only ? "null" : driver);
-	if ((n->net.config_only && (r = validate_config_only_network(n, e)) < 0) ||
-	    (r = driver_options_apply_families(&n->net, n->ipv4_given, n->ipv6_given, e)) < 0 ||
-	    (r = network_parse_ipam_flags(&n->ipam, &n->net, e)) < 0 ||
-	    (r = network_check_config(&n->net, e)) < 0)
+	request->net.driver = xstrdup(request->net.config_only ? "null" : driver);
+	if ((request->net.config_only && (r = validate_config_only_network(request, e)) < 0) ||
+	    (r = driver_options_apply_families(&request->net, request->ipv4_given,
+					       request->ipv6_given, e)) < 0 ||
+	    (r = network_parse_ipam_flags(&request->ipam, &request->net, e)) < 0 ||
+	    (r = network_check_config(&request->net, e)) < 0)
 		return r;
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	network_id(n->net.name, n->net.id);
-	n->net.created = network_time_str(&now);
+	network_id(request->net.name, request->net.id);
+	request->net.created = network_time_str(&now);
 
 	return 0;
 }
@@ -153,36 +155,37 @@ static int validate_create_flags(struct network_request *n, struct err *e)
 /* ---- templates ----------------------------------------------------------- */
 
 /* The store is private to this process, so the template's data can be moved. */
-static int apply_config_from_network(struct network_request *n, struct store *s, struct err *e)
+static int apply_config_from_network(struct network_request *request, struct store *s,
+				     struct err *e)
 {
-	struct network *from;
+	struct network *config_net;
 
-	if (!n->net.config_from)
+	if (!request->net.config_from)
 		return 0;
-	from = store_network_by_name(s, n->net.config_from);
-	if (!from)
+	config_net = store_network_by_name(s, request->net.config_from);
+	if (!config_net)
 		return err_msg(e, ENOENT, "configuration network \"%s\" not found",
-			       n->net.config_from);
-	if (!from->config_only)
+			       request->net.config_from);
+	if (!config_net->config_only)
 		return err_msg(e, EINVAL, "network \"%s\" is not a configuration network",
-			       from->name);
-	if (network_ipam_is_set(&n->ipam) || n->ipam_driver || n->net.labels.n > 0 ||
-	    n->ipv4_given || n->ipv6_given)
+			       config_net->name);
+	if (network_ipam_is_set(&request->ipam) || request->ipam_driver ||
+	    request->net.labels.count > 0 || request->ipv4_given || request->ipv6_given)
 		return err_msg(e, EINVAL,
 			       "user specified configurations are not supported if the network "
 			       "depends on a configuration network");
 
-	n->net.ipv4 = from->ipv4;
-	n->net.ipv6 = from->ipv6;
-	n->net.subnets = MOVE_PTR(from->subnets);
-	n->net.n_subnets = from->n_subnets;
-	from->n_subnets = 0;
-	n->net.options = from->options;
-	from->options = (struct network_pairs){ 0 };
-	n->net.labels = from->labels;
-	from->labels = (struct network_pairs){ 0 };
+	request->net.ipv4 = config_net->ipv4;
+	request->net.ipv6 = config_net->ipv6;
+	request->net.subnets = MOVE_PTR(config_net->subnets);
+	request->net.n_subnets = config_net->n_subnets;
+	config_net->n_subnets = 0;
+	request->net.options = config_net->options;
+	config_net->options = (struct network_pairs){ 0 };
+	request->net.labels = config_net->labels;
+	config_net->labels = (struct network_pairs){ 0 };
 
-	return network_check_config(&n->net, e);
+	return network_check_config(&request->net, e);
 }
 
 /* ---- addresses ----------------------------------------------------------- */
@@ -210,8 +213,8 @@ static void drop_disabled_family_subnets(struct network *net)
 
 static const char *format_ifname(const struct pools_use *use, char buf[IF_NAMESIZE])
 {
-	if (!if_indextoname((unsigned int)use->index, buf))
-		snprintf(buf, IF_NAMESIZE, "if%d", use->index);
+	if (!if_indextoname((unsigned int)use->ifindex, buf))
+		snprintf(buf, IF_NAMESIZE, "if%d", use->ifindex);
 
 	return buf;
 }
@@ -229,7 +232,7 @@ static int lan_overlap_error(const struct ip_net *subnet, const struct pools_use
 		ip_str(&lan->net.addr, other);
 	else
 		ip_net_str(&lan->net, other);
-	if (!lan->index)
+	if (!lan->ifindex)
 		return err_msg(e, EADDRINUSE,
 			       "subnet %s contains this host's name server %s: choose another, "
 			       "such as %s, or use --force",
@@ -243,24 +246,24 @@ static int lan_overlap_error(const struct ip_net *subnet, const struct pools_use
 }
 
 /* Skipped for macvlan and adopted bridges, which share a subnet with the host on purpose. */
-static int check_host_subnet_overlap(const struct network_request *n, const struct pools *pools,
-				     struct err *e)
+static int check_host_subnet_overlap(const struct network_request *request,
+				     const struct pools *pools, struct err *e)
 {
 	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE];
 
-	if (n->net.adopted || network_is_macvlan(&n->net))
+	if (request->net.has_adopted_bridge || network_is_macvlan(&request->net))
 		return 0;
-	for (size_t i = 0; i < n->net.n_subnets; i++) {
-		const struct ip_net *s = &n->net.subnets[i].subnet;
-		const struct pools_use *lan = n->force ? NULL
-						       : subnet_pools_find_lan_overlap(pools, s);
+	for (size_t i = 0; i < request->net.n_subnets; i++) {
+		const struct ip_net *s = &request->net.subnets[i].subnet;
+		const struct pools_use *lan =
+			request->force ? NULL : subnet_pools_find_lan_overlap(pools, s);
 		const struct pools_use *use = subnet_pools_find_host_overlap(pools, s);
 
 		if (ip_is_unspecified(&s->addr))
 			continue;
 		if (lan)
 			return lan_overlap_error(s, lan, pools, e);
-		if (use && !n->has_bridge)
+		if (use && !request->has_bridge)
 			notice_warn("subnet %s overlaps %s, which this host routes through %s",
 				    ip_net_str(s, subnet), ip_net_str(&use->net, other),
 				    format_ifname(use, ifname));
@@ -306,18 +309,18 @@ static bool has_ipv6_router(const struct network_subnet *subnet)
 static int find_lan_gateways(struct nl *nl, struct network *net, int parent, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	struct ip_addr advertised; /* a link-local next hop, learnt from router advertisements */
-	int advertiser = 0, r = route_list_all(nl, 0, &routes, e);
+	struct ip_addr ra_router; /* a link-local next hop, learnt from router advertisements */
+	int ra_ifindex = 0, r = route_list_all(nl, 0, &routes, e);
 
-	for (size_t k = 0; r == 0 && k < routes.n; k++) {
+	for (size_t k = 0; r == 0 && k < routes.count; k++) {
 		const struct route *route = &routes.list[k];
 
 		if (route->dst.len != 0 || !ip_is_set(&route->gw) ||
 		    route->table != RT_TABLE_MAIN || (parent && route->index != parent))
 			continue;
-		if (route->gw.family == AF_INET6 && ip_is_link_local(&route->gw) && !advertiser) {
-			advertised = route->gw;
-			advertiser = route->index;
+		if (route->gw.family == AF_INET6 && ip_is_link_local(&route->gw) && !ra_ifindex) {
+			ra_router = route->gw;
+			ra_ifindex = route->index;
 		}
 		for (size_t i = 0; i < net->n_subnets; i++) {
 			struct network_subnet *subnet = &net->subnets[i];
@@ -328,7 +331,7 @@ static int find_lan_gateways(struct nl *nl, struct network *net, int parent, str
 		}
 	}
 	/* An advertised prefix is on-link, but its router's address is outside it. */
-	for (size_t i = 0; r == 0 && advertiser && i < net->n_subnets; i++) {
+	for (size_t i = 0; r == 0 && ra_ifindex && i < net->n_subnets; i++) {
 		struct network_subnet *subnet = &net->subnets[i];
 		const struct ip_addr last = ip_net_last(&subnet->subnet);
 		int link;
@@ -339,8 +342,8 @@ static int find_lan_gateways(struct nl *nl, struct network *net, int parent, str
 		link = route_find_connected_link(nl, &last, e);
 		if (link < 0)
 			return link;
-		if (link == advertiser)
-			network_add_aux_address(subnet, NETWORK_AUX_ROUTER6, &advertised);
+		if (link == ra_ifindex)
+			network_add_aux_address(subnet, NETWORK_AUX_ROUTER6, &ra_router);
 	}
 
 	return r;
@@ -356,7 +359,7 @@ static int warn_if_gateway_is_local(const struct network *net, struct err *e)
 
 	if (r == 0)
 		r = addr_list_all(nl, 0, &all, e);
-	for (size_t k = 0; r == 0 && k < all.n; k++)
+	for (size_t k = 0; r == 0 && k < all.count; k++)
 		for (size_t i = 0; i < net->n_subnets; i++)
 			if (ip_equal(&net->subnets[i].gateway, &all.list[k].net.addr))
 				notice_warn("gateway %s is an address of this host, which macvlan "
@@ -372,18 +375,19 @@ static int warn_if_gateway_is_local(const struct network *net, struct err *e)
 /* A bridge that heddle created for another VLAN is not external: it goes with its last network. */
 static bool is_external_bridge(const char *bridge, const struct store *s)
 {
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (s->networks[i].link && network_is_bridge(&s->networks[i]) &&
-		    !s->networks[i].adopted && s->networks[i].origin == NETWORK_OURS &&
+		    !s->networks[i].has_adopted_bridge && s->networks[i].origin == NETWORK_OURS &&
 		    strcmp(s->networks[i].link, bridge) == 0)
 			return false;
 
 	return true;
 }
 
-static int inspect_host_interfaces(struct network_request *n, const struct store *s, struct err *e)
+static int inspect_host_interfaces(struct network_request *request, const struct store *s,
+				   struct err *e)
 {
-	struct network *net = &n->net;
+	struct network *net = &request->net;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link = { 0 }, trunk;
 	struct driver_options o;
@@ -404,7 +408,8 @@ static int inspect_host_interfaces(struct network_request *n, const struct store
 		r = bridge_find(nl, o.bridge, &link, e);
 		/* An existing bridge that the user named is not removed with the network. */
 		if (r >= 0)
-			net->adopted = r > 0 && !n->has_bridge && is_external_bridge(o.bridge, s);
+			net->has_adopted_bridge = r > 0 && !request->has_bridge &&
+						  is_external_bridge(o.bridge, s);
 	}
 
 	return r < 0 ? r : 0;
@@ -415,12 +420,12 @@ static int check_adopted_bridge_addresses(const struct network *net, struct err 
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	char own[IP_STRLEN], gateway[IP_STRLEN];
+	char bridge_ip_text[IP_STRLEN], gateway[IP_STRLEN];
 	struct driver_options o;
 	struct link link;
 	int r = driver_options_parse(net, &o, e);
 
-	if (r < 0 || !net->adopted || !o.bridge_address)
+	if (r < 0 || !net->has_adopted_bridge || !o.bridge_has_gateway)
 		return r;
 	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
 	    (r = link_get(nl, o.bridge, &link, e)) < 0 ||
@@ -428,23 +433,23 @@ static int check_adopted_bridge_addresses(const struct network *net, struct err 
 		return r;
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *subnet = &net->subnets[i];
-		const struct ip_addr *there = NULL;
+		const struct ip_addr *bridge_ip = NULL;
 		bool has_gateway = false;
 
-		for (size_t k = 0; k < all.n; k++)
+		for (size_t k = 0; k < all.count; k++)
 			if (ip_equal(&all.list[k].net.addr, &subnet->gateway))
 				has_gateway = true;
 			else if (ip_net_contains(&subnet->subnet, &all.list[k].net.addr))
-				there = &all.list[k].net.addr;
-		if (has_gateway || !there)
+				bridge_ip = &all.list[k].net.addr;
+		if (has_gateway || !bridge_ip)
 			continue;
 		return err_msg(
 			e, EADDRINUSE,
 			"bridge %s already has %s, and would get the gateway's address %s as well: "
 			"use --gateway %s to route through this host or, if the gateway is the "
 			"LAN's router, -o com.docker.network.bridge.inhibit_ipv4=true",
-			o.bridge, ip_str(there, own), ip_str(&net->subnets[i].gateway, gateway),
-			own);
+			o.bridge, ip_str(bridge_ip, bridge_ip_text),
+			ip_str(&net->subnets[i].gateway, gateway), bridge_ip_text);
 	}
 
 	return r;
@@ -457,14 +462,14 @@ struct subnet_allocator {
 
 static int allocate_subnet(void *ctx, size_t i, struct err *e)
 {
-	const struct subnet_allocator *p = ctx;
-	struct ip_net *subnet = &p->net->subnets[i].subnet;
+	const struct subnet_allocator *allocator = ctx;
+	struct ip_net *subnet = &allocator->net->subnets[i].subnet;
 	struct pools_use use = { .on_link = true };
-	int r = subnet_pools_pick(p->pools, subnet->addr.family, subnet->len, &use.net, e);
+	int r = subnet_pools_pick(allocator->pools, subnet->addr.family, subnet->len, &use.net, e);
 
 	if (r < 0)
 		return r;
-	subnet_pools_mark_used(p->pools, &use);
+	subnet_pools_mark_used(allocator->pools, &use);
 	*subnet = use.net;
 
 	return 0;
@@ -472,10 +477,11 @@ static int allocate_subnet(void *ctx, size_t i, struct err *e)
 
 int network_allocate_subnets(struct network *net, struct pools *pools, struct err *e)
 {
-	struct subnet_allocator p = { net, pools };
-	const struct network_subnets_source from = { .choose = allocate_subnet, .ctx = &p };
+	struct subnet_allocator allocator = { net, pools };
+	const struct network_subnets_source source = { .choose = allocate_subnet,
+						       .ctx = &allocator };
 
-	return network_choose_subnets(net, &from, e);
+	return network_choose_subnets(net, &source, e);
 }
 
 /* ---- subnet reservations --------------------------------------------------- */
@@ -501,12 +507,12 @@ static void mark_subnets_used(struct pools *p, const struct network *list, size_
 #define RESERVATION_S 10
 
 static void set_subnet_reservations(const struct host_paths *env, const struct network *net,
-				    bool hold)
+				    bool reserve)
 {
 	AUTO_FREE char *dir = xasprintf("%s/subnets", env->state_dir);
 	char text[IP_NET_STRLEN];
 
-	if (hold)
+	if (reserve)
 		(void)file_make_dirs(dir, 0755);
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		AUTO_FREE char *path =
@@ -514,7 +520,7 @@ static void set_subnet_reservations(const struct host_paths *env, const struct n
 
 		*strrchr(path, '/') = '_';
 		(void)unlink(path);
-		if (hold && symlink(text, path) < 0)
+		if (reserve && symlink(text, path) < 0)
 			return;
 	}
 }
@@ -546,14 +552,14 @@ static void load_subnet_reservations(const struct host_paths *env, struct pools 
 	}
 }
 
-static int check_new_network_overlap(const struct network_request *n, const struct store *s,
+static int check_new_network_overlap(const struct network_request *request, const struct store *s,
 				     struct err *e)
 {
-	return n->is_in_use ? 0 : network_check_overlap(&n->net, s, e);
+	return request->is_in_use ? 0 : network_check_overlap(&request->net, s, e);
 }
 
 /* Checks the given subnets against the host and its networks, and chooses the missing ones. */
-static int complete_subnets(const struct host_paths *env, struct network_request *n,
+static int complete_subnets(const struct host_paths *env, struct network_request *request,
 			    const struct store *s, struct err *e)
 {
 	AUTO(subnet_pools_clear) struct pools pools = { 0 };
@@ -562,20 +568,20 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 	if (r < 0)
 		return r;
 	/* Subnets of all networks count as used, including those of other tools. */
-	mark_subnets_used(&pools, s->networks, s->n);
+	mark_subnets_used(&pools, s->networks, s->n_networks);
 	mark_subnets_used(&pools, s->podman_native, s->n_podman_native);
 	load_subnet_reservations(env, &pools);
-	if (n->may_span)
+	if (request->may_span_cluster)
 		cluster_mark_subnets_in_use(env, &pools);
-	r = check_new_network_overlap(n, s, e); /* first, or their bridges look like LANs */
+	r = check_new_network_overlap(request, s, e); /* first, or their bridges look like LANs */
 	if (r == 0)
-		r = check_host_subnet_overlap(n, &pools, e);
-	if (r == 0 && !network_has_dhcp(&n->net))
-		r = network_allocate_subnets(&n->net, &pools, e);
-	if (r == 0 && network_is_macvlan(&n->net))
-		r = warn_if_gateway_is_local(&n->net, e);
-	else if (r == 0 && !n->force)
-		r = check_adopted_bridge_addresses(&n->net, e);
+		r = check_host_subnet_overlap(request, &pools, e);
+	if (r == 0 && !network_has_dhcp(&request->net))
+		r = network_allocate_subnets(&request->net, &pools, e);
+	if (r == 0 && network_is_macvlan(&request->net))
+		r = warn_if_gateway_is_local(&request->net, e);
+	else if (r == 0 && !request->force)
+		r = check_adopted_bridge_addresses(&request->net, e);
 
 	return r;
 }
@@ -586,25 +592,25 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	struct network_subnet *added = &net->subnets[net->n_subnets - 1];
 	const bool is_any = added->subnet.len == 0 && !ip_is_set(&added->gateway) &&
 			    !ip_is_set(&added->range.addr) && added->n_aux == 0;
-	AUTO(network_request_clear) struct network_request n = { .force = force };
+	AUTO(network_request_clear) struct network_request request = { .force = force };
 	struct network_subnet completed;
 	int r = is_any ? 0 : network_check_config(net, e);
 
 	/* A network with only the added subnet, and without the bridge, which @s has already. */
-	network_copy(net, &n.net);
-	for (size_t i = 0; i + 1 < n.net.n_subnets; i++)
-		network_subnet_clear(&n.net.subnets[i]);
-	n.net.subnets[0] = n.net.subnets[n.net.n_subnets - 1];
-	n.net.n_subnets = is_any ? 0 : 1;
-	n.net.ipv4 = false;
-	n.net.ipv6 = true;
-	free(MOVE_PTR(n.net.link));
+	network_copy(net, &request.net);
+	for (size_t i = 0; i + 1 < request.net.n_subnets; i++)
+		network_subnet_clear(&request.net.subnets[i]);
+	request.net.subnets[0] = request.net.subnets[request.net.n_subnets - 1];
+	request.net.n_subnets = is_any ? 0 : 1;
+	request.net.ipv4 = false;
+	request.net.ipv6 = true;
+	free(MOVE_PTR(request.net.link));
 	if (r == 0 && network_is_macvlan(net))
-		r = inspect_host_interfaces(&n, s, e);
-	if (r < 0 || (r = complete_subnets(env, &n, s, e)) < 0)
+		r = inspect_host_interfaces(&request, s, e);
+	if (r < 0 || (r = complete_subnets(env, &request, s, e)) < 0)
 		return r;
-	completed = n.net.subnets[0];
-	n.net.subnets[0] = *added;
+	completed = request.net.subnets[0];
+	request.net.subnets[0] = *added;
 	*added = completed;
 
 	return 0;
@@ -638,142 +644,143 @@ static void drop_unusable_dns_servers(struct network *net)
  * Completes the settings that do not depend on the host, for a network of any scope.  The template
  * comes first, because the defaults follow from its options.
  */
-static int complete_settings(struct network_request *n, struct store *s, struct err *e)
+static int complete_settings(struct network_request *request, struct store *s, struct err *e)
 {
-	struct network *net = &n->net;
+	struct network *net = &request->net;
 	int r = network_check_name_unused(net, s, e);
 
 	if (r == 0)
-		r = apply_config_from_network(n, s, e);
+		r = apply_config_from_network(request, s, e);
 	if (r < 0 || net->config_only)
 		return r;
 	drop_disabled_family_subnets(net);
-	if (n->names_default && !network_is_macvlan(net))
-		net->dns = driver_options_get(net).bridge_address;
-	if (n->names_default && net->config_from)
+	if (request->dns_by_default && !network_is_macvlan(net))
+		net->dns = driver_options_get(net).bridge_has_gateway;
+	if (request->dns_by_default && net->config_from)
 		drop_unusable_dns_servers(net);
 	driver_options_derive_flags(net, NULL);
 	/* Running containers may depend on queries that bypass the listed interfaces. */
-	if (n->is_in_use)
-		net->dns_bound = false;
+	if (request->is_in_use)
+		net->binds_dns_to_tunnel = false;
 	r = network_check_driver_config(net, e);
 
 	return r < 0 ? r : driver_options_normalize(net, e);
 }
 
 /* Completes and validates a network that netd does not manage, and generates its conflist. */
-static int complete_local_network(const struct host_paths *env, struct network_request *n,
+static int complete_local_network(const struct host_paths *env, struct network_request *request,
 				  struct store *s, struct err *e)
 {
-	AUTO_FREE char *leases = store_get_lease_dir(env);
-	int r = complete_settings(n, s, e);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(env);
+	int r = complete_settings(request, s, e);
 
 	if (r < 0)
 		return r;
-	if (n->net.config_only)
-		return network_build_conflist(&n->net, leases, e);
-	r = inspect_host_interfaces(n, s, e);
+	if (request->net.config_only)
+		return network_build_conflist(&request->net, lease_dir, e);
+	r = inspect_host_interfaces(request, s, e);
 	if (r == 0)
-		r = complete_subnets(env, n, s, e);
+		r = complete_subnets(env, request, s, e);
 	if (r == 0)
-		r = network_validate(&n->net, e);
-	if (r == 0 && n->creator == CREATOR_COMMAND) {
-		const struct driver_options o = driver_options_get(&n->net);
+		r = network_validate(&request->net, e);
+	if (r == 0 && request->creator == CREATOR_COMMAND) {
+		const struct driver_options o = driver_options_get(&request->net);
 
-		r = icc_except_require_fixed_addresses(&n->net, &o, e);
+		r = icc_except_require_fixed_addresses(&request->net, &o, e);
 	}
 	if (r == 0)
-		r = network_build_conflist(&n->net, leases, e);
+		r = network_build_conflist(&request->net, lease_dir, e);
 	if (r == 0)
-		r = check_new_network_overlap(n, s, e);
+		r = check_new_network_overlap(request, s, e);
 	if (r == 0)
-		r = network_check_host_access(s, NULL, &n->net, e);
+		r = network_check_host_access(s, NULL, &request->net, e);
 	if (r < 0)
 		return r;
-	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
-	router_conflict_warn(&n->net);
-	foreign_bridge_warn_about_bypass(&n->net);
-	foreign_bridge_warn_about_mtu(&n->net);
-	warn_if_mtu_is_below_ipv6(&n->net);
+	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_tunnel);
+	router_conflict_warn(&request->net);
+	foreign_bridge_warn_about_bypass(&request->net);
+	foreign_bridge_warn_about_mtu(&request->net);
+	warn_if_mtu_is_below_ipv6(&request->net);
 	/* Docker's range is known only after it has created its entry. */
-	if (n->docker_id)
-		network_warn_about_host_access(NULL, &n->net);
+	if (request->docker_id)
+		network_warn_about_host_access(NULL, &request->net);
 
-	return network_check_ipam_ranges(&n->net, e);
+	return network_check_ipam_ranges(&request->net, e);
 }
 
 /* netd chooses the missing settings: it knows networks that have no file on this host yet. */
-static int create_cluster_network(const struct host_paths *env, struct network_request *n,
+static int create_cluster_network(const struct host_paths *env, struct network_request *request,
 				  struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	int r = store_load(env, notice_warn_text, &s, e);
 
 	if (r == 0)
-		r = complete_settings(n, &s, e);
+		r = complete_settings(request, &s, e);
 	if (r < 0)
 		return r;
-	drop_unusable_dns_servers(&n->net);
-	r = network_check_overlap(&n->net, &s, e);
+	drop_unusable_dns_servers(&request->net);
+	r = network_check_overlap(&request->net, &s, e);
 	if (r == 0)
-		r = network_validate(&n->net, e);
+		r = network_validate(&request->net, e);
 	if (r < 0)
 		return r;
-	tunnel_warn_about_dns_servers(&n->net, n->net.dns_bound);
-	warn_if_mtu_is_below_ipv6(&n->net);
+	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_tunnel);
+	warn_if_mtu_is_below_ipv6(&request->net);
 
-	return cluster_network_create(env, &n->net, e);
+	return cluster_network_create(env, &request->net, e);
 }
 
-int network_create_and_save(const struct host_paths *env, struct network_request *n, struct err *e)
+int network_create_and_save(const struct host_paths *env, struct network_request *request,
+			    struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = -1;
 	struct err why = { 0 };
-	int r = validate_create_flags(n, e);
+	int r = validate_create_flags(request, e);
 
 	if (r < 0)
 		return r;
-	if (!n->net.config_only && is_cluster_network(env, &n->net))
-		return create_cluster_network(env, n, e);
+	if (!request->net.config_only && is_cluster_network(env, &request->net))
+		return create_cluster_network(env, request, e);
 	/* Not for an adopted network: an upgrade must not open its ports to more clients. */
-	n->net.relay_lenient = n->creator == CREATOR_DOCKER && !n->is_in_use;
+	request->net.relay_lenient = request->creator == CREATOR_DOCKER && !request->is_in_use;
 	lock = store_lock(env, e);
 	if (lock < 0)
 		return lock;
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_local_network(env, n, &s, e)) < 0)
+	    (r = complete_local_network(env, request, &s, e)) < 0)
 		return r;
-	ownership_set_network_creator(&n->net, n->creator, n->docker_id);
-	r = store_add_network(env, &n->net, e);
+	ownership_set_network_creator(&request->net, request->creator, request->docker_id);
+	r = store_add_network(env, &request->net, e);
 	if (r < 0)
 		return r;
-	set_subnet_reservations(env, &n->net, false);
+	set_subnet_reservations(env, &request->net, false);
 	/* Only a warning: the first ADD reports the same error. */
-	if (!is_draft_conf_dir(env) && network_ensure_bridge(&n->net, false, &why) < 0)
+	if (!is_draft_conf_dir(env) && network_ensure_bridge(&request->net, false, &why) < 0)
 		notice_warn("%s", why.msg);
 
 	return 0;
 }
 
-int network_prepare_for_engine(const struct host_paths *env, struct network_request *n,
+int network_prepare_for_engine(const struct host_paths *env, struct network_request *request,
 			       struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = -1;
-	int r = validate_create_flags(n, e);
+	int r = validate_create_flags(request, e);
 
 	if (r < 0)
 		return r;
-	n->force = true;
+	request->force = true;
 	/* A user who cannot write to the directory continues without the lock. */
 	lock = store_lock(env, e);
 	if (lock < 0 && lock != -EACCES && lock != -EPERM && lock != -EROFS)
 		return lock;
 	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_local_network(env, n, &s, e)) < 0)
+	    (r = complete_local_network(env, request, &s, e)) < 0)
 		return r;
-	set_subnet_reservations(env, &n->net, true);
+	set_subnet_reservations(env, &request->net, true);
 
 	return 0;
 }

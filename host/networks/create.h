@@ -41,20 +41,20 @@ struct network_request {
 	const char *driver, *scope, *ipam_driver; /* borrowed, NULL: not given */
 	bool ipv4_given, ipv6_given;		  /* explicit flags, which --config-from forbids */
 	bool ingress;
-	bool force;	    /* allow a subnet that overlaps the host's LAN */
-	bool has_bridge;    /* the bridge exists, but is deleted with the network */
-	bool names_default; /* enable DNS, unless containers cannot reach the host */
-	bool is_in_use;	    /* it already has containers, so overlaps are tolerated */
-	bool may_span;	    /* it may become a cluster network: avoid all nodes' subnets */
+	bool force;	       /* allow a subnet that overlaps the host's LAN */
+	bool has_bridge;       /* the bridge exists, but is deleted with the network */
+	bool dns_by_default;   /* enable DNS, unless containers cannot reach the host */
+	bool is_in_use;	       /* it already has containers, so overlaps are tolerated */
+	bool may_span_cluster; /* it may become a cluster network: avoid all nodes' subnets */
 	enum creator creator;
 	const char *docker_id; /* with CREATOR_DOCKER; borrowed */
 };
 
-void network_request_clear(struct network_request *n);
+void network_request_clear(struct network_request *request);
 
 /**
  * network_create_and_save() - validate, complete and save a network
- * @n: n->net must have its name, and ipv4 set unless it is disabled
+ * @request: n->net must have its name, and ipv4 set unless it is disabled
  *
  * Warns about questionable options.
  *
@@ -62,13 +62,14 @@ void network_request_clear(struct network_request *n);
  * subnet overlaps the host's LAN; -ENOSPC if no subnet is free; -EINVAL, -EPERM, -ENOENT, -ENODEV,
  * -ENOTSUP or -EADDRINUSE for an invalid option; the errno of reading or writing.
  */
-int network_create_and_save(const struct host_paths *env, struct network_request *n, struct err *e);
+int network_create_and_save(const struct host_paths *env, struct network_request *request,
+			    struct err *e);
 
 /*
  * Validate and complete a network that the engine saves itself. Overlap with a LAN is only a
- * warning. @n->net may already have subnets. Its subnets are reserved for ten seconds.
+ * warning. @request->net may already have subnets. Its subnets are reserved for ten seconds.
  */
-int network_prepare_for_engine(const struct host_paths *env, struct network_request *n,
+int network_prepare_for_engine(const struct host_paths *env, struct network_request *request,
 			       struct err *e);
 
 /*

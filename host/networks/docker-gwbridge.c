@@ -28,12 +28,12 @@
 
 int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e)
 {
-	AUTO(network_request_clear) struct network_request n = { .net.ipv4 = true };
+	AUTO(network_request_clear) struct network_request request = { .net.ipv4 = true };
 	json_t *options;
 	int r;
 
-	n.net.name = xasprintf("docker-gwbridge-%d", getpid());
-	r = network_prepare_for_engine(env, &n, e);
+	request.net.name = xasprintf("docker-gwbridge-%d", getpid());
+	r = network_prepare_for_engine(env, &request, e);
 	if (r < 0)
 		return r;
 	/*
@@ -47,7 +47,7 @@ int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, str
 	*ret = json_pack("{s:s, s:s, s:b, s:b, s:o, s:{s:[{s:o}]}}", "Name", DOCKER_GWBRIDGE,
 			 "Driver", "bridge", "CheckDuplicate", true, "EnableIPv6", false, "Options",
 			 options, "IPAM", "Config", "Subnet",
-			 ip_net_json(&n.net.subnets[0].subnet));
+			 ip_net_json(&request.net.subnets[0].subnet));
 
 	return 0;
 }

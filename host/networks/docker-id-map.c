@@ -37,9 +37,9 @@ static char *format_docker_id_path(const struct host_paths *env, const char *id,
 }
 
 int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,
-			      bool maps, struct err *e)
+			      bool maps_ports, struct err *e)
 {
-	AUTO_FREE char *target = xasprintf("%s%s", name, maps ? PORTS_SUFFIX : "");
+	AUTO_FREE char *target = xasprintf("%s%s", name, maps_ports ? PORTS_SUFFIX : "");
 	AUTO_FREE char *path = format_docker_id_path(env, id, ""),
 		       *dir = format_docker_id_path(env, "", "");
 	AUTO_FREE char *next = format_docker_id_path(env, id, ".next");
@@ -73,7 +73,7 @@ static bool is_recent_symlink(const char *path)
 	return lstat(path, &st) == 0 && labs(time(NULL) - st.st_mtime) <= NAME_TIMEOUT_S;
 }
 
-char *docker_ids_resolve_network(const struct host_paths *env, const char *id, bool *maps)
+char *docker_ids_resolve_network(const struct host_paths *env, const char *id, bool *maps_ports)
 {
 	AUTO_FREE char *path = format_docker_id_path(env, id, "");
 	char name[PATH_MAX];
@@ -81,8 +81,8 @@ char *docker_ids_resolve_network(const struct host_paths *env, const char *id, b
 	for (;;) {
 		const bool publishes_ports = read_id_symlink(path, name);
 
-		if (maps)
-			*maps = publishes_ports;
+		if (maps_ports)
+			*maps_ports = publishes_ports;
 		if (strcmp(name, DOCKER_IDS_NAMELESS) != 0)
 			return *name ? xstrdup(name) : NULL;
 		if (!is_recent_symlink(path))
@@ -119,10 +119,10 @@ int docker_ids_rename_network(const struct host_paths *env, const char *from, co
 
 	for (const struct dirent *file; r == 0 && dir && (file = readdir(dir));) {
 		AUTO_FREE char *link = format_docker_id_path(env, file->d_name, "");
-		const bool maps = read_id_symlink(link, target);
+		const bool maps_ports = read_id_symlink(link, target);
 
 		if (strcmp(target, from) == 0)
-			r = docker_ids_map_to_network(env, file->d_name, to, maps, e);
+			r = docker_ids_map_to_network(env, file->d_name, to, maps_ports, e);
 	}
 
 	return r;
@@ -178,10 +178,10 @@ int docker_ids_set_keep_marker(const struct host_paths *env, const char *id, boo
 			       struct err *e)
 {
 	AUTO_FREE char *path = format_docker_id_path(env, id, KEEP_SUFFIX);
-	AUTO_FD int note = keep ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+	AUTO_FD int marker = keep ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
 
 	/* Without the directory heddle-docker knows no entry, and removes no network. */
-	if ((keep ? note : unlink(path)) < 0 && errno != ENOENT)
+	if ((keep ? marker : unlink(path)) < 0 && errno != ENOENT)
 		return err_sys(e, errno, "%s %s", keep ? "write" : "remove", path);
 
 	return 0;

@@ -38,7 +38,7 @@
 struct sync_pass {
 	const struct host_paths *env;
 	int lock;
-	json_t *entries;
+	json_t *docker_networks;
 	bool has_swarm;
 	struct store store;
 	struct references refs;
@@ -81,7 +81,7 @@ static void docker_sync_close(struct sync_pass *p)
 {
 	references_clear(&p->refs);
 	store_clear(&p->store);
-	json_decref(p->entries);
+	json_decref(p->docker_networks);
 	if (p->lock >= 0)
 		close(p->lock);
 }
@@ -134,7 +134,7 @@ static int docker_sync_open(struct sync_pass *p, const struct host_paths *env, s
 	    access(PLUGIN_SOCKET, F_OK) < 0 || docker_mirror_is_disabled())
 		return 0;
 	p->lock = lock_docker_networks(env);
-	if (engine_list_networks(ENGINE_DOCKER, &p->entries) != ENGINE_ANSWERED)
+	if (engine_list_networks(ENGINE_DOCKER, &p->docker_networks) != ENGINE_ANSWERED)
 		return 0;
 	p->has_swarm = has_swarm_plugin();
 	r = store_load_skip_bridge_subnet(env, &p->store, e);
@@ -181,7 +181,7 @@ static json_t *format_docker_ipam_subnets(const struct network *net)
 static json_t *format_docker_network_json(const struct sync_pass *p, const struct network *net,
 					  const char *name)
 {
-	const bool config = is_config_only_mirror(p, net);
+	const bool is_config_only = is_config_only_mirror(p, net);
 	json_t *options = network_pairs_to_json(&net->options);
 	json_t *labels = network_pairs_to_json(&net->labels);
 	json_t *body;
@@ -192,16 +192,16 @@ static json_t *format_docker_network_json(const struct sync_pass *p, const struc
 	 * Tasks use heddle's gateway instead of docker_gwbridge, so that replies to connections
 	 * from heddle's load balancer return the same way.
 	 */
-	if (config)
+	if (is_config_only)
 		json_object_set_new(options, "ports", json_string("heddle"));
 	body = json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:{s:s, s:{s:s}, s:o}}", "Name", name,
-			 "CheckDuplicate", true, "ConfigOnly", config, "EnableIPv6", net->ipv6,
-			 "Options", options, "Labels", labels, "IPAM", "Driver",
-			 config ? SWARM_PLUGIN : "heddle", "Options", "network", net->name,
+			 "CheckDuplicate", true, "ConfigOnly", is_config_only, "EnableIPv6",
+			 net->ipv6, "Options", options, "Labels", labels, "IPAM", "Driver",
+			 is_config_only ? SWARM_PLUGIN : "heddle", "Options", "network", net->name,
 			 "Config", format_docker_ipam_subnets(net));
 	if (!net->ipv4)
 		json_object_set_new(body, "EnableIPv4", json_false());
-	if (!config) {
+	if (!is_config_only) {
 		json_object_set_new(body, "Driver", json_string("heddle"));
 		json_object_set_new(body, "Internal", json_boolean(net->internal));
 	}
@@ -228,9 +228,9 @@ static const json_t *get_entry_subnets(const json_t *entry)
 
 static bool has_subnet(const struct network *net, const struct ip_net *subnet)
 {
-	const struct network_subnet *own = network_find_subnet(net, &subnet->addr);
+	const struct network_subnet *match = network_find_subnet(net, &subnet->addr);
 
-	return own && ip_net_same(&own->subnet, subnet);
+	return match && ip_net_same(&match->subnet, subnet);
 }
 
 /* Counts the entry's subnets that @net has too, in any order: Docker always lists IPv4 first. */
@@ -259,10 +259,12 @@ static bool mirror_has_same_subnets(const json_t *entry, const struct network *n
 static bool is_docker_mirror_current(const struct sync_pass *p, const json_t *entry,
 				     const struct network *net)
 {
-	const bool config = json_is_true(json_object_get(entry, "ConfigOnly"));
+	const bool is_config_only = json_is_true(json_object_get(entry, "ConfigOnly"));
 
-	return config == is_config_only_mirror(p, net) && mirror_has_same_subnets(entry, net) &&
-	       (config || json_is_true(json_object_get(entry, "Internal")) == net->internal);
+	return is_config_only == is_config_only_mirror(p, net) &&
+	       mirror_has_same_subnets(entry, net) &&
+	       (is_config_only ||
+		json_is_true(json_object_get(entry, "Internal")) == net->internal);
 }
 
 /* The entry that created @net, or else the one that has its name, which may be Docker's own. */
@@ -295,13 +297,13 @@ static bool is_unlisted_now(const struct sync_pass *p, const struct network *net
 /* Whether the entry maps to network @name, and either has that name or created the network. */
 static bool is_docker_mirror_of(const struct sync_pass *p, const json_t *entry, const char *name)
 {
-	AUTO_FREE char *linked = docker_ids_resolve_nowait(p->env, json_text(entry, "Id"));
+	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(p->env, json_text(entry, "Id"));
 	const char *mirrored = get_mirrored_network_name(entry);
 
 	if (mirrored)
-		return strcmp(linked ?: mirrored, name) == 0;
+		return strcmp(mapped_name ?: mirrored, name) == 0;
 
-	return linked && strcmp(linked, name) == 0 &&
+	return mapped_name && strcmp(mapped_name, name) == 0 &&
 	       (strcmp(json_text(entry, "Name"), name) == 0 ||
 		!json_object_get(json_object_get(entry, "Options"), "network"));
 }
@@ -341,8 +343,8 @@ static enum obstacle find_outdated_setting(const json_t *entry, const struct net
 enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const struct store *s,
 					  const json_t *entry, const struct network **ret)
 {
-	AUTO_FREE char *linked = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
-	const char *mirrored = get_mirrored_network_name(entry), *target = mirrored ?: linked;
+	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+	const char *mirrored = get_mirrored_network_name(entry), *target = mirrored ?: mapped_name;
 	const struct network *net = target ? store_network_by_name_or_alias(s, target) : NULL;
 	const struct network *named = store_network_by_name(s, json_text(entry, "Name"));
 
@@ -367,12 +369,12 @@ enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const st
 /* Reports one obstacle for each network to netd.  Return: whether any entry is outdated. */
 static bool report_obstacles(const struct sync_pass *p)
 {
-	AUTO_FREE enum obstacle *found = xcalloc(p->store.n, sizeof(*found));
+	AUTO_FREE enum obstacle *obstacles = xcalloc(p->store.n_networks, sizeof(*obstacles));
 	bool has_outdated = false;
 	const json_t *entry;
 	size_t i;
 
-	json_array_foreach(p->entries, i, entry) {
+	json_array_foreach(p->docker_networks, i, entry) {
 		const struct network *net = NULL;
 		const enum obstacle obstacle =
 			docker_mirror_find_obstacle(p->env, &p->store, entry, &net);
@@ -380,11 +382,11 @@ static bool report_obstacles(const struct sync_pass *p)
 		if (obstacle == OBSTACLE_NONE)
 			continue;
 		/* dockerd lists its entries in a random order, which must not change the report. */
-		if (obstacle > found[net - p->store.networks])
-			found[net - p->store.networks] = obstacle;
+		if (obstacle > obstacles[net - p->store.networks])
+			obstacles[net - p->store.networks] = obstacle;
 		has_outdated |= obstacle != OBSTACLE_DOCKER_NAME;
 	}
-	obstacles_report_to_netd(p->env, "docker", &p->store, found);
+	obstacles_report_to_netd(p->env, "docker", &p->store, obstacles);
 
 	return has_outdated;
 }
@@ -414,27 +416,27 @@ static void transfer_network_ownership(const struct host_paths *env, const char 
 static void create_docker_network(const struct sync_pass *p, const struct network *net)
 {
 	AUTO_FREE char *name = format_docker_network_name(p, net), *why = NULL;
-	AUTO_JSON json_t *body = format_docker_network_json(p, net, name), *made = NULL;
+	AUTO_JSON json_t *body = format_docker_network_json(p, net, name), *created = NULL;
 
 	(void)engine_call_docker("POST", "/networks/create", body, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	if (why)
 		warn_once("cannot register network %s with Docker: %s", name, why);
 	else if (ownership_get_network_creator(net) == CREATOR_DOCKER &&
-		 engine_inspect_network(ENGINE_DOCKER, name, &made) == ENGINE_ANSWERED &&
-		 get_mirrored_network_name(made))
-		transfer_network_ownership(p->env, net->name, json_text(made, "Id"));
+		 engine_inspect_network(ENGINE_DOCKER, name, &created) == ENGINE_ANSWERED &&
+		 get_mirrored_network_name(created))
+		transfer_network_ownership(p->env, net->name, json_text(created, "Id"));
 }
 
 /* Deletes Docker's entry only.  Return: whether it is gone. */
 static bool delete_docker_network(const struct sync_pass *p, const json_t *entry)
 {
 	const char *id = json_text(entry, "Id");
-	AUTO_FREE char *what = xasprintf("/networks/%s", id), *why = NULL;
+	AUTO_FREE char *path = xasprintf("/networks/%s", id), *why = NULL;
 	struct err e = { 0 };
 	int status = docker_ids_set_keep_marker(p->env, id, true, &e);
 
 	if (status == 0)
-		status = engine_call_docker("DELETE", what, NULL, ENGINE_DOCKER_TIMEOUT_MS, &why);
+		status = engine_call_docker("DELETE", path, NULL, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	/* After a timeout dockerd may still be deleting, so the keep marker stays. */
 	if (status > 0)
 		(void)docker_ids_set_keep_marker(p->env, id, false, NULL);
@@ -450,17 +452,18 @@ static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
 				const struct network *net)
 {
 	const char *id = json_text(entry, "Id");
-	AUTO_FREE char *linked = NULL;
+	AUTO_FREE char *mapped_name = NULL;
 	struct driver_options o;
 	struct err e = { 0 };
 	bool maps_ports = false;
 
 	if (json_is_true(json_object_get(entry, "ConfigOnly")) ||
 	    strcmp(json_text(json_object_get(entry, "Options"), "ports"), "heddle") != 0 ||
-	    driver_options_parse(net, &o, NULL) < 0 || o.maps_ports)
+	    driver_options_parse(net, &o, NULL) < 0 || o.heddle_publishes_ports)
 		return;
-	linked = docker_ids_resolve_network(p->env, id, &maps_ports);
-	if (linked && maps_ports && docker_ids_map_to_network(p->env, id, linked, false, &e) < 0)
+	mapped_name = docker_ids_resolve_network(p->env, id, &maps_ports);
+	if (mapped_name && maps_ports &&
+	    docker_ids_map_to_network(p->env, id, mapped_name, false, &e) < 0)
 		warn_once("cannot apply the option ports of network %s: %s", net->name, e.msg);
 }
 
@@ -491,7 +494,7 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 		return delete_docker_network(p, entry);
 	if (!net)
 		return false;
-	if (why.sys != EBUSY || !docker_mirror_is_possible(net) ||
+	if (why.errnum != EBUSY || !docker_mirror_is_possible(net) ||
 	    count_common_subnets(entry, net) > 0 || has_running_containers(entry)) {
 		warn_once("Docker's entry for network %s is outdated, but is kept because %s; it "
 			  "will be replaced once it is unused",
@@ -511,19 +514,19 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 static bool survives_docker_network_rm(const struct host_paths *env, const struct network *net)
 {
 	const char *id = ownership_get_docker_id(net);
-	AUTO_FD __attribute__((unused)) int removal = -1;
+	AUTO_FD __attribute__((unused)) int removal_lock = -1;
 	AUTO_FD __attribute__((unused)) int lock = -1;
 
 	for (int ms = 0; *id && ms < REMOVAL_MS; ms += POLL_MS) {
 		/* The driver saves a new network before it links the ID, so wait for that. */
-		AUTO_FREE char *linked = docker_ids_resolve_network(env, id, NULL);
+		AUTO_FREE char *mapped_name = docker_ids_resolve_network(env, id, NULL);
 
-		if (!linked)
+		if (!mapped_name)
 			break;
 		usleep(POLL_MS * 1000);
 	}
 	if (*id)
-		removal = docker_ids_lock_removal(id);
+		removal_lock = docker_ids_lock_removal(id);
 	lock = store_lock_for_reading(env, NULL);
 
 	return access(net->file, F_OK) == 0;
@@ -537,7 +540,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
  */
 static bool needs_docker_entry(const struct sync_pass *p, const struct network *net)
 {
-	if (!docker_mirror_is_possible(net) || find_docker_network(p, p->entries, net))
+	if (!docker_mirror_is_possible(net) || find_docker_network(p, p->docker_networks, net))
 		return false;
 	if (!*ownership_get_docker_id(net))
 		return survives_docker_network_rm(p->env, net);
@@ -553,7 +556,7 @@ void docker_mirror_add_network(const struct host_paths *env, const struct networ
 
 	if (!docker_mirror_is_possible(net) || docker_sync_open(&p, env, NULL) <= 0)
 		return;
-	entry = find_docker_network(&p, p.entries, net);
+	entry = find_docker_network(&p, p.docker_networks, net);
 	if (!entry || delete_stale_docker_mirror(&p, entry))
 		create_docker_network(&p, net);
 	else if (!is_docker_mirror_of(&p, entry, net->name))
@@ -571,13 +574,13 @@ void docker_mirror_remove_networks(const struct host_paths *env, const json_t *n
 	if (json_array_size(names) == 0 || docker_sync_open(&p, env, NULL) <= 0)
 		return;
 	json_array_foreach(names, i, name) {
-		const struct network *again =
+		const struct network *recreated =
 			store_network_by_name(&p.store, json_string_value(name));
 
 		/* netd removes the file of a cluster network a moment later. */
-		if (again && again->scope == NETWORK_LOCAL)
+		if (recreated && recreated->scope == NETWORK_LOCAL)
 			continue;
-		json_array_foreach(p.entries, k, entry)
+		json_array_foreach(p.docker_networks, k, entry)
 			if (is_docker_mirror_of(&p, entry, json_string_value(name)))
 				(void)delete_docker_network(&p, entry);
 	}
@@ -590,10 +593,10 @@ int docker_mirror_sync_networks(const struct host_paths *env, struct err *e)
 
 	if (r <= 0)
 		return r;
-	for (size_t i = json_array_size(p.entries); i-- > 0;)
-		if (delete_stale_docker_mirror(&p, json_array_get(p.entries, i)))
-			json_array_remove(p.entries, i);
-	for (size_t i = 0; i < p.store.n; i++) {
+	for (size_t i = json_array_size(p.docker_networks); i-- > 0;)
+		if (delete_stale_docker_mirror(&p, json_array_get(p.docker_networks, i)))
+			json_array_remove(p.docker_networks, i);
+	for (size_t i = 0; i < p.store.n_networks; i++) {
 		const struct network *net = &p.store.networks[i];
 
 		if (needs_docker_entry(&p, net))

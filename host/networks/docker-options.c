@@ -24,20 +24,21 @@ static int check_entry_option(const struct network *net, const char *key, const 
 	struct network_pair pair = { (char *)(uintptr_t)key, (char *)(uintptr_t)value };
 	const struct network entry = { .driver = (char *)(uintptr_t) "heddle",
 				       .options = { &pair, 1 } };
-	struct driver_options wanted, has;
+	struct driver_options wanted, actual;
 	const char *state = NULL;
 	int r;
 
 	if ((r = driver_options_parse(&entry, &wanted, e)) < 0 ||
-	    (r = driver_options_parse(net, &has, e)) < 0)
+	    (r = driver_options_parse(net, &actual, e)) < 0)
 		return r;
 	if (strcmp(key, "scope") == 0 && wanted.is_swarm_scope != (net->scope == NETWORK_SWARM))
 		state = wanted.is_swarm_scope ? "does not span hosts" : "spans hosts";
 	else if (strcmp(key, DOCKER_OPTION_INTERNAL) == 0 && wanted.internal != net->internal)
 		state = net->internal ? "is internal" : "is not internal";
-	else if (strcmp(key, "ports") == 0 && !wanted.maps_ports && has.maps_ports)
+	else if (strcmp(key, "ports") == 0 && !wanted.heddle_publishes_ports &&
+		 actual.heddle_publishes_ports)
 		state = "has ports=heddle";
-	else if (wanted.encrypted && !has.encrypted)
+	else if (wanted.encrypted && !actual.encrypted)
 		state = "is not encrypted";
 
 	return state ? err_msg(e, EEXIST, "network %s %s", net->name, state) : 0;
@@ -63,12 +64,12 @@ static int check_driver_option(const struct network *net, const char *key, const
 int docker_option_check_applied(const struct network *net, const char *key, const char *value,
 				struct err *e)
 {
-	const char *own = network_pairs_get(&net->options, key);
+	const char *network_value = network_pairs_get(&net->options, key);
 	const bool encrypts = (strcmp(key, "encrypted") == 0 || strcmp(key, "secure") == 0) &&
 			      boolean_parse(value) != 0;
 
 	/* A mirror repeats the network's options. */
-	if (strcmp(key, "network") == 0 || (own && strcmp(own, value) == 0) ||
+	if (strcmp(key, "network") == 0 || (network_value && strcmp(network_value, value) == 0) ||
 	    docker_option_is_family_switch(key, value))
 		return 0;
 	if (encrypts || strcmp(key, "scope") == 0 || strcmp(key, "ports") == 0 ||

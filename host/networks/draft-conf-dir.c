@@ -71,12 +71,12 @@ static bool dir_has_same_name_or_bridge(const struct host_paths *env, const char
 					const struct network *net)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	struct host_paths there = *env;
+	struct host_paths dir_env = *env;
 
-	there.conf_dir = dir;
-	if (store_load_skip_bridge_subnet(&there, &s, NULL) < 0)
+	dir_env.conf_dir = dir;
+	if (store_load_skip_bridge_subnet(&dir_env, &s, NULL) < 0)
 		return true;
-	for (const struct network *other = s.networks; other < s.networks + s.n; other++) {
+	for (const struct network *other = s.networks; other < s.networks + s.n_networks; other++) {
 		/* Podman's networks and templates are in the store of every directory. */
 		if (other->file && net->file && strcmp(other->file, net->file) == 0)
 			continue;

@@ -24,7 +24,7 @@ static bool has_default_route_on_bridge(struct nl *nl, const struct network *net
 
 	if (link_find(nl, network_gateway_ifname(net, name), &bridge, NULL) > 0)
 		(void)route_list_all(nl, 0, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].dst.len == 0 && routes.list[i].index == bridge.index)
 			return true;
 
@@ -42,10 +42,10 @@ static bool find_router(const struct network *net, bool must_answer)
 	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
 		return false;
-	for (size_t i = 0; !o.bridge_address && i < net->n_subnets; i++) {
+	for (size_t i = 0; !o.bridge_has_gateway && i < net->n_subnets; i++) {
 		struct ip_addr gateway = net->subnets[i].gateway;
 		struct dad_probe probe = {
-			.index = bridge.index, .mac = bridge.mac, .addrs = &gateway, .n_addrs = 1
+			.ifindex = bridge.index, .mac = bridge.mac, .addrs = &gateway, .n_addrs = 1
 		};
 
 		if (ip_is_set(&gateway) && route_is_local_address(nl, &gateway, NULL) == 0 &&
@@ -110,7 +110,7 @@ void foreign_bridge_warn_about_mtu(const struct network *net)
 	const struct driver_options o = driver_options_get(net);
 	struct link bridge;
 
-	if (net->adopted && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	if (net->has_adopted_bridge && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	    link_find(nl, net->link, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
 		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
 			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "

@@ -41,9 +41,10 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 {
 	char text[IP_STRLEN];
 
-	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+	     other++) {
 		const struct network_subnet *subnet = network_find_subnet(other, ip);
-		const struct host_access theirs = network_get_host_access(other);
+		const struct host_access other_access = network_get_host_access(other);
 		const bool is_other = strcmp(other->name, net->name) != 0;
 		const char *role = NULL;
 
@@ -51,7 +52,7 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 			continue;
 		if (host_access_is_leased(network_get_lease_dir(other), other->name, ip))
 			role = "leased to a container";
-		else if (is_other && ip_equal(&theirs.addrs[ip->family == AF_INET6], ip))
+		else if (is_other && ip_equal(&other_access.addrs[ip->family == AF_INET6], ip))
 			role = "the host access address";
 		else if (is_other && ip_is_set(&subnet->range.addr) &&
 			 ip_net_contains(&subnet->range, ip))
@@ -72,7 +73,8 @@ static int find_parent(struct nl *nl, const char *name, const struct route_list 
 	if (name)
 		return link_find(nl, name, ret, e);
 	/* The plugin's choice.  The kernel dumps IPv4 first, and in the order of the metrics. */
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index)
 			return link_get_by_index(nl, route->index, ret, e);
 
@@ -94,7 +96,8 @@ static int refuse_users_shim(struct nl *nl, const struct network *net, const str
 {
 	struct link link;
 
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (route->index && routes_into_network(route, net) &&
 		    link_get_by_index(nl, route->index, &link, NULL) == 0 &&
 		    strcmp(link.kind, "macvlan") == 0 && link.peer == parent->index &&
@@ -157,21 +160,21 @@ bool network_can_docker_allocate(const struct network *net, const struct ip_addr
 {
 	const struct network_subnet *s = ip_is_set(ip) ? network_find_subnet(net, ip) : NULL;
 
-	return net->from_top && s && !network_subnet_is_aux_address(s, ip) &&
+	return net->allocates_from_top && s && !network_subnet_is_aux_address(s, ip) &&
 	       (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
 }
 
 void network_warn_about_host_access(const struct network *old, const struct network *net)
 {
-	const struct host_access was = old ? network_get_host_access(old)
-					   : (struct host_access){ 0 };
+	const struct host_access old_access = old ? network_get_host_access(old)
+						  : (struct host_access){ 0 };
 	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
 
 	/* Docker keeps the range and the auxiliary addresses with which it created the network. */
 	for (size_t f = 0; f < ARRAY_SIZE(o.host_access); f++)
 		if (network_can_docker_allocate(old ?: net, &o.host_access[f]) &&
-		    !ip_equal(&o.host_access[f], &was.addrs[f]))
+		    !ip_equal(&o.host_access[f], &old_access.addrs[f]))
 			notice_warn("Docker's own IPAM may give the host-access address %s to a "
 				    "container of network %s, which withdraws host access: choose "
 				    "an address outside Docker's --ip-range, or one of its "
@@ -182,14 +185,14 @@ void network_warn_about_host_access(const struct network *old, const struct netw
 int network_check_host_access(const struct store *s, const struct network *old,
 			      const struct network *net, struct err *e)
 {
-	const struct host_access was = old ? network_get_host_access(old)
-					   : (struct host_access){ 0 };
+	const struct host_access old_access = old ? network_get_host_access(old)
+						  : (struct host_access){ 0 };
 	struct driver_options o;
 	int r = driver_options_parse(net, &o, e);
 
 	if (r < 0 || (!ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1])) ||
-	    (ip_equal(&o.host_access[0], &was.addrs[0]) &&
-	     ip_equal(&o.host_access[1], &was.addrs[1])))
+	    (ip_equal(&o.host_access[0], &old_access.addrs[0]) &&
+	     ip_equal(&o.host_access[1], &old_access.addrs[1])))
 		return r;
 	r = check_against_host(s, net, &o, e);
 
@@ -199,8 +202,9 @@ int network_check_host_access(const struct store *s, const struct network *old,
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
 					   const struct network_subnet *subnet)
 {
-	const struct ip_net *range =
-		ip_is_set(&subnet->range.addr) && !net->from_top ? &subnet->range : &subnet->subnet;
+	const struct ip_net *range = ip_is_set(&subnet->range.addr) && !net->allocates_from_top
+					     ? &subnet->range
+					     : &subnet->subnet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip = ip_net_last(range);
 

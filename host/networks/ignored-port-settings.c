@@ -20,7 +20,7 @@
 /* Otherwise the setting holds, because docker_gwbridge inherits it. */
 static bool ignores_default_binding(const struct driver_options *o)
 {
-	AUTO_JSON json_t *defaults = o->maps_ports && !ip_is_set(&o->host_ip)
+	AUTO_JSON json_t *defaults = o->heddle_publishes_ports && !ip_is_set(&o->host_ip)
 					     ? dockerd_process_get_setting("default-network-opts")
 					     : NULL;
 	struct ip_addr ip;

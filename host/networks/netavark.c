@@ -37,32 +37,33 @@ const char *netavark_get_joined_network(const json_t *doc)
 
 /* ---- subnets ------------------------------------------------------------- */
 
-static int parse_lease_range(const struct jnode *n, void *data, struct err *e)
+static int parse_lease_range(const struct jnode *node, void *data, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "start_ip", JN_IP, offsetof(struct network_subnet, first) },
-		{ "end_ip", JN_IP, offsetof(struct network_subnet, last) },
+		{ "start_ip", JN_IP, offsetof(struct network_subnet, range_first) },
+		{ "end_ip", JN_IP, offsetof(struct network_subnet, range_last) },
 		{ 0 },
 	};
 	struct network_subnet *s = data;
 	struct network_subnet given = { 0 };
-	int r = jn_read_object_keys(n, keys, &given, e);
+	int r = jn_read_object_keys(node, keys, &given, e);
 
 	if (r < 0)
 		return r;
 	/* Podman takes a missing bound from the subnet. */
-	if (!ip_is_set(&given.first))
-		given.first = ip_net_first(&s->subnet);
-	if (!ip_is_set(&given.last))
-		given.last = ip_net_last(&s->subnet);
-	if (!ip_net_contains(&s->subnet, &given.first) || !ip_net_contains(&s->subnet, &given.last))
-		return jn_error(n, e, "start_ip and end_ip must be within the subnet");
-	ip_range_set_bounds(s, given.first, given.last);
+	if (!ip_is_set(&given.range_first))
+		given.range_first = ip_net_first(&s->subnet);
+	if (!ip_is_set(&given.range_last))
+		given.range_last = ip_net_last(&s->subnet);
+	if (!ip_net_contains(&s->subnet, &given.range_first) ||
+	    !ip_net_contains(&s->subnet, &given.range_last))
+		return jn_error(node, e, "start_ip and end_ip must be within the subnet");
+	ip_range_set_bounds(s, given.range_first, given.range_last);
 
 	return 0;
 }
 
-static int parse_subnet(const struct jnode *n, struct network *net, struct err *e)
+static int parse_subnet(const struct jnode *node, struct network *net, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "subnet", JN_IP_NET, offsetof(struct network_subnet, subnet) },
@@ -74,15 +75,15 @@ static int parse_subnet(const struct jnode *n, struct network *net, struct err *
 		{ 0 },
 	};
 	struct network_subnet given = { 0 }, *s;
-	int r = jn_read_object_keys(n, keys, &given, e);
+	int r = jn_read_object_keys(node, keys, &given, e);
 
 	if (r == 0 && !ip_is_set(&given.subnet.addr))
-		r = jn_error(n, e, "a subnet is missing");
+		r = jn_error(node, e, "a subnet is missing");
 	if (r < 0)
 		return r;
 	/* Podman passes 10.81.0.1/24 on as it was typed, and means 10.81.0.0/24. */
 	given.subnet.addr = ip_net_first(&given.subnet);
-	r = jn_read_object_keys(n, range, &given, e);
+	r = jn_read_object_keys(node, range, &given, e);
 	if (r < 0)
 		return r;
 	s = network_add_subnet(net, &given.subnet);
@@ -95,12 +96,12 @@ static int parse_subnet(const struct jnode *n, struct network *net, struct err *
 	return 0;
 }
 
-static int parse_subnets(const struct jnode *n, void *data, struct err *e)
+static int parse_subnets(const struct jnode *node, void *data, struct err *e)
 {
-	int r = jn_array(n, e);
+	int r = jn_array(node, e);
 
-	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
-		const struct jnode item = jn_item(n, i);
+	for (size_t i = 0; r == 0 && i < jn_count(node); i++) {
+		const struct jnode item = jn_item(node, i);
 
 		r = parse_subnet(&item, data, e);
 	}
@@ -124,28 +125,28 @@ static int get_bool_option(const struct network_pairs *options, const char *key,
 }
 
 /* Filters out the options listed in netavark.h, which are not driver options. */
-static int parse_driver_options(const struct jnode *n, void *data, struct err *e)
+static int parse_driver_options(const struct jnode *node, void *data, struct err *e)
 {
-	static const char *const ours[] = {
+	static const char *const netavark_keys[] = {
 		"network", "metric", "dns", "no_default_route", "adopted", "routes_published", NULL
 	};
 	AUTO(network_pairs_clear) struct network_pairs options = { 0 };
 	struct network *net = data;
-	int r = network_pairs_from_json(n, &options, e);
+	int r = network_pairs_from_json(node, &options, e);
 
 	if (r == 0)
 		r = get_bool_option(&options, "dns", &net->dns, e);
 	if (r == 0)
-		r = get_bool_option(&options, "adopted", &net->adopted, e);
+		r = get_bool_option(&options, "adopted", &net->has_adopted_bridge, e);
 	if (r == 0)
-		r = get_bool_option(&options, "routes_published", &net->routes_published, e);
-	for (size_t i = 0; r == 0 && i < options.n; i++) {
-		const char *key = options.v[i].key, *value = options.v[i].value;
+		r = get_bool_option(&options, "routes_published", &net->routes_only_published, e);
+	for (size_t i = 0; r == 0 && i < options.count; i++) {
+		const char *key = options.items[i].key, *value = options.items[i].value;
 		size_t k = 0;
 
-		while (ours[k] && strcmp(ours[k], key) != 0)
+		while (netavark_keys[k] && strcmp(netavark_keys[k], key) != 0)
 			k++;
-		if (ours[k])
+		if (netavark_keys[k])
 			continue;
 		/* Netavark's default, and the only mode here: heddle manages the bridge. */
 		if (strcmp(key, "mode") == 0 && strcmp(value, "managed") == 0)
@@ -158,11 +159,11 @@ static int parse_driver_options(const struct jnode *n, void *data, struct err *e
 
 /* ---- network settings ------------------------------------------------------ */
 
-static int parse_network_name(const struct jnode *n, void *data, struct err *e)
+static int parse_network_name(const struct jnode *node, void *data, struct err *e)
 {
 	struct network *net = data;
 	const char *text;
-	int r = jn_str(n, &text, e);
+	int r = jn_str(node, &text, e);
 
 	if (r == 0)
 		r = cni_validate_id(text, "name", CNI_E_CONFIG, e);
@@ -173,11 +174,11 @@ static int parse_network_name(const struct jnode *n, void *data, struct err *e)
 	return 0;
 }
 
-static int parse_network_interface(const struct jnode *n, void *data, struct err *e)
+static int parse_network_interface(const struct jnode *node, void *data, struct err *e)
 {
 	struct network *net = data;
 	const char *text;
-	int r = jn_str(n, &text, e);
+	int r = jn_str(node, &text, e);
 
 	if (r < 0 || !*text)
 		return r;
@@ -221,7 +222,8 @@ int netavark_parse_settings(json_t *doc, struct network *ret, struct err *e)
 		return jn_error(&root, e, "a network needs a name");
 	net.driver =
 		xstrdup(netavark_uses_heddle_driver(doc) ? "bridge" : json_text(doc, "driver"));
-	net.dns_bound = *json_text(json_object_get(doc, "ipam_options"), "dns_bound") != '\0';
+	net.binds_dns_to_tunnel = *json_text(json_object_get(doc, "ipam_options"), "dns_bound") !=
+				  '\0';
 	copy_podman_network_id(doc, &net);
 	*ret = net;
 	net = (struct network){ 0 };
@@ -238,7 +240,7 @@ struct netavark_route {
 	const char *type;
 };
 
-static int add_static_route(const struct jnode *n, json_t *routes, struct err *e)
+static int add_static_route(const struct jnode *node, json_t *routes, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "destination", JN_IP_NET, offsetof(struct netavark_route, dst) },
@@ -248,22 +250,23 @@ static int add_static_route(const struct jnode *n, json_t *routes, struct err *e
 		{ 0 },
 	};
 	struct netavark_route route = { .type = "unicast" };
-	int r = jn_read_object_keys(n, keys, &route, e);
-	json_t *to;
+	int r = jn_read_object_keys(node, keys, &route, e);
+	json_t *route_json;
 
 	if (r < 0)
 		return r;
 	if (strcmp(route.type, "unicast") != 0)
-		return jn_error(n, e, "route type %s is not supported, only unicast", route.type);
+		return jn_error(node, e, "route type %s is not supported, only unicast",
+				route.type);
 	if (!ip_is_set(&route.dst.addr) || !ip_is_set(&route.gw))
-		return jn_error(n, e, "a route needs a destination and a gateway");
-	to = json_object();
-	ip_net_json_set(to, "dst", &route.dst);
-	ip_json_set(to, "gw", &route.gw);
+		return jn_error(node, e, "a route needs a destination and a gateway");
+	route_json = json_object();
+	ip_net_json_set(route_json, "dst", &route.dst);
+	ip_json_set(route_json, "gw", &route.gw);
 	if (route.metric)
-		(void)json_object_set_new(to, "priority", json_integer(route.metric));
+		(void)json_object_set_new(route_json, "priority", json_integer(route.metric));
 
-	return json_array_append_new(routes, to);
+	return json_array_append_new(routes, route_json);
 }
 
 static int apply_route_settings(json_t *doc, const struct network *net, struct err *e)
@@ -272,21 +275,21 @@ static int apply_route_settings(json_t *doc, const struct network *net, struct e
 	json_t *routes = json_object_get(json_object_get(plugin, "ipam"), "routes");
 	const json_t *options = json_object_get(doc, "options");
 	const char *metric = json_text(options, "metric");
-	const char *none = json_text(options, "no_default_route");
+	const char *no_default_route = json_text(options, "no_default_route");
 	const struct jnode root = jn_root(doc);
 	struct jnode list;
 	const int64_t number = *metric ? decimal_parse_lenient(metric, 0, UINT32_MAX) : 0;
 	size_t i;
 	int r;
 
-	if (*none && boolean_parse(none) < 0)
+	if (*no_default_route && boolean_parse(no_default_route) < 0)
 		return err_cni(e, CNI_E_CONFIG, "option no_default_route=%s: must be true or false",
-			       none);
+			       no_default_route);
 	if (number < 0)
 		return err_cni(e, CNI_E_CONFIG, "option metric=%s: must be a number from 0 to %u",
 			       metric, UINT32_MAX);
 	/* At this point the list holds only the default routes. */
-	if (*none && boolean_parse(none) > 0) {
+	if (*no_default_route && boolean_parse(no_default_route) > 0) {
 		json_array_clear(routes);
 		/* Without the key, a network that has no routes counts as internal for DNS. */
 		(void)json_object_set_new(json_object_get(plugin, "firewall"), "internal",
@@ -334,12 +337,12 @@ int netavark_add_dns_servers(json_t *doc, struct dns_servers *servers, struct er
 static int apply_dns_servers(json_t *doc, const struct network *net, struct err *e)
 {
 	const char *option = network_pairs_get(&net->options, "dns-servers");
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	int r = net->dns ? netavark_add_dns_servers(doc, &servers, e) : 0;
 
 	if (r == 0 && option)
 		r = dns_servers_add_text(&servers, option, e);
-	if (r == 0 && servers.n > 0)
+	if (r == 0 && servers.count > 0)
 		json_object_set_new(conflist_find_plugin(net->conf, "bridge"), "dnsServers",
 				    dns_servers_to_json(&servers));
 
@@ -348,7 +351,7 @@ static int apply_dns_servers(json_t *doc, const struct network *net, struct err 
 
 /* ---- the network ----------------------------------------------------------- */
 
-int netavark_parse_network(json_t *doc, const char *leases, struct network *ret, struct err *e)
+int netavark_parse_network(json_t *doc, const char *lease_dir, struct network *ret, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
 	int r = netavark_parse_settings(doc, &net, e);
@@ -359,7 +362,7 @@ int netavark_parse_network(json_t *doc, const char *leases, struct network *ret,
 	if (r == 0 && net.link && !network_pairs_get(&net.options, NETAVARK_BRIDGE))
 		network_pairs_set(&net.options, NETAVARK_BRIDGE, net.link);
 	if (r == 0)
-		r = network_build_conflist(&net, leases, e);
+		r = network_build_conflist(&net, lease_dir, e);
 	if (r == 0)
 		r = apply_route_settings(doc, &net, e);
 	if (r == 0)
@@ -417,8 +420,8 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 		json_object_set_new(doc, "network_interface", json_string(net->link));
 	json_object_set_new(doc, "ipam_options",
 			    json_pack("{s:s, s:s*}", "driver", "none", "dns_bound",
-				      net->dns_bound ? "true" : NULL));
+				      net->binds_dns_to_tunnel ? "true" : NULL));
 	set_option_if_true(doc, "dns", net->dns);
-	set_option_if_true(doc, "adopted", net->adopted);
-	set_option_if_true(doc, "routes_published", net->routes_published);
+	set_option_if_true(doc, "adopted", net->has_adopted_bridge);
+	set_option_if_true(doc, "routes_published", net->routes_only_published);
 }

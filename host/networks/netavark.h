@@ -18,7 +18,7 @@
  *				"dns_enabled" is false for networks without an IPAM driver
  *	adopted=BOOL		the bridge existed before the network
  *
- * struct network's dns_bound is in "ipam_options": earlier releases refuse an unknown option.
+ * struct network's binds_dns_to_tunnel is in "ipam_options": earlier releases refuse an unknown option.
  *
  * Source: containers/common, libnetwork/types; podman-network-create(1).
  */
@@ -51,11 +51,11 @@ int netavark_parse_settings(json_t *doc, struct network *ret, struct err *e);
 
 /**
  * netavark_parse_network() - parse a Podman network of the heddle driver and generate its conflist
- * @leases: see network_build_conflist()
+ * @lease_dir: see network_build_conflist()
  *
  * Return: as netavark_parse_settings().
  */
-int netavark_parse_network(json_t *doc, const char *leases, struct network *ret, struct err *e);
+int netavark_parse_network(json_t *doc, const char *lease_dir, struct network *ret, struct err *e);
 
 /*
  * Give routes without a metric netavark's default of 100, so that `-o metric` on the container's

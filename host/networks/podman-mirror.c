@@ -88,10 +88,10 @@ static void save_podman_network(const char *dir_path, const char *name, const js
 	if (r == 0 && (r = file_lock(dir, LOCK_MS)) == 0)
 		r = json_file_save(dir, doc, JSON_INDENT(5) | JSON_FILE_REWRITE,
 				   (struct file_new){ .name = file,
-						      .temp = ".heddle.tmp",
+						      .temp_name = ".heddle.tmp",
 						      .mode = 0644,
 						      .durable = true,
-						      .is_first = !replaces });
+						      .no_replace = !replaces });
 	if (r < 0 && r != -EEXIST)
 		notice_warn("cannot write Podman's network %s to %s/%s: %s", name, dir_path, file,
 			    strerror(-r));
@@ -113,7 +113,7 @@ static bool is_podman_mirror(const json_t *doc)
 static json_t *format_podman_mirror_json(const struct network *net, const char *name)
 {
 	json_t *options = network_pairs_to_json(&net->options), *doc;
-	struct network joined = *net;
+	struct network mirror = *net;
 	char id[NETWORK_ID_DIGITS + 1];
 
 	network_id(name, id);
@@ -122,9 +122,9 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 			NETAVARK_DRIVER, "created", net->created, "dns_enabled", false, "options",
 			options, "labels", network_pairs_to_json(&net->labels));
 	/* These options don't apply to mirrors. */
-	joined.dns = joined.adopted = joined.dns_bound = false;
+	mirror.dns = mirror.has_adopted_bridge = mirror.binds_dns_to_tunnel = false;
 	if (doc)
-		netavark_update_network_json(&joined, doc);
+		netavark_update_network_json(&mirror, doc);
 
 	return doc;
 }
@@ -134,14 +134,14 @@ static void write_podman_mirror(const struct host_paths *env, const struct netwo
 				const char *name)
 {
 	AUTO_JSON json_t *wanted = format_podman_mirror_json(net, name),
-			 *there = load_podman_network(env->podman_dir, name);
+			 *existing = load_podman_network(env->podman_dir, name);
 
 	/* `podman network update` owns this list. */
 	(void)json_object_set(wanted, "network_dns_servers",
-			      json_object_get(there, "network_dns_servers"));
+			      json_object_get(existing, "network_dns_servers"));
 	if (wanted && strcmp(name, DEFAULT_NETWORK) != 0 &&
-	    (!there || (is_podman_mirror(there) && !json_equal(there, wanted))))
-		save_podman_network(env->podman_dir, name, wanted, there);
+	    (!existing || (is_podman_mirror(existing) && !json_equal(existing, wanted))))
+		save_podman_network(env->podman_dir, name, wanted, existing);
 }
 
 void podman_mirror_add_network(const struct host_paths *env, const struct network *net)
@@ -156,19 +156,20 @@ void podman_mirror_add_network(const struct host_paths *env, const struct networ
 void podman_mirror_remove_network(const struct host_paths *env, const char *name)
 {
 	AUTO_JSON json_t *doc = env->podman_dir ? load_podman_network(env->podman_dir, name) : NULL;
-	const char *joins = doc ? netavark_get_joined_network(doc) : NULL;
+	const char *target_network = doc ? netavark_get_joined_network(doc) : NULL;
 
-	if (joins && strcmp(joins, name) == 0)
+	if (target_network && strcmp(target_network, name) == 0)
 		delete_podman_network(env->podman_dir, name);
 }
 
 /* The network may have been removed on another host. */
 static void delete_stale_podman_mirror(const struct host_paths *env, const struct store *s,
-				       const char *name, const char *joins)
+				       const char *name, const char *target_network)
 {
 	AUTO_JSON json_t *doc = NULL;
 
-	if (store_network_by_name_or_alias(s, joins) || store_may_have_unreadable(s, joins))
+	if (store_network_by_name_or_alias(s, target_network) ||
+	    store_may_have_unreadable(s, target_network))
 		return;
 	doc = load_podman_network(env->podman_dir, name);
 	if (is_podman_mirror(doc))
@@ -199,7 +200,7 @@ static int remove_bridge_unless_used(const void *net)
 {
 	struct bridge_users users;
 
-	return bridge_remove(net, &users, NULL) == 0 && users.ports > 0;
+	return bridge_remove(net, &users, NULL) == 0 && users.n_ports > 0;
 }
 
 /* Removes the bridge of an unused network. Return: 0; -EBUSY or -EAGAIN with the reason. */
@@ -231,12 +232,12 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 	AUTO(network_clear) struct network net = { 0 };
 	AUTO_JSON json_t *copy = NULL;
 	struct err why = { 0 };
-	const struct network *there = store_network_by_name(refs->store, name);
+	const struct network *existing = store_network_by_name(refs->store, name);
 	int r = 0;
 
-	if (there && ownership_get_network_creator(there) == CREATOR_PODMAN)
+	if (existing && ownership_get_network_creator(existing) == CREATOR_PODMAN)
 		return;
-	copy = there ? NULL : load_removed_network(env, dir, name);
+	copy = existing ? NULL : load_removed_network(env, dir, name);
 	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
 		r = release_unreferenced_network(refs, &net, &why);
 	if (r == 0)
@@ -296,9 +297,10 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 	if (r < 0)
 		return r;
 	visit_backups(&refs, restore_network_if_referenced);
-	for (size_t i = 0; i < s.joined.n; i++)
-		delete_stale_podman_mirror(env, &s, s.joined.v[i].key, s.joined.v[i].value);
-	for (size_t i = 0; i < s.n; i++)
+	for (size_t i = 0; i < s.podman_aliases.count; i++)
+		delete_stale_podman_mirror(env, &s, s.podman_aliases.items[i].key,
+					   s.podman_aliases.items[i].value);
+	for (size_t i = 0; i < s.n_networks; i++)
 		if (ownership_get_network_creator(&s.networks[i]) == CREATOR_PODMAN)
 			update_podman_network_backup(env, &s.networks[i]);
 		else
@@ -322,20 +324,20 @@ static bool is_name_taken(const struct host_paths *env, const struct network *ne
 static void report_obstacles(const struct host_paths *env)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_FREE enum obstacle *found = NULL;
+	AUTO_FREE enum obstacle *obstacles = NULL;
 
 	if (store_load_skip_bridge_subnet(env, &s, NULL) < 0)
 		return;
-	found = xcalloc(s.n, sizeof(*found));
-	for (size_t i = 0; i < s.n; i++)
+	obstacles = xcalloc(s.n_networks, sizeof(*obstacles));
+	for (size_t i = 0; i < s.n_networks; i++)
 		if (is_managed_by_netd(&s.networks[i]) && is_name_taken(env, &s.networks[i]))
-			found[i] = OBSTACLE_PODMAN_NAME;
-	obstacles_report_to_netd(env, "podman", &s, found);
+			obstacles[i] = OBSTACLE_PODMAN_NAME;
+	obstacles_report_to_netd(env, "podman", &s, obstacles);
 }
 
 static void run_podman_mirror_sync_loop(const struct host_paths *env)
 {
-	AUTO_FD int reporting = -1;
+	AUTO_FD int reporter_lock = -1;
 	struct pollfd changes = { .events = POLLIN };
 	struct file_watch files;
 	struct err e;
@@ -343,7 +345,7 @@ static void run_podman_mirror_sync_loop(const struct host_paths *env)
 	if (file_watch_open(&files, &e) < 0)
 		notice_warn("%s", e.msg);
 	changes.fd = files.fd;
-	(void)lock_acquire_shared(&reporting, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
+	(void)lock_acquire_shared(&reporter_lock, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
 		store_watch_conf_dirs(env, &files);

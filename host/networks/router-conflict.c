@@ -32,7 +32,8 @@ const struct route *router_conflict_find(const struct network *net,
 		return NULL;
 	if (!ip_is_set(&gateway))
 		gateway = ip_net_first_host(&subnet->subnet);
-	for (const struct route *route = routes->list; route < routes->list + routes->n; route++)
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (route->index > 0 && ip_equal(&route->gw, &gateway) &&
 		    (unsigned int)route->index !=
 			    if_nametoindex(network_gateway_ifname(net, ifname)))

@@ -21,7 +21,7 @@ static struct timespec get_change_time(const char *dir)
 static bool is_file_unchanged(const struct host_paths *env, const struct network *net)
 {
 	AUTO(network_clear) struct network podman = { 0 };
-	AUTO_FREE char *leases = NULL;
+	AUTO_FREE char *lease_dir = NULL;
 	AUTO_JSON json_t *doc = NULL;
 	struct conf_file file;
 	struct stat st;
@@ -33,17 +33,18 @@ static bool is_file_unchanged(const struct host_paths *env, const struct network
 	doc = file.doc;
 	if (!netavark_uses_heddle_driver(doc))
 		return json_equal(doc, net->conf);
-	leases = store_get_lease_dir(env);
+	lease_dir = store_get_lease_dir(env);
 
 	return !netavark_get_joined_network(doc) &&
-	       netavark_parse_network(doc, leases, &podman, NULL) == 0 &&
+	       netavark_parse_network(doc, lease_dir, &podman, NULL) == 0 &&
 	       json_equal(podman.conf, net->conf);
 }
 
 static bool is_network_unchanged(const struct host_paths *env, const struct store *s,
 				 const struct network *net)
 {
-	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+	     other++) {
 		const bool shares_link = net->link && other->link &&
 					 strcmp(net->link, other->link) == 0;
 
@@ -57,15 +58,15 @@ static bool is_network_unchanged(const struct host_paths *env, const struct stor
 int store_snapshot_refresh(const struct host_paths *env, const char *name,
 			   struct store_snapshot *snap, struct err *e)
 {
-	const struct timespec changed[] = { get_change_time(env->conf_dir),
-					    get_change_time(env->podman_dir) };
+	const struct timespec dir_ctimes[] = { get_change_time(env->conf_dir),
+					       get_change_time(env->podman_dir) };
 	const struct network *net = store_network_by_name(&snap->store, name);
 
-	if (net && memcmp(changed, snap->changed, sizeof(changed)) == 0 &&
+	if (net && memcmp(dir_ctimes, snap->dir_ctimes, sizeof(dir_ctimes)) == 0 &&
 	    is_network_unchanged(env, &snap->store, net))
 		return 0;
 	store_clear(&snap->store);
-	memcpy(snap->changed, changed, sizeof(changed));
+	memcpy(snap->dir_ctimes, dir_ctimes, sizeof(dir_ctimes));
 
 	return store_load_skip_bridge_subnet(env, &snap->store, e);
 }

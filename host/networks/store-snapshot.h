@@ -14,7 +14,7 @@
 
 struct store_snapshot {
 	struct store store;
-	struct timespec changed[2]; /* of heddle's and Podman's directory, before the load */
+	struct timespec dir_ctimes[2]; /* of heddle's and Podman's directory, before the load */
 };
 
 /**

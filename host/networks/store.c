@@ -81,11 +81,11 @@ static int open_store_lock(const struct host_paths *env, struct err *e)
 	return fd < 0 && dir >= 0 ? err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir) : fd;
 }
 
-/* @opened: the lock file, which this takes over; or an errno, which it returns */
-static int take_store_lock(const struct host_paths *env, int opened, struct err *e)
+/* @lock_fd: the lock file, which this takes over; or an errno, which it returns */
+static int take_store_lock(const struct host_paths *env, int lock_fd, struct err *e)
 {
 	AUTO_FREE char *templates = NULL;
-	AUTO_FD int fd = opened;
+	AUTO_FD int fd = lock_fd;
 	int r;
 
 	if (fd < 0)
@@ -207,10 +207,10 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 	snprintf(temp, sizeof(temp), TEMP_PREFIX "%d" TEMP_SUFFIX, getpid());
 	r = json_file_save(dir, net->conf, CONF_FORMAT | JSON_FILE_NEWLINE | JSON_FILE_REWRITE,
 			   (struct file_new){ .name = name,
-					      .temp = temp,
+					      .temp_name = temp,
 					      .mode = 0644, /* readable by all engines */
 					      .durable = true,
-					      .is_first = is_new });
+					      .no_replace = is_new });
 	if (r == -EEXIST)
 		return err_msg(e, EEXIST, "%s already exists but is not a valid network: remove it",
 			       path);
@@ -296,18 +296,18 @@ struct store_load {
 
 void store_clear(struct store *s)
 {
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		network_clear(&s->networks[i]);
 	free(s->networks);
 	for (size_t i = 0; i < s->n_podman_native; i++)
 		network_clear(&s->podman_native[i]);
 	free(s->podman_native);
-	for (size_t i = 0; i < s->n_unused; i++) {
-		free(s->unused[i].name);
-		free(s->unused[i].why);
+	for (size_t i = 0; i < s->n_skipped_files; i++) {
+		free(s->skipped_files[i].name);
+		free(s->skipped_files[i].why);
 	}
-	free(s->unused);
-	network_pairs_clear(&s->joined);
+	free(s->skipped_files);
+	network_pairs_clear(&s->podman_aliases);
 	*s = (struct store){ 0 };
 }
 
@@ -320,7 +320,7 @@ char *store_get_lease_dir(const struct host_paths *env)
 
 struct network *store_network_by_name(const struct store *s, const char *name)
 {
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (strcmp(s->networks[i].name, name) == 0)
 			return &s->networks[i];
 
@@ -331,7 +331,7 @@ struct network *store_network_by_name_or_alias(const struct store *s, const char
 {
 	struct network *net = store_network_by_name(s, name);
 
-	for (size_t i = 0; !net && i < s->n; i++)
+	for (size_t i = 0; !net && i < s->n_networks; i++)
 		if (ownership_has_name_or_alias(&s->networks[i], name))
 			net = &s->networks[i];
 
@@ -348,7 +348,7 @@ static void append_network(struct network **list, size_t *n, struct network *net
 
 static void store_append_network(struct store *s, struct network *net)
 {
-	append_network(&s->networks, &s->n, net);
+	append_network(&s->networks, &s->n_networks, net);
 }
 
 static int compare_network_names(const void *a, const void *b)
@@ -375,20 +375,20 @@ store_warn(const struct store_load *load, const char *fmt, ...)
 static void record_file_version(struct network *net, const struct stat *st)
 {
 	net->file_inode = st->st_ino;
-	net->file_changed =
+	net->file_ctime_ns =
 		(uint64_t)st->st_ctim.tv_sec * 1000000000 + (uint64_t)st->st_ctim.tv_nsec;
 }
 
 bool store_has_file_changed(const struct network *net)
 {
-	struct network now = { 0 };
+	struct network current = { 0 };
 	struct stat st;
 
 	if (!net->file || net->file_inode == 0 || stat(net->file, &st) < 0)
 		return false;
-	record_file_version(&now, &st);
+	record_file_version(&current, &st);
 
-	return now.file_inode != net->file_inode || now.file_changed != net->file_changed;
+	return current.file_inode != net->file_inode || current.file_ctime_ns != net->file_ctime_ns;
 }
 
 static int read_network_file(const struct store_load *load, const char *path, bool config_only,
@@ -408,8 +408,8 @@ static int read_network_file(const struct store_load *load, const char *path, bo
 	r = network_from_conflist(doc, path, ret, e);
 	if (r < 0)
 		return r;
-	if (*file.note && !config_only)
-		store_warn(load, "%s: %s", path, file.note);
+	if (*file.compat_warning && !config_only)
+		store_warn(load, "%s: %s", path, file.compat_warning);
 	if (!ret->created)
 		ret->created = network_time_str(&st.st_mtim);
 	record_file_version(ret, &st);
@@ -444,8 +444,9 @@ static void skip_unusable_file(struct store_load *load, const char *path, const 
 	store_warn(load, "%s: not used: %s", path, why->msg);
 	if (load->warn)
 		return;
-	s->unused = xreallocarray(s->unused, s->n_unused + 1, sizeof(*s->unused));
-	s->unused[s->n_unused++] = (struct store_unused){
+	s->skipped_files =
+		xreallocarray(s->skipped_files, s->n_skipped_files + 1, sizeof(*s->skipped_files));
+	s->skipped_files[s->n_skipped_files++] = (struct store_skipped_file){
 		.name = name ? xstrdup(name) : NULL,
 		.why = xasprintf("%s: not used: %s", path, why->msg),
 		.may_be_ours = strstr(path, "/" NETWORK_FILE_PREFIX) ||
@@ -491,9 +492,9 @@ static int load_config_only_network(struct store_load *load, const char *path, s
 static int read_podman_network(struct store_load *load, const char *path, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
-	AUTO_FREE char *leases = store_get_lease_dir(load->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(load->env);
 	AUTO_JSON json_t *doc = NULL;
-	const char *joins;
+	const char *target_network;
 	struct conf_file file;
 	struct stat st;
 	int r = conf_file_read(path, false, &file, &st, e);
@@ -508,15 +509,15 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 				       &net);
 		return r;
 	}
-	joins = netavark_get_joined_network(doc);
-	if (joins) {
+	target_network = netavark_get_joined_network(doc);
+	if (target_network) {
 		const char *name = json_string_value(json_object_get(doc, "name"));
 
 		if (name)
-			network_pairs_set(&load->store.joined, name, joins);
+			network_pairs_set(&load->store.podman_aliases, name, target_network);
 		return 0;
 	}
-	r = netavark_parse_network(doc, leases, &net, e);
+	r = netavark_parse_network(doc, lease_dir, &net, e);
 	if (r < 0)
 		return r;
 	net.file = xstrdup(path);
@@ -610,16 +611,16 @@ static int load_nerdctl_namespace(struct store_load *load, const char *path, str
 
 static int load_builtin_networks(struct store_load *load, struct err *e)
 {
-	AUTO_FREE char *leases = store_get_lease_dir(load->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(load->env);
 	const struct ip_net subnet = builtin_choose_bridge_subnet(load->store.networks,
-								  load->store.n,
+								  load->store.n_networks,
 								  !load->skips_bridge_subnet);
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < BUILTIN_COUNT; i++) {
 		AUTO(network_clear) struct network net = { 0 };
 
-		r = builtin_network_build(i, &subnet, leases, &net, e);
+		r = builtin_network_build(i, &subnet, lease_dir, &net, e);
 		if (r == 0 && !store_network_by_name(&load->store, net.name))
 			store_append_network(&load->store, &net);
 	}
@@ -650,7 +651,7 @@ static int load_all_networks(struct store_load *load, struct store *ret, struct 
 		return r;
 	}
 	if (load->store.networks)
-		qsort(load->store.networks, load->store.n, sizeof(*load->store.networks),
+		qsort(load->store.networks, load->store.n_networks, sizeof(*load->store.networks),
 		      compare_network_names);
 	*ret = load->store;
 
@@ -735,7 +736,8 @@ bool store_has_changed(struct file_watch *files)
 
 bool store_may_have_unreadable(const struct store *s, const char *name)
 {
-	for (const struct store_unused *file = s->unused; file < s->unused + s->n_unused; file++)
+	for (const struct store_skipped_file *file = s->skipped_files;
+	     file < s->skipped_files + s->n_skipped_files; file++)
 		if (name && file->name ? strcmp(file->name, name) == 0 : file->may_be_ours)
 			return true;
 
@@ -755,9 +757,9 @@ static int network_not_found_error(const struct store *s, const char *ref, struc
 			err_detail(e, "%s is a driver: heddle network ls --filter driver=%s", ref,
 				   ref);
 	/* An unreadable file may be the network's. */
-	for (size_t i = 0; i < s->n_unused; i++)
-		if (!s->unused[i].name || strcmp(s->unused[i].name, ref) == 0)
-			err_detail(e, "%s", s->unused[i].why);
+	for (size_t i = 0; i < s->n_skipped_files; i++)
+		if (!s->skipped_files[i].name || strcmp(s->skipped_files[i].name, ref) == 0)
+			err_detail(e, "%s", s->skipped_files[i].why);
 
 	return r;
 }
@@ -776,7 +778,7 @@ int store_find_network(const struct store *s, const char *ref, const struct netw
 	const struct network *net = NULL;
 	size_t n = 0;
 
-	for (size_t i = 0; !net && i < s->n; i++)
+	for (size_t i = 0; !net && i < s->n_networks; i++)
 		if (strcmp(s->networks[i].id, ref) == 0)
 			net = &s->networks[i];
 	if (!net)
@@ -786,7 +788,7 @@ int store_find_network(const struct store *s, const char *ref, const struct netw
 		return 0;
 	}
 
-	for (size_t i = 0; *ref && i < s->n; i++) {
+	for (size_t i = 0; *ref && i < s->n_networks; i++) {
 		if (strncmp(s->networks[i].id, ref, strlen(ref)) == 0) {
 			net = &s->networks[i];
 			n++;

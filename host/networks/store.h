@@ -53,16 +53,16 @@ struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t 
  * builtin_network_build() - build a predefined network
  * @i: 0..BUILTIN_COUNT-1
  * @subnet: the subnet for "bridge"
- * @leases: lease directory; NULL for the default
+ * @lease_dir: lease directory; NULL for the default
  * @ret: free with network_clear()
  *
  * Return: as network_build_conflist().
  */
-int builtin_network_build(size_t i, const struct ip_net *subnet, const char *leases,
+int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lease_dir,
 			  struct network *ret, struct err *e);
 
 /* A config file that could not be loaded. */
-struct store_unused {
+struct store_skipped_file {
 	char *name;	  /* the network's name; NULL if unreadable */
 	char *why;	  /* "PATH: not used: ..." */
 	bool may_be_ours; /* by the file's name, or because it could not be read at all */
@@ -70,13 +70,15 @@ struct store_unused {
 
 struct store {
 	struct network *networks; /* in natural name order, including the predefined ones */
-	size_t n;
+	size_t n_networks;
 	/* Of Podman's own drivers: unusable, but their subnets are taken. */
 	struct network *podman_native;
 	size_t n_podman_native;
-	struct store_unused *unused; /* collected only if there is no warn() callback */
-	size_t n_unused;
-	struct network_pairs joined; /* Podman network name -> the heddle network that it joins */
+	struct store_skipped_file
+		*skipped_files; /* collected only if there is no warn() callback */
+	size_t n_skipped_files;
+	struct network_pairs
+		podman_aliases; /* Podman network name -> the heddle network that it joins */
 };
 
 /**

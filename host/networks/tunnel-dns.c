@@ -30,18 +30,18 @@ const char *tunnel_find_fault(struct nl *route, const char *name)
 	return r > 0 && !(link.flags & IFF_RUNNING) ? "is down" : NULL;
 }
 
-/* Return: the route of @table with the longest prefix that contains @to; NULL if there is none. */
+/* Return: the route of @table with the longest prefix that contains @dst; NULL if there is none. */
 static const struct route *find_route_in_table(const struct route_list *routes, uint32_t table,
-					       const struct ip_addr *to)
+					       const struct ip_addr *dst)
 {
 	const struct route *best = NULL;
 
-	for (size_t i = 0; i < routes->n; i++) {
-		const struct route *one = &routes->list[i];
+	for (size_t i = 0; i < routes->count; i++) {
+		const struct route *route = &routes->list[i];
 
-		if (one->table == table && ip_net_contains(&one->dst, to) &&
-		    (!best || one->dst.len > best->dst.len))
-			best = one;
+		if (route->table == table && ip_net_contains(&route->dst, dst) &&
+		    (!best || route->dst.len > best->dst.len))
+			best = route;
 	}
 
 	return best;
@@ -50,7 +50,7 @@ static const struct route *find_route_in_table(const struct route_list *routes, 
 /* Whether @rule selects its table for all packets from one of @net's IPv4 subnets. */
 static bool is_rule_for_network(const struct rule *rule, const struct network *net)
 {
-	if (!rule->plain || rule->src.addr.family != AF_INET)
+	if (!rule->is_src_only || rule->src.addr.family != AF_INET)
 		return false;
 	for (size_t i = 0; i < net->n_subnets; i++)
 		if (rule->src.len <= net->subnets[i].subnet.len &&
@@ -61,10 +61,10 @@ static bool is_rule_for_network(const struct rule *rule, const struct network *n
 }
 
 /*
- * Return: the index of the interface by which @net's containers reach the IPv4 address @to, or 0.  The
+ * Return: the index of the interface by which @net's containers reach the IPv4 address @dst, or 0.  The
  * kernel cannot look that up before the network's bridge exists, so this follows the source rules.
  */
-static int find_network_oif(struct nl *route, const struct network *net, const struct ip_addr *to)
+static int find_network_oif(struct nl *route, const struct network *net, const struct ip_addr *dst)
 {
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
@@ -73,9 +73,9 @@ static int find_network_oif(struct nl *route, const struct network *net, const s
 	if (fib_rule_list_all(route, &rules, NULL) < 0 ||
 	    route_list_all(route, AF_INET, &routes, NULL) < 0)
 		return 0;
-	for (size_t i = 0; i < rules.n && !found; i++)
+	for (size_t i = 0; i < rules.count && !found; i++)
 		if (is_rule_for_network(&rules.list[i], net))
-			found = find_route_in_table(&routes, rules.list[i].table, to);
+			found = find_route_in_table(&routes, rules.list[i].table, dst);
 
 	return found ? found->index : 0;
 }
@@ -92,7 +92,7 @@ static bool is_source_routed(struct nl *route, const struct network *net,
 	int index;
 
 	if (!allow_conf_binds_dns(net->conf) || server->peer.family != AF_INET ||
-	    server->place == ALLOW_PLACE_HOST ||
+	    server->peer_location == ALLOW_PLACE_HOST ||
 	    route_find_connected_link(route, &server->peer, NULL) > 0)
 		return false;
 	index = find_network_oif(route, net, &server->peer);
@@ -108,7 +108,7 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const json_t *servers = allow_conf_get_dns_servers(net->conf);
 
-	*ret = (struct allow_flow){ .place = ALLOW_PLACE_NONE };
+	*ret = (struct allow_flow){ .peer_location = ALLOW_PLACE_NONE };
 	if (json_array_size(servers) == 0)
 		return TUNNEL_DNS_ROUTED;
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
@@ -123,9 +123,10 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 			return TUNNEL_DNS_ROUTED;
 	}
 	if (!*ret->device)
-		strcpy(ret->device, ret->place == ALLOW_PLACE_HOST ? "lo" : "no interface");
-	for (const struct allow_entry *x = list.entries; x < list.entries + list.n; x++)
-		if (x->kind == ALLOW_DEV && tunnel_find_fault(route, x->name))
+		strcpy(ret->device, ret->peer_location == ALLOW_PLACE_HOST ? "lo" : "no interface");
+	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
+	     entry++)
+		if (entry->kind == ALLOW_DEV && tunnel_find_fault(route, entry->name))
 			return TUNNEL_DNS_DOWN;
 
 	return TUNNEL_DNS_OUTSIDE;
@@ -140,12 +141,12 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 	struct allow_flow flow = { .peer = *server };
 
 	*ret = '\0';
-	if (!net->dns_bound || options.allow_audit || !options.allow_egress ||
+	if (!net->binds_dns_to_tunnel || options.allow_audit || !options.allow_egress ||
 	    allow_list_parse(options.allow_egress, ALLOW_EGRESS, &list, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route, NULL) < 0)
 		return;
 	allow_flow_locate(route, &flow, false);
-	for (size_t i = 0; i < list.n; i++) {
+	for (size_t i = 0; i < list.count; i++) {
 		const struct allow_entry *entry = &list.entries[i];
 
 		if (entry->kind != ALLOW_DEV)
@@ -165,7 +166,7 @@ void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound)
 	if (!is_bound || net->internal)
 		return;
 	network_copy(net, &copy);
-	copy.dns_bound = true;
+	copy.binds_dns_to_tunnel = true;
 	if (network_build_conflist(&copy, NULL, NULL) == 0 && allow_conf_binds_dns(copy.conf) &&
 	    nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
 	    tunnel_locate_dns_servers(route, &copy, &server) == TUNNEL_DNS_OUTSIDE)

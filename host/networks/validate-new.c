@@ -21,7 +21,7 @@ int network_check_driver(const char *driver, struct err *e)
 {
 	static const struct {
 		const char *name, *why;
-	} others[] = {
+	} unsupported[] = {
 		{ "host", "only one instance of \"host\" network is allowed" },
 		{ "null", "only one instance of \"null\" network is allowed" },
 		{ "none", "only one instance of \"null\" network is allowed" },
@@ -29,14 +29,14 @@ int network_check_driver(const char *driver, struct err *e)
 			    "com.docker.network.bridge.enable_ip_masquerade=false" },
 	};
 
-	static const char *const served[] = { "bridge", "macvlan", "overlay" };
+	static const char *const supported[] = { "bridge", "macvlan", "overlay" };
 
-	for (size_t i = 0; i < ARRAY_SIZE(served); i++)
-		if (strcmp(driver, served[i]) == 0)
+	for (size_t i = 0; i < ARRAY_SIZE(supported); i++)
+		if (strcmp(driver, supported[i]) == 0)
 			return 0;
-	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
-		if (strcmp(driver, others[i].name) == 0)
-			return err_msg(e, ENOTSUP, "%s", others[i].why);
+	for (size_t i = 0; i < ARRAY_SIZE(unsupported); i++)
+		if (strcmp(driver, unsupported[i].name) == 0)
+			return err_msg(e, ENOTSUP, "%s", unsupported[i].why);
 
 	return err_msg(e, ENOTSUP,
 		       "plugin \"%s\" not found: the drivers are bridge, macvlan and overlay",
@@ -98,7 +98,7 @@ int network_check_overlap(const struct network *net, const struct store *s, stru
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < s->n; i++)
+	for (size_t i = 0; r == 0 && i < s->n_networks; i++)
 		if (!s->networks[i].config_only)
 			r = check_network_conflict(net, &s->networks[i], e);
 	for (size_t i = 0; r == 0 && i < s->n_podman_native; i++)

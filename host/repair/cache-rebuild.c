@@ -44,14 +44,14 @@ static bool is_rootless_container_id(const char *id)
  */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
-	return ep->linked && !ep->entry && !ep->fresh && *ep->container_id && *ep->ifname &&
-	       ep->netns_proven && !is_rootless_container_id(ep->container_id);
+	return ep->has_tagged_link && !ep->entry && !ep->is_just_added && *ep->container_id &&
+	       *ep->ifname && ep->is_netns_verified && !is_rootless_container_id(ep->container_id);
 }
 
 bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
 				    const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < inv->cache.n; i++) {
+	for (size_t i = 0; i < inv->cache.count; i++) {
 		const struct cache_entry *entry = &inv->cache.entries[i];
 
 		if (strcmp(entry->container_id, ep->container_id) == 0 &&
@@ -95,9 +95,9 @@ static const struct zone_entry *find_dns_names(const struct inventory_endpoint *
 			return NULL;
 	}
 	for (size_t i = 0; i < ep->n_ips; i++)
-		for (size_t at = 0;
-		     (entry = zone_find_entry(zone, NAMES_IP, &ep->ips[i].addr, &at));)
-			if (entry->key && strncmp(entry->key, ep->key, OWNER_KEY_LEN) == 0 &&
+		for (size_t cursor = 0;
+		     (entry = zone_find_entry(zone, NAMES_IP, &ep->ips[i].addr, &cursor));)
+			if (entry->key && strncmp(entry->key, ep->owner_key, OWNER_KEY_LEN) == 0 &&
 			    entry->names[0])
 				return entry;
 
@@ -144,11 +144,11 @@ static struct ip_addr find_gateway(const struct ip_net *address, const struct ne
 {
 	const struct network_subnet *subnet = network_find_subnet(net, &address->addr);
 	const char *const ifnames[] = { net->link, owner->host_ifname };
-	const struct ip_addr usual = ip_net_first_host(address);
+	const struct ip_addr first_host = ip_net_first_host(address);
 
 	if (subnet && ip_is_set(&subnet->gateway))
 		return subnet->gateway;
-	for (size_t i = 0; i < routes->n; i++)
+	for (size_t i = 0; i < routes->count; i++)
 		if (ip_is_set(&routes->list[i].gw) && ip_net_contains(address, &routes->list[i].gw))
 			return routes->list[i].gw;
 	for (size_t i = 0; i < ARRAY_SIZE(ifnames); i++) {
@@ -158,9 +158,9 @@ static struct ip_addr find_gateway(const struct ip_net *address, const struct ne
 		if (!ifnames[i] || link_get(host, ifnames[i], &link, NULL) < 0 ||
 		    addr_list_all(host, link.index, &all, NULL) < 0)
 			continue;
-		for (size_t k = 0; k < all.n; k++)
-			if (ip_equal(&all.list[k].net.addr, &usual))
-				return usual;
+		for (size_t k = 0; k < all.count; k++)
+			if (ip_equal(&all.list[k].net.addr, &first_host))
+				return first_host;
 	}
 
 	return (struct ip_addr){ 0 };
@@ -188,7 +188,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	char gateway[IFNAMSIZ];
 	struct owner owner;
 	struct link link, bridge;
-	int r, own;
+	int r, iface_index;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
@@ -197,13 +197,13 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 		return r;
 	add_host_interface_to_result(res, host, find_bridge_name(net, host, &owner, &bridge));
 	add_host_interface_to_result(res, host, owner.host_ifname);
-	own = cni_result_add_iface(res, ifname, ep->mac, records->netns);
+	iface_index = cni_result_add_iface(res, ifname, ep->mac, records->netns);
 	if (network_get_vlan_id(net) > 0)
 		add_host_interface_to_result(res, host, network_gateway_ifname(net, gateway));
 	r = route_list_all(inside, 0, &routes, e);
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct cni_ip ip = {
-			.iface = own,
+			.iface = iface_index,
 			.address = ep->ips[i],
 			.gateway = find_gateway(&ep->ips[i], net, host, &owner, &routes),
 		};
@@ -214,7 +214,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	 * Skip connected routes, which the kernel creates.  The default route of a Docker container
 	 * moves between its networks, so it is in no result.
 	 */
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].index == link.index && ip_is_set(&routes.list[i].gw) &&
 		    routes.list[i].table == RT_TABLE_MAIN &&
 		    (!records->docker || is_dns_route(&routes.list[i])))
@@ -230,7 +230,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 /* Whether portmap has published the ports as a pod's.  The CNI_ARGS that told it are lost. */
 static bool has_pod_ports(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.n; i++) {
+	for (size_t i = 0; i < ep->elements.count; i++) {
 		const struct nft_set *set = ep->elements.list[i].set;
 
 		if (set == &ruleset_pod4 || set == &ruleset_pod6 || set == &ruleset_hostpod4 ||
@@ -268,10 +268,10 @@ static json_t *make_capability_args(const struct inventory_endpoint *ep,
 }
 
 /* Adds the name of the interface in the container, if that differs from the name that ADD had. */
-static void add_renamed_ifname(json_t *heddle, const struct inventory_endpoint *ep)
+static void add_renamed_ifname(json_t *metadata, const struct inventory_endpoint *ep)
 {
 	if (strcmp(inventory_get_ifname(ep), ep->ifname) != 0)
-		json_object_set_new(heddle, "inside", json_string(inventory_get_ifname(ep)));
+		json_object_set_new(metadata, "inside", json_string(inventory_get_ifname(ep)));
 }
 
 /*
@@ -282,12 +282,12 @@ static void add_docker_metadata(struct cache_entry *entry, const struct inventor
 				const struct surviving_records *records)
 {
 	const struct zone_entry *names = records->names;
-	json_t *heddle = entry->heddle;
+	json_t *metadata = entry->metadata;
 
-	json_object_set_new(heddle, "engine", json_true());
-	json_object_set_new(heddle, "container", json_string(names ? names->container : ""));
+	json_object_set_new(metadata, "engine", json_true());
+	json_object_set_new(metadata, "container", json_string(names ? names->container_id : ""));
 	if (names)
-		json_object_set_new(heddle, "name", json_string(names->names[0]));
+		json_object_set_new(metadata, "name", json_string(names->names[0]));
 	if (ep->ports && records->docker->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		cache_entry_set_ports_reserved(entry);
 }
@@ -307,14 +307,14 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 		.netns = docker ? docker->sandbox : ep->netns,
 	};
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	AUTO(cache_entry_clear) struct cache_entry there = { 0 };
+	AUTO(cache_entry_clear) struct cache_entry existing = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int lock = -1, netns = -1;
 	int r = dry_run ? 1 : cache_try_lock_container(env, &lock, ep->container_id, e);
 
 	if (r <= 0)
 		return r;
-	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &there, e);
+	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &existing, e);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	netns = netns_open(records.netns, e);
@@ -324,11 +324,11 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	if (r < 0)
 		return r == -ENOENT || r == -ENODEV ? 0 : r;
 
-	entry.heddle = cache_make_metadata(ep->name, netns, e);
-	if (!entry.heddle)
+	entry.metadata = cache_make_metadata(ep->name, netns, e);
+	if (!entry.metadata)
 		return -EINVAL;
-	json_object_set_new(entry.heddle, "attached", json_integer(0)); /* not known */
-	add_renamed_ifname(entry.heddle, ep);
+	json_object_set_new(entry.metadata, "attached", json_integer(0)); /* not known */
+	add_renamed_ifname(entry.metadata, ep);
 	if (docker)
 		add_docker_metadata(&entry, ep, &records);
 	entry.network = xstrdup(ep->network);
@@ -365,17 +365,17 @@ static int remove_obsolete_rebuilt_results(const struct host_paths *env, struct 
 	AUTO(cache_clear) struct cache all = { 0 };
 	int r = cache_load_attachments(env, NULL, NULL, &all, e);
 
-	for (size_t i = 0; i < all.n && r >= 0; i++) {
-		const struct cache_entry *seen = &all.entries[i];
-		AUTO(cache_entry_clear) struct cache_entry now = { 0 };
+	for (size_t i = 0; i < all.count && r >= 0; i++) {
+		const struct cache_entry *entry = &all.entries[i];
+		AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 		AUTO_FD int lock = -1;
 
-		if (is_rebuilt_result_obsolete(seen) &&
-		    (r = cache_try_lock_container(env, &lock, seen->container_id, e)) > 0 &&
-		    (r = cache_load_attachment(env, seen->network, seen->container_id, seen->ifname,
-					       &now, e)) > 0 &&
-		    is_rebuilt_result_obsolete(&now))
-			r = cache_remove_attachment(env, &now, e);
+		if (is_rebuilt_result_obsolete(entry) &&
+		    (r = cache_try_lock_container(env, &lock, entry->container_id, e)) > 0 &&
+		    (r = cache_load_attachment(env, entry->network, entry->container_id,
+					       entry->ifname, &current, e)) > 0 &&
+		    is_rebuilt_result_obsolete(&current))
+			r = cache_remove_attachment(env, &current, e);
 	}
 
 	return r < 0 ? r : 0;
@@ -386,31 +386,31 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
-	AUTO(cache_clear) struct cache done = { 0 };
+	AUTO(cache_clear) struct cache rebuilt = { 0 };
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	int r = dry_run ? 0 : remove_obsolete_rebuilt_results(env, e);
 
 	if (r < 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
 	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
 		return r;
-	done.entries = xcalloc(inv.n + 1, sizeof(*done.entries));
-	for (size_t i = 0; i < inv.n && r >= 0; i++) {
+	rebuilt.entries = xcalloc(inv.n_endpoints + 1, sizeof(*rebuilt.entries));
+	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {
 		const struct network *net = NULL;
 
-		if (!cache_rebuild_is_needed(inv.v[i]) ||
-		    store_find_network(&s, inv.v[i]->network, &net, NULL) < 0 || !net->conf)
+		if (!cache_rebuild_is_needed(inv.endpoints[i]) ||
+		    store_find_network(&s, inv.endpoints[i]->network, &net, NULL) < 0 || !net->conf)
 			continue;
 		if (!json_is_true(json_object_get(net->conf, "disableGC")) &&
-		    cache_rebuild_is_behind_multus(&inv, inv.v[i]))
+		    cache_rebuild_is_behind_multus(&inv, inv.endpoints[i]))
 			continue;
-		r = rebuild_cache_entry(env, inv.v[i], net, &zone, dry_run, &done.entries[done.n],
-					e);
-		done.n += r > 0;
+		r = rebuild_cache_entry(env, inv.endpoints[i], net, &zone, dry_run,
+					&rebuilt.entries[rebuilt.count], e);
+		rebuilt.count += r > 0;
 	}
 	if (r < 0)
 		return r;
-	*ret = done;
-	memset(&done, 0, sizeof(done));
+	*ret = rebuilt;
+	memset(&rebuilt, 0, sizeof(rebuilt));
 
 	return 0;
 }
@@ -420,33 +420,34 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 /* Returns cache entries for the attachments without a cached result; owned by the caller. */
 static struct cache list_uncached_attachments(struct attachment_inventory *inv, const char *ref)
 {
-	struct cache lost = { .entries = xcalloc(inv->n + 1, sizeof(*lost.entries)) };
+	struct cache uncached = { .entries = xcalloc(inv->n_endpoints + 1,
+						     sizeof(*uncached.entries)) };
 
-	for (size_t i = 0; i < inv->n; i++) {
-		struct inventory_endpoint *ep = inv->v[i];
+	for (size_t i = 0; i < inv->n_endpoints; i++) {
+		struct inventory_endpoint *ep = inv->endpoints[i];
 
 		/* A full ID on the command line can complete a truncated owner tag. */
 		if (*ep->container_id == '\0' && strncmp(ref, ep->name, strlen(ep->name)) == 0)
 			inventory_expand_truncated_names(ep, ep->network, ref, ep->ifname);
 		if (ep->entry || ep->state == INVENTORY_RESERVED)
 			continue;
-		lost.entries[lost.n] = (struct cache_entry){
+		uncached.entries[uncached.count] = (struct cache_entry){
 			.network = xstrdup(ep->network),
 			.container_id = xstrdup(ep->container_id),
 			.ifname = xstrdup(ep->ifname),
 			.netns = xstrdup(ep->netns),
-			.heddle = json_pack("{s:s, s:s*}", "name", ep->name, "container",
-					    ep->engine_id),
+			.metadata = json_pack("{s:s, s:s*}", "name", ep->name, "container",
+					      ep->engine_container_id),
 		};
-		add_renamed_ifname(lost.entries[lost.n++].heddle, ep);
+		add_renamed_ifname(uncached.entries[uncached.count++].metadata, ep);
 	}
 
-	return lost;
+	return uncached;
 }
 
 static bool has_attachment_on(const struct cache *c, const char *network)
 {
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		if (!network || strcmp(c->entries[i].network, network) == 0)
 			return true;
 
@@ -458,25 +459,25 @@ int container_find_with_uncached(const struct host_paths *env, const struct stor
 				 struct found_container *ret, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
-	AUTO(cache_clear) struct cache lost = { 0 };
+	AUTO(cache_clear) struct cache uncached = { 0 };
 	struct container_query wider = *query;
-	const int first = container_find(env, query, ret, e);
+	const int cached_result = container_find(env, query, ret, e);
 	struct err why = { 0 };
 	int r;
 
-	if ((first < 0 && first != -ENOENT) ||
-	    (first == 0 && has_attachment_on(&ret->attachments, network)))
-		return first;
+	if ((cached_result < 0 && cached_result != -ENOENT) ||
+	    (cached_result == 0 && has_attachment_on(&ret->attachments, network)))
+		return cached_result;
 	r = inventory_load_attachments(env, store, &inv, &why);
 	if (r < 0)
 		return err_keep_first(0, e, r, &why);
-	lost = list_uncached_attachments(&inv, query->ref);
-	if (lost.n == 0)
-		return first;
+	uncached = list_uncached_attachments(&inv, query->ref);
+	if (uncached.count == 0)
+		return cached_result;
 	found_container_clear(ret);
-	wider.uncached = &lost;
+	wider.uncached = &uncached;
 	r = container_find(env, &wider, ret, e);
-	for (size_t i = 0; r == 0 && i < ret->attachments.n; i++)
+	for (size_t i = 0; r == 0 && i < ret->attachments.count; i++)
 		if (*ret->attachments.entries[i].container_id == '\0')
 			r = err_msg(
 				e, ENOENT,

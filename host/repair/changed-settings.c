@@ -44,7 +44,7 @@ struct settings_run {
 	const struct network *net;
 	struct link bridge;
 	uint32_t mtu;
-	bool is_foreign, restores;
+	bool is_foreign_bridge, may_restore;
 };
 
 static void settings_run_clear(struct settings_run *run)
@@ -55,15 +55,15 @@ static void settings_run_clear(struct settings_run *run)
 
 /* @entry: the container of the port @link; NULL for the bridge.  @text: is freed */
 static void add_link_row(const struct settings_run *run, const struct cache_entry *entry,
-			 bool hurts, char *text)
+			 bool is_harmful, char *text)
 {
-	json_t *rows = run->is_foreign ? run->report->left : run->report->repaired;
+	json_t *rows = run->is_foreign_bridge ? run->report->left_unchanged : run->report->repaired;
 
 	if (entry)
 		(void)reconcile_add_report_row(rows, entry, text, NULL);
 	else
 		reconcile_add_network_row(rows, run->net, "bridge", text);
-	if (!hurts && run->marks_harmless)
+	if (!is_harmful && run->marks_harmless)
 		(void)json_object_set_new(json_array_get(rows, json_array_size(rows) - 1),
 					  "harmless", json_true());
 	free(text);
@@ -84,9 +84,9 @@ static int read_port_state(const struct nlmsghdr *nlh, void *data)
 			mnl_attr_for_each_nested(setting, attr)
 				is_disabled |= mnl_attr_get_type(setting) == IFLA_BRPORT_STATE &&
 					       nl_attr_u8(setting) == BR_STATE_DISABLED;
-	for (size_t i = 0; is_disabled && ifi->ifi_flags & IFF_RUNNING && i < links->n; i++)
+	for (size_t i = 0; is_disabled && ifi->ifi_flags & IFF_RUNNING && i < links->count; i++)
 		if (links->list[i].index == ifi->ifi_index)
-			links->list[i].port |= PORT_DISABLED;
+			links->list[i].port_flags |= PORT_DISABLED;
 
 	return 0;
 }
@@ -109,7 +109,7 @@ static void put_forwarding_state(struct nl *nl, const struct link *port)
 static const struct cache_entry *find_port_attachment(const struct settings_run *run,
 						      const struct link *port)
 {
-	for (size_t i = 0; i < run->attachments->n; i++) {
+	for (size_t i = 0; i < run->attachments->count; i++) {
 		const struct cache_entry *entry = &run->attachments->entries[i];
 		struct owner owner;
 
@@ -154,7 +154,8 @@ static bool is_cut_off_by_flags(const struct settings_run *run, const struct lin
 
 	if (changed & (LINK_PORT_BCAST_FLOOD | (run->net->ipv6 ? LINK_PORT_MCAST_FLOOD : 0)))
 		return true;
-	if (!(changed & LINK_PORT_LOCKED) && port->port & (LINK_PORT_LEARNING | LINK_PORT_FLOOD))
+	if (!(changed & LINK_PORT_LOCKED) &&
+	    port->port_flags & (LINK_PORT_LEARNING | LINK_PORT_FLOOD))
 		return false;
 	req = nl_put(run->nl, RTM_GETNEIGH, NLM_F_DUMP, "list the FDB of %s", port->name);
 	*(struct ndmsg *)mnl_nlmsg_put_extra_header(req, sizeof(struct ndmsg)) =
@@ -170,11 +171,11 @@ static bool is_cut_off_by_flags(const struct settings_run *run, const struct lin
  */
 static int reconcile_port(const struct settings_run *run, struct link *port, struct err *e)
 {
-	const unsigned int changed = (port->port ^ PORT_DEFAULTS) & LINK_PORT_FORWARDING &
+	const unsigned int changed = (port->port_flags ^ PORT_DEFAULTS) & LINK_PORT_FORWARDING &
 				     ~port->port_unsupported;
-	const bool is_disabled = port->port & PORT_DISABLED && run->bridge.flags & IFF_UP;
+	const bool is_disabled = port->port_flags & PORT_DISABLED && run->bridge.flags & IFF_UP;
 	const bool has_other_mtu = port->mtu < run->mtu ||
-				   (port->mtu > run->mtu && !run->is_foreign);
+				   (port->mtu > run->mtu && !run->is_foreign_bridge);
 	const struct cache_entry *entry =
 		changed || is_disabled || has_other_mtu ? find_port_attachment(run, port) : NULL;
 	int r = 0;
@@ -185,7 +186,7 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 		add_link_row(run, entry, port->mtu < run->mtu,
 			     xasprintf("its bridge port %s has the MTU %u instead of %u",
 				       port->name, port->mtu, run->mtu));
-		if (run->restores)
+		if (run->may_restore)
 			r = network_mtu_set_port(run->nl, port, run->mtu, e);
 		port->mtu = run->mtu;
 	}
@@ -198,7 +199,7 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 	if (is_disabled)
 		add_link_row(run, entry, true,
 			     xasprintf("its bridge port %s is in the state disabled", port->name));
-	if (r < 0 || !run->restores || (!changed && !is_disabled))
+	if (r < 0 || !run->may_restore || (!changed && !is_disabled))
 		return r;
 	link_put_bridge_port_flags(run->nl, port->name, NULL, PORT_DEFAULTS, changed);
 	if (is_disabled)
@@ -216,36 +217,38 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 static int reconcile_bridge(const struct settings_run *run, struct err *e)
 {
 	const struct link *bridge = &run->bridge;
-	uint32_t least = run->mtu, most = least;
+	uint32_t min_mtu = run->mtu, max_mtu = min_mtu;
 	bool has_ports = false;
 	struct owner network;
 	int r = 0;
 
 	owner_init_attachment_tags(&network, run->net->name, "", "");
-	for (struct link *port = run->links.list; r == 0 && port < run->links.list + run->links.n;
-	     port++) {
+	for (struct link *port = run->links.list;
+	     r == 0 && port < run->links.list + run->links.count; port++) {
 		if (port->master != bridge->index)
 			continue;
 		has_ports = true;
 		if (port->group == network.group)
 			r = reconcile_port(run, port, e);
-		least = MIN(least, port->mtu);
-		most = MAX(most, port->mtu);
+		min_mtu = MIN(min_mtu, port->mtu);
+		max_mtu = MAX(max_mtu, port->mtu);
 	}
-	if (r < 0 || run->is_foreign || !has_ports)
+	if (r < 0 || run->is_foreign_bridge || !has_ports)
 		return r;
 	/* A smaller MTU makes the host fragment, or report it to the sender. */
-	if (bridge->mtu < least || bridge->mtu > most) {
+	if (bridge->mtu < min_mtu || bridge->mtu > max_mtu) {
 		add_link_row(run, NULL,
-			     bridge->mtu > most || (run->net->ipv6 && bridge->mtu < IPV6_MIN_MTU),
-			     xasprintf("it has the MTU %u instead of %u", bridge->mtu, least));
-		if (run->restores && (r = network_mtu_set_gateway(run->nl, bridge, least, e)) < 0)
+			     bridge->mtu > max_mtu ||
+				     (run->net->ipv6 && bridge->mtu < IPV6_MIN_MTU),
+			     xasprintf("it has the MTU %u instead of %u", bridge->mtu, min_mtu));
+		if (run->may_restore &&
+		    (r = network_mtu_set_gateway(run->nl, bridge, min_mtu, e)) < 0)
 			return r;
 	}
 	if (!(bridge->flags & IFF_NOARP))
 		return 0;
 	add_link_row(run, NULL, true, xstrdup("it has ARP off"));
-	if (!run->restores)
+	if (!run->may_restore)
 		return 0;
 	link_put_flags(run->nl, bridge->index, 0, IFF_NOARP);
 
@@ -258,7 +261,7 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 	bool is_used = false;
 	struct err why = { 0 };
 
-	for (size_t i = 0; i < run->attachments->n && !is_used; i++)
+	for (size_t i = 0; i < run->attachments->count && !is_used; i++)
 		is_used = strcmp(run->attachments->entries[i].network, net->name) == 0 &&
 			  attachment_find_origin(&run->attachments->entries[i]) != ORIGIN_OTHER;
 	if (!is_used || !net->link ||
@@ -268,9 +271,9 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 		return;
 	run->net = net;
 	run->mtu = (uint32_t)network_mtu_of_conflist(net->conf) ?: ETH_DATA_LEN;
-	run->is_foreign = !bridge_origin_is_heddle(
-		&(struct bridge_evidence){ .link = &run->bridge, .is_adopted = net->adopted });
-	run->restores = !run->is_foreign && run->report->how != REPAIR_DRY_RUN;
+	run->is_foreign_bridge = !bridge_origin_is_heddle(&(struct bridge_evidence){
+		.link = &run->bridge, .is_adopted = net->has_adopted_bridge });
+	run->may_restore = !run->is_foreign_bridge && run->report->mode != REPAIR_DRY_RUN;
 	if (reconcile_bridge(run, &why) < 0)
 		reconcile_add_network_row(run->report->failed, net, "bridge", why.msg);
 }
@@ -321,7 +324,7 @@ static void reconcile_tables(const struct settings_run *run)
 		json_t *row;
 		int r = 0;
 
-		if (run->report->how != REPAIR_DRY_RUN) {
+		if (run->report->mode != REPAIR_DRY_RUN) {
 			nft_begin_batch(&b, nft, 0);
 			nft_wake_table(&b, &table);
 			r = nft_commit(&b, &why);
@@ -351,7 +354,7 @@ int changed_settings_reconcile(const struct store *s, const struct cache *attach
 	put_bridge_header(nl_put(run.nl, RTM_GETLINK, NLM_F_DUMP, "list the bridge ports"), 0);
 	if ((r = nl_query(run.nl, read_port_state, &run.links, e)) < 0)
 		return r;
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		reconcile_network(&run, &s->networks[i]);
 	reconcile_tables(&run);
 

@@ -74,7 +74,7 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = *cache_entry_docker_id(entry) ? NULL
 								       : docker_endpoint_load(id);
-	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
+	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 
 	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||
 	    !dockerd_is_running())
@@ -83,33 +83,34 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 		return is_overdue(id) ? DOCKER_NAME_OVERDUE : DOCKER_NAME_OK;
 
 	/* The wait may have succeeded since @entry was read. */
-	return reload_unnamed_entry(env, entry, &now) ? DOCKER_NAME_LOST : DOCKER_NAME_OK;
+	return reload_unnamed_entry(env, entry, &current) ? DOCKER_NAME_LOST : DOCKER_NAME_OK;
 }
 
 static int repair_name(const struct host_paths *env, const struct cache_entry *entry,
 		       struct reconcile_report *report, struct err *e)
 {
-	static const char lost[] = "its Docker container's name was unknown";
+	static const char reason[] = "its Docker container's name was unknown";
 	AUTO_JSON json_t *request = json_pack("{s:s}", "EndpointID", entry->container_id);
-	AUTO(cache_entry_clear) struct cache_entry now = { 0 };
+	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 	AUTO_JSON json_t *response = NULL;
 
-	if (report->how == REPAIR_DRY_RUN)
-		return reconcile_add_report_row(report->repaired, entry, lost, e);
+	if (report->mode == REPAIR_DRY_RUN)
+		return reconcile_add_report_row(report->repaired, entry, reason, e);
 	if (dockerd_request(PLUGIN_SOCKET, "POST", DOCKER_NAMES_METHOD, request, DRIVER_TIMEOUT_MS,
 			    &response) < 0)
-		return reconcile_add_report_row(report->left, entry,
+		return reconcile_add_report_row(report->left_unchanged, entry,
 						"its Docker container's name is unknown, and "
 						"heddle-docker does not respond: start it",
 						e);
-	if (reload_unnamed_entry(env, entry, &now))
+	if (reload_unnamed_entry(env, entry, &current))
 		return reconcile_add_report_row(
-			report->left, entry,
+			report->left_unchanged, entry,
 			"it has no name, because dockerd lists no container "
 			"for it: restart the container, which interrupts its traffic",
 			e);
 
-	return now.network ? reconcile_add_report_row(report->repaired, &now, lost, e) : 0;
+	return current.network ? reconcile_add_report_row(report->repaired, &current, reason, e)
+			       : 0;
 }
 
 int docker_names_repair(const struct host_paths *env, struct reconcile_report *report,
@@ -118,7 +119,7 @@ int docker_names_repair(const struct host_paths *env, struct reconcile_report *r
 	AUTO(cache_clear) struct cache all = { 0 };
 	int r = dockerd_is_running() ? cache_load_attachments(env, NULL, NULL, &all, e) : 0;
 
-	for (size_t i = 0; i < all.n && r >= 0; i++)
+	for (size_t i = 0; i < all.count && r >= 0; i++)
 		if (docker_names_get_state(env, &all.entries[i]) == DOCKER_NAME_LOST)
 			r = repair_name(env, &all.entries[i], report, e);
 

@@ -32,7 +32,7 @@ static bool check_lacks_default_route(const struct store *store, const struct ca
 	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_list_all(nl, 0, &routes, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].dst.len == 0 && routes.list[i].table == RT_TABLE_MAIN)
 			return false;
 
@@ -55,7 +55,8 @@ void docker_route_warn_if_missing(const struct host_paths *env, const char *only
 	    store_load_skip_bridge_subnet(env, &store, NULL) < 0 ||
 	    cache_load_attachments(env, NULL, only_id, &all, NULL) < 0)
 		return;
-	for (const struct cache_entry *entry = all.entries; entry < all.entries + all.n; entry++) {
+	for (const struct cache_entry *entry = all.entries; entry < all.entries + all.count;
+	     entry++) {
 		const char *id = cache_entry_docker_id(entry), *name = container_name(entry);
 
 		if (!json_object_get(unchecked, id) || !check_lacks_default_route(&store, entry))

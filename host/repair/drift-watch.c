@@ -52,18 +52,20 @@
 #define NFT_GROUPS (1u << (NFNLGRP_NFTABLES - 1))
 
 struct drift_watch {
-	int rtnl, nft;	    /* netlink notification sockets */
-	struct nl *links;   /* to look up interfaces by index */
-	struct nl *ruleset; /* to look up the users of deleted chains */
-	uint32_t mark;	    /* that the ruleset set when it was last read */
-	bool all;
-	bool host;    /* only what belongs to no attachment may need a repair */
-	bool filters; /* rules or qdiscs that the fast path depends on have changed */
-	char names[NAMES_MAX][IFNAMSIZ];
-	size_t n_names;
-	char closed[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
-	size_t n_closed;
-	struct strlist lists; /* "allow_HASH_" of the networks that lost a part of their lists */
+	int rtnl_events, nft_events; /* netlink notification sockets */
+	struct nl *route_nl;	     /* to look up interfaces by index */
+	struct nl *nft_nl;	     /* to look up the users of deleted chains */
+	uint32_t mark;		     /* that the ruleset set when it was last read */
+	bool affects_all;
+	bool affects_host;    /* only what belongs to no attachment may need a repair */
+	bool filters_changed; /* rules or qdiscs that the fast path depends on have changed */
+	char drifted_links[NAMES_MAX][IFNAMSIZ];
+	size_t n_drifted_links;
+	char lost_port_ids[NAMES_MAX]
+			  [ID_SIZE]; /* ID prefixes of containers that lost a published port */
+	size_t n_lost_port_ids;
+	struct strlist
+		drifted_lists; /* "allow_HASH_" of the networks that lost a part of their lists */
 	/* Deleted or flushed, and not yet given to nft_deletion_is_harmless(). */
 	struct strlist inet_chains, other_objects;
 	struct addr_list subnets; /* the host's addresses that may be a network's gateway */
@@ -74,8 +76,8 @@ struct drift_watch {
 
 static bool is_link_affected_by_drift(const struct drift_watch *watch, const char *name)
 {
-	for (size_t i = 0; i < watch->n_names; i++)
-		if (strcmp(watch->names[i], name) == 0)
+	for (size_t i = 0; i < watch->n_drifted_links; i++)
+		if (strcmp(watch->drifted_links[i], name) == 0)
 			return true;
 
 	return false;
@@ -83,30 +85,30 @@ static bool is_link_affected_by_drift(const struct drift_watch *watch, const cha
 
 static void record_drifted_link(struct drift_watch *watch, const char *name)
 {
-	if (watch->all || is_link_affected_by_drift(watch, name) || del_marker_exists(name))
+	if (watch->affects_all || is_link_affected_by_drift(watch, name) || del_marker_exists(name))
 		return;
-	if (watch->n_names == NAMES_MAX)
-		watch->all = true;
+	if (watch->n_drifted_links == NAMES_MAX)
+		watch->affects_all = true;
 	else
-		strncpy(watch->names[watch->n_names++], name, IFNAMSIZ - 1);
+		strncpy(watch->drifted_links[watch->n_drifted_links++], name, IFNAMSIZ - 1);
 }
 
 bool drift_affects_all_attachments(const struct drift_watch *watch)
 {
-	return watch->all;
+	return watch->affects_all;
 }
 
 bool drift_affects_lists(const struct drift_watch *watch)
 {
-	return watch->lists.n > 0;
+	return watch->drifted_lists.count > 0;
 }
 
 void drift_watch_reset(struct drift_watch *watch)
 {
-	watch->all = watch->host = watch->filters = false;
-	strlist_clear(&watch->lists);
-	watch->n_names = watch->n_closed = 0;
-	memset(watch->names, 0, sizeof(watch->names));
+	watch->affects_all = watch->affects_host = watch->filters_changed = false;
+	strlist_clear(&watch->drifted_lists);
+	watch->n_drifted_links = watch->n_lost_port_ids = 0;
+	memset(watch->drifted_links, 0, sizeof(watch->drifted_links));
 }
 
 /* ---- rtnetlink ------------------------------------------------------------------------ */
@@ -156,7 +158,7 @@ static void record_drifted_ifindex(struct drift_watch *watch, int index, bool is
 {
 	struct link link;
 
-	if (index <= 0 || link_get_by_index(watch->links, index, &link, NULL) < 0)
+	if (index <= 0 || link_get_by_index(watch->route_nl, index, &link, NULL) < 0)
 		return;
 	if (!is_route || strcmp(link.kind, "bridge") == 0 || is_heddle_ifname(link.name))
 		record_drifted_link(watch, link.name);
@@ -197,17 +199,18 @@ static bool may_be_gateway(uint8_t family, uint8_t prefix_len, uint8_t scope)
 	return prefix_len < ip_bits(family) && scope < RT_SCOPE_LINK;
 }
 
-static void record_if_diverted(struct drift_watch *watch, const struct addr *own)
+static void record_if_diverted(struct drift_watch *watch, const struct addr *host_addr)
 {
 	struct rule rule;
 
-	if (fib_rule_find_diverting(watch->links, own->index, &own->net, &rule, NULL) > 0)
-		record_drifted_ifindex(watch, own->index, false);
+	if (fib_rule_find_diverting(watch->route_nl, host_addr->index, &host_addr->net, &rule,
+				    NULL) > 0)
+		record_drifted_ifindex(watch, host_addr->index, false);
 }
 
 static bool has_address(const struct addr_list *list, const struct addr *addr)
 {
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		if (list->list[i].index == addr->index &&
 		    ip_net_same(&list->list[i].net, &addr->net))
 			return true;
@@ -224,19 +227,19 @@ static void update_watched_subnets(struct drift_watch *watch)
 	size_t n = 0;
 
 	*all = (struct addr_list){ 0 };
-	watch->subnets_changed = addr_list_all(watch->links, 0, all, NULL) < 0;
-	nets = xcalloc(all->n + 1, sizeof(*nets));
-	for (size_t i = 0; i < all->n; i++) {
-		const struct addr own = all->list[i];
+	watch->subnets_changed = addr_list_all(watch->route_nl, 0, all, NULL) < 0;
+	nets = xcalloc(all->count + 1, sizeof(*nets));
+	for (size_t i = 0; i < all->count; i++) {
+		const struct addr host_addr = all->list[i];
 
-		if (!may_be_gateway(own.net.addr.family, own.net.len, own.scope))
+		if (!may_be_gateway(host_addr.net.addr.family, host_addr.net.len, host_addr.scope))
 			continue;
-		nets[n] = own.net;
-		all->list[n++] = own;
+		nets[n] = host_addr.net;
+		all->list[n++] = host_addr;
 	}
-	all->n = n;
-	route_events_set_filter(watch->rtnl, nets, n);
-	for (size_t i = 0; i < n && !watch->all; i++)
+	all->count = n;
+	route_events_set_filter(watch->rtnl_events, nets, n);
+	for (size_t i = 0; i < n && !watch->affects_all; i++)
 		if (!has_address(&former, &all->list[i]))
 			record_if_diverted(watch, &all->list[i]);
 }
@@ -246,8 +249,9 @@ static void handle_new_default_route(struct drift_watch *watch)
 {
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 
-	if (fib_rule_list_all(watch->links, &rules, NULL) == 0)
-		watch->all |= reply_routing_has_vpn_exemption(watch->links, &rules, NULL) > 0;
+	if (fib_rule_list_all(watch->route_nl, &rules, NULL) == 0)
+		watch->affects_all |=
+			reply_routing_has_vpn_exemption(watch->route_nl, &rules, NULL) > 0;
 }
 
 /* A route to a part of a subnet takes the traffic of only some containers, which their CHECK finds. */
@@ -255,19 +259,19 @@ static void handle_policy_route_event(struct drift_watch *watch, const struct nl
 {
 	struct ip_net dst;
 
-	if (watch->all || !route_event_is_in_policy_table(nlh, &dst))
+	if (watch->affects_all || !route_event_is_in_policy_table(nlh, &dst))
 		return;
 	if (nlh->nlmsg_type == RTM_NEWROUTE && dst.len == 0)
 		handle_new_default_route(watch);
-	for (size_t i = 0; i < watch->subnets.n; i++) {
-		const struct addr *own = &watch->subnets.list[i];
+	for (size_t i = 0; i < watch->subnets.count; i++) {
+		const struct addr *host_addr = &watch->subnets.list[i];
 
-		if (!ip_net_overlaps(&own->net, &dst))
+		if (!ip_net_overlaps(&host_addr->net, &dst))
 			continue;
-		if (dst.len > own->net.len)
-			record_drifted_ifindex(watch, own->index, true);
+		if (dst.len > host_addr->net.len)
+			record_drifted_ifindex(watch, host_addr->index, true);
 		else
-			record_if_diverted(watch, own);
+			record_if_diverted(watch, host_addr);
 	}
 }
 
@@ -294,7 +298,7 @@ static void handle_netconf_event(struct drift_watch *watch, const struct nlmsghd
 {
 	const struct nlattr *attr;
 	int index = 0, forwards = 1;
-	bool filters = false, others = false;
+	bool has_rp_filter = false, has_forwarding = false;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct netconfmsg))
 		return;
@@ -303,12 +307,12 @@ static void handle_netconf_event(struct drift_watch *watch, const struct nlmsghd
 			index = (int)nl_attr_u32(attr);
 		else if (mnl_attr_get_type(attr) == NETCONFA_FORWARDING)
 			forwards = (int)nl_attr_u32(attr);
-		filters |= mnl_attr_get_type(attr) == NETCONFA_RP_FILTER;
-		others |= mnl_attr_get_type(attr) == NETCONFA_FORWARDING;
+		has_rp_filter |= mnl_attr_get_type(attr) == NETCONFA_RP_FILTER;
+		has_forwarding |= mnl_attr_get_type(attr) == NETCONFA_FORWARDING;
 	}
-	if (forwards && (!filters || others))
+	if (forwards && (!has_rp_filter || has_forwarding))
 		return;
-	watch->all |= index == NETCONFA_IFINDEX_ALL;
+	watch->affects_all |= index == NETCONFA_IFINDEX_ALL;
 	record_drifted_ifindex(watch, index, true);
 }
 
@@ -326,8 +330,8 @@ static void handle_fib_rule_event(struct drift_watch *watch, const struct nlmsgh
 	mnl_attr_for_each(attr, nlh, sizeof(struct fib_rule_hdr))
 		is_ours |= mnl_attr_get_type(attr) == FRA_PROTOCOL &&
 			   mnl_attr_get_u8(attr) == RULE_PROTOCOL;
-	watch->all |= is_ours == (nlh->nlmsg_type == RTM_DELRULE);
-	for (size_t i = 0; !is_ours && !watch->all && i < watch->subnets.n; i++)
+	watch->affects_all |= is_ours == (nlh->nlmsg_type == RTM_DELRULE);
+	for (size_t i = 0; !is_ours && !watch->affects_all && i < watch->subnets.count; i++)
 		record_if_diverted(watch, &watch->subnets.list[i]);
 }
 
@@ -335,7 +339,7 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 {
 	struct drift_watch *watch = data;
 
-	watch->filters |= fastpath_is_filter_event(nlh);
+	watch->filters_changed |= fastpath_is_filter_event(nlh);
 	switch (nlh->nlmsg_type) {
 	case RTM_NEWLINK:
 	case RTM_DELLINK:
@@ -370,10 +374,10 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 
 static void record_name(struct drift_watch *watch, struct strlist *names, const char *name)
 {
-	if (watch->all || strlist_has(names, name))
+	if (watch->affects_all || strlist_has(names, name))
 		return;
-	if (names->n == NAMES_MAX)
-		watch->all = true;
+	if (names->count == NAMES_MAX)
+		watch->affects_all = true;
 	else
 		strlist_add(names, name);
 }
@@ -383,7 +387,7 @@ static void record_drifted_lists(struct drift_watch *watch, const char *text)
 {
 	AUTO_FREE char *prefix = xstrndup(text, allow_bridge_measure_prefix(text));
 
-	record_name(watch, &watch->lists, prefix);
+	record_name(watch, &watch->drifted_lists, prefix);
 }
 
 /* Records that our chain or set @name, or a rule of that chain, was deleted. */
@@ -405,19 +409,20 @@ static void classify_shared_deletions(struct drift_watch *watch)
 {
 	const uint32_t former_mark = watch->mark;
 
-	if (watch->inet_chains.n + watch->other_objects.n == 0 && !watch->all)
+	if (watch->inet_chains.count + watch->other_objects.count == 0 && !watch->affects_all)
 		return;
 	/* Chains that were recreated with another mark are complete, but other rules must follow them. */
-	if (ruleset_get_mark(watch->ruleset, 0, &watch->mark, NULL) < 0 ||
+	if (ruleset_get_mark(watch->nft_nl, 0, &watch->mark, NULL) < 0 ||
 	    watch->mark != former_mark)
-		watch->all = true;
-	for (size_t i = 0; i < watch->inet_chains.n && !watch->all; i++)
-		watch->all =
-			!nft_deletion_is_harmless(watch->ruleset, watch->inet_chains.v[i], true);
-	for (size_t i = 0; i < watch->other_objects.n && !watch->all; i++)
-		watch->all =
-			!nft_deletion_is_harmless(watch->ruleset, watch->other_objects.v[i], false);
-	watch->host = true;
+		watch->affects_all = true;
+	for (size_t i = 0; i < watch->inet_chains.count && !watch->affects_all; i++)
+		watch->affects_all =
+			!nft_deletion_is_harmless(watch->nft_nl, watch->inet_chains.items[i], true);
+	for (size_t i = 0; i < watch->other_objects.count && !watch->affects_all; i++)
+		watch->affects_all = !nft_deletion_is_harmless(watch->nft_nl,
+							       watch->other_objects.items[i],
+							       false);
+	watch->affects_host = true;
 	strlist_clear(&watch->inet_chains);
 	strlist_clear(&watch->other_objects);
 }
@@ -425,33 +430,33 @@ static void classify_shared_deletions(struct drift_watch *watch)
 struct deleted_elements {
 	struct drift_watch *watch;
 	const char *set;
-	bool published;
+	bool is_published_set;
 };
 
 /* Records a deleted set element.  One without an owner tag is ignored if a DEL has just run. */
 static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 {
-	const struct deleted_elements *all = data;
-	struct drift_watch *watch = all->watch;
+	const struct deleted_elements *deleted = data;
+	struct drift_watch *watch = deleted->watch;
 	const char *id = strchr(owner_tag_description(elem->comment), ' ');
 	char name[IFNAMSIZ];
 
 	if (allow_bridge_measure_prefix(elem->comment) > 0)
 		record_drifted_lists(watch, elem->comment);
-	else if (!*elem->comment && allow_bridge_measure_prefix(all->set) > 0)
-		record_drifted_lists(watch, all->set);
+	else if (!*elem->comment && allow_bridge_measure_prefix(deleted->set) > 0)
+		record_drifted_lists(watch, deleted->set);
 	else if (!*elem->comment)
-		watch->all |= !del_ran_recently();
+		watch->affects_all |= !del_ran_recently();
 	else if (owner_tag_to_ifname(elem->comment, strlen(elem->comment), name))
 		record_drifted_link(watch, name);
-	if (!all->published || !id)
+	if (!deleted->is_published_set || !id)
 		return 0;
 
 	/* The names in the owner tag are "network id ifname". */
-	if (watch->n_closed == NAMES_MAX)
-		watch->all = true;
+	if (watch->n_lost_port_ids == NAMES_MAX)
+		watch->affects_all = true;
 	else
-		snprintf(watch->closed[watch->n_closed++], ID_SIZE, "%.*s",
+		snprintf(watch->lost_port_ids[watch->n_lost_port_ids++], ID_SIZE, "%.*s",
 			 (int)strcspn(id + 1, " "), id + 1);
 
 	return 0;
@@ -468,8 +473,8 @@ static void handle_element_deletion(struct drift_watch *watch, const struct nlms
 	const char *set = get_string_attr(nlh, sizeof(struct nfgenmsg), NFTA_SET_ELEM_LIST_SET);
 	struct deleted_elements elems = { .watch = watch, .set = set };
 
-	elems.published = strcmp(set, ruleset_published4.name) == 0 ||
-			  strcmp(set, ruleset_published6.name) == 0;
+	elems.is_published_set = strcmp(set, ruleset_published4.name) == 0 ||
+				 strcmp(set, ruleset_published6.name) == 0;
 	if (strcmp(set, ruleset_established_cache.name) != 0 && !is_name_set(set))
 		(void)nft_parse_elem_message(nlh, handle_deleted_set_element, &elems);
 }
@@ -491,7 +496,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	if (NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < header)
 		return;
-	watch->filters |= fastpath_is_filter_event(nlh);
+	watch->filters_changed |= fastpath_is_filter_event(nlh);
 	/* The first attribute of all of these is the table's name. */
 	table = get_string_attr(nlh, header, NFTA_TABLE_NAME);
 	chain = get_string_attr(nlh, header,
@@ -508,16 +513,16 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 		break;
 	case NFT_MSG_NEWCHAIN:
 		/* firewalld has started or reloaded, and forgotten the sources of its zones. */
-		watch->all |= (strcmp(table, firewalld_forward_chain.table->name) == 0 &&
-			       strcmp(chain, firewalld_forward_chain.name) == 0) ||
-			      (is_filter && is_shared);
+		watch->affects_all |= (strcmp(table, firewalld_forward_chain.table->name) == 0 &&
+				       strcmp(chain, firewalld_forward_chain.name) == 0) ||
+				      (is_filter && is_shared);
 		break;
 	case NFT_MSG_NEWRULE:
 		/* Our rule may have to move behind the new one (lib/firewall/coexist/firewall-coexist.h). */
-		watch->all |= is_filter && is_shared;
+		watch->affects_all |= is_filter && is_shared;
 		break;
 	case NFT_MSG_DELTABLE:
-		watch->all |= is_ours;
+		watch->affects_all |= is_ours;
 		break;
 	case NFT_MSG_DELSET:
 		if (is_ours)
@@ -529,8 +534,8 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 		if (is_ours)
 			record_deleted_object(watch, chain, message->nfgen_family == NFPROTO_INET);
 		/* Other CNI plugins create their CNI-* chains with iptables. */
-		watch->all |= (is_filter || strcmp(table, "nat") == 0) &&
-			      (is_shared || strncmp(chain, "CNI-", 4) == 0);
+		watch->affects_all |= (is_filter || strcmp(table, "nat") == 0) &&
+				      (is_shared || strncmp(chain, "CNI-", 4) == 0);
 		break;
 	default:
 		break;
@@ -541,34 +546,35 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 
 void drift_watch_get_fds(const struct drift_watch *watch, struct pollfd ret[DRIFT_WATCH_N_FDS])
 {
-	ret[0] = (struct pollfd){ .fd = watch->rtnl, .events = POLLIN };
-	ret[1] = (struct pollfd){ .fd = watch->nft, .events = POLLIN };
+	ret[0] = (struct pollfd){ .fd = watch->rtnl_events, .events = POLLIN };
+	ret[1] = (struct pollfd){ .fd = watch->nft_events, .events = POLLIN };
 }
 
 bool drift_watch_read_events(struct drift_watch *watch)
 {
-	const int changes = nl_drain_events(watch->rtnl, handle_rtnetlink_event, watch);
+	const int changes = nl_drain_events(watch->rtnl_events, handle_rtnetlink_event, watch);
 
-	if (nl_drain_events(watch->nft, handle_nftables_event, watch) < 0 || changes < 0)
-		watch->all = true;
+	if (nl_drain_events(watch->nft_events, handle_nftables_event, watch) < 0 || changes < 0)
+		watch->affects_all = true;
 	classify_shared_deletions(watch);
 	if (watch->subnets_changed || changes < 0)
 		update_watched_subnets(watch);
-	watch->filters = watch->filters && fastpath_is_in_use();
+	watch->filters_changed = watch->filters_changed && fastpath_is_in_use();
 
-	return watch->all || watch->host || watch->filters || watch->lists.n > 0 ||
-	       watch->n_names > 0 || watch->n_closed > 0;
+	return watch->affects_all || watch->affects_host || watch->filters_changed ||
+	       watch->drifted_lists.count > 0 || watch->n_drifted_links > 0 ||
+	       watch->n_lost_port_ids > 0;
 }
 
 void drift_watch_closep(struct drift_watch **watch)
 {
 	if (!*watch)
 		return;
-	cleanup_fd(&(*watch)->rtnl);
-	cleanup_fd(&(*watch)->nft);
-	nl_close((*watch)->links);
-	nl_close((*watch)->ruleset);
-	strlist_clear(&(*watch)->lists);
+	cleanup_fd(&(*watch)->rtnl_events);
+	cleanup_fd(&(*watch)->nft_events);
+	nl_close((*watch)->route_nl);
+	nl_close((*watch)->nft_nl);
+	strlist_clear(&(*watch)->drifted_lists);
 	addr_list_clear(&(*watch)->subnets);
 	free(*watch);
 }
@@ -578,15 +584,15 @@ int drift_watch_open(struct drift_watch **ret, struct err *e)
 	AUTO(drift_watch_closep) struct drift_watch *watch = xcalloc(1, sizeof(*watch));
 	int r;
 
-	watch->all = true;
-	watch->rtnl = nl_subscribe(NETLINK_ROUTE, RTNL_GROUPS);
-	watch->nft = nl_subscribe(NETLINK_NETFILTER, NFT_GROUPS);
-	if (watch->rtnl < 0 || watch->nft < 0)
-		return err_sys(e, watch->rtnl < 0 ? -watch->rtnl : -watch->nft,
+	watch->affects_all = true;
+	watch->rtnl_events = nl_subscribe(NETLINK_ROUTE, RTNL_GROUPS);
+	watch->nft_events = nl_subscribe(NETLINK_NETFILTER, NFT_GROUPS);
+	if (watch->rtnl_events < 0 || watch->nft_events < 0)
+		return err_sys(e, watch->rtnl_events < 0 ? -watch->rtnl_events : -watch->nft_events,
 			       "listen to the kernel's notifications");
-	r = nl_open(NETLINK_ROUTE, &watch->links, e);
+	r = nl_open(NETLINK_ROUTE, &watch->route_nl, e);
 	if (r == 0)
-		r = nl_open(NETLINK_NETFILTER, &watch->ruleset, e);
+		r = nl_open(NETLINK_NETFILTER, &watch->nft_nl, e);
 	if (r < 0)
 		return r;
 	update_watched_subnets(watch);
@@ -611,7 +617,7 @@ static bool are_lists_affected(const struct drift_watch *watch, const char *netw
 {
 	char prefix[ALLOW_OBJECT_STRLEN];
 
-	return strlist_has(&watch->lists, allow_object_name(network, "", prefix));
+	return strlist_has(&watch->drifted_lists, allow_object_name(network, "", prefix));
 }
 
 bool drift_affects_attachment(const struct drift_watch *watch, const struct cache_entry *entry)
@@ -625,12 +631,13 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 	if (del_marker_exists(owner.host_ifname))
 		return false;
 	owner_init_attachment_tags(&shared, entry->network, "", "");
-	if (watch->all || is_link_affected_by_drift(watch, owner.host_ifname) ||
+	if (watch->affects_all || is_link_affected_by_drift(watch, owner.host_ifname) ||
 	    is_link_affected_by_drift(watch, shared.host_ifname) ||
 	    are_lists_affected(watch, entry->network))
 		return true;
-	for (i = 0; publishes && i < watch->n_closed; i++)
-		if (strncmp(watch->closed[i], entry->container_id, strlen(watch->closed[i])) == 0)
+	for (i = 0; publishes && i < watch->n_lost_port_ids; i++)
+		if (strncmp(watch->lost_port_ids[i], entry->container_id,
+			    strlen(watch->lost_port_ids[i])) == 0)
 			return true;
 	json_array_foreach(json_object_get(entry->conf, "plugins"), i, plugin) {
 		const char *master = json_string_value(json_object_get(plugin, "master"));

@@ -39,9 +39,9 @@ struct connection_end {
 
 struct connection {
 	struct connection_end client, server; /* the server after DNAT */
-	struct ip_addr dialled;		      /* the destination before DNAT */
+	struct ip_addr orig_dst;	      /* the destination before DNAT */
 	uint8_t proto;
-	uint16_t port, dialled_port;
+	uint16_t port, orig_dport;
 	bool is_dnat;
 };
 
@@ -55,7 +55,7 @@ struct connection_search {
 	const struct network *net;
 	struct policy policy;
 	struct enforced_lists lists;
-	struct addr_list local;
+	struct addr_list host_addrs;
 	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
 	struct conntrack_delete_queue to_delete;
 	int n_open; /* of these */
@@ -118,16 +118,15 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 
 	if (c->client.kind == END_NETWORK && c->server.kind != END_NETWORK)
 		return enforced_lists_forbid_egress(&s->lists, &c->client.addr,
-						    (struct allow_flow){ c->dialled, c->proto,
-									 c->dialled_port },
+						    (struct allow_flow){ c->orig_dst, c->proto,
+									 c->orig_dport },
 						    c->is_dnat);
 
 	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
 	       c->client.kind != END_HOST && c->client.kind != END_LAN &&
-	       enforced_lists_forbid_ingress(&s->lists, c->is_dnat ? &c->dialled : NULL,
+	       enforced_lists_forbid_ingress(&s->lists, c->is_dnat ? &c->orig_dst : NULL,
 					     (struct allow_flow){ c->client.addr, c->proto,
-								  knows_port ? c->dialled_port
-									     : 0 });
+								  knows_port ? c->orig_dport : 0 });
 }
 
 /* ---- conntrack --------------------------------------------------------------------------------- */
@@ -136,8 +135,8 @@ static bool is_on_lan_bridge(const struct connection_search *s, const struct net
 {
 	char ifname[IFNAMSIZ];
 
-	for (size_t i = 0; net->link && i < s->lan_bridges.n; i++)
-		if (strcmp((const char *)s->lan_bridges.list[i].key.b,
+	for (size_t i = 0; net->link && i < s->lan_bridges.count; i++)
+		if (strcmp((const char *)s->lan_bridges.list[i].key.bytes,
 			   network_gateway_ifname(net, ifname)) == 0)
 			return true;
 
@@ -159,11 +158,12 @@ static bool is_container_of(const struct connection_search *s, const struct netw
 		return true;
 	key = nft_build_key(set, ip, network_gateway_ifname(net, ifname));
 	owner_init_network(&owner, net->name);
-	for (size_t i = 0; i < s->admitted.n; i++) {
-		const struct owned_element *el = &s->admitted.list[i];
+	for (size_t i = 0; i < s->admitted.count; i++) {
+		const struct owned_element *element = &s->admitted.list[i];
 
-		if (nft_value_equal(&el->key, &key))
-			return owner_tag_matches_network(&owner, el->tag, strlen(el->tag));
+		if (nft_value_equal(&element->key, &key))
+			return owner_tag_matches_network(&owner, element->tag,
+							 strlen(element->tag));
 	}
 
 	return false;
@@ -181,7 +181,7 @@ static int find_container_addresses(struct nl *nft, struct connection_search *s,
 	const struct element_filter any = { .match = matches_any_tag };
 	const int r = owned_elements_find(nft, bridges, any, &s->lan_bridges, e);
 
-	if (r < 0 || (s->lan_bridges.n == 0 && !s->policy.firewall.icc_except))
+	if (r < 0 || (s->lan_bridges.count == 0 && !s->policy.firewall.icc_except))
 		return r;
 
 	return owned_elements_find(nft, admitted, any, &s->admitted, e);
@@ -191,7 +191,7 @@ static struct ip_addr get_admitted_address(const struct owned_element *element)
 {
 	struct ip_addr ip = { .family = element->set == &ruleset_admitted4 ? AF_INET : AF_INET6 };
 
-	memcpy(ip.b, element->key.b, ip_size(ip.family));
+	memcpy(ip.bytes, element->key.bytes, ip_size(ip.family));
 
 	return ip;
 }
@@ -201,13 +201,13 @@ static bool is_icc_exempt(const struct connection_search *s, const struct ip_add
 {
 	const char *owner = NULL;
 
-	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->admitted.n; i++) {
+	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->admitted.count; i++) {
 		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
 
 		if (ip_equal(&admitted, ip))
 			owner = s->admitted.list[i].tag;
 	}
-	for (size_t i = 0; owner && i < s->admitted.n; i++) {
+	for (size_t i = 0; owner && i < s->admitted.count; i++) {
 		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
 
 		if (strncmp(s->admitted.list[i].tag, owner, OWNER_KEY_LEN) == 0 &&
@@ -225,12 +225,13 @@ static struct connection_end classify_end(const struct connection_search *s,
 
 	if (ip_is_loopback(ip))
 		return end;
-	for (const struct addr *own = s->local.list; own < s->local.list + s->local.n; own++)
-		if (ip_equal(&own->net.addr, ip))
+	for (const struct addr *host_addr = s->host_addrs.list;
+	     host_addr < s->host_addrs.list + s->host_addrs.count; host_addr++)
+		if (ip_equal(&host_addr->net.addr, ip))
 			return end;
 	end.kind = is_container_of(s, s->net, ip) ? END_NETWORK : END_OUTSIDE;
 	end.is_icc_exempt = end.kind == END_NETWORK && is_icc_exempt(s, ip);
-	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n; i++) {
+	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n_networks; i++) {
 		const struct network *other = &s->store->networks[i];
 		struct firewall_conf firewall;
 
@@ -256,21 +257,21 @@ static struct connection_end classify_end(const struct connection_search *s,
 static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 {
 	struct connection_search *s = data;
-	struct conntrack_entry f;
+	struct conntrack_entry entry;
 	struct connection c;
 
-	conntrack_parse_entry(nlh, &f);
-	c = (struct connection){ .client = classify_end(s, &f.orig.src),
-				 .server = classify_end(s, &f.reply.src),
-				 .dialled = f.orig.dst,
-				 .proto = f.orig.proto,
-				 .port = f.reply.sport,
-				 .dialled_port = f.orig.dport,
-				 .is_dnat = f.status & IPS_DST_NAT };
+	conntrack_parse_entry(nlh, &entry);
+	c = (struct connection){ .client = classify_end(s, &entry.orig.src),
+				 .server = classify_end(s, &entry.reply.src),
+				 .orig_dst = entry.orig.dst,
+				 .proto = entry.orig.proto,
+				 .port = entry.reply.sport,
+				 .orig_dport = entry.orig.dport,
+				 .is_dnat = entry.status & IPS_DST_NAT };
 	if ((c.client.kind == END_NETWORK || c.server.kind == END_NETWORK) &&
 	    (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c))) {
-		conntrack_queue_delete(&s->to_delete, &f);
-		s->n_open += !f.is_closed;
+		conntrack_queue_delete(&s->to_delete, &entry);
+		s->n_open += !entry.is_closed;
 	}
 
 	return 0;
@@ -279,7 +280,7 @@ static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 static void connection_search_clear(struct connection_search *s)
 {
 	enforced_lists_clear(&s->lists);
-	addr_list_clear(&s->local);
+	addr_list_clear(&s->host_addrs);
 	owned_elements_clear(&s->lan_bridges);
 	owned_elements_clear(&s->admitted);
 	free(s->to_delete.list);
@@ -316,14 +317,14 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	if (!search.policy.firewall.exists || conntrack_is_empty())
 		return 0;
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = addr_list_all(route, 0, &search.local, e)) < 0 ||
+	    (r = addr_list_all(route, 0, &search.host_addrs, e)) < 0 ||
 	    (r = enforced_lists_init(&search.lists, net, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0 ||
 	    (r = find_container_addresses(ct, &search, e)) < 0)
 		return r;
 	conntrack_put_dump(ct);
 	r = nl_query(ct, queue_if_forbidden, &search, e);
-	if (r == 0 && search.to_delete.n > 0)
+	if (r == 0 && search.to_delete.count > 0)
 		r = conntrack_delete_queued(ct, &search.to_delete, e);
 
 	return r < 0 ? err_wrap(e, r, "end the connections that are now forbidden") : search.n_open;

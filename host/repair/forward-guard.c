@@ -38,7 +38,7 @@ static bool is_host_new_to_containers(const struct host_paths *env)
 
 	if (sysctl_equals("1", "net/ipv4/ip_forward") ||
 	    sysctl_equals("1", "net/ipv6/conf/all/forwarding") ||
-	    cache_load_attachments(env, NULL, NULL, &c, NULL) < 0 || c.n > 0)
+	    cache_load_attachments(env, NULL, NULL, &c, NULL) < 0 || c.count > 0)
 		return false;
 
 	/* Plugins make a directory for each network, and leave it there. */
@@ -55,11 +55,11 @@ int forward_guard_save_policy(const struct host_paths *env, struct err *e)
 	AUTO_FREE char *temp = xasprintf("%s.new", path);
 	const char *text = is_host_new_to_containers(env) ? "containers\n" : "all\n";
 	const struct file_new f = { .name = path,
-				    .temp = temp,
+				    .temp_name = temp,
 				    .bytes = text,
 				    .len = strlen(text),
 				    .mode = 0644,
-				    .is_first = true };
+				    .no_replace = true };
 	int r = file_make_dirs(env->state_dir, 0755);
 
 	if (r == 0)

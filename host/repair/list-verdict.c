@@ -27,8 +27,8 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	if (!l->lists[ALLOW_EGRESS].is_set &&
 	    !allow_list_has_kind(&l->lists[ALLOW_INGRESS], ALLOW_DEV))
 		return 0;
-	l->bridge = net->link ? (int)if_nametoindex(net->link) : 0;
-	if ((r = nl_open(NETLINK_ROUTE, &l->route, e)) < 0 ||
+	l->bridge_index = net->link ? (int)if_nametoindex(net->link) : 0;
+	if ((r = nl_open(NETLINK_ROUTE, &l->route_nl, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)
 		return r;
 
@@ -40,7 +40,7 @@ void enforced_lists_clear(struct enforced_lists *l)
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_list_clear(&l->lists[d]);
 	address_record_clear(&l->addresses);
-	nl_closep(&l->route);
+	nl_closep(&l->route_nl);
 	nl_closep(&l->nft);
 }
 
@@ -69,15 +69,15 @@ static int parse_device(const struct nlmsghdr *nlh, void *device)
 static void find_device_for_client(const struct enforced_lists *l, const struct ip_addr *client,
 				   struct allow_flow *f)
 {
-	struct nlmsghdr *req = nl_put(l->route, RTM_GETROUTE, 0, "look up a container's route");
+	struct nlmsghdr *req = nl_put(l->route_nl, RTM_GETROUTE, 0, "look up a container's route");
 	struct rtmsg *rtm = mnl_nlmsg_put_extra_header(req, sizeof(*rtm));
 
 	rtm->rtm_family = client->family;
 	rtm->rtm_dst_len = rtm->rtm_src_len = ip_bits(client->family);
-	mnl_attr_put(req, RTA_DST, ip_size(client->family), f->peer.b);
-	mnl_attr_put(req, RTA_SRC, ip_size(client->family), client->b);
-	mnl_attr_put_u32(req, RTA_IIF, (uint32_t)l->bridge);
-	(void)nl_query(l->route, parse_device, f->device, NULL);
+	mnl_attr_put(req, RTA_DST, ip_size(client->family), f->peer.bytes);
+	mnl_attr_put(req, RTA_SRC, ip_size(client->family), client->bytes);
+	mnl_attr_put_u32(req, RTA_IIF, (uint32_t)l->bridge_index);
+	(void)nl_query(l->route_nl, parse_device, f->device, NULL);
 }
 
 bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct ip_addr *client,
@@ -87,8 +87,9 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 
 	if (!list->is_set || is_dns_query(&flow))
 		return false;
-	allow_flow_locate(l->route, &flow, is_dnat);
-	if (l->bridge && flow.place != ALLOW_PLACE_HOST && allow_list_has_kind(list, ALLOW_DEV))
+	allow_flow_locate(l->route_nl, &flow, is_dnat);
+	if (l->bridge_index && flow.peer_location != ALLOW_PLACE_HOST &&
+	    allow_list_has_kind(list, ALLOW_DEV))
 		find_device_for_client(l, client, &flow);
 
 	return !allow_list_permits(list, &flow) &&
@@ -104,16 +105,16 @@ static bool is_mesh_address(const struct ip_addr *ip)
 	       ip_net_contains(&mesh, ip);
 }
 
-bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *dialled,
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *orig_dst,
 				   struct allow_flow flow)
 {
 	const struct allow_list *current = &l->lists[ALLOW_INGRESS];
 	const bool knows_port = flow.port != 0;
 
-	allow_flow_locate_client(l->route, current, dialled, &flow);
+	allow_flow_locate_client(l->route_nl, current, orig_dst, &flow);
 	if (allow_list_permits(current, &flow) || is_mesh_address(&flow.peer))
 		return false;
-	for (size_t i = 0; !knows_port && i < current->n; i++) {
+	for (size_t i = 0; !knows_port && i < current->count; i++) {
 		flow.port = current->entries[i].first_port;
 		if (allow_list_permits(current, &flow))
 			return false;

@@ -14,8 +14,8 @@ struct enforced_lists {
 	const char *network;
 	struct allow_list lists[2]; /* by enum allow_direction; not set in audit mode */
 	struct address_record addresses;
-	int bridge;		/* its index; 0: missing */
-	struct nl *route, *nft; /* of its own, because the caller is in the middle of a dump */
+	int bridge_index;	   /* its index; 0: missing */
+	struct nl *route_nl, *nft; /* of its own, because the caller is in the middle of a dump */
 };
 
 /* @net is borrowed.  Return: 0 or a negative errno; either way enforced_lists_clear() frees @l. */
@@ -32,9 +32,9 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 /*
  * For a connection to a container from anything but the network and this host.  @flow.port: 0 if
  * another node has translated the published port; then only a client without any entry is forbidden.
- * @dialled: as for allow_flow_locate_client().
+ * @orig_dst: as for allow_flow_locate_client().
  */
-bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *dialled,
+bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *orig_dst,
 				   struct allow_flow flow);
 
 #endif

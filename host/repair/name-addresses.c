@@ -21,7 +21,7 @@ struct name_sync {
 	struct allow_list list;
 	struct address_record record;
 	struct nl *nl;
-	int fd;
+	int record_fd;
 };
 
 static void name_sync_clear(struct name_sync *s)
@@ -29,7 +29,7 @@ static void name_sync_clear(struct name_sync *s)
 	allow_list_clear(&s->list);
 	address_record_clear(&s->record);
 	nl_closep(&s->nl);
-	cleanup_fd(&s->fd);
+	cleanup_fd(&s->record_fd);
 }
 
 bool name_addresses_are_listed(const json_t *conf)
@@ -51,15 +51,15 @@ static int open_and_save(struct name_sync *s, const char *network, const json_t 
 	if ((r = address_record_create(network, e)) < 0 ||
 	    (r = nl_open(NETLINK_NETFILTER, &s->nl, e)) < 0)
 		return r;
-	s->fd = address_record_open(network);
+	s->record_fd = address_record_open(network);
 
-	return s->fd < 0 ? err_sys(e, errno, "open the record")
-			 : name_sets_save(s->nl, network, &s->list, s->fd, e);
+	return s->record_fd < 0 ? err_sys(e, errno, "open the record")
+				: name_sets_save(s->nl, network, &s->list, s->record_fd, e);
 }
 
 int name_addresses_save(const char *network, const json_t *conf, struct err *e)
 {
-	AUTO(name_sync_clear) struct name_sync s = { .fd = -1 };
+	AUTO(name_sync_clear) struct name_sync s = { .record_fd = -1 };
 	const int r = name_addresses_are_listed(conf) ? open_and_save(&s, network, conf, e) : 0;
 
 	return r < 0 ? err_wrap(e, r, "save the addresses of the listed names") : 0;
@@ -69,10 +69,11 @@ int name_addresses_save(const char *network, const json_t *conf, struct err *e)
 static void renew_address(struct name_sync *s, const struct ip_addr *peer, uint8_t protocol,
 			  uint16_t port, int64_t until_s)
 {
-	for (const struct allow_entry *x = s->list.entries; x < s->list.entries + s->list.n; x++)
-		if (x->kind == ALLOW_NAME && allow_entry_matches_port(x, protocol, port) &&
-		    address_record_find(&s->record, x, peer))
-			address_record_add(s->fd, x->name, true, peer, until_s);
+	for (const struct allow_entry *entry = s->list.entries;
+	     entry < s->list.entries + s->list.count; entry++)
+		if (entry->kind == ALLOW_NAME && allow_entry_matches_port(entry, protocol, port) &&
+		    address_record_find(&s->record, entry, peer))
+			address_record_add(s->record_fd, entry->name, true, peer, until_s);
 }
 
 /* Count each connection that an audit has passed as a use of its address, since no set has seen it. */
@@ -84,13 +85,13 @@ static void renew_audited_connections(struct name_sync *s)
 	(void)allow_logger_sync(s->net->name);
 	if (allow_log_open(s->net->name, &log) == 0)
 		(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &events);
-	for (size_t i = 0; i < events.n; i++) {
-		const struct allow_log_entry *x = &events.v[i];
-		const int64_t age_s = (allow_log_now() - x->last_us) / US_PER_S;
+	for (size_t i = 0; i < events.count; i++) {
+		const struct allow_log_entry *event = &events.items[i];
+		const int64_t age_s = (allow_log_now() - event->last_us) / US_PER_S;
 
-		if (x->kind == ALLOW_LOG_EGRESS && x->verdict == ALLOW_LOG_AUDITED &&
-		    !x->is_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)
-			renew_address(s, &x->peer, x->protocol, x->port,
+		if (event->kind == ALLOW_LOG_EGRESS && event->verdict == ALLOW_LOG_AUDITED &&
+		    !event->is_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)
+			renew_address(s, &event->peer, event->protocol, event->port,
 				      address_record_now() + ALLOW_NAME_SET_TIMEOUT_S - age_s);
 	}
 }
@@ -99,11 +100,11 @@ static int renew_if_named(const struct nlmsghdr *nlh, void *data)
 {
 	struct name_sync *s = data;
 	const int64_t until = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
-	struct conntrack_entry f;
+	struct conntrack_entry entry;
 
-	conntrack_parse_entry(nlh, &f);
-	if (f.status & IPS_SEEN_REPLY && network_find_subnet(s->net, &f.orig.src))
-		renew_address(s, &f.orig.dst, f.orig.proto, f.orig.dport, until);
+	conntrack_parse_entry(nlh, &entry);
+	if (entry.status & IPS_SEEN_REPLY && network_find_subnet(s->net, &entry.orig.src))
+		renew_address(s, &entry.orig.dst, entry.orig.proto, entry.orig.dport, until);
 
 	return 0;
 }
@@ -124,14 +125,14 @@ static int renew_used_addresses(struct name_sync *s, struct err *e)
 
 int name_addresses_sync(const struct network *net, struct err *e)
 {
-	AUTO(name_sync_clear) struct name_sync s = { .net = net, .fd = -1 };
+	AUTO(name_sync_clear) struct name_sync s = { .net = net, .record_fd = -1 };
 	int r;
 
 	if (!name_addresses_are_listed(net->conf))
 		return 0;
 	if ((r = open_and_save(&s, net->name, net->conf, e)) < 0 ||
 	    (r = address_record_read(net->name, &s.record, e)) < 0 ||
-	    (s.record.n > 0 &&
+	    (s.record.count > 0 &&
 	     ((r = renew_used_addresses(&s, e)) < 0 ||
 	      (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
 		return err_wrap(e, r, "restore the addresses of the listed names");

@@ -37,18 +37,18 @@ struct mtu_change {
 
 struct mtu_plan {
 	const struct network *net;
-	const json_t *former;
+	const json_t *former_mtus;
 	struct reconcile_report *report;
-	struct nl *host;
-	uint32_t want, fallback; /* @fallback: without the key mtu */
+	struct nl *host_nl;
+	uint32_t wanted_mtu, default_mtu; /* @default_mtu: without the key mtu */
 	bool is_macvlan, is_foreign_bridge;
 	struct mtu_change *changes;
-	size_t n;
+	size_t n_changes;
 };
 
 static void mtu_plan_clear(struct mtu_plan *p)
 {
-	nl_close(p->host);
+	nl_close(p->host_nl);
 	free(p->changes);
 }
 
@@ -64,12 +64,12 @@ static bool is_configured_mtu(const struct mtu_plan *p, const struct cache_entry
 	const json_t *value;
 	size_t i;
 
-	json_array_foreach(p->former, i, value)
-		if (mtu == (json_integer_value(value) ?: p->fallback))
+	json_array_foreach(p->former_mtus, i, value)
+		if (mtu == (json_integer_value(value) ?: p->default_mtu))
 			return true;
 
-	return mtu == p->want ||
-	       (entry && mtu == (network_mtu_of_conflist(entry->conf) ?: p->fallback));
+	return mtu == p->wanted_mtu ||
+	       (entry && mtu == (network_mtu_of_conflist(entry->conf) ?: p->default_mtu));
 }
 
 /* A link that has just been deleted is no error. */
@@ -111,12 +111,12 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 		    inside.peer_netns_id < 0)
 			return false;
 		c->parent_index = inside.peer;
-	} else if (link_get(p->host, owner.host_ifname, &c->port, NULL) < 0 ||
+	} else if (link_get(p->host_nl, owner.host_ifname, &c->port, NULL) < 0 ||
 		   link_get_by_index(nl, c->port.peer, &inside, NULL) < 0 ||
 		   inside.peer != c->port.index) {
 		return false;
 	}
-	(void)link_find(p->host, ifb, &c->ifb, NULL);
+	(void)link_find(p->host_nl, ifb, &c->ifb, NULL);
 	c->inside_index = inside.index;
 	c->inside_mtu = inside.mtu;
 
@@ -127,7 +127,7 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 static bool must_change_port(const struct mtu_plan *p, const struct link *port)
 {
 	return port->index &&
-	       (port->mtu < p->want || (port->mtu > p->want && !p->is_foreign_bridge));
+	       (port->mtu < p->wanted_mtu || (port->mtu > p->wanted_mtu && !p->is_foreign_bridge));
 }
 
 static bool has_ipv6_address(const struct cache_entry *entry)
@@ -144,8 +144,8 @@ static bool has_ipv6_address(const struct cache_entry *entry)
 
 static void set_fallback_mtu(struct mtu_plan *p, uint32_t mtu)
 {
-	p->fallback = mtu;
-	p->want = (uint32_t)network_mtu_of_conflist(p->net->conf) ?: mtu;
+	p->default_mtu = mtu;
+	p->wanted_mtu = (uint32_t)network_mtu_of_conflist(p->net->conf) ?: mtu;
 }
 
 static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, struct err *e)
@@ -158,29 +158,29 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 	if (!live_settings_can_follow(entry->conf, p->net->conf) ||
 	    json_object_get(conflist_find_plugin(entry->conf, "tuning"), "mtu") ||
 	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
-	    (p->is_macvlan && link_get_by_index(p->host, c.parent_index, &parent, NULL) < 0))
+	    (p->is_macvlan && link_get_by_index(p->host_nl, c.parent_index, &parent, NULL) < 0))
 		return 0;
 	if (p->is_macvlan)
 		set_fallback_mtu(p, parent.mtu);
-	if (c.inside_mtu == p->want && !must_change_port(p, &c.port))
+	if (c.inside_mtu == p->wanted_mtu && !must_change_port(p, &c.port))
 		return 0;
 	/* A port of another program's bridge keeps the largest MTU that it was ever given. */
 	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
 	    (c.port.index && (!p->is_foreign_bridge || c.port.mtu < c.inside_mtu) &&
 	     !is_configured_mtu(p, entry, c.port.mtu))) {
 		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
-				 c.inside_mtu, p->want);
+				 c.inside_mtu, p->wanted_mtu);
 		/* That is news only when the network's MTU changes. */
-		return json_array_size(p->former) > 1
-			       ? reconcile_add_report_row(p->report->left, entry, text, e)
+		return json_array_size(p->former_mtus) > 1
+			       ? reconcile_add_report_row(p->report->left_unchanged, entry, text, e)
 			       : 0;
 	}
-	if (p->want < IPV6_MIN_MTU && has_ipv6_address(entry)) {
+	if (p->wanted_mtu < IPV6_MIN_MTU && has_ipv6_address(entry)) {
 		text = xasprintf("an MTU of %u would disable IPv6, which needs %d: raise mtu",
-				 p->want, IPV6_MIN_MTU);
+				 p->wanted_mtu, IPV6_MIN_MTU);
 		return reconcile_add_report_row(p->report->failed, entry, text, e);
 	}
-	p->changes[p->n++] = c;
+	p->changes[p->n_changes++] = c;
 
 	return 0;
 }
@@ -189,13 +189,13 @@ static int set_container_ends(struct mtu_plan *p, struct err *e)
 {
 	int r = 0;
 
-	for (struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+	for (struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n_changes; c++) {
 		AUTO(nl_closep) struct nl *nl = NULL;
 		struct err why = { 0 };
 
-		c->has_failed = c->inside_mtu != p->want &&
+		c->has_failed = c->inside_mtu != p->wanted_mtu &&
 				(open_container_netlink(c->entry, &nl, &why) < 0 ||
-				 set_link_mtu(nl, c->inside_index, p->want, &why) < 0);
+				 set_link_mtu(nl, c->inside_index, p->wanted_mtu, &why) < 0);
 		if (c->has_failed && reconcile_can_repair_attachment(c->entry))
 			r = reconcile_add_report_row(p->report->failed, c->entry, why.msg, e);
 	}
@@ -218,14 +218,15 @@ static int set_host_ends(const struct mtu_plan *p, bool raises, struct err *e)
 {
 	int r = 0;
 
-	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n_changes;
+	     c++) {
 		if (c->has_failed || !must_change_port(p, &c->port) ||
-		    raises != (c->port.mtu < p->want))
+		    raises != (c->port.mtu < p->wanted_mtu))
 			continue;
 		if (c->ifb.index)
-			r = set_link_mtu(p->host, c->ifb.index, p->want, e);
+			r = set_link_mtu(p->host_nl, c->ifb.index, p->wanted_mtu, e);
 		if (r == 0)
-			r = network_mtu_set_port(p->host, &c->port, p->want, e);
+			r = network_mtu_set_port(p->host_nl, &c->port, p->wanted_mtu, e);
 	}
 
 	return r;
@@ -235,10 +236,12 @@ static int report_changed_containers(const struct mtu_plan *p, struct err *e)
 {
 	int r = 0;
 
-	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n; c++) {
+	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n_changes;
+	     c++) {
 		AUTO_FREE char *text =
 			xasprintf("its MTU is %u, but its network now has %u",
-				  c->inside_mtu != p->want ? c->inside_mtu : c->port.mtu, p->want);
+				  c->inside_mtu != p->wanted_mtu ? c->inside_mtu : c->port.mtu,
+				  p->wanted_mtu);
 
 		if (!c->has_failed)
 			r = reconcile_add_report_row(p->report->repaired, c->entry, text, e);
@@ -270,20 +273,23 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	int r;
 
 	if (!network_get_vlan_id(p->net) ||
-	    link_find(p->host, network_gateway_ifname(p->net, name), &gateway, NULL) <= 0)
+	    link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL) <= 0)
 		return 0;
 	if (strcmp(gateway.kind, "veth") != 0)
-		return network_mtu_set_gateway(p->host, &gateway,
-					       p->want < bridge_mtu ? p->want : bridge_mtu, e);
-	r = set_link_mtu(p->host, gateway.peer, p->want, e);
+		return network_mtu_set_gateway(p->host_nl, &gateway,
+					       p->wanted_mtu < bridge_mtu ? p->wanted_mtu
+									  : bridge_mtu,
+					       e);
+	r = set_link_mtu(p->host_nl, gateway.peer, p->wanted_mtu, e);
 
-	return r < 0 ? r : network_mtu_set_gateway(p->host, &gateway, p->want, e);
+	return r < 0 ? r : network_mtu_set_gateway(p->host_nl, &gateway, p->wanted_mtu, e);
 }
 
 /* Whether the bridge's MTU is heddle's to set.  A hand edit of the plugin's key claims no bridge. */
 static bool may_set_bridge_mtu(const struct network *net)
 {
-	struct bridge_evidence bridge = { .name = net->link, .is_adopted = net->adopted };
+	struct bridge_evidence bridge = { .name = net->link,
+					  .is_adopted = net->has_adopted_bridge };
 	struct driver_options o;
 
 	if (driver_options_parse(net, &o, NULL) < 0)
@@ -312,20 +318,20 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	struct link gateway = { 0 };
-	uint32_t mtu = p->want;
+	uint32_t mtu = p->wanted_mtu;
 	bool has_ports = false;
 	char name[IFNAMSIZ];
 	struct owner network;
 	int r;
 
-	if (p->is_foreign_bridge || (bridge->mtu == p->want && p->n == 0) ||
-	    (p->want < IPV6_MIN_MTU && p->net->ipv6))
+	if (p->is_foreign_bridge || (bridge->mtu == p->wanted_mtu && p->n_changes == 0) ||
+	    (p->wanted_mtu < IPV6_MIN_MTU && p->net->ipv6))
 		return (int)bridge->mtu;
-	if ((r = link_list_all(p->host, &all, e)) < 0)
+	if ((r = link_list_all(p->host_nl, &all, e)) < 0)
 		return r;
 	owner_init_attachment_tags(&network, p->net->name, "", "");
-	(void)link_find(p->host, network_gateway_ifname(p->net, name), &gateway, NULL);
-	for (const struct link *port = all.list; port < all.list + all.n; port++) {
+	(void)link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL);
+	for (const struct link *port = all.list; port < all.list + all.count; port++) {
 		if (port->master != bridge->index || port->index == gateway.peer)
 			continue;
 		has_ports = true;
@@ -334,8 +340,8 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	}
 
 	/* The kernel may have reset an empty bridge's MTU.  One former value: the key is unchanged. */
-	return (int)(p->n > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
-				     (!has_ports && json_array_size(p->former) != 1)
+	return (int)(p->n_changes > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
+				     (!has_ports && json_array_size(p->former_mtus) != 1)
 			     ? mtu
 			     : bridge->mtu);
 }
@@ -343,31 +349,31 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 {
 	struct link bridge, after;
-	int r = link_find(p->host, p->net->link, &bridge, e);
+	int r = link_find(p->host_nl, p->net->link, &bridge, e);
 	uint32_t mtu;
 
 	if (r <= 0 || strcmp(bridge.kind, "bridge") != 0 ||
 	    (r = choose_bridge_mtu(p, &bridge, e)) < 0)
 		return r < 0 ? r : 0;
 	mtu = (uint32_t)r;
-	if (mtu != bridge.mtu && p->n == 0 && json_array_size(p->former) > 0) {
+	if (mtu != bridge.mtu && p->n_changes == 0 && json_array_size(p->former_mtus) > 0) {
 		AUTO_FREE char *text =
 			xasprintf("its MTU is %u, but its network now has %u", bridge.mtu, mtu);
 
 		reconcile_add_network_row(p->report->repaired, p->net, "bridge", text);
 	}
-	if (p->report->how == REPAIR_DRY_RUN || (mtu == bridge.mtu && p->n == 0))
+	if (p->report->mode == REPAIR_DRY_RUN || (mtu == bridge.mtu && p->n_changes == 0))
 		return 0;
-	r = mtu < bridge.mtu   ? network_mtu_set_gateway(p->host, &bridge, mtu, e)
-	    : mtu > bridge.mtu ? pin_bridge_mtu(p->host, &bridge, e)
+	r = mtu < bridge.mtu   ? network_mtu_set_gateway(p->host_nl, &bridge, mtu, e)
+	    : mtu > bridge.mtu ? pin_bridge_mtu(p->host_nl, &bridge, e)
 			       : 0;
 	if (r < 0 || (mtu < bridge.mtu && (r = set_vlan_gateway_mtu(p, mtu, e)) < 0) ||
 	    (r = set_host_ends(p, true, e)) < 0 || (r = set_container_ends(p, e)) < 0 ||
 	    (r = set_host_ends(p, false, e)) < 0 ||
-	    (r = link_get_by_index(p->host, bridge.index, &after, e)) < 0)
+	    (r = link_get_by_index(p->host_nl, bridge.index, &after, e)) < 0)
 		return r;
 	/* This also puts back another program's bridge, if the kernel has raised it with its ports. */
-	r = network_mtu_set_gateway(p->host, &after, mtu, e);
+	r = network_mtu_set_gateway(p->host_nl, &after, mtu, e);
 
 	return r < 0 ? r : set_vlan_gateway_mtu(p, mtu, e);
 }
@@ -383,21 +389,21 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 	struct link bridge;
 	int r;
 
-	if (p->report->how == REPAIR_DRY_RUN || o.mtu == 0 ||
+	if (p->report->mode == REPAIR_DRY_RUN || o.mtu == 0 ||
 	    (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
-	    link_find(p->host, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
+	    link_find(p->host_nl, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
 		return 0;
-	if ((r = link_list_all(p->host, &all, e)) < 0)
+	if ((r = link_list_all(p->host_nl, &all, e)) < 0)
 		return r;
-	for (const struct link *port = all.list; port < all.list + all.n; port++) {
+	for (const struct link *port = all.list; port < all.list + all.count; port++) {
 		if (port->master == bridge.index && strcmp(port->kind, "vxlan") == 0)
 			vxlan = port;
 		else if (port->master == bridge.index && port->mtu > o.mtu)
 			return 0;
 	}
-	r = vxlan ? set_link_mtu(p->host, vxlan->index, o.mtu, e) : 0;
+	r = vxlan ? set_link_mtu(p->host_nl, vxlan->index, o.mtu, e) : 0;
 
-	return r < 0 ? r : set_link_mtu(p->host, bridge.index, o.mtu, e);
+	return r < 0 ? r : set_link_mtu(p->host_nl, bridge.index, o.mtu, e);
 }
 
 /* ---- macvlan networks ---------------------------------------------------------- */
@@ -407,10 +413,10 @@ static int apply_to_macvlans(struct mtu_plan *p, const struct cache *attachments
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < attachments->n; i++) {
-		p->n = 0;
+	for (size_t i = 0; r == 0 && i < attachments->count; i++) {
+		p->n_changes = 0;
 		r = plan_attachment(p, &attachments->entries[i], e);
-		if (r == 0 && p->report->how != REPAIR_DRY_RUN)
+		if (r == 0 && p->report->mode != REPAIR_DRY_RUN)
 			r = set_container_ends(p, e);
 		if (r == 0)
 			r = report_changed_containers(p, e);
@@ -420,30 +426,30 @@ static int apply_to_macvlans(struct mtu_plan *p, const struct cache *attachments
 }
 
 int network_mtu_reconcile(const struct network *net, const struct cache *attachments,
-			  const json_t *former, struct reconcile_report *report, struct err *e)
+			  const json_t *former_mtus, struct reconcile_report *report, struct err *e)
 {
 	const char *type = json_text(live_settings_get_interface_plugin(net->conf), "type");
 	AUTO(mtu_plan_clear)
 	struct mtu_plan p = { .net = net,
-			      .former = former,
+			      .former_mtus = former_mtus,
 			      .report = report,
 			      .is_macvlan = strcmp(type, "macvlan") == 0 };
 	int r;
 
 	if ((!net->link && !p.is_macvlan) || !json_object_get(net->conf, "heddle"))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &p.host, e)) < 0)
+	if ((r = nl_open(NETLINK_ROUTE, &p.host_nl, e)) < 0)
 		return r;
 	if (strcmp(type, "overlay") == 0)
 		return lower_overlay_devices(&p, e);
-	p.changes = xcalloc(attachments->n + 1, sizeof(*p.changes));
+	p.changes = xcalloc(attachments->count + 1, sizeof(*p.changes));
 	if (p.is_macvlan)
 		return apply_to_macvlans(&p, attachments, e);
 	if (strcmp(type, "bridge") != 0)
 		return 0;
 	p.is_foreign_bridge = !may_set_bridge_mtu(net);
 	set_fallback_mtu(&p, ETH_DATA_LEN);
-	for (size_t i = 0; r == 0 && i < attachments->n; i++)
+	for (size_t i = 0; r == 0 && i < attachments->count; i++)
 		r = plan_attachment(&p, &attachments->entries[i], e);
 	if (r == 0)
 		r = apply_to_bridge_network(&p, e);

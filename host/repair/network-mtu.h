@@ -40,12 +40,13 @@ int network_mtu_set_gateway(struct nl *nl, const struct link *link, uint32_t mtu
 /**
  * network_mtu_reconcile() - set the MTU of a network's links
  * @attachments: the network's
- * @former: an array of the values of the key mtu since the links last agreed with a config
+ * @former_mtus: an array of the values of the key mtu since the links last agreed with a config
  * @report: gets a row for each container that was changed, left alone or could not be changed
  *
  * Return: 0, or a negative errno if a link of the host cannot be read or changed.
  */
 int network_mtu_reconcile(const struct network *net, const struct cache *attachments,
-			  const json_t *former, struct reconcile_report *report, struct err *e);
+			  const json_t *former_mtus, struct reconcile_report *report,
+			  struct err *e);
 
 #endif

@@ -50,9 +50,9 @@ struct network_run {
 	const struct network *net;
 	struct cache attachments;
 	struct applied_config record;
-	json_t *former; /* borrowed; the conflist that was in effect, NULL: there were no containers */
-	time_t started;
-	struct update_verdict *verdict; /* NULL: not an update */
+	json_t *former_conf; /* borrowed; the conflist that was in effect, NULL: there were no containers */
+	time_t start_time;
+	struct connection_recheck *conn_recheck; /* NULL: not an update */
 };
 
 static void network_run_clear(struct network_run *run)
@@ -84,11 +84,11 @@ bool network_has_unapplied_edit(const struct host_paths *env, const struct netwo
 		return false;
 	applied_config_read(env, net->name, &record);
 
-	if (record.must_judge)
+	if (record.must_recheck_conns)
 		return true;
 
-	return record.conf && !record.is_held ? !json_equal(record.conf, net->conf)
-					      : differs_from_add(net, entry);
+	return record.conf && !record.is_held_by_upgrade ? !json_equal(record.conf, net->conf)
+							 : differs_from_add(net, entry);
 }
 
 bool network_has_new_file(const struct host_paths *env, const struct network *net)
@@ -99,8 +99,8 @@ bool network_has_new_file(const struct host_paths *env, const struct network *ne
 		return false;
 	applied_config_read(env, net->name, &record);
 
-	return record.must_judge || !json_equal(record.conf, net->conf) ||
-	       record.applied + RECENT_S > time(NULL);
+	return record.must_recheck_conns || !json_equal(record.conf, net->conf) ||
+	       record.applied_time + RECENT_S > time(NULL);
 }
 
 /* ---- what was in effect ---------------------------------------------------------- */
@@ -117,7 +117,7 @@ static bool is_network_held(const struct network_run *run)
 
 	if (run->record.exists)
 		return applied_config_is_held(&run->record, run->net, NULL);
-	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++)
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->count; entry++)
 		if (applied_config_is_held(&run->record, run->net, entry) &&
 		    is_running_attachment(entry))
 			return true;
@@ -131,15 +131,15 @@ static json_t *find_former_conflist(const struct network_run *run)
 	const struct cache *c = &run->attachments;
 	const struct cache_entry *oldest = NULL;
 
-	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++)
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->count; entry++)
 		if (entry->conf && attachment_find_recorded_origin(entry) != ORIGIN_OTHER &&
 		    (!oldest || cache_entry_attach_time(entry) < cache_entry_attach_time(oldest)))
 			oldest = entry;
 	if (!oldest)
 		return NULL;
 
-	return run->record.conf && !run->record.is_held &&
-			       cache_entry_attach_time(oldest) <= run->record.applied
+	return run->record.conf && !run->record.is_held_by_upgrade &&
+			       cache_entry_attach_time(oldest) <= run->record.applied_time
 		       ? run->record.conf
 		       : oldest->conf;
 }
@@ -150,7 +150,7 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 	const struct cache *c = &run->attachments;
 	json_t *keys = json_object();
 
-	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->n; entry++) {
+	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->count; entry++) {
 		AUTO_JSON json_t *merged = NULL;
 		AUTO_FREE char *key = NULL;
 
@@ -167,22 +167,22 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 }
 
 /* An ADD installs the file's restrictions for the whole bridge, also if no repair has seen that file. */
-static bool must_judge_connections(const struct network_run *run)
+static bool must_recheck_connections(const struct network_run *run)
 {
 	const struct applied_config *record = &run->record;
-	const bool is_applied = record->conf && !record->is_held;
-	AUTO_JSON json_t *others = NULL;
+	const bool is_applied = record->conf && !record->is_held_by_upgrade;
+	AUTO_JSON json_t *differing = NULL;
 	const json_t *value;
 	const char *key;
 
-	if (record->must_judge || (run->verdict && run->verdict->is_requested) ||
+	if (record->must_recheck_conns || (run->conn_recheck && run->conn_recheck->is_requested) ||
 	    (is_applied && forbidden_connections_may_differ(record->conf, run->net->conf)))
 		return true;
-	if (is_applied && !record->judged)
+	if (is_applied && !record->rechecked_attachments)
 		return false;
-	others = list_attachments_with_other_restrictions(run);
-	json_object_foreach(others, key, value)
-		if (!is_applied || !json_object_get(record->judged, key))
+	differing = list_attachments_with_other_restrictions(run);
+	json_object_foreach(differing, key, value)
+		if (!is_applied || !json_object_get(record->rechecked_attachments, key))
 			return true;
 
 	return false;
@@ -191,54 +191,55 @@ static bool must_judge_connections(const struct network_run *run)
 static int write_record(const struct network_run *run, const struct applied_config *record,
 			struct err *e)
 {
-	return run->report->how == REPAIR_DRY_RUN
+	return run->report->mode == REPAIR_DRY_RUN
 		       ? 0
 		       : applied_config_write(run->env, run->net->name, record, e);
 }
 
 /*
  * Before the first change: ends the hold, and notes the MTU that some links are about to get, and
- * whether connections are to be judged.
+ * whether connections are to be rechecked.
  */
-static int record_intent(struct network_run *run, bool must_judge, struct err *e)
+static int record_intent(struct network_run *run, bool must_recheck, struct err *e)
 {
 	struct applied_config *record = &run->record;
 	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conf));
-	bool is_known = false, was_noted;
+	bool has_mtu = false, was_noted;
 	const json_t *value;
 	size_t i;
 
-	if (record->is_held)
+	if (record->is_held_by_upgrade)
 		applied_config_clear(record);
-	was_noted = record->must_judge == must_judge;
-	record->must_judge = must_judge;
-	record->ended = 0;
+	was_noted = record->must_recheck_conns == must_recheck;
+	record->must_recheck_conns = must_recheck;
+	record->n_ended_conns = 0;
 	json_array_foreach(record->mtus, i, value)
-		is_known |= json_equal(value, mtu);
-	if (is_known)
+		has_mtu |= json_equal(value, mtu);
+	if (has_mtu)
 		return was_noted ? 0 : write_record(run, record, e);
 	if (!record->mtus)
 		record->mtus = json_array();
-	if (json_array_size(record->mtus) == 0 && run->former &&
-	    network_mtu_of_conflist(run->former) != json_integer_value(mtu))
-		(void)json_array_append_new(record->mtus,
-					    json_integer(network_mtu_of_conflist(run->former)));
+	if (json_array_size(record->mtus) == 0 && run->former_conf &&
+	    network_mtu_of_conflist(run->former_conf) != json_integer_value(mtu))
+		(void)json_array_append_new(record->mtus, json_integer(network_mtu_of_conflist(
+								  run->former_conf)));
 	(void)json_array_append(record->mtus, mtu);
 
 	return write_record(run, record, e);
 }
 
-/* @judged: for the record; borrowed, or NULL */
-static int record_file(const struct network_run *run, bool is_held, json_t *judged, struct err *e)
+/* @rechecked: for the record; borrowed, or NULL */
+static int record_file(const struct network_run *run, bool is_held, json_t *rechecked,
+		       struct err *e)
 {
 	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conf));
-	const struct applied_config record = { .is_held = is_held,
+	const struct applied_config record = { .is_held_by_upgrade = is_held,
 					       .conf = run->net->conf,
 					       .mtus = mtus,
-					       .applied = run->started,
-					       .must_judge = run->record.must_judge,
-					       .judged = judged,
-					       .ended = run->record.ended };
+					       .applied_time = run->start_time,
+					       .must_recheck_conns = run->record.must_recheck_conns,
+					       .rechecked_attachments = rechecked,
+					       .n_ended_conns = run->record.n_ended_conns };
 
 	return write_record(run, &record, e);
 }
@@ -248,11 +249,11 @@ static int record_file(const struct network_run *run, bool is_held, json_t *judg
 /* A network that is internal, or enforces an ingress list, relays no clients from outside either. */
 static bool has_relay_changed(const struct network_run *run)
 {
-	return !json_equal(conflist_find_plugin(run->former, "portmap"),
+	return !json_equal(conflist_find_plugin(run->former_conf, "portmap"),
 			   conflist_find_plugin(run->net->conf, "portmap")) ||
-	       conflist_firewall_key_differs(run->former, run->net->conf, "internal") ||
-	       conflist_firewall_key_differs(run->former, run->net->conf, "ingress") ||
-	       conflist_firewall_key_differs(run->former, run->net->conf, "allowMode");
+	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "internal") ||
+	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "ingress") ||
+	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "allowMode");
 }
 
 /* The entry is read again under the container's lock: the container may be detached by then. */
@@ -269,7 +270,7 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 		return r;
 	r = reconcile_cached_attachments(run->env, &(struct cache){ &entry, 1 }, run->report, e);
 	/* The container's other networks may still want the relay that this one has given up. */
-	if (r == 0 && run->report->how != REPAIR_DRY_RUN && has_relay_changed(run) &&
+	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && has_relay_changed(run) &&
 	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
 		container_republish_ports(run->env, entry.container_id, run->report->pass);
 
@@ -316,8 +317,9 @@ static int repair_late_attachments(struct network_run *run, struct err *e)
 	const struct cache *c = &run->attachments;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < c->n; i++)
-		if (cache_entry_attach_time(&c->entries[i]) >= run->record.applied - RECENT_S &&
+	for (size_t i = 0; r == 0 && i < c->count; i++)
+		if (cache_entry_attach_time(&c->entries[i]) >=
+			    run->record.applied_time - RECENT_S &&
 		    differs_from_add(run->net, &c->entries[i]))
 			r = repair_listed_attachment(run, &c->entries[i], e);
 
@@ -329,19 +331,19 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 	struct cache *c = &run->attachments;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < c->n; i++)
+	for (size_t i = 0; r == 0 && i < c->count; i++)
 		r = repair_listed_attachment(run, &c->entries[i], e);
 	if (r < 0)
 		return r;
 	/* An ADD that was in progress has a result now. */
 	cache_clear(c);
 	r = cache_load_attachments(run->env, run->net->name, NULL, c, e);
-	for (size_t i = 0; r == 0 && i < c->n; i++) {
+	for (size_t i = 0; r == 0 && i < c->count; i++) {
 		const char *reason = find_restart_reason(&c->entries[i], run->net->conf);
 
 		if (reason && is_running_attachment(&c->entries[i]))
-			r = reconcile_add_report_row(run->report->restart, &c->entries[i], reason,
-						     e);
+			r = reconcile_add_report_row(run->report->needs_restart, &c->entries[i],
+						     reason, e);
 	}
 
 	return r;
@@ -349,12 +351,12 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 
 static bool has_gained_restriction(const struct cache_entry *entry, json_t *conf)
 {
-	const struct firewall_conf was = conflist_get_firewall(entry->conf);
-	const struct firewall_conf is = conflist_get_firewall(conf);
+	const struct firewall_conf before = conflist_get_firewall(entry->conf);
+	const struct firewall_conf after = conflist_get_firewall(conf);
 
-	return (is.egress.is_enforced_allow_list && !was.egress.is_enforced_allow_list) ||
-	       (is.ingress.is_enforced_allow_list && !was.ingress.is_enforced_allow_list) ||
-	       (is.is_internal && !was.is_internal);
+	return (after.egress.is_enforced_allow_list && !before.egress.is_enforced_allow_list) ||
+	       (after.ingress.is_enforced_allow_list && !before.ingress.is_enforced_allow_list) ||
+	       (after.is_internal && !before.is_internal);
 }
 
 /*
@@ -370,7 +372,7 @@ static int report_gwbridge_users(const struct network_run *run, struct err *e)
 	const struct cache *c = &run->attachments;
 	int r = 0;
 
-	for (size_t i = 0; r >= 0 && i < c->n; i++) {
+	for (size_t i = 0; r >= 0 && i < c->count; i++) {
 		if (!has_gained_restriction(&c->entries[i], run->net->conf))
 			continue;
 		if (!route && (r = nl_open(NETLINK_ROUTE, &route, e)) >= 0)
@@ -411,11 +413,11 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 /* Removes the chain of a former icc-except, once all containers have the rules that replace it. */
 static int remove_unused_icc_chain(const struct network_run *run, struct err *e)
 {
-	const bool had_option = conflist_get_firewall(run->former).icc_except ||
-				(run->verdict && run->verdict->names_icc_except);
+	const bool had_option = conflist_get_firewall(run->former_conf).icc_except ||
+				(run->conn_recheck && run->conn_recheck->changes_icc_except);
 
 	if (!had_option || conflist_get_firewall(run->net->conf).icc_except || !run->net->link ||
-	    run->report->how == REPAIR_DRY_RUN || has_failed_attachment(run) ||
+	    run->report->mode == REPAIR_DRY_RUN || has_failed_attachment(run) ||
 	    draft_network_is_shadowed(run->env, run->net))
 		return 0;
 
@@ -439,12 +441,12 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 		reconcile_add_network_row(run->report->repaired, run->net, "network",
 					  "its host access device has an address that is no longer "
 					  "configured");
-	if (run->report->how == REPAIR_DRY_RUN || (r == 0 && !is_changed))
+	if (run->report->mode == REPAIR_DRY_RUN || (r == 0 && !is_changed))
 		return 0;
 	/* A device vanishes with its parent, but its filter does not. */
 	if (r > 0 || !host_access_is_enabled(&wanted))
 		return host_access_remove(run->net->name, e);
-	r = run->attachments.n == 0 ? host_access_repair_filter(&wanted, false, e) : 0;
+	r = run->attachments.count == 0 ? host_access_repair_filter(&wanted, false, e) : 0;
 
 	return r < 0 ? r : 0;
 }
@@ -457,19 +459,19 @@ static void refill_name_sets(const struct network_run *run)
 		reconcile_add_network_row(run->report->failed, run->net, "network", why.msg);
 }
 
-/* A container that has failed to follow may still open connections, so the next repair judges again. */
-static int judge_connections(struct network_run *run, enum repair_attachments when, struct err *e)
+/* A container that has failed to follow may still open connections, so the next repair rechecks them. */
+static int recheck_connections(struct network_run *run, enum repair_attachments when, struct err *e)
 {
-	const int n = run->former ? forbidden_connections_cut(run->store, run->net, e) : 0;
+	const int n = run->former_conf ? forbidden_connections_cut(run->store, run->net, e) : 0;
 	AUTO_FREE char *text = NULL;
 
 	if (n < 0)
 		return n;
-	run->record.must_judge = has_failed_attachment(run);
-	run->record.ended = when == ATTACHMENTS_IF_CHANGED ? n : 0;
+	run->record.must_recheck_conns = has_failed_attachment(run);
+	run->record.n_ended_conns = when == ATTACHMENTS_IF_CHANGED ? n : 0;
 	text = xasprintf("ended %d that the settings forbid", n);
-	if (run->verdict)
-		run->verdict->ended = n;
+	if (run->conn_recheck)
+		run->conn_recheck->n_ended = n;
 	else if (n > 0)
 		reconcile_add_network_row(run->report->repaired, run->net, "connections", text);
 
@@ -478,43 +480,44 @@ static int judge_connections(struct network_run *run, enum repair_attachments wh
 
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
-	const bool is_changed = run->record.is_held ||
+	const bool is_changed = run->record.is_held_by_upgrade ||
 				!json_equal(run->record.conf, run->net->conf);
-	const bool must_judge = must_judge_connections(run);
+	const bool must_recheck = must_recheck_connections(run);
 	AUTO_JSON json_t *former = json_incref(find_former_conflist(run));
-	AUTO_JSON json_t *judged = NULL;
+	AUTO_JSON json_t *rechecked = NULL;
 	/* A held attachment may have what an edit added that has been undone since. */
-	const bool was_held = run->record.is_held;
+	const bool was_held = run->record.is_held_by_upgrade;
 	/* Without a record, nothing is known about the bridge of an empty network. */
 	const bool knows_mtus = former || run->record.exists;
 	struct err next = { 0 };
 	int r = 0;
 
-	run->former = former;
-	if (run->verdict && !is_changed)
-		run->verdict->ended_by_watcher = run->record.ended;
+	run->former_conf = former;
+	if (run->conn_recheck && !is_changed)
+		run->conn_recheck->n_ended_by_watcher = run->record.n_ended_conns;
 	if (is_changed && former && !json_equal(former, run->net->conf))
 		r = applied_config_validate(run->env, run->net, e);
-	if (r < 0 || ((is_changed || must_judge) && (r = record_intent(run, must_judge, e)) < 0))
+	if (r < 0 ||
+	    ((is_changed || must_recheck) && (r = record_intent(run, must_recheck, e)) < 0))
 		return r;
 	if ((r = remove_outdated_host_access(run, is_changed, e)) < 0)
 		return r;
-	if (is_changed || must_judge)
-		judged = list_attachments_with_other_restrictions(run);
+	if (is_changed || must_recheck)
+		rechecked = list_attachments_with_other_restrictions(run);
 	/* A failure must not keep the new settings from being applied. */
-	if (is_changed && run->report->how != REPAIR_DRY_RUN)
+	if (is_changed && run->report->mode != REPAIR_DRY_RUN)
 		(void)name_addresses_save(run->net->name, former, NULL);
 	if (when == ATTACHMENTS_ALWAYS ||
 	    (when == ATTACHMENTS_IF_CHANGED && former &&
-	     (must_judge || (is_changed && (was_held || !json_equal(former, run->net->conf))))))
+	     (must_recheck || (is_changed && (was_held || !json_equal(former, run->net->conf))))))
 		r = repair_network_attachments(run, e);
 	else if (when == ATTACHMENTS_IF_CHANGED)
 		r = repair_late_attachments(run, e);
-	if (r == 0 && former && run->report->how != REPAIR_DRY_RUN)
+	if (r == 0 && former && run->report->mode != REPAIR_DRY_RUN)
 		refill_name_sets(run);
-	if (r == 0 && must_judge && run->report->how != REPAIR_DRY_RUN)
-		r = judge_connections(run, when, e);
-	if (r == 0 && is_changed && !former && run->report->how != REPAIR_DRY_RUN)
+	if (r == 0 && must_recheck && run->report->mode != REPAIR_DRY_RUN)
+		r = recheck_connections(run, when, e);
+	if (r == 0 && is_changed && !former && run->report->mode != REPAIR_DRY_RUN)
 		r = remove_unused_lists(run->net, e);
 	if (r == 0)
 		r = remove_unused_icc_chain(run, e);
@@ -524,11 +527,11 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 						 &next),
 			   &next);
 
-	if (r == 0 && (is_changed || must_judge))
-		r = record_file(run, false, judged, e);
+	if (r == 0 && (is_changed || must_recheck))
+		r = record_file(run, false, rechecked, e);
 	if (r == 0 && run->net->scope == NETWORK_SWARM)
 		r = report_gwbridge_users(run, e);
-	if (r == 0 && run->report->how != REPAIR_DRY_RUN && !has_failed_attachment(run))
+	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && !has_failed_attachment(run))
 		cluster_network_report_repaired(run->env, run->net);
 
 	return r;
@@ -563,7 +566,7 @@ static int open_network_run(struct network_run *run, struct store_snapshot *netw
 	const int r = store_snapshot_refresh(run->env, name, networks, e);
 
 	run->store = &networks->store;
-	run->started = time(NULL);
+	run->start_time = time(NULL);
 	run->net = store_network_by_name(run->store, name);
 	if (r < 0 || !has_conflist_file(run->net))
 		return r;
@@ -580,12 +583,12 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 	if (!has_conflist_file(net))
 		return NULL;
 	applied_config_read(env, net->name, &run.record);
-	if (!run.record.exists || run.record.is_held)
+	if (!run.record.exists || run.record.is_held_by_upgrade)
 		(void)cache_load_attachments(env, net->name, NULL, &run.attachments, NULL);
 	if (!is_network_held(&run))
 		return NULL;
 	/* A full /run or a failed DEL also leaves an attachment without the record of its ADD. */
-	for (size_t i = 0; i < run.attachments.n && !differs; i++)
+	for (size_t i = 0; i < run.attachments.count && !differs; i++)
 		differs = differs_from_add(net, &run.attachments.entries[i]);
 
 	return differs ? list_held_changes(env, net->name) : NULL;
@@ -611,13 +614,13 @@ static bool is_file_edited(const struct network_run *run)
 
 static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,
 				 const char *name, enum repair_attachments when, bool ignores_hold,
-				 struct update_verdict *verdict, struct reconcile_report *report,
-				 struct err *e)
+				 struct connection_recheck *conn_recheck,
+				 struct reconcile_report *report, struct err *e)
 {
 	AUTO(network_run_clear)
-	struct network_run run = { .env = env, .report = report, .verdict = verdict };
+	struct network_run run = { .env = env, .report = report, .conn_recheck = conn_recheck };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
-	AUTO_FD int lock = report->how == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
+	AUTO_FD int lock = report->mode == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
 	bool marks_rows;
 	int r;
 
@@ -626,7 +629,7 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 	if ((r = open_network_run(&run, networks, name, e)) < 0 || !has_conflist_file(run.net))
 		return r;
 	if (!ignores_hold && is_network_held(&run))
-		return report->how == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
+		return report->mode == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
 	marks_rows = when == ATTACHMENTS_IF_CHANGED && is_file_edited(&run);
 	r = apply_network_file(&run, when, e);
 	if (marks_rows)
@@ -642,16 +645,16 @@ int network_reconcile(const struct host_paths *env, const char *name,
 }
 
 int network_reconcile_update(const struct host_paths *env, const char *name,
-			     struct update_verdict *verdict, struct reconcile_report *report,
-			     struct err *e)
+			     struct connection_recheck *conn_recheck,
+			     struct reconcile_report *report, struct err *e)
 {
 	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
 	int r;
 
 	if (report->scope == REPAIR_SCOPE_AUTOMATIC)
 		report->scope = REPAIR_SCOPE_UPDATE;
-	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, verdict, report,
-				  e);
+	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, conn_recheck,
+				  report, e);
 
 	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
 }
@@ -694,7 +697,7 @@ int network_reconcile_container(const struct host_paths *env, const char *id,
 	if (json_array_size(report->repaired) == 0 ||
 	    store_load_skip_bridge_subnet(env, &s, NULL) < 0)
 		return 1;
-	for (const struct cache_entry *entry = c.entries; entry < c.entries + c.n; entry++)
+	for (const struct cache_entry *entry = c.entries; entry < c.entries + c.count; entry++)
 		if (is_edit_in_progress(env, store_network_by_name(&s, entry->network), entry))
 			mark_rows_as_edit(report->repaired, entry->network);
 
@@ -708,7 +711,7 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
 	AUTO(store_clear) struct store s = { 0 };
 	const int r = store_load_skip_bridge_subnet(env, &s, e);
 
-	for (const struct network *net = s.networks; net < s.networks + s.n; net++) {
+	for (const struct network *net = s.networks; net < s.networks + s.n_networks; net++) {
 		struct err why = { 0 };
 
 		if (has_conflist_file(net) &&
@@ -717,7 +720,7 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
 					  &why) < 0)
 			reconcile_add_network_row(report->failed, net, "network", why.msg);
 	}
-	if (r == 0 && report->how != REPAIR_DRY_RUN)
+	if (r == 0 && report->mode != REPAIR_DRY_RUN)
 		applied_config_remove_stale(env, &s);
 
 	return r;

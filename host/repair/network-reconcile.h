@@ -10,7 +10,7 @@
  *
  * Each step is idempotent and the record comes last, so the next repair finishes an interrupted one.
  *
- * Connections are judged only after an edit of the settings in forbidden_connections_may_differ(), or
+ * Connections are rechecked only after an edit of the settings in forbidden_connections_may_differ(), or
  * at the caller's request.  That is noted in the record before step 1, and so is not forgotten if the
  * run is interrupted and the edit is then undone.
  *
@@ -27,7 +27,7 @@
  * network_reconcile() - apply a network's file for a person, also if an upgrade has held it
  * @name: of the network; the caller must not hold store_lock() or a container's lock
  * @report: with REPAIR_OURS, only the MTU changes inside a container.  Its rows say what did not
- *	follow (failed), what was left alone (left), and which containers need a restart
+ *	follow (failed), what was left alone (left_unchanged), and which containers need a restart
  *
  * Return: 0, also with failed rows or without such a network; -EINVAL if the plugins refuse the file;
  * or another negative errno.
@@ -35,18 +35,18 @@
 int network_reconcile(const struct host_paths *env, const char *name,
 		      struct reconcile_report *report, struct err *e);
 
-struct update_verdict {
-	bool is_requested;     /* judge the open connections, even if the file is unchanged */
-	bool names_icc_except; /* the update sets or removes that option */
+struct connection_recheck {
+	bool is_requested;	 /* recheck the open connections, even if the file is unchanged */
+	bool changes_icc_except; /* the update sets or removes that option */
 	/* Results */
-	int ended;	      /* connections */
-	int ended_by_watcher; /* if that has applied the file first */
+	int n_ended;		/* connections */
+	int n_ended_by_watcher; /* if that has applied the file first */
 };
 
-/* The same for `heddle network update`.  Ended connections are counted in @verdict, and get no row. */
+/* The same for `heddle network update`.  Ended connections are counted in @conn_recheck, and get no row. */
 int network_reconcile_update(const struct host_paths *env, const char *name,
-			     struct update_verdict *verdict, struct reconcile_report *report,
-			     struct err *e);
+			     struct connection_recheck *conn_recheck,
+			     struct reconcile_report *report, struct err *e);
 
 /* A key of the watcher's repaired rows: the change has applied an edit of the network's file. */
 #define ROW_FOLLOWS_EDIT "followsEdit"

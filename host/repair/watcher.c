@@ -63,25 +63,25 @@
 struct worker {
 	struct work_item *item;
 	pid_t pid;
-	int exited; /* a pipe that reports EOF when the worker exits */
-	int output; /* a memfd: {"repaired": ROWS, "failed": ROWS, "error": TEXT, "busy": BOOL} */
-	int64_t started;
+	int exit_pipe; /* a pipe that reports EOF when the worker exits */
+	int output_fd; /* a memfd: {"repaired": ROWS, "failed": ROWS, "error": TEXT, "busy": BOOL} */
+	int64_t start_ms;
 };
 
 struct watcher {
 	const struct host_paths *env;
 	struct drift_watch *drift;
-	int64_t enqueue_at; /* when to queue the recorded drift; WORK_NEVER: there is none */
-	bool cache_failed;  /* the cache could not be read, which has been reported */
-	bool wants_host;    /* queue KEY_HOST after the containers that are due */
+	int64_t enqueue_due_ms; /* when to queue the recorded drift; WORK_NEVER: there is none */
+	bool cache_failed;	/* the cache could not be read, which has been reported */
+	bool needs_host_repair; /* queue KEY_HOST after the containers that are due */
 	bool has_made_bridges;
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
-	struct attach_record_keys uncached;
-	int64_t uncached_at;
-	struct file_watch files; /* the config directories */
-	int64_t files_at;	 /* when to look for changed files */
+	struct attach_record_keys uncached_adds;
+	int64_t cache_poll_due_ms;
+	struct file_watch files;  /* the config directories */
+	int64_t file_scan_due_ms; /* when to look for changed files */
 	bool files_changed;
-	int64_t names_at; /* when to save the addresses of listed names, and check the logger */
+	int64_t name_sync_due_ms; /* when to save the addresses of listed names, and check the logger */
 	pid_t health_reporter;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
@@ -96,7 +96,7 @@ static int restore_cached_cni_results(const struct host_paths *env, struct recon
 	AUTO(cache_clear) struct cache rebuilt = { 0 };
 	int r = cache_rebuild_results(env, false, &rebuilt, e);
 
-	for (size_t i = 0; i < rebuilt.n && r == 0; i++)
+	for (size_t i = 0; i < rebuilt.count && r == 0; i++)
 		r = reconcile_add_report_row(report->repaired, &rebuilt.entries[i], REBUILD_REASON,
 					     e);
 
@@ -178,10 +178,11 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 	const json_t *failed = json_object_get(doc, "failed"), *row;
 	const struct work_outcome outcome = {
 		.was_busy = json_is_true(json_object_get(doc, "busy")),
-		.repair = hash_repair_report(repaired, ""),
-		.failure = hash_repair_report(failed, error),
+		.repair_hash = hash_repair_report(repaired, ""),
+		.failure_hash = hash_repair_report(failed, error),
 	};
-	const struct work_news news = work_queue_finish_item(item, &outcome, clock_ms());
+	const struct work_log_events log_events =
+		work_queue_finish_item(item, &outcome, clock_ms());
 	const bool is_host = strcmp(item->key, KEY_HOST) == 0;
 	size_t i;
 
@@ -191,12 +192,12 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 			(void)json_array_remove(repaired, i);
 	w->has_made_bridges |= is_host;
 	log_repairs(repaired);
-	if (news.is_new_failure)
+	if (log_events.is_new_failure)
 		reconcile_print_report_rows(stderr, "heddle: cannot repair", failed);
-	if (news.is_new_failure && *error)
+	if (log_events.is_new_failure && *error)
 		notice_warn("%s", error);
 	row = json_array_get(repaired, 0);
-	if (news.is_now_limited)
+	if (log_events.is_now_limited)
 		notice_warn("%s %s of %s needs the same repair again and again, so its repairs are "
 			    "delayed by up to %d s: find the program that undoes them",
 			    json_text(row, "container"), json_text(row, "interface"),
@@ -215,17 +216,17 @@ static void reap_repair_worker(struct watcher *w, size_t i)
 {
 	const struct worker worker = w->workers[i];
 	AUTO_JSON json_t *doc = NULL;
-	AUTO_FREE char *died =
+	AUTO_FREE char *no_report_error =
 		xasprintf("the repair of %s ended without a report", worker.item->key);
 
 	w->workers[i] = w->workers[--w->n_workers];
 	while (waitpid(worker.pid, NULL, 0) < 0 && errno == EINTR)
 		;
-	if (lseek(worker.output, 0, SEEK_SET) == 0)
-		doc = json_loadfd(worker.output, 0, NULL);
-	close(worker.output);
-	close(worker.exited);
-	finish_repair_job(w, worker.item, doc, doc ? json_text(doc, "error") : died);
+	if (lseek(worker.output_fd, 0, SEEK_SET) == 0)
+		doc = json_loadfd(worker.output_fd, 0, NULL);
+	close(worker.output_fd);
+	close(worker.exit_pipe);
+	finish_repair_job(w, worker.item, doc, doc ? json_text(doc, "error") : no_report_error);
 }
 
 /* Return: 0 or a negative errno. */
@@ -250,9 +251,9 @@ static int start_repair_worker(struct watcher *w, struct work_item *item)
 	}
 	w->workers[w->n_workers++] = (struct worker){ .item = item,
 						      .pid = pid,
-						      .exited = ends[0],
-						      .output = MOVE_FD(output),
-						      .started = clock_ms() };
+						      .exit_pipe = ends[0],
+						      .output_fd = MOVE_FD(output),
+						      .start_ms = clock_ms() };
 
 	return 0;
 }
@@ -260,13 +261,13 @@ static int start_repair_worker(struct watcher *w, struct work_item *item)
 /* When another worker may start. */
 static int64_t next_worker_start_time(const struct watcher *w)
 {
-	int64_t at = 0;
+	int64_t due_ms = 0;
 
 	for (size_t i = 0; i < w->n_workers; i++)
-		if (w->workers[i].started + SLOW_MS > at)
-			at = w->workers[i].started + SLOW_MS;
+		if (w->workers[i].start_ms + SLOW_MS > due_ms)
+			due_ms = w->workers[i].start_ms + SLOW_MS;
 
-	return w->n_workers < N_WORKERS ? at : WORK_NEVER;
+	return w->n_workers < N_WORKERS ? due_ms : WORK_NEVER;
 }
 
 static void start_next_repair_worker(struct watcher *w)
@@ -283,8 +284,8 @@ static void start_next_repair_worker(struct watcher *w)
 	 * The host comes last: a container's repair restores its bridge with the original MAC
 	 * address.
 	 */
-	if (!item && w->wants_host && w->n_workers == 0) {
-		w->wants_host = false;
+	if (!item && w->needs_host_repair && w->n_workers == 0) {
+		w->needs_host_repair = false;
 		work_queue_add(&w->queue, KEY_HOST, now);
 		item = work_queue_take_due_item(&w->queue, now);
 	}
@@ -305,7 +306,7 @@ static bool is_recent_cni_add(const char *key)
 
 static void remove_attachment_key(struct attach_record_keys *keys, size_t i)
 {
-	memmove(keys->v[i], keys->v[--keys->n], sizeof(*keys->v));
+	memmove(keys->items[i], keys->items[--keys->count], sizeof(*keys->items));
 }
 
 /* Removes the key of @entry from @keys.  Return: whether it has done so. */
@@ -317,8 +318,8 @@ static bool remove_cached_key(struct attach_record_keys *keys, const struct cach
 	if (strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0)
 		return false;
 	cache_entry_init_owner(entry, &owner);
-	for (size_t k = 0; k < keys->n; k++)
-		if (owner_tag_matches(&owner, keys->v[k], OWNER_KEY_LEN)) {
+	for (size_t k = 0; k < keys->count; k++)
+		if (owner_tag_matches(&owner, keys->items[k], OWNER_KEY_LEN)) {
 			remove_attachment_key(keys, k);
 			return true;
 		}
@@ -327,33 +328,33 @@ static bool remove_cached_key(struct attach_record_keys *keys, const struct cach
 }
 
 /*
- * Queues the ADDs in @w->uncached that now have an entry in @all, and drops those that are too old.
+ * Queues the ADDs in @w->uncached_adds that now have an entry in @all, and drops those that are too old.
  */
 static void enqueue_newly_cached_containers(struct watcher *w, const struct cache *all, int64_t now)
 {
-	struct attach_record_keys *keys = &w->uncached;
+	struct attach_record_keys *keys = &w->uncached_adds;
 
-	for (size_t i = 0; i < all->n && keys->n > 0; i++)
+	for (size_t i = 0; i < all->count && keys->count > 0; i++)
 		if (remove_cached_key(keys, &all->entries[i]))
 			work_queue_add(&w->queue, all->entries[i].container_id, now);
-	for (size_t k = keys->n; k-- > 0;)
-		if (!is_recent_cni_add(keys->v[k]))
+	for (size_t k = keys->count; k-- > 0;)
+		if (!is_recent_cni_add(keys->items[k]))
 			remove_attachment_key(keys, k);
-	w->uncached_at = keys->n > 0 ? now + RESULT_POLL_MS : WORK_NEVER;
+	w->cache_poll_due_ms = keys->count > 0 ? now + RESULT_POLL_MS : WORK_NEVER;
 }
 
 /* Starts to poll for the results of the ADDs without an entry in @all, and has lost results rebuilt. */
 static void await_uncached_results(struct watcher *w, const struct cache *all, int64_t now)
 {
 	enqueue_newly_cached_containers(w, all, now);
-	attach_record_keys_clear(&w->uncached);
-	attach_record_list(NULL, &w->uncached);
-	for (size_t i = 0; i < all->n; i++)
-		(void)remove_cached_key(&w->uncached, &all->entries[i]);
-	if (w->uncached.n == 0)
+	attach_record_keys_clear(&w->uncached_adds);
+	attach_record_list(NULL, &w->uncached_adds);
+	for (size_t i = 0; i < all->count; i++)
+		(void)remove_cached_key(&w->uncached_adds, &all->entries[i]);
+	if (w->uncached_adds.count == 0)
 		return;
 	work_queue_add(&w->queue, KEY_RESULTS, now);
-	w->uncached_at = now + RESULT_POLL_MS;
+	w->cache_poll_due_ms = now + RESULT_POLL_MS;
 }
 
 /* A cache that cannot be read counts as empty until the next poll. */
@@ -377,7 +378,7 @@ static void enqueue_if_logger_is_dead(struct watcher *w, const char *network)
 	if (allow_log_open(network, &log) < 0 || !allow_logger_is_dead(&log))
 		return;
 	(void)cache_load_attachments(w->env, network, NULL, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		work_queue_add(&w->queue, all.entries[i].container_id, clock_ms());
 	netns_path_close_all();
 }
@@ -398,7 +399,7 @@ static void enqueue_changed_networks(struct watcher *w)
 					       &w->health_reporter);
 		applied_config_remove_stale(w->env, &s);
 	}
-	for (size_t i = 0; i < s.n; i++) {
+	for (size_t i = 0; i < s.n_networks; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
 		const bool lists_names = name_addresses_are_listed(s.networks[i].conf);
 		const bool is_new = network_has_new_file(w->env, &s.networks[i]);
@@ -408,22 +409,22 @@ static void enqueue_changed_networks(struct watcher *w)
 			enqueue_if_logger_is_dead(w, s.networks[i].name);
 		}
 		has_update |= is_new;
-		if ((lists_names && w->names_at <= now) || is_new)
+		if ((lists_names && w->name_sync_due_ms <= now) || is_new)
 			work_queue_add(&w->queue, key, now);
 	}
 	if (!has_lists)
-		w->names_at = WORK_NEVER;
-	else if (w->names_at <= now || w->names_at == WORK_NEVER)
-		w->names_at = now + NAME_ADDRESSES_SYNC_MS;
+		w->name_sync_due_ms = WORK_NEVER;
+	else if (w->name_sync_due_ms <= now || w->name_sync_due_ms == WORK_NEVER)
+		w->name_sync_due_ms = now + NAME_ADDRESSES_SYNC_MS;
 	/* A repair that follows an update is new, even if it reads like an earlier one. */
 	if (has_update && w->files_changed)
 		work_queue_forget_repairs(&w->queue);
 	if (w->files_changed)
-		w->files_at = now + RESCAN_MS;
+		w->file_scan_due_ms = now + RESCAN_MS;
 	else if (store_has_symlinks(w->env))
-		w->files_at = now + POLL_FILES_MS;
+		w->file_scan_due_ms = now + POLL_FILES_MS;
 	else
-		w->files_at = w->names_at;
+		w->file_scan_due_ms = w->name_sync_due_ms;
 	w->files_changed = false;
 }
 
@@ -443,24 +444,24 @@ static void enqueue_drifted_containers(struct watcher *w)
 		if (!w->cache_failed)
 			notice_warn("%s", e.msg);
 		w->cache_failed = true;
-		w->enqueue_at = now + WORK_RETRY_FIRST_MS;
+		w->enqueue_due_ms = now + WORK_RETRY_FIRST_MS;
 		netns_path_close_all();
 		return;
 	}
 	if (drift_affects_all_attachments(w->drift)) {
 		work_queue_add(&w->queue, KEY_RESULTS, now);
-		attach_record_keys_clear(&w->uncached);
-		attach_record_list(NULL, &w->uncached);
+		attach_record_keys_clear(&w->uncached_adds);
+		attach_record_list(NULL, &w->uncached_adds);
 		enqueue_newly_cached_containers(w, &all, now);
 	} else if (drift_affects_lists(w->drift)) {
 		await_uncached_results(w, &all, now);
 	}
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (drift_affects_attachment(w->drift, &all.entries[i]))
 			work_queue_add(&w->queue, all.entries[i].container_id, now);
-	w->wants_host = true;
+	w->needs_host_repair = true;
 	w->cache_failed = false;
-	w->enqueue_at = WORK_NEVER;
+	w->enqueue_due_ms = WORK_NEVER;
 	drift_watch_reset(w->drift);
 	netns_path_close_all();
 }
@@ -468,19 +469,21 @@ static void enqueue_drifted_containers(struct watcher *w)
 /* Return: the timeout for poll(). */
 static int poll_timeout_ms(struct watcher *w)
 {
-	const int64_t now = clock_ms(), slot = next_worker_start_time(w);
-	int64_t at = w->wants_host && w->n_workers == 0 ? now : work_queue_next_due(&w->queue, now);
+	const int64_t now = clock_ms(), next_start_ms = next_worker_start_time(w);
+	int64_t due_ms = w->needs_host_repair && w->n_workers == 0
+				 ? now
+				 : work_queue_next_due(&w->queue, now);
 
-	if (at < slot)
-		at = slot;
-	if (at > w->enqueue_at)
-		at = w->enqueue_at;
-	if (at > w->uncached_at)
-		at = w->uncached_at;
-	if (at > w->files_at)
-		at = w->files_at;
+	if (due_ms < next_start_ms)
+		due_ms = next_start_ms;
+	if (due_ms > w->enqueue_due_ms)
+		due_ms = w->enqueue_due_ms;
+	if (due_ms > w->cache_poll_due_ms)
+		due_ms = w->cache_poll_due_ms;
+	if (due_ms > w->file_scan_due_ms)
+		due_ms = w->file_scan_due_ms;
 
-	return at == WORK_NEVER ? -1 : at > now ? (int)(at - now) : 0;
+	return due_ms == WORK_NEVER ? -1 : due_ms > now ? (int)(due_ms - now) : 0;
 }
 
 static int poll_drift_and_workers(struct watcher *w, struct err *e)
@@ -491,7 +494,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	drift_watch_get_fds(w->drift, fds);
 	for (size_t i = 0; i < w->n_workers; i++)
 		fds[DRIFT_WATCH_N_FDS + i] =
-			(struct pollfd){ .fd = w->workers[i].exited, .events = POLLIN };
+			(struct pollfd){ .fd = w->workers[i].exit_pipe, .events = POLLIN };
 	*files = (struct pollfd){ .fd = w->files.fd, .events = POLLIN };
 	if (poll(fds, DRIFT_WATCH_N_FDS + w->n_workers + 1, poll_timeout_ms(w)) < 0 &&
 	    errno != EINTR)
@@ -500,17 +503,17 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	for (size_t i = w->n_workers; i-- > 0;)
 		if (fds[DRIFT_WATCH_N_FDS + i].revents)
 			reap_repair_worker(w, i);
-	if (drift_watch_read_events(w->drift) && w->enqueue_at == WORK_NEVER)
-		w->enqueue_at = clock_ms() + DEBOUNCE_MS;
+	if (drift_watch_read_events(w->drift) && w->enqueue_due_ms == WORK_NEVER)
+		w->enqueue_due_ms = clock_ms() + DEBOUNCE_MS;
 	if (files->revents && store_has_changed(&w->files) && !w->files_changed) {
 		w->files_changed = true;
-		w->files_at = clock_ms() + DEBOUNCE_MS;
+		w->file_scan_due_ms = clock_ms() + DEBOUNCE_MS;
 	}
-	if (w->files_at <= clock_ms())
+	if (w->file_scan_due_ms <= clock_ms())
 		enqueue_changed_networks(w);
-	if (w->enqueue_at <= clock_ms())
+	if (w->enqueue_due_ms <= clock_ms())
 		enqueue_drifted_containers(w);
-	if (w->uncached_at <= clock_ms())
+	if (w->cache_poll_due_ms <= clock_ms())
 		scan_cache_for_new_containers(w);
 	start_next_repair_worker(w);
 
@@ -521,7 +524,7 @@ static void repair_watcher_clear(struct watcher *w)
 {
 	drift_watch_closep(&w->drift);
 	file_watch_close(&w->files);
-	attach_record_keys_clear(&w->uncached);
+	attach_record_keys_clear(&w->uncached_adds);
 	work_queue_clear(&w->queue);
 }
 
@@ -529,10 +532,10 @@ int repair_watcher_run(const struct host_paths *env, struct err *e)
 {
 	AUTO(repair_watcher_clear)
 	struct watcher w = { .env = env,
-			     .enqueue_at = clock_ms(),
-			     .uncached_at = WORK_NEVER,
+			     .enqueue_due_ms = clock_ms(),
+			     .cache_poll_due_ms = WORK_NEVER,
 			     .files = FILE_WATCH_CLOSED,
-			     .files_at = clock_ms() };
+			     .file_scan_due_ms = clock_ms() };
 	int r;
 
 	forward_guard_start_process(env);

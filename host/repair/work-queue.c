@@ -24,16 +24,16 @@ static void free_work_item(struct work_queue *q, struct work_item *item)
 
 void work_queue_clear(struct work_queue *q)
 {
-	for (size_t i = 0; i < q->n; i++)
-		free_work_item(q, q->v[i]);
-	free(q->v);
+	for (size_t i = 0; i < q->count; i++)
+		free_work_item(q, q->items[i]);
+	free(q->items);
 	*q = (struct work_queue){ 0 };
 }
 
-static void schedule_work_item(struct work_item *item, int64_t at)
+static void schedule_work_item(struct work_item *item, int64_t due_ms)
 {
-	if (at < item->due)
-		item->due = at;
+	if (due_ms < item->due_ms)
+		item->due_ms = due_ms;
 }
 
 void work_queue_add(struct work_queue *q, const char *key, int64_t now)
@@ -44,10 +44,10 @@ void work_queue_add(struct work_queue *q, const char *key, int64_t now)
 
 	if (!found) {
 		item->key = xstrdup(key);
-		item->due = WORK_NEVER;
+		item->due_ms = WORK_NEVER;
 		(void)xcheck_alloc(tsearch(item, &q->by_key, compare_work_item_keys));
-		q->v = array_grow(q->v, q->n, &q->capacity, sizeof(struct work_item *));
-		q->v[q->n++] = item;
+		q->items = array_grow(q->items, q->count, &q->capacity, sizeof(struct work_item *));
+		q->items[q->count++] = item;
 	}
 	item->was_added = true;
 	schedule_work_item(item, now);
@@ -55,15 +55,15 @@ void work_queue_add(struct work_queue *q, const char *key, int64_t now)
 
 void work_queue_forget_repairs(struct work_queue *q)
 {
-	for (size_t i = 0; i < q->n; i++)
-		q->v[i]->hold_until = q->v[i]->history_expires_at = 0;
+	for (size_t i = 0; i < q->count; i++)
+		q->items[i]->not_before_ms = q->items[i]->history_expires_at = 0;
 }
 
 static int64_t get_work_item_due_time(const struct work_item *item)
 {
-	return item->is_running		      ? WORK_NEVER
-	       : item->due < item->hold_until ? item->hold_until
-					      : item->due;
+	return item->is_running			    ? WORK_NEVER
+	       : item->due_ms < item->not_before_ms ? item->not_before_ms
+						    : item->due_ms;
 }
 
 int64_t work_queue_next_due(struct work_queue *q, int64_t now)
@@ -71,19 +71,19 @@ int64_t work_queue_next_due(struct work_queue *q, int64_t now)
 	int64_t next = WORK_NEVER;
 	size_t n = 0;
 
-	for (size_t i = 0; i < q->n; i++) {
-		struct work_item *item = q->v[i];
+	for (size_t i = 0; i < q->count; i++) {
+		struct work_item *item = q->items[i];
 
-		if (!item->is_running && item->due == WORK_NEVER &&
+		if (!item->is_running && item->due_ms == WORK_NEVER &&
 		    item->history_expires_at <= now) {
 			free_work_item(q, item);
 			continue;
 		}
-		q->v[n++] = item;
+		q->items[n++] = item;
 		if (get_work_item_due_time(item) < next)
 			next = get_work_item_due_time(item);
 	}
-	q->n = n;
+	q->count = n;
 
 	return next;
 }
@@ -92,15 +92,15 @@ struct work_item *work_queue_take_due_item(struct work_queue *q, int64_t now)
 {
 	struct work_item *first = NULL;
 
-	for (size_t i = 0; i < q->n; i++)
-		if (get_work_item_due_time(q->v[i]) <= now &&
-		    (!first || get_work_item_due_time(q->v[i]) < get_work_item_due_time(first)))
-			first = q->v[i];
+	for (size_t i = 0; i < q->count; i++)
+		if (get_work_item_due_time(q->items[i]) <= now &&
+		    (!first || get_work_item_due_time(q->items[i]) < get_work_item_due_time(first)))
+			first = q->items[i];
 	if (first) {
 		first->is_running = true;
 		first->is_retry = !first->was_added;
 		first->was_added = false;
-		first->due = WORK_NEVER;
+		first->due_ms = WORK_NEVER;
 	}
 
 	return first;
@@ -113,58 +113,61 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 	int64_t hold_ms = 0;
 
 	if (now >= item->history_expires_at) {
-		memset(item->recent, 0, sizeof(item->recent));
-		item->repeats = 0;
+		memset(item->recent_repairs, 0, sizeof(item->recent_repairs));
+		item->n_repeats = 0;
 	}
 	for (size_t i = 0; i < WORK_RECENT; i++)
-		is_repeated |= item->recent[i] == repair;
+		is_repeated |= item->recent_repairs[i] == repair;
 	if (is_repeated) {
-		item->repeats++;
+		item->n_repeats++;
 		for (unsigned int i = WORK_REPEATS_FREE;
-		     i < item->repeats && hold_ms < WORK_HOLD_LAST_MS; i++)
+		     i < item->n_repeats && hold_ms < WORK_HOLD_LAST_MS; i++)
 			hold_ms = hold_ms ? 2 * hold_ms : WORK_HOLD_FIRST_MS;
 	} else {
-		memmove(item->recent + 1, item->recent, sizeof(item->recent) - sizeof(repair));
-		item->recent[0] = repair;
+		memmove(item->recent_repairs + 1, item->recent_repairs,
+			sizeof(item->recent_repairs) - sizeof(repair));
+		item->recent_repairs[0] = repair;
 	}
-	item->hold_until = now + (hold_ms < WORK_HOLD_LAST_MS ? hold_ms : WORK_HOLD_LAST_MS);
-	item->history_expires_at = item->hold_until + WORK_CALM_MS;
+	item->not_before_ms = now + (hold_ms < WORK_HOLD_LAST_MS ? hold_ms : WORK_HOLD_LAST_MS);
+	item->history_expires_at = item->not_before_ms + WORK_CALM_MS;
 
-	return is_repeated && item->repeats == WORK_REPEATS_FREE + 1;
+	return is_repeated && item->n_repeats == WORK_REPEATS_FREE + 1;
 }
 
-struct work_news work_queue_finish_item(struct work_item *item, const struct work_outcome *outcome,
-					int64_t now)
+struct work_log_events work_queue_finish_item(struct work_item *item,
+					      const struct work_outcome *outcome, int64_t now)
 {
-	struct work_news news = { 0 };
+	struct work_log_events log_events = { 0 };
 
 	item->is_running = false;
 	if (outcome->was_busy) {
 		item->was_added |= !item->is_retry;
 		schedule_work_item(item, now + WORK_BUSY_MS);
-		return news;
+		return log_events;
 	}
-	if (outcome->repair)
-		news.is_now_limited = count_repair_for_rate_limit(item, outcome->repair, now);
+	if (outcome->repair_hash)
+		log_events.is_now_limited =
+			count_repair_for_rate_limit(item, outcome->repair_hash, now);
 	/* A failing repair may itself cause the notification that cuts its backoff short. */
-	else if (outcome->failure && !item->is_retry)
-		(void)count_repair_for_rate_limit(item, outcome->failure, now);
+	else if (outcome->failure_hash && !item->is_retry)
+		(void)count_repair_for_rate_limit(item, outcome->failure_hash, now);
 	/*
 	 * A first failure is not reported: it is often a race with another program that edits
 	 * rules.
 	 */
 	if (item->retry_ms > 0) {
-		news.is_new_failure = outcome->failure && outcome->failure != item->failure;
-		item->failure = outcome->failure;
+		log_events.is_new_failure = outcome->failure_hash &&
+					    outcome->failure_hash != item->failure_hash;
+		item->failure_hash = outcome->failure_hash;
 	}
-	if (!outcome->failure) {
+	if (!outcome->failure_hash) {
 		item->retry_ms = 0;
-		return news;
+		return log_events;
 	}
 	item->retry_ms = item->retry_ms ? 2 * item->retry_ms : WORK_RETRY_FIRST_MS;
 	if (item->retry_ms > WORK_RETRY_LAST_MS)
 		item->retry_ms = WORK_RETRY_LAST_MS;
 	schedule_work_item(item, now + item->retry_ms);
 
-	return news;
+	return log_events;
 }

@@ -29,31 +29,31 @@
 
 struct work_item {
 	char *key;
-	int64_t due;	    /* WORK_NEVER: not queued */
-	int64_t hold_until; /* it is not due before this */
+	int64_t due_ms;	       /* WORK_NEVER: not queued */
+	int64_t not_before_ms; /* it is not due before this */
 	bool is_running;
-	bool was_added, is_retry;     /* added since it was last taken; running only as a retry */
-	int retry_ms;		      /* the last backoff; 0: it has not failed */
-	uint64_t failure;	      /* hash of the last reported failure, 0: none */
-	uint64_t recent[WORK_RECENT]; /* hashes of the last repairs */
-	unsigned int repeats;
-	int64_t history_expires_at; /* when @recent and @repeats expire */
+	bool was_added, is_retry; /* added since it was last taken; running only as a retry */
+	int retry_ms;		  /* the last backoff; 0: it has not failed */
+	uint64_t failure_hash;	  /* hash of the last reported failure, 0: none */
+	uint64_t recent_repairs[WORK_RECENT]; /* hashes of the last repairs */
+	unsigned int n_repeats;
+	int64_t history_expires_at; /* when @recent_repairs and @n_repeats expire */
 };
 
 struct work_queue {
-	struct work_item **v;
-	size_t n, capacity;
+	struct work_item **items;
+	size_t count, capacity;
 	void *by_key; /* of tsearch() */
 };
 
 /* The outcome of one run.  Repair and failure are hashes of their descriptions; 0: none. */
 struct work_outcome {
 	bool was_busy; /* a lock was held, so it did not start */
-	uint64_t repair, failure;
+	uint64_t repair_hash, failure_hash;
 };
 
 /* What the caller should log after a run. */
-struct work_news {
+struct work_log_events {
 	bool is_new_failure; /* it failed again, for a reason not yet reported */
 	bool is_now_limited; /* it is rate limited from now on */
 };
@@ -72,7 +72,7 @@ int64_t work_queue_next_due(struct work_queue *q, int64_t now);
 /* Takes the item that has been due longest.  Return: valid until work_queue_finish_item(); NULL: none. */
 struct work_item *work_queue_take_due_item(struct work_queue *q, int64_t now);
 
-struct work_news work_queue_finish_item(struct work_item *item, const struct work_outcome *outcome,
-					int64_t now);
+struct work_log_events work_queue_finish_item(struct work_item *item,
+					      const struct work_outcome *outcome, int64_t now);
 
 #endif

@@ -19,8 +19,8 @@
 static int check_addresses_can_change(const struct network *old, const struct update_job *job,
 				      struct err *e)
 {
-	for (const struct network_change *c = job->changes.v; c < job->changes.v + job->changes.n;
-	     c++)
+	for (const struct network_change *c = job->changes.items;
+	     c < job->changes.items + job->changes.count; c++)
 		if (old->scope == NETWORK_SWARM &&
 		    (c->kind == CHANGE_IP_RANGE || c->kind == CHANGE_AUX_ADDRESS))
 			return network_update_refuse(old, "the addresses",

@@ -40,22 +40,22 @@ static bool loses_outbound(const struct loss *loss)
 /* Makes @view that after the update.  @ret: zeroed by the caller. */
 static void find_loss(struct container_view *view, const struct network *net, struct loss *ret)
 {
-	AUTO_FREE bool *was_reachable = xcalloc(view->n + 1, sizeof(*was_reachable));
+	AUTO_FREE bool *was_reachable = xcalloc(view->n_attachments + 1, sizeof(*was_reachable));
 	bool had_outbound[VIEW_FAMILIES], was_masqueraded[VIEW_FAMILIES];
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		had_outbound[f] = container_view_has_outbound(view, f);
-		was_masqueraded[f] = had_outbound[f] && view->route[f]->masquerades;
+		was_masqueraded[f] = had_outbound[f] && view->route_via[f]->masquerades;
 	}
-	for (size_t i = 0; i < view->n; i++)
-		was_reachable[i] = view->v[i].ingress != VIEW_CLOSED;
+	for (size_t i = 0; i < view->n_attachments; i++)
+		was_reachable[i] = view->attachments[i].ingress != VIEW_CLOSED;
 	container_view_set_network(view, net);
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		if (had_outbound[f] && !container_view_has_outbound(view, f)) {
 			ret->outbound[f] = true;
 			ret->next_route = ret->next_route
 						  ?: container_view_find_next_route(view, f);
-		} else if (was_masqueraded[f] && !view->route[f]->masquerades) {
+		} else if (was_masqueraded[f] && !view->route_via[f]->masquerades) {
 			ret->outbound[f] = ret->needs_router = true;
 		} else {
 			ret->is_partial |= had_outbound[f];
@@ -63,9 +63,9 @@ static void find_loss(struct container_view *view, const struct network *net, st
 	}
 	ret->ports = json_array();
 	ret->is_by_allow_list = !net->internal;
-	for (size_t i = 0; i < view->n; i++)
-		if (was_reachable[i] && view->v[i].ingress == VIEW_CLOSED)
-			json_array_extend(ret->ports, view->v[i].outside_ports);
+	for (size_t i = 0; i < view->n_attachments; i++)
+		if (was_reachable[i] && view->attachments[i].ingress == VIEW_CLOSED)
+			json_array_extend(ret->ports, view->attachments[i].outside_ports);
 	if (json_array_size(ret->ports) > 0)
 		ret->next_ports = container_view_find_next_ports(view);
 }
@@ -131,12 +131,12 @@ static int add_row(const struct cache_entry *entry, const struct loss *loss, jso
 /* Checked first, so that other updates read no namespace. */
 static bool can_cut_off(const struct network *old, const struct network *net)
 {
-	const struct view_network_access was = view_get_network_access(old);
-	const struct view_network_access is = view_get_network_access(net);
+	const struct view_network_access before = view_get_network_access(old);
+	const struct view_network_access after = view_get_network_access(net);
 
-	return (is.egress == VIEW_CLOSED && was.egress != VIEW_CLOSED) ||
-	       (is.ingress == VIEW_CLOSED && was.ingress != VIEW_CLOSED) ||
-	       (was.masquerades && !is.masquerades);
+	return (after.egress == VIEW_CLOSED && before.egress != VIEW_CLOSED) ||
+	       (after.ingress == VIEW_CLOSED && before.ingress != VIEW_CLOSED) ||
+	       (before.masquerades && !after.masquerades);
 }
 
 int update_list_cut_off(const struct host_paths *env, const struct store *s,
@@ -144,7 +144,7 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	const struct network *old = store_network_by_name(s, net->name);
-	struct inventory_endpoint *const *v;
+	struct inventory_endpoint *const *endpoints;
 	size_t n;
 	int r;
 
@@ -154,18 +154,19 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 		return 0;
 	if (r < 0 || (r = inventory_load_attachments(env, s, &inv, e)) < 0)
 		return r;
-	v = inventory_network_endpoints(&inv, net->name, &n);
+	endpoints = inventory_network_endpoints(&inv, net->name, &n);
 	for (size_t i = 0; r >= 0 && i < n; i++) {
 		AUTO(container_view_clear) struct container_view view = { 0 };
 		AUTO(loss_clear) struct loss loss = { 0 };
 
 		/* The interfaces of one container on the network are adjacent. */
-		if (!v[i]->entry || (i > 0 && strcmp(v[i]->netns, v[i - 1]->netns) == 0) ||
-		    !container_view_load(s, &inv, v[i], &view))
+		if (!endpoints[i]->entry ||
+		    (i > 0 && strcmp(endpoints[i]->netns, endpoints[i - 1]->netns) == 0) ||
+		    !container_view_load(s, &inv, endpoints[i], &view))
 			continue;
 		find_loss(&view, net, &loss);
 		if (loses_outbound(&loss) || json_array_size(loss.ports) > 0)
-			r = add_row(v[i]->entry, &loss, rows, restart, e);
+			r = add_row(endpoints[i]->entry, &loss, rows, restart, e);
 	}
 
 	return r;

@@ -15,7 +15,7 @@
 
 static bool is_named(const struct update_job *job, const struct conflist_mismatch *m)
 {
-	return m->update != UPDATE_REFUSED &&
+	return m->update_class != UPDATE_REFUSED &&
 	       network_update_names(&job->request, &job->net, m->kind, m->name);
 }
 
@@ -41,13 +41,14 @@ static bool is_fixed_option(const struct network *net, enum network_change_kind 
 	struct driver_option_info option;
 
 	return kind == CHANGE_OPTION && driver_option_describe(net, name, &option, NULL) == 0 &&
-	       option.update == UPDATE_REFUSED;
+	       option.update_class == UPDATE_REFUSED;
 }
 
 static bool changes_fixed_option(const struct update_job *job)
 {
-	for (size_t i = 0; i < job->changes.n; i++)
-		if (is_fixed_option(&job->net, job->changes.v[i].kind, job->changes.v[i].name))
+	for (size_t i = 0; i < job->changes.count; i++)
+		if (is_fixed_option(&job->net, job->changes.items[i].kind,
+				    job->changes.items[i].name))
 			return true;
 
 	return false;
@@ -65,7 +66,7 @@ static bool states_fixed_option(const struct network *net, const struct conflist
 	/* One of the option's other names may take precedence, as gateway_mode_ipv4 does. */
 	network_copy(net, &actual);
 	set_actual_value(&actual, m);
-	for (pair = net->options.v; pair < net->options.v + net->options.n; pair++)
+	for (pair = net->options.items; pair < net->options.items + net->options.count; pair++)
 		if (driver_options_check_applied(&actual, pair->key, pair->value, NULL) < 0)
 			return false;
 
@@ -84,16 +85,16 @@ void update_adopt_fixed_options(const struct network *old, const struct update_j
 	ret->file = xstrdup(old->file);
 	if (old->origin == NETWORK_OURS)
 		conflist_find_mismatches(old->conf, old, &list);
-	for (const struct conflist_mismatch *m = list.v; m < list.v + list.n; m++) {
+	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
 		if (!states_fixed_option(&job->net, m))
 			continue;
 		while ((pair = driver_option_find(ret, m->name)))
 			network_pairs_remove(&ret->options, pair->key);
-		for (pair = wanted->v; pair < wanted->v + wanted->n; pair++)
+		for (pair = wanted->items; pair < wanted->items + wanted->count; pair++)
 			if (driver_option_is_alias(ret, pair->key, m->name))
 				network_pairs_add(&ret->options, pair->key, pair->value);
 		network_changes_add_missing(adopted, ret,
-					    &(struct network_change){ m->kind, m->name, m->shown,
+					    &(struct network_change){ m->kind, m->name, m->declared,
 								      m->actual, UPDATE_LIVE });
 	}
 }
@@ -101,7 +102,9 @@ void update_adopt_fixed_options(const struct network *old, const struct update_j
 int update_patch_conflist(json_t *doc, const struct network *old, struct update_job *job,
 			  struct err *e)
 {
-	AUTO(conflist_mismatches_clear) struct conflist_mismatches before = { 0 }, left = { 0 };
+	AUTO(conflist_mismatches_clear)
+	struct conflist_mismatches before = { 0 },
+				   remaining = { 0 };
 	int r;
 
 	/* The patch takes the options that @old has adopted for unchanged. */
@@ -112,18 +115,20 @@ int update_patch_conflist(json_t *doc, const struct network *old, struct update_
 	r = conflist_patch(doc, old, &job->net, e);
 	if (r < 0)
 		return r;
-	for (const struct conflist_mismatch *m = before.v; m < before.v + before.n; m++) {
+	for (const struct conflist_mismatch *m = before.items; m < before.items + before.count;
+	     m++) {
 		if (!is_named(job, m))
 			continue;
-		set_actual_value(&job->in_effect, m);
+		set_actual_value(&job->effective_old, m);
 		network_changes_add_missing(&job->changes, &job->net,
 					    &(struct network_change){ m->kind, m->name, m->actual,
-								      m->shown, m->update });
+								      m->declared,
+								      m->update_class });
 	}
-	conflist_find_mismatches(doc, &job->net, &left);
-	for (size_t i = 0; i < left.n; i++)
-		if (is_named(job, &left.v[i]))
-			conflist_resolve_mismatch(doc, &job->net, &left, i);
+	conflist_find_mismatches(doc, &job->net, &remaining);
+	for (size_t i = 0; i < remaining.count; i++)
+		if (is_named(job, &remaining.items[i]))
+			conflist_resolve_mismatch(doc, &job->net, &remaining, i);
 
 	return 0;
 }
@@ -133,12 +138,12 @@ void update_warn_about_hand_edits(const json_t *doc, const struct network *net, 
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list;
 
 	conflist_find_mismatches(doc, net, &list);
-	for (const struct conflist_mismatch *m = list.v; m < list.v + list.n; m++)
-		if (m->update == UPDATE_REFUSED)
+	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++)
+		if (m->update_class == UPDATE_REFUSED)
 			notice_warn("%s: %s; containers get the latter", file, m->description);
 		else
 			notice_warn(
 				"%s: %s; containers get the latter until you run `heddle network "
 				"update %s %s`",
-				file, m->description, m->flags, net->name);
+				file, m->description, m->update_flags, net->name);
 }

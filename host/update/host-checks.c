@@ -37,7 +37,7 @@
 
 static const struct link *find_link(const struct link_list *all, const char *name)
 {
-	for (size_t i = 0; name && i < all->n; i++)
+	for (size_t i = 0; name && i < all->count; i++)
 		if (strcmp(all->list[i].name, name) == 0)
 			return &all->list[i];
 
@@ -77,18 +77,19 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 
 	if (r < 0)
 		return r;
-	if (net->adopted)
+	if (net->has_adopted_bridge)
 		return bridge && bridge->mtu != mtu
 			       ? foreign_mtu_error(net, mtu, "bridge", bridge, e)
 			       : 0;
-	for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+	     other++)
 		if (net->link && other->link && strcmp(other->link, net->link) == 0 &&
 		    network_is_bridge(other) && strcmp(other->name, net->name) != 0)
 			return err_msg(e, EBUSY,
 				       "cannot change the MTU of network %s: network %s shares its "
 				       "bridge %s, which has only one MTU",
 				       net->name, other->name, net->link);
-	for (const struct link *port = all.list; bridge && port < all.list + all.n; port++)
+	for (const struct link *port = all.list; bridge && port < all.list + all.count; port++)
 		if (port->master == bridge->index && port->mtu < mtu &&
 		    !is_heddle_ifname(port->name))
 			return foreign_mtu_error(net, mtu, "bridge's port", port, e);
@@ -103,7 +104,7 @@ static int find_default_route_link(struct nl *nl, struct err *e)
 	const int r = route_list_all(nl, 0, &routes, e);
 
 	/* The kernel dumps IPv4 first, and in the order of the metrics. */
-	for (size_t i = 0; r == 0 && i < routes.n; i++)
+	for (size_t i = 0; r == 0 && i < routes.count; i++)
 		if (routes.list[i].dst.len == 0 && routes.list[i].table == RT_TABLE_MAIN &&
 		    routes.list[i].index)
 			return routes.list[i].index;
@@ -150,13 +151,14 @@ static int check_ranges_unshared(const struct store *s, const struct network *ol
 				 const struct network *new, struct err *e)
 {
 	for (size_t i = 0; network_is_macvlan(old) && i < old->n_subnets; i++) {
-		const struct network_subnet *was = &old->subnets[i];
+		const struct network_subnet *old_subnet = &old->subnets[i];
 
-		if (!ip_range_is_set(was) || ip_range_is_same(was, &new->subnets[i]))
+		if (!ip_range_is_set(old_subnet) || ip_range_is_same(old_subnet, &new->subnets[i]))
 			continue;
-		for (const struct network *other = s->networks; other < s->networks + s->n; other++)
+		for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+		     other++)
 			if (!other->config_only && strcmp(other->name, old->name) != 0 &&
-			    network_find_subnet(other, &was->subnet.addr))
+			    network_find_subnet(other, &old_subnet->subnet.addr))
 				return err_msg(
 					e, EBUSY,
 					"cannot change the ip-range of network %s: it divides "
@@ -180,7 +182,8 @@ static bool has_icc(const struct network *net)
 static void warn_about_stricter_networks(const struct host_paths *env, const struct store *s,
 					 const struct network *old, const struct network *new)
 {
-	for (const struct network *other = s->networks; other < s->networks + s->n; other++) {
+	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
+	     other++) {
 		const struct firewall_conf firewall = conflist_get_firewall(other->conf);
 		const bool stays_internal = firewall.is_internal && old->internal && !new->internal;
 		const bool stays_isolated = !has_icc(old) && has_icc(new) &&
@@ -210,7 +213,7 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 
 	if (r < 0 || !gwbridge || (r = cache_load_attachments(env, net->name, NULL, &c, e)) < 0)
 		return r;
-	for (size_t i = 0; i < c.n; i++)
+	for (size_t i = 0; i < c.count; i++)
 		if (attachment_has_gwbridge_port(&c.entries[i], &all))
 			return err_msg(e, EBUSY,
 				       "cannot restrict network %s: container %s would still get "
@@ -225,11 +228,12 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 
 static bool starts_enforcing_list(const struct network *old, const struct network *new)
 {
-	const struct firewall_conf was = conflist_get_firewall(old->conf);
+	const struct firewall_conf old_firewall = conflist_get_firewall(old->conf);
 	const struct driver_options o = driver_options_get(new);
 
-	return !o.allow_audit && ((o.allow_egress && !was.egress.is_enforced_allow_list) ||
-				  (o.allow_ingress && !was.ingress.is_enforced_allow_list));
+	return !o.allow_audit &&
+	       ((o.allow_egress && !old_firewall.egress.is_enforced_allow_list) ||
+		(o.allow_ingress && !old_firewall.ingress.is_enforced_allow_list));
 }
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */

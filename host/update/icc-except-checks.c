@@ -20,9 +20,10 @@
 int icc_except_check_update(const struct network *old, const struct network *new,
 			    const struct network_update *request, struct err *e)
 {
-	const struct driver_options was = driver_options_get(old), o = driver_options_get(new);
+	const struct driver_options old_options = driver_options_get(old),
+				    o = driver_options_get(new);
 
-	if (icc_except_check_addresses(old, &was, NULL) < 0 &&
+	if (icc_except_check_addresses(old, &old_options, NULL) < 0 &&
 	    !network_update_names(request, new, CHANGE_OPTION, DRIVER_OPTION_ICC_EXCEPT))
 		return 0;
 

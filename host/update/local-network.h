@@ -22,7 +22,7 @@ struct update_job {
 	/* Results */
 	struct network net; /* with the new settings */
 	/* Of a local network: the old settings, but those that were named as the plugins had them. */
-	struct network in_effect;
+	struct network effective_old;
 	struct network_changes changes;
 };
 

@@ -11,13 +11,13 @@
 
 bool update_has_pending_edit(const struct host_paths *env, const struct network *net)
 {
-	AUTO_JSON json_t *held = network_list_held_changes(env, net);
+	AUTO_JSON json_t *held_changes = network_list_held_changes(env, net);
 	AUTO(cache_clear) struct cache c = { 0 };
 
-	if (held)
-		return json_array_size(held) > 0;
+	if (held_changes)
+		return json_array_size(held_changes) > 0;
 	(void)cache_load_attachments(env, net->name, NULL, &c, NULL);
-	for (size_t i = 0; i < c.n; i++)
+	for (size_t i = 0; i < c.count; i++)
 		if (network_has_unapplied_edit(env, net, &c.entries[i]))
 			return true;
 

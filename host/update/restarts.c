@@ -20,17 +20,19 @@ static bool has_excluded_address(const struct cache_entry *entry, const struct n
 	size_t i;
 
 	json_array_foreach(json_object_get(entry->result, "ips"), i, item) {
-		struct ip_net own, range;
+		struct ip_net address, range;
 		struct ip_addr aux;
 
-		if (!change->to || ip_net_parse(json_text(item, "address"), &own) < 0)
+		if (!change->new_value || ip_net_parse(json_text(item, "address"), &address) < 0)
 			continue;
-		if (change->kind == CHANGE_AUX_ADDRESS && ip_parse(change->to, &aux) == 0 &&
-		    ip_equal(&aux, &own.addr))
+		if (change->kind == CHANGE_AUX_ADDRESS && ip_parse(change->new_value, &aux) == 0 &&
+		    ip_equal(&aux, &address.addr))
 			return true;
-		if (change->kind == CHANGE_IP_RANGE && ip_net_parse(change->to, &range) == 0 &&
-		    network_find_subnet(net, &range.addr) == network_find_subnet(net, &own.addr) &&
-		    !ip_net_contains(&range, &own.addr))
+		if (change->kind == CHANGE_IP_RANGE &&
+		    ip_net_parse(change->new_value, &range) == 0 &&
+		    network_find_subnet(net, &range.addr) ==
+			    network_find_subnet(net, &address.addr) &&
+		    !ip_net_contains(&range, &address.addr))
 			return true;
 	}
 
@@ -81,12 +83,12 @@ int update_list_restarts(const struct host_paths *env, const struct network *net
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = cache_load_attachments(env, net->name, NULL, &c, e);
 
-	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.n;
+	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.count;
 	     entry++) {
 		char why[256] = "";
 
-		for (size_t i = 0; i < changes->n; i++) {
-			const char *reason = get_restart_reason(entry, net, &changes->v[i]);
+		for (size_t i = 0; i < changes->count; i++) {
+			const char *reason = get_restart_reason(entry, net, &changes->items[i]);
 
 			if (reason && !strstr(why, reason))
 				text_append(why, sizeof(why), "; ", "%s", reason);

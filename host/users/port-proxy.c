@@ -26,15 +26,15 @@ static int listen_on_host_port(const struct publish_port *port)
 {
 	const int type = port->proto == IPPROTO_TCP ? SOCK_STREAM : SOCK_DGRAM, yes = 1;
 	AUTO_FD int fd = socket(port->host_ip.family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct sockaddr_storage at;
-	socklen_t len = ip_to_sockaddr(&port->host_ip, port->host_port, &at);
+	struct sockaddr_storage addr;
+	socklen_t len = ip_to_sockaddr(&port->host_ip, port->host_port, &addr);
 
 	if (fd < 0)
 		return -errno;
 	(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof(yes));
 	if (type == SOCK_STREAM)
 		(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-	if (bind(fd, (struct sockaddr *)&at, len) < 0 ||
+	if (bind(fd, (struct sockaddr *)&addr, len) < 0 ||
 	    (type == SOCK_STREAM && listen(fd, BACKLOG) < 0))
 		return -errno;
 
@@ -45,14 +45,15 @@ int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size
 {
 	*p = (struct port_proxy){ .ports = ports,
 				  .sockets = xcalloc(n + 1, sizeof(struct pollfd)) };
-	for (; p->n < n; p->n++) {
-		const struct publish_port *port = &ports[p->n];
+	for (; p->n_ports < n; p->n_ports++) {
+		const struct publish_port *port = &ports[p->n_ports];
 		int fd = port->proto == IPPROTO_SCTP ? -EPROTONOSUPPORT : listen_on_host_port(port);
 
 		if (fd < 0 && fd != -EAFNOSUPPORT && fd != -EADDRNOTAVAIL)
 			return err_sys(e, -fd, "publish: listen on port %u of this host",
 				       port->host_port);
-		p->sockets[p->n] = (struct pollfd){ .fd = fd < 0 ? -1 : fd, .events = POLLIN };
+		p->sockets[p->n_ports] =
+			(struct pollfd){ .fd = fd < 0 ? -1 : fd, .events = POLLIN };
 	}
 
 	return 0;
@@ -60,7 +61,7 @@ int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size
 
 void port_proxy_clear(struct port_proxy *p)
 {
-	for (size_t i = 0; i < p->n; i++)
+	for (size_t i = 0; i < p->n_ports; i++)
 		cleanup_fd(&p->sockets[i].fd);
 	free(p->sockets);
 	*p = (struct port_proxy){ 0 };
@@ -75,11 +76,11 @@ static bool relay_bytes(int from, int to)
 	ssize_t n = read(from, bytes, sizeof(bytes)), sent = 0;
 
 	while (n > 0 && sent < n) {
-		const ssize_t some = send(to, bytes + sent, (size_t)(n - sent), MSG_NOSIGNAL);
+		const ssize_t chunk = send(to, bytes + sent, (size_t)(n - sent), MSG_NOSIGNAL);
 
-		if (some < 0)
+		if (chunk < 0)
 			return false;
-		sent += some;
+		sent += chunk;
 	}
 	if (n <= 0)
 		(void)shutdown(to, SHUT_WR);
@@ -89,25 +90,25 @@ static bool relay_bytes(int from, int to)
 
 _Noreturn static void proxy_tcp_connection(int client, const struct ip_addr *ip, uint16_t port)
 {
-	struct sockaddr_storage at;
-	socklen_t len = ip_to_sockaddr(ip, port, &at);
+	struct sockaddr_storage addr;
+	socklen_t len = ip_to_sockaddr(ip, port, &addr);
 	int server = socket(ip->family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	struct pollfd both[] = { { client, POLLIN, 0 }, { server, POLLIN, 0 } };
+	struct pollfd fds[] = { { client, POLLIN, 0 }, { server, POLLIN, 0 } };
 
-	if (server < 0 || connect(server, (struct sockaddr *)&at, len) < 0)
+	if (server < 0 || connect(server, (struct sockaddr *)&addr, len) < 0)
 		_exit(EXIT_FAILURE);
-	while ((both[0].fd >= 0 || both[1].fd >= 0) && poll(both, 2, -1) > 0)
+	while ((fds[0].fd >= 0 || fds[1].fd >= 0) && poll(fds, 2, -1) > 0)
 		for (int i = 0; i < 2; i++)
-			if (both[i].revents &&
+			if (fds[i].revents &&
 			    !relay_bytes(i ? server : client, i ? client : server))
-				both[i].fd = -1;
+				fds[i].fd = -1;
 	_exit(EXIT_SUCCESS);
 }
 
 static void accept_proxy_client(const struct port_proxy *p, size_t i,
-				const struct port_proxy_target *to)
+				const struct port_proxy_target *target)
 {
-	const struct ip_addr *ip = ip_is_set(&to->ip4) ? &to->ip4 : &to->ip6;
+	const struct ip_addr *ip = ip_is_set(&target->ip4) ? &target->ip4 : &target->ip6;
 	char datagram[1];
 	int client;
 
@@ -118,9 +119,9 @@ static void accept_proxy_client(const struct port_proxy *p, size_t i,
 	client = accept4(p->sockets[i].fd, NULL, NULL, SOCK_CLOEXEC);
 	if (client >= 0 && fork() == 0) {
 		/* An idle connection outlives the attachment, and must not keep its ports. */
-		for (size_t k = 0; k < p->n; k++)
+		for (size_t k = 0; k < p->n_ports; k++)
 			cleanup_fd(&p->sockets[k].fd);
-		proxy_tcp_connection(client, ip, p->ports[i].port);
+		proxy_tcp_connection(client, ip, p->ports[i].container_port);
 	}
 	if (client >= 0)
 		close(client);
@@ -129,10 +130,10 @@ static void accept_proxy_client(const struct port_proxy *p, size_t i,
 /* ---- the process ------------------------------------------------------------------- */
 
 /* The interface disappears on detach, and the /proc file when the container exits. */
-static bool is_container_attached(const struct port_proxy_target *to)
+static bool is_container_attached(const struct port_proxy_target *target)
 {
-	AUTO_FREE char *path = xasprintf("/proc/%d/net/dev", to->process), *line = NULL;
-	const size_t len = strlen(to->ifname);
+	AUTO_FREE char *path = xasprintf("/proc/%d/net/dev", target->pid), *line = NULL;
+	const size_t len = strlen(target->ifname);
 	FILE *f = fopen(path, "re");
 	bool found = false;
 	size_t capacity = 0;
@@ -140,7 +141,7 @@ static bool is_container_attached(const struct port_proxy_target *to)
 	while (f && !found && getline(&line, &capacity, f) > 0) {
 		const char *name = line + strspn(line, " ");
 
-		found = strncmp(name, to->ifname, len) == 0 && name[len] == ':';
+		found = strncmp(name, target->ifname, len) == 0 && name[len] == ':';
 	}
 	if (f)
 		(void)fclose(f);
@@ -153,14 +154,15 @@ static void close_inherited_fds(const struct port_proxy *p)
 {
 	int fd = STDERR_FILENO + 1;
 
-	for (size_t i = 0; i < p->n; i++)
+	for (size_t i = 0; i < p->n_ports; i++)
 		for (; fd <= p->sockets[i].fd; fd++)
 			if (fd != p->sockets[i].fd)
 				close(fd);
 	closefrom(fd);
 }
 
-int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target *to, struct err *e)
+int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target *target,
+		     struct err *e)
 {
 	const pid_t child = fork();
 	int null;
@@ -175,12 +177,12 @@ int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target 
 	(void)setsid();
 	(void)!chdir("/");
 	(void)signal(SIGCHLD, SIG_IGN);
-	while (is_container_attached(to)) {
-		const int ready = poll(p->sockets, p->n, CHECK_MS);
+	while (is_container_attached(target)) {
+		const int ready = poll(p->sockets, p->n_ports, CHECK_MS);
 
-		for (size_t i = 0; ready > 0 && i < p->n; i++)
+		for (size_t i = 0; ready > 0 && i < p->n_ports; i++)
 			if (p->sockets[i].revents)
-				accept_proxy_client(p, i, to);
+				accept_proxy_client(p, i, target);
 	}
 	_exit(EXIT_SUCCESS);
 }

@@ -23,7 +23,7 @@ struct err;
 struct port_proxy {
 	const struct publish_port *ports;
 	struct pollfd *sockets; /* one per port; fd -1: address or family unavailable */
-	size_t n;
+	size_t n_ports;
 };
 
 /* Bind all ports. Return: 0; or -EADDRINUSE, -EACCES or the like, naming the port. */
@@ -32,12 +32,13 @@ int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size
 void port_proxy_clear(struct port_proxy *p);
 
 struct port_proxy_target {
-	pid_t process; /* of the container */
+	pid_t pid; /* of the container */
 	char ifname[IFNAMSIZ];
 	struct ip_addr ip4, ip6; /* unset: none */
 };
 
 /* Run the proxy in a background process. Return: 0 or an errno. */
-int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target *to, struct err *e);
+int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target *target,
+		     struct err *e);
 
 #endif

@@ -34,11 +34,12 @@ long long recent_addresses_boot_seconds(void)
 
 const char *recent_addresses_parse_line(const char *line)
 {
-	char *what;
-	long long then = strtoll(line, &what, 10);
+	char *fields;
+	long long recorded_s = strtoll(line, &fields, 10);
 
-	return *what == ' ' && recent_addresses_boot_seconds() - then <= LIFETIME_S ? what + 1
-										    : NULL;
+	return *fields == ' ' && recent_addresses_boot_seconds() - recorded_s <= LIFETIME_S
+		       ? fields + 1
+		       : NULL;
 }
 
 size_t recent_addresses_list(const char *network, struct ip_addr **ret)
@@ -55,11 +56,11 @@ size_t recent_addresses_list(const char *network, struct ip_addr **ret)
 		char *rest = text;
 
 		for (const char *line; (line = strsep(&rest, "\n"));) {
-			const char *what = recent_addresses_parse_line(line);
+			const char *fields = recent_addresses_parse_line(line);
 			struct ip_addr ip;
 
-			if (!what || strncmp(what, network, len) != 0 || what[len] != ' ' ||
-			    ip_parse(strrchr(what, ' ') + 1, &ip) < 0)
+			if (!fields || strncmp(fields, network, len) != 0 || fields[len] != ' ' ||
+			    ip_parse(strrchr(fields, ' ') + 1, &ip) < 0)
 				continue;
 			*ret = array_grow(*ret, n, &capacity, sizeof(ip));
 			(*ret)[n++] = ip;

@@ -25,7 +25,7 @@ static int parse_interface_quota(const char *number, struct users_acl_grant *ret
 
 	if (n < 0 || strlen(number) > 5)
 		return -EINVAL;
-	ret->interfaces = (unsigned int)n;
+	ret->max_interfaces = (unsigned int)n;
 
 	return 0;
 }
@@ -44,7 +44,7 @@ static int parse_acl_option(const char *word, unsigned int line, struct users_ac
 			    struct err *e)
 {
 	static const struct {
-		const char *key, *want;
+		const char *key, *error_text;
 		int (*read)(const char *value, struct users_acl_grant *ret);
 	} keys[] = {
 		{ "interfaces=", "not a number from 0 to 65535", parse_interface_quota },
@@ -60,7 +60,7 @@ static int parse_acl_option(const char *word, unsigned int line, struct users_ac
 			continue;
 		return keys[i].read(word + len, ret) < 0
 			       ? err_msg(e, EINVAL, "%s, line %u: \"%.64s\" is %s", USERS_ACL_FILE,
-					 line, word, keys[i].want)
+					 line, word, keys[i].error_text)
 			       : 0;
 	}
 
@@ -77,19 +77,20 @@ int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct er
 	char *line;
 
 	while ((line = strsep(text, "\n"))) {
-		char *rest, *who = strtok_r(line, blanks, &rest), *word;
+		char *rest, *subject = strtok_r(line, blanks, &rest), *word;
 
 		n++;
-		if (!who || *who == '#')
+		if (!subject || *subject == '#')
 			continue;
 		*ret = (struct users_acl_line){ .number = n,
-						.who = who,
+						.subject = subject,
 						.network = strtok_r(NULL, blanks, &rest),
-						.grant.interfaces = USERS_ACL_DEFAULT_INTERFACES };
+						.grant.max_interfaces =
+							USERS_ACL_DEFAULT_INTERFACES };
 		if (!ret->network || *ret->network == '#')
 			return err_msg(e, EINVAL,
 				       "%s, line %u: expected a network name after \"%.64s\"",
-				       USERS_ACL_FILE, n, who);
+				       USERS_ACL_FILE, n, subject);
 		while ((word = strtok_r(NULL, blanks, &rest)) && *word != '#') {
 			int r = parse_acl_option(word, n, &ret->grant, e);
 
@@ -102,17 +103,17 @@ int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct er
 	return 0;
 }
 
-static bool acl_subject_matches(const char *who, const struct users_acl_user *caller)
+static bool acl_subject_matches(const char *subject, const struct users_acl_user *caller)
 {
 	char number[16];
 
 	snprintf(number, sizeof(number), "%u", caller->uid);
 
-	return *who == '@' ? caller->is_in(who + 1, caller->data)
-			   : strcmp(who, caller->name) == 0 || strcmp(who, number) == 0;
+	return *subject == '@' ? caller->is_in_group(subject + 1, caller->data)
+			       : strcmp(subject, caller->name) == 0 || strcmp(subject, number) == 0;
 }
 
-int users_acl_find_grant(const char *text, const struct users_acl_user *who, const char *network,
+int users_acl_find_grant(const char *text, const struct users_acl_user *user, const char *network,
 			 struct users_acl_grant *ret, struct err *e)
 {
 	AUTO_FREE char *copy = xstrdup(text);
@@ -123,7 +124,7 @@ int users_acl_find_grant(const char *text, const struct users_acl_user *who, con
 
 	while ((r = users_acl_parse_next_line(&rest, &line, &why)) != 0) {
 		if (!line.network || strcmp(line.network, network) != 0 ||
-		    !acl_subject_matches(line.who, who))
+		    !acl_subject_matches(line.subject, user))
 			continue;
 		if (r < 0 && e)
 			*e = why;

@@ -26,12 +26,12 @@ struct err;
 struct users_acl_user {
 	const char *name;
 	unsigned int uid;
-	bool (*is_in)(const char *group, const void *data);
-	const void *data; /* for is_in() */
+	bool (*is_in_group)(const char *group, const void *data);
+	const void *data; /* for is_in_group() */
 };
 
 struct users_acl_grant {
-	unsigned int interfaces; /* quota of interfaces on the network */
+	unsigned int max_interfaces; /* quota of interfaces on the network */
 	struct ip_net
 		addresses[USERS_ACL_MAX_ADDRESSES]; /* requestable; unused entries are unset */
 };
@@ -39,7 +39,7 @@ struct users_acl_grant {
 /* A parsed line; its strings point into the file's text. */
 struct users_acl_line {
 	unsigned int number;
-	const char *who, *network;
+	const char *subject, *network;
 	struct users_acl_grant grant;
 };
 
@@ -49,7 +49,7 @@ struct users_acl_line {
  * @ret: zeroed at first, then as the previous call left it
  *
  * Return: 1; 0 at the end; -EINVAL for an invalid value or an unknown option, perhaps of a later
- * release. @ret->who and @ret->network are then still set if the line has them.
+ * release. @ret->subject and @ret->network are then still set if the line has them.
  */
 int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct err *e);
 
@@ -60,7 +60,7 @@ int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct er
  *
  * Return: 1; 0 if no line matches; -EINVAL if the matching line is invalid, which denies access.
  */
-int users_acl_find_grant(const char *text, const struct users_acl_user *who, const char *network,
+int users_acl_find_grant(const char *text, const struct users_acl_user *user, const char *network,
 			 struct users_acl_grant *ret, struct err *e);
 
 /**

@@ -42,7 +42,7 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 	} control = { 0 };
 	struct iovec iov = { .iov_base = (char *)(uintptr_t)text, .iov_len = strlen(text) };
 	struct msghdr m = { .msg_iov = &iov, .msg_iovlen = 1 };
-	AUTO_FREE char *in = xmalloc(RESPONSE_SIZE);
+	AUTO_FREE char *buffer = xmalloc(RESPONSE_SIZE);
 	AUTO_JSON json_t *response = NULL;
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
 	const json_t *error;
@@ -69,13 +69,13 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 		return err_sys(e, errno, "send the request to heddle-users");
 
 	/* If the request was not read, the kernel reports ECONNRESET once before the response. */
-	n = recv(fd, in, RESPONSE_SIZE, 0);
+	n = recv(fd, buffer, RESPONSE_SIZE, 0);
 	if (n < 0 && errno == ECONNRESET)
-		n = recv(fd, in, RESPONSE_SIZE, 0);
+		n = recv(fd, buffer, RESPONSE_SIZE, 0);
 	if (n <= 0)
 		return err_sys(e, n < 0 ? errno : ECONNRESET,
 			       "wait for the response of heddle-users");
-	r = jn_parse(in, (size_t)n, &response, e);
+	r = jn_parse(buffer, (size_t)n, &response, e);
 	if (r < 0)
 		return r;
 	error = json_object_get(response, "error");

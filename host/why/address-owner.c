@@ -21,8 +21,8 @@
 const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 						       const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < w->inventory.n; i++) {
-		const struct inventory_endpoint *ep = w->inventory.v[i];
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
 
 		for (size_t k = 0; k < ep->n_ips && ep->state == INVENTORY_ALIVE; k++)
 			if (ip_equal(&ep->ips[k].addr, ip))
@@ -36,14 +36,14 @@ const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 
 const struct network *find_network_by_ip(const struct why *w, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < w->store.n; i++)
+	for (size_t i = 0; i < w->store.n_networks; i++)
 		if (network_find_subnet(&w->store.networks[i], ip))
 			return &w->store.networks[i];
 
 	return NULL;
 }
 
-bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool same)
+bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool exact)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
@@ -52,9 +52,9 @@ bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool same)
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
 
-	for (size_t i = 0; i < all.n; i++)
-		if ((same ? ip_equal(&all.list[i].net.addr, ip)
-			  : ip_net_contains(&all.list[i].net, ip)) &&
+	for (size_t i = 0; i < all.count; i++)
+		if ((exact ? ip_equal(&all.list[i].net.addr, ip)
+			   : ip_net_contains(&all.list[i].net, ip)) &&
 		    link_get_by_index(nl, all.list[i].index, &link, NULL) == 0 &&
 		    strcmp(link.kind, kind) == 0)
 			return true;
@@ -76,7 +76,7 @@ static int match_netns_address(int fd, const char *path, void *data, struct err 
 
 	if (s->ret->netns < 0 && netns_nl_open(fd, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
-	for (size_t i = 0; i < all.n && s->ret->netns < 0; i++)
+	for (size_t i = 0; i < all.count && s->ret->netns < 0; i++)
 		if (all.list[i].index != 1 && ip_equal(&all.list[i].net.addr, s->ip)) /* 1: lo */
 			(void)why_open_netns(s->ret, path);
 
@@ -87,7 +87,7 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, ip);
 	const struct network *net = find_network_by_ip(w, ip);
-	const struct inventory_item *c = NULL;
+	const struct inventory_container *c = NULL;
 	struct netns_search s = { ip, ret };
 	AUTO(nl_closep) struct nl *nl = NULL;
 
@@ -96,10 +96,10 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 		(void)why_open_netns(ret, ep->netns);
 	else if (net)
 		/* The address may have been added by hand. */
-		for (size_t i = 0; i < w->inventory.n && ret->netns < 0; i++) {
+		for (size_t i = 0; i < w->inventory.n_endpoints && ret->netns < 0; i++) {
 			AUTO_FD int fd = -1;
 
-			ep = w->inventory.v[i];
+			ep = w->inventory.endpoints[i];
 			if (ep->state == INVENTORY_ALIVE && strcmp(ep->network, net->name) == 0 &&
 			    (fd = netns_open(ep->netns, NULL)) >= 0)
 				(void)match_netns_address(fd, ep->netns, &s, NULL);

@@ -57,13 +57,13 @@ static const struct network *find_list_owner(const struct why *w, enum allow_dir
 {
 	char prefix[ALLOW_OBJECT_STRLEN];
 
-	for (size_t i = 0; i < w->store.n; i++) {
+	for (size_t i = 0; i < w->store.n_networks; i++) {
 		allow_object_name(w->store.networks[i].name, "", prefix);
 		if (strncmp(w->packet.drop.chain, prefix, strlen(prefix)) == 0)
 			return &w->store.networks[i];
 	}
 
-	return find_network_by_ip(w, direction == ALLOW_EGRESS ? &w->packet.from : &w->dnat_ip);
+	return find_network_by_ip(w, direction == ALLOW_EGRESS ? &w->packet.src : &w->dnat_ip);
 }
 
 /* @f has been refused, so no set has its address. */
@@ -105,8 +105,10 @@ static bool allows_part_of_lan(const struct allow_list *list, const struct allow
 
 	if (!is_on_host_subnet(&f->peer, &lan))
 		return false;
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++) {
-		const struct ip_addr edges[] = { ip_net_first(&x->cidr), ip_net_last(&x->cidr),
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++) {
+		const struct ip_addr edges[] = { ip_net_first(&entry->cidr),
+						 ip_net_last(&entry->cidr),
 						 ip_net_first_host(&lan) };
 
 		for (size_t i = 0; i < ARRAY_SIZE(edges); i++) {
@@ -125,9 +127,11 @@ static bool allows_part_of_lan(const struct allow_list *list, const struct allow
 static const char *find_interface_for_port(const struct allow_list *list,
 					   const struct allow_flow *f)
 {
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		if (x->kind == ALLOW_DEV && allow_entry_matches_port(x, f->protocol, f->port))
-			return x->name;
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++)
+		if (entry->kind == ALLOW_DEV &&
+		    allow_entry_matches_port(entry, f->protocol, f->port))
+			return entry->name;
 
 	return NULL;
 }
@@ -144,7 +148,7 @@ static bool blame_list_for_unknown_client(struct why *w, const struct network *n
 		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_INTERFACE, net->name, interface);
 	else
 		return why_blame(w, CAUSE_LAN_NOT_ON_ALLOW_LIST, net->name);
-	w->end = WHY_UNKNOWN;
+	w->outcome = WHY_UNKNOWN;
 
 	return true;
 }
@@ -154,7 +158,7 @@ void note_ingress_list(struct why *w)
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const struct network *net = w->from_outside ? find_network_by_ip(w, &w->dnat_ip) : NULL;
 
-	if (!net || !w->outside.is_guessed || !w->published)
+	if (!net || !w->outside.is_guessed || !w->is_published_port)
 		return;
 	allow_conf_get_list(net->conf, ALLOW_INGRESS, &list);
 	if (list.is_set && !conflist_get_firewall(net->conf).is_audit)
@@ -212,7 +216,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
 	     (name && offer_lan_name(w, net, f, name))))
 		return true;
-	if (!exception && f->port == DNS_PORT && w->lost)
+	if (!exception && f->port == DNS_PORT && w->probe_label)
 		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
 				 allow_entry_format(&entry, text));
 
@@ -227,27 +231,28 @@ bool diagnose_allow_list_rule(struct why *w)
 				(suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i');
 	const enum allow_direction direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS;
 	/* The probe may be a query to the client's name server, before the target has an address. */
-	struct allow_flow f = { .peer = is_ingress ? w->packet.from : w->packet.to,
+	struct allow_flow f = { .peer = is_ingress ? w->packet.src : w->packet.dst,
 				.protocol = w->packet.proto,
-				.port = w->packet.port };
+				.port = w->packet.dport };
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct network *net;
 
 	if (!is_allow_list_rule(&w->packet.drop))
 		return false;
 	if (strcmp(chain, "allow_prerouting") == 0)
-		return why_blame(w, CAUSE_ALLOW_LIST_SOURCE, cause_arg_ip(&w->packet.from));
+		return why_blame(w, CAUSE_ALLOW_LIST_SOURCE, cause_arg_ip(&w->packet.src));
 	net = find_list_owner(w, direction);
 	if (!net)
 		return false;
 	if (!is_ingress && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
-		allow_flow_locate(route, &f, w->published);
-	if (!is_ingress && w->published) {
+		allow_flow_locate(route, &f, w->is_published_port);
+	if (!is_ingress && w->is_published_port) {
 		f.dnat_ip = w->dnat_ip;
 		f.dnat_port = w->dnat_port;
 	}
 
-	(void)blame_list(w, net, direction, &f, !is_ingress && w->from_dns ? w->host : NULL);
+	(void)blame_list(w, net, direction, &f,
+			 !is_ingress && w->is_from_dns ? w->target_host : NULL);
 	if (!is_ingress)
 		note_list_bypass(w);
 
@@ -255,12 +260,16 @@ bool diagnose_allow_list_rule(struct why *w)
 }
 
 json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
-				 const struct allow_log_entry *x)
+				 const struct allow_log_entry *event)
 {
-	const enum allow_direction direction = x->kind == ALLOW_LOG_EGRESS ? ALLOW_EGRESS
-									   : ALLOW_INGRESS;
-	struct allow_flow f = { .peer = x->peer, .protocol = x->protocol, .port = x->port };
-	struct why w = { .env = env, .ip = x->peer, .port = x->port, .dnat_port = x->port };
+	const enum allow_direction direction = event->kind == ALLOW_LOG_EGRESS ? ALLOW_EGRESS
+									       : ALLOW_INGRESS;
+	struct allow_flow f = { .peer = event->peer,
+				.protocol = event->protocol,
+				.port = event->port };
+	struct why w = {
+		.env = env, .ip = event->peer, .port = event->port, .dnat_port = event->port
+	};
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct network *net = NULL;
 	json_t *answer = NULL;
@@ -269,7 +278,8 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 		net = store_network_by_name(&w.store, network);
 	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
 		allow_flow_locate(route, &f, false);
-	if (net && f.place == ALLOW_PLACE_HOST && allow_refusals_need_all_attachments(net) &&
+	if (net && f.peer_location == ALLOW_PLACE_HOST &&
+	    allow_refusals_need_all_attachments(net) &&
 	    inventory_load_attachments(env, &w.store, &w.inventory, NULL) == 0)
 		allow_refusals_find_dnat_target(net, &w.inventory, &f);
 	/* By address: a container chooses the names in the log. */
@@ -290,7 +300,7 @@ static bool lets_resolve(const struct network *net, const char *name)
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
-	for (size_t i = 0; i < list.n; i++)
+	for (size_t i = 0; i < list.count; i++)
 		if (allow_entry_matches_name(&list.entries[i], name))
 			return true;
 
@@ -300,34 +310,35 @@ static bool lets_resolve(const struct network *net, const char *name)
 bool diagnose_unlisted_name(struct why *w)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const struct network *closed = NULL;
+	const struct network *restricted_net = NULL;
 	const struct inventory_endpoint *ep;
 	char text[ALLOW_ENTRY_STRLEN];
 	struct allow_entry entry;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	if (!w->client.is_container || allow_entry_parse(w->host, ALLOW_EGRESS, &entry, NULL) < 0 ||
+	if (!w->client.is_container ||
+	    allow_entry_parse(w->target_host, ALLOW_EGRESS, &entry, NULL) < 0 ||
 	    entry.kind != ALLOW_NAME)
 		return false;
-	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (!net || net->internal)
 			continue;
 		if (lets_resolve(net, entry.name))
 			return false;
-		closed = net;
+		restricted_net = net;
 	}
-	if (!closed)
+	if (!restricted_net)
 		return false;
 	entry.protocol = w->port ? w->proto : 0;
 	entry.first_port = entry.last_port = w->port;
 	/* An entry for the name would allow its addresses beside the tunnel, too. */
-	allow_conf_get_list(closed->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(restricted_net->conf, ALLOW_EGRESS, &list);
 	if (allow_list_relies_on_devices(&list))
 		entry = (struct allow_entry){ .kind = ALLOW_DNS };
 
-	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, closed->name,
+	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, restricted_net->name,
 			 allow_entry_format(&entry, text));
 }
 
@@ -361,10 +372,12 @@ static bool blame_full_entry_of(struct why *w, struct nl *nft, const struct netw
 	char text[ALLOW_ENTRY_STRLEN];
 
 	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
-	for (const struct allow_entry *x = list.entries; x < list.entries + list.n; x++)
-		if (allow_entry_matches_name(x, w->host) && is_name_entry_full(nft, net->name, x))
+	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
+	     entry++)
+		if (allow_entry_matches_name(entry, w->target_host) &&
+		    is_name_entry_full(nft, net->name, entry))
 			return why_blame(w, CAUSE_ALLOW_NAME_FULL, net->name,
-					 allow_entry_format(x, text),
+					 allow_entry_format(entry, text),
 					 cause_arg_int(ALLOW_NAME_SET_SIZE));
 
 	return false;
@@ -374,9 +387,10 @@ bool diagnose_full_name_entry(struct why *w)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
+	while (w->client.is_container &&
+	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (net && conflist_get_firewall(net->conf).egress.is_allow_list &&
@@ -393,12 +407,13 @@ bool diagnose_expired_address(struct why *w)
 	struct allow_flow f = { .protocol = w->proto, .port = w->port };
 	const struct inventory_endpoint *ep;
 	struct allow_entry entry;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	if (!w->client.is_container || allow_entry_parse(w->host, ALLOW_EGRESS, &entry, NULL) < 0 ||
+	if (!w->client.is_container ||
+	    allow_entry_parse(w->target_host, ALLOW_EGRESS, &entry, NULL) < 0 ||
 	    entry.kind != ALLOW_NAME)
 		return false;
-	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (net && allow_refusals_find_expired(net, ep, entry.name, &f))
@@ -412,9 +427,9 @@ bool diagnose_expired_address(struct why *w)
 static bool blame_filter_of(struct why *w, const struct why_end_point *point)
 {
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (point->is_container && (ep = next_container_attachment(w, point->name, &at))) {
+	while (point->is_container && (ep = next_container_attachment(w, point->name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (net && net->link && allow_bridge_is_cut_off(net->name, net->link) > 0)

@@ -24,14 +24,14 @@ bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_
  * "Network", "List", and why's "cause" and "fix", owned by the caller; NULL if the network is gone.
  */
 json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
-				 const struct allow_log_entry *x);
+				 const struct allow_log_entry *event);
 
 /* Each returns whether it has found the cause. */
 bool diagnose_allow_list_rule(struct why *w); /* of w->packet.drop */
-bool diagnose_unlisted_name(struct why *w);   /* w->host does not resolve */
+bool diagnose_unlisted_name(struct why *w);   /* w->target_host does not resolve */
 bool diagnose_full_name_entry(struct why *w); /* likewise */
 bool diagnose_expired_address(
-	struct why *w); /* of w->host; before a lookup, which would renew it */
+	struct why *w); /* of w->target_host; before a lookup, which would renew it */
 bool diagnose_allow_list_filter(struct why *w); /* the tc filter drops everything after a flush */
 
 /* It connects from the simulated client: notes an ingress list, which may refuse the real one. */

@@ -39,17 +39,17 @@ char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 
 char *format_rule_text(const struct trace_drop *d)
 {
-	AUTO_FREE char *rules = d->policy ? NULL : list_rules_of_chain(d, "-a");
+	AUTO_FREE char *rules = d->by_policy ? NULL : list_rules_of_chain(d, "-a");
 	char handle[40], *line, *rest = rules;
 
 	snprintf(handle, sizeof(handle), " # handle %llu", (unsigned long long)d->handle);
 	while ((line = strsep(&rest, "\n"))) {
-		char *at = strstr(line, handle), *counter;
+		char *match = strstr(line, handle), *counter;
 		int len = 0;
 
-		if (!at || at[strlen(handle)])
+		if (!match || match[strlen(handle)])
 			continue;
-		*at = '\0';
+		*match = '\0';
 		line += strspn(line, " \t");
 		/* "… counter packets 1 bytes 44 drop" without the numbers. */
 		counter = strstr(line, "counter packets ");
@@ -70,15 +70,15 @@ bool is_simulated_client(const struct why *w, const struct ip_addr *ip)
 
 bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
 {
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)addr_list_all(nl, 0, &own, NULL);
-	for (size_t i = 0; i < own.n; i++)
-		if (ip_net_contains(&own.list[i].net, ip)) {
-			*ret = (struct ip_net){ ip_net_first(&own.list[i].net),
-						own.list[i].net.len };
+		(void)addr_list_all(nl, 0, &host_addrs, NULL);
+	for (size_t i = 0; i < host_addrs.count; i++)
+		if (ip_net_contains(&host_addrs.list[i].net, ip)) {
+			*ret = (struct ip_net){ ip_net_first(&host_addrs.list[i].net),
+						host_addrs.list[i].net.len };
 			return true;
 		}
 
@@ -101,22 +101,23 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 {
 	const struct packet *p = &w->packet;
 	struct trace_headers request = {
-		.from = p->from, .to = p->to, .proto = p->proto, .dport = p->port
+		.src = p->src, .dst = p->dst, .proto = p->proto, .dport = p->dport
 	};
 
 	if (!d->is_reply && d->headers.proto == p->proto)
 		return d->headers;
-	if (ip_is_set(&p->last_to) && !ip_equal(&p->last_to, &p->to)) {
-		request.to = p->last_to;
-		request.dport = p->last_port;
-	} else if (w->dnat_ip.family == p->to.family && ip_equal(&p->to, &w->ip)) {
-		request.to = w->dnat_ip;
+	if (ip_is_set(&p->post_nat_dst) && !ip_equal(&p->post_nat_dst, &p->dst)) {
+		request.dst = p->post_nat_dst;
+		request.dport = p->post_nat_dport;
+	} else if (w->dnat_ip.family == p->dst.family && ip_equal(&p->dst, &w->ip)) {
+		request.dst = w->dnat_ip;
 		request.dport = w->dnat_port;
 	}
 	/* The target's own firewall sees it after this host's SNAT. */
 	if (d->netns_index > 0 && d->netns_index < p->n_namespaces &&
-	    !netns_same(p->namespaces[d->netns_index], w->self) && ip_is_set(&p->last_from))
-		request.from = p->last_from;
+	    !netns_same(p->namespaces[d->netns_index], w->host_netns) &&
+	    ip_is_set(&p->post_nat_src))
+		request.src = p->post_nat_src;
 
 	return request;
 }
@@ -125,19 +126,19 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 static bool is_before_conntrack(const struct why *w, const struct suggested_rule *rule)
 {
 	const struct trace_drop *d = rule->chain;
-	AUTO_FREE char *listing = NULL;
+	AUTO_FREE char *rules = NULL;
 	const char *hook;
 	char priority[16];
 
 	if (d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
 	    strcmp(d->table, "raw") == 0)
 		return true;
-	if (w->hide_rules || rule->inside || is_iptables_chain(d))
+	if (w->hide_rules || rule->exec_prefix || is_iptables_chain(d))
 		return false;
-	listing = list_rules_of_chain(d, "--numeric-priority");
-	if (!listing)
+	rules = list_rules_of_chain(d, "--numeric-priority");
+	if (!rules)
 		return false;
-	hook = strstr(listing, " hook prerouting ") ?: strstr(listing, " hook output ");
+	hook = strstr(rules, " hook prerouting ") ?: strstr(rules, " hook output ");
 
 	return hook && sscanf(hook, " hook %*s priority %15s", priority) == 1 &&
 	       strtol(priority, NULL, 10) <= NF_IP_PRI_CONNTRACK;
@@ -149,8 +150,8 @@ static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_
 	const struct trace_headers *reply = &rule.chain->headers;
 	char from[IP_STRLEN], to[IP_NET_STRLEN];
 
-	rule.from = ip_str(&reply->from, from);
-	rule.to = format_address(w, &reply->to, to);
+	rule.saddr = ip_str(&reply->src, from);
+	rule.daddr = format_address(w, &reply->dst, to);
 	rule.proto = reply->proto;
 	rule.sport = reply->sport;
 	rule.excludes_syn = reply->proto == IPPROTO_TCP;
@@ -165,10 +166,10 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 	char from[IP_NET_STRLEN], to[IP_STRLEN];
 	struct suggested_rule replies;
 
-	rule.family = request.to.family;
+	rule.family = request.dst.family;
 	replies = rule;
-	rule.from = rule.from ?: format_address(w, &request.from, from);
-	rule.to = ip_str(&request.to, to);
+	rule.saddr = rule.saddr ?: format_address(w, &request.src, from);
+	rule.daddr = ip_str(&request.dst, to);
 	rule.proto = request.proto;
 	rule.dport = request.dport;
 	/* ufw's own rules accept all replies. */
@@ -180,7 +181,7 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 		return rule_format_command(&rule);
 	}
 	replies.is_established = true;
-	replies.started_by = rule.from;
+	replies.ct_orig_saddr = rule.saddr;
 
 	return d->is_reply ? rule_format_command(&replies) : rule_format_commands(&replies, &rule);
 }
@@ -217,12 +218,12 @@ static bool rule_has_verdict(const char *rule)
 static const struct trace_drop *find_rule_matched_by_probe(const struct packet *p, const char *word,
 							   const char *other)
 {
-	for (size_t i = p->n_passed; i-- > 0;) {
-		AUTO_FREE char *text = format_rule_text(&p->passed[i]);
+	for (size_t i = p->n_matched_rules; i-- > 0;) {
+		AUTO_FREE char *text = format_rule_text(&p->matched_rules[i]);
 
-		if (!is_heddle_table(p->passed[i].table) && text && !rule_has_verdict(text) &&
-		    (strcasestr(text, word) || strcasestr(text, other)))
-			return &p->passed[i];
+		if (!is_heddle_table(p->matched_rules[i].table) && text &&
+		    !rule_has_verdict(text) && (strcasestr(text, word) || strcasestr(text, other)))
+			return &p->matched_rules[i];
 	}
 
 	return NULL;
@@ -231,10 +232,10 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 /* A command that exempts this connection, or that of any client, from the NAT rule @d. */
 static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d, bool any_client)
 {
-	struct suggested_rule rule = { .chain = d, .returns = true };
+	struct suggested_rule rule = { .chain = d, .has_return_verdict = true };
 
 	if (any_client)
-		rule.from = w->packet.to.family == AF_INET ? "0.0.0.0/0" : "::/0";
+		rule.saddr = w->packet.dst.family == AF_INET ? "0.0.0.0/0" : "::/0";
 
 	return suggest_connection_rule(w, rule, false);
 }
@@ -245,20 +246,21 @@ bool diagnose_snat(struct why *w)
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "snat", "masquerade");
 	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
 
-	return d &&
-	       why_blame(w, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->last_from), d->table, d->chain);
+	return d && why_blame(w, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->post_nat_src), d->table,
+			      d->chain);
 }
 
 bool diagnose_dnat(struct why *w, enum cause cause)
 {
 	const struct packet *p = &w->packet;
-	const struct trace_drop *d = !ip_is_set(&p->last_to) || ip_equal(&p->last_to, &p->to)
+	const struct trace_drop *d = !ip_is_set(&p->post_nat_dst) ||
+						     ip_equal(&p->post_nat_dst, &p->dst)
 					     ? NULL
 					     : find_rule_matched_by_probe(p, "dnat", "redirect");
 	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
 
-	return d && why_blame(w, cause, fix, cause_arg_ip(&p->last_to), cause_arg_int(p->last_port),
-			      d->table, d->chain);
+	return d && why_blame(w, cause, fix, cause_arg_ip(&p->post_nat_dst),
+			      cause_arg_int(p->post_nat_dport), d->table, d->chain);
 }
 
 bool diagnose_hijacked_port(struct why *w, const char *container, bool any_client)
@@ -267,8 +269,8 @@ bool diagnose_hijacked_port(struct why *w, const char *container, bool any_clien
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "dnat", "redirect");
 	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client) : NULL;
 
-	return d && why_blame(w, CAUSE_PORT_DIVERTED, fix, container, cause_arg_int(p->last_port),
-			      w->server.name, d->table, d->chain);
+	return d && why_blame(w, CAUSE_PORT_DIVERTED, fix, container,
+			      cause_arg_int(p->post_nat_dport), w->server.name, d->table, d->chain);
 }
 
 /* Whether a line of `nft list` drops by source address, and may apply to the port. */
@@ -311,7 +313,8 @@ void note_source_blocklist(struct why *w)
 bool diagnose_notrack(struct why *w, bool any_client)
 {
 	const struct trace_drop *d =
-		w->published ? find_rule_matched_by_probe(&w->packet, "notrack", "notrack") : NULL;
+		w->is_published_port ? find_rule_matched_by_probe(&w->packet, "notrack", "notrack")
+				     : NULL;
 	AUTO_FREE char *fix = NULL;
 
 	if (!d)

@@ -17,9 +17,9 @@ static bool find_broadcast_filter(uint16_t port, char ret_chain[FORWARD_FILTER_S
 {
 	const struct relay_client client = {
 		.proto = IPPROTO_UDP,
-		.target = { .family = AF_INET, .b = { 255, 255, 255, 255 } },
+		.dst = { .family = AF_INET, .bytes = { 255, 255, 255, 255 } },
 		.port = port,
-		.outside = true,
+		.is_external = true,
 	};
 	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
 	struct relay_target target;
@@ -37,11 +37,12 @@ void note_filtered_broadcasts(struct why *w)
 {
 	char chain[FORWARD_FILTER_STRLEN];
 
-	if (w->end != WHY_CONNECTS || !w->from_outside || !w->to_host || w->proto != IPPROTO_UDP ||
-	    w->ip.family != AF_INET || !find_broadcast_filter(w->port, chain))
+	if (w->outcome != WHY_CONNECTS || !w->from_outside || !w->is_target_this_host ||
+	    w->proto != IPPROTO_UDP || w->ip.family != AF_INET ||
+	    !find_broadcast_filter(w->port, chain))
 		return;
 	/* An earlier note and its fix are kept. */
 	(void)why_blame_as(w, w->fix_kind, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,
 			   *w->cause ? ". " : "", chain);
-	w->end = WHY_CONNECTS;
+	w->outcome = WHY_CONNECTS;
 }

@@ -17,10 +17,10 @@
 
 static char *next_cause_arg_buffer(void)
 {
-	static char rooms[16][IP_STRLEN + 2];
+	static char buffers[16][IP_STRLEN + 2];
 	static unsigned int n;
 
-	return rooms[n++ % ARRAY_SIZE(rooms)];
+	return buffers[n++ % ARRAY_SIZE(buffers)];
 }
 
 const char *cause_arg_int(long long number)
@@ -46,19 +46,19 @@ const char *cause_arg_target(const struct ip_addr *ip)
 	return buf;
 }
 
-const char *netns_exec_prefix(const struct why *w, const struct why_end_point *at)
+const char *netns_exec_prefix(const struct why *w, const struct why_end_point *point)
 {
 	AUTO_FREE pid_t *pids = NULL;
 	static char text[128];
 
-	if (!at->is_container)
+	if (!point->is_container)
 		return "";
-	if (!w->hide_rules && isalnum((unsigned char)*at->netns_name) &&
-	    shell_word_is_plain(at->netns_name))
-		snprintf(text, sizeof(text), "ip netns exec %s ", at->netns_name);
+	if (!w->hide_rules && isalnum((unsigned char)*point->netns_name) &&
+	    shell_word_is_plain(point->netns_name))
+		snprintf(text, sizeof(text), "ip netns exec %s ", point->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
-			 proc_list_netns_pids(at->netns, &pids) > 0 ? pids[0] : 0,
+			 proc_list_netns_pids(point->netns, &pids) > 0 ? pids[0] : 0,
 			 w->hide_rules ? "--user --preserve-credentials " : "");
 
 	return text;
@@ -72,11 +72,11 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 	static char ip[IP_STRLEN], port[sizeof("65535")], vxlan[sizeof(port)];
 	const struct {
 		const char *key, *value;
-	} words[] = {
+	} placeholders[] = {
 		{ "client", w ? w->client.name : NULL },
 		{ "server", w ? w->server.name : NULL },
-		{ "host", w ? w->host : NULL },
-		{ "target", w ? w->target : NULL },
+		{ "host", w ? w->target_host : NULL },
+		{ "target", w ? w->target_arg : NULL },
 		{ "ip", w ? ip_str(&w->ip, ip) : NULL },
 		{ "port", w ? port : NULL },
 		{ "vxlan", w ? vxlan : NULL },
@@ -87,9 +87,10 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->packet.tunnel_port : 0);
 	if (len == 1 && *key >= '1' && *key <= '9')
 		return args[*key - '0'];
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strlen(words[i].key) == len && strncmp(words[i].key, key, len) == 0)
-			return words[i].value;
+	for (size_t i = 0; i < ARRAY_SIZE(placeholders); i++)
+		if (strlen(placeholders[i].key) == len &&
+		    strncmp(placeholders[i].key, key, len) == 0)
+			return placeholders[i].value;
 
 	return NULL;
 }
@@ -99,29 +100,29 @@ char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 {
 	char *ret = NULL;
 	size_t size;
-	FILE *to = xcheck_alloc(open_memstream(&ret, &size));
+	FILE *out = xcheck_alloc(open_memstream(&ret, &size));
 
 	for (const char *at = text; *at;) {
 		const size_t len = *at == '{' ? strcspn(at + 1, "}") : 0;
 		const bool is_marked = len == 2 && at[1] == '=';
-		const char *word =
+		const char *value =
 			len > 0 ? expand_placeholder(at + 1 + is_marked, len - is_marked, w, args)
 				: NULL;
 
 		if (w && (strncmp(at, "{in-client} ", 12) == 0 ||
 			  strncmp(at, "{in-server} ", 12) == 0)) {
-			fputs(netns_exec_prefix(w, at[4] == 'c' ? &w->client : &w->server), to);
+			fputs(netns_exec_prefix(w, at[4] == 'c' ? &w->client : &w->server), out);
 			at += 12;
 			continue;
 		}
-		if (!word)
-			fputc(*at, to);
+		if (!value)
+			fputc(*at, out);
 		else if (is_fix && !is_marked && strcmp(text, "{1}") != 0)
-			fix_write_value(to, text, at, len + 2, word);
+			fix_write_value(out, text, at, len + 2, value);
 		else
-			fputs(word, to);
-		at += word ? len + 2 : 1;
+			fputs(value, out);
+		at += value ? len + 2 : 1;
 	}
 
-	return xcheck_alloc(fclose(to) == 0 ? ret : NULL);
+	return xcheck_alloc(fclose(out) == 0 ? ret : NULL);
 }

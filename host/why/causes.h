@@ -60,10 +60,10 @@ char *cause_format_fix(enum cause cause, const struct why *w, const char *const 
 char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 			const char *const args[]);
 /*
- * The command prefix that enters the namespace of @at, such as "ip netns exec web "; "" for the
+ * The command prefix that enters the namespace of @point, such as "ip netns exec web "; "" for the
  * host. Valid until the next call.
  */
-const char *netns_exec_prefix(const struct why *w, const struct why_end_point *at);
+const char *netns_exec_prefix(const struct why *w, const struct why_end_point *point);
 /* Format a number or an address for @args. The results share a ring of 16 static buffers. */
 const char *cause_arg_int(long long number);
 const char *cause_arg_ip(const struct ip_addr *ip);

@@ -31,8 +31,8 @@ bool diagnose_client_links(struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO_FREE char *caution = NULL;
-	const char *down = NULL;
-	int others = 0;
+	const char *down_ifname = NULL;
+	int n_links = 0;
 
 	if (!w->client.is_container ||
 	    netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
@@ -42,27 +42,27 @@ bool diagnose_client_links(struct why *w)
 		return why_set_cause_unknown(
 			w, "cannot tell: the client is a sandbox with a network stack "
 			   "of its own, from which no probe can be sent");
-	for (size_t i = 0; i < links.n; i++) {
+	for (size_t i = 0; i < links.count; i++) {
 		if (links.list[i].flags & IFF_LOOPBACK ||
 		    strcmp(links.list[i].alias, DOCKER_SPARE_ALIAS) == 0 ||
 		    /* Tunnel modules put an idle device, such as sit0, into each namespace. */
 		    (!(links.list[i].flags & IFF_UP) && !is_engine_link_kind(links.list[i].kind)))
 			continue;
-		others++;
-		if (!(links.list[i].flags & IFF_UP) && !down)
-			down = links.list[i].name;
+		n_links++;
+		if (!(links.list[i].flags & IFF_UP) && !down_ifname)
+			down_ifname = links.list[i].name;
 	}
-	if (others == 0)
+	if (n_links == 0)
 		return diagnose_no_network(w);
 
-	if (down && !next_container_attachment(w, w->client.name, &(size_t){ 0 }))
-		return why_blame(w, CAUSE_OWN_LINK_DOWN, down);
+	if (down_ifname && !next_container_attachment(w, w->client.name, &(size_t){ 0 }))
+		return why_blame(w, CAUSE_OWN_LINK_DOWN, down_ifname);
 
-	if (!down)
+	if (!down_ifname)
 		return false;
 	caution = why_format_reopening_caution(w->env, w->client.name);
 
-	return why_blame(w, CAUSE_LINK_DOWN, down, caution);
+	return why_blame(w, CAUSE_LINK_DOWN, down_ifname, caution);
 }
 
 /* Runs in the container.  Return: 1 if the interface @ifname has accept_ra off, or 0. */
@@ -80,10 +80,10 @@ static int is_ipv6_off(void *ifname, struct err *)
 bool diagnose_disabled_slaac(struct why *w)
 {
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((ep = next_container_attachment(w, w->client.name, &at))) {
-		const char *ifname = ep->inside ? ep->inside : ep->ifname;
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
+		const char *ifname = ep->container_ifname ? ep->container_ifname : ep->ifname;
 
 		if (*ep->host_ifname)
 			continue;

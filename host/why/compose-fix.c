@@ -94,7 +94,7 @@ static const struct compose_fix {
 };
 
 /* Compose calls a network that it creates PROJECT_KEY.  Return: KEY; NULL for any other network. */
-static const char *get_project_network_key(const struct inventory_item *c, const char *network)
+static const char *get_project_network_key(const struct inventory_container *c, const char *network)
 {
 	const size_t len = strlen(c->project);
 
@@ -106,19 +106,19 @@ static const char *get_project_network_key(const struct inventory_item *c, const
  * Names the present networks too: a service that lists none is on `default`, and would leave it.
  * Return: owned by the caller.
  */
-static char *format_join_network(const struct inventory_item *c, const char *network)
+static char *format_join_network(const struct inventory_container *c, const char *network)
 {
 	const char *key = get_project_network_key(c, network), *name;
-	char present[256] = "";
+	char current_networks[256] = "";
 	const json_t *aliases;
 
 	json_object_foreach(c->networks, name, aliases)
-		text_append(present, sizeof(present), ", ", "%s",
+		text_append(current_networks, sizeof(current_networks), ", ", "%s",
 			    get_project_network_key(c, name) ?: name);
 
 	return fix_format(
 		"Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}", key ?: network,
-		c->service, *present ? ", next to " : "", present,
+		c->service, *current_networks ? ", next to " : "", current_networks,
 		key ? ""
 		    : "; if the file does not declare that network, do so with external: true");
 }
@@ -132,8 +132,8 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 {
 	for (const struct compose_fix *f = fixes; f < fixes + ARRAY_SIZE(fixes); f++) {
 		AUTO_FREE char *name = NULL, *network = NULL, *join = NULL;
-		const char *all[N_ARGS] = { 0 };
-		const struct inventory_item *c;
+		const char *all_args[N_ARGS] = { 0 };
+		const struct inventory_container *c;
 
 		if (f->cause != cause)
 			continue;
@@ -145,16 +145,16 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		/* @args is only as long as its cause needs. */
 		for (const char *at = f->text; (at = strchr(at, '{')); at++)
 			if (at[1] >= '1' && at[1] < '0' + ARG_JOIN)
-				all[at[1] - '0'] = args[at[1] - '0'];
+				all_args[at[1] - '0'] = args[at[1] - '0'];
 		if (f->network) {
 			network = cause_expand_text(f->network, false, w, args);
 			join = format_join_network(c, network);
 		}
-		all[ARG_JOIN] = join;
-		all[ARG_ENGINE] = c->engine;
-		all[ARG_SERVICE] = c->service;
+		all_args[ARG_JOIN] = join;
+		all_args[ARG_ENGINE] = c->engine;
+		all_args[ARG_SERVICE] = c->service;
 
-		return cause_expand_text(f->text, true, w, all);
+		return cause_expand_text(f->text, true, w, all_args);
 	}
 
 	return NULL;

@@ -23,14 +23,14 @@ int confined_open_container_root(int netns, pid_t pid)
 	AUTO_FREE pid_t *all = NULL;
 	const size_t n = pid ? 1 : proc_list_netns_pids(netns, &all);
 	const pid_t *pids = pid ? &pid : all;
-	struct stat own, its;
+	struct stat own_stat, process_stat;
 	int root = -1;
 
-	for (size_t i = 0; i < n && root < 0 && stat("/proc/self/ns/mnt", &own) == 0; i++) {
+	for (size_t i = 0; i < n && root < 0 && stat("/proc/self/ns/mnt", &own_stat) == 0; i++) {
 		AUTO_FREE char *mounts = xasprintf("/proc/%d/ns/mnt", pids[i]);
 		AUTO_FREE char *path = xasprintf("/proc/%d/root", pids[i]);
 
-		if (stat(mounts, &its) == 0 && its.st_ino != own.st_ino)
+		if (stat(mounts, &process_stat) == 0 && process_stat.st_ino != own_stat.st_ino)
 			root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	}
 
@@ -73,18 +73,18 @@ size_t confined_parse_nameservers(char *text, struct ip_addr ret[CONFINED_SERVER
 
 struct ip_addr confined_parse_hosts_entry(char *text, const char *name)
 {
-	struct ip_addr listed = { 0 };
+	struct ip_addr address = { 0 };
 	char *line, *word, *ip;
 
-	while ((line = strsep(&text, "\n")) && !ip_is_set(&listed)) {
+	while ((line = strsep(&text, "\n")) && !ip_is_set(&address)) {
 		line[strcspn(line, "#")] = '\0';
 		ip = strtok(line, " \t\r");
 		while (ip && (word = strtok(NULL, " \t\r")))
 			if (strcasecmp(word, name) == 0)
-				(void)ip_parse(ip, &listed);
+				(void)ip_parse(ip, &address);
 	}
 
-	return listed;
+	return address;
 }
 
 int confined_run_in_child(void (*fill)(const void *ctx, void *result), const void *ctx,

@@ -27,17 +27,17 @@
 #define RECENT_SECONDS		  60
 
 static struct {
-	struct inventory_item **items;
-	size_t n, capacity;
-	json_t *documents; /* own the texts of the items */
-	int64_t taken;	   /* of the struct attachment_inventory that it was loaded with */
+	struct inventory_container **items;
+	size_t count, capacity;
+	json_t *documents;    /* own the texts of the items */
+	int64_t load_time_ns; /* of the struct attachment_inventory that it was loaded with */
 	json_t *networks[N_ENGINES];
 	bool has_cluster;
 } inventory;
 
 void inventory_clear_containers(void)
 {
-	for (size_t i = 0; i < inventory.n; i++) {
+	for (size_t i = 0; i < inventory.count; i++) {
 		free(inventory.items[i]->ports);
 		free(inventory.items[i]);
 	}
@@ -57,28 +57,29 @@ static const char *retain_string(const char *text)
 	return json_string_value(retain_json(json_string_nocheck(text)));
 }
 
-static struct inventory_item *add_container(const char *name, const char *id, const char *engine)
+static struct inventory_container *add_container(const char *name, const char *id,
+						 const char *engine)
 {
-	struct inventory_item *c = xcalloc(1, sizeof(*c));
+	struct inventory_container *c = xcalloc(1, sizeof(*c));
 
 	c->name = retain_string(name);
 	c->id = retain_string(id);
 	c->engine = engine;
-	c->service = c->project = c->hostname = c->mode = c->error = "";
-	c->finished = c->node = c->netns = "";
+	c->service = c->project = c->hostname = c->network_mode = c->start_error = "";
+	c->finished_at = c->remote_node = c->netns = "";
 	c->status = "running";
-	c->running = true;
+	c->is_running = true;
 	c->networks = retain_json(json_object());
 	c->addresses = retain_json(json_array());
-	c->fixed = retain_json(json_array());
+	c->static_ips = retain_json(json_array());
 	inventory.items =
-		array_grow(inventory.items, inventory.n, &inventory.capacity, sizeof(void *));
-	inventory.items[inventory.n++] = c;
+		array_grow(inventory.items, inventory.count, &inventory.capacity, sizeof(void *));
+	inventory.items[inventory.count++] = c;
 
 	return c;
 }
 
-static void add_container_network(struct inventory_item *c, const char *network,
+static void add_container_network(struct inventory_container *c, const char *network,
 				  const json_t *aliases)
 {
 	if (!json_object_get(c->networks, network))
@@ -86,7 +87,7 @@ static void add_container_network(struct inventory_item *c, const char *network,
 	(void)json_array_extend(json_object_get(c->networks, network), (json_t *)aliases);
 }
 
-static void add_container_port(struct inventory_item *c, const struct inventory_port *port)
+static void add_container_port(struct inventory_container *c, const struct inventory_port *port)
 {
 	c->ports = xreallocarray(c->ports, c->n_ports + 1, sizeof(*port));
 	c->ports[c->n_ports] = *port;
@@ -98,7 +99,7 @@ static void add_container_port(struct inventory_item *c, const struct inventory_
 /* ---- engines: Podman's `inspect` has the format of Docker's ------------------------------------- */
 
 /* @bindings: {"80/tcp": [{"HostIp": "", "HostPort": "8080"}]} */
-static void add_port_bindings(struct inventory_item *c, json_t *bindings, bool active)
+static void add_port_bindings(struct inventory_container *c, json_t *bindings, bool active)
 {
 	const json_t *list, *binding;
 	const char *key = NULL;
@@ -112,7 +113,7 @@ static void add_port_bindings(struct inventory_item *c, json_t *bindings, bool a
 				.proto = strstr(key, "/udp")   ? IPPROTO_UDP
 					 : strstr(key, "/tcp") ? IPPROTO_TCP
 							       : IPPROTO_SCTP,
-				.active = active,
+				.is_active = active,
 			};
 
 			(void)ip_parse(json_text(binding, "HostIp"), &port.host_ip);
@@ -122,21 +123,21 @@ static void add_port_bindings(struct inventory_item *c, json_t *bindings, bool a
 	}
 }
 
-static void add_fixed_addresses(struct inventory_item *c, const json_t *ipam_config)
+static void add_fixed_addresses(struct inventory_container *c, const json_t *ipam_config)
 {
-	(void)json_array_append(c->fixed, json_object_get(ipam_config, "IPv4Address"));
-	(void)json_array_append(c->fixed, json_object_get(ipam_config, "IPv6Address"));
+	(void)json_array_append(c->static_ips, json_object_get(ipam_config, "IPv4Address"));
+	(void)json_array_append(c->static_ips, json_object_get(ipam_config, "IPv6Address"));
 }
 
-static void read_container_run_state(struct inventory_item *c, const json_t *state)
+static void read_container_run_state(struct inventory_container *c, const json_t *state)
 {
 	c->status = json_text(state, "Status");
-	c->error = json_text(state, "Error");
-	c->finished = json_text(state, "FinishedAt");
+	c->start_error = json_text(state, "Error");
+	c->finished_at = json_text(state, "FinishedAt");
 	c->exit_code = (int)json_integer_value(json_object_get(state, "ExitCode"));
-	c->out_of_memory = json_is_true(json_object_get(state, "OOMKilled"));
-	c->running = strcmp(c->status, "running") == 0 || strcmp(c->status, "paused") == 0;
-	if (c->running) {
+	c->was_oom_killed = json_is_true(json_object_get(state, "OOMKilled"));
+	c->is_running = strcmp(c->status, "running") == 0 || strcmp(c->status, "paused") == 0;
+	if (c->is_running) {
 		AUTO_FREE char *path = NULL;
 
 		c->pid = (pid_t)json_integer_value(json_object_get(state, "Pid"));
@@ -162,7 +163,7 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	const json_t *host = json_object_get(inspected, "HostConfig");
 	const json_t *settings = json_object_get(inspected, "NetworkSettings"), *endpoint;
 	const char *name = json_text(inspected, "Name"), *network = NULL;
-	struct inventory_item *c;
+	struct inventory_container *c;
 
 	if (!*name)
 		return;
@@ -170,17 +171,18 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	c->service = json_text(labels, "com.docker.compose.service");
 	c->project = json_text(labels, "com.docker.compose.project");
 	c->hostname = json_text(config, "Hostname");
-	c->mode = json_text(host, "NetworkMode");
+	c->network_mode = json_text(host, "NetworkMode");
 	/* Docker keeps that mode after `network disconnect none`. */
-	if (strcmp(engine, "docker") == 0 && strcmp(c->mode, "none") == 0 &&
+	if (strcmp(engine, "docker") == 0 && strcmp(c->network_mode, "none") == 0 &&
 	    !json_object_get(json_object_get(settings, "Networks"), "none"))
-		c->mode = "";
-	c->dns = json_object_get(host, "Dns");
+		c->network_mode = "";
+	c->dns_servers = json_object_get(host, "Dns");
 	read_container_run_state(c, json_object_get(inspected, "State"));
 	if (is_recent_timestamp(json_text(json_object_get(inspected, "State"), "StartedAt")))
-		c->restarts = (int)json_integer_value(json_object_get(inspected, "RestartCount"));
+		c->recent_restarts =
+			(int)json_integer_value(json_object_get(inspected, "RestartCount"));
 	/* Podman repeats the networks and ports of a pod for each member. */
-	if (strncmp(c->mode, JOINED, strlen(JOINED)) == 0)
+	if (strncmp(c->network_mode, JOINED, strlen(JOINED)) == 0)
 		return;
 	c->endpoints = json_object_get(settings, "Networks");
 	json_object_foreach(c->endpoints, network, endpoint) {
@@ -192,7 +194,7 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 					json_object_get(endpoint, "GlobalIPv6Address"));
 		add_fixed_addresses(c, json_object_get(endpoint, "IPAMConfig"));
 	}
-	if (c->running)
+	if (c->is_running)
 		add_port_bindings(c, json_object_get(settings, "Ports"), true);
 	add_port_bindings(c, json_object_get(host, "PortBindings"), false);
 }
@@ -200,36 +202,36 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 /* Return: the number that @engine has listed, or -1 if it does not answer. */
 static int load_engine_containers(enum engine engine, enum engine_selection which)
 {
-	AUTO_JSON json_t *listed = NULL, *ids = json_array();
+	AUTO_JSON json_t *summaries = NULL, *ids = json_array();
 	const json_t *inspected;
 	json_t *all = NULL;
 	size_t i;
 
-	if (engine_list_containers(engine, which, &listed) != ENGINE_ANSWERED)
+	if (engine_list_containers(engine, which, &summaries) != ENGINE_ANSWERED)
 		return -1;
-	for (i = 0; i < json_array_size(listed) && i < MAX_PER_ENGINE; i++)
-		(void)json_array_append(ids, json_object_get(json_array_get(listed, i), "Id"));
+	for (i = 0; i < json_array_size(summaries) && i < MAX_PER_ENGINE; i++)
+		(void)json_array_append(ids, json_object_get(json_array_get(summaries, i), "Id"));
 	(void)engine_inspect_containers(engine, ids, INSPECT_TIMEOUT_S(engine), &all);
 	all = retain_json(all);
 	json_array_foreach(all, i, inspected)
 		add_inspected_container(engine_get_command(engine), inspected);
 
-	return (int)json_array_size(listed);
+	return (int)json_array_size(summaries);
 }
 
 /* ---- heddle's own records -------------------------------------------------------------------------- */
 
-static struct inventory_item *get_local_container(const char *name)
+static struct inventory_container *get_local_container(const char *name)
 {
-	struct inventory_item *stopped = NULL;
+	struct inventory_container *stopped = NULL;
 
 	/* Two engines may each have a container of that name. */
-	for (size_t i = 0; i < inventory.n; i++) {
-		struct inventory_item *c = inventory.items[i];
+	for (size_t i = 0; i < inventory.count; i++) {
+		struct inventory_container *c = inventory.items[i];
 
-		if (*c->node || (strcmp(c->name, name) != 0 && strcmp(c->id, name) != 0))
+		if (*c->remote_node || (strcmp(c->name, name) != 0 && strcmp(c->id, name) != 0))
 			continue;
-		if (c->running)
+		if (c->is_running)
 			return c;
 		stopped = c;
 	}
@@ -240,7 +242,7 @@ static struct inventory_item *get_local_container(const char *name)
 static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 {
 	const json_t *args = ep->entry ? ep->entry->capability_args : NULL;
-	struct inventory_item *c = get_local_container(inventory_get_engine_id(ep));
+	struct inventory_container *c = get_local_container(inventory_get_engine_id(ep));
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
 	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
@@ -248,9 +250,9 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	/* The attachment is of an earlier or later run.  A second item would hide the restarts. */
 	if (c && strcmp(c->status, "restarting") == 0)
 		return;
-	if (!c || !c->running)
+	if (!c || !c->is_running)
 		c = get_local_container(ep->name);
-	if (!c || !c->running)
+	if (!c || !c->is_running)
 		c = add_container(ep->name, inventory_get_engine_id(ep),
 				  inventory_get_connect_program(ep));
 	if (!*c->netns && ep->netns)
@@ -265,79 +267,80 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 		(void)json_array_append_new(c->addresses,
 					    json_string(cause_arg_ip(&ep->ips[i].addr)));
 	for (size_t i = 0; i < n; i++)
-		add_container_port(c,
-				   &(struct inventory_port){ ports[i].host_ip, ports[i].host_port,
-							     ports[i].port, ports[i].proto, true });
+		add_container_port(c, &(struct inventory_port){
+					      ports[i].host_ip, ports[i].host_port,
+					      ports[i].container_port, ports[i].proto, true });
 }
 
 static void start_empty_inventory(const struct why *w)
 {
 	inventory_clear_containers();
 	inventory.documents = json_array();
-	inventory.taken = w->inventory.taken;
+	inventory.load_time_ns = w->inventory.load_time_ns;
 }
 
 static void load_container_inventory(const struct why *w)
 {
-	if (inventory.documents && inventory.taken == w->inventory.taken)
+	if (inventory.documents && inventory.load_time_ns == w->inventory.load_time_ns)
 		return;
 	start_empty_inventory(w);
 	if (!w->hide_rules) {
 		(void)load_engine_containers(ENGINE_DOCKER, ENGINE_ALL);
 		(void)load_engine_containers(ENGINE_PODMAN, ENGINE_ALL);
 	}
-	for (size_t i = 0; i < w->inventory.n; i++)
-		if (w->inventory.v[i]->state == INVENTORY_ALIVE &&
-		    inventory_is_endpoint_listed(w->inventory.v[i]))
-			add_container_from_endpoint(w->inventory.v[i]);
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++)
+		if (w->inventory.endpoints[i]->state == INVENTORY_ALIVE &&
+		    inventory_is_endpoint_listed(w->inventory.endpoints[i]))
+			add_container_from_endpoint(w->inventory.endpoints[i]);
 }
 
-/* Adds a sentence to @unseen unless all @listed containers of @engine were read.  -1: no answer */
-static void note_unseen_containers(json_t *unseen, const char *engine, int listed, size_t n_read)
+/* Adds a sentence to @omissions unless all @n_listed containers of @engine were read.  -1: no answer */
+static void note_unseen_containers(json_t *omissions, const char *engine, int n_listed,
+				   size_t n_read)
 {
-	if (listed < 0)
-		(void)json_array_append_new(unseen,
+	if (n_listed < 0)
+		(void)json_array_append_new(omissions,
 					    json_sprintf("%s does not answer%s, so the containers "
 							 "on its own networks are not shown",
 							 engine,
 							 host_is_rootless() ? " this user" : ""));
-	else if (n_read < (size_t)listed)
+	else if (n_read < (size_t)n_listed)
 		(void)json_array_append_new(
-			unseen,
+			omissions,
 			json_sprintf("%s has described only %zu of its %d running containers",
-				     engine, n_read, listed));
+				     engine, n_read, n_listed));
 }
 
 /* Loads the running containers of @engine and, if there are any, its networks.  Return: as load_engine_containers(). */
 static int load_running_with_networks(enum engine engine)
 {
-	const int listed = load_engine_containers(engine, ENGINE_RUNNING);
+	const int n_listed = load_engine_containers(engine, ENGINE_RUNNING);
 	json_t *networks = NULL;
 
-	if (listed > 0 && engine_list_networks(engine, &networks) != ENGINE_ANSWERED)
+	if (n_listed > 0 && engine_list_networks(engine, &networks) != ENGINE_ANSWERED)
 		return -1;
 	inventory.networks[engine] = retain_json(networks);
 
-	return listed;
+	return n_listed;
 }
 
 json_t *inventory_load_running_containers(const struct why *w)
 {
-	json_t *unseen = json_array();
+	json_t *omissions = json_array();
 	size_t n_docker;
-	int listed;
+	int n_listed;
 
 	start_empty_inventory(w);
-	listed = engine_is_running(ENGINE_DOCKER) ? load_running_with_networks(ENGINE_DOCKER) : 0;
-	n_docker = inventory.n;
-	note_unseen_containers(unseen, "Docker", listed, n_docker);
+	n_listed = engine_is_running(ENGINE_DOCKER) ? load_running_with_networks(ENGINE_DOCKER) : 0;
+	n_docker = inventory.count;
+	note_unseen_containers(omissions, "Docker", n_listed, n_docker);
 	if (!engine_is_running(ENGINE_PODMAN))
-		return unseen;
+		return omissions;
 	/* For another user, Podman would list that user's containers, and start a helper. */
-	listed = host_is_rootless() ? -1 : load_running_with_networks(ENGINE_PODMAN);
-	note_unseen_containers(unseen, "Rootful Podman", listed, inventory.n - n_docker);
+	n_listed = host_is_rootless() ? -1 : load_running_with_networks(ENGINE_PODMAN);
+	note_unseen_containers(omissions, "Rootful Podman", n_listed, inventory.count - n_docker);
 
-	return unseen;
+	return omissions;
 }
 
 const json_t *inventory_get_engine_network(const char *engine, const char *name)
@@ -364,14 +367,14 @@ static void add_remote_container(const struct why *w, const char *network, const
 		const json_t *names = json_object_get(endpoint, "names");
 		json_t *ips = json_object_get(endpoint, "ips");
 		const char *name = json_string_value(json_array_get(names, 0));
-		struct inventory_item *c;
+		struct inventory_container *c;
 		struct ip_addr ip;
 
 		if (!name || ip_parse(json_string_value(json_array_get(ips, 0)) ?: "", &ip) < 0 ||
 		    inventory_get_container_by_ip(w, &ip))
 			continue;
 		c = add_container(name, json_text(endpoint, "container"), "heddle");
-		c->node = json_text(endpoint, "node");
+		c->remote_node = json_text(endpoint, "node");
 		c->node_is_dead = dead;
 		add_container_network(c, network, names);
 		(void)json_array_extend(c->addresses, ips);
@@ -381,7 +384,8 @@ static void add_remote_container(const struct why *w, const char *network, const
 void inventory_add_remote_containers(const struct why *w)
 {
 	load_container_inventory(w);
-	for (size_t i = 0; i < w->store.n && !inventory.has_cluster && !w->hide_rules; i++) {
+	for (size_t i = 0; i < w->store.n_networks && !inventory.has_cluster && !w->hide_rules;
+	     i++) {
 		const struct network *net = &w->store.networks[i];
 		json_t *answer = NULL;
 
@@ -399,21 +403,21 @@ void inventory_add_remote_containers(const struct why *w)
 
 /* ---- look-up ------------------------------------------------------------------------------------------ */
 
-const struct inventory_item *inventory_next_container(const struct why *w, size_t *at)
+const struct inventory_container *inventory_next_container(const struct why *w, size_t *cursor)
 {
 	load_container_inventory(w);
 
-	return *at < inventory.n ? inventory.items[(*at)++] : NULL;
+	return *cursor < inventory.count ? inventory.items[(*cursor)++] : NULL;
 }
 
-const struct inventory_item *inventory_get_container(const struct why *w, const char *name)
+const struct inventory_container *inventory_get_container(const struct why *w, const char *name)
 {
 	load_container_inventory(w);
 
 	return get_local_container(name);
 }
 
-const struct inventory_item *why_get_client_container(const struct why *w)
+const struct inventory_container *why_get_client_container(const struct why *w)
 {
 	return w->client.is_container || w->client.pid ? inventory_get_container(w, w->client.name)
 						       : NULL;
@@ -421,132 +425,132 @@ const struct inventory_item *why_get_client_container(const struct why *w)
 
 const char *why_get_container_engine(const struct why *w, const struct why_end_point *point)
 {
-	const struct inventory_item *c = inventory_get_container(w, point->name);
+	const struct inventory_container *c = inventory_get_container(w, point->name);
 
 	return c ? c->engine : "heddle";
 }
 
-static bool json_array_has_string(const json_t *texts, const char *word)
+static bool json_array_has_string(const json_t *texts, const char *ref)
 {
 	const json_t *text;
 	size_t i;
 
 	json_array_foreach(texts, i, text)
-		if (json_is_string(text) && strcasecmp(json_string_value(text), word) == 0)
+		if (json_is_string(text) && strcasecmp(json_string_value(text), ref) == 0)
 			return true;
 
 	return false;
 }
 
-const struct inventory_item *inventory_get_container_by_ip(const struct why *w,
-							   const struct ip_addr *ip)
+const struct inventory_container *inventory_get_container_by_ip(const struct why *w,
+								const struct ip_addr *ip)
 {
-	const struct inventory_item *c;
+	const struct inventory_container *c;
 	char text[IP_STRLEN];
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at)))
-		if (c->running && json_array_has_string(c->addresses, ip_str(ip, text)))
+	while ((c = inventory_next_container(w, &cursor)))
+		if (c->is_running && json_array_has_string(c->addresses, ip_str(ip, text)))
 			return c;
 
 	return NULL;
 }
 
-const struct inventory_item *inventory_get_netns_owner(const struct why *w,
-						       const struct inventory_item *c)
+const struct inventory_container *inventory_get_netns_owner(const struct why *w,
+							    const struct inventory_container *c)
 {
-	if (strncmp(c->mode, JOINED, strlen(JOINED)) != 0)
+	if (strncmp(c->network_mode, JOINED, strlen(JOINED)) != 0)
 		return c;
 
-	return inventory_get_container(w, c->mode + strlen(JOINED)) ?: c;
+	return inventory_get_container(w, c->network_mode + strlen(JOINED)) ?: c;
 }
 
-static bool is_container_name_or_id(const struct inventory_item *c, const char *word)
+static bool is_container_name_or_id(const struct inventory_container *c, const char *ref)
 {
-	return strcasecmp(c->name, word) == 0 ||
-	       (strlen(word) >= SHORT_ID &&
-		(strncmp(c->id, word, strlen(word)) == 0 ||
-		 strncmp(container_id_strip_namespace(c->id), word, strlen(word)) == 0));
+	return strcasecmp(c->name, ref) == 0 ||
+	       (strlen(ref) >= SHORT_ID &&
+		(strncmp(c->id, ref, strlen(ref)) == 0 ||
+		 strncmp(container_id_strip_namespace(c->id), ref, strlen(ref)) == 0));
 }
 
-bool inventory_has_name_on_network(const struct inventory_item *c, const char *network,
-				   const char *word)
+bool inventory_has_name_on_network(const struct inventory_container *c, const char *network,
+				   const char *ref)
 {
 	const json_t *aliases = json_object_get(c->networks, network);
 
-	return aliases && (is_container_name_or_id(c, word) || strcasecmp(c->hostname, word) == 0 ||
-			   json_array_has_string(aliases, word));
+	return aliases && (is_container_name_or_id(c, ref) || strcasecmp(c->hostname, ref) == 0 ||
+			   json_array_has_string(aliases, ref));
 }
 
-bool inventory_container_has_name(const struct inventory_item *c, const char *word)
+bool inventory_container_has_name(const struct inventory_container *c, const char *ref)
 {
 	const char *network = NULL;
 	const json_t *aliases;
 
 	json_object_foreach(c->networks, network, aliases)
-		if (json_array_has_string(aliases, word))
+		if (json_array_has_string(aliases, ref))
 			return true;
 
 	/* A container on the host's network has the host's name. */
-	return *word && (is_container_name_or_id(c, word) || strcasecmp(c->service, word) == 0 ||
-			 (json_object_size(c->networks) > 0 && strcasecmp(c->hostname, word) == 0));
+	return *ref && (is_container_name_or_id(c, ref) || strcasecmp(c->service, ref) == 0 ||
+			(json_object_size(c->networks) > 0 && strcasecmp(c->hostname, ref) == 0));
 }
 
-static int rank_container_name_match(const struct inventory_item *c, const char *word,
-				     const struct inventory_item *client)
+static int rank_container_name_match(const struct inventory_container *c, const char *ref,
+				     const struct inventory_container *client)
 {
 	const char *shared = inventory_find_shared_network(client, c);
 	const bool same_project = client && *c->project && strcmp(c->project, client->project) == 0;
-	const bool is_up = c->running && !c->node_is_dead;
+	const bool is_up = c->is_running && !c->node_is_dead;
 
-	return 32 * (is_up && shared && inventory_has_name_on_network(c, shared, word)) +
-	       16 * same_project + 8 * !!shared + 4 * is_up + 2 * is_container_name_or_id(c, word) +
-	       !*c->node;
+	return 32 * (is_up && shared && inventory_has_name_on_network(c, shared, ref)) +
+	       16 * same_project + 8 * !!shared + 4 * is_up + 2 * is_container_name_or_id(c, ref) +
+	       !*c->remote_node;
 }
 
-const struct inventory_item *inventory_find_container(const struct why *w, const char *word,
-						      const struct inventory_item *client)
+const struct inventory_container *inventory_find_container(const struct why *w, const char *ref,
+							   const struct inventory_container *client)
 {
-	const struct inventory_item *c, *best = NULL;
-	size_t at = 0;
+	const struct inventory_container *c, *best = NULL;
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at)))
-		if (inventory_container_has_name(c, word) &&
-		    (!best || rank_container_name_match(c, word, client) >
-				      rank_container_name_match(best, word, client)))
+	while ((c = inventory_next_container(w, &cursor)))
+		if (inventory_container_has_name(c, ref) &&
+		    (!best || rank_container_name_match(c, ref, client) >
+				      rank_container_name_match(best, ref, client)))
 			best = c;
 
 	return best;
 }
 
-static const char *choose_closer_spelling(const char *word, const char *best, const char *known)
+static const char *choose_closer_spelling(const char *ref, const char *best, const char *candidate)
 {
-	return known && *known && is_likely_typo(word, known) &&
-			       (!best || edit_distance(word, known) < edit_distance(word, best))
-		       ? known
+	return candidate && *candidate && is_likely_typo(ref, candidate) &&
+			       (!best || edit_distance(ref, candidate) < edit_distance(ref, best))
+		       ? candidate
 		       : best;
 }
 
-const char *inventory_find_similar_name(const struct why *w, const char *word)
+const char *inventory_find_similar_name(const struct why *w, const char *ref)
 {
 	const char *best = NULL, *network = NULL;
-	const struct inventory_item *c;
+	const struct inventory_container *c;
 	const json_t *aliases, *alias;
-	size_t at = 0, i;
+	size_t cursor = 0, i;
 
-	while ((c = inventory_next_container(w, &at))) {
-		best = choose_closer_spelling(word, choose_closer_spelling(word, best, c->name),
+	while ((c = inventory_next_container(w, &cursor))) {
+		best = choose_closer_spelling(ref, choose_closer_spelling(ref, best, c->name),
 					      c->service);
 		json_object_foreach(c->networks, network, aliases)
 			json_array_foreach(aliases, i, alias)
-				best = choose_closer_spelling(word, best, json_string_value(alias));
+				best = choose_closer_spelling(ref, best, json_string_value(alias));
 	}
 
 	return best;
 }
 
-const char *inventory_find_shared_network(const struct inventory_item *a,
-					  const struct inventory_item *b)
+const char *inventory_find_shared_network(const struct inventory_container *a,
+					  const struct inventory_container *b)
 {
 	const char *network = NULL;
 	const json_t *aliases;
@@ -558,7 +562,7 @@ const char *inventory_find_shared_network(const struct inventory_item *a,
 	return NULL;
 }
 
-const char *inventory_first_network(const struct inventory_item *c)
+const char *inventory_first_network(const struct inventory_container *c)
 {
 	return json_object_iter_key(json_object_iter(c->networks)) ?: "";
 }
@@ -568,21 +572,21 @@ static bool is_macvlan_or_ipvlan(const char *driver)
 	return strcmp(driver, "macvlan") == 0 || strcmp(driver, "ipvlan") == 0;
 }
 
-struct inventory_network inventory_get_network(const struct why *w, const struct inventory_item *c,
-					       const char *name)
+struct inventory_network
+inventory_get_network(const struct why *w, const struct inventory_container *c, const char *name)
 {
 	const bool is_docker = strcmp(c->engine, "docker") == 0;
 	AUTO_JSON json_t *inspected = NULL;
 	const struct network *net;
 
 	if (is_docker && strcmp(name, "bridge") == 0)
-		return (struct inventory_network){ .has_names = false };
+		return (struct inventory_network){ .has_dns = false };
 	if (is_docker && !w->hide_rules)
 		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
 	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
 		return (struct inventory_network){
 			.internal = json_is_true(json_object_get(inspected, "Internal")),
-			.has_names = true,
+			.has_dns = true,
 			.is_on_lan = is_macvlan_or_ipvlan(json_text(inspected, "Driver")),
 		};
 	if (store_find_network(&w->store, name, &net, NULL) == 0)
@@ -593,12 +597,12 @@ struct inventory_network inventory_get_network(const struct why *w, const struct
 
 	return (struct inventory_network){
 		.internal = json_is_true(json_object_get(inspected, "internal")),
-		.has_names = !json_is_false(json_object_get(inspected, "dns_enabled")),
+		.has_dns = !json_is_false(json_object_get(inspected, "dns_enabled")),
 		.is_on_lan = is_macvlan_or_ipvlan(json_text(inspected, "driver")),
 	};
 }
 
-bool inventory_all_networks_internal(const struct why *w, const struct inventory_item *c)
+bool inventory_all_networks_internal(const struct why *w, const struct inventory_container *c)
 {
 	const char *network = NULL;
 	const json_t *aliases;
@@ -610,7 +614,7 @@ bool inventory_all_networks_internal(const struct why *w, const struct inventory
 	return c && json_object_size(c->networks) > 0;
 }
 
-bool inventory_find_container_address(const struct inventory_item *c, uint8_t family,
+bool inventory_find_container_address(const struct inventory_container *c, uint8_t family,
 				      struct ip_addr *ret)
 {
 	const json_t *address;

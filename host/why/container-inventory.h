@@ -5,7 +5,7 @@
  * heddle's own records (host/inventory/inventory.h) have only running containers on heddle's
  * networks.  The inventory adds what Docker and Podman report: stopped containers, those on an
  * engine's own networks, Compose services, and requested ports.  It is loaded on first use, because
- * asking Podman is slow.  For an ordinary user's question (why.discreet) no engine is asked.
+ * asking Podman is slow.  For an ordinary user's question (why.hide_rules) no engine is asked.
  *
  * All results are borrowed, and valid until a question with another struct attachment_inventory is asked.
  */
@@ -27,31 +27,31 @@ struct inventory_port {
 	struct ip_addr host_ip; /* unset: all addresses */
 	uint16_t host_port, port;
 	uint8_t proto;
-	bool active; /* in effect now; otherwise only requested */
+	bool is_active; /* in effect now; otherwise only requested */
 };
 
 /* No text is NULL; one that is not known is "". */
-struct inventory_item {
+struct inventory_container {
 	const char *name, *id;
 	const char *engine; /* the command that manages it: "docker", "podman" or "heddle" */
 	const char *service, *project; /* of Compose */
 	const char *hostname;
-	const char *mode;   /* "host", "none", "container:ID", or another word */
-	const char *status; /* the engine's: "running", "exited", "restarting" … */
-	const char *error;  /* why its last start failed */
-	const char *finished;
-	const char *node;  /* another host of the cluster that has it */
-	const char *netns; /* path */
-	bool running, out_of_memory;
+	const char *network_mode; /* "host", "none", "container:ID", or another word */
+	const char *status;	  /* the engine's: "running", "exited", "restarting" … */
+	const char *start_error;  /* why its last start failed */
+	const char *finished_at;
+	const char *remote_node; /* another host of the cluster that has it */
+	const char *netns;	 /* path */
+	bool is_running, was_oom_killed;
 	bool node_is_dead;
 	int exit_code;
-	int restarts;	   /* by its restart policy, if the last one was within a minute; else 0 */
-	pid_t pid;	   /* 0: not known */
-	json_t *networks;  /* {NETWORK: [ALIAS, …]} */
-	json_t *endpoints; /* the engine's NetworkSettings.Networks; may be NULL */
-	json_t *addresses; /* [ADDRESS, …] */
-	json_t *fixed;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
-	const json_t *dns; /* [ADDRESS, …] of --dns; may be NULL */
+	int recent_restarts; /* by its restart policy, if the last one was within a minute; else 0 */
+	pid_t pid;	     /* 0: not known */
+	json_t *networks;    /* {NETWORK: [ALIAS, …]} */
+	json_t *endpoints;   /* the engine's NetworkSettings.Networks; may be NULL */
+	json_t *addresses;   /* [ADDRESS, …] */
+	json_t *static_ips;  /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
+	const json_t *dns_servers; /* [ADDRESS, …] of --dns; may be NULL */
 	struct inventory_port *ports;
 	size_t n_ports;
 };
@@ -67,60 +67,61 @@ json_t *inventory_load_running_containers(const struct why *w);
 /* After that: a network in the engine's own JSON.  Return: NULL if it has none of that name. */
 const json_t *inventory_get_engine_network(const char *engine, const char *name);
 
-/* The next container; *@at is 0 at first.  Return: NULL after the last. */
-const struct inventory_item *inventory_next_container(const struct why *w, size_t *at);
+/* The next container; *@cursor is 0 at first.  Return: NULL after the last. */
+const struct inventory_container *inventory_next_container(const struct why *w, size_t *cursor);
 /* Adds the containers of the cluster's other hosts, for which netd may have to ask them. */
 void inventory_add_remote_containers(const struct why *w);
 
 /* The container of this host with exactly this name or ID.  Return: NULL if there is none. */
-const struct inventory_item *inventory_get_container(const struct why *w, const char *name);
+const struct inventory_container *inventory_get_container(const struct why *w, const char *name);
 /* Return: NULL if the client is no container. */
-const struct inventory_item *why_get_client_container(const struct why *w);
+const struct inventory_container *why_get_client_container(const struct why *w);
 /* Return: "docker", "podman" or "heddle", whose commands manage that container. */
 const char *why_get_container_engine(const struct why *w, const struct why_end_point *point);
-const struct inventory_item *inventory_get_container_by_ip(const struct why *w,
-							   const struct ip_addr *ip);
+const struct inventory_container *inventory_get_container_by_ip(const struct why *w,
+								const struct ip_addr *ip);
 /* The container whose network namespace @c uses: @c itself, unless it has joined another's. */
-const struct inventory_item *inventory_get_netns_owner(const struct why *w,
-						       const struct inventory_item *c);
+const struct inventory_container *inventory_get_netns_owner(const struct why *w,
+							    const struct inventory_container *c);
 
-/* Whether @word is its name, short ID, Compose service, hostname or an alias on any network. */
-bool inventory_container_has_name(const struct inventory_item *c, const char *word);
-/* Whether DNS on @network should know it as @word. */
-bool inventory_has_name_on_network(const struct inventory_item *c, const char *network,
-				   const char *word);
+/* Whether @ref is its name, short ID, Compose service, hostname or an alias on any network. */
+bool inventory_container_has_name(const struct inventory_container *c, const char *ref);
+/* Whether DNS on @network should know it as @ref. */
+bool inventory_has_name_on_network(const struct inventory_container *c, const char *network,
+				   const char *ref);
 
 /**
- * inventory_find_container() - the container that @word most likely means
+ * inventory_find_container() - the container that @ref most likely means
  * @client:	may be NULL; its Compose project and its networks are preferred
  *
  * Return: NULL if no container is called so.
  */
-const struct inventory_item *inventory_find_container(const struct why *w, const char *word,
-						      const struct inventory_item *client);
-/* The name, service or alias of which @word is probably a misspelling.  Return: NULL if none. */
-const char *inventory_find_similar_name(const struct why *w, const char *word);
+const struct inventory_container *
+inventory_find_container(const struct why *w, const char *ref,
+			 const struct inventory_container *client);
+/* The name, service or alias of which @ref is probably a misspelling.  Return: NULL if none. */
+const char *inventory_find_similar_name(const struct why *w, const char *ref);
 
 /* Its first address of @family.  Return: whether it has one. */
-bool inventory_find_container_address(const struct inventory_item *c, uint8_t family,
+bool inventory_find_container_address(const struct inventory_container *c, uint8_t family,
 				      struct ip_addr *ret);
 
 /* A network that both are on.  Either may be NULL.  Return: NULL if there is none. */
-const char *inventory_find_shared_network(const struct inventory_item *a,
-					  const struct inventory_item *b);
+const char *inventory_find_shared_network(const struct inventory_container *a,
+					  const struct inventory_container *b);
 /* Return: its first network, "" if it has none. */
-const char *inventory_first_network(const struct inventory_item *c);
+const char *inventory_first_network(const struct inventory_container *c);
 
 struct inventory_network {
-	bool is_heddles; /* containers of all engines can join it */
-	bool internal, has_names;
+	bool is_heddle_network; /* containers of all engines can join it */
+	bool internal, has_dns;
 	bool is_on_lan; /* macvlan or ipvlan, which publish no ports */
 };
 
 /* The settings of @name, which is one of the networks of @c. */
-struct inventory_network inventory_get_network(const struct why *w, const struct inventory_item *c,
-					       const char *name);
+struct inventory_network
+inventory_get_network(const struct why *w, const struct inventory_container *c, const char *name);
 /* Whether it has networks, and all of them are internal.  @c may be NULL. */
-bool inventory_all_networks_internal(const struct why *w, const struct inventory_item *c);
+bool inventory_all_networks_internal(const struct why *w, const struct inventory_container *c);
 
 #endif

@@ -53,15 +53,15 @@ static char *find_process_on_host_port(const struct inventory_port *port)
 	return xasprintf("%s (process %s, at %s)", name, pid, address);
 }
 
-static const struct inventory_item *
+static const struct inventory_container *
 find_container_publishing_port(const struct why *w, const struct inventory_port *port)
 {
-	const struct inventory_item *c;
-	size_t at = 0;
+	const struct inventory_container *c;
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at)))
+	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].active && c->ports[i].host_port == port->host_port &&
+			if (c->ports[i].is_active && c->ports[i].host_port == port->host_port &&
 			    c->ports[i].proto == port->proto)
 				return c;
 
@@ -81,16 +81,16 @@ static bool is_port_conflict_error(const char *error)
 	return false;
 }
 
-bool diagnose_port_in_use(struct why *w, const struct inventory_item *c)
+bool diagnose_port_in_use(struct why *w, const struct inventory_container *c)
 {
 	bool is_about_port = false;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
 		const struct inventory_port *port = &c->ports[i];
-		const struct inventory_item *other;
+		const struct inventory_container *other;
 		AUTO_FREE char *holder = NULL;
 
-		if (!strstr(c->error, cause_arg_int(port->host_port)))
+		if (!strstr(c->start_error, cause_arg_int(port->host_port)))
 			continue;
 		is_about_port = true;
 		other = find_container_publishing_port(w, port);
@@ -105,29 +105,29 @@ bool diagnose_port_in_use(struct why *w, const struct inventory_item *c)
 	if (c->n_ports > 0 && strcmp(c->engine, "docker") == 0 && docker_rules_are_flushed())
 		return why_blame(w, CAUSE_DOCKER_FLUSHED);
 
-	return is_about_port && is_port_conflict_error(c->error) &&
+	return is_about_port && is_port_conflict_error(c->start_error) &&
 	       why_blame(w, CAUSE_STOPPED, c->name, c->engine,
 			 "its port was in use, and is free now");
 }
 
-bool container_exited_cleanly(const struct inventory_item *c)
+bool container_exited_cleanly(const struct inventory_container *c)
 {
-	return strcmp(c->status, "restarting") != 0 && !*c->error && !c->out_of_memory &&
+	return strcmp(c->status, "restarting") != 0 && !*c->start_error && !c->was_oom_killed &&
 	       (c->exit_code == 0 || c->exit_code == BY_SIGNAL + SIGKILL ||
 		c->exit_code == BY_SIGNAL + SIGTERM);
 }
 
 /* Docker's own IPAM says only "Address already in use". */
-static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_item *c)
+static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_container *c)
 {
-	const json_t *fixed;
+	const json_t *static_ip;
 	size_t i;
 
-	json_array_foreach(c->fixed, i, fixed) {
-		const struct inventory_item *holder;
+	json_array_foreach(c->static_ips, i, static_ip) {
+		const struct inventory_container *holder;
 		struct ip_addr ip;
 
-		if (ip_parse(json_string_value(fixed) ?: "", &ip) == 0 &&
+		if (ip_parse(json_string_value(static_ip) ?: "", &ip) == 0 &&
 		    (holder = inventory_get_container_by_ip(w, &ip)) && holder != c)
 			return why_blame(w, CAUSE_FIXED_ADDRESS_TAKEN, c->name, cause_arg_ip(&ip),
 					 holder->name);
@@ -136,16 +136,16 @@ static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_i
 	return false;
 }
 
-bool diagnose_stopped_container(struct why *w, const struct inventory_item *c)
+bool diagnose_stopped_container(struct why *w, const struct inventory_container *c)
 {
 	const char *code = cause_arg_int(c->exit_code);
 
-	if (c->running)
+	if (c->is_running)
 		return false;
-	if (*c->error)
+	if (*c->start_error)
 		return diagnose_fixed_address_taken(w, c) || diagnose_port_in_use(w, c) ||
-		       why_blame(w, CAUSE_START_FAILED, c->name, c->engine, c->error);
-	if (c->out_of_memory)
+		       why_blame(w, CAUSE_START_FAILED, c->name, c->engine, c->start_error);
+	if (c->was_oom_killed)
 		return why_blame(w, CAUSE_OUT_OF_MEMORY, c->name);
 	if (!container_exited_cleanly(c))
 		return why_blame(w, CAUSE_CRASHED, c->name, c->engine, code,
@@ -155,49 +155,51 @@ bool diagnose_stopped_container(struct why *w, const struct inventory_item *c)
 	return why_blame(w, CAUSE_STOPPED, c->name, c->engine, c->status);
 }
 
-bool diagnose_container_restart_loop(struct why *w, const struct inventory_item *c)
+bool diagnose_container_restart_loop(struct why *w, const struct inventory_container *c)
 {
-	return c && c->restarts > 1 &&
+	return c && c->recent_restarts > 1 &&
 	       (diagnose_stopped_container(w, c) ||
 		why_blame(w, CAUSE_KEEPS_RESTARTING, c->name, c->engine,
-			  cause_arg_int(c->restarts)));
+			  cause_arg_int(c->recent_restarts)));
 }
 
 /* ---- the client ----------------------------------------------------------------------------------- */
 
 /* A Compose service's name can stand for containers of several projects. */
-static int check_container_name_unique(const struct why *w, const struct inventory_item *c,
+static int check_container_name_unique(const struct why *w, const struct inventory_container *c,
 				       struct err *e)
 {
-	const struct inventory_item *other;
-	size_t at = 0;
+	const struct inventory_container *other;
+	size_t cursor = 0;
 
-	while (strcmp(c->name, w->from) != 0 && (other = inventory_next_container(w, &at)))
-		if (other->running && strcmp(other->project, c->project) != 0 &&
-		    inventory_container_has_name(other, w->from))
+	while (strcmp(c->name, w->client_arg) != 0 &&
+	       (other = inventory_next_container(w, &cursor)))
+		if (other->is_running && strcmp(other->project, c->project) != 0 &&
+		    inventory_container_has_name(other, w->client_arg))
 			return err_msg(e, ENOTUNIQ,
-				       "%s can mean %s or %s: give the container's name", w->from,
-				       c->name, other->name);
+				       "%s can mean %s or %s: give the container's name",
+				       w->client_arg, c->name, other->name);
 
 	return 0;
 }
 
 /* Whether the client's name only happens to begin the ID of @c, as that of the Compose service "db" can. */
-static bool is_accidental_id_prefix(const struct why *w, const struct inventory_item *c)
+static bool is_accidental_id_prefix(const struct why *w, const struct inventory_container *c)
 {
-	return strncmp(container_id_strip_namespace(c->id), w->from, strlen(w->from)) == 0 &&
-	       !inventory_container_has_name(c, w->from) &&
-	       inventory_find_container(w, w->from, NULL);
+	return strncmp(container_id_strip_namespace(c->id), w->client_arg, strlen(w->client_arg)) ==
+		       0 &&
+	       !inventory_container_has_name(c, w->client_arg) &&
+	       inventory_find_container(w, w->client_arg, NULL);
 }
 
 int why_open_client_container(struct why *w, const char *id, struct err *e)
 {
-	const struct inventory_item *c = id ? inventory_get_container(w, id) : NULL;
-	const struct inventory_item *owner;
+	const struct inventory_container *c = id ? inventory_get_container(w, id) : NULL;
+	const struct inventory_container *owner;
 	int r;
 
 	if (!c || is_accidental_id_prefix(w, c)) {
-		c = inventory_find_container(w, w->from, NULL);
+		c = inventory_find_container(w, w->client_arg, NULL);
 		r = c ? check_container_name_unique(w, c, e) : -ENOENT;
 		if (r < 0)
 			return r;
@@ -223,7 +225,7 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 	}
 	snprintf(w->client.name, sizeof(w->client.name), "%s", owner->name);
 	w->client.pid = c->pid;
-	w->client.is_container = !netns_same(w->client.netns, w->self);
+	w->client.is_container = !netns_same(w->client.netns, w->host_netns);
 
 	return 0;
 }
@@ -243,18 +245,18 @@ static const char *get_list_text(const struct why *w, const char *network,
  * Whether other allow-lists may apply to @c once it has joined @network, which can take over its
  * default route and published ports.  @network: not internal; NULL for a new one without lists.
  */
-static bool would_change_lists(const struct why *w, const struct inventory_item *c,
+static bool would_change_lists(const struct why *w, const struct inventory_container *c,
 			       const char *network)
 {
 	static const enum allow_direction directions[] = { ALLOW_EGRESS, ALLOW_INGRESS };
 	const json_t *aliases;
-	const char *present;
+	const char *current_network;
 
-	json_object_foreach(c->networks, present, aliases)
+	json_object_foreach(c->networks, current_network, aliases)
 		for (size_t i = 0; i < ARRAY_SIZE(directions); i++)
-			if (strcmp(get_list_text(w, present, directions[i]),
+			if (strcmp(get_list_text(w, current_network, directions[i]),
 				   get_list_text(w, network, directions[i])) != 0 &&
-			    !inventory_get_network(w, c, present).internal)
+			    !inventory_get_network(w, c, current_network).internal)
 				return true;
 
 	return false;
@@ -273,18 +275,19 @@ static bool is_icc_off(const struct why *w, const char *network)
  * It lets the two reach each other, and leaves the allow-lists of @joiner in effect.
  * @name: must resolve to @member there; NULL: none.  Return: NULL if there is no such network.
  */
-static const char *find_joinable_network(const struct why *w, const struct inventory_item *member,
-					 const struct inventory_item *joiner, const char *name)
+static const char *find_joinable_network(const struct why *w,
+					 const struct inventory_container *member,
+					 const struct inventory_container *joiner, const char *name)
 {
 	const char *network = NULL, *internal = NULL;
 	const json_t *aliases;
 
-	json_object_foreach(*joiner->node ? NULL : member->networks, network, aliases) {
+	json_object_foreach(*joiner->remote_node ? NULL : member->networks, network, aliases) {
 		const struct inventory_network net = inventory_get_network(w, member, network);
 
-		if ((!net.is_heddles && strcmp(member->engine, joiner->engine) != 0) ||
+		if ((!net.is_heddle_network && strcmp(member->engine, joiner->engine) != 0) ||
 		    (name &&
-		     (!net.has_names || !inventory_has_name_on_network(member, network, name))))
+		     (!net.has_dns || !inventory_has_name_on_network(member, network, name))))
 			continue;
 		if (is_icc_off(w, network))
 			continue;
@@ -299,15 +302,15 @@ static const char *find_joinable_network(const struct why *w, const struct inven
 
 bool diagnose_no_network(struct why *w)
 {
-	const struct inventory_item *c = why_get_client_container(w), *target;
+	const struct inventory_container *c = why_get_client_container(w), *target;
 	const char *network;
 
 	if (!c || strcmp(c->engine, "heddle") == 0)
 		return why_blame(w, CAUSE_NO_NETWORK);
-	target = inventory_find_container(w, w->host, c);
+	target = inventory_find_container(w, w->target_host, c);
 	network = (target ? find_joinable_network(w, target, c, NULL) : NULL) ?: "NETWORK";
 
-	if (strcmp(c->mode, "none") != 0)
+	if (strcmp(c->network_mode, "none") != 0)
 		return why_blame(w, CAUSE_DISCONNECTED, c->engine, network);
 
 	/* Podman cannot change the network mode of a container. */
@@ -318,7 +321,7 @@ bool diagnose_no_network(struct why *w)
 
 bool diagnose_internal_network(struct why *w)
 {
-	const struct inventory_item *c = why_get_client_container(w);
+	const struct inventory_container *c = why_get_client_container(w);
 
 	return inventory_all_networks_internal(w, c) &&
 	       why_blame(w, CAUSE_INTERNAL, inventory_first_network(c), c->engine);
@@ -356,25 +359,25 @@ void note_http_proxy(struct why *w)
 	AUTO_FREE pid_t *pids = NULL;
 	size_t len = 0;
 
-	if (*w->cause || !w->from_dns || !w->client.is_container || !w->server.is_container ||
+	if (*w->cause || !w->is_from_dns || !w->client.is_container || !w->server.is_container ||
 	    w->proto != IPPROTO_TCP || proc_list_netns_pids(w->client.netns, &pids) == 0)
 		return;
 	path = xasprintf("/proc/%d/environ", w->client.pid ?: pids[0]);
 	env = why_read_file(path, &len);
 	/* The proxy's URL is not shown: it may contain a password. */
 	if (*get_environ_variable(env, len, "http_proxy") &&
-	    !matches_no_proxy(get_environ_variable(env, len, "no_proxy"), w->host) &&
+	    !matches_no_proxy(get_environ_variable(env, len, "no_proxy"), w->target_host) &&
 	    strcmp(why_get_container_engine(w, &w->client), "heddle") != 0) {
 		(void)why_blame(w, CAUSE_HTTP_PROXY);
-		w->end = WHY_CONNECTS;
+		w->outcome = WHY_CONNECTS;
 	}
 }
 
 /* ---- two containers ---------------------------------------------------------------------------------- */
 
 /* The command that puts both on one network.  @name: must resolve then; NULL: none.  Return: owned, of the @kind. */
-static char *suggest_network_connect(const struct why *w, const struct inventory_item *client,
-				     const struct inventory_item *target, const char *name,
+static char *suggest_network_connect(const struct why *w, const struct inventory_container *client,
+				     const struct inventory_container *target, const char *name,
 				     enum fix_kind *kind)
 {
 	const bool needs_alias = name && strcasecmp(name, target->name) != 0;
@@ -396,7 +399,7 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 							       target->name, alias },
 					kind);
 	has_lists = would_change_lists(w, client, NULL) || would_change_lists(w, target, NULL);
-	if (*target->node) {
+	if (*target->remote_node) {
 		*kind = FIX_ADVICE;
 		return xasprintf(
 			"Connect both containers to a cluster network that has DNS enabled.%s",
@@ -413,7 +416,8 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 }
 
 /* Both containers are on the network @shared, but @client dials the server's address on another one. */
-static bool diagnose_address_on_other_network(struct why *w, const struct inventory_item *client,
+static bool diagnose_address_on_other_network(struct why *w,
+					      const struct inventory_container *client,
 					      const char *shared)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
@@ -424,14 +428,14 @@ static bool diagnose_address_on_other_network(struct why *w, const struct invent
 
 bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain)
 {
-	const struct inventory_item *client = why_get_client_container(w);
-	const struct inventory_item *server =
+	const struct inventory_container *client = why_get_client_container(w);
+	const struct inventory_container *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
 	AUTO_FREE char *fix = NULL;
 	enum fix_kind kind;
 	const char *shared;
 
-	if (!client || !server || w->published || !*inventory_first_network(client))
+	if (!client || !server || w->is_published_port || !*inventory_first_network(client))
 		return false;
 	shared = inventory_find_shared_network(client, server);
 	if (shared)
@@ -451,16 +455,16 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 }
 
 /* The name by which the client reaches the namespace of @owner.  A pod's infra container has the pod's. */
-static const char *get_name_of_owner(const struct why *w, const struct inventory_item *owner)
+static const char *get_name_of_owner(const struct why *w, const struct inventory_container *owner)
 {
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (strcmp(owner->name, w->client.name) == 0)
 		return "localhost";
 	if (*owner->service)
 		return owner->service;
-	while ((ep = next_container_attachment(w, owner->id, &at)))
+	while ((ep = next_container_attachment(w, owner->id, &cursor)))
 		if (ep->entry && cache_entry_is_engine_owned(ep->entry))
 			return ep->name;
 
@@ -468,18 +472,18 @@ static const char *get_name_of_owner(const struct why *w, const struct inventory
 }
 
 /* The target has no network of its own, and so no name. */
-static bool explain_target_network_mode(struct why *w, const struct inventory_item *c)
+static bool explain_target_network_mode(struct why *w, const struct inventory_container *c)
 {
-	const struct inventory_item *owner = inventory_get_netns_owner(w, c);
+	const struct inventory_container *owner = inventory_get_netns_owner(w, c);
 
-	if (strcmp(c->mode, "host") == 0)
+	if (strcmp(c->network_mode, "host") == 0)
 		return why_blame(w, CAUSE_TARGET_ON_HOST, c->name,
 				 w->client.is_container ? "host.docker.internal" : "localhost");
 	if (owner != c)
 		return why_blame(w, CAUSE_TARGET_JOINED, c->name, owner->name,
 				 get_name_of_owner(w, owner));
 
-	return strcmp(c->mode, "none") == 0 &&
+	return strcmp(c->network_mode, "none") == 0 &&
 	       why_blame(w, CAUSE_MODE_NONE_FIXED, c->name, "NETWORK");
 }
 
@@ -491,48 +495,48 @@ static bool is_created_by_podman(const struct why *w, const char *network)
 }
 
 /* @shared: a network of both */
-static bool explain_dns_on_shared_network(struct why *w, const struct inventory_item *client,
-					  const struct inventory_item *c, const char *shared)
+static bool explain_dns_on_shared_network(struct why *w, const struct inventory_container *client,
+					  const struct inventory_container *c, const char *shared)
 {
-	const char *network = NULL, *with_names = NULL;
+	const char *network = NULL, *dns_network = NULL;
 	AUTO_FREE char *fix = NULL;
 	const json_t *aliases;
 	enum fix_kind kind;
 
 	json_object_foreach(c->networks, network, aliases) {
 		if (!json_object_get(client->networks, network) ||
-		    !inventory_get_network(w, c, network).has_names)
+		    !inventory_get_network(w, c, network).has_dns)
 			continue;
-		if (inventory_has_name_on_network(c, network, w->host))
+		if (inventory_has_name_on_network(c, network, w->target_host))
 			return false;
-		with_names = network;
+		dns_network = network;
 	}
-	if (with_names && strcasecmp(c->service, w->host) == 0 &&
+	if (dns_network && strcasecmp(c->service, w->target_host) == 0 &&
 	    strcmp(c->project, client->project) == 0)
-		return why_blame(w, CAUSE_NAME_SERVICE_LOST, c->name, with_names, c->engine);
-	if (with_names)
-		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, with_names);
-	if (inventory_get_network(w, c, shared).is_heddles)
+		return why_blame(w, CAUSE_NAME_SERVICE_LOST, c->name, dns_network, c->engine);
+	if (dns_network)
+		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, dns_network);
+	if (inventory_get_network(w, c, shared).is_heddle_network)
 		return why_blame(w,
 				 is_created_by_podman(w, shared) ? CAUSE_NAME_PODMAN_NETWORK_WITHOUT
 								 : CAUSE_NAME_NETWORK_WITHOUT,
 				 shared, json_string_value(json_array_get(c->addresses, 0)) ?: "");
-	fix = suggest_network_connect(w, client, c, w->host, &kind);
+	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
 
 	return why_blame_as(w, kind, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);
 }
 
 /* The client is this host, or a container on its network. */
-static bool explain_name_lookup_from_host(struct why *w, const struct inventory_item *c)
+static bool explain_name_lookup_from_host(struct why *w, const struct inventory_container *c)
 {
 	const char *ip = json_string_value(json_array_get(c->addresses, 0)) ?: "";
 
 	return why_blame(w, w->client.pid ? CAUSE_NAME_HOST_MODE : CAUSE_NAME_OF_CONTAINER, ip);
 }
 
-bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *c)
+bool diagnose_container_name_lookup(struct why *w, const struct inventory_container *c)
 {
-	const struct inventory_item *client = why_get_client_container(w);
+	const struct inventory_container *client = why_get_client_container(w);
 	const char *shared = inventory_find_shared_network(client, c), *network = NULL;
 	AUTO_FREE char *fix = NULL;
 	char networks[256] = "";
@@ -540,7 +544,7 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *
 	enum fix_kind kind;
 
 	if (c->node_is_dead)
-		return diagnose_dead_node(w, c->node);
+		return diagnose_dead_node(w, c->remote_node);
 	if (diagnose_stopped_container(w, c) || explain_target_network_mode(w, c))
 		return true;
 	if (!w->client.is_container)
@@ -549,7 +553,7 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *
 		return false;
 	if (shared)
 		return explain_dns_on_shared_network(w, client, c, shared);
-	fix = suggest_network_connect(w, client, c, w->host, &kind);
+	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
 	if (json_object_size(c->networks) == 0)
 		return why_blame_as(w, kind, CAUSE_TARGET_DISCONNECTED, fix, c->name);
 

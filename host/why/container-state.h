@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 struct err;
-struct inventory_item;
+struct inventory_container;
 struct why;
 
 /*
@@ -14,20 +14,20 @@ struct why;
  * only DNS knows.  Return: 0, with a cause if it does not run; -ENOENT without a message; -ENOTUNIQ.
  */
 int why_open_client_container(struct why *w, const char *id, struct err *e);
-bool diagnose_stopped_container(struct why *w, const struct inventory_item *c);
+bool diagnose_stopped_container(struct why *w, const struct inventory_container *c);
 /* The last start of @c failed because of a port of the host. */
-bool diagnose_port_in_use(struct why *w, const struct inventory_item *c);
+bool diagnose_port_in_use(struct why *w, const struct inventory_container *c);
 /* For a target that does not answer: in a crash loop it runs only for moments.  @c may be NULL. */
-bool diagnose_container_restart_loop(struct why *w, const struct inventory_item *c);
+bool diagnose_container_restart_loop(struct why *w, const struct inventory_container *c);
 /* Return: whether a stopped container exited cleanly, so that starting it should work. */
-bool container_exited_cleanly(const struct inventory_item *c);
+bool container_exited_cleanly(const struct inventory_container *c);
 bool diagnose_no_network(struct why *w);
 /* All networks of the client are internal. */
 bool diagnose_internal_network(struct why *w);
 /* Client and server share no network.  @owner, @chain: of the rule that drops; NULL: heddle's. */
 bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain);
-/* Why the client cannot resolve w->host, which is a name of @c. */
-bool diagnose_container_name_lookup(struct why *w, const struct inventory_item *c);
+/* Why the client cannot resolve w->target_host, which is a name of @c. */
+bool diagnose_container_name_lookup(struct why *w, const struct inventory_container *c);
 
 /* It connects to a container, but the client's HTTP requests would go to a proxy. */
 void note_http_proxy(struct why *w);

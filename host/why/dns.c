@@ -68,10 +68,10 @@
 
 struct resolver_result {
 	struct ip_addr ips[WHY_MAX_ADDRESSES]; /* in the order in which a program tries them */
-	size_t n;
+	size_t n_ips;
 	struct ip_addr servers[CONFINED_SERVERS];
 	size_t n_servers;
-	struct ip_addr listed; /* from the hosts file; unset: not listed */
+	struct ip_addr hosts_file_ip; /* from the hosts file; unset: not listed */
 };
 
 /* ---- the client's files ----------------------------------------------------------------------- */
@@ -83,7 +83,7 @@ struct resolver_result {
 static char *filter_nsswitch(char *text)
 {
 	char services[64] = "hosts: files dns\n", *line;
-	size_t at = strlen("hosts:");
+	size_t len = strlen("hosts:");
 
 	while ((line = strsep(&text, "\n"))) {
 		char *word = strtok(line, " \t\r");
@@ -91,9 +91,9 @@ static char *filter_nsswitch(char *text)
 		if (!word || strcmp(word, "hosts:") != 0)
 			continue;
 		while ((word = strtok(NULL, " \t\r")) && *word != '#' &&
-		       at + sizeof(" files") < sizeof(services))
+		       len + sizeof(" files") < sizeof(services))
 			if (strcmp(word, "files") == 0 || strcmp(word, "dns") == 0)
-				at += (size_t)sprintf(services + at, " %s", word);
+				len += (size_t)sprintf(services + len, " %s", word);
 	}
 
 	return xstrdup(services);
@@ -126,11 +126,12 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 				     struct resolver_result *ret)
 {
 	const int netns = client ? client->netns : -1;
-	const char *named = client ? client->netns_name : "";
+	const char *netns_name = client ? client->netns_name : "";
 	static const char *const names[] = { "resolv.conf", "hosts", "nsswitch.conf", "host.conf",
 					     "gai.conf" };
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG };
-	AUTO_FD int own = client ? confined_open_container_root(client->netns, client->pid) : -1;
+	AUTO_FD int container_root =
+		client ? confined_open_container_root(client->netns, client->pid) : -1;
 	AUTO_FD int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	struct addrinfo *list = NULL;
 	char *texts[ARRAY_SIZE(names)];
@@ -138,27 +139,31 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
-		AUTO_FREE char *of_netns = xasprintf(NETNS_ETC_DIR "/%s/%s", named, names[i]);
-		const bool has_one = own < 0 && *named && access(of_netns, F_OK) == 0;
+		AUTO_FREE char *netns_file =
+			xasprintf(NETNS_ETC_DIR "/%s/%s", netns_name, names[i]);
+		const bool has_netns_file = container_root < 0 && *netns_name &&
+					    access(netns_file, F_OK) == 0;
 
-		texts[i] = confined_read_container_file(own < 0 ? root : own,
-							has_one ? of_netns : path, MAX_FILE_BYTES)
+		texts[i] = confined_read_container_file(container_root < 0 ? root : container_root,
+							has_netns_file ? netns_file : path,
+							MAX_FILE_BYTES)
 				   ?: xstrdup("");
 	}
-	if (own >= 0)
+	if (container_root >= 0)
 		texts[2] = filter_nsswitch(texts[2]);
-	if (netns >= 0 && ((r = mount_private_etc(texts, names, ARRAY_SIZE(names), own >= 0)) < 0 ||
-			   (r = netns_enter(netns, NULL)) < 0))
+	if (netns >= 0 &&
+	    ((r = mount_private_etc(texts, names, ARRAY_SIZE(names), container_root >= 0)) < 0 ||
+	     (r = netns_enter(netns, NULL)) < 0))
 		return r;
 	(void)unsetenv("LOCALDOMAIN");
 	(void)unsetenv("HOSTALIASES");
 	(void)setenv("RES_OPTIONS", "timeout:1 attempts:1", 1);
 	if (getaddrinfo(name, NULL, &hints, &list) == 0)
-		for (const struct addrinfo *a = list; a && ret->n < WHY_MAX_ADDRESSES;
+		for (const struct addrinfo *a = list; a && ret->n_ips < WHY_MAX_ADDRESSES;
 		     a = a->ai_next)
-			ret->ips[ret->n++] = ip_from_sockaddr(a->ai_addr, NULL);
+			ret->ips[ret->n_ips++] = ip_from_sockaddr(a->ai_addr, NULL);
 	ret->n_servers = confined_parse_nameservers(texts[0], ret->servers);
-	ret->listed = confined_parse_hosts_entry(texts[1], name);
+	ret->hosts_file_ip = confined_parse_hosts_entry(texts[1], name);
 
 	return 0;
 }
@@ -169,7 +174,7 @@ struct lookup {
 };
 
 struct lookup_result {
-	int r;
+	int status;
 	struct resolver_result answer;
 };
 
@@ -178,7 +183,7 @@ static void run_name_lookup(const void *ctx, void *result)
 	const struct lookup *lookup = ctx;
 	struct lookup_result *ret = result;
 
-	ret->r = resolve_name_in_container(lookup->client, lookup->name, &ret->answer);
+	ret->status = resolve_name_in_container(lookup->client, lookup->name, &ret->answer);
 }
 
 /*
@@ -193,7 +198,7 @@ static int resolve_name(const struct why_end_point *client, const char *name,
 	struct lookup_result result = { 0 };
 	const int r = confined_run_in_child(run_name_lookup, &lookup, &result, sizeof(result),
 					    LOOKUP_TIMEOUT_MS)
-			      ?: result.r;
+			      ?: result.status;
 
 	if (r < 0)
 		return err_sys(e, -r, "look up %s", name);
@@ -206,7 +211,7 @@ bool dns_is_unknown_to_host(const char *name)
 {
 	struct resolver_result result = { 0 };
 
-	return resolve_name(NULL, name, &result, NULL) == 0 && result.n == 0;
+	return resolve_name(NULL, name, &result, NULL) == 0 && result.n_ips == 0;
 }
 
 /* ---- why resolution fails -------------------------------------------------- */
@@ -221,12 +226,12 @@ static void probe_dns_server(const struct why *w, const struct ip_addr *server, 
 	ret->ip = ret->dnat_ip = *server;
 	ret->port = ret->dnat_port = 53;
 	ret->proto = IPPROTO_UDP;
-	ret->lost = "DNS queries";
+	ret->probe_label = "DNS queries";
 	if (ip_is_loopback(server))
 		ret->server = w->client;
 	else if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 		 route_is_local_address(nl, server, NULL) > 0)
-		ret->server = (struct why_end_point){ .name = "this host", .netns = w->self };
+		ret->server = (struct why_end_point){ .name = "this host", .netns = w->host_netns };
 	else if (find_container_by_ip(w, server, &ret->server))
 		container = ret->server.netns;
 	else
@@ -236,8 +241,9 @@ static void probe_dns_server(const struct why *w, const struct ip_addr *server, 
 	ret->server.netns = -1;
 }
 
-/* Whether something stops the queries to @server, or redirects those for a container's name (@is_known). */
-static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server, bool is_known)
+/* Whether something stops the queries to @server, or redirects those for a container's name (@is_container_name). */
+static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server,
+				 bool is_container_name)
 {
 	struct why query;
 
@@ -245,11 +251,11 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server, bo
 	w->packet = query.packet;
 	if (query.packet.drop.found)
 		return why_blame_as(w, query.fix_kind, CAUSE_OF_AGENT, query.fix, query.cause);
-	if (is_known && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
+	if (is_container_name && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
 		return true;
 
 	/* Without a command, the caller's advice to choose another server is the better one. */
-	return query.end == WHY_FAULT && query.fix_kind != FIX_ADVICE &&
+	return query.outcome == WHY_FAULT && query.fix_kind != FIX_ADVICE &&
 	       why_blame_as(w, query.fix_kind, CAUSE_NAME_SERVER_CUT_OFF, query.fix,
 			    cause_arg_ip(server), query.cause);
 }
@@ -268,7 +274,7 @@ bool diagnose_dns_target(struct why *w)
 	allow_logger_mark_probe(name, false);
 	if (!w->has_unanswered_query) {
 		w->packet.reply = PACKET_DELIVERED;
-		w->end = WHY_CONNECTS;
+		w->outcome = WHY_CONNECTS;
 		return true;
 	}
 
@@ -288,14 +294,14 @@ static const char *describe_dns_failure(int code)
 /* The server that the engine forwards the container's queries to, by --dns. */
 static bool blame_upstream_dns_server(struct why *w, const struct resolver_result *result)
 {
-	const struct inventory_item *c = why_get_client_container(w);
-	const char *first = c ? json_string_value(json_array_get(c->dns, 0)) : NULL;
+	const struct inventory_container *c = why_get_client_container(w);
+	const char *first = c ? json_string_value(json_array_get(c->dns_servers, 0)) : NULL;
 	struct ip_addr server;
 	int code;
 
 	if (!first || ip_parse(first, &server) < 0 || ip_is_loopback(&server))
 		return false;
-	code = why_query_dns_server(w->client.netns, &server, w->host, AF_INET);
+	code = why_query_dns_server(w->client.netns, &server, w->target_host, AF_INET);
 	if (strcmp(c->engine, "podman") == 0 &&
 	    next_container_attachment(w, c->name, &(size_t){ 0 }) &&
 	    dns_is_server_address(&result->servers[0]))
@@ -311,9 +317,10 @@ static bool blame_upstream_dns_server(struct why *w, const struct resolver_resul
 static bool blame_network_dns_server(struct why *w)
 {
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
+	while (w->client.is_container &&
+	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 		const json_t *first = net ? json_array_get(allow_conf_get_dns_servers(net->conf), 0)
 					  : NULL;
@@ -322,7 +329,7 @@ static bool blame_network_dns_server(struct why *w)
 
 		if (ip_parse(json_string_value(first) ?: "", &server) < 0)
 			continue;
-		code = why_query_network_dns_server(w->self, net, &server, w->host);
+		code = why_query_network_dns_server(w->host_netns, net, &server, w->target_host);
 		if (code != DNS_OK)
 			return why_blame(w, CAUSE_NAME_NETWORK_SERVER, ep->network,
 					 cause_arg_ip(&server), describe_dns_failure(code));
@@ -334,19 +341,20 @@ static bool blame_network_dns_server(struct why *w)
 /* Podman gives the servers of containers.conf only to its own driver. */
 static bool blame_containers_conf_servers(struct why *w, const struct resolver_result *result)
 {
-	const struct inventory_item *c = why_get_client_container(w);
+	const struct inventory_container *c = why_get_client_container(w);
 	AUTO_FREE char *file = NULL, *list = NULL;
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (!c || strcmp(c->engine, "podman") != 0 || !dns_is_server_address(&result->servers[0]))
 		return false;
 	file = containers_conf_get_dns_servers("", &servers);
-	if (!file || why_query_dns_server(w->self, &servers.list[0], w->host, AF_INET) != DNS_OK)
+	if (!file || why_query_dns_server(w->host_netns, &servers.list[0], w->target_host,
+					  AF_INET) != DNS_OK)
 		return false;
 	list = dns_servers_format(&servers);
-	while ((ep = next_container_attachment(w, c->name, &at))) {
+	while ((ep = next_container_attachment(w, c->name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (net && net->dns && !net->internal)
@@ -359,7 +367,7 @@ static bool blame_containers_conf_servers(struct why *w, const struct resolver_r
 
 static bool blame_stale_docker_server(struct why *w)
 {
-	const struct inventory_item *c = why_get_client_container(w);
+	const struct inventory_container *c = why_get_client_container(w);
 	AUTO_FREE char *restart = NULL;
 	struct ip_addr server;
 
@@ -371,23 +379,23 @@ static bool blame_stale_docker_server(struct why *w)
 	return why_blame(w, CAUSE_NAME_STALE_SERVER, restart, cause_arg_ip(&server));
 }
 
-/* @own: what this host's resolver has found */
-static bool blame_host_dns_server(struct why *w, const struct resolver_result *own)
+/* @host_result: what this host's resolver has found */
+static bool blame_host_dns_server(struct why *w, const struct resolver_result *host_result)
 {
-	const struct ip_addr *server = &own->servers[0];
+	const struct ip_addr *server = &host_result->servers[0];
 	int code;
 
-	if (own->n > 0)
+	if (host_result->n_ips > 0)
 		return false;
-	if (own->n_servers == 0)
+	if (host_result->n_servers == 0)
 		return why_blame(w, CAUSE_NAME_HOST_NO_SERVER);
-	code = why_query_dns_server(w->self, server, w->host, AF_INET);
+	code = why_query_dns_server(w->host_netns, server, w->target_host, AF_INET);
 	if (code == -ETIMEDOUT)
 		return diagnose_lan_overlap(w, server) ||
 		       why_blame(w, CAUSE_NAME_HOST_SERVER_SILENT, cause_arg_ip(server));
 
 	/* systemd-resolved fails all names of one label. */
-	return code != DNS_OK && code != DNS_NXDOMAIN && strchr(w->host, '.') &&
+	return code != DNS_OK && code != DNS_NXDOMAIN && strchr(w->target_host, '.') &&
 	       why_blame(w, CAUSE_NAME_HOST_SERVER_FAILS, cause_arg_ip(server),
 			 cause_arg_int(code));
 }
@@ -402,40 +410,41 @@ static bool blame_foreign_dns_server(struct why *w, const struct ip_addr *server
 			 cause_arg_ip(server), engine);
 }
 
-/* The server in the client's resolv.conf.  @is_known: the name is a neighbour's or a service's */
+/* The server in the client's resolv.conf.  @is_container_name: the name is a neighbour's or a service's */
 static bool blame_client_dns_server(struct why *w, const struct resolver_result *result,
-				    bool is_known)
+				    bool is_container_name)
 {
 	const struct ip_addr *server = &result->servers[0];
 	struct port_listeners ports;
-	struct ip_addr dockers;
+	struct ip_addr docker_resolver;
 	AUTO(nl_closep) struct nl *nl = NULL;
-	bool silent, engines;
+	bool timed_out, is_engine_server;
 
-	(void)ip_parse(RESOLVER_ADDRESS, &dockers);
+	(void)ip_parse(RESOLVER_ADDRESS, &docker_resolver);
 	if (result->n_servers == 0)
 		return why_blame(w, CAUSE_NAME_NO_SERVER, NAMES_ADDRESS);
 	/* An engine's server runs on this host, and forwards to the host's servers. */
-	engines = dns_is_server_address(server) ||
-		  (ip_equal(server, &dockers) &&
-		   strcmp(why_get_container_engine(w, &w->client), "docker") == 0) ||
-		  (!ip_is_loopback(server) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-		   route_is_local_address(nl, server, NULL) > 0);
-	silent = why_query_dns_server(w->client.netns, server, w->host, AF_INET) == -ETIMEDOUT;
-	if (silent && w->client.is_container && ip_is_loopback(server) && !engines &&
+	is_engine_server = dns_is_server_address(server) ||
+			   (ip_equal(server, &docker_resolver) &&
+			    strcmp(why_get_container_engine(w, &w->client), "docker") == 0) ||
+			   (!ip_is_loopback(server) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+			    route_is_local_address(nl, server, NULL) > 0);
+	timed_out = why_query_dns_server(w->client.netns, server, w->target_host, AF_INET) ==
+		    -ETIMEDOUT;
+	if (timed_out && w->client.is_container && ip_is_loopback(server) && !is_engine_server &&
 	    why_find_listeners(w->client.netns, IPPROTO_UDP, 53, server, &ports, NULL) == 0 &&
-	    !ports.any)
+	    !ports.has_match)
 		return why_blame(w, CAUSE_NAME_SERVER_INSIDE, cause_arg_ip(server));
-	if (w->client.is_container && is_known && !engines)
+	if (w->client.is_container && is_container_name && !is_engine_server)
 		return blame_foreign_dns_server(w, server);
-	if ((silent || is_known) && diagnose_blocked_dns(w, server, is_known))
+	if ((timed_out || is_container_name) && diagnose_blocked_dns(w, server, is_container_name))
 		return true;
-	if (w->client.is_container && is_known && !silent && !ip_is_loopback(server) &&
+	if (w->client.is_container && is_container_name && !timed_out && !ip_is_loopback(server) &&
 	    !dns_is_server_address(server) &&
 	    next_container_attachment(w, w->client.name, &(size_t){ 0 }))
 		return blame_foreign_dns_server(w, server);
 
-	return silent && w->client.is_container && (!engines || is_known) &&
+	return timed_out && w->client.is_container && (!is_engine_server || is_container_name) &&
 	       (diagnose_incomplete_attachment(w, w->client.name) ||
 		why_blame(w, CAUSE_NAME_SERVER_SILENT, cause_arg_ip(server)));
 }
@@ -451,80 +460,85 @@ static bool report_unresolved_name(struct why *w, const struct resolver_result *
 	return diagnose_incomplete_attachment(w, w->client.name) || why_set_cause_unknown(w, text);
 }
 
-static const struct inventory_item *find_target_container(const struct why *w)
+static const struct inventory_container *find_target_container(const struct why *w)
 {
-	const struct inventory_item *c =
-		inventory_find_container(w, w->host, why_get_client_container(w));
+	const struct inventory_container *c =
+		inventory_find_container(w, w->target_host, why_get_client_container(w));
 
-	if (!c || !c->running)
+	if (!c || !c->is_running)
 		inventory_add_remote_containers(w);
 
-	return inventory_find_container(w, w->host, why_get_client_container(w));
+	return inventory_find_container(w, w->target_host, why_get_client_container(w));
 }
 
 /* No container has that name. */
 static bool explain_external_dns_name(struct why *w, const struct resolver_result *result)
 {
-	struct resolver_result own = { 0 };
+	struct resolver_result host_result = { 0 };
 	AUTO_FREE char *fact = NULL;
 	const char *similar;
 
-	if (strncmp(w->host, "host.", 5) == 0 && strstr(w->host, ".internal"))
+	if (strncmp(w->target_host, "host.", 5) == 0 && strstr(w->target_host, ".internal"))
 		return why_blame(w, CAUSE_NAME_OF_HOST);
 	if (diagnose_unlisted_name(w) || diagnose_full_name_entry(w) ||
-	    (strchr(w->host, '.') && diagnose_tunnel_dns(w)))
+	    (strchr(w->target_host, '.') && diagnose_tunnel_dns(w)))
 		return true;
-	if (resolve_name(NULL, w->host, &own, NULL) == 0 && w->client.is_container &&
-	    ip_is_set(&own.listed))
-		return why_blame(w, CAUSE_NAME_OF_HOSTS_FILE, cause_arg_ip(&own.listed));
-	similar = own.n == 0 ? inventory_find_similar_name(w, w->host) : NULL;
+	if (resolve_name(NULL, w->target_host, &host_result, NULL) == 0 && w->client.is_container &&
+	    ip_is_set(&host_result.hosts_file_ip))
+		return why_blame(w, CAUSE_NAME_OF_HOSTS_FILE,
+				 cause_arg_ip(&host_result.hosts_file_ip));
+	similar = host_result.n_ips == 0 ? inventory_find_similar_name(w, w->target_host) : NULL;
 	if (similar)
 		return why_blame(w, CAUSE_NAME_SLIP, similar);
-	if (((own.n > 0 || strchr(w->host, '.')) && diagnose_internal_network(w)) ||
-	    ((own.n > 0 || strchr(w->host, '.')) &&
+	if (((host_result.n_ips > 0 || strchr(w->target_host, '.')) &&
+	     diagnose_internal_network(w)) ||
+	    ((host_result.n_ips > 0 || strchr(w->target_host, '.')) &&
 	     (blame_network_dns_server(w) || blame_upstream_dns_server(w, result))) ||
 	    blame_containers_conf_servers(w, result) || blame_client_dns_server(w, result, false) ||
-	    blame_host_dns_server(w, &own))
+	    blame_host_dns_server(w, &host_result))
 		return true;
-	if (own.n == 0)
+	if (host_result.n_ips == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
 	if (blame_stale_docker_server(w))
 		return true;
-	fact = xasprintf("this host resolves %s to %s", w->host, cause_arg_ip(&own.ips[0]));
+	fact = xasprintf("this host resolves %s to %s", w->target_host,
+			 cause_arg_ip(&host_result.ips[0]));
 
 	return report_unresolved_name(w, result, fact);
 }
 
 static bool diagnose_unresolved_name(struct why *w, const struct resolver_result *result)
 {
-	const struct inventory_item *c = find_target_container(w);
+	const struct inventory_container *c = find_target_container(w);
 	AUTO_FREE char *fact = NULL;
 
 	if (diagnose_allow_list_filter(w))
 		return true;
 	if (c && (diagnose_container_name_lookup(w, c) || diagnose_container_restart_loop(w, c)))
 		return true;
-	if (!c && !why_service_exists(w, w->host)) {
-		for (size_t i = 0; i < w->inventory.n; i++)
-			if (strcmp(w->inventory.v[i]->name, w->host) == 0 &&
-			    w->inventory.v[i]->n_ips > 0)
+	if (!c && !why_service_exists(w, w->target_host)) {
+		for (size_t i = 0; i < w->inventory.n_endpoints; i++)
+			if (strcmp(w->inventory.endpoints[i]->name, w->target_host) == 0 &&
+			    w->inventory.endpoints[i]->n_ips > 0)
 				return why_blame(w, CAUSE_NAME_OF_OWN_LINK,
-						 cause_arg_ip(inventory_get_ip(w->inventory.v[i])));
+						 cause_arg_ip(inventory_get_ip(
+							 w->inventory.endpoints[i])));
 		return explain_external_dns_name(w, result);
 	}
-	fact = xasprintf("%s is a %s", w->host, c ? "container on a shared network" : "service");
+	fact = xasprintf("%s is a %s", w->target_host,
+			 c ? "container on a shared network" : "service");
 
 	return blame_client_dns_server(w, result, true) || report_unresolved_name(w, result, fact);
 }
 
 /* An address of @c, if possible on a network of the client. */
-static const char *find_container_address(const struct why *w, const struct inventory_item *c)
+static const char *find_container_address(const struct why *w, const struct inventory_container *c)
 {
-	const struct inventory_item *client = why_get_client_container(w);
+	const struct inventory_container *client = why_get_client_container(w);
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (client && (ep = next_container_attachment(w, c->name, &at)))
+	while (client && (ep = next_container_attachment(w, c->name, &cursor)))
 		if (ep->n_ips > 0 && json_object_get(client->networks, ep->network))
 			return cause_arg_ip(inventory_get_ip(ep));
 
@@ -534,15 +548,16 @@ static const char *find_container_address(const struct why *w, const struct inve
 /* The client's /etc/hosts hides a neighbour of that name. */
 static bool explain_etc_hosts_shadowing(struct why *w)
 {
-	const struct inventory_item *client = why_get_client_container(w), *c;
-	const struct inventory_item *listed = inventory_get_container_by_ip(w, &w->ip);
-	size_t at = 0;
+	const struct inventory_container *client = why_get_client_container(w), *c;
+	const struct inventory_container *ip_owner = inventory_get_container_by_ip(w, &w->ip);
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at)))
-		if (c != client && c != listed && c->running &&
-		    inventory_container_has_name(c, w->host) &&
+	while ((c = inventory_next_container(w, &cursor)))
+		if (c != client && c != ip_owner && c->is_running &&
+		    inventory_container_has_name(c, w->target_host) &&
 		    inventory_find_shared_network(client, c))
-			return listed == client && strcasecmp(client->hostname, w->host) == 0
+			return ip_owner == client &&
+					       strcasecmp(client->hostname, w->target_host) == 0
 				       ? why_blame(w, CAUSE_NAME_IS_OWN, c->name)
 				       : why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(&w->ip),
 						   find_container_address(w, c));
@@ -552,17 +567,17 @@ static bool explain_etc_hosts_shadowing(struct why *w)
 
 static bool explain_podman_host_name(struct why *w)
 {
-	const struct inventory_item *c = why_get_client_container(w);
+	const struct inventory_container *c = why_get_client_container(w);
 	const struct inventory_endpoint *ep;
 	const char *problem;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (!c || strcmp(c->engine, "podman") != 0 ||
-	    (strcasecmp(w->host, PODMAN_HOST_NAME) != 0 &&
-	     strcasecmp(w->host, "host.docker.internal") != 0))
+	    (strcasecmp(w->target_host, PODMAN_HOST_NAME) != 0 &&
+	     strcasecmp(w->target_host, "host.docker.internal") != 0))
 		return false;
 	problem = podman_describe_host_address_problem(w->client.netns, &w->ip);
-	while (problem && (ep = next_container_attachment(w, c->name, &at))) {
+	while (problem && (ep = next_container_attachment(w, c->name, &cursor))) {
 		const struct ip_addr *gateway =
 			podman_find_host_gateway(store_network_by_name(&w->store, ep->network));
 
@@ -575,9 +590,9 @@ static bool explain_podman_host_name(struct why *w)
 }
 
 /* A container that started after the inventory was read is known only by the name in the query. */
-static const struct inventory_item *find_server_container(const struct why *w)
+static const struct inventory_container *find_server_container(const struct why *w)
 {
-	const struct inventory_item *c = inventory_get_container(w, w->server.name);
+	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 	const char *shared;
 
 	if (c || !w->server.is_container)
@@ -585,19 +600,20 @@ static const struct inventory_item *find_server_container(const struct why *w)
 	c = find_target_container(w);
 	shared = inventory_find_shared_network(why_get_client_container(w), c);
 
-	return shared && inventory_has_name_on_network(c, shared, w->host) ? c : NULL;
+	return shared && inventory_has_name_on_network(c, shared, w->target_host) ? c : NULL;
 }
 
 bool diagnose_shadowed_name(struct why *w)
 {
-	const struct inventory_item *c;
+	const struct inventory_container *c;
 
-	if (w->from_hosts && w->client.is_container)
+	if (w->is_from_hosts_file && w->client.is_container)
 		return explain_podman_host_name(w) || explain_etc_hosts_shadowing(w);
-	if (!w->from_dns || !w->client.is_container || w->is_service || strchr(w->host, '.'))
+	if (!w->is_from_dns || !w->client.is_container || w->is_service ||
+	    strchr(w->target_host, '.'))
 		return false;
 	if (w->server.netns >= 0)
-		return (!w->listens || w->end != WHY_FAULT) &&
+		return (!w->has_listener || w->outcome != WHY_FAULT) &&
 		       diagnose_container_restart_loop(w, find_server_container(w));
 	c = find_target_container(w);
 
@@ -607,21 +623,21 @@ bool diagnose_shadowed_name(struct why *w)
 }
 
 /* /etc/hosts of the client names a container by an address that it does not have. */
-static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *listed)
+static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *hosts_file_ip)
 {
-	const struct inventory_endpoint *ep, *any = NULL;
-	size_t at = 0;
+	const struct inventory_endpoint *ep, *first = NULL;
+	size_t cursor = 0;
 
-	while ((ep = next_container_attachment(w, w->host, &at))) {
-		any = any ?: ep;
+	while ((ep = next_container_attachment(w, w->target_host, &cursor))) {
+		first = first ?: ep;
 		for (size_t i = 0; i < ep->n_ips; i++)
 			if (ip_equal(&ep->ips[i].addr, &w->ip))
 				return false;
 	}
 
-	return any &&
-	       why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(listed),
-			 any->n_ips > 0 ? cause_arg_ip(inventory_get_ip(any)) : "another one");
+	return first &&
+	       why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(hosts_file_ip),
+			 first->n_ips > 0 ? cause_arg_ip(inventory_get_ip(first)) : "another one");
 }
 
 /* Every interface has a link-local IPv6 address, and no visitor uses that of a container bridge. */
@@ -636,11 +652,11 @@ static bool is_ipv6_address_for_visitors(const struct why *w, const struct ip_ad
 
 bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret)
 {
-	const struct ip_addr far = simulated_host_ip(family);
+	const struct ip_addr outside_ip = simulated_host_ip(family);
 	struct ifaddrs *all = NULL;
 	struct ip_addr ip;
 	bool found = (find_uplink_address(family, &ip) ||
-		      why_find_source_address(&far, 53, &ip, NULL) == 0) &&
+		      why_find_source_address(&outside_ip, 53, &ip, NULL) == 0) &&
 		     (family == AF_INET ||
 		      (!ip_is_loopback(&ip) && is_ipv6_address_for_visitors(w, &ip, "")));
 
@@ -684,7 +700,7 @@ static void print_wildcard_aliases(const struct why *w)
 	for (size_t i = 0; entry && entry->names[i]; i++) {
 		const char *domain = wildcard_get_domain(entry->names[i]);
 
-		if (domain && dns_name_is_below(w->host, domain))
+		if (domain && dns_name_is_below(w->target_host, domain))
 			why_print_verbose(w, "%s has the wildcard alias %s", cause_arg_ip(&w->ip),
 					  entry->names[i]);
 	}
@@ -695,42 +711,42 @@ static bool resolve_target(struct why *w)
 	struct resolver_result result = { 0 };
 	struct err e = { 0 };
 
-	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL, w->host,
-			 &result, &e) < 0)
+	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL,
+			 w->target_host, &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
-	if (result.n == 0)
+	if (result.n_ips == 0)
 		return diagnose_qualified_name(w) || diagnose_unresolved_name(w, &result);
 	w->ip = result.ips[0];
-	w->n_others = result.n - 1;
-	memcpy(w->others, result.ips + 1, sizeof(*result.ips) * w->n_others);
-	why_print_verbose(w, "%s is %s", w->host, cause_arg_ip(&w->ip));
-	w->from_hosts = ip_is_set(&result.listed);
-	w->from_dns = !w->from_hosts;
-	if (w->verbose && w->from_dns)
+	w->n_other_ips = result.n_ips - 1;
+	memcpy(w->other_ips, result.ips + 1, sizeof(*result.ips) * w->n_other_ips);
+	why_print_verbose(w, "%s is %s", w->target_host, cause_arg_ip(&w->ip));
+	w->is_from_hosts_file = ip_is_set(&result.hosts_file_ip);
+	w->is_from_dns = !w->is_from_hosts_file;
+	if (w->verbose && w->is_from_dns)
 		print_wildcard_aliases(w);
 	if (ip_is_unspecified(&w->ip))
 		return why_blame(w, CAUSE_NAME_BLOCKED,
-				 w->from_hosts ? "/etc/hosts" : "the DNS server");
+				 w->is_from_hosts_file ? "/etc/hosts" : "the DNS server");
 
-	return w->from_hosts && is_hosts_entry_stale(w, &result.listed);
+	return w->is_from_hosts_file && is_hosts_entry_stale(w, &result.hosts_file_ip);
 }
 
 bool diagnose_name_resolution(struct why *w)
 {
 	bool has_ended;
 
-	if (w->from_outside && *w->host && ip_parse(w->host, &w->ip) < 0 &&
+	if (w->from_outside && *w->target_host && ip_parse(w->target_host, &w->ip) < 0 &&
 	    diagnose_name_for_external_client(w))
 		return true;
-	if (ip_parse(w->host, &w->ip) == 0)
+	if (ip_parse(w->target_host, &w->ip) == 0)
 		return false;
-	if (!*w->host)
+	if (!*w->target_host)
 		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);
 	if (diagnose_expired_address(w))
 		return true;
-	allow_logger_mark_probe(w->host, true);
+	allow_logger_mark_probe(w->target_host, true);
 	has_ended = resolve_target(w);
-	allow_logger_mark_probe(w->host, false);
+	allow_logger_mark_probe(w->target_host, false);
 
 	return has_ended;
 }

@@ -29,12 +29,13 @@
 /* Return: 1, 0 or a negative errno. */
 static int has_chain(uint8_t family, const char *table, const char *chain)
 {
-	const struct nft_table in = { family, table };
+	const struct nft_table nft_table = { family, table };
 	AUTO(nl_closep) struct nl *nft = NULL;
 	struct nft_chain_state state;
 	const int r = nl_open(NETLINK_NETFILTER, &nft, NULL);
 
-	return r < 0 ? r : nft_get_chain(nft, &(struct nft_chain){ &in, chain }, &state, NULL);
+	return r < 0 ? r
+		     : nft_get_chain(nft, &(struct nft_chain){ &nft_table, chain }, &state, NULL);
 }
 
 bool docker_has_nftables_backend(uint8_t family)
@@ -90,7 +91,7 @@ static bool diagnose_host_end(struct why *w, const char *container, struct nl *i
 
 	/* Neighbours need no gateway. */
 	return ip_is_set(&gateway) &&
-	       !(w->client.is_container && w->server.is_container && !w->published) &&
+	       !(w->client.is_container && w->server.is_container && !w->is_published_port) &&
 	       route_is_local_address(nl, &gateway, NULL) == 0 &&
 	       route_find_connected_link(nl, &gateway, NULL) != bridge.index &&
 	       why_blame(w, CAUSE_DOCKER_BRIDGE_BROKEN, container, bridge.name,
@@ -108,7 +109,7 @@ bool diagnose_docker_bridge(struct why *w, const struct why_end_point *container
 	    netns_nl_open(container->netns, NETLINK_ROUTE, &inside, NULL) < 0)
 		return false;
 	(void)link_list_all(inside, &links, NULL);
-	for (const struct link *l = links.list; l < links.list + links.n; l++)
+	for (const struct link *l = links.list; l < links.list + links.count; l++)
 		if (strcmp(l->kind, "veth") == 0 && l->flags & IFF_UP && l->peer_netns_id >= 0 &&
 		    diagnose_host_end(w, container->name, inside, l))
 			return true;

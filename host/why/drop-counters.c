@@ -24,14 +24,14 @@
 #define AGAIN_MS 300 /* time for the repeated probe to reach the counters */
 
 struct drop_counters {
-	char *legacy, *queues; /* output of iptables and tc; NULL if they fail */
+	char *legacy_iptables, *qdiscs; /* output of iptables and tc; NULL if they fail */
 	long rp_filtered;
 };
 
 static void clear_drop_counters(struct drop_counters *c)
 {
-	free(c->legacy);
-	free(c->queues);
+	free(c->legacy_iptables);
+	free(c->qdiscs);
 }
 
 static void read_drop_counters(struct drop_counters *ret)
@@ -42,8 +42,8 @@ static void read_drop_counters(struct drop_counters *ret)
 	AUTO_FREE char *text = why_read_file("/proc/thread-self/net/netstat", NULL);
 	char *rest = text, *names = strsep(&rest, "\n"), *values = strsep(&rest, "\n");
 
-	ret->legacy = *tables ? why_run_command(legacy) : NULL;
-	ret->queues = why_run_command(queues);
+	ret->legacy_iptables = *tables ? why_run_command(legacy) : NULL;
+	ret->qdiscs = why_run_command(queues);
 	while (names && values) {
 		const char *name = strsep(&names, " "), *value = strsep(&values, " ");
 
@@ -55,7 +55,7 @@ static void read_drop_counters(struct drop_counters *ret)
 /* @text: the dropping rule after the name of its @chain; NULL for the chain's policy. */
 static bool blame_legacy_chain(struct why *w, const char *chain, const char *text)
 {
-	const struct trace_drop drop = rule_make_filter_chain(w->packet.to.family, chain);
+	const struct trace_drop drop = rule_make_filter_chain(w->packet.dst.family, chain);
 	const struct suggested_rule rule = { .chain = &drop, .tool = RULE_TOOL_LEGACY };
 	/* A counter does not show whether the request or the reply was dropped. */
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, true);
@@ -70,14 +70,14 @@ static bool blame_legacy_chain(struct why *w, const char *chain, const char *tex
 static bool diagnose_legacy_iptables(struct why *w, const struct drop_counters *before,
 				     struct drop_counters *after)
 {
-	char *line, *rest = after->legacy, chain[64];
+	char *line, *rest = after->legacy_iptables, chain[64];
 
 	while (rest && (line = strsep(&rest, "\n"))) {
 		const bool policy = *line == ':';
 
 		if ((!strstr(line, "-j DROP") && !strstr(line, "-j REJECT") &&
 		     !(policy && strstr(line, " DROP "))) ||
-		    (before->legacy && strstr(before->legacy, line)) ||
+		    (before->legacy_iptables && strstr(before->legacy_iptables, line)) ||
 		    (sscanf(line, "[%*u:%*u] -A %63s", chain) != 1 &&
 		     sscanf(line, ":%63s", chain) != 1))
 			continue;
@@ -92,16 +92,19 @@ static bool diagnose_legacy_iptables(struct why *w, const struct drop_counters *
 static bool diagnose_qdisc_drop(struct why *w, const struct drop_counters *before,
 				struct drop_counters *after)
 {
-	char *then = before->queues, *now = after->queues, *line, *old, *queue = NULL;
+	char *old_text = before->qdiscs, *new_text = after->qdiscs, *line, *old, *qdisc = NULL;
 	char device[IFNAMSIZ];
 
-	while (then && now && (line = strsep(&now, "\n")) && (old = strsep(&then, "\n"))) {
-		const char *was = strstr(old, "(dropped "), *is = strstr(line, "(dropped ");
+	while (old_text && new_text && (line = strsep(&new_text, "\n")) &&
+	       (old = strsep(&old_text, "\n"))) {
+		const char *old_drops = strstr(old, "(dropped "),
+			   *new_drops = strstr(line, "(dropped ");
 
 		if (strncmp(line, "qdisc ", 6) == 0)
-			queue = line;
-		if (queue && was && is && strncmp(was, is, strcspn(is, ",")) != 0 &&
-		    sscanf(queue, "qdisc %*s %*s dev %15s", device) == 1)
+			qdisc = line;
+		if (qdisc && old_drops && new_drops &&
+		    strncmp(old_drops, new_drops, strcspn(new_drops, ",")) != 0 &&
+		    sscanf(qdisc, "qdisc %*s %*s dev %15s", device) == 1)
 			return why_blame(w, CAUSE_QUEUE, device);
 	}
 
@@ -115,17 +118,17 @@ bool reprobe_with_drop_counters(struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const struct inventory_endpoint *ep;
 	struct link link;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	/* The host's end of the client's interface; "lo", which has no rules, if there is none. */
 	snprintf(w->packet.devices[0], IFNAMSIZ, "lo");
-	while ((ep = next_container_attachment(w, w->client.name, &at)) &&
+	while ((ep = next_container_attachment(w, w->client.name, &cursor)) &&
 	       (nl || netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) == 0))
 		if (link_get(nl, inventory_get_ifname(ep), &link, NULL) == 0 && link.peer > 0 &&
 		    if_indextoname((unsigned int)link.peer, w->packet.devices[0]))
 			break;
-	snprintf(w->packet.devices[1], IFNAMSIZ, "%s", w->packet.out);
-	w->packet.ms = AGAIN_MS;
+	snprintf(w->packet.devices[1], IFNAMSIZ, "%s", w->packet.oifname);
+	w->packet.timeout_ms = AGAIN_MS;
 	read_drop_counters(&before);
 	if (why_send_probe(&w->packet, NULL) < 0)
 		return false;
@@ -139,17 +142,17 @@ bool reprobe_with_drop_counters(struct why *w)
 /* Reverse path filtering drops packets whose return route uses another interface. */
 bool diagnose_rp_filter(struct why *w)
 {
-	const char *device = *w->packet.reply_in ? w->packet.reply_in : w->packet.out;
+	const char *device = *w->packet.reply_iifname ? w->packet.reply_iifname : w->packet.oifname;
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	char ingress[IFNAMSIZ];
-	size_t at = 0;
+	size_t cursor = 0;
 
-	if (!w->rp_filtered || w->packet.to.family != AF_INET)
+	if (!w->rp_filtered || w->packet.dst.family != AF_INET)
 		return false;
 	if (!*device && if_indextoname((unsigned int)w->outside.in_ifindex, ingress))
 		device = ingress;
-	ep = next_container_attachment(w, w->client.name, &at);
+	ep = next_container_attachment(w, w->client.name, &cursor);
 	if (!*device && ep && store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
 	    net->link)
 		device = net->link;

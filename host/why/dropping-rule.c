@@ -42,7 +42,7 @@ static bool table_has_chain(const struct why *w, const struct trace_drop *d, con
 	struct nft_chain_state state;
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	return netns_nl_open(w->self, NETLINK_NETFILTER, &nl, NULL) == 0 &&
+	return netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) == 0 &&
 	       nft_get_chain(nl, &(struct nft_chain){ &table, chain }, &state, NULL) > 0;
 }
 
@@ -53,11 +53,11 @@ static bool diagnose_icc_off(struct why *w)
 	const struct network *net = server ? store_network_by_name(&w->store, server->network)
 					   : NULL;
 	struct driver_options o;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (!net || !w->client.is_container || driver_options_parse(net, &o, NULL) < 0 || o.icc)
 		return false;
-	while ((client = next_container_attachment(w, w->client.name, &at)))
+	while ((client = next_container_attachment(w, w->client.name, &cursor)))
 		if (strcmp(client->network, net->name) == 0)
 			return diagnose_icc_isolation(w, net);
 
@@ -72,16 +72,16 @@ static bool diagnose_closed_routed_subnet(struct why *w)
 
 	if (*p->drop.chain != ACL_ROUTED || !is_allow_list_rule(&p->drop))
 		return false;
-	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
-	     net++)
-		if (net->link && strcmp(network_gateway_ifname(net, buf), p->out) == 0)
+	for (const struct network *net = w->store.networks;
+	     net < w->store.networks + w->store.n_networks; net++)
+		if (net->link && strcmp(network_gateway_ifname(net, buf), p->oifname) == 0)
 			return why_blame(w, CAUSE_ROUTED_SUBNET_CLOSED, net->name,
-					 cause_arg_ip(&p->last_to));
+					 cause_arg_ip(&p->post_nat_dst));
 
 	return false;
 }
 
-static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
+static bool blame_heddle_rule(struct why *w, const char *verb, const char *traffic)
 {
 	const struct trace_drop *d = &w->packet.drop;
 
@@ -92,10 +92,10 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *it)
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||
 	    diagnose_icc_off(w))
 		return true;
-	if (w->from_outside && w->server.is_container && !w->published)
+	if (w->from_outside && w->server.is_container && !w->is_published_port)
 		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);
 
-	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, it, d->table, d->chain);
+	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, traffic, d->table, d->chain);
 }
 
 /* kube-proxy rejects packets for a Service without endpoints, and names it in the rule's comment. */
@@ -140,41 +140,42 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 }
 
 /* The chain's comment names its NetworkPolicies: "ingress of shop: clients, nothing". */
-static bool blame_network_policy(struct why *w, const char *verb, const char *it)
+static bool blame_network_policy(struct why *w, const char *verb, const char *traffic)
 {
 	const struct trace_drop *d = &w->packet.drop;
 	AUTO_FREE char *rules = w->hide_rules ? NULL : list_rules_of_chain(d, "--stateless");
 	char text[300] = "";
-	const char *at;
+	const char *comment;
 
-	if (rules && (at = strstr(rules, "comment \"")))
-		(void)sscanf(at, "comment \"%299[^\"\n]", text);
+	if (rules && (comment = strstr(rules, "comment \"")))
+		(void)sscanf(comment, "comment \"%299[^\"\n]", text);
 
-	return why_blame(w, CAUSE_POLICY, verb, it, *text ? text : d->chain);
+	return why_blame(w, CAUSE_POLICY, verb, traffic, *text ? text : d->chain);
 }
 
 /* dockerd rewrites its table, so the fix is never a rule in it. */
-static bool blame_docker_table(struct why *w, const char *verb, const char *it)
+static bool blame_docker_table(struct why *w, const char *verb, const char *traffic)
 {
-	const struct inventory_item *server =
+	const struct inventory_container *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
-	const struct inventory_item *client = why_get_client_container(w);
-	const char *shared = client && server && !w->published
+	const struct inventory_container *client = why_get_client_container(w);
+	const char *shared = client && server && !w->is_published_port
 				     ? inventory_find_shared_network(client, server)
 				     : NULL;
 
 	return shared ? why_blame(w, CAUSE_ICC_OFF, shared)
-		      : why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, it, w->packet.drop.chain);
+		      : why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic,
+				  w->packet.drop.chain);
 }
 
 /* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
-static bool diagnose_docker_policy(struct why *w, const char *it, const char *fix)
+static bool diagnose_docker_policy(struct why *w, const char *traffic, const char *fix)
 {
 	const struct trace_drop *d = &w->packet.drop;
 	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
 				next_container_attachment(w, w->server.name, &(size_t){ 0 });
 
-	if (!d->policy || strcmp(d->chain, "FORWARD") != 0)
+	if (!d->by_policy || strcmp(d->chain, "FORWARD") != 0)
 		return false;
 	if (!is_heddles && (w->client.is_container || w->server.is_container) &&
 	    is_iptables_chain(d) && docker_has_nftables_backend(d->family))
@@ -182,8 +183,8 @@ static bool diagnose_docker_policy(struct why *w, const char *it, const char *fi
 				 d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables");
 
 	return table_has_chain(w, d, "DOCKER-USER") &&
-	       (is_heddles ? why_blame(w, CAUSE_DOCKER_POLICY, it)
-			   : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, it));
+	       (is_heddles ? why_blame(w, CAUSE_DOCKER_POLICY, traffic)
+			   : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, traffic));
 }
 
 static bool blame_ufw(struct why *w, const char *verb)
@@ -194,7 +195,7 @@ static bool blame_ufw(struct why *w, const char *verb)
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, false);
 
 	return why_blame(w, CAUSE_UFW, fix, verb, cause_arg_int(request.dport),
-			 strcasestr(d->chain, "input") ? "this host" : cause_arg_ip(&request.to),
+			 strcasestr(d->chain, "input") ? "this host" : cause_arg_ip(&request.dst),
 			 d->chain);
 }
 
@@ -202,7 +203,7 @@ static bool blame_ufw(struct why *w, const char *verb)
  * Reports a rule that a known program wrote. @fix: the default fix. Return: whether it is such a
  * rule.
  */
-static bool blame_program_owning_rule(struct why *w, const char *verb, const char *it,
+static bool blame_program_owning_rule(struct why *w, const char *verb, const char *traffic,
 				      const char *fix)
 {
 	/* By prefix of chain or table. Those with a fix would overwrite an inserted rule. */
@@ -224,30 +225,30 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 			(!w->server.is_container && diagnose_internal_network(w)))))
 		return true;
 	if (strcmp(d->table, POLICY_TABLE) == 0)
-		return blame_network_policy(w, verb, it);
+		return blame_network_policy(w, verb, traffic);
 	if (is_heddle_table(d->table))
-		return blame_heddle_rule(w, verb, it);
+		return blame_heddle_rule(w, verb, traffic);
 	if (strcmp(d->table, "firewalld") == 0)
-		return why_blame(w, CAUSE_FIREWALLD, verb, it, d->chain);
-	w->area = "forward-chains";
+		return why_blame(w, CAUSE_FIREWALLD, verb, traffic, d->chain);
+	w->doctor_check = "forward-chains";
 	if (strncmp(d->chain, "ufw", 3) == 0 ||
-	    (d->policy && table_has_chain(w, d,
-					  d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
-								    : "ufw-before-forward")))
+	    (d->by_policy && table_has_chain(w, d,
+					     d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
+								       : "ufw-before-forward")))
 		return blame_ufw(w, verb);
-	if (diagnose_docker_policy(w, it, fix))
+	if (diagnose_docker_policy(w, traffic, fix))
 		return true;
 	if (strcmp(d->table, DOCKER_TABLE) == 0)
-		return blame_docker_table(w, verb, it);
+		return blame_docker_table(w, verb, traffic);
 	if (engine)
-		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, it, d->chain);
+		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, traffic, d->chain);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
 		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
 		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
 			return why_blame_as(w, owners[i].fix ? FIX_ADVICE : FIX_COMMAND,
 					    CAUSE_RULE_OF_PROGRAM,
 					    owners[i].fix ? owners[i].fix : fix, owners[i].name,
-					    verb, it, d->chain);
+					    verb, traffic, d->chain);
 
 	return false;
 }
@@ -269,20 +270,20 @@ static bool diagnose_whole_mark(struct why *w)
 	const struct trace_drop *d = &w->packet.drop;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO_FREE char *rules = NULL;
-	char *rest, others[16], mask[16];
+	char *rest, other_bits[16], mask[16];
 	uint32_t bit;
 
 	if (w->hide_rules || !d->mark || is_heddle_table(d->table) ||
-	    netns_nl_open(w->self, NETLINK_NETFILTER, &nl, NULL) < 0 ||
+	    netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) < 0 ||
 	    ruleset_get_mark(nl, 0, &bit, NULL) < 0 || !(d->mark & bit))
 		return false;
-	snprintf(others, sizeof(others), "0x%x", d->mark & ~bit);
+	snprintf(other_bits, sizeof(other_bits), "0x%x", d->mark & ~bit);
 	snprintf(mask, sizeof(mask), "0x%x", ~bit);
 	rules = list_rules_of_chain(d, "--stateless");
 	rest = rules;
 	for (const char *line; (line = strsep(&rest, "\n"));)
 		if (requires_whole_mark(line, d->mark & ~bit))
-			return why_blame(w, CAUSE_WHOLE_MARK, d->chain, d->table, others, mask,
+			return why_blame(w, CAUSE_WHOLE_MARK, d->chain, d->table, other_bits, mask,
 					 line + strspn(line, "\t "));
 
 	return false;
@@ -304,8 +305,11 @@ bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = &p->drop;
-	const char *it = w->lost ? w->lost : d->is_reply ? "the reply" : "the packet", *verb;
-	const struct why_end_point *at =
+	const char *traffic = w->probe_label ? w->probe_label
+			      : d->is_reply  ? "the reply"
+					     : "the packet",
+		   *verb;
+	const struct why_end_point *container =
 		w->client.is_container && d->netns_index == 0 ? &w->client
 		: w->server.is_container && d->netns_index > 0 &&
 				netns_same(p->namespaces[d->netns_index], w->server.netns)
@@ -314,31 +318,31 @@ bool diagnose_dropping_rule(struct why *w)
 	AUTO_FREE char *text = NULL, *chain = NULL, *fix = NULL;
 	struct suggested_rule rule = { .chain = d };
 
-	if (d->tunnel || is_dropped_by_vxlan_filter(d))
+	if (d->in_tunnel || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
-	if (at)
-		rule.inside = netns_exec_prefix(w, at);
+	if (container)
+		rule.exec_prefix = netns_exec_prefix(w, container);
 	else if (!w->hide_rules)
 		text = format_rule_text(d);
-	fix = suggest_connection_rule(w, rule, d->policy || (text && is_unconditional(text)));
-	if (at)
-		return why_blame(w, CAUSE_RULE_INSIDE, fix, at->name,
+	fix = suggest_connection_rule(w, rule, d->by_policy || (text && is_unconditional(text)));
+	if (container)
+		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
-				 d->policy ? " (default policy)" : "");
+				 d->by_policy ? " (default policy)" : "");
 	chain = w->hide_rules || !w->is_service ? NULL : list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
-	verb = p->reply == PACKET_REPORTED || p->reply == PACKET_REFUSED ||
+	verb = p->reply == PACKET_ICMP_ERROR || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))
 		       ? "rejects"
 		       : "drops";
 
-	if (diagnose_host_firewall(w, verb, it, text, chain) || diagnose_whole_mark(w) ||
-	    blame_program_owning_rule(w, verb, it, fix))
+	if (diagnose_host_firewall(w, verb, traffic, text, chain) || diagnose_whole_mark(w) ||
+	    blame_program_owning_rule(w, verb, traffic, fix))
 		return true;
 	w->is_rule_for_some_targets = text && strstr(text, " daddr ");
 
 	return why_blame(w, CAUSE_RULE, fix,
-			 d->policy ? "the default policy of a chain" : "an administrator's rule",
-			 verb, it, nft_family_name(d->family), d->table, d->chain, text ? ": " : "",
-			 text ? text : "");
+			 d->by_policy ? "the default policy of a chain" : "an administrator's rule",
+			 verb, traffic, nft_family_name(d->family), d->table, d->chain,
+			 text ? ": " : "", text ? text : "");
 }

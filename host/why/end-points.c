@@ -23,10 +23,10 @@ bool why_open_netns(struct why_end_point *point, const char *netns)
 }
 
 const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
-							   size_t *at)
+							   size_t *cursor)
 {
-	while (*at < w->inventory.n) {
-		const struct inventory_endpoint *ep = w->inventory.v[(*at)++];
+	while (*cursor < w->inventory.n_endpoints) {
+		const struct inventory_endpoint *ep = w->inventory.endpoints[(*cursor)++];
 
 		if (ep->state == INVENTORY_ALIVE &&
 		    (strcmp(ep->name, name) == 0 || strcmp(inventory_get_engine_id(ep), name) == 0))
@@ -43,8 +43,8 @@ bool why_is_heddle_dns_target(const struct why *w)
 
 bool why_client_is_pod(const struct why *w)
 {
-	const char *slash = w->from ? strchr(w->from, '/') : NULL;
+	const char *slash = w->client_arg ? strchr(w->client_arg, '/') : NULL;
 
-	return slash && slash > w->from && slash[1] && !strchr(slash + 1, '/') &&
+	return slash && slash > w->client_arg && slash[1] && !strchr(slash + 1, '/') &&
 	       access(POLICY_SOCKET, F_OK) == 0;
 }

@@ -19,10 +19,10 @@
 #include "lib/network/network.h"
 
 struct conversion {
-	struct why *w;
-	size_t n_own;	 /* the first attachments of @w, which are from heddle's records */
-	json_t *names;	 /* {"ENGINE:NETWORK": its name in listings} */
-	json_t *details; /* "networks" of the result */
+	struct why *why;
+	size_t n_heddle_endpoints; /* the first attachments of @why, which are from heddle's records */
+	json_t *names;		   /* {"ENGINE:NETWORK": its name in listings} */
+	json_t *details;	   /* "networks" of the result */
 };
 
 /* ---- networks: Docker and Podman spell the same members differently ---------------------------- */
@@ -61,43 +61,43 @@ static void insert_network(struct store *s, const char *name, const json_t *doc)
 			       &network_add_subnet(&net, &prefix)->gateway);
 		*(prefix.addr.family == AF_INET ? &net.ipv4 : &net.ipv6) = true;
 	}
-	s->networks = xreallocarray(s->networks, s->n + 1, sizeof(net));
-	for (i = s->n++; i > 0 && natural_cmp(s->networks[i - 1].name, name) > 0; i--)
+	s->networks = xreallocarray(s->networks, s->n_networks + 1, sizeof(net));
+	for (i = s->n_networks++; i > 0 && natural_cmp(s->networks[i - 1].name, name) > 0; i--)
 		s->networks[i] = s->networks[i - 1];
 	s->networks[i] = net;
 }
 
 static bool is_name_taken(const struct why *w, const char *name)
 {
-	for (size_t i = 0; i < w->inventory.n; i++)
-		if (strcmp(w->inventory.v[i]->network, name) == 0)
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++)
+		if (strcmp(w->inventory.endpoints[i]->network, name) == 0)
 			return true;
 
 	return store_network_by_name(&w->store, name);
 }
 
 /* Returns the network that @engine calls @name and describes in @doc.  The first call adds it. */
-static const struct network *get_network(struct conversion *x, const char *engine, const char *name,
-					 const json_t *doc)
+static const struct network *get_network(struct conversion *conv, const char *engine,
+					 const char *name, const json_t *doc)
 {
 	AUTO_FREE char *qualified = xasprintf("%s:%s", engine, name);
 
-	if (!json_object_get(x->names, qualified)) {
-		const char *listed = is_name_taken(x->w, name) ? qualified : name;
+	if (!json_object_get(conv->names, qualified)) {
+		const char *display_name = is_name_taken(conv->why, name) ? qualified : name;
 
-		insert_network(&x->w->store, listed, doc);
-		(void)json_object_set_new(x->names, qualified, json_string(listed));
-		(void)json_object_set_new(x->details, listed,
+		insert_network(&conv->why->store, display_name, doc);
+		(void)json_object_set_new(conv->names, qualified, json_string(display_name));
+		(void)json_object_set_new(conv->details, display_name,
 					  json_pack("{s:s, s:{}}", "Engine", engine, "Containers"));
 	}
 
-	return store_network_by_name(&x->w->store, json_text(x->names, qualified));
+	return store_network_by_name(&conv->why->store, json_text(conv->names, qualified));
 }
 
 /* ---- containers ---------------------------------------------------------------------------------- */
 
 /* Returns the published ports of @c as "portMappings".  Docker lists each for IPv4 and for IPv6. */
-static json_t *format_port_mappings(const struct inventory_item *c)
+static json_t *format_port_mappings(const struct inventory_container *c)
 {
 	json_t *mappings = json_array();
 	char ip[IP_STRLEN];
@@ -111,7 +111,7 @@ static json_t *format_port_mappings(const struct inventory_item *c)
 							    : "sctp",
 				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
 
-		if (p->active &&
+		if (p->is_active &&
 		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))
 			(void)json_array_append(mappings, mapping);
 	}
@@ -120,7 +120,7 @@ static json_t *format_port_mappings(const struct inventory_item *c)
 }
 
 /* Returns the name of @c and its aliases on a network.  Compose repeats the name as an alias. */
-static json_t *list_dns_names(const struct inventory_item *c, const json_t *settings)
+static json_t *list_dns_names(const struct inventory_container *c, const json_t *settings)
 {
 	json_t *names = json_pack("[s]", c->name), *alias;
 	size_t i;
@@ -134,7 +134,7 @@ static json_t *list_dns_names(const struct inventory_item *c, const json_t *sett
 
 /* @settings: a member of @c->endpoints */
 static struct inventory_endpoint *append_attachment(struct attachment_inventory *inv,
-						    const struct inventory_item *c,
+						    const struct inventory_container *c,
 						    const struct network *net,
 						    const json_t *settings)
 {
@@ -155,17 +155,18 @@ static struct inventory_endpoint *append_attachment(struct attachment_inventory 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
 		if (ip_parse(json_text(settings, keys[i]), &ip) == 0)
 			ep->ips[ep->n_ips++] = network_add_prefix_length(net, &ip);
-	inv->v = array_grow(inv->v, inv->n, &inv->capacity, sizeof(struct inventory_endpoint *));
+	inv->endpoints = array_grow(inv->endpoints, inv->n_endpoints, &inv->capacity,
+				    sizeof(struct inventory_endpoint *));
 
-	return inv->v[inv->n++] = ep;
+	return inv->endpoints[inv->n_endpoints++] = ep;
 }
 
 /* Whether heddle's records have @c on @network, as they do for Podman with CNI.  NULL: with ports. */
-static bool is_recorded(const struct conversion *x, const struct inventory_item *c,
+static bool is_recorded(const struct conversion *conv, const struct inventory_container *c,
 			const char *network)
 {
-	for (size_t i = 0; i < x->n_own; i++) {
-		const struct inventory_endpoint *ep = x->w->inventory.v[i];
+	for (size_t i = 0; i < conv->n_heddle_endpoints; i++) {
+		const struct inventory_endpoint *ep = conv->why->inventory.endpoints[i];
 
 		if (strcmp(inventory_get_engine_id(ep), c->id) == 0 &&
 		    (network ? strcmp(ep->network, network) == 0 : json_array_size(ep->ports) > 0))
@@ -175,9 +176,9 @@ static bool is_recorded(const struct conversion *x, const struct inventory_item 
 	return false;
 }
 
-static void add_container(struct conversion *x, const struct inventory_item *c)
+static void add_container(struct conversion *conv, const struct inventory_container *c)
 {
-	bool has_ports = is_recorded(x, c, NULL);
+	bool has_ports = is_recorded(conv, c, NULL);
 	const char *name = NULL;
 	const json_t *settings;
 
@@ -187,11 +188,11 @@ static void add_container(struct conversion *x, const struct inventory_item *c)
 		struct inventory_endpoint *ep;
 		const struct network *net;
 
-		if (!doc || !json_object_get(c->networks, name) || is_recorded(x, c, name) ||
+		if (!doc || !json_object_get(c->networks, name) || is_recorded(conv, c, name) ||
 		    strncmp(driver, "heddle", strlen("heddle")) == 0)
 			continue;
-		net = get_network(x, c->engine, name, doc);
-		ep = append_attachment(&x->w->inventory, c, net, settings);
+		net = get_network(conv, c->engine, name, doc);
+		ep = append_attachment(&conv->why->inventory, c, net, settings);
 		if (!has_ports && !net->internal) {
 			ep->ports = format_port_mappings(c);
 			has_ports = true;
@@ -200,14 +201,14 @@ static void add_container(struct conversion *x, const struct inventory_item *c)
 		if (strcmp(json_text(doc, "Name"), "bridge") != 0 &&
 		    !json_is_false(json_object_get(doc, "dns_enabled")))
 			(void)json_object_set_new(
-				json_object_get(json_object_get(x->details, net->name),
+				json_object_get(json_object_get(conv->details, net->name),
 						"Containers"),
 				c->id, json_pack("{s:o}", "DNSNames", list_dns_names(c, settings)));
 	}
 }
 
 /* Adds a sentence for each rootless engine that has files in a user's runtime directory. */
-static void note_rootless_engines(json_t *unseen)
+static void note_rootless_engines(json_t *omissions)
 {
 	static const char *const signs[][2] = {
 		{ "Docker", "/run/user/*/docker.pid" },
@@ -219,7 +220,7 @@ static void note_rootless_engines(json_t *unseen)
 
 		if (glob(signs[i][1], GLOB_NOSORT, NULL, &found) == 0)
 			(void)json_array_append_new(
-				unseen,
+				omissions,
 				json_sprintf(
 					"Containers on rootless %s's own networks are not shown",
 					signs[i][0]));
@@ -230,16 +231,16 @@ static void note_rootless_engines(json_t *unseen)
 json_t *engine_networks_add(struct why *w)
 {
 	AUTO_JSON json_t *names = json_object();
-	struct conversion x = { w, w->inventory.n, names, json_object() };
-	json_t *unseen = inventory_load_running_containers(w), *compose = json_object();
-	const struct inventory_item *c;
-	size_t at = 0, on_host = 0;
+	struct conversion conv = { w, w->inventory.n_endpoints, names, json_object() };
+	json_t *omissions = inventory_load_running_containers(w), *compose = json_object();
+	const struct inventory_container *c;
+	size_t cursor = 0, n_host_mode = 0;
 
-	while ((c = inventory_next_container(w, &at))) {
-		if (!c->running)
+	while ((c = inventory_next_container(w, &cursor))) {
+		if (!c->is_running)
 			continue;
-		add_container(&x, c);
-		on_host += strcmp(c->mode, "host") == 0;
+		add_container(&conv, c);
+		n_host_mode += strcmp(c->network_mode, "host") == 0;
 		if (*c->project)
 			(void)json_object_set_new(compose, c->id,
 						  json_pack("{s:s, s:s}", "Project", c->project,
@@ -247,15 +248,16 @@ json_t *engine_networks_add(struct why *w)
 	}
 	inventory_clear_containers();
 	inventory_sort_endpoints(&w->inventory);
-	if (on_host > 0)
+	if (n_host_mode > 0)
 		(void)json_array_append_new(
-			unseen, json_sprintf("%zu %s the host's network, and %s not shown", on_host,
-					     on_host == 1 ? "container uses" : "containers use",
-					     on_host == 1 ? "is" : "are"));
-	note_rootless_engines(unseen);
+			omissions,
+			json_sprintf("%zu %s the host's network, and %s not shown", n_host_mode,
+				     n_host_mode == 1 ? "container uses" : "containers use",
+				     n_host_mode == 1 ? "is" : "are"));
+	note_rootless_engines(omissions);
 
-	return json_pack("{s:o, s:o, s:o}", "networks", x.details, "compose", compose, "unseen",
-			 unseen);
+	return json_pack("{s:o, s:o, s:o}", "networks", conv.details, "compose", compose, "unseen",
+			 omissions);
 }
 
 /* ---- rows of ps ---------------------------------------------------------------------------------- */
@@ -269,12 +271,11 @@ json_t *engine_networks_load_rows(const struct host_paths *env)
 	if (store_load(env, NULL, &w.store, NULL) == 0)
 		(void)inventory_load_attachments(env, &w.store, &w.inventory, NULL);
 	engines = engine_networks_add(&w);
-	for (size_t i = 0; i < w.inventory.n; i++)
+	for (size_t i = 0; i < w.inventory.n_endpoints; i++)
 		if (json_object_get(json_object_get(engines, "networks"),
-				    w.inventory.v[i]->network))
-			(void)json_array_append_new(rows,
-						    ps_format_attachment_row(NULL,
-									     w.inventory.v[i]));
+				    w.inventory.endpoints[i]->network))
+			(void)json_array_append_new(
+				rows, ps_format_attachment_row(NULL, w.inventory.endpoints[i]));
 	(void)json_object_set_new(engines, "rows", rows);
 	inventory_clear_attachments(&w.inventory);
 	store_clear(&w.store);

@@ -63,8 +63,8 @@ static void find_stale_server(const void *netns, void *ret)
 	AUTO_FREE char *source = copy_comment(text ?: "", "# Based on host file: ");
 	AUTO_FREE char *servers = copy_comment(text ?: "", "# ExtServers: ");
 	AUTO_FREE char *overrides = copy_comment(text ?: "", "# Overrides: ");
-	struct ip_addr now[2 * CONFINED_SERVERS], first = { 0 }, ip;
-	size_t n = read_host_servers(HOST_RESOLV_CONF, now);
+	struct ip_addr host_servers[2 * CONFINED_SERVERS], first = { 0 }, ip;
+	size_t n = read_host_servers(HOST_RESOLV_CONF, host_servers);
 	char *rest = servers, *word;
 
 	if (n == 0 || strstr(overrides, "nameservers") ||
@@ -72,12 +72,12 @@ static void find_stale_server(const void *netns, void *ret)
 	     !strstr(source, "'" RESOLVED_UPLINK_CONF "'")))
 		return;
 	if (strstr(source, RESOLVED_UPLINK_CONF))
-		n += read_host_servers(RESOLVED_UPLINK_CONF, now + n);
+		n += read_host_servers(RESOLVED_UPLINK_CONF, host_servers + n);
 	while ((word = strsep(&rest, " []()%"))) {
 		if (ip_parse(word, &ip) < 0)
 			continue;
 		for (size_t i = 0; i < n; i++)
-			if (ip_equal(&ip, &now[i]))
+			if (ip_equal(&ip, &host_servers[i]))
 				return;
 		if (!ip_is_set(&first))
 			first = ip;

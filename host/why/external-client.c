@@ -29,12 +29,12 @@
 
 /* Finds the mapping of the queried container port, or else of that host port.  Return: NULL if there is none. */
 static const struct inventory_port *find_queried_mapping(const struct why *w,
-							 const struct inventory_item *c)
+							 const struct inventory_container *c)
 {
 	const struct inventory_port *found = NULL;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
-		if (!c->ports[i].active || c->ports[i].proto != w->proto)
+		if (!c->ports[i].is_active || c->ports[i].proto != w->proto)
 			continue;
 		if (!w->port || c->ports[i].port == w->port)
 			return &c->ports[i];
@@ -47,7 +47,7 @@ static const struct inventory_port *find_queried_mapping(const struct why *w,
 
 bool diagnose_name_for_external_client(struct why *w)
 {
-	const struct inventory_item *c = inventory_find_container(w, w->host, NULL);
+	const struct inventory_container *c = inventory_find_container(w, w->target_host, NULL);
 	const struct inventory_port *mapping;
 	struct ip_addr ip;
 
@@ -60,14 +60,14 @@ bool diagnose_name_for_external_client(struct why *w)
 	if (mapping) {
 		w->outside.container_port = mapping->port;
 		w->port = mapping->host_port;
-		*w->host = '\0';
+		*w->target_host = '\0';
 		if (ip_is_set(&mapping->host_ip) && !ip_is_loopback(&mapping->host_ip))
-			(void)ip_str(&mapping->host_ip, w->host);
+			(void)ip_str(&mapping->host_ip, w->target_host);
 		return false;
 	}
 	if (!inventory_find_container_address(c, w->outside.ip.family ?: AF_INET, &ip))
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
-	(void)ip_str(&ip, w->host);
+	(void)ip_str(&ip, w->target_host);
 
 	return false;
 }
@@ -108,7 +108,7 @@ static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, u
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
 	(void)route_list_all(nl, to->family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++) {
+	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
 		if (route->index == index && route->dst.len <= max_len &&
@@ -127,25 +127,27 @@ static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, u
 static int find_ingress_interface(const struct why *w)
 {
 	const struct ip_addr *client = &w->outside.ip;
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct route back;
+	struct route return_route;
 	int index;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return 0;
-	back = find_matching_route(nl, route_is_local_address(nl, &w->ip, NULL) > 0 ? &w->ip : NULL,
-				   client);
-	index = back.index;
-	if (back.dst.len > CATCH_ALL_LEN)
+	return_route =
+		find_matching_route(nl,
+				    route_is_local_address(nl, &w->ip, NULL) > 0 ? &w->ip : NULL,
+				    client);
+	index = return_route.index;
+	if (return_route.dst.len > CATCH_ALL_LEN)
 		return index;
-	(void)addr_list_all(nl, 0, &own, NULL);
-	for (size_t i = 0; i < own.n; i++) {
-		if (ip_net_contains(&own.list[i].net, client))
-			return own.list[i].index;
-		if (ip_equal(&own.list[i].net.addr, &w->ip) &&
-		    has_wide_route(nl, own.list[i].index, client, 0, 0))
-			index = own.list[i].index;
+	(void)addr_list_all(nl, 0, &host_addrs, NULL);
+	for (size_t i = 0; i < host_addrs.count; i++) {
+		if (ip_net_contains(&host_addrs.list[i].net, client))
+			return host_addrs.list[i].index;
+		if (ip_equal(&host_addrs.list[i].net.addr, &w->ip) &&
+		    has_wide_route(nl, host_addrs.list[i].index, client, 0, 0))
+			index = host_addrs.list[i].index;
 	}
 
 	return index;
@@ -154,12 +156,12 @@ static int find_ingress_interface(const struct why *w)
 bool open_simulated_client(struct why *w)
 {
 	struct err e = { 0 };
-	struct link own;
+	struct link host_link;
 	int r;
 
 	if (ip_is_set(&w->outside.ip) && w->outside.ip.family != w->ip.family)
 		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
-	if (find_link_with_address(w->self, &w->ip, &own) || !aim_at_macvlan(w)) {
+	if (find_link_with_address(w->host_netns, &w->ip, &host_link) || !aim_at_macvlan(w)) {
 		(void)pick_client_address(w, NULL);
 		if (!ip_is_loopback(&w->ip) && diagnose_lan_overlap(w, &w->outside.ip))
 			return true;
@@ -185,23 +187,23 @@ static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
 bool diagnose_asymmetric_reply(struct why *w)
 {
 	const struct packet *p = &w->packet;
-	const int netns = w->outside.bypasses_host ? w->server.netns : w->self;
+	const int netns = w->outside.bypasses_host ? w->server.netns : w->host_netns;
 	const char *router = w->outside.bypasses_host ? w->server.name : "this host";
 	/* A reply that is forged where it is routed lacks the mark of the server's socket, which may route it. */
 	const bool may_lack_mark = p->forges_reply && p->n_namespaces < PACKET_NAMESPACES;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link in, out;
 
-	if (!p->simulated_sender || !p->reply_ifindex || !w->outside.reply_ifindex ||
+	if (!p->is_sender_simulated || !p->reply_ifindex || !w->outside.reply_ifindex ||
 	    p->reply_ifindex == w->outside.reply_ifindex ||
 	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    link_get_by_index(nl, w->outside.reply_ifindex, &in, NULL) < 0 ||
 	    link_get_by_index(nl, p->reply_ifindex, &out, NULL) < 0)
 		return false;
-	if (!may_lack_mark && is_full_tunnel(nl, out.index, &p->from))
+	if (!may_lack_mark && is_full_tunnel(nl, out.index, &p->src))
 		return why_blame(w, CAUSE_REPLY_INTO_TUNNEL, in.name, out.name, router);
 	(void)why_blame(w, CAUSE_REPLY_ASYMMETRIC, in.name, out.name, router);
-	w->end = WHY_UNKNOWN;
+	w->outcome = WHY_UNKNOWN;
 
 	return true;
 }

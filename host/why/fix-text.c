@@ -48,7 +48,7 @@ static bool is_plain_phrase(const char *value)
 	return shell_word_is_plain(copy) && !strstr(value, " -");
 }
 
-void fix_write_value(FILE *to, const char *text, const char *at, size_t len, const char *value)
+void fix_write_value(FILE *out, const char *text, const char *at, size_t len, const char *value)
 {
 	const enum context context = find_context(text, at);
 	const bool begins_word = at == text || strchr(" `", at[-1]);
@@ -62,9 +62,9 @@ void fix_write_value(FILE *to, const char *text, const char *at, size_t len, con
 
 	if (is_option || !escape_is_printable(value) || strchr(value, '`') ||
 	    (needs_quotes && context == IN_REPARSED))
-		fputs(FIX_UNSAFE_VALUE, to);
+		fputs(FIX_UNSAFE_VALUE, out);
 	else
-		fputs(needs_quotes ? quoted : value, to);
+		fputs(needs_quotes ? quoted : value, out);
 }
 
 bool fix_is_safe_nft_name(const char *name)

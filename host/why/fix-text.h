@@ -37,7 +37,7 @@
 	cause_expand_text(text, true, NULL, (const char *const[]){ "", __VA_ARGS__ })
 
 /* Writes @value for the placeholder at @at, of @len bytes, in the fix @text. */
-void fix_write_value(FILE *to, const char *text, const char *at, size_t len, const char *value);
+void fix_write_value(FILE *out, const char *text, const char *at, size_t len, const char *value);
 
 /* Whether @name of a table or chain is safe as an argument of nft, which splits its arguments at ";". */
 bool fix_is_safe_nft_name(const char *name);

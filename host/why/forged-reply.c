@@ -19,13 +19,13 @@
 static void put_conntrack_tuple(struct nlmsghdr *req, uint16_t type,
 				const struct trace_headers *tuple)
 {
-	const bool v4 = tuple->to.family == AF_INET;
-	const size_t size = ip_size(tuple->to.family);
+	const bool v4 = tuple->dst.family == AF_INET;
+	const size_t size = ip_size(tuple->dst.family);
 	struct nlattr *whole = mnl_attr_nest_start(req, type);
 	struct nlattr *part = mnl_attr_nest_start(req, CTA_TUPLE_IP);
 
-	mnl_attr_put(req, v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, size, tuple->from.b);
-	mnl_attr_put(req, v4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, size, tuple->to.b);
+	mnl_attr_put(req, v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, size, tuple->src.bytes);
+	mnl_attr_put(req, v4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, size, tuple->dst.bytes);
 	mnl_attr_nest_end(req, part);
 	part = mnl_attr_nest_start(req, CTA_TUPLE_PROTO);
 	mnl_attr_put_u8(req, CTA_PROTO_NUM, IPPROTO_UDP);
@@ -52,7 +52,7 @@ static int add_conntrack_entry(int netns, const struct trace_headers *request,
 	req = nl_put(nl, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL,
 		     "add a conntrack entry");
 	header = mnl_nlmsg_put_extra_header(req, sizeof(*header));
-	header->nfgen_family = request->to.family;
+	header->nfgen_family = request->dst.family;
 	put_conntrack_tuple(req, CTA_TUPLE_ORIG, request);
 	put_conntrack_tuple(req, CTA_TUPLE_REPLY, reply);
 	mnl_attr_put_u32(req, CTA_TIMEOUT, htonl(CONNTRACK_TIMEOUT_S));
@@ -70,16 +70,16 @@ static int send_empty_datagram(void *data, struct err *)
 				       .dest = htons(tuple->dport),
 				       .len = htons(sizeof(header)) };
 	const int checksum = offsetof(struct udphdr, check);
-	AUTO_FD int fd = socket(tuple->to.family, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP);
+	AUTO_FD int fd = socket(tuple->dst.family, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP);
 	struct sockaddr_storage addr;
-	socklen_t len = ip_to_sockaddr(&tuple->from, 0, &addr);
+	socklen_t len = ip_to_sockaddr(&tuple->src, 0, &addr);
 
 	if (fd < 0 || bind(fd, (struct sockaddr *)&addr, len) < 0)
 		return -errno;
-	if (tuple->to.family == AF_INET6 &&
+	if (tuple->dst.family == AF_INET6 &&
 	    setsockopt(fd, IPPROTO_IPV6, IPV6_CHECKSUM, &checksum, sizeof(checksum)) < 0)
 		return -errno;
-	len = ip_to_sockaddr(&tuple->to, 0, &addr);
+	len = ip_to_sockaddr(&tuple->dst, 0, &addr);
 	(void)sendto(fd, &header, sizeof(header), 0, (struct sockaddr *)&addr, len);
 
 	return 0;
@@ -87,8 +87,8 @@ static int send_empty_datagram(void *data, struct err *)
 
 int forged_reply_send(int netns, const struct trace_headers *request, uint32_t ct_mark)
 {
-	struct trace_headers reply = { .from = request->to,
-				       .to = request->from,
+	struct trace_headers reply = { .src = request->dst,
+				       .dst = request->src,
 				       .sport = request->dport,
 				       .dport = request->sport };
 	const int r = add_conntrack_entry(netns, request, &reply, ct_mark);

@@ -15,7 +15,7 @@ bool is_strict_rpfilter_rule(const char *rules)
 	       (strstr(rules, "fib saddr . iif ") || strstr(rules, "fib saddr . mark . iif "));
 }
 
-static bool diagnose_firewalld_setting(struct why *w, const char *verb, const char *it,
+static bool diagnose_firewalld_setting(struct why *w, const char *verb, const char *traffic,
 				       const char *rule)
 {
 	const char *chain = w->packet.drop.chain;
@@ -23,33 +23,33 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 	if (fnmatch("filter_*_dnat", chain, 0) == 0)
 		return why_blame(w, CAUSE_FIREWALLD_STRICT_PORTS);
 	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr ")))
-		return strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->published
+		return strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->is_published_port
 			       ? why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD)
-			       : why_blame(w, CAUSE_FIREWALLD_RPFILTER, it, chain);
+			       : why_blame(w, CAUSE_FIREWALLD_RPFILTER, traffic, chain);
 
 	/* The chains of a policy, and those with the rich rules of a zone. */
 	if (fnmatch("filter_*_policy_*", chain, 0) == 0 ||
 	    fnmatch("filter_*_deny", chain, 0) == 0 || fnmatch("filter_*_pre", chain, 0) == 0 ||
 	    fnmatch("filter_*_post", chain, 0) == 0)
-		return why_blame(w, CAUSE_FIREWALLD_POLICY, verb, it, chain);
+		return why_blame(w, CAUSE_FIREWALLD_POLICY, verb, traffic, chain);
 
 	/* A base chain's last rule rejects what no zone has accepted.  Its others have conditions. */
 	return rule && strchr(chain, '_') == strrchr(chain, '_') &&
 	       strncmp(rule, "reject", strlen("reject")) != 0 && strcmp(rule, "drop") != 0 &&
-	       why_blame(w, CAUSE_FIREWALLD_OWN_RULE, verb, it, chain, rule);
+	       why_blame(w, CAUSE_FIREWALLD_OWN_RULE, verb, traffic, chain, rule);
 }
 
-bool diagnose_host_firewall(struct why *w, const char *verb, const char *it, const char *rule,
+bool diagnose_host_firewall(struct why *w, const char *verb, const char *traffic, const char *rule,
 			    const char *chain)
 {
 	const struct trace_drop *d = &w->packet.drop;
 	/* A filter may also accept the valid packets, and leave the others to the end of its chain. */
-	const bool is_end = d->policy || (rule && strcmp(rule, "drop") == 0);
+	const bool is_end = d->by_policy || (rule && strcmp(rule, "drop") == 0);
 
 	if (strcmp(d->table, "firewalld") == 0)
-		return diagnose_firewalld_setting(w, verb, it, rule);
+		return diagnose_firewalld_setting(w, verb, traffic, rule);
 
-	return w->is_service && w->published && !is_heddle_table(d->table) &&
+	return w->is_service && w->is_published_port && !is_heddle_table(d->table) &&
 	       is_strict_rpfilter_rule(is_end ? chain : rule) &&
-	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, it);
+	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, traffic);
 }

@@ -37,10 +37,10 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 	bool found = false;
 
 	*ret_ep = NULL;
-	for (size_t i = 0; i < w->inventory.n; i++) {
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
 		size_t n = 0;
 		AUTO_FREE struct publish_port *ports =
-			inventory_published_ports(w->inventory.v[i], &n);
+			inventory_published_ports(w->inventory.endpoints[i], &n);
 
 		for (size_t k = 0; k < n; k++) {
 			const struct publish_port *port = &ports[k];
@@ -53,7 +53,7 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 			if (port->proto != w->proto || (!ip_is_unspecified(&port->host_ip) &&
 							!ip_equal(&port->host_ip, &w->ip)))
 				continue;
-			*ret_ep = w->inventory.v[i];
+			*ret_ep = w->inventory.endpoints[i];
 			return true;
 		}
 	}
@@ -64,7 +64,7 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 /* Continues the diagnosis with the container that the port is forwarded to. */
 static void set_dnat_target(struct why *w, struct ip_addr ip, uint16_t port)
 {
-	w->published = true;
+	w->is_published_port = true;
 	w->dnat_ip = ip;
 	w->dnat_port = port;
 	if (w->server.netns >= 0)
@@ -84,7 +84,7 @@ static bool matches_queried_port(const struct why *w, const struct inventory_por
 
 /* Its mapping of the host's port: the one that is asked for, or else any.  NULL: it has none. */
 static const struct inventory_port *find_container_port_mapping(const struct why *w,
-								const struct inventory_item *c)
+								const struct inventory_container *c)
 {
 	const struct inventory_port *other = NULL;
 
@@ -99,14 +99,15 @@ static const struct inventory_port *find_container_port_mapping(const struct why
 }
 
 /* A container that requests the port, and does not run.  @failed: its start has failed. */
-static const struct inventory_item *find_stopped_port_publisher(const struct why *w, bool failed)
+static const struct inventory_container *find_stopped_port_publisher(const struct why *w,
+								     bool failed)
 {
 	const struct inventory_port *port;
-	const struct inventory_item *c;
-	size_t at = 0;
+	const struct inventory_container *c;
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at)))
-		if (!c->running && !*c->error != failed &&
+	while ((c = inventory_next_container(w, &cursor)))
+		if (!c->is_running && !*c->start_error != failed &&
 		    (port = find_container_port_mapping(w, c)) && port->proto == w->proto)
 			return c;
 
@@ -115,29 +116,30 @@ static const struct inventory_item *find_stopped_port_publisher(const struct why
 
 void note_port_conflict(struct why *w)
 {
-	const struct inventory_item *c = w->to_host ? find_stopped_port_publisher(w, true) : NULL;
+	const struct inventory_container *c =
+		w->is_target_this_host ? find_stopped_port_publisher(w, true) : NULL;
 
-	if (c && strstr(c->error, cause_arg_int(w->port)) && diagnose_port_in_use(w, c) &&
+	if (c && strstr(c->start_error, cause_arg_int(w->port)) && diagnose_port_in_use(w, c) &&
 	    w->server.is_container)
-		w->end = WHY_CONNECTS;
+		w->outcome = WHY_CONNECTS;
 }
 
-/* @c runs and requests the port, but no rule translates it.  @is_held: a socket of the host has it */
-static bool explain_port_without_dnat(struct why *w, const struct inventory_item *c,
-				      const struct inventory_port *port, bool is_held)
+/* @c runs and requests the port, but no rule translates it.  @is_bound: a socket of the host has it */
+static bool explain_port_without_dnat(struct why *w, const struct inventory_container *c,
+				      const struct inventory_port *port, bool is_bound)
 {
 	struct ip_addr ip;
 
 	if (port->proto != w->proto)
-		return !is_held &&
+		return !is_bound &&
 		       why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
 				 cause_arg_int(port->port), c->name);
 	if (!matches_queried_port(w, port))
-		return !is_held &&
+		return !is_bound &&
 		       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
 				 cause_arg_int(port->port), c->name);
-	if (strcmp(c->mode, "host") == 0)
-		return !is_held && port->port != w->port &&
+	if (strcmp(c->network_mode, "host") == 0)
+		return !is_bound && port->port != w->port &&
 		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name, cause_arg_int(port->port));
 	if (inventory_all_networks_internal(w, c))
 		return why_blame(w, CAUSE_PORT_INTERNAL, c->name, c->engine,
@@ -145,29 +147,29 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_item
 	if (json_object_size(c->networks) == 1 &&
 	    inventory_get_network(w, c, inventory_first_network(c)).is_on_lan)
 		return why_blame(w, CAUSE_PORT_ON_MACVLAN, c->name, inventory_first_network(c));
-	if (!port->active)
-		return !is_held && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
+	if (!port->is_active)
+		return !is_bound && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
 	if (host_is_rootless() || !inventory_find_container_address(c, w->ip.family, &ip))
 		return false;
 	/* Podman only reserves the port by its socket, whereas docker-proxy relays. */
 	if (strcmp(c->engine, "podman") == 0 && w->ip.family == AF_INET)
 		return !w->packet.drop.found && w->packet.reply != PACKET_UNSENT &&
 		       why_blame(w, CAUSE_PODMAN_PORT_LOST, c->name);
-	if (is_held && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
+	if (is_bound && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
 		set_dnat_target(w, ip, port->port);
 
 	return false;
 }
 
-static bool explain_running_port_publisher(struct why *w, bool is_held)
+static bool explain_running_port_publisher(struct why *w, bool is_bound)
 {
 	const struct inventory_port *port;
-	const struct inventory_item *c;
-	size_t at = 0;
+	const struct inventory_container *c;
+	size_t cursor = 0;
 
-	while (!w->published && (c = inventory_next_container(w, &at)))
-		if (c->running && (port = find_container_port_mapping(w, c)) &&
-		    explain_port_without_dnat(w, c, port, is_held))
+	while (!w->is_published_port && (c = inventory_next_container(w, &cursor)))
+		if (c->is_running && (port = find_container_port_mapping(w, c)) &&
+		    explain_port_without_dnat(w, c, port, is_bound))
 			return true;
 
 	return false;
@@ -176,17 +178,17 @@ static bool explain_running_port_publisher(struct why *w, bool is_held)
 /* Nothing has the port, and no container requests it. */
 static bool explain_unpublished_port(struct why *w)
 {
-	const struct inventory_item *listener = find_listening_container(w), *c;
-	size_t at = 0;
+	const struct inventory_container *listener = find_listening_container(w), *c;
+	size_t cursor = 0;
 
 	if (diagnose_restricted_service_port(w))
 		return true;
 	if (w->client.is_container)
 		return listener ? why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listener->name)
 				: why_blame(w, CAUSE_HOST_NO_PROGRAM);
-	while ((c = inventory_next_container(w, &at)))
+	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].active && c->ports[i].port == w->port &&
+			if (c->ports[i].is_active && c->ports[i].port == w->port &&
 			    c->ports[i].proto == w->proto && (!listener || listener == c))
 				return why_blame(w,
 						 listener ? CAUSE_PORT_ELSEWHERE
@@ -199,7 +201,7 @@ static bool explain_unpublished_port(struct why *w)
 	if (!host_is_rootless())
 		return why_blame(w, CAUSE_PORT_UNPUBLISHED);
 	(void)why_blame(w, CAUSE_PORT_NOT_VISIBLE);
-	w->end = WHY_UNKNOWN;
+	w->outcome = WHY_UNKNOWN;
 
 	return true;
 }
@@ -207,17 +209,19 @@ static bool explain_unpublished_port(struct why *w)
 /* @p: the listeners of this host, of which none has the address that is asked for */
 static bool explain_closed_host_port(struct why *w, const struct port_listeners *p)
 {
-	const struct inventory_item *c = find_stopped_port_publisher(w, true);
+	const struct inventory_container *c = find_stopped_port_publisher(w, true);
 
 	if (explain_running_port_publisher(w, false) || (c && diagnose_stopped_container(w, c)))
 		return true;
-	if (ip_is_set(&p->loopback) || p->elsewhere) /* reported by diagnose_target_listener() */
+	if (ip_is_set(&p->loopback_ip) ||
+	    p->is_on_other_address) /* reported by diagnose_target_listener() */
 		return false;
 	c = find_stopped_port_publisher(w, false);
 	if (c && container_exited_cleanly(c) && strcmp(c->status, "exited") == 0) {
-		AUTO_FREE char *when = xstrndup(c->finished, strcspn(c->finished, "."));
+		AUTO_FREE char *finished_at =
+			xstrndup(c->finished_at, strcspn(c->finished_at, "."));
 
-		return why_blame(w, CAUSE_PORT_ENDED, c->name, c->engine, when);
+		return why_blame(w, CAUSE_PORT_ENDED, c->name, c->engine, finished_at);
 	}
 
 	return c ? diagnose_stopped_container(w, c) : explain_unpublished_port(w);
@@ -240,8 +244,8 @@ static bool is_host_port_dnatted(struct why *w)
 	why_prepare_probe(w);
 	w->packet.keep_on_host = true;
 
-	return why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.last_to) &&
-	       (!ip_equal(&w->packet.last_to, &w->ip) || w->packet.last_port != w->port);
+	return why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.post_nat_dst) &&
+	       (!ip_equal(&w->packet.post_nat_dst, &w->ip) || w->packet.post_nat_dport != w->port);
 }
 
 static bool has_ipv6_address(const struct inventory_endpoint *ep)
@@ -263,10 +267,10 @@ bool diagnose_host_port(struct why *w)
 	uint16_t to_port;
 
 	snprintf(w->server.name, sizeof(w->server.name), "this host");
-	w->server.netns = fcntl(w->self, F_DUPFD_CLOEXEC, 3);
-	w->to_host = true;
+	w->server.netns = fcntl(w->host_netns, F_DUPFD_CLOEXEC, 3);
+	w->is_target_this_host = true;
 	if (is_host_port_dnatted(w)) {
-		set_dnat_target(w, w->packet.last_to, w->packet.last_port);
+		set_dnat_target(w, w->packet.post_nat_dst, w->packet.post_nat_dport);
 		return ep && is_diverted_by_foreign_dnat(w, ep);
 	}
 	if (why_is_heddle_dns_target(w))
@@ -281,14 +285,15 @@ bool diagnose_host_port(struct why *w)
 	if (ep && port.reserved && w->ip.family == AF_INET6 && !has_ipv6_address(ep))
 		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
 	/* An engine reserves a published port by a socket, which accepts what no rule translates. */
-	if (why_find_listeners(w->self, w->proto, w->port, &w->ip, &p, NULL) == 0 && p.any)
+	if (why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
+	    p.has_match)
 		return ep ? diagnose_incomplete_attachment(w, ep->name)
 			  : explain_running_port_publisher(w, true);
 	if (!has_mapping)
 		return explain_closed_host_port(w, &p);
 	for (size_t i = 0; ep && i < ep->n_ips; i++)
 		if (ep->ips[i].addr.family == w->ip.family) {
-			set_dnat_target(w, ep->ips[i].addr, port.port);
+			set_dnat_target(w, ep->ips[i].addr, port.container_port);
 			return false; /* diagnose_with_probe() explains the missing DNAT */
 		}
 	if (ep && w->ip.family == AF_INET6)

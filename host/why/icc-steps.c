@@ -14,10 +14,10 @@
 static bool is_exempt(const struct why *w, const struct network *net, const char *container)
 {
 	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
-	size_t at = 0;
+	size_t cursor = 0;
 
-	for (const struct inventory_endpoint *ep = next_container_attachment(w, container, &at); ep;
-	     ep = next_container_attachment(w, container, &at))
+	for (const struct inventory_endpoint *ep = next_container_attachment(w, container, &cursor);
+	     ep; ep = next_container_attachment(w, container, &cursor))
 		for (size_t i = 0; i < ep->n_ips; i++)
 			if (firewall_conf_is_icc_exempt(&firewall, &ep->ips[i].addr))
 				return true;

@@ -45,9 +45,9 @@ bool attachment_is_closed(const struct cache_entry *entry, uint8_t family)
 bool why_is_sandbox(const struct why *w, const char *container)
 {
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((ep = next_container_attachment(w, container, &at)))
+	while ((ep = next_container_attachment(w, container, &cursor)))
 		if (inside_is_sandbox(ep->entry))
 			return true;
 
@@ -58,19 +58,19 @@ char *why_format_reopening_caution(const struct host_paths *env, const char *con
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_FREE char *reopening = NULL;
-	struct inside_state all = { 0 };
+	struct inside_state combined = { 0 };
 
 	(void)container_find_attachments(env, container, &c, NULL);
-	for (size_t i = 0; i < c.n; i++) {
-		const bool is_ipv6_off = all.is_ipv6_off;
-		struct inside_state one;
+	for (size_t i = 0; i < c.count; i++) {
+		const bool is_ipv6_off = combined.is_ipv6_off;
+		struct inside_state state;
 
-		inside_read_state(&c.entries[i], &one);
-		if (one.lacks_default_route)
-			all = one;
-		all.is_ipv6_off = is_ipv6_off || one.is_ipv6_off;
+		inside_read_state(&c.entries[i], &state);
+		if (state.lacks_default_route)
+			combined = state;
+		combined.is_ipv6_off = is_ipv6_off || state.is_ipv6_off;
 	}
-	reopening = inside_describe_reopening(&all);
+	reopening = inside_describe_reopening(&combined);
 
 	return *reopening ? xasprintf("; the repair would reopen %s", reopening) : xstrdup("");
 }
@@ -84,14 +84,14 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
 	inside_read_state(entry, &ret->inside);
 	inside_keep_closed(&ret->inside, &call_env.plugin_env);
-	ret->reopening = inside_describe_reopening(&ret->inside);
-	ret->part = find_first_difference(&call_env, store, entry);
-	if (ret->part && !ret->inside.needs_interface) {
-		call_env.plugin_env.keep_inside = true;
+	ret->reopening_text = inside_describe_reopening(&ret->inside);
+	ret->missing_part = find_first_difference(&call_env, store, entry);
+	if (ret->missing_part && !ret->inside.needs_interface) {
+		call_env.plugin_env.skips_container_side = true;
 		on_host = find_first_difference(&call_env, store, entry);
 		if (on_host) {
-			free(ret->part);
-			ret->part = on_host;
+			free(ret->missing_part);
+			ret->missing_part = on_host;
 		} else {
 			ret->cause = CAUSE_INSIDE_CHANGED;
 		}
@@ -103,7 +103,7 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 
 void attachment_gaps_clear(struct attachment_gaps *gaps)
 {
-	free(gaps->part);
-	free(gaps->reopening);
+	free(gaps->missing_part);
+	free(gaps->reopening_text);
 	free(gaps->caution);
 }

@@ -13,12 +13,12 @@ struct why;
 
 struct attachment_gaps {
 	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */
-	char *part;
-	/* For @part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is complete. */
+	char *missing_part;
+	/* For @missing_part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is complete. */
 	enum cause cause;
 	struct inside_state inside;
-	char *reopening; /* inside_describe_reopening(); owned */
-	char *caution;	 /* the same as a clause to append to a message, or ""; owned */
+	char *reopening_text; /* inside_describe_reopening(); owned */
+	char *caution;	      /* the same as a clause to append to a message, or ""; owned */
 };
 
 /* Runs CHECK, and changes nothing.  @ret: attachment_gaps_clear() frees it. */

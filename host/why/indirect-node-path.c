@@ -39,36 +39,36 @@ bool is_dropped_by_foreign_rule(const struct packet *p, struct trace_drop *ret)
 }
 
 /*
- * Whether a rule drops an external host's datagram to @port. @asked: it is a reply, not
+ * Whether a rule drops an external host's datagram to @port. @is_reply: it is a reply, not
  * unsolicited.
  */
-static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool asked,
+static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_reply,
 				      struct trace_drop *ret)
 {
-	AUTO(why_release_namespaces) struct why w = { .self = netns_open_self(NULL) };
-	struct packet out = { .to = simulated_host_ip(family),
-			      .port = DISCARD_PORT,
-			      .own_port = port,
+	AUTO(why_release_namespaces) struct why w = { .host_netns = netns_open_self(NULL) };
+	struct packet out = { .dst = simulated_host_ip(family),
+			      .dport = DISCARD_PORT,
+			      .fixed_sport = port,
 			      .proto = IPPROTO_UDP,
-			      .ms = TRACE_WAIT_MS,
-			      .namespaces = { w.self },
+			      .timeout_ms = TRACE_WAIT_MS,
+			      .namespaces = { w.host_netns },
 			      .n_namespaces = 1 };
-	struct packet in = { .port = port,
-			     .own_port = DISCARD_PORT,
+	struct packet in = { .dport = port,
+			     .fixed_sport = DISCARD_PORT,
 			     .proto = IPPROTO_UDP,
-			     .ms = TRACE_WAIT_MS,
+			     .timeout_ms = TRACE_WAIT_MS,
 			     .n_namespaces = 2,
-			     .ends_here = true };
+			     .is_target_local = true };
 
-	if (w.self < 0 || simulated_host_create(&w, &out.to, NULL) < 0 ||
-	    (asked ? why_send_probe(&out, NULL)
-		   : why_find_source_address(&out.to, port, &out.from, NULL)) < 0)
+	if (w.host_netns < 0 || simulated_host_create(&w, &out.dst, NULL) < 0 ||
+	    (is_reply ? why_send_probe(&out, NULL)
+		      : why_find_source_address(&out.dst, port, &out.src, NULL)) < 0)
 		return false;
 	if (is_dropped_by_foreign_rule(&out, ret))
 		return true;
 	in.namespaces[0] = w.outside.netns;
-	in.namespaces[1] = w.self;
-	in.to = out.from;
+	in.namespaces[1] = w.host_netns;
+	in.dst = out.src;
 
 	return why_send_probe(&in, NULL) == 0 && is_dropped_by_foreign_rule(&in, ret);
 }
@@ -85,22 +85,22 @@ bool node_paths_load(const struct host_paths *env, struct path_view *ret)
 	const json_t *node;
 	size_t i;
 
-	*ret = (struct path_view){ .list = NULL };
+	*ret = (struct path_view){ .paths = NULL };
 	/* An earlier netd has no such method. */
-	if (netd_request_send(env, "path.list", json_object(), NETD_REQUEST_MS, &ret->list, NULL) <
+	if (netd_request_send(env, "path.list", json_object(), NETD_REQUEST_MS, &ret->paths, NULL) <
 	    0)
 		return false;
-	json_array_foreach(json_object_get(ret->list, "nodes"), i, node) {
-		ret->by_udp |= has_path_type(node, "direct");
-		ret->by_tcp |= has_path_type(node, "tcp");
+	json_array_foreach(json_object_get(ret->paths, "nodes"), i, node) {
+		ret->has_udp_path |= has_path_type(node, "direct");
+		ret->has_tcp_path |= has_path_type(node, "tcp");
 	}
 
-	return json_array_size(json_object_get(ret->list, "nodes")) > 0;
+	return json_array_size(json_object_get(ret->paths, "nodes")) > 0;
 }
 
 void node_paths_clear(struct path_view *v)
 {
-	json_decref(v->list);
+	json_decref(v->paths);
 }
 
 static int tunnel_port(const json_t *host)
@@ -121,14 +121,16 @@ static const char *first_local_address(const json_t *host)
  */
 static bool get_nat_address(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 {
-	const json_t *seen = json_object_get(host, "seen");
-	const char *at = json_string_value(json_array_get(seen, json_array_size(seen) - 1));
-	const char *colon = at ? strrchr(at, ':') : NULL;
+	const json_t *reflexive = json_object_get(host, "seen");
+	const char *endpoint =
+		json_string_value(json_array_get(reflexive, json_array_size(reflexive) - 1));
+	const char *colon = endpoint ? strrchr(endpoint, ':') : NULL;
 
 	if (!colon || json_is_true(json_object_get(host, "public")))
 		return false;
-	at += *at == '[';
-	snprintf(ret, ENDPOINT_TEXT_SIZE, "%.*s", (int)(colon - at - (colon[-1] == ']')), at);
+	endpoint += *endpoint == '[';
+	snprintf(ret, ENDPOINT_TEXT_SIZE, "%.*s", (int)(colon - endpoint - (colon[-1] == ']')),
+		 endpoint);
 
 	return true;
 }
@@ -137,14 +139,14 @@ static bool get_nat_address(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 static bool detect_symmetric_nat(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 {
 	const char *first = NULL;
-	const json_t *at;
+	const json_t *endpoint;
 	char router[ENDPOINT_TEXT_SIZE];
 	size_t i;
 
 	if (!get_nat_address(host, router))
 		return false;
-	json_array_foreach(json_object_get(host, "seen"), i, at) {
-		const char *text = json_string_value(at), *port = strrchr(text, ':') + 1;
+	json_array_foreach(json_object_get(host, "seen"), i, endpoint) {
+		const char *text = json_string_value(endpoint), *port = strrchr(text, ':') + 1;
 
 		/* A forwarded port does not count. */
 		if (!strstr(text, router) || atoi(port) == tunnel_port(host))
@@ -161,11 +163,11 @@ static bool detect_symmetric_nat(const json_t *host, char ret[ENDPOINT_TEXT_SIZE
 
 static bool has_address_family(const json_t *host, bool v6)
 {
-	const json_t *at;
+	const json_t *address;
 	size_t i;
 
-	json_array_foreach(json_object_get(host, "own"), i, at)
-		if (!strchr(json_string_value(at), ':') == !v6)
+	json_array_foreach(json_object_get(host, "own"), i, address)
+		if (!strchr(json_string_value(address), ':') == !v6)
 			return true;
 
 	return false;
@@ -176,23 +178,23 @@ static bool has_address_family(const json_t *host, bool v6)
 /*
  * A rule of this host drops WireGuard's packets. That affects all nodes, so the message names none.
  */
-static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const char *whom,
-				       struct why *ret)
+static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
+				       const char *affected_hosts, struct why *ret)
 {
-	const json_t *self = json_object_get(v->list, "self");
+	const json_t *self = json_object_get(v->paths, "self");
 	const char *const port = cause_arg_int(tunnel_port(self));
-	const struct trace_drop *d = &v->rules[asked].drop;
+	const struct trace_drop *d = &v->rules[is_reply].drop;
 	struct suggested_rule rule = { .chain = d, .proto = IPPROTO_UDP };
 	AUTO_FREE char *fix = NULL;
 
-	if (!v->rules[asked].tried)
-		v->rules[asked].found =
+	if (!v->rules[is_reply].was_probed)
+		v->rules[is_reply].is_dropped =
 			is_wireguard_port_blocked(strchr(first_local_address(self), ':') ? AF_INET6
 											 : AF_INET,
-						  (uint16_t)tunnel_port(self), asked,
-						  &v->rules[asked].drop);
-	v->rules[asked].tried = true;
-	if (!v->rules[asked].found)
+						  (uint16_t)tunnel_port(self), is_reply,
+						  &v->rules[is_reply].drop);
+	v->rules[is_reply].was_probed = true;
+	if (!v->rules[is_reply].is_dropped)
 		return false;
 	rule.is_local_source = d->local_origin;
 	if (d->local_origin)
@@ -202,13 +204,13 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool asked, const ch
 	fix = rule_format_command(&rule);
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
-			 d->policy ? ", by its policy," : "", d->local_origin ? "from" : "to", port,
-			 whom);
+			 d->by_policy ? ", by its policy," : "", d->local_origin ? "from" : "to",
+			 port, affected_hosts);
 }
 
 /* Both hosts are behind NAT. Port forwarding on one router is enough, whatever the other does. */
-static bool diagnose_nat_traversal(const json_t *self, const json_t *node, const char *way,
-				   const char *here, const char *there, struct why *ret)
+static bool diagnose_nat_traversal(const json_t *self, const json_t *node, const char *path_text,
+				   const char *local_nat, const char *remote_nat, struct why *ret)
 {
 	const char *advertise = json_text(self, "advertise"), *name = json_text(node, "name");
 	char ports[ENDPOINT_TEXT_SIZE], why[300];
@@ -217,20 +219,20 @@ static bool diagnose_nat_traversal(const json_t *self, const json_t *node, const
 		snprintf(why, sizeof(why),
 			 "the router %s of %s is a symmetric NAT: it uses a different port for "
 			 "each destination, such as %s",
-			 there, name, ports);
+			 remote_nat, name, ports);
 	else if (detect_symmetric_nat(self, ports))
 		snprintf(why, sizeof(why),
 			 "the router %s of this host is a symmetric NAT: it uses a different port "
 			 "for each destination, such as %s",
-			 here, ports);
+			 local_nat, ports);
 	else
 		snprintf(why, sizeof(why),
 			 "the routers %s of this host and %s of %s block each other's packets, so "
 			 "hole punching fails",
-			 here, there, name);
+			 local_nat, remote_nat, name);
 
-	return why_blame(ret, *advertise ? CAUSE_PATH_ROUTER_KNOWN : CAUSE_PATH_ROUTER, way, why,
-			 cause_arg_int(tunnel_port(self)), *advertise ? advertise : here,
+	return why_blame(ret, *advertise ? CAUSE_PATH_ROUTER_KNOWN : CAUSE_PATH_ROUTER, path_text,
+			 why, cause_arg_int(tunnel_port(self)), *advertise ? advertise : local_nat,
 			 first_local_address(self));
 }
 
@@ -241,44 +243,48 @@ bool node_has_no_path(const json_t *node)
 
 bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why *ret)
 {
-	const json_t *self = json_object_get(v->list, "self"), *host;
-	const char *name = json_text(node, "name"), *by = json_text(node, "by");
+	const json_t *self = json_object_get(v->paths, "self"), *host;
+	const char *name = json_text(node, "name"), *relay = json_text(node, "by");
 	const bool v6 = has_address_family(self, true), v4 = has_address_family(self, false);
-	char way[200], here[ENDPOINT_TEXT_SIZE], there[ENDPOINT_TEXT_SIZE];
+	char path_text[200], local_nat[ENDPOINT_TEXT_SIZE], remote_nat[ENDPOINT_TEXT_SIZE];
 
 	if (has_path_type(node, "direct") || strcmp(json_text(node, "state"), "left") == 0 ||
 	    /* The node may simply be down. */
-	    (v->by_udp && strcmp(json_text(node, "state"), "dead") == 0))
+	    (v->has_udp_path && strcmp(json_text(node, "state"), "dead") == 0))
 		return false;
-	snprintf(way, sizeof(way),
-		 *by			      ? "packets to %s are relayed by %s"
+	snprintf(path_text, sizeof(path_text),
+		 *relay			      ? "packets to %s are relayed by %s"
 		 : has_path_type(node, "tcp") ? "packets to %s go over TCP"
 					      : "no packet reaches %s",
-		 name, by);
-	if (!(v->by_udp && *by) && diagnose_blocked_wireguard(v, true, "any other", ret))
+		 name, relay);
+	if (!(v->has_udp_path && *relay) && diagnose_blocked_wireguard(v, true, "any other", ret))
 		return true;
 	/* No node is reached by UDP: it is blocked, or all other nodes are down. */
-	if (!v->by_udp)
-		return v->by_tcp &&
+	if (!v->has_udp_path)
+		return v->has_tcp_path &&
 		       why_blame(ret, CAUSE_PATH_NO_UDP, cause_arg_int(tunnel_port(self)),
 				 first_local_address(self));
 	if (has_path_type(node, "tcp"))
-		return why_blame(ret, CAUSE_PATH_TCP_ALONE, way, name);
+		return why_blame(ret, CAUSE_PATH_TCP_ALONE, path_text, name);
 	/* One host is IPv4-only, and the other IPv6-only. */
 	if (!(v6 && has_address_family(node, true)) && !(v4 && has_address_family(node, false)))
-		return why_blame(ret, CAUSE_PATH_FAMILY, way, v4 ? "6" : "4", name, v4 ? "4" : "6");
+		return why_blame(ret, CAUSE_PATH_FAMILY, path_text, v4 ? "6" : "4", name,
+				 v4 ? "4" : "6");
 	/* One host has a public address, so its firewall must be dropping unsolicited packets. */
-	host = !get_nat_address(self, here) ? self : !get_nat_address(node, there) ? node : NULL;
+	host = !get_nat_address(self, local_nat)    ? self
+	       : !get_nat_address(node, remote_nat) ? node
+						    : NULL;
 	if (host)
 		return (host == self &&
 			diagnose_blocked_wireguard(v, false, "hosts behind some routers", ret)) ||
 		       why_blame(ret,
 				 host == self ? CAUSE_PATH_CLOSED_HERE : CAUSE_PATH_CLOSED_THERE,
-				 way, cause_arg_int(tunnel_port(host)), first_local_address(host),
-				 name);
-	if (strcmp(here, there) != 0)
-		return diagnose_nat_traversal(self, node, way, here, there, ret);
+				 path_text, cause_arg_int(tunnel_port(host)),
+				 first_local_address(host), name);
+	if (strcmp(local_nat, remote_nat) != 0)
+		return diagnose_nat_traversal(self, node, path_text, local_nat, remote_nat, ret);
 
-	return why_blame(ret, CAUSE_PATH_ONE_ROUTER, way, here, first_local_address(self),
-			 first_local_address(node), cause_arg_int(tunnel_port(node)));
+	return why_blame(ret, CAUSE_PATH_ONE_ROUTER, path_text, local_nat,
+			 first_local_address(self), first_local_address(node),
+			 cause_arg_int(tunnel_port(node)));
 }

@@ -13,10 +13,10 @@ struct packet;
 struct why;
 
 struct path_view {
-	json_t *list;	     /* response to path.list */
-	bool by_udp, by_tcp; /* some node is reached directly that way */
+	json_t *paths;			 /* response to path.list */
+	bool has_udp_path, has_tcp_path; /* some node is reached directly that way */
 	struct {
-		bool tried, found;
+		bool was_probed, is_dropped;
 		struct trace_drop drop;
 	} rules[2]; /* 0: unsolicited packets; 1: replies to this host's */
 };
@@ -32,7 +32,7 @@ void node_paths_clear(struct path_view *v);
 /* Whether no packet reaches @node by any path. */
 bool node_has_no_path(const json_t *node);
 /*
- * Explains why @node, an item of @v->list, has no direct path. @ret: zeroed by the caller; receives
+ * Explains why @node, an item of @v->paths, has no direct path. @ret: zeroed by the caller; receives
  * the cause. Return: whether a cause was found.
  */
 bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why *ret);

@@ -17,10 +17,11 @@
 bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_port)
 {
 	const struct relay_client client = { .proto = w->proto,
-					     .from = w->packet.from,
-					     .target = w->ip,
+					     .src = w->packet.src,
+					     .dst = w->ip,
 					     .port = w->port,
-					     .outside = !netns_same(w->client.netns, w->self) };
+					     .is_external =
+						     !netns_same(w->client.netns, w->host_netns) };
 	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
 	char chain[FORWARD_FILTER_STRLEN];
 	struct relay_target target;

@@ -24,8 +24,8 @@ int why_query_pod_agent(struct why *w, struct err *e)
 
 	if (r < 0)
 		return r;
-	params = json_pack("{s:s, s:s, s:i, s:s}", "from", w->from, "target", w->host, "port",
-			   w->port, "proto", w->proto == IPPROTO_UDP ? "udp" : "tcp");
+	params = json_pack("{s:s, s:s, s:i, s:s}", "from", w->client_arg, "target", w->target_host,
+			   "port", w->port, "proto", w->proto == IPPROTO_UDP ? "udp" : "tcp");
 	if (!params)
 		return err_msg(e, EINVAL, "the name of a pod is not UTF-8");
 	r = netd_connect(POLICY_SOCKET, &agent, NULL);
@@ -41,7 +41,7 @@ int why_query_pod_agent(struct why *w, struct err *e)
 		return err_msg(e, EPROTO, "the response of heddle's agent contains no cause");
 	(void)why_blame(w, CAUSE_OF_AGENT, verdict_get_fix(answer), json_text(answer, "cause"));
 	if (json_is_false(json_object_get(answer, "refused")))
-		w->end = WHY_UNKNOWN;
+		w->outcome = WHY_UNKNOWN;
 
 	return 0;
 }

@@ -21,7 +21,7 @@ static const struct network *find_eligible_network(const struct why *w, const st
 	const struct store *s = &w->store;
 	struct owner owner;
 
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
 		owner_init_network(&owner, net->name);
 		if (owner_tag_matches_network(&owner, link->alias, strlen(link->alias)))
 			return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
@@ -129,14 +129,14 @@ bool diagnose_host_access_filter(struct why *w)
 	const struct store *s = &w->store;
 	char chain[IFNAMSIZ + sizeof("-forward")];
 
-	for (const struct network *net = s->networks; net < s->networks + s->n; net++) {
+	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
 		host_access_format_ifname(net->name, chain);
 		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) != 0)
 			continue;
 		return network_get_host_access(net).forwards || !w->client.is_container
 			       ? why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name)
 			       : why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
-					   cause_arg_ip(&w->packet.last_to));
+					   cause_arg_ip(&w->packet.post_nat_dst));
 	}
 
 	return false;

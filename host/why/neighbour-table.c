@@ -30,57 +30,58 @@ struct neighbour_lookup {
 
 static int read_neighbour_entry(void *data, struct err *e)
 {
-	struct neighbour_lookup *n = data;
-	const char *const argv[] = { "ip", "neigh", "show", "to", n->ip, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	struct neighbour_lookup *lookup = data;
+	const char *const argv[] = { "ip", "neigh", "show", "to", lookup->ip, NULL };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *mac;
 
-	if (subprocess_run(argv, "", &end, e) < 0 || !end.output ||
-	    sscanf(end.output, "%*s dev %15s", n->device) != 1)
+	if (subprocess_run(argv, "", &result, e) < 0 || !result.output ||
+	    sscanf(result.output, "%*s dev %15s", lookup->device) != 1)
 		return 0;
-	mac = strstr(end.output, " lladdr ");
+	mac = strstr(result.output, " lladdr ");
 	if (mac)
-		(void)sscanf(mac, " lladdr %19s", n->mac);
-	n->attempted = mac || strstr(end.output, "FAILED") || strstr(end.output, "INCOMPLETE");
+		(void)sscanf(mac, " lladdr %19s", lookup->mac);
+	lookup->attempted = mac || strstr(result.output, "FAILED") ||
+			    strstr(result.output, "INCOMPLETE");
 
 	return 0;
 }
 
 char *neighbour_get_mac(const struct why *w)
 {
-	struct neighbour_lookup n = { .ip = cause_arg_ip(&w->dnat_ip) };
+	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->dnat_ip) };
 
-	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
+	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL);
 
-	return xstrdup(n.mac);
+	return xstrdup(lookup.mac);
 }
 
 bool diagnose_wrong_neighbour_mac(struct why *w)
 {
-	struct neighbour_lookup n = { .ip = cause_arg_ip(&w->ip) };
+	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->ip) };
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
 
 	if (!ep || !w->client.is_container ||
-	    netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL) < 0 || !*n.mac ||
-	    strcasecmp(n.mac, ep->mac) == 0)
+	    netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL) < 0 ||
+	    !*lookup.mac || strcasecmp(lookup.mac, ep->mac) == 0)
 		return false;
-	for (size_t i = 0; i < w->inventory.n; i++)
-		if (strcasecmp(w->inventory.v[i]->mac, n.mac) == 0)
-			return why_blame(w, CAUSE_ADDRESS_TWICE, w->inventory.v[i]->name);
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++)
+		if (strcasecmp(w->inventory.endpoints[i]->mac, lookup.mac) == 0)
+			return why_blame(w, CAUSE_ADDRESS_TWICE, w->inventory.endpoints[i]->name);
 
 	/* A wrong MAC address can still work, if the bridge floods the frame. */
 	return w->packet.reply != PACKET_ACCEPTED && w->packet.reply != PACKET_DELIVERED &&
-	       why_blame(w, CAUSE_WRONG_MAC, n.mac, n.device);
+	       why_blame(w, CAUSE_WRONG_MAC, lookup.mac, lookup.device);
 }
 
 /* Whether the current namespace has an ip6 input chain. */
 static int has_ip6_input_chain(void *, struct err *e)
 {
 	static const char *const argv[] = { "nft", "list", "ruleset", "ip6", NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	return subprocess_run(argv, "", &end, e) == 0 && end.output &&
-	       strstr(end.output, "hook input");
+	return subprocess_run(argv, "", &result, e) == 0 && result.output &&
+	       strstr(result.output, "hook input");
 }
 
 /*
@@ -89,15 +90,15 @@ static int has_ip6_input_chain(void *, struct err *e)
  */
 static bool is_target_unresolved(const struct why *w)
 {
-	struct neighbour_lookup n = { .ip = cause_arg_ip(&w->ip) };
-	struct packet again = w->packet;
+	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->ip) };
+	struct packet retry = w->packet;
 
-	again.ms = TRACE_WAIT_MS;
-	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
-	if (!n.attempted && why_send_probe(&again, NULL) == 0)
-		(void)netns_run_inside(w->client.netns, read_neighbour_entry, &n, NULL);
+	retry.timeout_ms = TRACE_WAIT_MS;
+	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL);
+	if (!lookup.attempted && why_send_probe(&retry, NULL) == 0)
+		(void)netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL);
 
-	return n.attempted && !*n.mac;
+	return lookup.attempted && !*lookup.mac;
 }
 
 /* Neighbours and the gateway send it from an address of the subnet, or from a link-local one. */
@@ -105,7 +106,7 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 {
 	const struct trace_drop input = rule_make_filter_chain(AF_INET6, "INPUT");
 	struct suggested_rule rule = { .chain = &input,
-				       .inside = netns_exec_prefix(w, &w->server),
+				       .exec_prefix = netns_exec_prefix(w, &w->server),
 				       .family = AF_INET6,
 				       .proto = IPPROTO_ICMP };
 	AUTO_FREE char *sources = NULL, *fix = NULL;
@@ -117,7 +118,7 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 			subnet.len = server->ips[i].len;
 	subnet.addr = ip_net_first(&subnet);
 	sources = xasprintf("%s,fe80::/10", ip_net_str(&subnet, text));
-	rule.from = sources;
+	rule.saddr = sources;
 	fix = rule_format_command(&rule);
 
 	return why_blame(w, CAUSE_DISCOVERY_DROPPED, fix);

@@ -24,7 +24,7 @@ char *why_format_restart_command(const struct inventory_endpoint *ep)
 {
 	AUTO_FREE char *id = xstrndup(ep->container_id, CONTAINER_SHORT_ID);
 
-	if (ep->engine_id)
+	if (ep->engine_container_id)
 		return fix_format("docker restart {1}", ep->name);
 	/* In a pod of Podman the name is the pod's, and only the ID is the container's. */
 	if (is_podman_endpoint(ep))
@@ -36,7 +36,7 @@ char *why_format_restart_command(const struct inventory_endpoint *ep)
 /* The kind of that function's result. */
 static enum fix_kind get_restart_kind(const struct inventory_endpoint *ep)
 {
-	return ep->engine_id || is_podman_endpoint(ep) ? FIX_COMMAND : FIX_ADVICE;
+	return ep->engine_container_id || is_podman_endpoint(ep) ? FIX_COMMAND : FIX_ADVICE;
 }
 
 /* Return: an attachment of the container; NULL if it has none of heddle's, or no view. */
@@ -55,10 +55,10 @@ bool diagnose_route_on_internal_network(struct why *w)
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct inventory_endpoint *ep = load_view(w, &w->client, &view);
 	const enum view_family f = view_family_of(w->ip.family);
-	const struct view_attachment *route = view.route[f], *next;
+	const struct view_attachment *route = view.route_via[f], *next;
 	AUTO_FREE char *restart = NULL;
 
-	if (!ep || !route || !route->ep || !route->is_internal ||
+	if (!ep || !route || !route->endpoint || !route->is_internal ||
 	    !(next = container_view_find_next_route(&view, f)))
 		return false;
 	restart = why_format_restart_command(ep);
@@ -70,15 +70,16 @@ bool diagnose_route_on_internal_network(struct why *w)
 bool diagnose_port_on_internal_network(struct why *w)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
-	const struct inventory_endpoint *ep = w->published ? find_attachment_by_ip(w, &w->dnat_ip)
-							   : NULL;
+	const struct inventory_endpoint *ep =
+		w->is_published_port ? find_attachment_by_ip(w, &w->dnat_ip) : NULL;
 	const struct view_attachment *next;
 
 	if (!ep || !container_view_load(&w->store, &w->inventory, ep, &view) ||
 	    !(next = container_view_find_next_ports(&view)))
 		return false;
-	for (const struct view_attachment *a = view.v; a < view.v + view.n; a++)
-		if (a->ep == ep && a->is_internal && json_array_size(a->outside_ports) > 0) {
+	for (const struct view_attachment *a = view.attachments;
+	     a < view.attachments + view.n_attachments; a++)
+		if (a->endpoint == ep && a->is_internal && json_array_size(a->outside_ports) > 0) {
 			AUTO_FREE char *restart = why_format_restart_command(ep);
 			AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 

@@ -17,27 +17,27 @@ static void describe_probe_progress(const struct why *w, char *text, size_t size
 	size_t last = 0;
 
 	for (size_t i = 0; i < p->n_namespaces; i++)
-		if (p->seen[i])
+		if (p->seen_in_netns[i])
 			last = i;
-	if (!p->seen[last])
+	if (!p->seen_in_netns[last])
 		text_append(text, size, "", "the packet was not seen leaving %s", w->client.name);
 	else if (w->server.netns >= 0 && netns_same(p->namespaces[last], w->server.netns))
 		text_append(text, size, "", "the packet reaches %s", w->server.name);
-	else if (*p->out)
+	else if (*p->oifname)
 		text_append(text, size, "", "the packet was last seen leaving this host via %s",
-			    p->out);
+			    p->oifname);
 	else
 		text_append(text, size, "", "the packet was last seen in %s",
-			    netns_same(p->namespaces[last], w->self) ? "this host"
-								     : w->client.name);
+			    netns_same(p->namespaces[last], w->host_netns) ? "this host"
+									   : w->client.name);
 	if (p->reply == PACKET_REFUSED)
 		text_append(text, size, "", ", and a TCP reset comes back");
-	else if (p->reply == PACKET_REPORTED)
+	else if (p->reply == PACKET_ICMP_ERROR)
 		text_append(text, size, "", ", and %s returns ICMP type %u, code %u",
-			    cause_arg_ip(&p->icmp.by), p->icmp.type, p->icmp.code);
-	else if (*p->reply_in)
+			    cause_arg_ip(&p->icmp.sender), p->icmp.type, p->icmp.code);
+	else if (*p->reply_iifname)
 		text_append(text, size, "", ", and the reply is lost after it arrives on %s",
-			    p->reply_in);
+			    p->reply_iifname);
 	else
 		text_append(text, size, "", ", and no reply was seen");
 }
@@ -45,14 +45,14 @@ static void describe_probe_progress(const struct why *w, char *text, size_t size
 bool report_probe_progress(struct why *w)
 {
 	char text[sizeof(w->cause)] = "cannot tell why: ";
-	struct ip_addr typed;
+	struct ip_addr literal_ip;
 
 	describe_probe_progress(w, text, sizeof(text));
 	snprintf(w->fix, sizeof(w->fix), "Ruled out: a route missing in %s", w->client.name);
-	if (*w->host && ip_parse(w->host, &typed) < 0)
-		text_append(w->fix, sizeof(w->fix), "; ", "DNS (%s is %s)", w->host,
+	if (*w->target_host && ip_parse(w->target_host, &literal_ip) < 0)
+		text_append(w->fix, sizeof(w->fix), "; ", "DNS (%s is %s)", w->target_host,
 			    cause_arg_ip(&w->ip));
-	if (w->listens)
+	if (w->has_listener)
 		text_append(w->fix, sizeof(w->fix), "; ", "the program (it listens on port %u)",
 			    w->dnat_port);
 	text_append(w->fix, sizeof(w->fix), "; ", "a drop by nftables on this host.");

@@ -47,9 +47,9 @@ static bool can_repair_reopen_client(struct why *w)
 {
 	const struct inventory_endpoint *ep;
 	struct inside_state state;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((ep = next_container_attachment(w, w->client.name, &at))) {
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
 		if (!ep->entry)
 			continue;
 		inside_read_state(ep->entry, &state);
@@ -73,12 +73,12 @@ static bool blame_missing_default_route(struct why *w)
 
 static bool diagnose_probe_send_error(struct why *w)
 {
-	const int error = w->packet.error;
-	bool known = false, has_family = false, may_have_route = false;
-	const char *routeless = NULL;
+	const int error = w->packet.send_errno;
+	bool is_attached = false, has_family = false, may_have_route = false;
+	const char *routeless_network = NULL;
 	const struct inventory_endpoint *ep;
 	const char *engine;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (error == EADDRINUSE)
 		return why_blame(w, CAUSE_NO_SOURCE_PORT);
@@ -94,12 +94,12 @@ static bool diagnose_probe_send_error(struct why *w)
 		return diagnose_missing_host_route(w);
 	if (diagnose_internal_network(w))
 		return true;
-	while ((ep = next_container_attachment(w, w->client.name, &at))) {
-		known = true;
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
+		is_attached = true;
 		for (size_t i = 0; i < ep->n_ips; i++)
 			has_family |= ep->ips[i].addr.family == w->ip.family;
 		if (cache_entry_omits_default_route(ep->entry, w->ip.family))
-			routeless = ep->network;
+			routeless_network = ep->network;
 		else
 			may_have_route = true;
 	}
@@ -107,14 +107,15 @@ static bool diagnose_probe_send_error(struct why *w)
 		return true;
 	if (has_family && !may_have_route)
 		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE, ip_family_name(w->ip.family),
-				 routeless, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
-	engine = known ? "heddle" : why_get_container_engine(w, &w->client);
+				 routeless_network, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
+	engine = is_attached ? "heddle" : why_get_container_engine(w, &w->client);
 	if (strcmp(engine, "heddle") != 0)
 		return w->ip.family == AF_INET ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)
 					       : why_blame(w, CAUSE_NO_ROUTE6);
 
-	return known && !has_family ? why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family))
-				    : blame_missing_default_route(w);
+	return is_attached && !has_family
+		       ? why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family))
+		       : blame_missing_default_route(w);
 }
 
 /* ---- no reply -------------------------------------------------------------- */
@@ -123,7 +124,7 @@ static bool diagnose_probe_send_error(struct why *w)
 static bool is_attachment_on_path(const struct why *w, const struct inventory_endpoint *ep)
 {
 	for (size_t i = 0; i < ep->n_ips; i++)
-		if (ip_net_contains(&ep->ips[i], &w->packet.from) ||
+		if (ip_net_contains(&ep->ips[i], &w->packet.src) ||
 		    ip_net_contains(&ep->ips[i], &w->dnat_ip))
 			return true;
 
@@ -135,9 +136,9 @@ static bool is_network_off_path(const struct why *w, const char *container, cons
 {
 	const struct inventory_endpoint *ep;
 	bool uses_another = false;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((ep = next_container_attachment(w, container, &at))) {
+	while ((ep = next_container_attachment(w, container, &cursor))) {
 		if (!is_attachment_on_path(w, ep))
 			continue;
 		if (strcmp(ep->network, network) == 0)
@@ -162,18 +163,18 @@ static bool blame_missing_part(struct why *w, const char *container, bool on_pat
 	AUTO(cache_clear) struct cache c = { 0 };
 
 	(void)container_find_attachments(w->env, container, &c, NULL);
-	for (size_t i = 0; i < c.n; i++) {
+	for (size_t i = 0; i < c.count; i++) {
 		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
 		const char *network = c.entries[i].network;
 
 		if (on_path_only && is_network_off_path(w, container, network))
 			continue;
 		attachment_gaps_find(w->env, &w->store, &c.entries[i], &gaps);
-		if (gaps.part)
-			return why_blame(w, gaps.cause, container, gaps.part, network,
+		if (gaps.missing_part)
+			return why_blame(w, gaps.cause, container, gaps.missing_part, network,
 					 gaps.caution);
 		if (is_closed_for_probe(w, &gaps.inside))
-			return why_blame(w, CAUSE_CONTAINER_CLOSED, container, gaps.reopening,
+			return why_blame(w, CAUSE_CONTAINER_CLOSED, container, gaps.reopening_text,
 					 network);
 	}
 
@@ -191,7 +192,7 @@ static bool is_unanswered_datagram(const struct why *w)
 	const struct packet *p = &w->packet;
 
 	return w->proto == IPPROTO_UDP && w->server.netns < 0 && p->reply == PACKET_SILENT &&
-	       !p->drop.found && (*p->out || !why_probe_was_seen_in(p, w->self));
+	       !p->drop.found && (*p->oifname || !why_probe_was_seen_in(p, w->host_netns));
 }
 
 /* Whether the client has sent the probe straight to the LAN, past this host's rules and routes. */
@@ -199,8 +200,8 @@ static bool has_bypassed_host(struct why *w)
 {
 	struct link link;
 
-	return !why_probe_was_seen_in(&w->packet, w->self) && find_client_egress_link(w, &link) &&
-	       link.flags & IFF_RUNNING &&
+	return !why_probe_was_seen_in(&w->packet, w->host_netns) &&
+	       find_client_egress_link(w, &link) && link.flags & IFF_RUNNING &&
 	       (strcmp(link.kind, "macvlan") == 0 || strcmp(link.kind, "ipvlan") == 0);
 }
 
@@ -210,8 +211,8 @@ static bool diagnose_incomplete_endpoints(struct why *w)
 	const struct packet *p = &w->packet;
 
 	/* It was forwarded and masqueraded, and no reply has come in: whatever is missing did not stop it. */
-	if (w->server.netns < 0 && !w->is_service && !p->tunneled && *p->out && !*p->reply_in &&
-	    !ip_equal(&p->last_from, &p->from))
+	if (w->server.netns < 0 && !w->is_service && !p->is_tunneled && *p->oifname &&
+	    !*p->reply_iifname && !ip_equal(&p->post_nat_src, &p->src))
 		return false;
 	if (is_unanswered_datagram(w) && has_bypassed_host(w))
 		return false;
@@ -226,13 +227,14 @@ static bool diagnose_client_vpn(struct why *w)
 {
 	const struct inventory_endpoint *ep;
 	struct link link;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	/* Without an attachment the interface may be that of slirp4netns or pasta. */
-	if (!w->client.is_container || !(ep = next_container_attachment(w, w->client.name, &at)) ||
+	if (!w->client.is_container ||
+	    !(ep = next_container_attachment(w, w->client.name, &cursor)) ||
 	    !find_client_egress_link(w, &link) || link.flags & IFF_LOOPBACK)
 		return false;
-	for (; ep; ep = next_container_attachment(w, w->client.name, &at))
+	for (; ep; ep = next_container_attachment(w, w->client.name, &cursor))
 		if (strcmp(inventory_get_ifname(ep), link.name) == 0)
 			return false;
 
@@ -261,7 +263,7 @@ static bool explain_unanswered_arp(struct why *w)
 /* The engine writes the masquerade rules of its own networks. */
 static bool explain_not_masqueraded(struct why *w, bool host_gets_reply)
 {
-	const char *from = cause_arg_ip(&w->packet.from);
+	const char *from = cause_arg_ip(&w->packet.src);
 	const char *engine = next_container_attachment(w, w->client.name, &(size_t){ 0 })
 				     ? "heddle"
 				     : why_get_container_engine(w, &w->client);
@@ -277,8 +279,8 @@ static bool diagnose_forwarding_disabled(struct why *w)
 {
 	const bool v6 = w->ip.family == AF_INET6;
 
-	return w->server.netns < 0 && w->client.is_container && !*w->packet.out &&
-	       why_probe_was_seen_in(&w->packet, w->self) &&
+	return w->server.netns < 0 && w->client.is_container && !*w->packet.oifname &&
+	       why_probe_was_seen_in(&w->packet, w->host_netns) &&
 	       sysctl_equals("0", v6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward") &&
 	       why_blame(w, CAUSE_FORWARDS_NOTHING,
 			 v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
@@ -291,11 +293,12 @@ static bool diagnose_misrouted_reply(struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int index;
 
-	return w->client.is_container && *p->reply_out && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	       (index = route_find_connected_link(nl, &p->from, NULL)) > 0 &&
-	       index != (int)if_nametoindex(p->reply_out) &&
-	       why_blame(w, CAUSE_ANSWER_ASTRAY, p->reply_out, cause_arg_ip(&p->from),
-			 p->from.family == AF_INET6 ? "-6" : "-4");
+	return w->client.is_container && *p->reply_oifname &&
+	       nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       (index = route_find_connected_link(nl, &p->src, NULL)) > 0 &&
+	       index != (int)if_nametoindex(p->reply_oifname) &&
+	       why_blame(w, CAUSE_ANSWER_ASTRAY, p->reply_oifname, cause_arg_ip(&p->src),
+			 p->src.family == AF_INET6 ? "-6" : "-4");
 }
 
 enum host_trial { HOST_NOT_TRIED, HOST_NO_REPLY, HOST_GETS_REPLY };
@@ -303,15 +306,15 @@ enum host_trial { HOST_NOT_TRIED, HOST_NO_REPLY, HOST_GETS_REPLY };
 /* The same SYN as a container's, but from this host, for comparison. */
 static enum host_trial send_probe_from_host(const struct why *w, struct packet *ret)
 {
-	*ret = (struct packet){ .to = w->ip,
-				.port = w->port,
+	*ret = (struct packet){ .dst = w->ip,
+				.dport = w->port,
 				.proto = w->proto,
-				.ms = ANSWER_MS,
-				.namespaces = { w->self },
+				.timeout_ms = ANSWER_MS,
+				.namespaces = { w->host_netns },
 				.n_namespaces = 1 };
 	/* No reply proves nothing for UDP, and an ordinary user may not send as root. */
 	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->keep_on_host ||
-	    w->hide_rules || why_send_probe(ret, NULL) < 0 || !*ret->out || ret->drop.found)
+	    w->hide_rules || why_send_probe(ret, NULL) < 0 || !*ret->oifname || ret->drop.found)
 		return HOST_NOT_TRIED;
 
 	return ret->reply == PACKET_ACCEPTED || ret->reply == PACKET_REFUSED ? HOST_GETS_REPLY
@@ -321,7 +324,7 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 /* Whether the probe's target is another machine, to which this host has routed it. */
 static bool has_left_host(const struct why *w)
 {
-	return w->server.netns < 0 && (!w->client.is_container || *w->packet.out);
+	return w->server.netns < 0 && (!w->client.is_container || *w->packet.oifname);
 }
 
 /* The target is on-link, but does not answer ARP or neighbour discovery. */
@@ -332,11 +335,11 @@ static bool diagnose_absent_machine(struct why *w)
 	struct dad_probe job = { .mac = link.mac, .addrs = &w->ip, .n_addrs = 1 };
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		job.index = route_find_connected_link(nl, &w->ip, NULL);
+		job.ifindex = route_find_connected_link(nl, &w->ip, NULL);
 
 	/* A more specific route may hide the interface that has the machine. */
-	return job.index > 0 && !w->is_service && !w->to_host &&
-	       link_get_by_index(nl, job.index, &link, NULL) == 0 && !(link.flags & IFF_NOARP) &&
+	return job.ifindex > 0 && !w->is_service && !w->is_target_this_host &&
+	       link_get_by_index(nl, job.ifindex, &link, NULL) == 0 && !(link.flags & IFF_NOARP) &&
 	       dad_probe_run(&job, NULL) == 0 &&
 	       (diagnose_wrong_egress(w) || explain_unanswered_arp(w));
 }
@@ -346,35 +349,37 @@ static bool diagnose_loss_beyond_host(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct packet own;
-	const enum host_trial trial = send_probe_from_host(w, &own);
+	struct packet host_probe;
+	const enum host_trial trial = send_probe_from_host(w, &host_probe);
 
-	if (trial == HOST_GETS_REPLY && strcmp(own.out, p->out) != 0)
-		return why_blame(w, CAUSE_POLICY_ROUTED, p->out, own.out,
-				 w->ip.family == AF_INET6 ? "-6" : "-4", cause_arg_ip(&p->from));
+	if (trial == HOST_GETS_REPLY && strcmp(host_probe.oifname, p->oifname) != 0)
+		return why_blame(w, CAUSE_POLICY_ROUTED, p->oifname, host_probe.oifname,
+				 w->ip.family == AF_INET6 ? "-6" : "-4", cause_arg_ip(&p->src));
 	if (diagnose_wrong_egress(w))
 		return true;
 	if (!w->client.is_container)
 		return false;
 	/* If the target ignores this host, too, masquerading would not help. */
-	if (ip_equal(&p->last_from, &p->from))
+	if (ip_equal(&p->post_nat_src, &p->src))
 		return trial != HOST_NO_REPLY &&
 		       explain_not_masqueraded(w, trial == HOST_GETS_REPLY);
 
 	return nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	       route_is_local_address(nl, &p->last_from, NULL) == 0 && diagnose_snat(w);
+	       route_is_local_address(nl, &p->post_nat_src, NULL) == 0 && diagnose_snat(w);
 }
 
 static bool explain_silent_machine(struct why *w)
 {
 	return w->proto == IPPROTO_TCP &&
-	       why_blame(w, CAUSE_MACHINE_SILENT, *w->packet.out ? ", via " : "", w->packet.out);
+	       why_blame(w, CAUSE_MACHINE_SILENT, *w->packet.oifname ? ", via " : "",
+			 w->packet.oifname);
 }
 
 /* Another program's DNAT, unless it publishes a local container's port. */
 static bool diagnose_foreign_dnat(struct why *w)
 {
-	return !(w->published && w->server.is_container) && diagnose_dnat(w, CAUSE_LED_AWAY);
+	return !(w->is_published_port && w->server.is_container) &&
+	       diagnose_dnat(w, CAUSE_LED_AWAY);
 }
 
 /* A drop that shows only in counters, or in the netdev and bridge families. */
@@ -393,26 +398,27 @@ static bool diagnose_target_on_other_node(struct why *w)
 static bool is_address_unreachable(const struct packet *p)
 {
 	return p->icmp.code ==
-	       (p->to.family == AF_INET ? ICMP_HOST_UNREACH : ICMP6_DST_UNREACH_ADDR);
+	       (p->dst.family == AF_INET ? ICMP_HOST_UNREACH : ICMP6_DST_UNREACH_ADDR);
 }
 
 static bool is_time_exceeded(const struct packet *p)
 {
-	return p->icmp.type == (p->to.family == AF_INET ? ICMP_TIME_EXCEEDED : ICMP6_TIME_EXCEEDED);
+	return p->icmp.type ==
+	       (p->dst.family == AF_INET ? ICMP_TIME_EXCEEDED : ICMP6_TIME_EXCEEDED);
 }
 
 static bool explain_icmp_error(struct why *w)
 {
 	const struct packet *p = &w->packet;
-	const char *by = cause_arg_ip(&p->icmp.by);
+	const char *sender = cause_arg_ip(&p->icmp.sender);
 
 	if (is_time_exceeded(p))
-		return why_blame(w, CAUSE_TTL, by);
+		return why_blame(w, CAUSE_TTL, sender);
 	if (is_address_unreachable(p))
-		return why_blame(w, CAUSE_ROUTER_FINDS_NONE, by);
+		return why_blame(w, CAUSE_ROUTER_FINDS_NONE, sender);
 
 	return why_blame(w, p->icmp.code == 0 ? CAUSE_ROUTER_KNOWS_NO_WAY : CAUSE_ROUTER_REFUSES,
-			 by);
+			 sender);
 }
 
 static bool diagnose_untracked_port(struct why *w)
@@ -423,7 +429,7 @@ static bool diagnose_untracked_port(struct why *w)
 /* A TCP reset from a server that is known to listen has another cause. */
 static bool diagnose_closed_port(struct why *w)
 {
-	return (w->server.netns < 0 || w->packet.reply == PACKET_REPORTED) &&
+	return (w->server.netns < 0 || w->packet.reply == PACKET_ICMP_ERROR) &&
 	       why_blame(w, w->is_service ? CAUSE_TASKS_REFUSE : CAUSE_MACHINE_REFUSES,
 			 cause_arg_int(w->dnat_port));
 }
@@ -483,25 +489,25 @@ static const struct explanation {
 static unsigned int find_symptoms(const struct why *w)
 {
 	const struct packet *p = &w->packet;
-	const uint8_t no_port = p->to.family == AF_INET ? ICMP_PORT_UNREACH
-							: ICMP6_DST_UNREACH_NOPORT;
+	const uint8_t no_port = p->dst.family == AF_INET ? ICMP_PORT_UNREACH
+							 : ICMP6_DST_UNREACH_NOPORT;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	bool is_of_host;
 
-	if (p->reply == PACKET_UNSENT && p->error != EPERM)
+	if (p->reply == PACKET_UNSENT && p->send_errno != EPERM)
 		return UNSENT;
 	if (p->drop.found)
 		return DROPPED;
-	if (p->reply != PACKET_REFUSED && p->reply != PACKET_REPORTED)
+	if (p->reply != PACKET_REFUSED && p->reply != PACKET_ICMP_ERROR)
 		return SILENT | (has_left_host(w) ? SILENT_BEYOND : 0);
 	if (p->reply == PACKET_REFUSED ||
-	    (ip_equal(&p->icmp.by, &p->to) && p->icmp.code == no_port))
+	    (ip_equal(&p->icmp.sender, &p->dst) && p->icmp.code == no_port))
 		return REFUSED | (w->server.netns >= 0 ? REFUSED_HERE : 0);
 	if (is_time_exceeded(p))
 		return ICMP_ERROR;
 	is_of_host = nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-		     route_is_local_address(nl, &p->icmp.by, NULL) > 0;
-	if (is_address_unreachable(p) && (is_of_host || ip_equal(&p->icmp.by, &p->from)))
+		     route_is_local_address(nl, &p->icmp.sender, NULL) > 0;
+	if (is_address_unreachable(p) && (is_of_host || ip_equal(&p->icmp.sender, &p->src)))
 		return UNRESOLVED | (is_of_host ? ICMP_OF_HOST : 0);
 
 	return ICMP_ERROR | (is_of_host ? ICMP_OF_HOST : 0);
@@ -512,7 +518,7 @@ static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 {
 	AUTO_FREE char *cause = xstrdup(w->cause), *fix = xstrdup(w->fix);
 	const enum fix_kind kind = w->fix_kind;
-	const char *out = w->packet.out;
+	const char *out = w->packet.oifname;
 
 	(void)why_blame(w, CAUSE_UDP_UNANSWERED, *out ? "this host" : w->client.name,
 			*out ? " via " : "", out,
@@ -520,7 +526,7 @@ static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 						: "most UDP servers do not answer an empty one");
 	if (has_suspicion)
 		(void)why_blame_as(w, kind, CAUSE_UDP_SUSPICION, fix, w->cause, cause);
-	w->end = WHY_UNKNOWN;
+	w->outcome = WHY_UNKNOWN;
 
 	return true;
 }
@@ -550,9 +556,9 @@ static bool diagnose_leg(struct why *w)
 	struct err e;
 
 	why_prepare_probe(w);
-	p->forges_reply = w->proto == IPPROTO_UDP && p->ends_here;
-	p->failure = why_send_probe(p, &e);
-	if (p->failure < 0)
+	p->forges_reply = w->proto == IPPROTO_UDP && p->is_target_local;
+	p->trace_error = why_send_probe(p, &e);
+	if (p->trace_error < 0)
 		return why_set_cause_unknown(w, e.msg);
 	if (p->reply != PACKET_ACCEPTED && p->reply != PACKET_DELIVERED)
 		return explain_failed_probe(w);
@@ -564,7 +570,7 @@ static bool diagnose_leg(struct why *w)
 	if (!w->outside.bypasses_host)
 		note_source_blocklist(w);
 	note_asymmetric_routing(w);
-	w->end = WHY_CONNECTS;
+	w->outcome = WHY_CONNECTS;
 
 	return true;
 }
@@ -574,12 +580,12 @@ bool diagnose_with_probe(struct why *w)
 	struct why leg = why_get_last_leg(w);
 
 	(void)diagnose_leg(w);
-	if (w->end != WHY_CONNECTS || !why_is_relayed(w))
+	if (w->outcome != WHY_CONNECTS || !why_is_relayed(w))
 		return true;
 	(void)diagnose_leg(&leg);
-	if (leg.end != WHY_CONNECTS)
+	if (leg.outcome != WHY_CONNECTS)
 		(void)why_blame_as(w, leg.fix_kind, CAUSE_BEHIND_RELAY, leg.fix, leg.cause);
-	w->end = leg.end;
+	w->outcome = leg.outcome;
 
 	return true;
 }

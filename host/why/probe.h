@@ -17,10 +17,10 @@ struct why;
 #define ANSWER_MS  1000 /* timeout for the reply */
 #define ANSWER6_MS 2500 /* allows a second solicitation, after DAD on a new bridge */
 
-#define PACKET_NAMESPACES 3
-#define PACKET_DEVICES	  2
-#define PACKET_PASSED	  16 /* the first ones are kept */
-#define PACKET_CHAINS	  32 /* likewise */
+#define PACKET_NAMESPACES    3
+#define PACKET_DEVICES	     2
+#define PACKET_MATCHED_RULES 16 /* the first ones are kept */
+#define PACKET_CHAINS	     32 /* likewise */
 
 #define TRACE_WAIT_MS 300 /* time to trace a probe that expects no reply */
 
@@ -30,64 +30,65 @@ struct why;
 
 enum packet_reply {
 	PACKET_SILENT,
-	PACKET_ACCEPTED,  /* SYN-ACK */
-	PACKET_REFUSED,	  /* RST */
-	PACKET_REPORTED,  /* by ICMP: @icmp */
-	PACKET_UNSENT,	  /* @error is why */
-	PACKET_DELIVERED, /* a UDP or contained probe that no rule dropped */
+	PACKET_ACCEPTED,   /* SYN-ACK */
+	PACKET_REFUSED,	   /* RST */
+	PACKET_ICMP_ERROR, /* by ICMP: @icmp */
+	PACKET_UNSENT,	   /* @error is why */
+	PACKET_DELIVERED,  /* a UDP or contained probe that no rule dropped */
 };
 
 struct packet {
 	/* Input, set by the caller. */
-	struct ip_addr to;
-	uint16_t port;
-	uint16_t own_port;     /* source port, even if in use; 0: a free one */
-	struct ip_addr own_ip; /* source address; unset: chosen by routing */
-	uint8_t proto;	       /* IPPROTO_TCP, IPPROTO_UDP */
-	size_t data;	       /* payload bytes */
-	unsigned int ms;       /* timeout for the reply */
+	struct ip_addr dst;
+	uint16_t dport;
+	uint16_t fixed_sport;	  /* source port, even if in use; 0: a free one */
+	struct ip_addr fixed_src; /* source address; unset: chosen by routing */
+	uint8_t proto;		  /* IPPROTO_TCP, IPPROTO_UDP */
+	size_t payload_len;	  /* payload bytes */
+	unsigned int timeout_ms;  /* timeout for the reply */
 	/* The network namespaces to trace it in: the sender's, this host's, the target's. */
 	int namespaces[PACKET_NAMESPACES];
 	size_t n_namespaces;
-	bool ends_here;	       /* the target is in the last namespace */
-	bool ends_at_sender;   /* with @ends_here: it is in the first one instead */
-	bool starts_on_host;   /* the first namespace is this host's, although another follows */
-	bool forges_reply;     /* answer a datagram that arrives, and trace that reply too */
-	bool keep_on_host;     /* drop the probe before it leaves this host */
-	bool simulated_sender; /* simulated sender: drop the reply before it leaves this host */
+	bool is_target_local;	  /* the target is in the last namespace */
+	bool ends_at_sender;	  /* with @is_target_local: it is in the first one instead */
+	bool starts_on_host;	  /* the first namespace is this host's, although another follows */
+	bool forges_reply;	  /* answer a datagram that arrives, and trace that reply too */
+	bool keep_on_host;	  /* drop the probe before it leaves this host */
+	bool is_sender_simulated; /* simulated sender: drop the reply before it leaves this host */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
 	char devices[PACKET_DEVICES][IFNAMSIZ];
 	/* Called once tracing is set up, before the probe is sent; may be NULL. */
-	void (*ready)(void *ctx, const struct trace_packet *p);
+	void (*on_ready)(void *ctx, const struct trace_packet *p);
 	void *ctx;
 
-	int failure; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
+	int trace_error; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
 	/* Output of why_send_probe(). */
 	enum packet_reply reply;
 	bool has_arrived; /* the datagram reached its target, even if the forged reply was lost */
-	int error;
-	struct ip_addr from;
-	uint16_t from_port;
+	int send_errno;
+	struct ip_addr src;
+	uint16_t sport;
 	unsigned int mtu; /* of the sender's route */
 	struct {
 		uint8_t type, code;
-		struct ip_addr by;
+		struct ip_addr sender;
 	} icmp;
 	struct trace_drop drop; /* its namespace is an index into the array above */
-	struct trace_drop passed[PACKET_PASSED]; /* host rules that matched without dropping */
-	size_t n_passed;
+	struct trace_drop
+		matched_rules[PACKET_MATCHED_RULES]; /* host rules that matched without dropping */
+	size_t n_matched_rules;
 	struct trace_drop chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
 	size_t n_chains;
-	bool seen[PACKET_NAMESPACES];
+	bool seen_in_netns[PACKET_NAMESPACES];
 	/* Addresses after NAT, as last traced in the host's namespace. */
-	struct ip_addr last_from, last_to;
-	uint16_t last_port;	  /* destination port */
-	uint16_t tunnel_port;	  /* this host's VXLAN port */
-	bool tunneled;		  /* this host encapsulated it in VXLAN */
-	char out[IFNAMSIZ];	  /* egress interface; "": it did not leave */
-	char reply_in[IFNAMSIZ];  /* ingress interface of the reply; "": no reply */
-	char reply_out[IFNAMSIZ]; /* egress interface of the reply; "": none */
-	int reply_ifindex;	  /* the same, as an index */
+	struct ip_addr post_nat_src, post_nat_dst;
+	uint16_t post_nat_dport;      /* destination port */
+	uint16_t tunnel_port;	      /* this host's VXLAN port */
+	bool is_tunneled;	      /* this host encapsulated it in VXLAN */
+	char oifname[IFNAMSIZ];	      /* egress interface; "": it did not leave */
+	char reply_iifname[IFNAMSIZ]; /* ingress interface of the reply; "": no reply */
+	char reply_oifname[IFNAMSIZ]; /* egress interface of the reply; "": none */
+	int reply_ifindex;	      /* the same, as an index */
 	double reply_ms;
 };
 
@@ -122,8 +123,8 @@ int why_find_source_address(const struct ip_addr *to, uint16_t port, struct ip_a
 int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e);
 void simulated_host_destroy(struct why *w);
 struct ip_addr simulated_host_ip(uint8_t family); /* a documentation address */
-/* Another address in the subnet of @own; simulated_host_ip() if the subnet has no room. */
-struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *own);
+/* Another address in the subnet of @host_ip; simulated_host_ip() if the subnet has no room. */
+struct ip_addr pick_lan_neighbour_ip(const struct ip_addr *host_ip);
 
 void why_release_namespaces(struct why *w);
 

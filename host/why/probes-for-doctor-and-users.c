@@ -32,18 +32,20 @@ static int init_container_probe(const struct host_paths *env, const struct store
 	*ret = (struct why){ .env = env,
 			     .store = *store,
 			     .inventory = *inventory,
-			     .from = from->name,
+			     .client_arg = from->name,
 			     .port = TRIAL_PORT,
 			     .dnat_port = TRIAL_PORT,
 			     .proto = IPPROTO_TCP,
 			     .client = { .netns = -1, .is_container = true },
 			     .server = { .name = "the outside", .netns = -1 } };
 	snprintf(ret->client.name, sizeof(ret->client.name), "%s", from->name);
-	ret->self = netns_open_self(e);
-	if (ret->self >= 0)
+	ret->host_netns = netns_open_self(e);
+	if (ret->host_netns >= 0)
 		ret->client.netns = netns_open(from->netns, e);
 
-	return ret->self < 0 ? ret->self : ret->client.netns < 0 ? ret->client.netns : 0;
+	return ret->host_netns < 0     ? ret->host_netns
+	       : ret->client.netns < 0 ? ret->client.netns
+				       : 0;
 }
 
 int why_probe_egress(const struct host_paths *env, const struct store *store,
@@ -51,7 +53,7 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 		     const struct inventory_endpoint *from, const struct allow_flow *to,
 		     struct why *ret, struct err *e)
 {
-	struct ip_addr own;
+	struct ip_addr host_ip;
 	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
@@ -63,7 +65,7 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 	ret->proto = to->protocol;
 	ret->keep_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
-	if (why_find_source_address(&ret->ip, TRIAL_PORT, &own, NULL) < 0 &&
+	if (why_find_source_address(&ret->ip, TRIAL_PORT, &host_ip, NULL) < 0 &&
 	    (r = simulated_host_create(ret, &ret->ip, e)) < 0)
 		return r;
 	(void)(diagnose_client_links(ret) || diagnose_with_probe(ret));
@@ -105,13 +107,14 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 			 .server.netns = -1,
 			 .from_outside = true,
 			 .keep_on_host = true };
-	struct ip_addr own;
-	int r = w.self = netns_open_self(e);
+	struct ip_addr host_ip;
+	int r = w.host_netns = netns_open_self(e);
 
 	if (r < 0)
 		return r;
-	w.outside.ip = why_find_host_address(&w, to->family, &own) && !find_network_by_ip(&w, &own)
-			       ? pick_lan_neighbour_ip(&own)
+	w.outside.ip = why_find_host_address(&w, to->family, &host_ip) &&
+				       !find_network_by_ip(&w, &host_ip)
+			       ? pick_lan_neighbour_ip(&host_ip)
 			       : simulated_host_ip(to->family);
 	r = simulated_host_create(&w, &w.outside.ip, e);
 	if (r < 0)
@@ -120,7 +123,7 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 	why_prepare_probe(&w);
 	r = why_send_probe(&w.packet, e);
 
-	return r < 0 ? r : w.packet.reply == PACKET_DELIVERED && *w.packet.out;
+	return r < 0 ? r : w.packet.reply == PACKET_DELIVERED && *w.packet.oifname;
 }
 
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,
@@ -129,26 +132,27 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e)
 {
-	const struct why asked = *query;
+	const struct why saved_query = *query;
 	int r = init_container_probe(env, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
 	inventory_clear_containers(); /* it may have another user's containers */
 	ret->hide_rules = true;
-	ret->target = asked.target;
-	ret->ip = ret->dnat_ip = asked.ip;
-	ret->port = ret->dnat_port = asked.port;
-	ret->proto = asked.proto;
-	snprintf(ret->host, sizeof(ret->host), "%s", asked.host);
-	snprintf(ret->server.name, sizeof(ret->server.name), "%.127s", to ? to->name : asked.host);
+	ret->target_arg = saved_query.target_arg;
+	ret->ip = ret->dnat_ip = saved_query.ip;
+	ret->port = ret->dnat_port = saved_query.port;
+	ret->proto = saved_query.proto;
+	snprintf(ret->target_host, sizeof(ret->target_host), "%s", saved_query.target_host);
+	snprintf(ret->server.name, sizeof(ret->server.name), "%.127s",
+		 to ? to->name : saved_query.target_host);
 	ret->server.is_container = to;
 	ret->server.netns = to ? netns_open(to->netns, NULL) : -1;
 	if (!diagnose_client_links(ret) && !diagnose_target_listener(ret) &&
 	    !diagnose_with_probe(ret))
-		ret->end = WHY_UNKNOWN;
+		ret->outcome = WHY_UNKNOWN;
 	/* An address of the client's own network that no container has. */
-	for (size_t i = 0; ret->end == WHY_UNKNOWN && !to && i < from->n_ips; i++)
+	for (size_t i = 0; ret->outcome == WHY_UNKNOWN && !to && i < from->n_ips; i++)
 		if (ip_net_contains(&from->ips[i], &ret->ip))
 			(void)why_blame(ret, CAUSE_NOTHING_THERE, from->network);
 

@@ -45,7 +45,7 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
  * why_probe_user_connection() - whether a container of an ordinary user reaches a target
  * @inventory:	the user's containers alone: all others are machines like any other
  * @to:		of @inventory; NULL: the target is none of them
- * @query:	with ip, port, proto, host and target
+ * @query:	with ip, port, proto, target_host and target_arg
  * @ret:	as why_probe_egress(); it may be @query
  */
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,

@@ -15,29 +15,29 @@
 #include "host/why/why.h"
 #include "lib/names/host-names.h"
 
-/* Whether @whole, which matches @net, means it.  Only the host's server takes "-" for "_". */
-static bool means_network(const struct why *w, const char *whole, const struct network *net)
+/* Whether @fqdn, which matches @net, means it.  Only the host's server takes "-" for "_". */
+static bool means_network(const struct why *w, const char *fqdn, const struct network *net)
 {
 	bool has_rival = w->client.is_container;
 
-	for (size_t i = 0; i < w->store.n; i++)
-		has_rival |= host_names_is_rival(whole, net->name, w->store.networks[i].name);
+	for (size_t i = 0; i < w->store.n_networks; i++)
+		has_rival |= host_names_is_rival(fqdn, net->name, w->store.networks[i].name);
 
-	return !has_rival || host_names_is_exact(whole, net->name);
+	return !has_rival || host_names_is_exact(fqdn, net->name);
 }
 
 /* Return: the network with the longest name that fits, or NULL.  @name: what precedes it */
-static const struct network *split_name(const struct why *w, const char *whole,
+static const struct network *split_name(const struct why *w, const char *fqdn,
 					char name[DNS_NAME_SIZE])
 {
 	const struct network *found = NULL;
 	char rest[DNS_NAME_SIZE];
 
-	(void)host_names_split(whole, NULL, name);
-	for (const struct network *net = w->store.networks; net < w->store.networks + w->store.n;
-	     net++) {
-		if (!host_names_split(whole, net->name, rest) || !*rest ||
-		    strlen(rest) >= strlen(name) || !means_network(w, whole, net))
+	(void)host_names_split(fqdn, NULL, name);
+	for (const struct network *net = w->store.networks;
+	     net < w->store.networks + w->store.n_networks; net++) {
+		if (!host_names_split(fqdn, net->name, rest) || !*rest ||
+		    strlen(rest) >= strlen(name) || !means_network(w, fqdn, net))
 			continue;
 		found = net;
 		memcpy(name, rest, sizeof(rest));
@@ -64,12 +64,12 @@ int qualified_name_query_server(int netns, const char *name)
 
 static bool explain_on_host(struct why *w, const char *name, const struct network *net)
 {
-	const struct inventory_item *c;
+	const struct inventory_container *c;
 	int code;
 
 	if (!net)
 		return why_blame(w, CAUSE_NAME_WITHOUT_NETWORK);
-	code = qualified_name_query_server(w->self, w->host);
+	code = qualified_name_query_server(w->host_netns, w->target_host);
 	if (code == DNS_OK)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
 	if (!net->dns)
@@ -84,16 +84,16 @@ static bool explain_on_host(struct why *w, const char *name, const struct networ
 
 bool diagnose_qualified_name(struct why *w)
 {
-	const struct inventory_item *client;
-	char whole[DNS_NAME_SIZE], name[DNS_NAME_SIZE];
-	const size_t len = strlen(w->host);
+	const struct inventory_container *client;
+	char fqdn[DNS_NAME_SIZE], name[DNS_NAME_SIZE];
+	const size_t len = strlen(w->target_host);
 	const struct network *net;
 
-	snprintf(whole, sizeof(whole), "%.*s", (int)(len - (len > 0 && w->host[len - 1] == '.')),
-		 w->host);
-	if (!host_names_is_in_domain(whole))
+	snprintf(fqdn, sizeof(fqdn), "%.*s",
+		 (int)(len - (len > 0 && w->target_host[len - 1] == '.')), w->target_host);
+	if (!host_names_is_in_domain(fqdn))
 		return false;
-	net = split_name(w, whole, name);
+	net = split_name(w, fqdn, name);
 	if (!w->client.is_container)
 		return explain_on_host(w, name, net);
 	client = why_get_client_container(w);
@@ -101,7 +101,7 @@ bool diagnose_qualified_name(struct why *w)
 		return why_blame(w, CAUSE_NAME_OF_OTHER_NETWORK, net->name);
 	if (!inventory_find_container(w, name, client) && !why_service_exists(w, name))
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
-	snprintf(w->host, sizeof(w->host), "%s", name);
+	snprintf(w->target_host, sizeof(w->target_host), "%s", name);
 
 	return false;
 }

@@ -8,8 +8,8 @@
 struct why;
 
 /*
- * w->host does not resolve.  Return: whether a cause is known.  If not, and the client is a
- * container, w->host may have been shortened to the name of a container or service.
+ * w->target_host does not resolve.  Return: whether a cause is known.  If not, and the client is a
+ * container, w->target_host may have been shortened to the name of a container or service.
  */
 bool diagnose_qualified_name(struct why *w);
 

@@ -47,16 +47,16 @@ static bool parse_port(const char *text, struct why *w)
  */
 int why_parse_target(struct why *w, struct err *e)
 {
-	AUTO_FREE char *text = xstrdup(w->target);
-	char *host = text, *scheme = strstr(text, "://"), *at, *end, *port;
+	AUTO_FREE char *text = xstrdup(w->target_arg);
+	char *host = text, *scheme = strstr(text, "://"), *at_sign, *end, *port;
 
 	w->proto = IPPROTO_TCP;
 	if (scheme) {
 		*scheme = '\0';
 		host = scheme + strlen("://");
 		host[strcspn(host, "/?#")] = '\0';
-		at = strrchr(host, '@');
-		host = at ? at + 1 : host;
+		at_sign = strrchr(host, '@');
+		host = at_sign ? at_sign + 1 : host;
 		(void)parse_port(text, w);
 	}
 	end = strrchr(host, '/');
@@ -66,7 +66,7 @@ int why_parse_target(struct why *w, struct err *e)
 		w->proto = IPPROTO_UDP;
 	else if (end && end[1] && strcmp(end, "/tcp") != 0)
 		return err_msg(e, EINVAL, "%s: the port can only be followed by /tcp or /udp",
-			       w->target);
+			       w->target_arg);
 	if (end)
 		*end = '\0';
 	port = strrchr(host, ':');
@@ -76,13 +76,13 @@ int why_parse_target(struct why *w, struct err *e)
 		if (!parse_port(port + 1, w))
 			return err_msg(e, EINVAL,
 				       "%s: a target is NAME:PORT or ADDRESS:PORT, as db:5432",
-				       w->target);
+				       w->target_arg);
 	}
 	if (*host == '[' && host[strlen(host) - 1] == ']') {
 		host[strlen(host) - 1] = '\0';
 		host++;
 	}
-	snprintf(w->host, sizeof(w->host), "%s", host);
+	snprintf(w->target_host, sizeof(w->target_host), "%s", host);
 
 	return 0;
 }
@@ -90,7 +90,7 @@ int why_parse_target(struct why *w, struct err *e)
 /* Return: whether @ret is a container.  An ordinary user can read only the engines' answers. */
 static bool find_client(const struct why *w, struct found_container *ret)
 {
-	struct container_query query = { .ref = w->from };
+	struct container_query query = { .ref = w->client_arg };
 	int r = container_find(w->env, &query, ret, NULL);
 
 	if (r == -EACCES) {
@@ -105,9 +105,10 @@ static bool find_client(const struct why *w, struct found_container *ret)
 static int open_client_container_netns(struct why *w, struct err *e)
 {
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
-	const struct inventory_endpoint *ep = next_container_attachment(w, w->from, &(size_t){ 0 });
+	const struct inventory_endpoint *ep =
+		next_container_attachment(w, w->client_arg, &(size_t){ 0 });
 	const bool is_found = find_client(w, &found);
-	const struct inventory_item *remote;
+	const struct inventory_container *remote;
 	const char *similar;
 	int r;
 
@@ -120,23 +121,24 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	    (r = why_open_client_container(w, is_found ? found.id : NULL, e)) != -ENOENT)
 		return r;
 	if (is_found && why_open_netns(&w->client, found.netns.path)) {
-		if (found.attachments.n > 0)
+		if (found.attachments.count > 0)
 			snprintf(w->client.name, sizeof(w->client.name), "%s",
 				 found.owner_name ?: found.name);
 		return 0;
 	}
 	inventory_add_remote_containers(w);
-	remote = inventory_find_container(w, w->from, NULL);
-	if (remote && *remote->node)
-		return err_msg(e, ENOENT, "%s is on node %s: run this command there", w->from,
-			       remote->node);
-	similar = inventory_find_similar_name(w, w->from);
-	if (similar && strcmp(similar, w->from) != 0)
-		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->from, similar);
+	remote = inventory_find_container(w, w->client_arg, NULL);
+	if (remote && *remote->remote_node)
+		return err_msg(e, ENOENT, "%s is on node %s: run this command there", w->client_arg,
+			       remote->remote_node);
+	similar = inventory_find_similar_name(w, w->client_arg);
+	if (similar && strcmp(similar, w->client_arg) != 0)
+		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->client_arg,
+			    similar);
 	else
 		r = err_msg(e, ENOENT,
 			    "No such container: %s (there are also \"host\" and \"outside\")",
-			    w->from);
+			    w->client_arg);
 	engine_add_silence_details(e);
 
 	return r;
@@ -147,9 +149,9 @@ static int open_query_client(struct why *w, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip;
-	const bool is_ip = ip_parse(w->from, &ip) == 0 && nl_open(NETLINK_ROUTE, &nl, e) == 0;
+	const bool is_ip = ip_parse(w->client_arg, &ip) == 0 && nl_open(NETLINK_ROUTE, &nl, e) == 0;
 
-	if (strcmp(w->from, "host") == 0 || strcmp(w->from, "localhost") == 0 ||
+	if (strcmp(w->client_arg, "host") == 0 || strcmp(w->client_arg, "localhost") == 0 ||
 	    (is_ip && route_is_local_address(nl, &ip, NULL) > 0)) {
 		snprintf(w->client.name, sizeof(w->client.name), "this host");
 		w->client.netns = netns_open_self(e);
@@ -157,9 +159,9 @@ static int open_query_client(struct why *w, struct err *e)
 	}
 	if (is_ip && find_container_by_ip(w, &ip, &w->client))
 		return 0;
-	w->from_outside = is_ip || strcmp(w->from, "outside") == 0;
+	w->from_outside = is_ip || strcmp(w->client_arg, "outside") == 0;
 	snprintf(w->client.name, sizeof(w->client.name), "%s",
-		 strcmp(w->from, "outside") == 0 ? "a machine outside" : w->from);
+		 strcmp(w->client_arg, "outside") == 0 ? "a machine outside" : w->client_arg);
 	w->outside.ip = is_ip ? ip : (struct ip_addr){ 0 };
 	w->outside.is_guessed = !is_ip;
 
@@ -170,7 +172,7 @@ static int open_query_client(struct why *w, struct err *e)
 static bool userns_owns_netns(int netns)
 {
 	AUTO_FD int owner = ioctl(netns, NS_GET_USERNS);
-	struct stat its, own;
+	struct stat owner_stat, own_stat;
 
 	/*
 	 * A 64-bit Linux before 6.3 does not answer a 32-bit program.  A raw socket needs a
@@ -182,8 +184,8 @@ static bool userns_owns_netns(int netns)
 		return raw >= 0;
 	}
 
-	return owner >= 0 && fstat(owner, &its) == 0 && stat("/proc/self/ns/user", &own) == 0 &&
-	       its.st_ino == own.st_ino;
+	return owner >= 0 && fstat(owner, &owner_stat) == 0 &&
+	       stat("/proc/self/ns/user", &own_stat) == 0 && owner_stat.st_ino == own_stat.st_ino;
 }
 
 /* The default client: "outside" for a port of this host, otherwise "host". */
@@ -192,9 +194,9 @@ static const char *choose_default_client(const struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip;
 
-	return !*w->host || (ip_parse(w->host, &ip) == 0 && !ip_is_loopback(&ip) &&
-			     nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-			     route_is_local_address(nl, &ip, NULL) > 0)
+	return !*w->target_host || (ip_parse(w->target_host, &ip) == 0 && !ip_is_loopback(&ip) &&
+				    nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+				    route_is_local_address(nl, &ip, NULL) > 0)
 		       ? "outside"
 		       : "host";
 }
@@ -204,24 +206,25 @@ int why_parse_query(struct why *w, struct err *e)
 	int r;
 
 	w->client.netns = w->server.netns = -1;
-	w->self = netns_open_self(e);
-	if (w->self < 0)
-		return w->self;
+	w->host_netns = netns_open_self(e);
+	if (w->host_netns < 0)
+		return w->host_netns;
 	if ((r = why_parse_target(w, e)) < 0 || (r = store_load(w->env, NULL, &w->store, e)) < 0 ||
 	    (r = inventory_load_attachments(w->env, &w->store, &w->inventory, e)) < 0)
 		return r;
-	if (!w->from)
-		w->from = choose_default_client(w);
+	if (!w->client_arg)
+		w->client_arg = choose_default_client(w);
 	r = open_query_client(w, e);
-	if (r < 0 || w->end != WHY_OPEN || !w->client.is_container || userns_owns_netns(w->self))
+	if (r < 0 || w->outcome != WHY_UNDECIDED || !w->client.is_container ||
+	    userns_owns_netns(w->host_netns))
 		return r;
 	if (netns_enter(w->client.netns, NULL) < 0)
 		return err_msg(
 			e, EPERM,
 			"No such container: %s is not one of yours: run heddle why" PHRASE_AS_ROOT,
-			w->from);
-	close(w->self);
-	w->self = netns_open_self(e);
+			w->client_arg);
+	close(w->host_netns);
+	w->host_netns = netns_open_self(e);
 
-	return w->self < 0 ? w->self : 0;
+	return w->host_netns < 0 ? w->host_netns : 0;
 }

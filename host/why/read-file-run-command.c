@@ -21,8 +21,9 @@ char *why_read_file(const char *path, size_t *ret_len)
 
 char *why_run_command(const char *const argv[])
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	return subprocess_run(argv, "", &end, NULL) == 0 && end.status == 0 ? MOVE_PTR(end.output)
-									    : NULL;
+	return subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0
+		       ? MOVE_PTR(result.output)
+		       : NULL;
 }

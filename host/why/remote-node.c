@@ -54,24 +54,25 @@
 struct tunnel_host {
 	const char *network, *bridge;
 	char node[65], mac[MAC_STRLEN]; /* mac: the target's */
-	struct ip_addr ip, own;		/* own: this host's source address towards it */
+	struct ip_addr ip, local_ip;	/* local_ip: this host's source address towards it */
 	bool encrypted;
-	bool no_netd; /* netd of this host does not answer */
-	bool is_free; /* no container on the network has the address */
+	bool is_netd_down;	/* netd of this host does not answer */
+	bool is_address_unused; /* no container on the network has the address */
 };
 
 /* The item of @list whose member @key is @text, or contains it. */
 static const json_t *find_json_object_by_member(const json_t *list, const char *key,
 						const char *text)
 {
-	const json_t *item, *one;
+	const json_t *item, *element;
 	size_t i, k;
 
 	json_array_foreach(list, i, item) {
 		if (strcmp(json_text(item, key), text) == 0)
 			return item;
-		json_array_foreach(json_object_get(item, key), k, one) {
-			if (json_is_string(one) && strcmp(json_string_value(one), text) == 0)
+		json_array_foreach(json_object_get(item, key), k, element) {
+			if (json_is_string(element) &&
+			    strcmp(json_string_value(element), text) == 0)
 				return item;
 		}
 	}
@@ -86,11 +87,11 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 	const struct network *net = NULL;
 	const json_t *endpoint;
 	const char *node;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	*ret = (struct tunnel_host){ .network = NULL };
 	/* The network of the cluster in which the client would find the target. */
-	while (!ret->network && (ep = next_container_attachment(w, w->client.name, &at)))
+	while (!ret->network && (ep = next_container_attachment(w, w->client.name, &cursor)))
 		if (store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
 		    net->scope == NETWORK_SWARM && network_find_subnet(net, &w->dnat_ip))
 			ret->network = net->name;
@@ -98,16 +99,16 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 		return false;
 	ret->bridge = net->link;
 	ret->encrypted = driver_options_get(net).encrypted;
-	ret->no_netd = netd_request_send(w->env, "network.inspect",
-					 json_pack("{s:s}", "name", ret->network), NETD_REQUEST_MS,
-					 &response, NULL) < 0;
-	if (ret->no_netd)
+	ret->is_netd_down = netd_request_send(w->env, "network.inspect",
+					      json_pack("{s:s}", "name", ret->network),
+					      NETD_REQUEST_MS, &response, NULL) < 0;
+	if (ret->is_netd_down)
 		return false;
 	endpoint = find_json_object_by_member(json_object_get(response, "endpoints"), "ips",
 					      cause_arg_ip(&w->dnat_ip));
 	node = json_text(endpoint, "node");
 	snprintf(ret->mac, sizeof(ret->mac), "%s", json_text(endpoint, "mac"));
-	ret->is_free = !*node;
+	ret->is_address_unused = !*node;
 	if (!*node ||
 	    ip_parse(json_text(find_json_object_by_member(json_object_get(response, "peers"),
 							  "name", node),
@@ -115,13 +116,14 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 		     &ret->ip) < 0)
 		return false;
 	snprintf(ret->node, sizeof(ret->node), "%s", node);
-	(void)why_find_source_address(&ret->ip, DISCARD_PORT, &ret->own, NULL);
+	(void)why_find_source_address(&ret->ip, DISCARD_PORT, &ret->local_ip, NULL);
 
 	return true;
 }
 
-/* Explains an indirect path to @host. @cut: only if no path works at all. */
-static bool diagnose_path_to_node(const struct why *w, const char *host, bool cut, struct why *ret)
+/* Explains an indirect path to @host. @only_if_unreachable: only if no path works at all. */
+static bool diagnose_path_to_node(const struct why *w, const char *host, bool only_if_unreachable,
+				  struct why *ret)
 {
 	struct path_view v;
 	const json_t *node;
@@ -129,8 +131,8 @@ static bool diagnose_path_to_node(const struct why *w, const char *host, bool cu
 
 	*ret = (struct why){ .env = w->env };
 	if (node_paths_load(w->env, &v)) {
-		node = find_json_object_by_member(json_object_get(v.list, "nodes"), "name", host);
-		found = node && (!cut || node_has_no_path(node)) &&
+		node = find_json_object_by_member(json_object_get(v.paths, "nodes"), "name", host);
+		found = node && (!only_if_unreachable || node_has_no_path(node)) &&
 			diagnose_indirect_path(&v, node, ret);
 	}
 	node_paths_clear(&v);
@@ -156,7 +158,7 @@ void note_indirect_path(struct why *w)
 /* Has netd probe the node, and waits for the result.  Return: of path.check, owned by the caller; or NULL. */
 static json_t *check_path(const struct why *w, const char *name)
 {
-	const int64_t until = clock_ms() + PATH_CHECK_MS;
+	const int64_t deadline_ms = clock_ms() + PATH_CHECK_MS;
 
 	for (bool start = true;; start = false) {
 		json_t *check = NULL;
@@ -164,7 +166,7 @@ static json_t *check_path(const struct why *w, const char *name)
 		(void)netd_request_send(w->env, "path.check",
 					json_pack("{s:s, s:b}", "node", name, "start", start),
 					NETD_REQUEST_MS, &check, NULL);
-		if (!json_is_true(json_object_get(check, "pending")) || clock_ms() >= until)
+		if (!json_is_true(json_object_get(check, "pending")) || clock_ms() >= deadline_ms)
 			return check;
 		json_decref(check);
 		nanosleep(&(struct timespec){ .tv_nsec = 50 * 1000 * 1000 }, NULL);
@@ -195,9 +197,9 @@ static bool diagnose_network_path_fault(struct why *w, const struct tunnel_host 
 }
 
 /* Return the container with the target's address if its node is dead, or NULL. */
-static const struct inventory_item *find_target_on_dead_node(const struct why *w)
+static const struct inventory_container *find_target_on_dead_node(const struct why *w)
 {
-	const struct inventory_item *c;
+	const struct inventory_container *c;
 
 	inventory_add_remote_containers(w);
 	c = inventory_get_container_by_ip(w, &w->dnat_ip);
@@ -214,25 +216,26 @@ static bool diagnose_vxlan_filter(struct why *w)
 {
 	const struct trace_drop *d = &w->packet.drop;
 	AUTO_JSON json_t *check = NULL;
-	AUTO_FREE char *ways = NULL;
+	AUTO_FREE char *interfaces_text = NULL;
 	struct tunnel_host host;
 
-	if (!d->tunnel || !find_target_node(w, &host)) {
-		const struct inventory_item *c = d->tunnel ? find_target_on_dead_node(w) : NULL;
+	if (!d->in_tunnel || !find_target_node(w, &host)) {
+		const struct inventory_container *c = d->in_tunnel ? find_target_on_dead_node(w)
+								   : NULL;
 
-		return (c && diagnose_path_fault(w, c->node)) ||
+		return (c && diagnose_path_fault(w, c->remote_node)) ||
 		       why_blame(w, CAUSE_VXLAN_FILTER_OTHER, d->chain);
 	}
 	if (diagnose_path_fault(w, host.node))
 		return true;
 	check = check_path(w, host.node);
 	if (json_object_get(check, "in"))
-		ways = xasprintf(
+		interfaces_text = xasprintf(
 			": that node's packets arrive on %s, and the route to it leaves by %s",
 			json_text(check, "in"), json_text(check, "out"));
 
 	return why_blame(w, CAUSE_VXLAN_FILTER, d->local_origin ? "to" : "from", host.node,
-			 cause_arg_ip(&host.ip), ways ?: "");
+			 cause_arg_ip(&host.ip), interfaces_text ?: "");
 }
 
 /* ---- rules that drop VXLAN, on either host --------------------------------- */
@@ -244,8 +247,8 @@ static char *suggest_tunnel_rule(const struct trace_drop *d, const struct ip_add
 	const struct suggested_rule rule = { .chain = d,
 					     .family = peer->family,
 					     .is_local_source = d->local_origin,
-					     .from = d->local_origin ? NULL : cause_arg_ip(peer),
-					     .to = d->local_origin ? cause_arg_ip(peer) : NULL,
+					     .saddr = d->local_origin ? NULL : cause_arg_ip(peer),
+					     .daddr = d->local_origin ? cause_arg_ip(peer) : NULL,
 					     .proto = IPPROTO_UDP,
 					     .dport = port,
 					     .last_dport = last_port };
@@ -267,30 +270,30 @@ bool diagnose_dropped_vxlan(struct why *w)
 	fix = suggest_tunnel_rule(d, &host.ip, w->packet.tunnel_port, 0);
 
 	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->local_origin ? " to " : " from ",
-			 host.node, d->policy ? " (default policy)" : "", d->chain, d->table);
+			 host.node, d->by_policy ? " (default policy)" : "", d->chain, d->table);
 }
 
 static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
 {
-	const struct suggested_rule rule = { .chain = d, .inside = "" };
+	const struct suggested_rule rule = { .chain = d, .exec_prefix = "" };
 
-	return suggest_connection_rule(w, rule, d->policy);
+	return suggest_connection_rule(w, rule, d->by_policy);
 }
 
-static bool parse_remote_drop_report(const json_t *seen, struct trace_drop *ret)
+static bool parse_remote_drop_report(const json_t *report, struct trace_drop *ret)
 {
 	const char *family = NULL, *table = NULL, *chain = NULL;
-	int policy, answer, tunnel, made_here;
+	int policy, is_reply, tunnel, local_origin;
 
-	if (json_unpack((json_t *)seen, "{s:{s:s, s:s, s:s, s:b, s:b, s:b, s:b}}", "drop", "family",
-			&family, "table", &table, "chain", &chain, "policy", &policy, "answer",
-			&answer, "tunnel", &tunnel, "madeHere", &made_here) < 0)
+	if (json_unpack((json_t *)report, "{s:{s:s, s:s, s:s, s:b, s:b, s:b, s:b}}", "drop",
+			"family", &family, "table", &table, "chain", &chain, "policy", &policy,
+			"answer", &is_reply, "tunnel", &tunnel, "madeHere", &local_origin) < 0)
 		return false;
 	*ret = (struct trace_drop){ .found = true,
-				    .policy = policy,
-				    .is_reply = answer,
-				    .tunnel = tunnel,
-				    .local_origin = made_here };
+				    .by_policy = policy,
+				    .is_reply = is_reply,
+				    .in_tunnel = tunnel,
+				    .local_origin = local_origin };
 	snprintf(ret->table, sizeof(ret->table), "%s", table);
 	snprintf(ret->chain, sizeof(ret->chain), "%s", chain);
 	while (ret->family < NFPROTO_NUMPROTO && strcmp(nft_family_name(ret->family), family) != 0)
@@ -317,25 +320,25 @@ static uint16_t get_wireguard_port(const struct why *w)
 static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_host *host,
 				    uint16_t port, struct trace_drop *ret)
 {
-	struct why peer = { .self = w->self };
-	struct packet p = { .to = host->ip,
-			    .port = port,
+	struct why peer = { .host_netns = w->host_netns };
+	struct packet p = { .dst = host->ip,
+			    .dport = port,
 			    .proto = IPPROTO_UDP,
-			    .ms = TRACE_WAIT_MS,
-			    .namespaces = { w->self },
+			    .timeout_ms = TRACE_WAIT_MS,
+			    .namespaces = { w->host_netns },
 			    .n_namespaces = 1,
 			    .keep_on_host = true };
 	bool dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 
 	if (!dropped && simulated_host_create(&peer, &host->ip, NULL) == 0) {
-		p = (struct packet){ .to = host->own,
-				     .port = port,
+		p = (struct packet){ .dst = host->local_ip,
+				     .dport = port,
 				     .proto = IPPROTO_UDP,
-				     .ms = TRACE_WAIT_MS,
-				     .namespaces = { peer.outside.netns, w->self },
+				     .timeout_ms = TRACE_WAIT_MS,
+				     .namespaces = { peer.outside.netns, w->host_netns },
 				     .n_namespaces = 2,
-				     .ends_here = true,
-				     .simulated_sender = true };
+				     .is_target_local = true,
+				     .is_sender_simulated = true };
 		dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 	}
 	simulated_host_destroy(&peer);
@@ -354,16 +357,16 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 	bool listens = false;
 
 	for (unsigned int port = first; port <= first + 1U; port++)
-		listens |= why_find_listeners(w->self, IPPROTO_UDP, (uint16_t)port, &host->own,
-					      &ports, NULL) == 0 &&
-			   ports.any;
+		listens |= why_find_listeners(w->host_netns, IPPROTO_UDP, (uint16_t)port,
+					      &host->local_ip, &ports, NULL) == 0 &&
+			   ports.has_match;
 	if (!host->encrypted || !listens || !is_port_dropped_by_rule(w, host, first, &d))
 		return false;
 	fix = suggest_tunnel_rule(&d, peer, first, first + 1);
 
 	return why_blame(w, CAUSE_WIREGUARD_DROPPED, fix, host->network,
 			 d.local_origin ? "to" : "from", host->node, cause_arg_int(first), d.chain,
-			 d.table, d.policy ? " (default policy)" : "");
+			 d.table, d.by_policy ? " (default policy)" : "");
 }
 
 /* ---- hosts that do not answer ------------------------------------------------------------------------- */
@@ -409,7 +412,7 @@ static bool is_only_netd_silent(struct why *w, const json_t *node)
 {
 	struct ip_addr ip;
 
-	return ip_parse(json_text(node, "ip"), &ip) == 0 && answers_icmp_echo(w->self, &ip) &&
+	return ip_parse(json_text(node, "ip"), &ip) == 0 && answers_icmp_echo(w->host_netns, &ip) &&
 	       why_blame(w, CAUSE_NETD_SILENT_THERE, json_text(node, "name"),
 			 json_text(node, "address"));
 }
@@ -451,7 +454,7 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 {
 	AUTO_FREE char *text = NULL;
 
-	if (!w->packet.tunneled && is_fdb_entry_missing(w, host))
+	if (!w->packet.is_tunneled && is_fdb_entry_missing(w, host))
 		return why_blame(w, CAUSE_ENTRY_WITHOUT_NETD, host->network);
 	text = xasprintf("cannot tell why: %s gets no reply on the network %s, and netd, which "
 			 "knows the other hosts, does not answer",
@@ -465,7 +468,7 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 }
 
 struct remote_trace_call {
-	const struct why *w;
+	const struct why *why;
 	const struct tunnel_host *host;
 	json_t *request, *response;
 };
@@ -483,7 +486,7 @@ static void start_remote_trace(void *ctx, const struct trace_packet *p)
 				   "ipv6", p->family == AF_INET6, "udp", p->proto == IPPROTO_UDP,
 				   "sequence", (json_int_t)ntohl(p->seq), "fromPort",
 				   ntohs(p->sport), "toPort", ntohs(p->dport));
-	(void)netd_request_send(watch->w->env, "packet.watch", json_incref(watch->request),
+	(void)netd_request_send(watch->why->env, "packet.watch", json_incref(watch->request),
 				NETD_REQUEST_MS, &watch->response, NULL);
 }
 
@@ -511,19 +514,19 @@ static bool blame_underlay(struct why *w, const struct tunnel_host *host)
 	const uint16_t wireguard = get_wireguard_port(w);
 	AUTO_JSON json_t *check = check_path(w, host->node);
 	const char *route = json_text(check, "route");
-	AUTO_FREE char *by = *route ? xasprintf(" (%s)", route) : NULL;
+	AUTO_FREE char *route_text = *route ? xasprintf(" (%s)", route) : NULL;
 
 	return why_blame(w, host->encrypted ? CAUSE_WIREGUARD_LOST : CAUSE_TUNNEL_LOST, host->node,
-			 cause_arg_ip(&host->ip), host->network, cause_arg_ip(&host->own),
+			 cause_arg_ip(&host->ip), host->network, cause_arg_ip(&host->local_ip),
 			 cause_arg_target(&host->ip), cause_arg_int(wireguard),
-			 cause_arg_int(wireguard + 1), by ?: "");
+			 cause_arg_int(wireguard + 1), route_text ?: "");
 }
 
 /* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 				  const json_t *response)
 {
-	const char *seen = json_text(response, "seen"), *const ip = cause_arg_ip(&host->ip);
+	const char *last_stage = json_text(response, "seen"), *const ip = cause_arg_ip(&host->ip);
 	AUTO_FREE char *fix = NULL;
 	struct trace_drop d;
 
@@ -533,27 +536,28 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 
 		if (is_dropped_by_vxlan_filter(&d))
 			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
-		fix = d.tunnel ? suggest_tunnel_rule(&d, &host->own, w->packet.tunnel_port, 0)
-			       : suggest_remote_rule(w, &d);
+		fix = d.in_tunnel
+			      ? suggest_tunnel_rule(&d, &host->local_ip, w->packet.tunnel_port, 0)
+			      : suggest_remote_rule(w, &d);
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
-				 d.tunnel     ? packets
+				 d.in_tunnel  ? packets
 				 : d.is_reply ? "the reply"
 					      : "the packet",
-				 d.chain, d.table, d.policy ? " (default policy)" : "");
+				 d.chain, d.table, d.by_policy ? " (default policy)" : "");
 	}
 	if (explain_local_wireguard_loss(w, host))
 		return true;
-	if (!*seen || strcmp(seen, "nowhere") == 0)
+	if (!*last_stage || strcmp(last_stage, "nowhere") == 0)
 		return diagnose_network_path_fault(w, host) ||
-		       (w->packet.tunneled
+		       (w->packet.is_tunneled
 				? diagnose_checksum_offload(w, host) || blame_underlay(w, host)
 				: report_probe_progress(w));
-	if (strcmp(seen, "tunnel") == 0)
+	if (strcmp(last_stage, "tunnel") == 0)
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
-	if (strcmp(seen, "delivered") == 0 && w->proto == IPPROTO_UDP) {
+	if (strcmp(last_stage, "delivered") == 0 && w->proto == IPPROTO_UDP) {
 		w->packet.reply = PACKET_DELIVERED;
-		w->end = WHY_CONNECTS;
+		w->outcome = WHY_CONNECTS;
 		return true;
 	}
 
@@ -580,11 +584,11 @@ static bool is_running_but_unreachable(const struct why *w, const char *name)
 /* The remote netd does not respond. */
 static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *host)
 {
-	struct packet p = { .to = host->ip,
-			    .port = w->packet.tunnel_port,
+	struct packet p = { .dst = host->ip,
+			    .dport = w->packet.tunnel_port,
 			    .proto = IPPROTO_TCP,
-			    .ms = NODE_TIMEOUT_MS,
-			    .namespaces = { w->self },
+			    .timeout_ms = NODE_TIMEOUT_MS,
+			    .namespaces = { w->host_netns },
 			    .n_namespaces = 1 };
 	const char *const ip = cause_arg_ip(&host->ip);
 
@@ -594,8 +598,8 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 	    (p.reply == PACKET_ACCEPTED || p.reply == PACKET_REFUSED))
 		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, ip,
 				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
-				 cause_arg_ip(&host->own));
-	if (answers_icmp_echo(w->self, &host->ip))
+				 cause_arg_ip(&host->local_ip));
+	if (answers_icmp_echo(w->host_netns, &host->ip))
 		return why_blame(w, CAUSE_NETD_SILENT_THERE, host->node, ip);
 
 	return why_blame(w,
@@ -608,38 +612,39 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host *host)
 {
 	AUTO_JSON json_t *response = NULL;
-	const struct inventory_item *c = find_target_on_dead_node(w);
-	const char *dead, *ip;
+	const struct inventory_container *c = find_target_on_dead_node(w);
+	const char *dead_node, *ip;
 	struct why path;
 
 	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
 				NULL);
-	dead = c ? c->node
-		 : json_text(find_json_object_by_member(json_object_get(response, "nodes"), "state",
-							"dead"),
-			     "name");
-	if (*dead && diagnose_path_to_node(w, dead, true, &path))
+	dead_node = c ? c->remote_node
+		      : json_text(find_json_object_by_member(json_object_get(response, "nodes"),
+							     "state", "dead"),
+				  "name");
+	if (*dead_node && diagnose_path_to_node(w, dead_node, true, &path))
 		return why_blame_as(w, path.fix_kind, CAUSE_NODE_CUT_OFF, path.fix,
 				    cause_arg_ip(&w->dnat_ip), path.cause);
 	if (c)
-		return diagnose_dead_node(w, dead);
+		return diagnose_dead_node(w, dead_node);
 	ip = cause_arg_ip(&w->dnat_ip);
 
-	return *dead ? why_blame(w, CAUSE_NODE_DEAD, ip, dead, host->network)
-		     : why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
+	return *dead_node ? why_blame(w, CAUSE_NODE_DEAD, ip, dead_node, host->network)
+			  : why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
 }
 
 bool diagnose_remote_target(struct why *w, unsigned int bytes)
 {
 	struct tunnel_host host;
-	struct remote_trace_call watch = { .w = w, .host = &host };
-	AUTO_JSON json_t *seen = NULL;
+	struct remote_trace_call watch = { .why = w, .host = &host };
+	AUTO_JSON json_t *report = NULL;
 	struct why path;
 
 	if (!find_target_node(w, &host))
-		return host.no_netd ? !w->hide_rules && explain_loss_without_netd(w, &host)
-				    : host.is_free && diagnose_unassigned_address(w, &host);
-	if (bytes == 0 && !w->packet.tunneled && is_fdb_entry_missing(w, &host))
+		return host.is_netd_down
+			       ? !w->hide_rules && explain_loss_without_netd(w, &host)
+			       : host.is_address_unused && diagnose_unassigned_address(w, &host);
+	if (bytes == 0 && !w->packet.is_tunneled && is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
 	if (diagnose_path_to_node(w, host.node, true, &path))
 		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, host.node,
@@ -649,15 +654,16 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 				 host.node, cause_arg_ip(&host.ip));
 
 	/* The first packet.watch starts the remote trace; the second fetches its result. */
-	w->packet.ms = TRACE_WAIT_MS;
-	w->packet.ready = start_remote_trace;
+	w->packet.timeout_ms = TRACE_WAIT_MS;
+	w->packet.on_ready = start_remote_trace;
 	w->packet.ctx = &watch;
 	if (why_send_probe(&w->packet, NULL) == 0 && watch.response)
 		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.request),
-					NETD_REQUEST_MS, &seen, NULL);
-	w->packet.ready = NULL;
+					NETD_REQUEST_MS, &report, NULL);
+	w->packet.on_ready = NULL;
 	json_decref(watch.request);
 	json_decref(watch.response);
 
-	return seen ? diagnose_remote_trace(w, &host, seen) : diagnose_unresponsive_node(w, &host);
+	return report ? diagnose_remote_trace(w, &host, report)
+		      : diagnose_unresponsive_node(w, &host);
 }

@@ -15,7 +15,7 @@ struct why;
 bool diagnose_remote_target(struct why *w, unsigned int bytes);
 /* The connection works: notes why the path to the target's node is not direct, if it is not. */
 void note_indirect_path(struct why *w);
-/* w->host is a container of @node, which the cluster has declared dead. */
+/* w->target_host is a container of @node, which the cluster has declared dead. */
 bool diagnose_dead_node(struct why *w, const char *node);
 /* Whether @d is a rule of netd's VXLAN filter, in which no exception may be suggested. */
 bool is_dropped_by_vxlan_filter(const struct trace_drop *d);

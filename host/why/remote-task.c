@@ -14,23 +14,23 @@
 bool diagnose_silent_remote_task(struct why *w)
 {
 	const char *service = strchr(w->server.name, ' '); /* "service NAME" */
-	const char *to = cause_arg_ip(&w->dnat_ip);
-	AUTO_JSON json_t *whole = NULL;
+	const char *task_ip = cause_arg_ip(&w->dnat_ip);
+	AUTO_JSON json_t *details = NULL;
 	const json_t *task, *ip;
 	size_t i, k;
 
-	if (!w->is_service || !service || !is_heddle_ifname(w->packet.out))
+	if (!w->is_service || !service || !is_heddle_ifname(w->packet.oifname))
 		return false;
 	(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", service + 1),
-				NETD_REQUEST_MS, &whole, NULL);
-	json_array_foreach(json_object_get(whole, "tasks"), i, task)
+				NETD_REQUEST_MS, &details, NULL);
+	json_array_foreach(json_object_get(details, "tasks"), i, task)
 		json_array_foreach(json_object_get(task, "ips"), k, ip)
-			if (json_is_string(ip) && strcmp(json_string_value(ip), to) == 0)
+			if (json_is_string(ip) && strcmp(json_string_value(ip), task_ip) == 0)
 				return why_blame(w,
 						 json_object_get(task, "path")
 							 ? CAUSE_REMOTE_TASK_UNREACHABLE
 							 : CAUSE_REMOTE_TASK_SILENT,
-						 json_text(task, "node"), to,
+						 json_text(task, "node"), task_ip,
 						 json_text(task, "path"));
 
 	return false;

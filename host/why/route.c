@@ -37,23 +37,24 @@ static bool find_link_on_target_subnet(const struct why *w, bool down, struct li
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	bool near = false;
+	bool found_on_subnet = false;
 	struct link link;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
 
 	ret->index = 0;
-	for (size_t i = 0; i < all.n; i++) {
-		const bool is_near = ip_net_contains(&all.list[i].net, &w->ip);
+	for (size_t i = 0; i < all.count; i++) {
+		const bool is_on_subnet = ip_net_contains(&all.list[i].net, &w->ip);
 
-		if ((!is_near && (near || !down)) || all.list[i].net.addr.family != w->ip.family ||
+		if ((!is_on_subnet && (found_on_subnet || !down)) ||
+		    all.list[i].net.addr.family != w->ip.family ||
 		    link_get_by_index(nl, all.list[i].index, &link, NULL) < 0 ||
 		    down == !!(link.flags & IFF_UP) ||
-		    (near && strcmp(link.name, w->packet.out) != 0))
+		    (found_on_subnet && strcmp(link.name, w->packet.oifname) != 0))
 			continue;
 		*ret = link;
-		near = is_near;
+		found_on_subnet = is_on_subnet;
 	}
 
 	return ret->index > 0;
@@ -62,14 +63,14 @@ static bool find_link_on_target_subnet(const struct why *w, bool down, struct li
 /* A host that forwards ignores the advertisements of routers, unless accept_ra is 2. */
 static bool diagnose_accept_ra(struct why *w)
 {
-	const struct ip_net global = { { .family = AF_INET6, .b = { 0x20 } }, 3 };
+	const struct ip_net global = { { .family = AF_INET6, .bytes = { 0x20 } }, 3 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	char name[IFNAMSIZ];
 
 	if (ip_net_contains(&global, &w->ip) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (ip_net_contains(&global, &all.list[i].net.addr) &&
 		    if_indextoname((unsigned int)all.list[i].index, name) &&
 		    sysctl_equals("1", "net/ipv6/conf/%s/accept_ra", name) &&
@@ -92,25 +93,25 @@ bool diagnose_wrong_egress(struct why *w)
 {
 	struct link link;
 
-	return *w->packet.out && !(w->is_service && is_heddle_ifname(w->packet.out)) &&
+	return *w->packet.oifname && !(w->is_service && is_heddle_ifname(w->packet.oifname)) &&
 	       find_link_on_target_subnet(w, false, &link) &&
-	       strcmp(link.name, w->packet.out) != 0 &&
-	       why_blame(w, CAUSE_ASTRAY, link.name, w->packet.out);
+	       strcmp(link.name, w->packet.oifname) != 0 &&
+	       why_blame(w, CAUSE_ASTRAY, link.name, w->packet.oifname);
 }
 
 static bool diagnose_ipsec_block(struct why *w)
 {
 	static const char *const argv[] = { "ip", "xfrm", "policy", NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char from[IP_NET_STRLEN] = "", to[IP_NET_STRLEN] = "", *line, *rest;
 	struct ip_net source, target;
 
-	(void)subprocess_run(argv, "", &end, NULL);
-	for (rest = end.output; rest && (line = strsep(&rest, "\n"));)
+	(void)subprocess_run(argv, "", &result, NULL);
+	for (rest = result.output; rest && (line = strsep(&rest, "\n"));)
 		if (sscanf(line, "src %49s dst %49s", from, to) != 2 &&
 		    strstr(line, " action block") && ip_net_parse(from, &source) == 0 &&
-		    ip_net_parse(to, &target) == 0 && ip_net_contains(&source, &w->packet.from) &&
-		    ip_net_contains(&target, &w->packet.to))
+		    ip_net_parse(to, &target) == 0 && ip_net_contains(&source, &w->packet.src) &&
+		    ip_net_contains(&target, &w->packet.dst))
 			return why_blame(w, CAUSE_IPSEC);
 
 	return false;
@@ -128,24 +129,24 @@ bool diagnose_forwarding_route(struct why *w)
 	char device[IFNAMSIZ];
 	int index, r;
 
-	if (!why_probe_was_seen_in(p, w->self) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+	if (!why_probe_was_seen_in(p, w->host_netns) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
-	index = route_find_connected_link(nl, &p->from, NULL);
+	index = route_find_connected_link(nl, &p->src, NULL);
 	if (index <= 0 || !if_indextoname((unsigned int)index, device))
 		return false;
-	r = route_lookup_input(nl, index, &p->from, &p->to, NULL);
+	r = route_lookup_input(nl, index, &p->src, &p->dst, NULL);
 	if (r == -EHOSTUNREACH && sysctl_equals("0", "net/%s/conf/%s/forwarding", family, device))
 		return why_blame(w, CAUSE_LINK_FORWARDS_NOTHING, device, family);
 	if (r == -ENETUNREACH)
 		return diagnose_missing_host_route(w);
 	/* -EXDEV can also mean rp_filter, which is diagnosed by its counter. */
 	if (r != -EACCES && r != -EHOSTUNREACH &&
-	    (r != -EXDEV || route_find_connected_link(nl, &p->to, NULL) != -EINVAL))
+	    (r != -EXDEV || route_find_connected_link(nl, &p->dst, NULL) != -EINVAL))
 		return diagnose_ipsec_block(w);
 
 	/* A prohibit, unreachable or blackhole route, or a routing rule of that type. */
 	return route_find_connected_link(nl, &w->ip, NULL) > 0
-		       ? why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->from), option)
+		       ? why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option)
 		       : why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO,
 				   r == -EACCES		? "prohibit"
 				   : r == -EHOSTUNREACH ? "unreachable"
@@ -174,10 +175,10 @@ struct route find_matching_route(struct nl *nl, const struct ip_addr *from,
 
 /*
  * Reports a route or rule that takes the container's address @ip away from its bridge.
- * @traced: the interface to which a packet for it was routed; 0: look the route up
+ * @traced_oif: the interface to which a packet for it was routed; 0: look the route up
  */
 static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct ip_addr *ip,
-				    int traced)
+				    int traced_oif)
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, ip);
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
@@ -188,21 +189,21 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 	struct link bridge;
 	struct rule rule;
 	bool has_route;
-	int taken;
+	int actual_oif;
 
 	/* A bridge that is down or gone has no route, and takes none. */
 	if (!subnet || link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0 ||
 	    !(bridge.flags & IFF_UP))
 		return false;
 	found = find_matching_route(nl, NULL, ip);
-	taken = traced ?: found.index;
-	if (taken == bridge.index || !if_indextoname((unsigned int)taken, other))
+	actual_oif = traced_oif ?: found.index;
+	if (actual_oif == bridge.index || !if_indextoname((unsigned int)actual_oif, other))
 		return false;
 	has_route = route_exists(nl,
 				 &(struct route){ .dst = subnet->subnet, .index = bridge.index },
 				 NULL) > 0;
 	(void)ip_net_str(&subnet->subnet, prefix);
-	if (route_find_connected_link(nl, ip, NULL) == taken) {
+	if (route_find_connected_link(nl, ip, NULL) == actual_oif) {
 		/* host-access has an interface of its own. */
 		if (!network_is_bridge(net))
 			return false;
@@ -211,9 +212,9 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 					 bridge.name, cause_arg_ip(&subnet->gateway), ep->name);
 	}
 	/* This host has no route to some networks on purpose. */
-	if (!has_route && (!traced || w->packet.drop.found))
+	if (!has_route && (!traced_oif || w->packet.drop.found))
 		return false;
-	if (!has_route || (found.index == taken && found.table == RT_TABLE_MAIN))
+	if (!has_route || (found.index == actual_oif && found.table == RT_TABLE_MAIN))
 		return why_blame(w, CAUSE_ROUTE_PAST, other, bridge.name, cause_arg_ip(ip),
 				 ep->name);
 	if (network_is_bridge(net) && ep->origin != ORIGIN_OTHER &&
@@ -233,8 +234,8 @@ static int find_traced_egress(const struct why *w, struct nl *nl)
 	struct link link;
 
 	/* The output hook shows the interface from before DNAT, and the bridge family shows a port. */
-	if (!*p->out || !ip_equal(&p->last_to, &w->dnat_ip) ||
-	    (p->drop.found && p->drop.local_origin) || link_get(nl, p->out, &link, NULL) < 0 ||
+	if (!*p->oifname || !ip_equal(&p->post_nat_dst, &w->dnat_ip) ||
+	    (p->drop.found && p->drop.local_origin) || link_get(nl, p->oifname, &link, NULL) < 0 ||
 	    link.flags & IFF_LOOPBACK)
 		return 0;
 
@@ -246,8 +247,9 @@ static bool is_target_on_client_network(const struct why *w)
 {
 	const struct network *net = find_network_by_ip(w, &w->ip);
 
-	return net && !w->published && w->client.is_container &&
-	       !netns_same(w->server.netns, w->self) && network_find_subnet(net, &w->packet.from);
+	return net && !w->is_published_port && w->client.is_container &&
+	       !netns_same(w->server.netns, w->host_netns) &&
+	       network_find_subnet(net, &w->packet.src);
 }
 
 bool diagnose_route_conflict(struct why *w)
@@ -255,7 +257,7 @@ bool diagnose_route_conflict(struct why *w)
 	const struct packet *p = &w->packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	if ((!p->starts_on_host && !why_probe_was_seen_in(p, w->self)) ||
+	if ((!p->starts_on_host && !why_probe_was_seen_in(p, w->host_netns)) ||
 	    is_target_on_client_network(w) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	if ((p->ends_at_sender || !why_probe_was_seen_in(p, w->server.netns)) &&
@@ -263,12 +265,12 @@ bool diagnose_route_conflict(struct why *w)
 		return true;
 
 	/* Any response proves the route back. */
-	return p->reply == PACKET_SILENT && blame_route_past_bridge(w, nl, &p->from, 0);
+	return p->reply == PACKET_SILENT && blame_route_past_bridge(w, nl, &p->src, 0);
 }
 
 bool diagnose_diverted_source(struct why *w)
 {
-	const struct ip_addr *source = w->packet.drop.is_reply ? &w->dnat_ip : &w->packet.from;
+	const struct ip_addr *source = w->packet.drop.is_reply ? &w->dnat_ip : &w->packet.src;
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, source);
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
 	const struct network_subnet *subnet = net && net->link ? network_find_subnet(net, source)
@@ -302,53 +304,54 @@ bool diagnose_missing_dnat(struct why *w)
 	const struct network *net;
 	char buf[IFNAMSIZ];
 
-	if (!w->published || !ep || store_find_network(&w->store, ep->network, &net, NULL) < 0 ||
-	    !net->link)
+	if (!w->is_published_port || !ep ||
+	    store_find_network(&w->store, ep->network, &net, NULL) < 0 || !net->link)
 		return false;
 	if (ip_is_loopback(&w->ip) &&
 	    sysctl_equals("0", "net/ipv4/conf/%s/route_localnet", network_gateway_ifname(net, buf)))
 		return why_blame(w, CAUSE_PORT_NOT_AT_LOOPBACK, network_gateway_ifname(net, buf));
 
-	return ip_equal(&w->packet.last_to, &w->ip) && why_blame(w, CAUSE_PORT_NOT_LED);
+	return ip_equal(&w->packet.post_nat_dst, &w->ip) && why_blame(w, CAUSE_PORT_NOT_LED);
 }
 
 struct source_lookup {
-	const struct ip_addr *to;
+	const struct ip_addr *dst;
 	struct ip_addr *ret;
 };
 
 static int lookup_source_address(void *data, struct err *)
 {
-	const struct source_lookup *own = data;
+	const struct source_lookup *lookup = data;
 
-	return why_find_source_address(own->to, 9, own->ret, NULL) == 0;
+	return why_find_source_address(lookup->dst, 9, lookup->ret, NULL) == 0;
 }
 
 bool find_client_egress_link(const struct why *w, struct link *ret)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct ip_addr own;
+	struct ip_addr source_ip;
 	int index;
 
 	return netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       netns_run_inside(w->client.netns, lookup_source_address,
-				&(struct source_lookup){ &w->ip, &own }, NULL) > 0 &&
-	       (index = route_lookup_oif(nl, &own, &w->ip, NULL)) > 0 &&
+				&(struct source_lookup){ &w->ip, &source_ip }, NULL) > 0 &&
+	       (index = route_lookup_oif(nl, &source_ip, &w->ip, NULL)) > 0 &&
 	       link_get_by_index(nl, index, ret, NULL) == 0;
 }
 
 bool diagnose_udp_reply_source(struct why *w)
 {
-	struct ip_addr own;
-	struct source_lookup ask = { &w->packet.from, &own };
+	struct ip_addr source_ip;
+	struct source_lookup lookup = { &w->packet.src, &source_ip };
 	struct port_listeners p;
 
-	return w->proto == IPPROTO_UDP && w->server.is_container && !w->published &&
+	return w->proto == IPPROTO_UDP && w->server.is_container && !w->is_published_port &&
 	       !ip_is_loopback(&w->ip) &&
 	       why_find_listeners(w->server.netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
-	       !p.exact &&
-	       netns_run_inside(w->server.netns, lookup_source_address, &ask, NULL) > 0 &&
-	       !ip_equal(&own, &w->ip) && why_blame(w, CAUSE_ANSWERS_ELSEWHERE, cause_arg_ip(&own));
+	       !p.has_exact_match &&
+	       netns_run_inside(w->server.netns, lookup_source_address, &lookup, NULL) > 0 &&
+	       !ip_equal(&source_ip, &w->ip) &&
+	       why_blame(w, CAUSE_ANSWERS_ELSEWHERE, cause_arg_ip(&source_ip));
 }
 
 static int match_default_route(const struct route *route, void *family)
@@ -371,24 +374,24 @@ static int keep_main_default_route(const struct route *route, void *data)
 
 bool find_uplink_address(uint8_t family, struct ip_addr *ret)
 {
-	const struct ip_addr far = simulated_host_ip(family);
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	const struct ip_addr outside_ip = simulated_host_ip(family);
+	AUTO(addr_list_clear) struct addr_list uplink_addrs = { 0 };
 	struct route uplink = { .dst.addr.family = family };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	int taken;
+	int actual_oif;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    (taken = route_lookup_oif(nl, NULL, &far, NULL)) <= 0)
+	    (actual_oif = route_lookup_oif(nl, NULL, &outside_ip, NULL)) <= 0)
 		return false;
-	(void)route_each_on_link(nl, taken, keep_main_default_route, &uplink, NULL);
+	(void)route_each_on_link(nl, actual_oif, keep_main_default_route, &uplink, NULL);
 	if (uplink.index || route_each(nl, family, keep_main_default_route, &uplink, NULL) < 0 ||
 	    !uplink.index)
 		return false;
-	(void)addr_list_all(nl, uplink.index, &own, NULL);
-	for (size_t i = 0; i < own.n; i++)
-		if (own.list[i].net.addr.family == family &&
-		    own.list[i].scope == RT_SCOPE_UNIVERSE) {
-			*ret = own.list[i].net.addr;
+	(void)addr_list_all(nl, uplink.index, &uplink_addrs, NULL);
+	for (size_t i = 0; i < uplink_addrs.count; i++)
+		if (uplink_addrs.list[i].net.addr.family == family &&
+		    uplink_addrs.list[i].scope == RT_SCOPE_UNIVERSE) {
+			*ret = uplink_addrs.list[i].net.addr;
 			return true;
 		}
 
@@ -398,7 +401,7 @@ bool find_uplink_address(uint8_t family, struct ip_addr *ret)
 /* Sends a real probe, because firewall marks may select the reply's route. */
 void note_asymmetric_routing(struct why *w)
 {
-	struct why far = *w;
+	struct why remote = *w;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link;
 
@@ -410,22 +413,24 @@ void note_asymmetric_routing(struct why *w)
 	    !find_link_on_target_subnet(w, false, &link) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_each_on_link(nl, link.index, match_default_route, &w->ip.family, NULL) != -EEXIST)
 		return;
-	far.outside = (typeof(far.outside)){ .ip = simulated_host_ip(w->ip.family),
-					     .in_ifindex = link.index };
-	(void)ip_next(&far.outside.ip); /* simulated_host_ip() itself gets a route of its own */
-	if (simulated_host_create(&far, &far.outside.ip, NULL) == 0) {
-		far.client.netns = far.outside.netns;
-		why_prepare_probe(&far);
-		far.packet.forges_reply = w->packet.forges_reply;
-		(void)why_send_probe(&far.packet, NULL);
-		if (*far.packet.reply_out && strcmp(far.packet.reply_out, link.name) != 0)
-			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name, far.packet.reply_out);
-		else if (far.packet.reply == PACKET_SILENT && !far.packet.drop.found &&
-			 route_lookup_input(nl, link.index, &far.outside.ip, &w->dnat_ip, NULL) ==
-				 -EXDEV)
+	remote.outside = (typeof(remote.outside)){ .ip = simulated_host_ip(w->ip.family),
+						   .in_ifindex = link.index };
+	(void)ip_next(&remote.outside.ip); /* simulated_host_ip() itself gets a route of its own */
+	if (simulated_host_create(&remote, &remote.outside.ip, NULL) == 0) {
+		remote.client.netns = remote.outside.netns;
+		why_prepare_probe(&remote);
+		remote.packet.forges_reply = w->packet.forges_reply;
+		(void)why_send_probe(&remote.packet, NULL);
+		if (*remote.packet.reply_oifname &&
+		    strcmp(remote.packet.reply_oifname, link.name) != 0)
+			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name,
+					remote.packet.reply_oifname);
+		else if (remote.packet.reply == PACKET_SILENT && !remote.packet.drop.found &&
+			 route_lookup_input(nl, link.index, &remote.outside.ip, &w->dnat_ip,
+					    NULL) == -EXDEV)
 			(void)why_blame(w, CAUSE_FAR_FILTERED, link.name);
 	}
-	simulated_host_destroy(&far);
+	simulated_host_destroy(&remote);
 }
 
 /* The kernel does not deliver between a macvlan and its parent interface. */
@@ -433,7 +438,7 @@ bool diagnose_macvlan_to_host(struct why *w)
 {
 	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
 	struct link link, parent;
-	struct ip_addr own;
+	struct ip_addr source_ip;
 	int index;
 
 	/* A macvlan on the host, such as heddle-shim, is reachable. */
@@ -445,9 +450,9 @@ bool diagnose_macvlan_to_host(struct why *w)
 	       (strcmp(link.kind, "macvlan") == 0 || strcmp(link.kind, "ipvlan") == 0) &&
 	       link_get_by_index(nl, link.peer, &parent, NULL) == 0 &&
 	       netns_run_inside(w->client.netns, lookup_source_address,
-				&(struct source_lookup){ &w->ip, &own }, NULL) > 0 &&
+				&(struct source_lookup){ &w->ip, &source_ip }, NULL) > 0 &&
 	       (diagnose_host_access_from_container(w, &link, parent.name) ||
-		why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&own)));
+		why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&source_ip)));
 }
 
 /* Likewise to a published port, which host-access does not forward. */
@@ -455,8 +460,8 @@ bool diagnose_macvlan_to_port(struct why *w)
 {
 	struct link link;
 
-	return w->published && w->client.is_container && find_client_egress_link(w, &link) &&
-	       diagnose_host_access_port(w, &link);
+	return w->is_published_port && w->client.is_container &&
+	       find_client_egress_link(w, &link) && diagnose_host_access_port(w, &link);
 }
 
 bool find_link_with_address(int netns, const struct ip_addr *ip, struct link *ret)
@@ -466,7 +471,7 @@ bool find_link_with_address(int netns, const struct ip_addr *ip, struct link *re
 
 	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
 		(void)addr_list_all(inside, 0, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (ip_equal(&all.list[i].net.addr, ip))
 			return link_get_by_index(inside, all.list[i].index, ret, NULL) == 0;
 
@@ -478,7 +483,7 @@ static bool is_routed_by_host(const struct why *w)
 {
 	struct link link;
 
-	return netns_same(w->client.netns, w->self) ||
+	return netns_same(w->client.netns, w->host_netns) ||
 	       (w->client.is_container && find_client_egress_link(w, &link) &&
 		strcmp(link.kind, "veth") == 0);
 }
@@ -488,7 +493,7 @@ bool diagnose_host_to_macvlan(struct why *w)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link, parent;
-	struct ip_addr own;
+	struct ip_addr source_ip;
 
 	if (!find_link_with_address(w->server.netns, &w->ip, &link) ||
 	    strcmp(link.kind, "macvlan") != 0 || !is_routed_by_host(w))
@@ -498,11 +503,11 @@ bool diagnose_host_to_macvlan(struct why *w)
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_find_connected_link(nl, &w->ip, NULL) != link.peer ||
 	    link_get_by_index(nl, link.peer, &parent, NULL) < 0 ||
-	    why_find_source_address(&w->ip, 9, &own, NULL) != 0)
+	    why_find_source_address(&w->ip, 9, &source_ip, NULL) != 0)
 		return false;
 	if (if_nametoindex("heddle-shim"))
 		return why_blame(w, CAUSE_MACVLAN_NO_ROUTE, parent.name);
 
 	return diagnose_host_access_to_container(w, &link, parent.name) ||
-	       why_blame(w, CAUSE_MACVLAN_TARGET, parent.name, cause_arg_ip(&own));
+	       why_blame(w, CAUSE_MACVLAN_TARGET, parent.name, cause_arg_ip(&source_ip));
 }

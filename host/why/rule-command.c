@@ -52,123 +52,124 @@ static const char *get_proto_name(const struct suggested_rule *rule)
 	return portmappings_proto_name(rule->proto);
 }
 
-static void write_interface(FILE *to, const char *keyword, const char *name)
+static void write_interface(FILE *out, const char *keyword, const char *name)
 {
 	if (name)
-		fprintf(to, " %s %s", keyword,
+		fprintf(out, " %s %s", keyword,
 			fix_is_safe_nft_name(name) ? name : FIX_UNSAFE_VALUE);
 }
 
-static void write_iptables_command(FILE *to, const struct suggested_rule *rule)
+static void write_iptables_command(FILE *out, const struct suggested_rule *rule)
 {
 	const struct trace_drop *d = rule->chain;
 
-	fputs(d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables", to);
+	fputs(d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables", out);
 	if (rule->tool == RULE_TOOL_LEGACY)
-		fputs("-legacy", to);
+		fputs("-legacy", out);
 	if (strcmp(d->table, "filter") != 0)
-		fprintf(to, " -t %s", d->table);
-	fprintf(to, " -I %s", d->chain);
-	write_interface(to, "-i", rule->in);
-	write_interface(to, "-o", rule->out);
+		fprintf(out, " -t %s", d->table);
+	fprintf(out, " -I %s", d->chain);
+	write_interface(out, "-i", rule->iifname);
+	write_interface(out, "-o", rule->oifname);
 	if (rule->is_local_source)
-		fputs(" -m addrtype --src-type LOCAL", to);
-	if (rule->from)
-		fprintf(to, " -s %s", rule->from);
-	if (rule->to)
-		fprintf(to, " -d %s", rule->to);
+		fputs(" -m addrtype --src-type LOCAL", out);
+	if (rule->saddr)
+		fprintf(out, " -s %s", rule->saddr);
+	if (rule->daddr)
+		fprintf(out, " -d %s", rule->daddr);
 	if (rule->proto)
-		fprintf(to, " -p %s", get_proto_name(rule));
+		fprintf(out, " -p %s", get_proto_name(rule));
 	if (rule->sport)
-		fprintf(to, " --sport %u", rule->sport);
+		fprintf(out, " --sport %u", rule->sport);
 	if (rule->dport)
-		fprintf(to, " --dport %u", rule->dport);
+		fprintf(out, " --dport %u", rule->dport);
 	if (rule->last_dport)
-		fprintf(to, ":%u", rule->last_dport);
+		fprintf(out, ":%u", rule->last_dport);
 	if (rule->is_pmtu_error)
-		fprintf(to, " --%s-type %s", get_proto_name(rule),
+		fprintf(out, " --%s-type %s", get_proto_name(rule),
 			rule->family == AF_INET ? "fragmentation-needed" : "packet-too-big");
 	if (rule->excludes_syn)
-		fputs(" ! --syn", to);
+		fputs(" ! --syn", out);
 	if (rule->is_established)
-		fputs(" -m conntrack --ctstate RELATED,ESTABLISHED", to);
-	if (rule->started_by)
-		fprintf(to, " --ctorigsrc %s", rule->started_by);
+		fputs(" -m conntrack --ctstate RELATED,ESTABLISHED", out);
+	if (rule->ct_orig_saddr)
+		fprintf(out, " --ctorigsrc %s", rule->ct_orig_saddr);
 	if (rule->mark)
-		fprintf(to, " -m mark --mark 0x%x/0x%x", rule->mark, rule->mark);
-	fputs(rule->returns ? " -j RETURN" : " -j ACCEPT", to);
+		fprintf(out, " -m mark --mark 0x%x/0x%x", rule->mark, rule->mark);
+	fputs(rule->has_return_verdict ? " -j RETURN" : " -j ACCEPT", out);
 }
 
-static void write_nft_command(FILE *to, const struct suggested_rule *rule)
+static void write_nft_command(FILE *out, const struct suggested_rule *rule)
 {
 	const struct trace_drop *d = rule->chain;
 	const char *ip = rule->family == AF_INET ? "ip" : "ip6";
 
-	fprintf(to, "nft %s rule %s %s %s", rule->is_next_to_drop && d->policy ? "add" : "insert",
+	fprintf(out, "nft %s rule %s %s %s",
+		rule->is_next_to_drop && d->by_policy ? "add" : "insert",
 		nft_family_name(d->family), d->table, d->chain);
-	if (rule->is_next_to_drop && !d->policy)
-		fprintf(to, " position %" PRIu64, d->handle);
-	write_interface(to, "iifname", rule->in);
-	write_interface(to, "oifname", rule->out);
+	if (rule->is_next_to_drop && !d->by_policy)
+		fprintf(out, " position %" PRIu64, d->handle);
+	write_interface(out, "iifname", rule->iifname);
+	write_interface(out, "oifname", rule->oifname);
 	/* The family bridge has no fib expression, and its output hook sees only this host's frames. */
 	if (rule->is_local_source && d->family != NFPROTO_BRIDGE)
-		fputs(" fib saddr type local", to);
-	if (rule->from)
-		fprintf(to, " %s saddr %s", ip, rule->from);
-	if (rule->to)
-		fprintf(to, " %s daddr %s", ip, rule->to);
+		fputs(" fib saddr type local", out);
+	if (rule->saddr)
+		fprintf(out, " %s saddr %s", ip, rule->saddr);
+	if (rule->daddr)
+		fprintf(out, " %s daddr %s", ip, rule->daddr);
 	if (rule->sport)
-		fprintf(to, " %s sport %u", get_proto_name(rule), rule->sport);
+		fprintf(out, " %s sport %u", get_proto_name(rule), rule->sport);
 	if (rule->dport)
-		fprintf(to, " %s dport %u", get_proto_name(rule), rule->dport);
+		fprintf(out, " %s dport %u", get_proto_name(rule), rule->dport);
 	if (rule->last_dport)
-		fprintf(to, "-%u", rule->last_dport);
+		fprintf(out, "-%u", rule->last_dport);
 	if (rule->is_pmtu_error)
-		fprintf(to, " %s type %s", get_proto_name(rule),
+		fprintf(out, " %s type %s", get_proto_name(rule),
 			rule->family == AF_INET ? "destination-unreachable" : "packet-too-big");
 	else if (rule->proto && !rule->sport && !rule->dport)
-		fprintf(to, " meta l4proto %s", get_proto_name(rule));
+		fprintf(out, " meta l4proto %s", get_proto_name(rule));
 	if (rule->excludes_syn)
-		fputs(" tcp flags ack,rst", to);
+		fputs(" tcp flags ack,rst", out);
 	if (rule->is_established)
-		fputs(" ct state established,related", to);
-	if (rule->started_by)
-		fprintf(to, " ct original %s saddr %s", ip, rule->started_by);
+		fputs(" ct state established,related", out);
+	if (rule->ct_orig_saddr)
+		fprintf(out, " ct original %s saddr %s", ip, rule->ct_orig_saddr);
 	if (rule->mark)
-		fprintf(to, " meta mark and 0x%x == 0x%x", rule->mark, rule->mark);
-	fputs(rule->returns ? " return" : " accept", to);
+		fprintf(out, " meta mark and 0x%x == 0x%x", rule->mark, rule->mark);
+	fputs(rule->has_return_verdict ? " return" : " accept", out);
 }
 
-static void write_ufw_command(FILE *to, const struct suggested_rule *rule)
+static void write_ufw_command(FILE *out, const struct suggested_rule *rule)
 {
 	const char *chain = rule->chain->chain;
 
-	fputs(strcasestr(chain, "forward") ? "ufw route" : "ufw", to);
+	fputs(strcasestr(chain, "forward") ? "ufw route" : "ufw", out);
 	/* ufw appends by default, which would be behind the administrator's own rule. */
 	if (strstr(chain, "-user-"))
-		fputs(" prepend", to);
-	fputs(strcasestr(chain, "output") ? " allow out" : " allow", to);
-	fprintf(to, " proto %s from %s to %s port %u", get_proto_name(rule), rule->from, rule->to,
-		rule->dport);
+		fputs(" prepend", out);
+	fputs(strcasestr(chain, "output") ? " allow out" : " allow", out);
+	fprintf(out, " proto %s from %s to %s port %u", get_proto_name(rule), rule->saddr,
+		rule->daddr, rule->dport);
 }
 
 char *rule_format_command(const struct suggested_rule *rule)
 {
 	char *command = NULL;
 	size_t size;
-	FILE *to = xcheck_alloc(open_memstream(&command, &size));
+	FILE *out = xcheck_alloc(open_memstream(&command, &size));
 
-	fputs(rule->inside ?: "", to);
+	fputs(rule->exec_prefix ?: "", out);
 	if (rule->tool == RULE_TOOL_UFW)
-		write_ufw_command(to, rule);
+		write_ufw_command(out, rule);
 	else if (!rule_has_safe_names(rule->chain))
-		fputs(FIX_UNSAFE_CHAIN, to);
+		fputs(FIX_UNSAFE_CHAIN, out);
 	else if (rule->tool == RULE_TOOL_LEGACY || is_iptables_chain(rule->chain))
-		write_iptables_command(to, rule);
+		write_iptables_command(out, rule);
 	else
-		write_nft_command(to, rule);
+		write_nft_command(out, rule);
 
-	return xcheck_alloc(fclose(to) == 0 ? command : NULL);
+	return xcheck_alloc(fclose(out) == 0 ? command : NULL);
 }
 
 char *rule_format_commands(const struct suggested_rule *first, const struct suggested_rule *second)

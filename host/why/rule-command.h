@@ -23,24 +23,24 @@ enum rule_tool {
 struct suggested_rule {
 	const struct trace_drop *chain;
 	enum rule_tool tool;
-	const char *inside; /* from netns_exec_prefix(); "": another node; NULL: this host */
+	const char *exec_prefix; /* from netns_exec_prefix(); "": another node; NULL: this host */
 	/* nft puts the rule directly before the drop, so that earlier rules still apply. */
 	bool is_next_to_drop;
-	bool returns; /* the verdict is return instead of accept */
+	bool has_return_verdict; /* the verdict is return instead of accept */
 
 	/* The matches.  One that is zero or NULL is left out. */
-	uint8_t family;		/* AF_INET or AF_INET6; for addresses and ICMP */
-	const char *in, *out;	/* interfaces */
-	bool is_local_source;	/* any address of this host */
-	const char *from, *to;	/* addresses or subnets */
-	uint8_t proto;		/* TCP, UDP, or ICMP of either family */
-	uint16_t sport, dport;	/* in host order */
-	uint16_t last_dport;	/* makes @dport the start of a range */
-	bool is_pmtu_error;	/* of ICMP */
-	bool excludes_syn;	/* of TCP: anything but the first packet of a connection */
-	bool is_established;	/* or related, according to conntrack */
-	const char *started_by; /* with that: the source of its first packet */
-	uint32_t mark;		/* all of these bits are set */
+	uint8_t family;		       /* AF_INET or AF_INET6; for addresses and ICMP */
+	const char *iifname, *oifname; /* interfaces */
+	bool is_local_source;	       /* any address of this host */
+	const char *saddr, *daddr;     /* addresses or subnets */
+	uint8_t proto;		       /* TCP, UDP, or ICMP of either family */
+	uint16_t sport, dport;	       /* in host order */
+	uint16_t last_dport;	       /* makes @dport the start of a range */
+	bool is_pmtu_error;	       /* of ICMP */
+	bool excludes_syn;	       /* of TCP: anything but the first packet of a connection */
+	bool is_established;	       /* or related, according to conntrack */
+	const char *ct_orig_saddr;     /* with that: the source of its first packet */
+	uint32_t mark;		       /* all of these bits are set */
 };
 
 /* Return: owned by the caller.  It has a mark of fix-text.h if a name is not safe in a command. */

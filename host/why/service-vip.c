@@ -59,19 +59,21 @@ bool diagnose_restricted_service_port(struct why *w)
 static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *list)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const bool own = nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-			 (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0);
+	const bool is_host_address =
+		nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		(ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0);
 	const json_t *service, *port, *vip;
 	struct ip_net net;
 	size_t i, k;
 
 	json_array_foreach(json_object_get(list, "services"), i, service) {
-		json_array_foreach(own ? json_object_get(service, "ports") : NULL, k, port) {
+		json_array_foreach(is_host_address ? json_object_get(service, "ports") : NULL, k,
+				   port) {
 			if (!is_queried_port(w, port) || !service_port_covers_address(port, &w->ip))
 				continue;
 			w->dnat_port =
 				(uint16_t)json_integer_value(json_object_get(port, "targetPort"));
-			w->published = true;
+			w->is_published_port = true;
 			return service;
 		}
 		json_array_foreach(json_object_get(service, "vips"), k, vip)
@@ -105,20 +107,20 @@ static bool find_service_task_ip(const struct why *w, const json_t *service, str
 /* Return: netd's answer, owned by the caller; NULL: it knows no such service. */
 static json_t *query_netd_for_service(const struct why *w, const char *name)
 {
-	json_t *whole = NULL;
+	json_t *details = NULL;
 
 	if (access(w->env->netd_socket, F_OK) == 0)
 		(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", name),
-					NETD_REQUEST_MS, &whole, NULL);
+					NETD_REQUEST_MS, &details, NULL);
 
-	return whole;
+	return details;
 }
 
 bool why_service_exists(const struct why *w, const char *name)
 {
-	AUTO_JSON json_t *whole = query_netd_for_service(w, name);
+	AUTO_JSON json_t *details = query_netd_for_service(w, name);
 
-	return whole;
+	return details;
 }
 
 /* Whether the service has a VIP, but none in the query's address family. */
@@ -169,14 +171,14 @@ static bool blame_dead_node(struct why *w, const json_t *service)
 
 bool diagnose_service_vip(struct why *w)
 {
-	AUTO_JSON json_t *list = list_services(w), *whole = NULL;
+	AUTO_JSON json_t *list = list_services(w), *details = NULL;
 	const json_t *service;
 	const char *network;
 
 	w->dnat_ip = w->ip;
 	w->dnat_port = w->port;
 	if (!list || !(service = find_service_by_vip_or_port(w, list)) ||
-	    !(whole = query_netd_for_service(w, json_text(service, "name"))))
+	    !(details = query_netd_for_service(w, json_text(service, "name"))))
 		return false;
 	if (!w->port)
 		w->port = w->dnat_port = (uint16_t)json_integer_value(
@@ -188,8 +190,8 @@ bool diagnose_service_vip(struct why *w)
 	if (lacks_query_family(w, service))
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
 				 ip_family_name(w->ip.family));
-	if (!find_service_task_ip(w, whole, &w->dnat_ip))
-		return blame_lost_tasks(w, whole) || blame_dead_node(w, whole) ||
+	if (!find_service_task_ip(w, details, &w->dnat_ip))
+		return blame_lost_tasks(w, details) || blame_dead_node(w, details) ||
 		       why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
 				 *network ? network : "NETWORK");
 
@@ -202,9 +204,9 @@ void why_select_service_task(struct why *w)
 
 	why_prepare_probe(w);
 	w->packet.keep_on_host = true;
-	if (w->port && why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.last_to) &&
-	    !ip_equal(&w->packet.last_to, &w->ip))
-		w->dnat_ip = w->packet.last_to;
+	if (w->port && why_send_probe(&w->packet, NULL) == 0 &&
+	    ip_is_set(&w->packet.post_nat_dst) && !ip_equal(&w->packet.post_nat_dst, &w->ip))
+		w->dnat_ip = w->packet.post_nat_dst;
 	why_print_verbose(w, "%s: following the task at %s", w->server.name,
 			  cause_arg_ip(&w->dnat_ip));
 	ep = find_attachment_by_ip(w, &w->dnat_ip);

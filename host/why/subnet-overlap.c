@@ -17,7 +17,7 @@
 
 static const char *get_network_name_by_bridge(const struct why *w, const char *bridge)
 {
-	for (size_t i = 0; i < w->store.n; i++)
+	for (size_t i = 0; i < w->store.n_networks; i++)
 		if (w->store.networks[i].link && strcmp(w->store.networks[i].link, bridge) == 0)
 			return w->store.networks[i].name;
 
@@ -29,7 +29,7 @@ static bool is_next_hop_address(struct nl *nl, int index, const struct ip_addr *
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
 	(void)route_list_all(nl, ip->family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].index == index && ip_equal(&routes.list[i].gw, ip))
 			return true;
 
@@ -40,20 +40,20 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	char ours[IP_NET_STRLEN], theirs[IP_NET_STRLEN];
+	char bridge_subnet[IP_NET_STRLEN], lan_subnet[IP_NET_STRLEN];
 	struct link bridge, lan;
 
 	if (!ip_is_set(ip) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    addr_list_all(nl, 0, &all, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < all.n; i++) {
+	for (size_t i = 0; i < all.count; i++) {
 		const struct ip_net *gateway = &all.list[i].net;
 
 		if (!ip_net_contains(gateway, ip) ||
 		    link_get_by_index(nl, all.list[i].index, &bridge, NULL) < 0 ||
 		    strcmp(bridge.kind, "bridge") != 0)
 			continue;
-		for (size_t k = 0; k < all.n; k++)
+		for (size_t k = 0; k < all.count; k++)
 			if (all.list[k].index != bridge.index &&
 			    ip_net_contains(&all.list[k].net, ip) &&
 			    link_get_by_index(nl, all.list[k].index, &lan, NULL) == 0 &&
@@ -63,8 +63,8 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 				     : route_find_connected_link(nl, ip, NULL) == bridge.index))
 				return why_blame(w, CAUSE_SUBNET_HIDES_LAN,
 						 get_network_name_by_bridge(w, bridge.name),
-						 ip_net_str(gateway, ours), lan.name,
-						 ip_net_str(&all.list[k].net, theirs),
+						 ip_net_str(gateway, bridge_subnet), lan.name,
+						 ip_net_str(&all.list[k].net, lan_subnet),
 						 is_simulated_client(w, ip) ? "the clients"
 									    : cause_arg_ip(ip));
 	}
@@ -81,7 +81,7 @@ bool diagnose_gateway_overlap(struct why *w)
 	    route_find_connected_link(nl, &w->ip, NULL) > 0)
 		return false;
 	(void)route_list_all(nl, w->ip.family, &routes, NULL);
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (ip_is_set(&routes.list[i].gw) && ip_net_contains(&routes.list[i].dst, &w->ip) &&
 		    route_is_local_address(nl, &routes.list[i].gw, NULL) > 0 &&
 		    diagnose_lan_overlap(w, &routes.list[i].gw))

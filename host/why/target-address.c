@@ -41,7 +41,7 @@ bool diagnose_target_address(struct why *w)
 	char text[IP_NET_STRLEN];
 	const char *subnet;
 	struct link lo;
-	size_t at = 0;
+	size_t cursor = 0;
 
 	if (w->from_outside && open_simulated_client(w))
 		return true;
@@ -63,7 +63,7 @@ bool diagnose_target_address(struct why *w)
 					  diagnose_host_port(w) || diagnose_macvlan_to_port(w);
 	if (find_container_by_ip(w, &w->ip, &w->server))
 		return diagnose_spare_address(w) || diagnose_host_to_macvlan(w);
-	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->host);
+	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->target_host);
 	if (!w->port)
 		return why_blame(w, CAUSE_NO_PORT);
 
@@ -77,7 +77,7 @@ bool diagnose_target_address(struct why *w)
 	    route_find_connected_link(nl, &w->ip, NULL) <= 0)
 		return false;
 	subnet = ip_net_str(&network_find_subnet(net, &w->ip)->subnet, text);
-	while ((ep = next_container_attachment(w, w->client.name, &at)))
+	while ((ep = next_container_attachment(w, w->client.name, &cursor)))
 		if (strcmp(ep->network, net->name) == 0)
 			return why_blame(w, CAUSE_ADDRESS_FREE, net->name, subnet);
 

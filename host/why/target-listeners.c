@@ -25,7 +25,7 @@
 
 struct listener_search {
 	uint16_t port;
-	const struct ip_addr *at;
+	const struct ip_addr *address;
 	struct port_listeners *ret;
 	bool is_tcp;
 };
@@ -37,42 +37,43 @@ static int match_listening_socket(const struct nlmsghdr *nlh, void *data)
 	struct port_listeners *ports = s->ret;
 	struct ip_addr ip;
 	const uint16_t port = ntohs(m->id.idiag_sport);
-	bool here;
+	bool matches_address;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*m))
 		return 0;
 	ip = sock_diag_parse_ip(m, m->id.idiag_src);
-	here = ip_is_unspecified(&ip) ? ip.family == s->at->family || (ip.family == AF_INET6 &&
-								       !sock_diag_is_v6_only(nlh))
-				      : ip_equal(&ip, s->at);
+	matches_address = ip_is_unspecified(&ip)
+				  ? ip.family == s->address->family ||
+					    (ip.family == AF_INET6 && !sock_diag_is_v6_only(nlh))
+				  : ip_equal(&ip, s->address);
 	if (port == s->port) {
 		/* The queue holds backlog + 1. The port is full only if all its listeners are. */
-		if (here)
-			ports->full = (!ports->any || ports->full) &&
-				      m->idiag_rqueue > m->idiag_wqueue && s->is_tcp;
-		ports->any |= here;
-		ports->exact |= ip_equal(&ip, s->at);
-		if (ip_is_loopback(&ip) && ports->loopback.family != AF_INET)
-			ports->loopback = ip;
-		ports->elsewhere |= !here && !ip_is_loopback(&ip);
-	} else if (here && ports->n_others < ARRAY_SIZE(ports->others)) {
-		for (size_t i = 0; i < ports->n_others; i++)
-			if (ports->others[i] == port)
+		if (matches_address)
+			ports->is_queue_full = (!ports->has_match || ports->is_queue_full) &&
+					       m->idiag_rqueue > m->idiag_wqueue && s->is_tcp;
+		ports->has_match |= matches_address;
+		ports->has_exact_match |= ip_equal(&ip, s->address);
+		if (ip_is_loopback(&ip) && ports->loopback_ip.family != AF_INET)
+			ports->loopback_ip = ip;
+		ports->is_on_other_address |= !matches_address && !ip_is_loopback(&ip);
+	} else if (matches_address && ports->n_other_ports < ARRAY_SIZE(ports->other_ports)) {
+		for (size_t i = 0; i < ports->n_other_ports; i++)
+			if (ports->other_ports[i] == port)
 				return 0;
-		ports->others[ports->n_others++] = port;
+		ports->other_ports[ports->n_other_ports++] = port;
 	}
 
 	return 0;
 }
 
-int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *at,
+int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *address,
 		       struct port_listeners *ret, struct err *e)
 {
-	struct listener_search s = { port, at, ret, proto == IPPROTO_TCP };
+	struct listener_search s = { port, address, ret, proto == IPPROTO_TCP };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r = netns_nl_open(netns, NETLINK_SOCK_DIAG, &nl, e);
 
-	*ret = (struct port_listeners){ .any = false };
+	*ret = (struct port_listeners){ .has_match = false };
 
 	return r < 0 ? r : sock_diag_each_listener(nl, proto, match_listening_socket, &s, e);
 }
@@ -85,8 +86,8 @@ static bool is_process_frozen(pid_t process)
 {
 	AUTO_FREE char *path = xasprintf("/proc/%d/stat", process),
 		       *stat = why_read_file(path, NULL);
-	AUTO_FREE char *of = xasprintf("/proc/%d/cgroup", process),
-		       *groups = why_read_file(of, NULL);
+	AUTO_FREE char *cgroup_path = xasprintf("/proc/%d/cgroup", process),
+		       *groups = why_read_file(cgroup_path, NULL);
 	const char *end = strrchr(stat, ')'), *group = strstr(groups, "0::");
 	const char *freezer = strstr(groups, ":freezer:"); /* of cgroup v1 */
 	AUTO_FREE char *file = NULL, *events = NULL;
@@ -128,7 +129,7 @@ static bool is_container_paused(int netns)
 /* The container port for which the server publishes @host_port; 0 if there is none. */
 static uint16_t container_port_for_host_port(const struct why *w, uint16_t host_port)
 {
-	const struct inventory_item *c = inventory_get_container(w, w->server.name);
+	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 
 	for (size_t i = 0; c && i < c->n_ports; i++)
 		if (c->ports[i].host_port == host_port && c->ports[i].port != host_port &&
@@ -141,22 +142,25 @@ static uint16_t container_port_for_host_port(const struct why *w, uint16_t host_
 /* A literal address may be the old one of another container that listens on the port. */
 static bool diagnose_stale_address(struct why *w)
 {
-	size_t at = 0;
-	const struct inventory_endpoint *own = next_container_attachment(w, w->server.name, &at);
+	size_t cursor = 0;
+	const struct inventory_endpoint *server =
+		next_container_attachment(w, w->server.name, &cursor);
 	struct port_listeners p;
-	struct ip_addr typed;
+	struct ip_addr literal_ip;
 
-	if (!own || w->published || w->is_service || ip_parse(w->host, &typed) < 0)
+	if (!server || w->is_published_port || w->is_service ||
+	    ip_parse(w->target_host, &literal_ip) < 0)
 		return false;
-	for (size_t i = 0; i < w->inventory.n; i++) {
-		const struct inventory_endpoint *ep = w->inventory.v[i];
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
 		AUTO_FD int fd = -1;
 
 		if (ep->state == INVENTORY_ALIVE && ep->netns &&
-		    strcmp(ep->network, own->network) == 0 &&
+		    strcmp(ep->network, server->network) == 0 &&
 		    strcmp(ep->name, w->client.name) != 0 &&
 		    (fd = netns_open(ep->netns, NULL)) >= 0 &&
-		    why_find_listeners(fd, w->proto, w->port, &typed, &p, NULL) == 0 && p.any)
+		    why_find_listeners(fd, w->proto, w->port, &literal_ip, &p, NULL) == 0 &&
+		    p.has_match)
 			return why_blame(w, CAUSE_NEXT_DOOR, ep->name);
 	}
 
@@ -165,27 +169,28 @@ static bool diagnose_stale_address(struct why *w)
 
 static bool explain_paused_container(struct why *w)
 {
-	const struct inventory_item *c = inventory_get_container(w, w->server.name);
+	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 
 	return c && strcmp(c->status, "paused") == 0
 		       ? why_blame(w, CAUSE_PAUSED_BY_ENGINE, c->engine)
 		       : why_blame(w, CAUSE_PAUSED);
 }
 
-const struct inventory_item *find_listening_container(const struct why *w)
+const struct inventory_container *find_listening_container(const struct why *w)
 {
-	const struct inventory_item *client = why_get_client_container(w), *c, *found = NULL;
+	const struct inventory_container *client = why_get_client_container(w), *c, *found = NULL;
 	const struct ip_addr any = { .family = AF_INET };
 	struct port_listeners p;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &at))) {
-		AUTO_FD int netns = c->running && *c->netns ? netns_open(c->netns, NULL) : -1;
+	while ((c = inventory_next_container(w, &cursor))) {
+		AUTO_FD int netns = c->is_running && *c->netns ? netns_open(c->netns, NULL) : -1;
 
 		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
-		    netns_same(netns, w->self) ||
+		    netns_same(netns, w->host_netns) ||
 		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
-		    why_find_listeners(netns, w->proto, w->port, &any, &p, NULL) < 0 || !p.any)
+		    why_find_listeners(netns, w->proto, w->port, &any, &p, NULL) < 0 ||
+		    !p.has_match)
 			continue;
 		if (found)
 			return NULL;
@@ -198,15 +203,15 @@ const struct inventory_item *find_listening_container(const struct why *w)
 /* A container connects to localhost, but probably means another container or the host. */
 static bool explain_localhost_target(struct why *w)
 {
-	const struct inventory_item *c = find_listening_container(w);
+	const struct inventory_container *c = find_listening_container(w);
 	const char *port = cause_arg_int(w->dnat_port);
 	struct port_listeners p;
 
 	if (c)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, c->name, c->name);
 	if (w->client.is_container && !w->hide_rules &&
-	    why_find_listeners(w->self, w->proto, w->port, &w->ip, &p, NULL) == 0 && p.any &&
-	    !p.exact)
+	    why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
+	    p.has_match && !p.has_exact_match)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, "this host",
 				 strcmp(why_get_container_engine(w, &w->client), "podman") == 0
 					 ? "host.containers.internal"
@@ -218,9 +223,9 @@ static bool explain_localhost_target(struct why *w)
 /* @ports: all that have a listener, as text */
 static bool explain_other_port(struct why *w, const char *ports, uint16_t first)
 {
-	const bool is_ipv6 = strchr(w->host, ':');
-	AUTO_FREE char *target =
-		xasprintf("%s%s%s:%u", is_ipv6 ? "[" : "", w->host, is_ipv6 ? "]" : "", first);
+	const bool is_ipv6 = strchr(w->target_host, ':');
+	AUTO_FREE char *target = xasprintf("%s%s%s:%u", is_ipv6 ? "[" : "", w->target_host,
+					   is_ipv6 ? "]" : "", first);
 
 	return why_blame(w, CAUSE_PROGRAM_OTHER_PORT, ports, target);
 }
@@ -252,42 +257,43 @@ static bool probe_server_with_syn(const struct why *w)
 static bool explain_missing_listener(struct why *w, const struct port_listeners *p)
 {
 	const uint8_t other_proto = w->proto == IPPROTO_TCP ? IPPROTO_UDP : IPPROTO_TCP;
-	char others[80] = "", lead[200] = "";
+	char other_ports[80] = "", prefix[200] = "";
 	struct port_listeners other;
-	uint16_t behind;
+	uint16_t container_port;
 
-	if (w->published)
-		snprintf(lead, sizeof(lead), "port %u of this host is forwarded to %s, and ",
+	if (w->is_published_port)
+		snprintf(prefix, sizeof(prefix), "port %u of this host is forwarded to %s, and ",
 			 w->port, w->server.name);
-	for (size_t i = 0; i < p->n_others && strlen(others) + 8 < sizeof(others); i++)
-		text_append(others, sizeof(others), ", ", "%u", p->others[i]);
+	for (size_t i = 0; i < p->n_other_ports && strlen(other_ports) + 8 < sizeof(other_ports);
+	     i++)
+		text_append(other_ports, sizeof(other_ports), ", ", "%u", p->other_ports[i]);
 	/* The loopback address is the client itself. */
 	if (netns_same(w->client.netns, w->server.netns) && ip_is_loopback(&w->dnat_ip) &&
-	    !p->elsewhere)
+	    !p->is_on_other_address)
 		return explain_localhost_target(w);
-	if (ip_is_set(&p->loopback))
-		return why_blame(w, CAUSE_ON_LOOPBACK, lead, cause_arg_int(w->dnat_port),
-				 cause_arg_ip(&p->loopback));
-	behind = container_port_for_host_port(w, w->port);
-	if (!w->published && behind)
-		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(behind));
-	if (w->published && p->n_others > 0)
+	if (ip_is_set(&p->loopback_ip))
+		return why_blame(w, CAUSE_ON_LOOPBACK, prefix, cause_arg_int(w->dnat_port),
+				 cause_arg_ip(&p->loopback_ip));
+	container_port = container_port_for_host_port(w, w->port);
+	if (!w->is_published_port && container_port)
+		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(container_port));
+	if (w->is_published_port && p->n_other_ports > 0)
 		return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port),
-				 cause_arg_int(p->others[0]), others);
-	if (p->elsewhere)
-		return why_blame(w, CAUSE_ON_OTHER_ADDRESS, lead, cause_arg_int(w->dnat_port));
+				 cause_arg_int(p->other_ports[0]), other_ports);
+	if (p->is_on_other_address)
+		return why_blame(w, CAUSE_ON_OTHER_ADDRESS, prefix, cause_arg_int(w->dnat_port));
 	if (why_find_listeners(w->server.netns, other_proto, w->dnat_port, &w->dnat_ip, &other,
 			       NULL) == 0 &&
-	    other.any)
-		return why_blame(w, CAUSE_PROGRAM_OTHER_PROTO, lead, cause_arg_int(w->dnat_port),
+	    other.has_match)
+		return why_blame(w, CAUSE_PROGRAM_OTHER_PROTO, prefix, cause_arg_int(w->dnat_port),
 				 portmappings_proto_name(other_proto));
-	if (p->n_others == 0 && diagnose_stale_address(w))
+	if (p->n_other_ports == 0 && diagnose_stale_address(w))
 		return true;
-	if (p->n_others > 0 && w->server.is_container && !w->is_service)
-		return explain_other_port(w, others, p->others[0]);
+	if (p->n_other_ports > 0 && w->server.is_container && !w->is_service)
+		return explain_other_port(w, other_ports, p->other_ports[0]);
 
-	return why_blame(w, CAUSE_NO_PROGRAM, lead, cause_arg_int(w->dnat_port),
-			 *others ? ", but on " : "", others);
+	return why_blame(w, CAUSE_NO_PROGRAM, prefix, cause_arg_int(w->dnat_port),
+			 *other_ports ? ", but on " : "", other_ports);
 }
 
 bool diagnose_target_listener(struct why *w)
@@ -296,19 +302,19 @@ bool diagnose_target_listener(struct why *w)
 
 	if (!w->port && w->server.netns >= 0 &&
 	    why_find_listeners(w->server.netns, w->proto, 0, &w->dnat_ip, &p, NULL) == 0 &&
-	    p.n_others > 0)
-		w->port = w->dnat_port = p.others[0];
+	    p.n_other_ports > 0)
+		w->port = w->dnat_port = p.other_ports[0];
 	if (!w->port)
 		return why_blame(w, CAUSE_NO_PORT);
 	if (w->server.netns < 0 || why_is_heddle_dns_target(w) ||
 	    why_find_listeners(w->server.netns, w->proto, w->dnat_port, &w->dnat_ip, &p, NULL) < 0)
 		return false;
-	w->listens = p.any;
-	if (p.any)
+	w->has_listener = p.has_match;
+	if (p.has_match)
 		return w->server.is_container && is_container_paused(w->server.netns)
 			       ? explain_paused_container(w)
-			       : p.full && why_blame(w, CAUSE_QUEUE_FULL,
-						     cause_arg_int(w->dnat_port));
+			       : p.is_queue_full && why_blame(w, CAUSE_QUEUE_FULL,
+							      cause_arg_int(w->dnat_port));
 	if (w->server.is_container && why_is_sandbox(w, w->server.name))
 		return diagnose_sandbox_target(w);
 	/* A container may forward the port without a socket, as a node of kind does. */

@@ -18,7 +18,7 @@
 #define CLOSE_MS  2000 /* a server that turns a client away has done so by then */
 
 struct handshake {
-	const struct why *w;
+	const struct why *why;
 	char banner[160]; /* its printable characters */
 };
 
@@ -28,8 +28,8 @@ static int tcp_connect_and_await_close(void *data, struct err *)
 	const struct timeval timeout = { .tv_sec = CONNECT_S };
 	struct handshake *h = data;
 	struct sockaddr_storage to;
-	const socklen_t len = ip_to_sockaddr(&h->w->ip, h->w->port, &to);
-	AUTO_FD int fd = socket(h->w->ip.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const socklen_t len = ip_to_sockaddr(&h->why->ip, h->why->port, &to);
+	AUTO_FD int fd = socket(h->why->ip.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct pollfd wait = { .fd = fd, .events = POLLRDHUP };
 	ssize_t n;
 
@@ -50,9 +50,9 @@ static int tcp_connect_and_await_close(void *data, struct err *)
 
 bool diagnose_full_tcp_handshake(struct why *w)
 {
-	struct handshake h = { .w = w };
+	struct handshake h = { .why = w };
 	/* The machine outside is simulated, and receives no replies. */
-	const int netns = w->from_outside ? w->self : w->client.netns;
+	const int netns = w->from_outside ? w->host_netns : w->client.netns;
 	char address[IP_STRLEN];
 	int r;
 

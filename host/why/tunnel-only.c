@@ -21,15 +21,16 @@ static bool blame_tunnel_that_is_down(struct why *w, struct nl *route, const str
 {
 	const bool counts_all = allow_list_relies_on_devices(list);
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++) {
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++) {
 		const char *fault;
 
-		if (x->kind != ALLOW_DEV ||
-		    !(counts_all || allow_entry_matches_port(x, f->protocol, f->port)))
+		if (entry->kind != ALLOW_DEV ||
+		    !(counts_all || allow_entry_matches_port(entry, f->protocol, f->port)))
 			continue;
-		fault = tunnel_find_fault(route, x->name);
+		fault = tunnel_find_fault(route, entry->name);
 		if (fault)
-			return why_blame(w, CAUSE_TUNNEL_DOWN, net->name, x->name, fault);
+			return why_blame(w, CAUSE_TUNNEL_DOWN, net->name, entry->name, fault);
 	}
 
 	return false;
@@ -44,7 +45,7 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 
 	if (!devices)
 		return false;
-	if (f->place == ALLOW_PLACE_HOST)
+	if (f->peer_location == ALLOW_PLACE_HOST)
 		return allow_conf_binds_dns(net->conf) &&
 		       why_blame(w, CAUSE_TUNNEL_NOT_HOST, net->name, devices,
 				 cause_arg_ip(&f->peer));
@@ -88,9 +89,10 @@ bool diagnose_tunnel_dns(struct why *w)
 {
 	AUTO(nl_closep) struct nl *route = NULL;
 	const struct inventory_endpoint *ep;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (w->client.is_container && (ep = next_container_attachment(w, w->client.name, &at))) {
+	while (w->client.is_container &&
+	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
 		if (net && !net->internal && allow_conf_binds_dns(net->conf) &&

@@ -20,7 +20,7 @@ struct why;
 bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct allow_list *list,
 			  const struct allow_flow *f);
 
-/* w->host does not resolve.  Sends no query, which would leave beside the tunnel. */
+/* w->target_host does not resolve.  Sends no query, which would leave beside the tunnel. */
 bool diagnose_tunnel_dns(struct why *w);
 
 #endif

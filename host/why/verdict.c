@@ -41,7 +41,8 @@ static const char *find_unrepairable_container(const struct why *w)
 	const char *found = NULL;
 
 	for (size_t i = 0; i < ARRAY_SIZE(ends); i++)
-		for (size_t at = 0; (ep = next_container_attachment(w, ends[i]->name, &at));) {
+		for (size_t cursor = 0;
+		     (ep = next_container_attachment(w, ends[i]->name, &cursor));) {
 			if (ep->origin != ORIGIN_OTHER)
 				return NULL;
 			found = ends[i]->name;
@@ -82,7 +83,7 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 	const char *other, *safe;
 
 	if (causes[cause].check)
-		w->area = causes[cause].check;
+		w->doctor_check = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
 	if (fix_kind_is_repair(kind) && (other = find_unrepairable_container(w))) {
 		free(fix);
@@ -93,7 +94,7 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 	safe = fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE);
 	snprintf(w->fix, sizeof(w->fix), "%s", safe);
 	w->fix_kind = safe == fix ? kind : FIX_ADVICE;
-	w->end = WHY_FAULT;
+	w->outcome = WHY_FAULT;
 
 	return true;
 }
@@ -106,7 +107,7 @@ bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const arg
 bool why_set_cause_unknown(struct why *w, const char *text)
 {
 	snprintf(w->cause, sizeof(w->cause), "%s", text);
-	w->end = WHY_UNKNOWN;
+	w->outcome = WHY_UNKNOWN;
 
 	return true;
 }
@@ -127,7 +128,7 @@ void why_print_verbose(const struct why *w, const char *fmt, ...)
 /* ---- the verdict ----------------------------------------------------------- */
 
 static const char *const result_names[] = {
-	[WHY_OPEN] = "unknown",
+	[WHY_UNDECIDED] = "unknown",
 	[WHY_CONNECTS] = "connects",
 	[WHY_FAULT] = "fault",
 	[WHY_UNKNOWN] = "unknown",
@@ -148,16 +149,16 @@ const char *verdict_get_fix(const json_t *answer)
 
 json_t *verdict_to_json(const struct why *w)
 {
-	AUTO_FREE char *sentence = NULL, *how = NULL;
+	AUTO_FREE char *sentence = NULL, *detail = NULL;
 	json_t *answer = json_object();
 
-	how = w->packet.reply == PACKET_DELIVERED ? xstrdup("up to the program")
-						  : xasprintf("in %.1f ms", w->packet.reply_ms);
-	sentence = w->end != WHY_CONNECTS
+	detail = w->packet.reply == PACKET_DELIVERED ? xstrdup("up to the program")
+						     : xasprintf("in %.1f ms", w->packet.reply_ms);
+	sentence = w->outcome != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,
-				       w->server.name, cause_arg_ip(&w->ip), how);
-	json_object_set_new(answer, "result", json_string(result_names[w->end]));
+				       w->server.name, cause_arg_ip(&w->ip), detail);
+	json_object_set_new(answer, "result", json_string(result_names[w->outcome]));
 	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
 	verdict_set_fix(answer, w->fix);
 	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));

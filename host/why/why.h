@@ -69,7 +69,7 @@
 #include "lib/base/ip.h"
 #include "lib/kernel/link.h"
 
-enum why_end { WHY_OPEN, WHY_CONNECTS, WHY_FAULT, WHY_UNKNOWN };
+enum why_outcome { WHY_UNDECIDED, WHY_CONNECTS, WHY_FAULT, WHY_UNKNOWN };
 
 #define WHY_STATUS_UNKNOWN 2 /* exit status: no cause is known */
 
@@ -91,47 +91,47 @@ struct why {
 	const struct host_paths *env;
 	struct store store;
 	struct attachment_inventory inventory;
-	const char *from, *target; /* as given on the command line */
-	char host[256];		   /* of the target: a name or an address */
-	int self;		   /* this host's namespace */
+	const char *client_arg, *target_arg; /* as given on the command line */
+	char target_host[256];		     /* of the target: a name or an address */
+	int host_netns;			     /* this host's namespace */
 	struct why_end_point client, server;
 	bool from_outside;
 	struct {
-		struct ip_addr ip; /* its address; unset: choose one */
-		bool is_guessed;   /* no address was given */
-		int netns, index;  /* its namespace and host-side veth; 0: none */
-		int in_ifindex;	   /* ingress ifindex; 0: that of the route to it */
-		int reply_ifindex; /* by which a reply must leave; 0: any */
+		struct ip_addr ip;     /* its address; unset: choose one */
+		bool is_guessed;       /* no address was given */
+		int netns, veth_index; /* its namespace and host-side veth; 0: none */
+		int in_ifindex;	       /* ingress ifindex; 0: that of the route to it */
+		int reply_ifindex;     /* by which a reply must leave; 0: any */
 		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
 		bool bypasses_host;
 		uint8_t target_mac[MAC_LEN];
 		uint16_t
 			container_port; /* the query has named it in place of its published port; 0: no */
 	} outside;
-	struct ip_addr others[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
-	size_t n_others;
+	struct ip_addr other_ips[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
+	size_t n_other_ips;
 	struct ip_addr ip; /* the destination that the client uses */
 	uint16_t port;	   /* 0: the port that the target listens on */
 	uint8_t proto;
 	struct ip_addr dnat_ip; /* the destination after DNAT */
 	uint16_t dnat_port;
 	bool is_service;
-	bool from_dns;	 /* the address came from a DNS server */
-	bool from_hosts; /* the address came from the client's /etc/hosts */
-	bool to_host;	 /* the destination is an address of this host */
-	bool listens;	 /* the target port has a listener */
-	bool published;	 /* the destination is a published port */
+	bool is_from_dns;	  /* the address came from a DNS server */
+	bool is_from_hosts_file;  /* the address came from the client's /etc/hosts */
+	bool is_target_this_host; /* the destination is an address of this host */
+	bool has_listener;	  /* the target port has a listener */
+	bool is_published_port;	  /* the destination is a published port */
 
 	struct packet packet;
 	bool has_unanswered_query; /* the target is port 53, and has not answered a DNS query */
 	bool rp_filtered;	   /* rp_filter dropped the repeated probe */
-	const char *lost;	   /* what messages call the probe; NULL: "the packet" */
-	enum why_end end;
+	const char *probe_label;   /* what messages call the probe; NULL: "the packet" */
+	enum why_outcome outcome;
 	/*
 	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_ROUTE: the client's own
 	 * route.
 	 */
-	const char *area;
+	const char *doctor_check;
 	char cause[1024], fix[1024];
 	enum fix_kind fix_kind;
 	bool is_rule_for_some_targets; /* the cause is an administrator's rule that matches the destination */
@@ -160,11 +160,11 @@ void why_print_verbose(const struct why *w, const char *fmt, ...)
 bool why_open_netns(struct why_end_point *point, const char *netns);
 
 /*
- * Iterates over the live attachments of a container, by name or ID. Start with *@at = 0; NULL at
+ * Iterates over the live attachments of a container, by name or ID. Start with *@cursor = 0; NULL at
  * the end.
  */
 const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
-							   size_t *at);
+							   size_t *cursor);
 
 /* Whether a container asks for heddle's DNS server, whose socket BPF finds on another port. */
 bool why_is_heddle_dns_target(const struct why *w);

@@ -16,7 +16,7 @@
 /* A socket of libcurl's that the loop watches. */
 struct api_socket {
 	struct api *api;
-	struct api_socket *next, **at;
+	struct api_socket *next, **pprev;
 	ev_io io;
 };
 
@@ -57,9 +57,9 @@ static int set_curl_timer(CURLM *, long ms, void *ctx)
 static void unwatch_curl_socket(struct api_socket *s)
 {
 	ev_io_stop(s->api->loop, &s->io);
-	*s->at = s->next;
+	*s->pprev = s->next;
 	if (s->next)
-		s->next->at = s->at;
+		s->next->pprev = s->pprev;
 	free(s);
 }
 
@@ -79,9 +79,9 @@ static int watch_curl_socket(CURL *, curl_socket_t fd, int what, void *ctx, void
 		s = xcalloc(1, sizeof(*s));
 		s->api = a;
 		s->next = a->sockets;
-		s->at = &a->sockets;
+		s->pprev = &a->sockets;
 		if (s->next)
-			s->next->at = &s->next;
+			s->next->pprev = &s->next;
 		a->sockets = s;
 		ev_io_init(&s->io, on_curl_socket_ready, fd, EV_NONE);
 		s->io.data = s;

@@ -23,15 +23,15 @@
 
 struct api_transfer {
 	struct api *api;
-	struct api_transfer *next, **at;
+	struct api_transfer *next, **pprev;
 	struct api_request request; /* its strings are no longer valid */
 	char *label;		    /* "METHOD PATH", for errors */
 	CURL *easy;
 	struct curl_slist *headers;
 	char *text; /* @len bytes and a NUL; capacity @size */
 	size_t len, size;
-	bool fresh;    /* data has arrived since more() was last called */
-	bool finished; /* @result is valid */
+	bool has_new_data; /* data has arrived since on_data() was last called */
+	bool finished;	   /* @result is valid */
 	CURLcode result;
 	char error[CURL_ERROR_SIZE];
 };
@@ -59,38 +59,40 @@ static int http_status_to_errno(int status, const char *reason)
 	}
 }
 
-void api_set_retry_after(struct api *a, json_int_t s)
+void api_set_retry_after(struct api *a, json_int_t seconds)
 {
-	const double until = ev_now(a->loop) + (double)s;
+	const double until = ev_now(a->loop) + (double)seconds;
 
-	if (s > 0 && until > a->retry_after_until)
+	if (seconds > 0 && until > a->retry_after_until)
 		a->retry_after_until = until;
 }
 
 double api_retry_after_s(const struct api *a)
 {
-	const double s = a->retry_after_until - ev_now(a->loop);
+	const double seconds = a->retry_after_until - ev_now(a->loop);
 
-	return s > 0 ? s : 0;
+	return seconds > 0 ? seconds : 0;
 }
 
-int api_parse_response(struct api *a, const struct api_response *end, json_t **ret, struct err *e)
+int api_parse_response(struct api *a, const struct api_response *response, json_t **ret,
+		       struct err *e)
 {
 	AUTO_JSON json_t *answer = NULL;
 	const char *message;
 	json_error_t bad;
 	int r;
 
-	if (end->status == 0) {
-		*e = end->why;
+	if (response->status == 0) {
+		*e = response->error;
 		r = -EAGAIN;
 	} else {
-		answer = json_load_lenient(end->text, end->len, &bad);
+		answer = json_load_lenient(response->text, response->len, &bad);
 		message = json_string_value(json_object_get(answer, "message"));
-		if (end->status < 200 || end->status > 299)
+		if (response->status < 200 || response->status > 299)
 			r = err_msg(e,
-				    http_status_to_errno(end->status, json_text(answer, "reason")),
-				    "HTTP status %d: %s", end->status,
+				    http_status_to_errno(response->status,
+							 json_text(answer, "reason")),
+				    "HTTP status %d: %s", response->status,
 				    message ? message : "no reason given");
 		else
 			r = answer ? 0
@@ -122,7 +124,7 @@ static size_t on_http_body(char *bytes, size_t, size_t len, void *ctx)
 	memcpy(t->text + t->len, bytes, len);
 	t->len += len;
 	t->text[t->len] = '\0';
-	t->fresh = true;
+	t->has_new_data = true;
 
 	return len;
 }
@@ -133,7 +135,7 @@ static size_t on_http_header(char *, size_t, size_t len, void *ctx)
 	struct api_transfer *t = ctx;
 
 	if (len <= 2)
-		t->fresh = true;
+		t->has_new_data = true;
 
 	return len;
 }
@@ -155,12 +157,12 @@ static void deliver_http_body_chunk(struct api_transfer *t)
 	size_t len = t->len, n;
 	char nothing[1] = "";
 
-	t->fresh = false;
-	if (!t->request.more || get_http_status(t) != 200)
+	t->has_new_data = false;
+	if (!t->request.on_data || get_http_status(t) != 200)
 		return;
 	text = MOVE_PTR(t->text);
 	a->in_callback = t;
-	n = t->request.more(t->request.ctx, text ? text : nothing, len);
+	n = t->request.on_data(t->request.ctx, text ? text : nothing, len);
 	if (a->in_callback == t && text) {
 		if (n > 0)
 			memmove(text, text + n, len - n + 1);
@@ -174,8 +176,8 @@ static void complete_http_transfer(struct api_transfer *t)
 {
 	const struct api_request request = t->request;
 	AUTO_FREE char *text = MOVE_PTR(t->text), *label = MOVE_PTR(t->label);
-	struct api_response end = { .status = t->result == CURLE_OK ? get_http_status(t) : 0,
-				    .len = text ? t->len : 0 };
+	struct api_response response = { .status = t->result == CURLE_OK ? get_http_status(t) : 0,
+					 .len = text ? t->len : 0 };
 	AUTO_JSON json_t *answer = NULL;
 	struct api *a = t->api;
 	curl_off_t retry_after = 0;
@@ -183,18 +185,18 @@ static void complete_http_transfer(struct api_transfer *t)
 	struct err e = { 0 };
 	int r;
 
-	end.text = text ? text : nothing;
-	if (end.status == 0)
-		err_msg(&end.why, EAGAIN, "%s",
+	response.text = text ? text : nothing;
+	if (response.status == 0)
+		err_msg(&response.error, EAGAIN, "%s",
 			*t->error ? t->error : curl_easy_strerror(t->result));
 	curl_easy_getinfo(t->easy, CURLINFO_RETRY_AFTER, &retry_after);
 	api_set_retry_after(a, retry_after > RETRY_AFTER_MAX ? RETRY_AFTER_MAX : retry_after);
 	api_cancel_request(t);
-	if (request.done) {
-		request.done(request.ctx, &end);
+	if (request.on_done) {
+		request.on_done(request.ctx, &response);
 		return;
 	}
-	r = api_parse_response(a, &end, &answer, &e);
+	r = api_parse_response(a, &response, &answer, &e);
 	if (r < 0)
 		err_wrap(&e, r, "%s", label);
 	request.on_response(request.ctx, r, answer, &e);
@@ -215,11 +217,11 @@ void dispatch_curl_transfer_events(struct api *a)
 		t->result = m->data.result;
 	}
 	for (;;) {
-		for (t = a->transfers; t && !t->fresh && !t->finished;)
+		for (t = a->transfers; t && !t->has_new_data && !t->finished;)
 			t = t->next;
 		if (!t)
 			return;
-		if (t->fresh)
+		if (t->has_new_data)
 			deliver_http_body_chunk(t);
 		else
 			complete_http_transfer(t);
@@ -294,9 +296,9 @@ struct api_transfer *api_start_request(struct api *a, const struct api_request *
 	t->request = *request;
 	t->label = xasprintf("%s %s", request->method, request->path);
 	t->next = a->transfers;
-	t->at = &a->transfers;
+	t->pprev = &a->transfers;
 	if (t->next)
-		t->next->at = &t->next;
+		t->next->pprev = &t->next;
 	a->transfers = t;
 	t->easy = xcheck_alloc(curl_easy_init());
 	for (size_t i = 0; i < ARRAY_SIZE(headers) && headers[i]; i++)
@@ -312,9 +314,9 @@ void api_cancel_request(struct api_transfer *t)
 {
 	if (t->api->in_callback == t)
 		t->api->in_callback = NULL;
-	*t->at = t->next;
+	*t->pprev = t->next;
 	if (t->next)
-		t->next->at = t->at;
+		t->next->pprev = t->pprev;
 	curl_multi_remove_handle(t->api->multi, t->easy);
 	curl_easy_cleanup(t->easy);
 	curl_slist_free_all(t->headers);

@@ -2,12 +2,12 @@
 /*
  * http-client - client of the Kubernetes API server: requests, and list-and-watch
  *
- *	static const struct api_watch_handlers pods = { .put = on_pod_updated, .gone = on_pod_deleted,
- *						  .whole = on_pods_synced };
+ *	static const struct api_watch_handlers pods = { .put = on_pod_updated, .deleted = on_pod_deleted,
+ *						  .synced = on_pods_synced };
  *
  *	api_list_and_watch(api, "/api/v1/pods", &pods, p);
  *
- * put() is called for each existing object and after each change; whole() when the initial list is
+ * put() is called for each existing object and after each change; synced() when the initial list is
  * complete. From then on the server reports changes within milliseconds. An outage of the server or
  * the network produces no event: objects keep their last known state, and the differences are
  * reported once the server responds again. An object that cannot be parsed is logged and passed to
@@ -93,10 +93,10 @@ void api_cancel_request(struct api_transfer *t);
 struct api_watch_handlers {
 	/* @object: borrowed and read-only; keep it with json_incref(). */
 	void (*put)(void *ctx, json_t *object);
-	/* @space: the namespace; "" for cluster-scoped kinds. */
-	void (*deleted)(void *ctx, const char *space, const char *name);
+	/* @namespace: the namespace; "" for cluster-scoped kinds. */
+	void (*deleted)(void *ctx, const char *namespace, const char *name);
 	/* The object exists, but its latest version cannot be parsed. May be NULL. */
-	void (*unreadable)(void *ctx, const char *space, const char *name);
+	void (*unreadable)(void *ctx, const char *namespace, const char *name);
 	/* A list is complete: the initial one, or a relist after an outage. May be NULL. */
 	void (*synced)(void *ctx);
 };
@@ -104,10 +104,10 @@ struct api_watch_handlers {
 /**
  * api_list_and_watch() - list and watch all objects of a kind, until api_client_free()
  * @path: of the list; may have a query: "/api/v1/pods?fieldSelector=spec.nodeName%3Dn1"
- * @f: must outlive @a
+ * @handlers: must outlive @a
  * @ctx: first argument of the callbacks
  */
-void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *f,
+void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *handlers,
 			void *ctx);
 
 /**

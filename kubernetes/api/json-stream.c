@@ -6,7 +6,7 @@
 
 static size_t finish_json_value(struct json_stream *stream, size_t len)
 {
-	stream->seen = 0;
+	stream->scanned = 0;
 
 	return len;
 }
@@ -14,7 +14,7 @@ static size_t finish_json_value(struct json_stream *stream, size_t len)
 /* Return: the length of the value at the start of @text; 0 if it is incomplete. */
 static size_t scan_json_value(struct json_stream *stream, const char *text, size_t len)
 {
-	for (size_t i = stream->seen; i < len; i++) {
+	for (size_t i = stream->scanned; i < len; i++) {
 		const char c = text[i];
 
 		if (stream->escaped) {
@@ -34,7 +34,7 @@ static size_t scan_json_value(struct json_stream *stream, const char *text, size
 			return finish_json_value(stream, i + 1);
 		}
 	}
-	stream->seen = len;
+	stream->scanned = len;
 
 	return 0;
 }
@@ -42,8 +42,8 @@ static size_t scan_json_value(struct json_stream *stream, const char *text, size
 /* Return: whether @c is whitespace or punctuation between values in the current state. */
 static bool skip_json_delimiter(struct json_stream *stream, char c)
 {
-	const bool lists = stream->state == JSON_STREAM_VALUE && stream->list &&
-			   strcmp(stream->key, stream->list) == 0;
+	const bool lists = stream->state == JSON_STREAM_VALUE && stream->list_key &&
+			   strcmp(stream->key, stream->list_key) == 0;
 
 	if ((stream->state == JSON_STREAM_BEGIN && c == '{') ||
 	    (stream->state == JSON_STREAM_LIST && c == ']'))
@@ -71,7 +71,7 @@ static void handle_json_token(struct json_stream *stream, char *text, size_t len
 	}
 	if (stream->state == JSON_STREAM_VALUE)
 		stream->state = JSON_STREAM_KEY;
-	stream->found(stream->ctx, stream->key, text, len);
+	stream->on_value(stream->ctx, stream->key, text, len);
 }
 
 size_t json_stream_feed(struct json_stream *stream, char *text, size_t len)
@@ -79,7 +79,7 @@ size_t json_stream_feed(struct json_stream *stream, char *text, size_t len)
 	size_t at = 0, n;
 
 	while (at < len) {
-		if (stream->seen == 0 && skip_json_delimiter(stream, text[at])) {
+		if (stream->scanned == 0 && skip_json_delimiter(stream, text[at])) {
 			at++;
 			continue;
 		}

@@ -25,13 +25,13 @@ enum json_stream_state {
 /* The caller sets the first three members and zeroes the rest. */
 struct json_stream {
 	/* @text: the value's JSON, not NUL-terminated; the callback may modify it */
-	void (*found)(void *ctx, const char *key, char *text, size_t len);
+	void (*on_value)(void *ctx, const char *key, char *text, size_t len);
 	void *ctx;
-	const char *list; /* key of an array to report item by item; NULL: none */
+	const char *list_key; /* key of an array to report item by item; NULL: none */
 
 	enum json_stream_state state; /* JSON_STREAM_END: the object is complete */
 	char key[32];		      /* truncated if longer */
-	size_t seen;		      /* bytes scanned of the incomplete value */
+	size_t scanned;		      /* bytes scanned of the incomplete value */
 	unsigned int depth;	      /* nesting depth at that point */
 	bool in_string, escaped;
 };

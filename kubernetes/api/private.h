@@ -26,7 +26,7 @@ struct api {
 	CURLM *multi;
 	ev_timer timer; /* libcurl's */
 	struct api_transfer *transfers;
-	struct api_transfer *in_callback; /* whose more() is running; NULL once cancelled */
+	struct api_transfer *in_callback; /* whose on_data() is running; NULL once cancelled */
 	struct api_socket *sockets;
 	struct reflector *watches;
 	struct api_counters counters;
@@ -34,10 +34,10 @@ struct api {
 };
 
 struct api_response {
-	int status; /* HTTP status; 0: no complete response, see @why */
-	char *text; /* what more() has not consumed; NUL-terminated */
+	int status; /* HTTP status; 0: no complete response, see @error */
+	char *text; /* what on_data() has not consumed; NUL-terminated */
 	size_t len;
-	struct err why;
+	struct err error;
 };
 
 /* Callbacks run outside libcurl, so they may start and cancel any request, including this one. */
@@ -50,26 +50,27 @@ struct api_request {
 	/*
 	 * Called when a 200 response starts (@len may be 0), and whenever more of it arrives. @text
 	 * is NUL-terminated. Return: bytes consumed; the rest is passed again with the next data.
-	 * If this is NULL, done() gets the whole body.
+	 * If this is NULL, on_done() gets the whole body.
 	 */
-	size_t (*more)(void *ctx, char *text, size_t len);
+	size_t (*on_data)(void *ctx, char *text, size_t len);
 	/* The request has finished and has been freed. */
-	void (*done)(void *ctx, const struct api_response *end);
-	api_response_fn on_response; /* alternative to done() */
+	void (*on_done)(void *ctx, const struct api_response *response);
+	api_response_fn on_response; /* alternative to on_done() */
 	void *ctx;
 };
 
-/* Start a request; done() is called later. @request: copied. Return: a handle for api_cancel_request(). */
+/* Start a request; on_done() is called later. @request: copied. Return: a handle for api_cancel_request(). */
 struct api_transfer *api_start_request(struct api *a, const struct api_request *request);
 
 /* Run the callbacks of the requests for which libcurl has new data or a result. */
 void dispatch_curl_transfer_events(struct api *a);
 
 /* Convert a response to the arguments of api_response_fn(), and count failures. */
-int api_parse_response(struct api *a, const struct api_response *end, json_t **ret, struct err *e);
+int api_parse_response(struct api *a, const struct api_response *response, json_t **ret,
+		       struct err *e);
 
-/* Record that the server wants no request for @s seconds. */
-void api_set_retry_after(struct api *a, json_int_t s);
+/* Record that the server wants no request for @seconds seconds. */
+void api_set_retry_after(struct api *a, json_int_t seconds);
 
 /* Stop and free all watches, and cancel their version checks. */
 void api_free_watches(struct api *a);

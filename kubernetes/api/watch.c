@@ -47,68 +47,70 @@
 struct reflector {
 	struct api *api;
 	struct reflector *next;
-	const struct api_watch_handlers *f;
+	const struct api_watch_handlers *handlers;
 	void *ctx;
 	char *path;
-	json_t *known;		   /* "namespace/name" -> resourceVersion */
-	json_t *listed;		   /* the same for the list in progress; NULL: none */
-	char *more;		   /* continue token of the next chunk */
+	json_t *known_versions;	   /* "namespace/name" -> resourceVersion */
+	json_t *listed_versions;   /* the same for the list in progress; NULL: none */
+	char *continue_token;	   /* continue token of the next chunk */
 	char *version;		   /* resourceVersion to watch from; NULL: a list is needed */
-	uint64_t applied;	   /* all changes up to this version have been reported */
+	uint64_t applied_version;  /* all changes up to this version have been reported */
 	struct json_stream parser; /* parser of the current chunk */
 	json_t *metadata;	   /* of the current chunk */
 	struct api_transfer *watch;
-	struct api_transfer *check; /* the version check in flight, or NULL */
-	uint64_t checked;	    /* @applied when it was sent */
-	bool is_outdated;	    /* the store is from before a restore */
-	double since;		    /* when the watch started */
-	bool got_event;		    /* the watch has delivered an event */
-	bool failing;		    /* the last request failed */
+	struct api_transfer *version_check; /* the version check in flight, or NULL */
+	uint64_t checked_version;	    /* @applied_version when it was sent */
+	bool is_outdated;		    /* the store is from before a restore */
+	double watch_started_at;	    /* when the watch started */
+	bool got_event;			    /* the watch has delivered an event */
+	bool failing;			    /* the last request failed */
 	struct log_ratelimit log, parse_log;
-	struct err why; /* error of the last list; empty: none */
+	struct err list_error; /* error of the last list; empty: none */
 	ev_timer backoff, idle_timer, stall_timer;
 	double backoff_s;
 };
 
-static void request_api_list_page(struct reflector *w);
-static void send_watch_request(struct reflector *w);
-static void start_list_or_watch(struct reflector *w);
+static void request_api_list_page(struct reflector *reflector);
+static void send_watch_request(struct reflector *reflector);
+static void start_list_or_watch(struct reflector *reflector);
 
 /* Exponential backoff with jitter, since all nodes retry at the same time. */
-static void retry_watch_with_backoff(struct reflector *w)
+static void retry_watch_with_backoff(struct reflector *reflector)
 {
 	double jitter = .5 + randombytes_uniform(1000) / 1000.;
 
-	w->backoff_s = w->backoff_s > 0 ? 2 * w->backoff_s : BACKOFF_MIN_S;
-	if (w->backoff_s > BACKOFF_MAX_S)
-		w->backoff_s = BACKOFF_MAX_S;
-	timer_restart(w->api->loop, &w->backoff, api_retry_after_s(w->api) + w->backoff_s * jitter);
+	reflector->backoff_s = reflector->backoff_s > 0 ? 2 * reflector->backoff_s : BACKOFF_MIN_S;
+	if (reflector->backoff_s > BACKOFF_MAX_S)
+		reflector->backoff_s = BACKOFF_MAX_S;
+	timer_restart(reflector->api->loop, &reflector->backoff,
+		      api_retry_after_s(reflector->api) + reflector->backoff_s * jitter);
 }
 
 /* The server is back, so cut short the backoff of the other watches that had failed. */
-static void on_api_server_recovered(struct reflector *w)
+static void on_api_server_recovered(struct reflector *reflector)
 {
 	const double soon = BACKOFF_MIN_S * randombytes_uniform(1000) / 1000.;
 
-	w->why = (struct err){ 0 };
-	if (!w->failing)
+	reflector->list_error = (struct err){ 0 };
+	if (!reflector->failing)
 		return;
-	w->failing = false;
-	for (struct reflector *o = w->api->watches; o; o = o->next)
-		if (o->failing && ev_is_active(&o->backoff) && api_retry_after_s(w->api) == 0 &&
-		    ev_timer_remaining(w->api->loop, &o->backoff) > soon)
-			timer_restart(o->api->loop, &o->backoff, soon);
+	reflector->failing = false;
+	for (struct reflector *other = reflector->api->watches; other; other = other->next)
+		if (other->failing && ev_is_active(&other->backoff) &&
+		    api_retry_after_s(reflector->api) == 0 &&
+		    ev_timer_remaining(reflector->api->loop, &other->backoff) > soon)
+			timer_restart(other->api->loop, &other->backoff, soon);
 }
 
-static void force_watch_relist(struct reflector *w)
+static void force_watch_relist(struct reflector *reflector)
 {
-	if (w->check)
-		api_cancel_request(MOVE_PTR(w->check));
-	free(w->version);
-	free(w->more);
-	json_decref(w->listed);
-	w->version = w->more = NULL;
-	w->listed = NULL;
+	if (reflector->version_check)
+		api_cancel_request(MOVE_PTR(reflector->version_check));
+	free(reflector->version);
+	free(reflector->continue_token);
+	json_decref(reflector->listed_versions);
+	reflector->version = reflector->continue_token = NULL;
+	reflector->listed_versions = NULL;
 }
 
 static void replace_string(char **text, const char *value)
@@ -130,49 +132,50 @@ static char *format_namespaced_name(const json_t *object)
 }
 
 /* Record that an object exists in its version. Return: whether that version is new. */
-static bool record_object_version(struct reflector *w, const json_t *object)
+static bool record_object_version(struct reflector *reflector, const json_t *object)
 {
 	AUTO_FREE char *key = format_namespaced_name(object);
 	const char *version = get_resource_version(object), *known;
 
-	known = json_string_value(json_object_get(w->known, key));
-	if (w->listed)
-		json_object_set_new(w->listed, key, json_string(version));
+	known = json_string_value(json_object_get(reflector->known_versions, key));
+	if (reflector->listed_versions)
+		json_object_set_new(reflector->listed_versions, key, json_string(version));
 	if (known && strcmp(known, version) == 0)
 		return false;
-	json_object_set_new(w->known, key, json_string(version));
-	w->api->counters.events++;
+	json_object_set_new(reflector->known_versions, key, json_string(version));
+	reflector->api->counters.events++;
 
 	return true;
 }
 
 /* @why: the parse error if @object has only the salvaged fields; NULL if it is complete */
-static void notify_watched_object_updated(struct reflector *w, json_t *object, const char *why)
+static void notify_watched_object_updated(struct reflector *reflector, json_t *object,
+					  const char *why)
 {
-	const char *space = api_object_namespace(object), *name = api_object_name(object);
+	const char *namespace = api_object_namespace(object), *name = api_object_name(object);
 
-	if (!record_object_version(w, object))
+	if (!record_object_version(reflector, object))
 		return;
 	if (!why) {
-		w->f->put(w->ctx, object);
+		reflector->handlers->put(reflector->ctx, object);
 		return;
 	}
-	log_ratelimited(&w->parse_log, LOG_ERROR, LOG_AREA, "%s: cannot parse %s/%s: %s", w->path,
-			space, name, why);
-	if (w->f->unreadable)
-		w->f->unreadable(w->ctx, space, name);
+	log_ratelimited(&reflector->parse_log, LOG_ERROR, LOG_AREA, "%s: cannot parse %s/%s: %s",
+			reflector->path, namespace, name, why);
+	if (reflector->handlers->unreadable)
+		reflector->handlers->unreadable(reflector->ctx, namespace, name);
 }
 
-static void notify_watched_object_deleted(struct reflector *w, const char *key)
+static void notify_watched_object_deleted(struct reflector *reflector, const char *key)
 {
-	AUTO_FREE char *space = xstrdup(key);
-	char *name = strchr(space, '/');
+	AUTO_FREE char *namespace = xstrdup(key);
+	char *name = strchr(namespace, '/');
 
-	if (!name || json_object_del(w->known, key) < 0)
+	if (!name || json_object_del(reflector->known_versions, key) < 0)
 		return;
 	*name++ = '\0';
-	w->api->counters.events++;
-	w->f->deleted(w->ctx, space, name);
+	reflector->api->counters.events++;
+	reflector->handlers->deleted(reflector->ctx, namespace, name);
 }
 
 /* The resourceVersions of one kind of object are increasing decimal numbers. */
@@ -181,11 +184,11 @@ static uint64_t parse_resource_version(const char *version)
 	return strtoull(version, NULL, 10);
 }
 
-static void set_resource_version(struct reflector *w, const char *version)
+static void set_resource_version(struct reflector *reflector, const char *version)
 {
-	replace_string(&w->version, version);
-	if (w->version)
-		w->applied = parse_resource_version(w->version);
+	replace_string(&reflector->version, version);
+	if (reflector->version)
+		reflector->applied_version = parse_resource_version(reflector->version);
 }
 
 static bool is_list_older(const json_t *list, uint64_t version)
@@ -197,24 +200,27 @@ static bool is_list_older(const json_t *list, uint64_t version)
 
 static struct reflector *find_reflector(const struct api *a, const char *path)
 {
-	struct reflector *w = a->watches;
+	struct reflector *reflector = a->watches;
 
-	while (w && strcmp(w->path, path) != 0)
-		w = w->next;
+	while (reflector && strcmp(reflector->path, path) != 0)
+		reflector = reflector->next;
 
-	return w;
+	return reflector;
 }
 
 bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t *list)
 {
-	const struct reflector *w = find_reflector(a, path);
+	const struct reflector *reflector = find_reflector(a, path);
 	const json_t *object;
 	size_t i;
 
-	if (w && (w->is_outdated || (w->check && is_list_older(list, w->applied))))
+	if (reflector &&
+	    (reflector->is_outdated ||
+	     (reflector->version_check && is_list_older(list, reflector->applied_version))))
 		return false;
 	json_array_foreach(json_object_get(list, "items"), i, object)
-		if (!w || parse_resource_version(get_resource_version(object)) > w->applied)
+		if (!reflector || parse_resource_version(get_resource_version(object)) >
+					  reflector->applied_version)
 			return false;
 
 	return true;
@@ -223,64 +229,66 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 /* ---- a restored server ----------------------------------------------------- */
 
 /* The objects stay until the new list is complete, but their versions may be in use again. */
-static void relist_after_restore(struct reflector *w)
+static void relist_after_restore(struct reflector *reflector)
 {
 	const char *key;
 	json_t *version;
 
-	json_object_foreach(w->known, key, version)
+	json_object_foreach(reflector->known_versions, key, version)
 		json_string_set(version, "");
-	w->is_outdated = true;
-	if (!w->version)
+	reflector->is_outdated = true;
+	if (!reflector->version)
 		return;
-	if (w->watch)
-		api_cancel_request(MOVE_PTR(w->watch));
-	force_watch_relist(w);
-	w->backoff_s = 0;
-	retry_watch_with_backoff(w);
+	if (reflector->watch)
+		api_cancel_request(MOVE_PTR(reflector->watch));
+	force_watch_relist(reflector);
+	reflector->backoff_s = 0;
+	retry_watch_with_backoff(reflector);
 }
 
 static void on_version_check_response(void *ctx, int r, json_t *list, const struct err *e)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 
-	w->check = NULL;
+	reflector->version_check = NULL;
 	/* A watch that has failed too has logged that, and its next attempt has a new check. */
-	if (r < 0 && w->watch) {
-		log_ratelimited(&w->log, LOG_WARNING, LOG_AREA, "%s", e->msg);
-		timer_restart(w->api->loop, &w->stall_timer, BACKOFF_MAX_S);
+	if (r < 0 && reflector->watch) {
+		log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "%s", e->msg);
+		timer_restart(reflector->api->loop, &reflector->stall_timer, BACKOFF_MAX_S);
 	}
-	if (r < 0 || !is_list_older(list, w->checked))
+	if (r < 0 || !is_list_older(list, reflector->checked_version))
 		return;
 	log_warning("the API server's resourceVersion went back from %" PRIu64 " to %s, as after a "
 		    "restore of etcd; listing all objects again",
-		    w->checked, get_resource_version(list));
-	for (struct reflector *o = w->api->watches; o; o = o->next)
-		relist_after_restore(o);
+		    reflector->checked_version, get_resource_version(list));
+	for (struct reflector *other = reflector->api->watches; other; other = other->next)
+		relist_after_restore(other);
 }
 
 /* A check in flight goes on: a waiting pod reopens the watch sooner than a slow server responds. */
-static void start_version_check(struct reflector *w)
+static void start_version_check(struct reflector *reflector)
 {
-	AUTO_FREE char *path = xasprintf("%s%climit=1", w->path, strchr(w->path, '?') ? '&' : '?');
+	AUTO_FREE char *path =
+		xasprintf("%s%climit=1", reflector->path, strchr(reflector->path, '?') ? '&' : '?');
 
-	if (w->check)
+	if (reflector->version_check)
 		return;
-	w->checked = w->applied;
-	w->check = api_start_request(w->api, &(struct api_request){
-						     .method = "GET",
-						     .path = path,
-						     .timeout_s = CHECK_TIMEOUT_S,
-						     .on_response = on_version_check_response,
-						     .ctx = w });
+	reflector->checked_version = reflector->applied_version;
+	reflector->version_check =
+		api_start_request(reflector->api,
+				  &(struct api_request){ .method = "GET",
+							 .path = path,
+							 .timeout_s = CHECK_TIMEOUT_S,
+							 .on_response = on_version_check_response,
+							 .ctx = reflector });
 }
 
 void api_watch_check_for_restore(struct api *a, const char *path, const json_t *list)
 {
-	struct reflector *w = find_reflector(a, path);
+	struct reflector *reflector = find_reflector(a, path);
 
-	if (w && w->version && is_list_older(list, w->applied))
-		start_version_check(w);
+	if (reflector && reflector->version && is_list_older(list, reflector->applied_version))
+		start_version_check(reflector);
 }
 
 /* ---- identifying an object that cannot be parsed --------------------------- */
@@ -315,7 +323,7 @@ static void salvage_member(void *ctx, const char *key, char *text, size_t len)
 static json_t *salvage_identity(char *text, size_t len, const char *const *path)
 {
 	struct salvage s = { .object = json_object(), .path = path };
-	struct json_stream members = { .found = salvage_member, .ctx = &s };
+	struct json_stream members = { .on_value = salvage_member, .ctx = &s };
 
 	(void)json_stream_feed(&members, text, len);
 
@@ -326,57 +334,57 @@ static json_t *salvage_identity(char *text, size_t len, const char *const *path)
 
 static void on_api_list_json_field(void *ctx, const char *key, char *text, size_t len)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 	json_error_t why;
 	AUTO_JSON json_t *piece = json_load_lenient(text, len, &why);
 
 	if (strcmp(key, "metadata") == 0) {
-		json_decref(w->metadata);
-		w->metadata = MOVE_PTR(piece);
+		json_decref(reflector->metadata);
+		reflector->metadata = MOVE_PTR(piece);
 	}
-	if (strcmp(key, w->parser.list) != 0)
+	if (strcmp(key, reflector->parser.list_key) != 0)
 		return;
 	if (piece) {
-		notify_watched_object_updated(w, piece, NULL);
+		notify_watched_object_updated(reflector, piece, NULL);
 		return;
 	}
 	piece = salvage_identity(text, len, object_path);
 	if (*api_object_name(piece))
-		notify_watched_object_updated(w, piece, why.text);
+		notify_watched_object_updated(reflector, piece, why.text);
 	else
-		log_ratelimited(&w->parse_log, LOG_ERROR, LOG_AREA,
-				"%s: cannot parse an object: %s", w->path, why.text);
+		log_ratelimited(&reflector->parse_log, LOG_ERROR, LOG_AREA,
+				"%s: cannot parse an object: %s", reflector->path, why.text);
 }
 
 static size_t on_api_list_body_chunk(void *ctx, char *text, size_t len)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 
-	return json_stream_feed(&w->parser, text, len);
+	return json_stream_feed(&reflector->parser, text, len);
 }
 
 /* Store the continue token or, after the last chunk, the list's resourceVersion. */
-static int finish_api_list_page(struct reflector *w, struct err *e)
+static int finish_api_list_page(struct reflector *reflector, struct err *e)
 {
-	const char *more = json_text(w->metadata, "continue");
-	const char *version = json_text(w->metadata, "resourceVersion");
+	const char *continue_token = json_text(reflector->metadata, "continue");
+	const char *version = json_text(reflector->metadata, "resourceVersion");
 
-	if (w->parser.state != JSON_STREAM_END || (!*more && !*version))
+	if (reflector->parser.state != JSON_STREAM_END || (!*continue_token && !*version))
 		return err_msg(e, EAGAIN, "the response is not a list");
-	replace_string(&w->more, more);
-	if (!w->more)
-		set_resource_version(w, version);
+	replace_string(&reflector->continue_token, continue_token);
+	if (!reflector->continue_token)
+		set_resource_version(reflector, version);
 
 	return 0;
 }
 
-static void on_api_list_response(void *ctx, const struct api_response *end)
+static void on_api_list_response(void *ctx, const struct api_response *response)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 	AUTO_JSON json_t *answer = NULL;
 	struct err e = { 0 };
-	int r = end->status == 200 ? finish_api_list_page(w, &e)
-				   : api_parse_response(w->api, end, &answer, &e);
+	int r = response->status == 200 ? finish_api_list_page(reflector, &e)
+					: api_parse_response(reflector->api, response, &answer, &e);
 	const char *key;
 	json_t *version;
 	void *next;
@@ -386,34 +394,35 @@ static void on_api_list_response(void *ctx, const struct api_response *end)
 		 * Only a continue token that is still valid resumes the same snapshot.  Any other
 		 * attempt reads a new one, which may lack objects that this one has listed.
 		 */
-		if (r != -EAGAIN || !w->more)
-			force_watch_relist(w);
-		log_ratelimited(&w->log, LOG_WARNING, LOG_AREA, "list %s: %s", w->path, e.msg);
-		w->why = e;
-		w->failing = true;
-		retry_watch_with_backoff(w);
+		if (r != -EAGAIN || !reflector->continue_token)
+			force_watch_relist(reflector);
+		log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "list %s: %s",
+				reflector->path, e.msg);
+		reflector->list_error = e;
+		reflector->failing = true;
+		retry_watch_with_backoff(reflector);
 		return;
 	}
-	if (w->version) {
-		on_api_server_recovered(w);
-		json_object_foreach_safe(w->known, next, key, version)
-			if (!json_object_get(w->listed, key))
-				notify_watched_object_deleted(w, key);
-		json_decref(w->listed);
-		w->listed = NULL;
-		w->is_outdated = false;
-		if (w->f->synced)
-			w->f->synced(w->ctx);
-		send_watch_request(w);
+	if (reflector->version) {
+		on_api_server_recovered(reflector);
+		json_object_foreach_safe(reflector->known_versions, next, key, version)
+			if (!json_object_get(reflector->listed_versions, key))
+				notify_watched_object_deleted(reflector, key);
+		json_decref(reflector->listed_versions);
+		reflector->listed_versions = NULL;
+		reflector->is_outdated = false;
+		if (reflector->handlers->synced)
+			reflector->handlers->synced(reflector->ctx);
+		send_watch_request(reflector);
 	} else {
-		request_api_list_page(w);
+		request_api_list_page(reflector);
 	}
 }
 
 /* ---- watch ----------------------------------------------------------------- */
 
 /* Return: false if the event is malformed or of type ERROR. */
-static bool apply_watch_event(struct reflector *w, char *text, size_t len)
+static bool apply_watch_event(struct reflector *reflector, char *text, size_t len)
 {
 	json_error_t why;
 	json_t *parsed = json_load_lenient(text, len, &why);
@@ -428,29 +437,32 @@ static bool apply_watch_event(struct reflector *w, char *text, size_t len)
 		/* Usually 410 Gone: our resourceVersion is too old. */
 		const json_t *details = json_object_get(object, "details");
 
-		api_set_retry_after(w->api, json_integer_value(
-						    json_object_get(details, "retryAfterSeconds")));
+		api_set_retry_after(reflector->api,
+				    json_integer_value(
+					    json_object_get(details, "retryAfterSeconds")));
 		return false;
 	}
-	set_resource_version(w, get_resource_version(object));
+	set_resource_version(reflector, get_resource_version(object));
 	if (strcmp(type, "DELETED") == 0) {
 		AUTO_FREE char *key = format_namespaced_name(object);
 
-		notify_watched_object_deleted(w, key);
+		notify_watched_object_deleted(reflector, key);
 	} else if (strcmp(type, "BOOKMARK") != 0) {
-		notify_watched_object_updated(w, object, parsed ? NULL : why.text);
+		notify_watched_object_updated(reflector, object, parsed ? NULL : why.text);
 	}
 
 	return true;
 }
 
 /* The backoff grows until a watch delivers an event or lasts long. Return: whether this one did. */
-static bool reset_backoff_if_watch_worked(struct reflector *w)
+static bool reset_backoff_if_watch_worked(struct reflector *reflector)
 {
-	const bool useful = w->got_event || ev_now(w->api->loop) - w->since > BACKOFF_MAX_S;
+	const bool useful = reflector->got_event ||
+			    ev_now(reflector->api->loop) - reflector->watch_started_at >
+				    BACKOFF_MAX_S;
 
 	if (useful)
-		w->backoff_s = 0;
+		reflector->backoff_s = 0;
 
 	return useful;
 }
@@ -458,106 +470,114 @@ static bool reset_backoff_if_watch_worked(struct reflector *w)
 /* One event per line. */
 static size_t on_watch_stream_data(void *ctx, char *text, size_t len)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 	size_t at = 0;
 	char *end;
 
-	on_api_server_recovered(w);
-	timer_restart(w->api->loop, &w->stall_timer, STALL_S);
+	on_api_server_recovered(reflector);
+	timer_restart(reflector->api->loop, &reflector->stall_timer, STALL_S);
 	while ((end = memchr(text + at, '\n', len - at))) {
 		char *line = text + at;
 
 		at = (size_t)(end - text) + 1;
-		if (apply_watch_event(w, line, (size_t)(end - line))) {
-			w->got_event = true;
-			ev_timer_stop(w->api->loop, &w->idle_timer);
+		if (apply_watch_event(reflector, line, (size_t)(end - line))) {
+			reflector->got_event = true;
+			ev_timer_stop(reflector->api->loop, &reflector->idle_timer);
 			continue;
 		}
 		/* Relist. */
-		api_cancel_request(MOVE_PTR(w->watch));
-		force_watch_relist(w);
-		(void)reset_backoff_if_watch_worked(w);
-		retry_watch_with_backoff(w);
+		api_cancel_request(MOVE_PTR(reflector->watch));
+		force_watch_relist(reflector);
+		(void)reset_backoff_if_watch_worked(reflector);
+		retry_watch_with_backoff(reflector);
 		return len;
 	}
 
 	return at;
 }
 
-static void on_watch_closed(void *ctx, const struct api_response *end)
+static void on_watch_closed(void *ctx, const struct api_response *response)
 {
-	struct reflector *w = ctx;
+	struct reflector *reflector = ctx;
 	AUTO_JSON json_t *rest = NULL;
-	bool useful = reset_backoff_if_watch_worked(w);
+	bool useful = reset_backoff_if_watch_worked(reflector);
 	struct err e = { 0 };
 
-	w->watch = NULL;
+	reflector->watch = NULL;
 	/* The server closes every watch after timeoutSeconds. */
-	if (end->status == 200) {
+	if (response->status == 200) {
 		if (useful)
-			start_list_or_watch(w);
+			start_list_or_watch(reflector);
 		else
-			retry_watch_with_backoff(w);
+			retry_watch_with_backoff(reflector);
 		return;
 	}
-	if (api_parse_response(w->api, end, &rest, &e) != -EAGAIN)
-		force_watch_relist(w);
-	log_ratelimited(&w->log, LOG_WARNING, LOG_AREA, "watch %s: %s", w->path, e.msg);
-	w->failing = true;
-	retry_watch_with_backoff(w);
+	if (api_parse_response(reflector->api, response, &rest, &e) != -EAGAIN)
+		force_watch_relist(reflector);
+	log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "watch %s: %s", reflector->path,
+			e.msg);
+	reflector->failing = true;
+	retry_watch_with_backoff(reflector);
 }
 
 /* ---- requests -------------------------------------------------------------- */
 
-static void request_api_list_page(struct reflector *w)
+static void request_api_list_page(struct reflector *reflector)
 {
-	char *more = w->more ? xcheck_alloc(curl_easy_escape(NULL, w->more, 0)) : NULL;
-	AUTO_FREE char *path = xasprintf("%s%climit=" CHUNK "%s%s", w->path,
-					 strchr(w->path, '?') ? '&' : '?', more ? "&continue=" : "",
-					 more ? more : "");
+	char *continue_token =
+		reflector->continue_token
+			? xcheck_alloc(curl_easy_escape(NULL, reflector->continue_token, 0))
+			: NULL;
+	AUTO_FREE char *path = xasprintf("%s%climit=" CHUNK "%s%s", reflector->path,
+					 strchr(reflector->path, '?') ? '&' : '?',
+					 continue_token ? "&continue=" : "",
+					 continue_token ? continue_token : "");
 
-	curl_free(more);
-	if (!w->listed)
-		w->listed = json_object();
-	json_decref(w->metadata);
-	w->metadata = NULL;
-	w->parser =
-		(struct json_stream){ .found = on_api_list_json_field, .ctx = w, .list = "items" };
-	api_start_request(w->api, &(struct api_request){ .method = "GET",
-							 .path = path,
-							 .timeout_s = LIST_TIMEOUT_S,
-							 .stall_s = LIST_STALL_S,
-							 .more = on_api_list_body_chunk,
-							 .done = on_api_list_response,
-							 .ctx = w });
+	curl_free(continue_token);
+	if (!reflector->listed_versions)
+		reflector->listed_versions = json_object();
+	json_decref(reflector->metadata);
+	reflector->metadata = NULL;
+	reflector->parser = (struct json_stream){ .on_value = on_api_list_json_field,
+						  .ctx = reflector,
+						  .list_key = "items" };
+	api_start_request(reflector->api, &(struct api_request){ .method = "GET",
+								 .path = path,
+								 .timeout_s = LIST_TIMEOUT_S,
+								 .stall_s = LIST_STALL_S,
+								 .on_data = on_api_list_body_chunk,
+								 .on_done = on_api_list_response,
+								 .ctx = reflector });
 }
 
-static void send_watch_request(struct reflector *w)
+static void send_watch_request(struct reflector *reflector)
 {
 	AUTO_FREE char *path = xasprintf(
 		"%s%cwatch=1&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
-		w->path, strchr(w->path, '?') ? '&' : '?', WATCH_S, w->version);
+		reflector->path, strchr(reflector->path, '?') ? '&' : '?', WATCH_S,
+		reflector->version);
 
-	w->since = ev_now(w->api->loop);
-	w->got_event = false;
-	timer_restart(w->api->loop, &w->stall_timer, STALL_S);
-	w->watch = api_start_request(w->api, &(struct api_request){ .method = "GET",
+	reflector->watch_started_at = ev_now(reflector->api->loop);
+	reflector->got_event = false;
+	timer_restart(reflector->api->loop, &reflector->stall_timer, STALL_S);
+	reflector->watch = api_start_request(reflector->api,
+					     &(struct api_request){ .method = "GET",
 								    .path = path,
 								    .timeout_s = WATCH_TIMEOUT_S,
 								    .own_connection = true,
-								    .more = on_watch_stream_data,
-								    .done = on_watch_closed,
-								    .ctx = w });
+								    .on_data = on_watch_stream_data,
+								    .on_done = on_watch_closed,
+								    .ctx = reflector });
 }
 
-static void start_list_or_watch(struct reflector *w)
+static void start_list_or_watch(struct reflector *reflector)
 {
-	if (!w->version) {
-		request_api_list_page(w);
+	if (!reflector->version) {
+		request_api_list_page(reflector);
 		return;
 	}
-	send_watch_request(w);
-	start_version_check(w);
+	send_watch_request(reflector);
+	start_version_check(reflector);
 }
 
 static void on_watch_backoff_timer(struct ev_loop *, ev_timer *timer, int)
@@ -567,55 +587,56 @@ static void on_watch_backoff_timer(struct ev_loop *, ev_timer *timer, int)
 
 static void reopen_silent_watch(struct ev_loop *loop, ev_timer *timer, int)
 {
-	struct reflector *w = timer->data;
+	struct reflector *reflector = timer->data;
 
-	if (!w->watch || ev_now(loop) - w->since < REOPEN_S)
+	if (!reflector->watch || ev_now(loop) - reflector->watch_started_at < REOPEN_S)
 		return;
-	if (api_retry_after_s(w->api) > 0) {
-		timer_restart(loop, timer, api_retry_after_s(w->api));
+	if (api_retry_after_s(reflector->api) > 0) {
+		timer_restart(loop, timer, api_retry_after_s(reflector->api));
 		return;
 	}
-	api_cancel_request(MOVE_PTR(w->watch));
-	start_list_or_watch(w);
+	api_cancel_request(MOVE_PTR(reflector->watch));
+	start_list_or_watch(reflector);
 }
 
 void api_watch_expedite_retry(struct api *a, const char *path)
 {
-	struct reflector *w = find_reflector(a, path);
+	struct reflector *reflector = find_reflector(a, path);
 
-	if (!w)
+	if (!reflector)
 		return;
-	if (w->watch && !ev_is_active(&w->idle_timer))
-		timer_restart(a->loop, &w->idle_timer, SILENCE_S);
-	if (ev_is_active(&w->backoff) && api_retry_after_s(a) == 0 &&
-	    ev_timer_remaining(a->loop, &w->backoff) > BACKOFF_MIN_S)
-		timer_restart(a->loop, &w->backoff, BACKOFF_MIN_S);
+	if (reflector->watch && !ev_is_active(&reflector->idle_timer))
+		timer_restart(a->loop, &reflector->idle_timer, SILENCE_S);
+	if (ev_is_active(&reflector->backoff) && api_retry_after_s(a) == 0 &&
+	    ev_timer_remaining(a->loop, &reflector->backoff) > BACKOFF_MIN_S)
+		timer_restart(a->loop, &reflector->backoff, BACKOFF_MIN_S);
 }
 
-void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *f,
+void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *handlers,
 			void *ctx)
 {
-	struct reflector *w = xcalloc(1, sizeof(*w));
+	struct reflector *reflector = xcalloc(1, sizeof(*reflector));
 
-	w->path = xstrdup(path);
-	w->known = json_object();
-	w->api = a;
-	w->f = f;
-	w->ctx = ctx;
-	ev_timer_init(&w->backoff, on_watch_backoff_timer, 0., 0.);
-	ev_timer_init(&w->idle_timer, reopen_silent_watch, 0., 0.);
-	ev_timer_init(&w->stall_timer, reopen_silent_watch, 0., 0.);
-	w->backoff.data = w->idle_timer.data = w->stall_timer.data = w;
-	w->next = a->watches;
-	a->watches = w;
-	start_list_or_watch(w);
+	reflector->path = xstrdup(path);
+	reflector->known_versions = json_object();
+	reflector->api = a;
+	reflector->handlers = handlers;
+	reflector->ctx = ctx;
+	ev_timer_init(&reflector->backoff, on_watch_backoff_timer, 0., 0.);
+	ev_timer_init(&reflector->idle_timer, reopen_silent_watch, 0., 0.);
+	ev_timer_init(&reflector->stall_timer, reopen_silent_watch, 0., 0.);
+	reflector->backoff.data = reflector->idle_timer.data = reflector->stall_timer.data =
+		reflector;
+	reflector->next = a->watches;
+	a->watches = reflector;
+	start_list_or_watch(reflector);
 }
 
 const char *api_watch_last_error(const struct api *a)
 {
-	for (const struct reflector *w = a->watches; w; w = w->next)
-		if (w->why.msg[0])
-			return w->why.msg;
+	for (const struct reflector *reflector = a->watches; reflector; reflector = reflector->next)
+		if (reflector->list_error.msg[0])
+			return reflector->list_error.msg;
 
 	return NULL;
 }
@@ -623,16 +644,16 @@ const char *api_watch_last_error(const struct api *a)
 void api_free_watches(struct api *a)
 {
 	while (a->watches) {
-		struct reflector *w = a->watches;
+		struct reflector *reflector = a->watches;
 
-		a->watches = w->next;
-		ev_timer_stop(a->loop, &w->backoff);
-		ev_timer_stop(a->loop, &w->idle_timer);
-		ev_timer_stop(a->loop, &w->stall_timer);
-		force_watch_relist(w);
-		json_decref(w->known);
-		json_decref(w->metadata);
-		free(w->path);
-		free(w);
+		a->watches = reflector->next;
+		ev_timer_stop(a->loop, &reflector->backoff);
+		ev_timer_stop(a->loop, &reflector->idle_timer);
+		ev_timer_stop(a->loop, &reflector->stall_timer);
+		force_watch_relist(reflector);
+		json_decref(reflector->known_versions);
+		json_decref(reflector->metadata);
+		free(reflector->path);
+		free(reflector);
 	}
 }

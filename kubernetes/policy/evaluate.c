@@ -19,11 +19,11 @@ static bool policy_set_contains_port(const struct policy_set *s, const struct po
 
 static bool policy_set_contains_address(const struct policy_set *s, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < s->blocks.n; i++) {
-		const struct ip_range *r = &s->blocks.list[i];
+	for (size_t i = 0; i < s->blocks.count; i++) {
+		const struct ip_range *range = &s->blocks.list[i];
 
-		if (r->from.family == ip->family && ip_cmp(&r->from, ip) <= 0 &&
-		    ip_cmp(ip, &r->to) <= 0)
+		if (range->from.family == ip->family && ip_cmp(&range->from, ip) <= 0 &&
+		    ip_cmp(ip, &range->to) <= 0)
 			return true;
 	}
 
@@ -50,22 +50,24 @@ struct connection_ends {
 	const struct policy_pod *pods[2]; /* destination, then source (POLICY_IN, POLICY_OUT) */
 };
 
-static bool rule_allows_connection(const struct policy *p, const struct policy_rule *l,
+static bool rule_allows_connection(const struct policy *p, const struct policy_rule *allow_rule,
 				   enum policy_direction direction,
 				   const struct connection_ends *ends,
 				   const struct policy_connection *c)
 {
 	const struct policy_pod *peer = ends->pods[direction == POLICY_IN ? POLICY_OUT : POLICY_IN];
 
-	if (l->peers && l->peers->kind == POLICY_PODS &&
-	    (!peer || !policy_set_selects_pod(p, l->peers, peer)))
+	if (allow_rule->peers && allow_rule->peers->kind == POLICY_PODS &&
+	    (!peer || !policy_set_selects_pod(p, allow_rule->peers, peer)))
 		return false;
-	if (l->peers && l->peers->kind == POLICY_BLOCKS &&
-	    !policy_set_contains_address(l->peers, direction == POLICY_IN ? &c->from : &c->to))
+	if (allow_rule->peers && allow_rule->peers->kind == POLICY_BLOCKS &&
+	    !policy_set_contains_address(allow_rule->peers,
+					 direction == POLICY_IN ? &c->from : &c->to))
 		return false;
 
-	return (!l->ports || policy_set_contains_port(l->ports, c)) &&
-	       (!l->named || matches_named_port(l->named, ends->pods[POLICY_IN], c));
+	return (!allow_rule->ports || policy_set_contains_port(allow_rule->ports, c)) &&
+	       (!allow_rule->named_ports ||
+		matches_named_port(allow_rule->named_ports, ends->pods[POLICY_IN], c));
 }
 
 static const struct policy_pod *find_unreadable_end(const struct connection_ends *ends)
@@ -101,11 +103,11 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 		for (size_t i = 0; effect == POLICY_APPLIES && i < np->n_rules[direction]; i++) {
 			const struct policy_spec_rule *rule = &np->rules[direction][i];
 
-			if (rule->exceeds && !limited)
+			if (rule->exceeded_limit && !limited)
 				limited = np;
-			for (size_t k = 0; !allowed && k < rule->lines.n; k++)
-				allowed = rule_allows_connection(p, &rule->lines.list[k], direction,
-								 ends, c);
+			for (size_t k = 0; !allowed && k < rule->allow_rules.count; k++)
+				allowed = rule_allows_connection(p, &rule->allow_rules.list[k],
+								 direction, ends, c);
 		}
 	}
 	fclose(f);
@@ -117,9 +119,9 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 	*ret = (struct policy_denial){ .direction = direction,
 				       .pod = pod,
 				       .policies = names,
-				       .n = n,
-				       .limited = limited,
-				       .unreadable = find_unreadable_end(ends) };
+				       .n_policies = n,
+				       .limited_policy = limited,
+				       .unreadable_pod = find_unreadable_end(ends) };
 
 	return true;
 }

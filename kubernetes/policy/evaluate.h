@@ -17,10 +17,11 @@ struct policy_denial {
 	enum policy_direction direction; /* target's ingress, or client's egress */
 	const struct policy_pod *pod;	 /* the pod that the policies select */
 	char *policies;			 /* their names, "deny-all, web"; the caller frees it */
-	int n;
+	int n_policies;
 	/* What may keep a rule from allowing the connection; NULL: nothing. */
-	const struct network_policy *limited; /* the first of the policies with a skipped rule */
-	const struct policy_pod *unreadable;  /* an end whose pod cannot be parsed */
+	const struct network_policy
+		*limited_policy;		 /* the first of the policies with a skipped rule */
+	const struct policy_pod *unreadable_pod; /* an end whose pod cannot be parsed */
 };
 
 /* Covers the pods of all nodes. Return: true if the connection is denied; @ret then says why. */

@@ -20,7 +20,7 @@
 
 struct policy_why {
 	struct policy_why *next;
-	struct policy_why_list *all;
+	struct policy_why_list *requests;
 	struct control_call *call; /* NULL: the client has disconnected */
 	char from[2][WHY_NAME];	   /* namespace and name of the client */
 	char to[2][WHY_NAME];	   /* of the target; empty if @ip was given */
@@ -35,7 +35,7 @@ struct policy_why {
 
 static void free_why_request(struct policy_why *w)
 {
-	struct policy_why **at = &w->all->list;
+	struct policy_why **at = &w->requests->list;
 
 	while (*at != w)
 		at = &(*at)->next;
@@ -91,42 +91,44 @@ void policy_why_free_requests(struct policy_why_list *all)
 static const struct policy_pod *find_pod_by_name(const struct policy_why *w,
 						 const char name[2][WHY_NAME])
 {
-	return policy_find_pod(w->all->policy, name[0], name[1]);
+	return policy_find_pod(w->requests->policy, name[0], name[1]);
 }
 
 static const struct ip_addr *get_pod_ip(const struct policy_pod *pod, bool v6)
 {
-	const struct policy_iface *at = pod->ifaces;
+	const struct policy_iface *iface = pod->ifaces;
 
-	return at && ip_is_set(&at->ips[v6]) ? &at->ips[v6] : NULL;
+	return iface && ip_is_set(&iface->ips[v6]) ? &iface->ips[v6] : NULL;
 }
 
 /* The results of evaluating the pods behind a target. */
 struct backend_results {
-	size_t pods, ready; /* endpoints of a Service, of all families */
-	int n, refused;
-	char *first; /* why the first denied one is denied */
+	size_t n_pods, n_ready; /* endpoints of a Service, of all families */
+	int n_evaluated, n_denied;
+	char *first_denial; /* why the first denied one is denied */
 	char *fix;
 	char ip[IP_STRLEN]; /* of the last one evaluated */
 };
 
-static void backend_verdicts_clear(struct backend_results *t)
+static void backend_verdicts_clear(struct backend_results *results)
 {
-	free(t->first);
-	free(t->fix);
+	free(results->first_denial);
+	free(results->fix);
 }
 
 /* Return: the advice for a denied connection, which the caller frees. */
 static char *format_denial_advice(const struct policy_denial *d)
 {
 	AUTO_FREE char *skipped =
-		d->limited ? namespace_limits_describe_skipped(d->limited, d->direction) : NULL;
+		d->limited_policy
+			? namespace_limits_describe_skipped(d->limited_policy, d->direction)
+			: NULL;
 
-	if (d->unreadable)
+	if (d->unreadable_pod)
 		return xasprintf(
 			"heddle cannot parse the pod %s/%s, so no rule that depends on its "
 			"labels applies. Recreate the pod; the agent's log has the error.",
-			d->unreadable->namespace, d->unreadable->name);
+			d->unreadable_pod->namespace, d->unreadable_pod->name);
 	if (skipped)
 		return xasprintf("%s. If that rule would allow the connection, shorten or delete "
 				 "NetworkPolicies in namespace %s.",
@@ -137,7 +139,8 @@ static char *format_denial_advice(const struct policy_denial *d)
 
 /* @name: of the backend pod, or its address as text */
 static void evaluate_policy_for_backend(const struct policy_why *w, const struct ip_addr *to,
-					uint16_t port, const char *name, struct backend_results *t)
+					uint16_t port, const char *name,
+					struct backend_results *results)
 {
 	const struct policy_pod *client = find_pod_by_name(w, w->from);
 	const struct ip_addr *from = client ? get_pod_ip(client, to->family == AF_INET6) : NULL;
@@ -145,49 +148,51 @@ static void evaluate_policy_for_backend(const struct policy_why *w, const struct
 
 	if (!from)
 		return;
-	t->n++;
-	(void)ip_str(to, t->ip);
-	if (!policy_denies_connection(w->all->policy,
+	results->n_evaluated++;
+	(void)ip_str(to, results->ip);
+	if (!policy_denies_connection(w->requests->policy,
 				      &(struct policy_connection){ .from = *from,
 								   .to = *to,
 								   .proto = w->proto,
 								   .port = port },
 				      &refusal))
 		return;
-	if (t->refused++ == 0) {
-		const char *many = refusal.n > 1 ? "s" : "", *ns = refusal.pod->namespace;
+	if (results->n_denied++ == 0) {
+		const char *many = refusal.n_policies > 1 ? "s" : "", *ns = refusal.pod->namespace;
 
-		t->first = xasprintf("the NetworkPolic%s %s of the namespace %s refuse%s it: no %s "
-				     "rule lets %s/%s reach port %u/%s of %s",
-				     *many ? "ies" : "y", refusal.policies, ns, *many ? "" : "s",
-				     refusal.direction == POLICY_IN ? "ingress" : "egress",
-				     w->from[0], w->from[1], port, w->proto_name, name);
-		t->fix = format_denial_advice(&refusal);
+		results->first_denial =
+			xasprintf("the NetworkPolic%s %s of the namespace %s refuse%s it: no %s "
+				  "rule lets %s/%s reach port %u/%s of %s",
+				  *many ? "ies" : "y", refusal.policies, ns, *many ? "" : "s",
+				  refusal.direction == POLICY_IN ? "ingress" : "egress", w->from[0],
+				  w->from[1], port, w->proto_name, name);
+		results->fix = format_denial_advice(&refusal);
 	}
 	free(refusal.policies);
 }
 
 /* Reply and free @w. @what: the target, such as "shop/db". */
-static void reply_with_backend_verdicts(struct policy_why *w, const struct backend_results *t,
+static void reply_with_backend_verdicts(struct policy_why *w, const struct backend_results *results,
 					const char *what)
 {
-	if (t->n == 0)
+	if (results->n_evaluated == 0)
 		reply_with_policy_verdict(w, "Use a target address of the client's IP family.",
 					  "%s/%s and %s have no IP family in common", w->from[0],
 					  w->from[1], what);
-	else if (t->refused == 0)
+	else if (results->n_denied == 0)
 		reply_with_policy_verdict(w, NULL, "no NetworkPolicy refuses it: %s/%s → %s (%s)",
-					  w->from[0], w->from[1], what, t->ip);
-	else if (t->n == 1)
-		reply_with_policy_verdict(w, t->fix, "%s", t->first);
+					  w->from[0], w->from[1], what, results->ip);
+	else if (results->n_evaluated == 1)
+		reply_with_policy_verdict(w, results->fix, "%s", results->first_denial);
 	else
-		reply_with_policy_verdict(w, t->fix, "%s, one of %d pods of %s; %d refuse it",
-					  t->first, t->n, what, t->refused);
+		reply_with_policy_verdict(w, results->fix, "%s, one of %d pods of %s; %d refuse it",
+					  results->first_denial, results->n_evaluated, what,
+					  results->n_denied);
 }
 
 static void diagnose_target_pod(struct policy_why *w, const struct policy_pod *pod)
 {
-	AUTO(backend_verdicts_clear) struct backend_results t = { 0 };
+	AUTO(backend_verdicts_clear) struct backend_results results = { 0 };
 	AUTO_FREE char *name = xasprintf("%s/%s", pod->namespace, pod->name);
 
 	if (w->port == 0) {
@@ -205,17 +210,20 @@ static void diagnose_target_pod(struct policy_why *w, const struct policy_pod *p
 					  "%s has no address yet", name);
 		return;
 	}
-	for (int v6 = w->ip.family == AF_INET6; t.n == 0 && v6 <= (w->ip.family != AF_INET); v6++)
+	for (int v6 = w->ip.family == AF_INET6;
+	     results.n_evaluated == 0 && v6 <= (w->ip.family != AF_INET); v6++)
 		if (get_pod_ip(pod, v6))
-			evaluate_policy_for_backend(w, get_pod_ip(pod, v6), w->port, name, &t);
-	reply_with_backend_verdicts(w, &t, name);
+			evaluate_policy_for_backend(w, get_pod_ip(pod, v6), w->port, name,
+						    &results);
+	reply_with_backend_verdicts(w, &results, name);
 }
 
 /* ---- Services ----------------------------------------------------------------------------- */
 
-static const char *json_string_or_default(const json_t *of, const char *key, const char *otherwise)
+static const char *json_string_or_default(const json_t *object, const char *key,
+					  const char *otherwise)
 {
-	const char *text = json_string_value(json_object_get(of, key));
+	const char *text = json_string_value(json_object_get(object, key));
 
 	return text ? text : otherwise;
 }
@@ -243,7 +251,7 @@ static const json_t *find_service_port(const struct policy_why *w)
 /* Return: the target port of a slice's pods; 0 if there is none. */
 static uint16_t get_endpoint_slice_port(const struct policy_why *w, const json_t *slice)
 {
-	const json_t *asked = find_service_port(w), *port;
+	const json_t *service_port = find_service_port(w), *port;
 	const char *ip =
 		json_string_or_default(json_object_get(w->service, "spec"), "clusterIP", "");
 	size_t i;
@@ -254,7 +262,7 @@ static uint16_t get_endpoint_slice_port(const struct policy_why *w, const json_t
 	json_array_foreach(json_object_get(slice, "ports"), i, port)
 		if (port_has_protocol(w, port) &&
 		    strcmp(json_string_or_default(port, "name", ""),
-			   json_string_or_default(asked, "name", "")) == 0)
+			   json_string_or_default(service_port, "name", "")) == 0)
 			return (uint16_t)json_integer_value(json_object_get(port, "port"));
 
 	return 0;
@@ -262,35 +270,35 @@ static uint16_t get_endpoint_slice_port(const struct policy_why *w, const json_t
 
 /* Evaluate only the endpoints of @family: a dual-stack pod has one in each. */
 static void evaluate_policy_for_slice_pods(const struct policy_why *w, const json_t *slice,
-					   uint8_t family, struct backend_results *t)
+					   uint8_t family, struct backend_results *results)
 {
 	const uint16_t port = get_endpoint_slice_port(w, slice);
-	const json_t *one;
+	const json_t *item;
 	size_t i;
 
-	json_array_foreach(json_object_get(slice, "endpoints"), i, one) {
-		const json_t *ready = json_object_get(json_object_get(one, "conditions"), "ready");
-		const json_t *of = json_object_get(one, "targetRef");
+	json_array_foreach(json_object_get(slice, "endpoints"), i, item) {
+		const json_t *ready = json_object_get(json_object_get(item, "conditions"), "ready");
+		const json_t *target_ref = json_object_get(item, "targetRef");
 		const char *ip =
-			json_string_value(json_array_get(json_object_get(one, "addresses"), 0));
+			json_string_value(json_array_get(json_object_get(item, "addresses"), 0));
 		AUTO_FREE char *name = NULL;
 		struct ip_addr to;
 
-		t->pods++;
+		results->n_pods++;
 		if (!ip || ip_parse(ip, &to) < 0 || json_is_false(ready) || port == 0)
 			continue;
-		t->ready++;
+		results->n_ready++;
 		if (to.family != family)
 			continue;
-		name = xasprintf("%s/%s", json_string_or_default(of, "namespace", w->to[0]),
-				 json_string_or_default(of, "name", ip));
-		evaluate_policy_for_backend(w, &to, port, name, t);
+		name = xasprintf("%s/%s", json_string_or_default(target_ref, "namespace", w->to[0]),
+				 json_string_or_default(target_ref, "name", ip));
+		evaluate_policy_for_backend(w, &to, port, name, results);
 	}
 }
 
 static void on_endpoint_slices_response(void *ctx, int r, json_t *answer, const struct err *e)
 {
-	AUTO(backend_verdicts_clear) struct backend_results t = { 0 };
+	AUTO(backend_verdicts_clear) struct backend_results results = { 0 };
 	AUTO_FREE char *name = NULL;
 	struct policy_why *w = ctx;
 	json_t *slice;
@@ -305,17 +313,18 @@ static void on_endpoint_slices_response(void *ctx, int r, json_t *answer, const 
 		return;
 	}
 	name = xasprintf("the Service %s/%s", w->to[0], w->to[1]);
-	for (int v6 = w->ip.family == AF_INET6; t.n == 0 && v6 <= (w->ip.family != AF_INET); v6++)
+	for (int v6 = w->ip.family == AF_INET6;
+	     results.n_evaluated == 0 && v6 <= (w->ip.family != AF_INET); v6++)
 		json_array_foreach(json_object_get(answer, "items"), i, slice)
-			evaluate_policy_for_slice_pods(w, slice, v6 ? AF_INET6 : AF_INET, &t);
-	if (t.pods == 0)
+			evaluate_policy_for_slice_pods(w, slice, v6 ? AF_INET6 : AF_INET, &results);
+	if (results.n_pods == 0)
 		reply_with_policy_verdict(w, "Compare its selector with the labels of the pods.",
 					  "%s has no pods", name);
-	else if (t.ready == 0)
+	else if (results.n_ready == 0)
 		reply_with_policy_verdict(w, "Look at the events of its pods: kubectl describe pod",
 					  "no pod of %s is ready", name);
 	else
-		reply_with_backend_verdicts(w, &t, name);
+		reply_with_backend_verdicts(w, &results, name);
 }
 
 static void reply_with_service_ports(struct policy_why *w)
@@ -358,7 +367,7 @@ static void diagnose_target_service(struct policy_why *w)
 	path = xasprintf("/apis/discovery.k8s.io/v1/namespaces/%s/endpointslices"
 			 "?labelSelector=kubernetes.io%%2Fservice-name%%3D%s",
 			 w->to[0], w->to[1]);
-	api_send_json_request(w->all->api, "GET", path, NULL, on_endpoint_slices_response, w);
+	api_send_json_request(w->requests->api, "GET", path, NULL, on_endpoint_slices_response, w);
 }
 
 static void on_kube_service_response(void *ctx, int r, json_t *answer, const struct err *e)
@@ -382,20 +391,21 @@ static void on_kube_service_response(void *ctx, int r, json_t *answer, const str
 /* Find the Service with the target's cluster IP: policies apply to its backends, after DNAT. */
 static void find_service_by_cluster_ip(void *ctx, int r, json_t *answer, const struct err *e)
 {
-	json_t *service = NULL, *one, *own;
-	AUTO(backend_verdicts_clear) struct backend_results t = { 0 };
+	json_t *service = NULL, *item, *ip_json;
+	AUTO(backend_verdicts_clear) struct backend_results results = { 0 };
 	struct policy_why *w = ctx;
 	char ip[IP_STRLEN];
-	struct ip_addr its;
+	struct ip_addr cluster_ip;
 	size_t i, k;
 
 	/* No fieldSelector matches a Service's second cluster IP. */
-	json_array_foreach(json_object_get(answer, "items"), i, one)
-		json_array_foreach(json_object_get(json_object_get(one, "spec"), "clusterIPs"), k,
-				   own)
-			if (json_is_string(own) && ip_parse(json_string_value(own), &its) == 0 &&
-			    ip_equal(&its, &w->ip))
-				service = one;
+	json_array_foreach(json_object_get(answer, "items"), i, item)
+		json_array_foreach(json_object_get(json_object_get(item, "spec"), "clusterIPs"), k,
+				   ip_json)
+			if (json_is_string(ip_json) &&
+			    ip_parse(json_string_value(ip_json), &cluster_ip) == 0 &&
+			    ip_equal(&cluster_ip, &w->ip))
+				service = item;
 
 	if (!w->call) {
 		free_why_request(w);
@@ -409,8 +419,8 @@ static void find_service_by_cluster_ip(void *ctx, int r, json_t *answer, const s
 	} else if (w->port == 0) {
 		reply_port_required(w, ip_str(&w->ip, ip));
 	} else {
-		evaluate_policy_for_backend(w, &w->ip, w->port, ip_str(&w->ip, ip), &t);
-		reply_with_backend_verdicts(w, &t, ip);
+		evaluate_policy_for_backend(w, &w->ip, w->port, ip_str(&w->ip, ip), &results);
+		reply_with_backend_verdicts(w, &results, ip);
 	}
 }
 
@@ -423,7 +433,7 @@ static bool is_valid_kube_object_name(const char *text)
 }
 
 /* Accepts "shop/db", and the DNS forms "db" and "db.shop.svc.cluster.local". */
-static bool parse_namespaced_name(const char *text, const char *space, char ret[2][WHY_NAME])
+static bool parse_namespaced_name(const char *text, const char *namespace, char ret[2][WHY_NAME])
 {
 	const char *slash = strchr(text, '/'), *dot = strchr(text, '.');
 
@@ -434,7 +444,7 @@ static bool parse_namespaced_name(const char *text, const char *space, char ret[
 		snprintf(ret[1], WHY_NAME, "%.*s", (int)(dot - text), text);
 		snprintf(ret[0], WHY_NAME, "%.*s", (int)strcspn(dot + 1, "."), dot + 1);
 	} else {
-		snprintf(ret[0], WHY_NAME, "%s", space);
+		snprintf(ret[0], WHY_NAME, "%s", namespace);
 		snprintf(ret[1], WHY_NAME, "%s", text);
 	}
 
@@ -511,7 +521,7 @@ void policy_why(struct policy_why_list *all, struct control_call *call, const st
 
 	w->next = all->list;
 	all->list = w;
-	w->all = all;
+	w->requests = all;
 	w->call = call;
 	if (parse_why_request(w, params, &e) < 0) {
 		fail_why_request(w, &e);
@@ -527,9 +537,10 @@ void policy_why(struct policy_why_list *all, struct control_call *call, const st
 	control_set_cancel_callback(call, on_why_request_cancel, w);
 	if (*w->to[1]) {
 		path = xasprintf("/api/v1/namespaces/%s/services/%s", w->to[0], w->to[1]);
-		api_send_json_request(w->all->api, "GET", path, NULL, on_kube_service_response, w);
+		api_send_json_request(w->requests->api, "GET", path, NULL, on_kube_service_response,
+				      w);
 	} else {
-		api_send_json_request(w->all->api, "GET", "/api/v1/services", NULL,
+		api_send_json_request(w->requests->api, "GET", "/api/v1/services", NULL,
 				      find_service_by_cluster_ip, w);
 	}
 }

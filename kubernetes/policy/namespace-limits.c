@@ -16,27 +16,28 @@ enum { LIMIT_ALLOW_RULES, LIMIT_SETS, LIMIT_ENTRIES, LIMITS };
 
 static const struct namespace_limit {
 	uint32_t max;
-	const char *of;
+	const char *subject;
 } limits[LIMITS] = {
 	[LIMIT_ALLOW_RULES] = { ALLOW_RULES_MAX, "peers" },
 	[LIMIT_SETS] = { SETS_MAX, "distinct selectors and lists" },
 	[LIMIT_ENTRIES] = { ENTRIES_MAX, "prefixes, ports and label values" },
 };
 
-/* Add the cost of @lines to @sum. Calls with the same number @count include a set only once. */
-static void add_cost(const struct policy_rules *lines, uint64_t count, uint32_t sum[LIMITS])
+/* Add the cost of @allow_rules to @sum. Calls with the same number @epoch include a set only once. */
+static void add_cost(const struct policy_rules *allow_rules, uint64_t epoch, uint32_t sum[LIMITS])
 {
-	sum[LIMIT_ALLOW_RULES] += (uint32_t)lines->n;
-	for (size_t i = 0; i < lines->n; i++) {
-		struct policy_set *const sets[] = { lines->list[i].peers, lines->list[i].ports,
-						    lines->list[i].named };
+	sum[LIMIT_ALLOW_RULES] += (uint32_t)allow_rules->count;
+	for (size_t i = 0; i < allow_rules->count; i++) {
+		struct policy_set *const sets[] = { allow_rules->list[i].peers,
+						    allow_rules->list[i].ports,
+						    allow_rules->list[i].named_ports };
 
 		for (size_t k = 0; k < ARRAY_SIZE(sets); k++) {
-			if (!sets[k] || sets[k]->counted == count)
+			if (!sets[k] || sets[k]->count_epoch == epoch)
 				continue;
-			sets[k]->counted = count;
+			sets[k]->count_epoch = epoch;
 			sum[LIMIT_SETS]++;
-			sum[LIMIT_ENTRIES] += (uint32_t)sets[k]->entries;
+			sum[LIMIT_ENTRIES] += (uint32_t)sets[k]->n_entries;
 		}
 	}
 }
@@ -49,7 +50,7 @@ static void measure_new_rules(struct network_policy *np, struct policy_sets *set
 			struct policy_spec_rule *rule = &np->rules[direction][i];
 
 			if (rule->cost[LIMIT_ALLOW_RULES] == 0)
-				add_cost(&rule->lines, ++sets->counts, rule->cost);
+				add_cost(&rule->allow_rules, ++sets->count_epoch, rule->cost);
 		}
 	}
 }
@@ -64,7 +65,7 @@ static const struct namespace_limit *find_exceeded_limit(const uint32_t used[LIM
 	return NULL;
 }
 
-/* Admit or skip the rules of one direction. Return: whether a rule has lost its lines. */
+/* Admit or skip the rules of one direction. Return: whether a rule has lost its allow rules. */
 static bool admit_rules(struct network_policy *np, enum policy_direction direction,
 			struct policy_sets *sets, uint32_t used[LIMITS])
 {
@@ -72,20 +73,20 @@ static bool admit_rules(struct network_policy *np, enum policy_direction directi
 
 	for (size_t i = 0; i < np->n_rules[direction]; i++) {
 		struct policy_spec_rule *rule = &np->rules[direction][i];
-		const struct namespace_limit *before = rule->exceeds;
+		const struct namespace_limit *before = rule->exceeded_limit;
 
-		rule->exceeds = find_exceeded_limit(used, rule->cost);
-		if (rule->exceeds && !before) {
-			free(rule->lines.list);
-			rule->lines = (struct policy_rules){ 0 };
+		rule->exceeded_limit = find_exceeded_limit(used, rule->cost);
+		if (rule->exceeded_limit && !before) {
+			free(rule->allow_rules.list);
+			rule->allow_rules = (struct policy_rules){ 0 };
 			np->skips_logged = false;
 			freed = true;
-		} else if (before && !rule->exceeds) {
+		} else if (before && !rule->exceeded_limit) {
 			parse_skipped_rule(rule, direction, np->namespace, sets);
 		}
-		if (rule->exceeds != before)
+		if (rule->exceeded_limit != before)
 			np->digests[direction][0] = '\0';
-		add_cost(&rule->lines, sets->counts, used);
+		add_cost(&rule->allow_rules, sets->count_epoch, used);
 	}
 
 	return freed;
@@ -102,7 +103,7 @@ bool namespace_limits_apply(struct network_policy *policies, const char *namespa
 		policies = policies->next;
 	for (np = policies; np && strcmp(np->namespace, namespace) == 0; np = np->next)
 		measure_new_rules(np, sets);
-	sets->counts++;
+	sets->count_epoch++;
 	for (; policies != np; policies = policies->next) {
 		freed |= admit_rules(policies, POLICY_IN, sets, used);
 		freed |= admit_rules(policies, POLICY_OUT, sets, used);
@@ -119,7 +120,7 @@ char *namespace_limits_describe_skipped(const struct network_policy *np,
 	size_t first = 0, n = 0;
 
 	for (size_t i = np->n_rules[direction]; i-- > 0;) {
-		if (!rules[i].exceeds)
+		if (!rules[i].exceeded_limit)
 			continue;
 		first = i;
 		n++;
@@ -131,6 +132,6 @@ char *namespace_limits_describe_skipped(const struct network_policy *np,
 	return xasprintf("heddle skips the rule spec.%s[%zu]%s of the NetworkPolicy %s/%s, because "
 			 "the namespace would exceed its limit of %u %s",
 			 direction == POLICY_IN ? "ingress" : "egress", first, others,
-			 np->namespace, np->name, rules[first].exceeds->max,
-			 rules[first].exceeds->of);
+			 np->namespace, np->name, rules[first].exceeded_limit->max,
+			 rules[first].exceeded_limit->subject);
 }

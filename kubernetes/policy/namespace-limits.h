@@ -3,7 +3,7 @@
  * namespace-limits - bound what the NetworkPolicies of one namespace cost a node
  *
  *	limit		counts
- *	allow rules	the lines of parse.h
+ *	allow rules	as in parse.h
  *	sets		the distinct sets that they refer to (selectors-and-ip-sets.h)
  *	entries		in those sets: CIDR prefixes, port ranges, named ports and label values
  *
@@ -22,9 +22,9 @@
  * namespace_limits_apply() - decide which rules of a namespace are skipped
  * @policies: those of all namespaces, sorted
  *
- * A rule that is skipped loses its lines, and one that fits again gets them back.
+ * A rule that is skipped loses its allow rules, and one that fits again gets them back.
  *
- * Return: whether a rule has lost its lines, so that sets may have become unreferenced.
+ * Return: whether a rule has lost its allow rules, so that sets may have become unreferenced.
  */
 bool namespace_limits_apply(struct network_policy *policies, const char *namespace,
 			    struct policy_sets *sets);

@@ -12,19 +12,19 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 
-void policy_rules_append(struct policy_rules *to, const struct policy_rule *line)
+void policy_rules_append(struct policy_rules *to, const struct policy_rule *allow_rule)
 {
-	to->list = array_grow(to->list, to->n, &to->capacity, sizeof(*to->list));
-	to->list[to->n++] = *line;
+	to->list = array_grow(to->list, to->count, &to->capacity, sizeof(*to->list));
+	to->list[to->count++] = *allow_rule;
 }
 
 /* ---- ports ---------------------------------------------------------------------------------- */
 
 /* Accepts "TCP", "UDP" and "SCTP". If the key is missing, @ret is unchanged. */
-static int parse_l4_protocol(const struct jnode *of, uint8_t *ret, struct err *e)
+static int parse_l4_protocol(const struct jnode *parent, uint8_t *ret, struct err *e)
 {
 	const char *name = NULL;
-	int r = jn_get_str(of, "protocol", &name, e);
+	int r = jn_get_str(parent, "protocol", &name, e);
 
 	if (r < 0 || !name)
 		return r;
@@ -35,7 +35,7 @@ static int parse_l4_protocol(const struct jnode *of, uint8_t *ret, struct err *e
 	else if (strcmp(name, "SCTP") == 0)
 		*ret = IPPROTO_SCTP;
 	else
-		return jn_error(&(struct jnode){ .up = of, .key = "protocol" }, e,
+		return jn_error(&(struct jnode){ .parent = parent, .key = "protocol" }, e,
 				"\"%s\" must be TCP, UDP or SCTP", name);
 
 	return 0;
@@ -252,7 +252,7 @@ static int parse_policy_rule(const struct jnode *n, enum policy_direction direct
 	if (jn_count(&list) == 0)
 		n_peers = 1; /* a NULL peer matches everything */
 	ip_ranges_merge(&blocks);
-	if (blocks.n > 0) {
+	if (blocks.count > 0) {
 		peers[n_peers++] =
 			policy_sets_get_or_create(sets, &(struct policy_set){ .kind = POLICY_BLOCKS,
 									      .blocks = blocks });
@@ -270,7 +270,7 @@ void parse_skipped_rule(struct policy_spec_rule *rule, enum policy_direction dir
 	const struct jnode n = jn_root(object);
 
 	/* It was valid the first time. */
-	(void)parse_policy_rule(&n, direction, namespace, sets, &rule->lines, NULL);
+	(void)parse_policy_rule(&n, direction, namespace, sets, &rule->allow_rules, NULL);
 }
 
 /* policyTypes defaults to Ingress, plus Egress if there are egress rules. */
@@ -329,12 +329,13 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 		for (size_t i = 0; i < jn_count(&rules); i++) {
 			const struct jnode item = jn_item(&rules, i);
 			struct policy_spec_rule *rule = &p->rules[direction][i];
-			int one = parse_policy_rule(&item, (enum policy_direction)direction,
-						    p->namespace, sets, &rule->lines, &next);
+			int rule_result = parse_policy_rule(&item, (enum policy_direction)direction,
+							    p->namespace, sets, &rule->allow_rules,
+							    &next);
 
-			if (rule->lines.n > 0)
+			if (rule->allow_rules.count > 0)
 				rule->json = xcheck_alloc(json_dumps(item.json, JSON_COMPACT));
-			r = err_keep_first(r, e, one, &next);
+			r = err_keep_first(r, e, rule_result, &next);
 		}
 	}
 
@@ -364,7 +365,7 @@ void network_policy_free(struct network_policy *p)
 		return;
 	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
 		for (size_t i = 0; i < p->n_rules[direction]; i++) {
-			free(p->rules[direction][i].lines.list);
+			free(p->rules[direction][i].allow_rules.list);
 			free(p->rules[direction][i].json);
 		}
 		free(p->rules[direction]);
@@ -437,13 +438,14 @@ static int parse_named_ports(const struct jnode *spec, struct pod_facts *f, stru
 	return r;
 }
 
-static int parse_pod_ip(const struct jnode *of, const char *key, struct pod_facts *f, struct err *e)
+static int parse_pod_ip(const struct jnode *parent, const char *key, struct pod_facts *f,
+			struct err *e)
 {
 	struct jnode n;
 	struct ip_addr ip;
 	int r;
 
-	if (!jn_get(of, key, &n) || (json_is_string(n.json) && !*json_string_value(n.json)))
+	if (!jn_get(parent, key, &n) || (json_is_string(n.json) && !*json_string_value(n.json)))
 		return 0;
 	r = jn_ip(&n, &ip, e);
 	if (r == 0)
@@ -480,7 +482,7 @@ static int parse_pod_status(const struct jnode *n, struct pod_facts *f, struct e
 int pod_policy_fields_parse(const struct jnode *n, const char *node, struct pod_facts *ret,
 			    struct err *e)
 {
-	const char *on = "", *uid = NULL, *static_uid = NULL;
+	const char *node_name = "", *uid = NULL, *static_uid = NULL;
 	AUTO(pod_policy_fields_clear) struct pod_facts f = { 0 };
 	struct jnode metadata, spec, labels, annotations;
 	bool host_network = false;
@@ -490,10 +492,10 @@ int pod_policy_fields_parse(const struct jnode *n, const char *node, struct pod_
 		return jn_error(n, e, "a pod needs metadata and a spec");
 	if (jn_get(&metadata, "labels", &labels))
 		f.labels = json_incref(labels.json);
-	r = jn_get_str(&spec, "nodeName", &on, e);
+	r = jn_get_str(&spec, "nodeName", &node_name, e);
 	if (r == 0)
 		r = jn_get_bool(&spec, "hostNetwork", &host_network, e);
-	f.local = strcmp(on, node) == 0;
+	f.local = strcmp(node_name, node) == 0;
 	f.selectable = !host_network;
 	if (r == 0)
 		r = jn_get_str(&metadata, "uid", &uid, e);

@@ -32,21 +32,21 @@ struct namespace_limit;
 enum policy_direction { POLICY_IN, POLICY_OUT }; /* ingress, egress */
 
 struct policy_rule {
-	struct policy_set *peers, *ports, *named; /* NULL: any */
+	struct policy_set *peers, *ports, *named_ports; /* NULL: any */
 };
 
 struct policy_rules {
 	struct policy_rule *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* An item of spec.ingress or spec.egress. */
 struct policy_spec_rule {
-	struct policy_rules lines; /* none if the rule is invalid or skipped */
-	char *json;		   /* to parse a skipped rule again; NULL if it has no lines */
+	struct policy_rules allow_rules; /* none if the rule is invalid or skipped */
+	char *json; /* to parse a skipped rule again; NULL if it allows nothing */
 	/* For namespace-limits.c: */
-	const struct namespace_limit *exceeds; /* why it is skipped; NULL: it is not */
-	uint32_t cost[3];		       /* by limit */
+	const struct namespace_limit *exceeded_limit; /* why it is skipped; NULL: it is not */
+	uint32_t cost[3];			      /* by limit */
 };
 
 struct network_policy {
@@ -79,7 +79,7 @@ void network_policy_free(struct network_policy *p);
 void parse_skipped_rule(struct policy_spec_rule *rule, enum policy_direction direction,
 			const char *namespace, struct policy_sets *sets);
 
-void policy_rules_append(struct policy_rules *to, const struct policy_rule *line);
+void policy_rules_append(struct policy_rules *to, const struct policy_rule *allow_rule);
 
 /* ---- pods ----------------------------------------------------------------------------------- */
 

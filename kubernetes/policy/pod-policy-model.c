@@ -54,7 +54,7 @@ void policy_mark_chain_installed(struct policy *p, const char *name, uint32_t us
 		return;
 	c = get_or_create_policy_chain(p, name);
 	c->installed = true;
-	c->n_dumped = use_count;
+	c->dumped_use_count = use_count;
 }
 
 enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
@@ -63,7 +63,7 @@ enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
 {
 	if (!np->isolates[direction] || strcmp(np->namespace, pod->namespace) != 0)
 		return POLICY_IGNORES;
-	if (pod->facts.unreadable && np->pods.n > 0)
+	if (pod->facts.unreadable && np->pods.n_terms > 0)
 		return POLICY_ISOLATES;
 
 	return label_selector_matches(&np->pods, pod->facts.labels) ? POLICY_APPLIES
@@ -81,13 +81,14 @@ static const char *get_policy_digest(struct network_policy *np, enum policy_dire
 		return np->digests[direction];
 	f = xcheck_alloc(open_memstream(&text, &len));
 	for (size_t i = 0; i < np->n_rules[direction]; i++) {
-		const struct policy_rules *lines = &np->rules[direction][i].lines;
+		const struct policy_rules *allow_rules = &np->rules[direction][i].allow_rules;
 
-		for (size_t k = 0; k < lines->n; k++) {
-			const struct policy_rule *l = &lines->list[k];
+		for (size_t k = 0; k < allow_rules->count; k++) {
+			const struct policy_rule *allow_rule = &allow_rules->list[k];
 
-			fprintf(f, "%s %s %s\n", l->peers ? l->peers->name : "",
-				l->ports ? l->ports->name : "", l->named ? l->named->name : "");
+			fprintf(f, "%s %s %s\n", allow_rule->peers ? allow_rule->peers->name : "",
+				allow_rule->ports ? allow_rule->ports->name : "",
+				allow_rule->named_ports ? allow_rule->named_ports->name : "");
 		}
 	}
 	fclose(f);
@@ -104,10 +105,11 @@ static void collect_chain_rules(const struct policy *p, const struct policy_pod 
 		if (policy_get_effect_on_pod(np, pod, c->direction) != POLICY_APPLIES)
 			continue;
 		for (size_t i = 0; i < np->n_rules[c->direction]; i++) {
-			const struct policy_rules *lines = &np->rules[c->direction][i].lines;
+			const struct policy_rules *allow_rules =
+				&np->rules[c->direction][i].allow_rules;
 
-			for (size_t k = 0; k < lines->n; k++)
-				policy_rules_append(&c->lines, &lines->list[k]);
+			for (size_t k = 0; k < allow_rules->count; k++)
+				policy_rules_append(&c->allow_rules, &allow_rules->list[k]);
 		}
 	}
 }
@@ -125,13 +127,13 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	struct policy_chain *c;
 	char name[IFNAMSIZ];
 	size_t len, hashed_len;
-	FILE *f, *d;
+	FILE *f, *hash_input;
 	int n = 0;
 
 	if (!pod->facts.local || !runs)
 		return NULL;
 	/* The name is a hash of everything that the rules and the comment depend on. */
-	d = xcheck_alloc(open_memstream(&hashed, &hashed_len));
+	hash_input = xcheck_alloc(open_memstream(&hashed, &hashed_len));
 	f = xcheck_alloc(open_memstream(&text, &len));
 	fprintf(f, "%s of %s:", direction == POLICY_IN ? "ingress" : "egress", pod->namespace);
 	if (!reported) /* any policy might select it */
@@ -144,11 +146,11 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 		if (effect != POLICY_IGNORES)
 			fprintf(f, "%s %s", n++ > 0 ? "," : "", np->name);
 		if (effect == POLICY_APPLIES)
-			fprintf(d, "%s\n", get_policy_digest(np, direction));
+			fprintf(hash_input, "%s\n", get_policy_digest(np, direction));
 	}
 	fclose(f);
-	fputs(xcheck_alloc(text), d);
-	fclose(d);
+	fputs(xcheck_alloc(text), hash_input);
+	fclose(hash_input);
 	if (n == 0)
 		return NULL;
 	policy_make_hashed_nft_name(name, sizeof(name), direction == POLICY_IN ? "i" : "e",
@@ -191,16 +193,16 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 {
 	if (pod->state != POLICY_POD_KNOWN || !pod->facts.selectable)
 		return;
-	p->selected += s->kind == POLICY_PODS;
+	p->n_evaluations += s->kind == POLICY_PODS;
 	if (s->kind == POLICY_PODS && !policy_set_selects_pod(p, s, pod))
 		return;
-	for (const struct policy_iface *at = pod->ifaces; at; at = at->next) {
+	for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
 		for (uint32_t v6 = 0; v6 < 2; v6++) {
 			struct nft_value ip = { 0 };
 
-			if (!ip_is_set(&at->ips[v6]))
+			if (!ip_is_set(&iface->ips[v6]))
 				continue;
-			nft_value_append_ip(&ip, &at->ips[v6]);
+			nft_value_append_ip(&ip, &iface->ips[v6]);
 			if (s->kind == POLICY_PODS)
 				element_list_ref_desired(&p->elements, &pod->elements, s->id + v6,
 							 &ip, NULL);
@@ -221,25 +223,25 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 
 /* Add the map elements that dispatch an interface's packets to the pod's chains (ruleset.h). */
 static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *pod,
-					 const struct policy_iface *at)
+					 const struct policy_iface *iface)
 {
 	static const enum policy_map of_ip[] = { POLICY_MAP_IN, POLICY_MAP_OUT };
 	struct element_list *own = &pod->elements;
 	struct nft_value port = { 0 };
 
-	nft_value_append_ifname(&port, at->port);
-	if (*at->port)
+	nft_value_append_ifname(&port, iface->port);
+	if (*iface->port)
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT, &port, NULL);
 	for (uint32_t v6 = 0; v6 < 2; v6++) {
 		struct nft_value self = { 0 }, port_ip = port;
 
-		if (!ip_is_set(&at->ips[v6]))
+		if (!ip_is_set(&iface->ips[v6]))
 			continue;
-		nft_value_append_ip(&self, &at->ips[v6]);
-		nft_value_append_ip(&self, &at->ips[v6]);
-		nft_value_append_ip(&port_ip, &at->ips[v6]);
+		nft_value_append_ip(&self, &iface->ips[v6]);
+		nft_value_append_ip(&self, &iface->ips[v6]);
+		nft_value_append_ip(&port_ip, &iface->ips[v6]);
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_SELF + v6, &self, NULL);
-		if (*at->port)
+		if (*iface->port)
 			element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT_IP + v6,
 						 &port_ip, NULL);
 	}
@@ -254,12 +256,12 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 		for (uint32_t v6 = 0; v6 < 2; v6++) {
 			struct nft_value ip = { 0 };
 
-			nft_value_append_ip(&ip, &at->ips[v6]);
-			if (ip_is_set(&at->ips[v6]))
+			nft_value_append_ip(&ip, &iface->ips[v6]);
+			if (ip_is_set(&iface->ips[v6]))
 				element_list_ref_desired(&p->elements, own, of_ip[direction] + v6,
 							 &ip, &chain);
 		}
-		if (!*at->port)
+		if (!*iface->port)
 			continue;
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_NUMBER + direction, &port,
 					 &number);
@@ -275,12 +277,12 @@ static void recompute_pod_nft_elements(struct policy *p, struct policy_pod *pod)
 	struct element_list before = pod->elements;
 	const struct policy_set *s;
 
-	pod->elements = (struct element_list){ .n = 0 };
+	pod->elements = (struct element_list){ .count = 0 };
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		if (s->used && holds_pod_addresses(s))
 			add_pod_ips_to_policy_set(p, pod, s);
-	for (const struct policy_iface *at = pod->ifaces; guarded && at; at = at->next)
-		add_pod_verdict_map_elements(p, pod, at);
+	for (const struct policy_iface *iface = pod->ifaces; guarded && iface; iface = iface->next)
+		add_pod_verdict_map_elements(p, pod, iface);
 	element_list_unref_all(&p->elements, &before);
 }
 
@@ -288,14 +290,14 @@ static void recompute_pod_nft_elements(struct policy *p, struct policy_pod *pod)
 
 /* The work of one step, and what counts towards it, in units of one set element. */
 #define STEP_BUDGET    2048
-#define LINE_COST      4
+#define RULE_COST      4
 #define SET_COST       16
 #define MATCHES_A_UNIT 16 /* comparisons of a pod with a selector */
 
 /* Mark a set as used, and fill it as far as @budget lasts. Return: whether it is complete. */
 static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *budget)
 {
-	const uint32_t before = p->elements.wanted;
+	const uint32_t before = p->elements.n_desired;
 	const bool was_used = s->used;
 	int64_t matches = 0;
 
@@ -305,24 +307,26 @@ static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *bud
 		return policy_set_add_static_elements(s, &p->elements, budget);
 	for (struct policy_pod *pod = p->pods; !was_used && pod; pod = pod->next, matches++)
 		add_pod_ips_to_policy_set(p, pod, s);
-	*budget -= p->elements.wanted - before + matches / MATCHES_A_UNIT;
+	*budget -= p->elements.n_desired - before + matches / MATCHES_A_UNIT;
 
 	return true;
 }
 
-/* Fill the sets of a chain's next lines as far as @budget lasts. Return: whether it is complete. */
+/* Fill the sets of a chain's next rules as far as @budget lasts. Return: whether it is complete. */
 static bool prepare_policy_chain(struct policy *p, struct policy_chain *c, int64_t *budget)
 {
-	for (; c->n_prepared<c->lines.n && * budget> 0; c->n_prepared++, *budget -= LINE_COST) {
-		const struct policy_rule *l = &c->lines.list[c->n_prepared];
+	for (; c->n_prepared<c->allow_rules.count && * budget> 0;
+	     c->n_prepared++, *budget -= RULE_COST) {
+		const struct policy_rule *allow_rule = &c->allow_rules.list[c->n_prepared];
 
-		if ((l->ports && !fill_policy_set(p, l->ports, budget)) ||
-		    (l->named && !fill_policy_set(p, l->named, budget)) ||
-		    (l->peers && !fill_policy_set(p, l->peers, budget)))
+		if ((allow_rule->ports && !fill_policy_set(p, allow_rule->ports, budget)) ||
+		    (allow_rule->named_ports &&
+		     !fill_policy_set(p, allow_rule->named_ports, budget)) ||
+		    (allow_rule->peers && !fill_policy_set(p, allow_rule->peers, budget)))
 			break;
 	}
 
-	return c->n_prepared == c->lines.n;
+	return c->n_prepared == c->allow_rules.count;
 }
 
 /* Prepare the chains that a pod waits for, and switch to complete ones. Return: whether it did. */
@@ -331,7 +335,7 @@ static bool switch_to_prepared_chains(struct policy *p, struct policy_pod *pod, 
 	bool switched = false;
 
 	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
-		struct policy_chain *c = pod->wanted[direction];
+		struct policy_chain *c = pod->desired_chains[direction];
 
 		if (c == pod->chains[direction] || (c && !prepare_policy_chain(p, c, budget)))
 			continue;
@@ -345,8 +349,8 @@ static bool switch_to_prepared_chains(struct policy *p, struct policy_pod *pod, 
 bool policy_is_preparing(const struct policy *p, const struct policy_pod *pod)
 {
 	for (const struct policy_pod *at = pod ?: p->pods; at; at = pod ? NULL : at->next)
-		if (at->wanted[POLICY_IN] != at->chains[POLICY_IN] ||
-		    at->wanted[POLICY_OUT] != at->chains[POLICY_OUT])
+		if (at->desired_chains[POLICY_IN] != at->chains[POLICY_IN] ||
+		    at->desired_chains[POLICY_OUT] != at->chains[POLICY_OUT])
 			return true;
 
 	return false;
@@ -354,11 +358,12 @@ bool policy_is_preparing(const struct policy *p, const struct policy_pod *pod)
 
 /* ---- propagating changes --------------------------------------------------- */
 
-static void mark_sets_referenced_by_rules(const struct policy_rules *lines)
+static void mark_sets_referenced_by_rules(const struct policy_rules *allow_rules)
 {
-	for (size_t i = 0; i < lines->n; i++) {
-		struct policy_set *const sets[] = { lines->list[i].peers, lines->list[i].ports,
-						    lines->list[i].named };
+	for (size_t i = 0; i < allow_rules->count; i++) {
+		struct policy_set *const sets[] = { allow_rules->list[i].peers,
+						    allow_rules->list[i].ports,
+						    allow_rules->list[i].named_ports };
 
 		for (size_t k = 0; k < ARRAY_SIZE(sets); k++)
 			if (sets[k])
@@ -370,15 +375,15 @@ static void drop_elements_of_unused_sets(struct policy *p, struct element_list *
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < l->n; i++) {
-		const struct policy_set *s = policy_sets_find_by_map(&p->sets, l->list[i]->map);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct policy_set *s = policy_sets_find_by_map(&p->sets, l->list[i]->map_id);
 
 		if (s && !s->used)
 			elements_unref_desired(&p->elements, l->list[i]);
 		else
 			l->list[n++] = l->list[i];
 	}
-	l->n = n;
+	l->count = n;
 }
 
 /* Mark the chains that local pods have or wait for, and empty the sets that none of them needs. */
@@ -393,15 +398,15 @@ static void update_used_chains_and_sets(struct policy *p)
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
 			if (pod->chains[direction])
 				pod->chains[direction]->used = true;
-			if (pod->wanted[direction])
-				pod->wanted[direction]->used = true;
+			if (pod->desired_chains[direction])
+				pod->desired_chains[direction]->used = true;
 		}
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		s->marked = false;
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
 		if (c->used)
-			mark_sets_referenced_by_rules(&c->lines);
+			mark_sets_referenced_by_rules(&c->allow_rules);
 		else
 			c->n_prepared = 0;
 	}
@@ -419,12 +424,13 @@ static void update_used_chains_and_sets(struct policy *p)
 /* Select the chains that a pod should have. Return: whether they have changed. */
 static bool select_pod_policy_chains(struct policy *p, struct policy_pod *pod)
 {
-	const struct policy_chain *in = pod->wanted[POLICY_IN], *out = pod->wanted[POLICY_OUT];
+	const struct policy_chain *in = pod->desired_chains[POLICY_IN],
+				  *out = pod->desired_chains[POLICY_OUT];
 
-	pod->wanted[POLICY_IN] = select_policy_chain_for_pod(p, pod, POLICY_IN);
-	pod->wanted[POLICY_OUT] = select_policy_chain_for_pod(p, pod, POLICY_OUT);
+	pod->desired_chains[POLICY_IN] = select_policy_chain_for_pod(p, pod, POLICY_IN);
+	pod->desired_chains[POLICY_OUT] = select_policy_chain_for_pod(p, pod, POLICY_OUT);
 
-	return pod->wanted[POLICY_IN] != in || pod->wanted[POLICY_OUT] != out;
+	return pod->desired_chains[POLICY_IN] != in || pod->desired_chains[POLICY_OUT] != out;
 }
 
 /* Take one step for the waiting pods of @namespace, or all steps for all pods if it is NULL. */
@@ -456,7 +462,7 @@ static void reapply_namespace_policies(struct policy *p, const char *namespace)
 {
 	bool changed = false;
 
-	if (!p->complete)
+	if (!p->is_listed)
 		return;
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		if (!namespace || strcmp(pod->namespace, namespace) == 0)
@@ -472,7 +478,7 @@ static void set_namespace_labels(struct policy *p, const char *name, json_t *lab
 		json_object_set(p->namespaces, name, labels);
 	else
 		json_object_del(p->namespaces, name);
-	for (struct policy_pod *pod = p->pods; p->complete && pod; pod = pod->next)
+	for (struct policy_pod *pod = p->pods; p->is_listed && pod; pod = pod->next)
 		if (strcmp(pod->namespace, name) == 0)
 			recompute_pod_nft_elements(p, pod);
 }
@@ -490,7 +496,7 @@ void policy_free_unused_chains_sets(struct policy *p)
 			continue;
 		}
 		*at = c->next;
-		free(c->lines.list);
+		free(c->allow_rules.list);
 		free(c->text);
 		free(c);
 	}
@@ -499,7 +505,7 @@ void policy_free_unused_chains_sets(struct policy *p)
 	for (const struct network_policy *np = p->policies; np; np = np->next)
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
 			for (size_t i = 0; i < np->n_rules[direction]; i++)
-				mark_sets_referenced_by_rules(&np->rules[direction][i].lines);
+				mark_sets_referenced_by_rules(&np->rules[direction][i].allow_rules);
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		if (!s->marked)
 			policy_sets_free_one(&p->sets, s);
@@ -556,14 +562,14 @@ static struct policy_pod *create_pod_record(struct policy *p, const char *namesp
 static struct policy_iface *add_pod_iface(struct policy_pod *pod, const char *id,
 					  const struct ip_addr ips[2])
 {
-	struct policy_iface *at = xcalloc(1, sizeof(*at));
+	struct policy_iface *iface = xcalloc(1, sizeof(*iface));
 
-	at->id = xstrdup(id);
-	memcpy(at->ips, ips, sizeof(at->ips));
-	at->next = pod->ifaces;
-	pod->ifaces = at;
+	iface->id = xstrdup(id);
+	memcpy(iface->ips, ips, sizeof(iface->ips));
+	iface->next = pod->ifaces;
+	pod->ifaces = iface;
 
-	return at;
+	return iface;
 }
 
 /* @id: the interface to remove; NULL: all */
@@ -572,15 +578,15 @@ static void remove_pod_ifaces(struct policy_pod *pod, const char *id)
 	struct policy_iface **link = &pod->ifaces;
 
 	while (*link) {
-		struct policy_iface *at = *link;
+		struct policy_iface *iface = *link;
 
-		if (id && strcmp(at->id, id) != 0) {
-			link = &at->next;
+		if (id && strcmp(iface->id, id) != 0) {
+			link = &iface->next;
 			continue;
 		}
-		*link = at->next;
-		free(at->id);
-		free(at);
+		*link = iface->next;
+		free(iface->id);
+		free(iface);
 	}
 }
 
@@ -605,11 +611,11 @@ static void refresh_pod_rules(struct policy *p, struct policy_pod *pod)
 {
 	int64_t budget = STEP_BUDGET;
 
-	if (p->complete && select_pod_policy_chains(p, pod)) {
+	if (p->is_listed && select_pod_policy_chains(p, pod)) {
 		(void)switch_to_prepared_chains(p, pod, &budget);
 		update_used_chains_and_sets(p);
 	}
-	if (p->complete)
+	if (p->is_listed)
 		recompute_pod_nft_elements(p, pod);
 	if (!pod->ifaces && pod->state != POLICY_POD_KNOWN)
 		free_pod_record(p, pod);
@@ -684,8 +690,9 @@ static int add_or_update_pod(struct policy *p, const char *namespace, const char
 const struct policy_pod *policy_find_pod_by_ip(const struct policy *p, const struct ip_addr *ip)
 {
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		for (const struct policy_iface *at = pod->ifaces; at; at = at->next)
-			if (pod->facts.selectable && ip_equal(&at->ips[ip->family == AF_INET6], ip))
+		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
+			if (pod->facts.selectable &&
+			    ip_equal(&iface->ips[ip->family == AF_INET6], ip))
 				return pod;
 
 	return NULL;
@@ -697,8 +704,8 @@ struct policy_pod *policy_find_pod_by_iface(const struct policy *p, const char *
 					    const char *id)
 {
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		for (const struct policy_iface *at = pod->ifaces; at; at = at->next)
-			if (pod->facts.local && strcmp(at->id, id) == 0 &&
+		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
+			if (pod->facts.local && strcmp(iface->id, id) == 0 &&
 			    strcmp(pod->namespace, namespace) == 0)
 				return pod;
 
@@ -716,14 +723,14 @@ bool policy_is_pod_reported(const struct policy *p, const char *namespace, const
 void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, const char *port)
 {
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
-		struct policy_iface *at = pod->ifaces;
+		struct policy_iface *iface = pod->ifaces;
 
-		if (!pod->facts.local || pod->from_plugin || !at || *at->port ||
-		    !ip_equal(&at->ips[ip->family == AF_INET6], ip))
+		if (!pod->facts.local || pod->from_plugin || !iface || *iface->port ||
+		    !ip_equal(&iface->ips[ip->family == AF_INET6], ip))
 			continue;
-		snprintf(at->port, sizeof(at->port), "%s", port);
-		free(at->id);
-		at->id = xstrdup(port);
+		snprintf(iface->port, sizeof(iface->port), "%s", port);
+		free(iface->id);
+		iface->id = xstrdup(port);
 		refresh_pod_rules(p, pod);
 	}
 }
@@ -735,12 +742,13 @@ static void evict_previous_address_owners(struct policy *p, const struct policy_
 		bool had = false;
 
 		next = pod->next;
-		for (struct policy_iface *at = pod->ifaces; pod->facts.local && at; at = at->next) {
-			for (int v6 = 0; at != added && v6 < 2; v6++) {
+		for (struct policy_iface *iface = pod->ifaces; pod->facts.local && iface;
+		     iface = iface->next) {
+			for (int v6 = 0; iface != added && v6 < 2; v6++) {
 				if (!ip_is_set(&added->ips[v6]) ||
-				    !ip_equal(&at->ips[v6], &added->ips[v6]))
+				    !ip_equal(&iface->ips[v6], &added->ips[v6]))
 					continue;
-				at->ips[v6] = (struct ip_addr){ .family = 0 };
+				iface->ips[v6] = (struct ip_addr){ .family = 0 };
 				had = true;
 			}
 		}
@@ -756,7 +764,7 @@ static void evict_previous_address_owners(struct policy *p, const struct policy_
 void policy_attach_pod(struct policy *p, const struct policy_attachment *a)
 {
 	struct policy_pod *pod = policy_find_pod_by_iface(p, a->namespace, a->id);
-	struct policy_iface *at;
+	struct policy_iface *iface;
 
 	if (!pod)
 		pod = find_pod_by_state_and_uid(p, a->namespace, a->name, POLICY_POD_KNOWN, a->uid,
@@ -770,12 +778,12 @@ void policy_attach_pod(struct policy *p, const struct policy_attachment *a)
 		pod->facts.uid = a->uid ? xstrdup(a->uid) : NULL;
 	}
 	remove_pod_ifaces(pod, pod->from_plugin ? a->id : NULL);
-	at = add_pod_iface(pod, a->id, a->ips);
-	snprintf(at->port, sizeof(at->port), "%s", a->port ? a->port : "");
+	iface = add_pod_iface(pod, a->id, a->ips);
+	snprintf(iface->port, sizeof(iface->port), "%s", a->port ? a->port : "");
 	pod->from_plugin = true;
 	pod->bridge_checked = false;
-	if (p->complete)
-		evict_previous_address_owners(p, at);
+	if (p->is_listed)
+		evict_previous_address_owners(p, iface);
 	refresh_pod_rules(p, pod);
 }
 
@@ -812,7 +820,7 @@ static void replace_network_policy(struct policy *p, const char *namespace, cons
 	}
 	network_policy_free(old);
 	/* Once the lists are complete, each commit frees the sets of skipped rules. */
-	if (namespace_limits_apply(p->policies, namespace, &p->sets) && !p->complete)
+	if (namespace_limits_apply(p->policies, namespace, &p->sets) && !p->is_listed)
 		policy_free_unused_chains_sets(p);
 	reapply_namespace_policies(p, namespace);
 }
@@ -867,16 +875,16 @@ void policy_remove_kube_object(struct policy *p, enum policy_kind kind, const ch
 
 void policy_finish_initial_sync(struct policy *p)
 {
-	if (p->complete)
+	if (p->is_listed)
 		return;
 	/* An address belongs to the pod that the plugin has assigned it to. */
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		for (const struct policy_iface *at = pod->ifaces; pod->from_plugin && at;
-		     at = at->next)
-			evict_previous_address_owners(p, at);
+		for (const struct policy_iface *iface = pod->ifaces; pod->from_plugin && iface;
+		     iface = iface->next)
+			evict_previous_address_owners(p, iface);
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		pod->settled = pod->state == POLICY_POD_KNOWN;
-	p->complete = true;
+		pod->policies_known = pod->state == POLICY_POD_KNOWN;
+	p->is_listed = true;
 	reapply_namespace_policies(p, NULL);
 	elements_mark_desired_complete(&p->elements);
 }

@@ -50,13 +50,13 @@ struct policy_chain {
 	char *text;	     /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
 	uint32_t number;     /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
-	struct policy_rules lines;
-	size_t n_prepared; /* this many lines have their sets filled, and can be written */
-	size_t n_written;  /* this many are in the kernel, if @installed */
-	uint32_t n_dumped; /* its use count in the last dump, without the jumps from maps */
-	bool used;	   /* some pod has it, or waits for it */
-	bool installed;	   /* it exists in the kernel */
-	bool sent;	   /* this process has written it */
+	struct policy_rules allow_rules;
+	size_t n_prepared;	   /* this many rules have their sets filled, and can be written */
+	size_t n_written;	   /* this many are in the kernel, if @installed */
+	uint32_t dumped_use_count; /* its use count in the last dump, without the jumps from maps */
+	bool used;		   /* some pod has it, or waits for it */
+	bool installed;		   /* it exists in the kernel */
+	bool was_written;	   /* this process has written it */
 };
 
 /* An interface of a pod. */
@@ -82,17 +82,18 @@ struct policy_pod {
 	struct pod_facts facts;
 	struct policy_iface *ifaces;
 	bool from_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
-	bool settled;	  /* the policies that predate the pod are known */
+	bool policies_known; /* the policies that predate the pod are known */
 	bool bridge_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
 	bool port_searched;  /* policy_find_bridge_ports() has tried to find its bridge port */
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
-	struct policy_chain *wanted[2]; /* differs from @chains while it is being prepared */
+	struct policy_chain
+		*desired_chains[2]; /* differs from @chains while it is being prepared */
 	struct element_list elements;
 };
 
 struct policy {
 	char *node; /* only this node's pods get chains */
-	bool complete;
+	bool is_listed;
 	json_t *namespaces; /* {name: labels} */
 	struct network_policy *policies;
 	struct policy_pod *pods;
@@ -100,9 +101,9 @@ struct policy {
 	struct policy_sets sets;
 	struct policy_chain *chain_list;
 	struct nft_element_table elements;
-	bool in_sync;	   /* the kernel's tables are believed to be in sync */
-	bool sent;	   /* elements have been written to the kernel */
-	uint64_t selected; /* number of selector evaluations, for tests */
+	bool in_sync;		/* the kernel's tables are believed to be in sync */
+	bool has_written;	/* elements have been written to the kernel */
+	uint64_t n_evaluations; /* number of selector evaluations, for tests */
 };
 
 struct policy *policy_model_new(const char *node);

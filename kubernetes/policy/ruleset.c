@@ -25,8 +25,8 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 
-#define BATCH	      2048 /* elements per transaction when a large set is prefilled */
-#define LISTING_TRIES 16   /* a concurrent transaction interrupts a dump */
+#define BATCH	   2048 /* elements per transaction when a large set is prefilled */
+#define DUMP_TRIES 16	/* a concurrent transaction interrupts a dump */
 
 /* ---- rules ---------------------------------------------------------------------------------- */
 
@@ -111,19 +111,19 @@ static const struct nft_rule bridge_postrouting[] = {
 
 static const struct ruleset_chain inet_chains[] = {
 	{ { &policy_table, "forward", "filter", NF_INET_FORWARD, CHAIN_PRIORITY },
-	  .lines = forward },
+	  .rules = forward },
 	{ { &policy_table, "postrouting", "filter", NF_INET_POST_ROUTING, CHAIN_PRIORITY },
-	  .lines = postrouting },
+	  .rules = postrouting },
 	{ { &policy_table, "output", "filter", NF_INET_LOCAL_OUT, CHAIN_PRIORITY },
-	  .lines = output },
+	  .rules = output },
 };
 /* br_netfilter runs the IP hooks between the first and the last of these chains. */
 static const struct ruleset_chain bridge_chains[] = {
 	{ { &bridge_table, "forward", "filter", NF_BR_FORWARD, NF_BR_PRI_FILTER_BRIDGED },
-	  .lines = bridge_forward },
-	{ { &bridge_table, "from" }, .lines = bridge_from },
+	  .rules = bridge_forward },
+	{ { &bridge_table, "from" }, .rules = bridge_from },
 	{ { &bridge_table, "postrouting", "filter", NF_BR_POST_ROUTING, NF_BR_PRI_FILTER_OTHER },
-	  .lines = bridge_postrouting },
+	  .rules = bridge_postrouting },
 };
 
 #define COMMENT "NetworkPolicies of Kubernetes, see docs/nftables.md"
@@ -135,29 +135,32 @@ static const struct ruleset rulesets[] = {
 
 /* Add one allow rule for one family. A named port always refers to the destination pod. */
 static void put_nft_allow_rule(struct nft_batch *b, const struct nft_chain *chain,
-			       enum policy_direction direction, const struct policy_rule *l, int v6)
+			       enum policy_direction direction,
+			       const struct policy_rule *allow_rule, int v6)
 {
 	const char *ip = v6 ? "ip6" : "ip";
 	char expr[256];
 	FILE *f = xcheck_alloc(fmemopen(expr, sizeof(expr), "w"));
 
-	if (l->peers)
+	if (allow_rule->peers)
 		fprintf(f, "%s %s%s @%s ", ip, direction == POLICY_IN ? "saddr" : "daddr",
-			l->peers->kind == POLICY_BLOCKS ? " . meta l4proto . th dport" : "",
-			l->peers->nft_names[v6]);
-	if (l->ports)
-		fprintf(f, "th dport . meta l4proto @%s ", l->ports->nft_names[0]);
-	if (l->named)
-		fprintf(f, "%s daddr . meta l4proto . th dport @%s ", ip, l->named->nft_names[v6]);
+			allow_rule->peers->kind == POLICY_BLOCKS ? " . meta l4proto . th dport"
+								 : "",
+			allow_rule->peers->nft_names[v6]);
+	if (allow_rule->ports)
+		fprintf(f, "th dport . meta l4proto @%s ", allow_rule->ports->nft_names[0]);
+	if (allow_rule->named_ports)
+		fprintf(f, "%s daddr . meta l4proto . th dport @%s ", ip,
+			allow_rule->named_ports->nft_names[v6]);
 	fputs("return", f);
 	fclose(f);
 	nft_add_rule(b, chain, "allowed", "%s", expr);
 }
 
-/* Return: the number of nftables rules of a line: 2 if it matches addresses, for IPv4 and IPv6. */
-static size_t count_line_families(const struct policy_rule *l)
+/* Return: the number of nftables rules of an allow rule: 2 if it matches addresses, for IPv4 and IPv6. */
+static size_t count_rule_families(const struct policy_rule *allow_rule)
 {
-	return l->peers || l->named ? 2 : 1;
+	return allow_rule->peers || allow_rule->named_ports ? 2 : 1;
 }
 
 /* Separate rules, because the first does not match packets without a conntrack entry. */
@@ -167,15 +170,16 @@ static const struct nft_rule chain_end[] = {
 	{ 0 },
 };
 
-/* Add the prepared lines of a chain from index @from on, and after its last line the final drop. */
+/* Add the prepared rules of a chain from index @from on, and after its last rule the final drop. */
 static void put_policy_chain_rules(struct nft_batch *b, const struct policy_chain *c, size_t from)
 {
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
 
 	for (size_t i = from; i < c->n_prepared; i++)
-		for (size_t v6 = 0; v6 < count_line_families(&c->lines.list[i]); v6++)
-			put_nft_allow_rule(b, &chain, c->direction, &c->lines.list[i], v6 == 1);
-	if (c->n_prepared == c->lines.n)
+		for (size_t v6 = 0; v6 < count_rule_families(&c->allow_rules.list[i]); v6++)
+			put_nft_allow_rule(b, &chain, c->direction, &c->allow_rules.list[i],
+					   v6 == 1);
+	if (c->n_prepared == c->allow_rules.count)
 		nft_add_rules(b, &chain, chain_end, 0);
 }
 
@@ -194,7 +198,8 @@ static int discount_jump_to_chain(const struct nft_elem *elem, void *data)
 	const struct policy *p = data;
 
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
-		c->n_dumped -= strncmp(c->name, (const char *)elem->data.b, sizeof(c->name)) == 0;
+		c->dumped_use_count -=
+			strncmp(c->name, (const char *)elem->data.bytes, sizeof(c->name)) == 0;
 
 	return 0;
 }
@@ -237,13 +242,13 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 /* Return: 1 if the kernel's chain has the rules that were written, 0 if not, or a negative errno. */
 static int check_chain_rule_count(const struct policy_chain *c, struct nl *nl, struct err *e)
 {
-	size_t wanted = c->n_written == c->lines.n ? ARRAY_SIZE(chain_end) - 1 : 0;
+	size_t wanted = c->n_written == c->allow_rules.count ? ARRAY_SIZE(chain_end) - 1 : 0;
 	int r;
 
 	for (size_t i = 0; i < c->n_written; i++)
-		wanted += count_line_families(&c->lines.list[i]);
+		wanted += count_rule_families(&c->allow_rules.list[i]);
 	/* The kernel takes quadratic time to dump a chain, so its use count is tried first. */
-	if (c->n_dumped == wanted)
+	if (c->dumped_use_count == wanted)
 		return 1;
 	r = nft_count_rules(nl, &(struct nft_chain){ .table = &policy_table, .name = c->name }, e);
 
@@ -255,14 +260,14 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 	int differences = 0, r = -EINTR;
 
 	for (size_t i = 0; i < ARRAY_SIZE(rulesets); i++) {
-		int stands = ruleset_is_installed(nl, &rulesets[i], e);
+		int installed = ruleset_is_installed(nl, &rulesets[i], e);
 
-		if (stands == 0)
-			stands = ruleset_rebuild(nl, &rulesets[i], e) ?: (differences++, 0);
-		if (stands < 0)
-			return stands;
+		if (installed == 0)
+			installed = ruleset_rebuild(nl, &rulesets[i], e) ?: (differences++, 0);
+		if (installed < 0)
+			return installed;
 	}
-	for (int i = 0; i < LISTING_TRIES && r == -EINTR; i++)
+	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++)
 		r = dump_policy_tables(p, nl, e);
 	if (r < 0)
 		return r == -EINTR ? nft_report_busy(e) : r;
@@ -271,13 +276,13 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
 		if (!c->used)
 			continue;
-		if (!c->sent)
+		if (!c->was_written)
 			c->n_written = c->n_prepared;
 		r = c->installed ? check_chain_rule_count(c, nl, e) : 0;
 		if (r < 0)
 			return r;
 		c->installed = r > 0;
-		differences += !c->installed && c->sent;
+		differences += !c->installed && c->was_written;
 	}
 	differences += (int)elements_end_nft_reconcile(&p->elements);
 	p->in_sync = true;
@@ -302,7 +307,7 @@ static void put_nft_element_change(struct nft_batch *b, const struct policy *p,
 				   struct element *const list[], size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		const uint32_t map = list[i]->map;
+		const uint32_t map = list[i]->map_id;
 		const struct policy_set *s = policy_sets_find_by_map(&p->sets, map);
 
 		/* An unused set is deleted whole. Emptying an interval set takes quadratic time. */
@@ -310,10 +315,10 @@ static void put_nft_element_change(struct nft_batch *b, const struct policy *p,
 			element_put_nft_delete(b, policy_sets_get_nft_set(&p->sets, map), list[i]);
 	}
 	for (size_t i = 0; i < n; i++)
-		element_put_nft_add(b, policy_sets_get_nft_set(&p->sets, list[i]->map), list[i]);
+		element_put_nft_add(b, policy_sets_get_nft_set(&p->sets, list[i]->map_id), list[i]);
 }
 
-/* Bring a chain in the kernel to the lines that are prepared. */
+/* Bring a chain in the kernel to the rules that are prepared. */
 static void put_prepared_chain_rules(struct nft_batch *b, const struct policy_chain *c)
 {
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
@@ -344,7 +349,8 @@ static void delete_unused_chains_and_sets(struct nft_batch *b, const struct poli
 /* Whether the change only adds an element to a set, so that it can be committed early. */
 static bool only_adds_nft_set_element(const struct element *el)
 {
-	return el->map >= POLICY_SETS && nft_element_needs_add(el) && !nft_element_needs_delete(el);
+	return el->map_id >= POLICY_SETS && nft_element_needs_add(el) &&
+	       !nft_element_needs_delete(el);
 }
 
 /* Commit everything in one transaction, except that large sets are prefilled in batches. */
@@ -407,13 +413,13 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 		return r;
 	}
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
-		c->installed = c->sent = c->used;
+		c->installed = c->was_written = c->used;
 		c->n_written = c->n_prepared;
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		s->installed = s->used ? 3 : 0;
 	policy_free_unused_chains_sets(p);
-	p->sent |= n > 0;
+	p->has_written |= n > 0;
 
 	return 0;
 }
@@ -421,20 +427,20 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 /* ---- bridges -------------------------------------------------------------------------------- */
 
 struct port_search {
-	struct policy *p;
+	struct policy *policy;
 	uint8_t family;
 };
 
 static int learn_port_from_owner_tag(const struct nft_elem *elem, void *data)
 {
-	const struct port_search *t = data;
-	struct ip_addr ip = { .family = t->family };
+	const struct port_search *search = data;
+	struct ip_addr ip = { .family = search->family };
 	char port[IFNAMSIZ];
 
 	/* The address is the first key field in all of these sets. */
-	memcpy(ip.b, elem->key.b, ip_size(ip.family));
+	memcpy(ip.bytes, elem->key.bytes, ip_size(ip.family));
 	if (owner_tag_to_ifname(elem->comment, strlen(elem->comment), port))
-		policy_record_pod_bridge_port(t->p, &ip, port);
+		policy_record_pod_bridge_port(search->policy, &ip, port);
 
 	return 0;
 }
@@ -443,7 +449,7 @@ int policy_find_bridge_ports(struct policy *p, struct nl *nl, struct err *e)
 {
 	static const struct nft_set *const sets[] = { &ruleset_admitted4, &ruleset_masq4,
 						      &ruleset_admitted6, &ruleset_masq6 };
-	struct port_search t = { .p = p };
+	struct port_search search = { .policy = p };
 	bool any = false;
 	int r = 0;
 
@@ -453,25 +459,25 @@ int policy_find_bridge_ports(struct policy *p, struct nl *nl, struct err *e)
 		pod->port_searched = true;
 	}
 	for (size_t i = 0; any && r == 0 && i < ARRAY_SIZE(sets); i++) {
-		t.family = i < 2 ? AF_INET : AF_INET6;
+		search.family = i < 2 ? AF_INET : AF_INET6;
 		r = -EINTR;
-		for (int k = 0; k < LISTING_TRIES && r == -EINTR; k++)
-			r = nft_dump_elems(nl, sets[i], learn_port_from_owner_tag, &t, e);
+		for (int k = 0; k < DUMP_TRIES && r == -EINTR; k++)
+			r = nft_dump_elems(nl, sets[i], learn_port_from_owner_tag, &search, e);
 	}
 
 	return r == -EINTR ? 0 : r;
 }
 
 /* Return: ifindex of the port's master or, without a port, of the route to the pod; 0: none. */
-static int find_pod_bridge(const struct policy_iface *at, struct nl *nl, struct err *e)
+static int find_pod_bridge(const struct policy_iface *iface, struct nl *nl, struct err *e)
 {
-	const struct ip_addr *ip = ip_is_set(&at->ips[0]) ? &at->ips[0] : &at->ips[1];
+	const struct ip_addr *ip = ip_is_set(&iface->ips[0]) ? &iface->ips[0] : &iface->ips[1];
 	struct link port;
 	int r;
 
-	if (!*at->port)
+	if (!*iface->port)
 		return ip_is_set(ip) ? route_find_connected_link(nl, ip, e) : 0;
-	r = link_find(nl, at->port, &port, e);
+	r = link_find(nl, iface->port, &port, e);
 
 	return r > 0 ? port.master : r;
 }
@@ -501,8 +507,8 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 
 		if (pod->bridge_checked || !pod->facts.local)
 			continue;
-		for (const struct policy_iface *at = pod->ifaces; at; at = at->next) {
-			int index = find_pod_bridge(at, nl, e);
+		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
+			int index = find_pod_bridge(iface, nl, e);
 			int r = index > 0 && index != last ? enable_br_netfilter(nl, index, e)
 							   : index;
 

@@ -20,20 +20,20 @@ struct selector_term {
 	enum selector_op op;
 	const char *key;
 	const char **values; /* owned, sorted; the strings are borrowed */
-	size_t n;
+	size_t n_values;
 	char *text;
 };
 
 void label_selector_clear(struct selector *s)
 {
-	for (size_t i = 0; i < s->n; i++) {
+	for (size_t i = 0; i < s->n_terms; i++) {
 		free(s->terms[i].values);
 		free(s->terms[i].text);
 	}
 	free(s->terms);
 	free(s->text);
 	json_decref(s->source);
-	*s = (struct selector){ .n = 0 };
+	*s = (struct selector){ .n_terms = 0 };
 }
 
 /* ---- selectors ---------------------------------------------------------------------------- */
@@ -47,8 +47,8 @@ static bool selector_term_matches(const struct selector_term *t, const json_t *l
 {
 	const char *value = json_string_value(json_object_get(labels, t->key));
 	const bool listed =
-		value && t->n > 0 &&
-		bsearch(&value, t->values, t->n, sizeof(*t->values), compare_label_values);
+		value && t->n_values > 0 &&
+		bsearch(&value, t->values, t->n_values, sizeof(*t->values), compare_label_values);
 
 	switch (t->op) {
 	case SELECTOR_IN:
@@ -66,7 +66,7 @@ static bool selector_term_matches(const struct selector_term *t, const json_t *l
 
 bool label_selector_matches(const struct selector *s, const json_t *labels)
 {
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_terms; i++)
 		if (!selector_term_matches(&s->terms[i], labels))
 			return false;
 
@@ -87,25 +87,25 @@ static void format_label_selector(struct selector *s)
 	size_t len;
 	FILE *f;
 
-	for (size_t i = 0; i < s->n; i++) {
+	for (size_t i = 0; i < s->n_terms; i++) {
 		struct selector_term *t = &s->terms[i];
-		const bool one = t->op == SELECTOR_IN && t->n == 1;
+		const bool is_equality = t->op == SELECTOR_IN && t->n_values == 1;
 
 		f = xcheck_alloc(open_memstream(&t->text, &len));
 		fprintf(f, "%s%s", t->op == SELECTOR_ABSENT ? "!" : "", t->key);
-		if (one)
+		if (is_equality)
 			fprintf(f, "=%s", t->values[0]);
 		else if (t->op == SELECTOR_IN || t->op == SELECTOR_NOT_IN)
 			fputs(t->op == SELECTOR_IN ? " in (" : " notin (", f);
-		for (size_t k = 0; k < t->n && !one; k++)
-			fprintf(f, "%s%s", t->values[k], k + 1 < t->n ? "," : ")");
+		for (size_t k = 0; k < t->n_values && !is_equality; k++)
+			fprintf(f, "%s%s", t->values[k], k + 1 < t->n_values ? "," : ")");
 		fclose(f);
 		xcheck_alloc(t->text);
 	}
-	if (s->n > 0)
-		qsort(s->terms, s->n, sizeof(*s->terms), compare_selector_terms);
+	if (s->n_terms > 0)
+		qsort(s->terms, s->n_terms, sizeof(*s->terms), compare_selector_terms);
 	f = xcheck_alloc(open_memstream(&s->text, &len));
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_terms; i++)
 		fprintf(f, "%s%s", i > 0 ? "," : "", s->terms[i].text);
 	fclose(f);
 	xcheck_alloc(s->text);
@@ -126,9 +126,9 @@ static int parse_selector_values(const struct jnode *n, struct selector_term *t,
 		r = jn_str(&item, &t->values[i], e);
 		if (r < 0)
 			return r;
-		t->n++;
+		t->n_values++;
 	}
-	qsort(t->values, t->n, sizeof(*t->values), compare_label_values);
+	qsort(t->values, t->n_values, sizeof(*t->values), compare_label_values);
 
 	return 0;
 }
@@ -181,17 +181,17 @@ static int parse_match_labels(const struct jnode *n, struct selector *s, struct 
 	json_t *value;
 
 	json_object_foreach(n->json, key, value) {
-		const struct jnode item = { .json = value, .up = n, .key = key };
-		struct selector_term *t = &s->terms[s->n];
+		const struct jnode item = { .json = value, .parent = n, .key = key };
+		struct selector_term *t = &s->terms[s->n_terms];
 		int r;
 
 		t->key = key;
 		t->values = xcalloc(1, sizeof(*t->values));
-		s->n++;
+		s->n_terms++;
 		r = jn_str(&item, t->values, e);
 		if (r < 0)
 			return r;
-		t->n = 1;
+		t->n_values = 1;
 	}
 
 	return 0;
@@ -214,27 +214,28 @@ int label_selector_parse(const struct jnode *n, struct selector *ret, struct err
 	for (size_t i = 0; r == 0 && i < jn_count(&expressions); i++) {
 		const struct jnode item = jn_item(&expressions, i);
 
-		r = parse_match_expression(&item, &s.terms[s.n++], e);
+		r = parse_match_expression(&item, &s.terms[s.n_terms++], e);
 	}
 	if (r < 0)
 		return r;
 	format_label_selector(&s);
 	*ret = s;
-	s = (struct selector){ .n = 0 };
+	s = (struct selector){ .n_terms = 0 };
 
 	return 0;
 }
 
 /* ---- ranges ---------------------------------------------------------------------------- */
 
-static void append_ip_range(struct ip_ranges *r, const struct ip_addr *from,
+static void append_ip_range(struct ip_ranges *ranges, const struct ip_addr *from,
 			    const struct ip_addr *to)
 {
-	r->list = array_grow(r->list, r->n, &r->capacity, sizeof(*r->list));
-	r->list[r->n++] = (struct ip_range){ .from = *from, .to = *to };
+	ranges->list =
+		array_grow(ranges->list, ranges->count, &ranges->capacity, sizeof(*ranges->list));
+	ranges->list[ranges->count++] = (struct ip_range){ .from = *from, .to = *to };
 }
 
-void ip_ranges_add(struct ip_ranges *r, const struct ip_net *net, const struct ip_net *except,
+void ip_ranges_add(struct ip_ranges *ranges, const struct ip_net *net, const struct ip_net *except,
 		   size_t n_except)
 {
 	AUTO(ip_ranges_clear) struct ip_ranges gaps = { 0 };
@@ -248,17 +249,17 @@ void ip_ranges_add(struct ip_ranges *r, const struct ip_net *net, const struct i
 			append_ip_range(&gaps, &low, &high);
 	}
 	ip_ranges_merge(&gaps);
-	for (size_t i = 0; i < gaps.n; i++) {
+	for (size_t i = 0; i < gaps.count; i++) {
 		struct ip_addr before = gaps.list[i].from;
 
 		if (ip_cmp(&before, &from) > 0 && ip_prev(&before))
-			append_ip_range(r, &from, &before);
+			append_ip_range(ranges, &from, &before);
 		from = gaps.list[i].to;
 		if (!ip_next(&from))
 			return;
 	}
 	if (ip_cmp(&from, &last) <= 0)
-		append_ip_range(r, &from, &last);
+		append_ip_range(ranges, &from, &last);
 }
 
 /* Return: how many CIDR prefixes cover exactly @range. The kernel stores a range as those. */
@@ -268,8 +269,8 @@ static size_t count_range_prefixes(const struct ip_range *range)
 
 	/* Go from the least significant bit to the most significant one. */
 	for (size_t bit = ip_bits(range->from.family); bit-- > 0;) {
-		const bool from = range->from.b[bit / 8] & 0x80 >> bit % 8;
-		const bool to = range->to.b[bit / 8] & 0x80 >> bit % 8;
+		const bool from = range->from.bytes[bit / 8] & 0x80 >> bit % 8;
+		const bool to = range->to.bytes[bit / 8] & 0x80 >> bit % 8;
 
 		/* The highest bit that differs splits the range into two halves. */
 		if (from != to)
@@ -297,26 +298,26 @@ static bool can_merge_ip_ranges(const struct ip_range *range, const struct ip_ra
 	return !ip_next(&after) || ip_cmp(&next->from, &after) <= 0;
 }
 
-void ip_ranges_merge(struct ip_ranges *r)
+void ip_ranges_merge(struct ip_ranges *ranges)
 {
 	size_t n = 0;
 
-	if (r->n == 0)
+	if (ranges->count == 0)
 		return;
-	qsort(r->list, r->n, sizeof(*r->list), compare_ip_ranges);
-	for (size_t i = 1; i < r->n; i++) {
-		if (!can_merge_ip_ranges(&r->list[n], &r->list[i]))
-			r->list[++n] = r->list[i];
-		else if (ip_cmp(&r->list[i].to, &r->list[n].to) > 0)
-			r->list[n].to = r->list[i].to;
+	qsort(ranges->list, ranges->count, sizeof(*ranges->list), compare_ip_ranges);
+	for (size_t i = 1; i < ranges->count; i++) {
+		if (!can_merge_ip_ranges(&ranges->list[n], &ranges->list[i]))
+			ranges->list[++n] = ranges->list[i];
+		else if (ip_cmp(&ranges->list[i].to, &ranges->list[n].to) > 0)
+			ranges->list[n].to = ranges->list[i].to;
 	}
-	r->n = n + 1;
+	ranges->count = n + 1;
 }
 
-void ip_ranges_clear(struct ip_ranges *r)
+void ip_ranges_clear(struct ip_ranges *ranges)
 {
-	free(r->list);
-	*r = (struct ip_ranges){ .n = 0 };
+	free(ranges->list);
+	*ranges = (struct ip_ranges){ .count = 0 };
 }
 
 static int compare_port_ranges(const void *a, const void *b)
@@ -382,7 +383,7 @@ static void print_policy_set_definition(FILE *f, const struct policy_set *s)
 			fprintf(f, "-%u", p->to);
 		fprintf(f, "/%s", protocol_name(p->proto));
 	}
-	for (size_t i = 0; i < s->blocks.n; i++) {
+	for (size_t i = 0; i < s->blocks.count; i++) {
 		fprintf(f, "%s%s-", i > 0 ? ", " : "", ip_str(&s->blocks.list[i].from, text));
 		fputs(ip_str(&s->blocks.list[i].to, text), f);
 	}
@@ -412,10 +413,10 @@ static const struct policy_set_shape {
 
 struct policy_set *policy_sets_next(const struct policy_sets *all, size_t *i)
 {
-	while (*i < all->n && !all->list[*i])
+	while (*i < all->count && !all->list[*i])
 		(*i)++;
 
-	return *i < all->n ? all->list[(*i)++] : NULL;
+	return *i < all->count ? all->list[(*i)++] : NULL;
 }
 
 static struct policy_set *find_policy_set_by_name(const struct policy_sets *all, const char *name)
@@ -432,8 +433,8 @@ static size_t count_selector_entries(const struct selector *s)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->n; i++)
-		n += s->terms[i].n ?: 1;
+	for (size_t i = 0; i < s->n_terms; i++)
+		n += s->terms[i].n_values ?: 1;
 
 	return n;
 }
@@ -443,7 +444,7 @@ static size_t count_policy_set_entries(const struct policy_set *s)
 	size_t n = s->n_ports + s->n_names + count_selector_entries(&s->pods) +
 		   count_selector_entries(&s->namespaces);
 
-	for (size_t i = 0; i < s->blocks.n; i++)
+	for (size_t i = 0; i < s->blocks.count; i++)
 		n += count_range_prefixes(&s->blocks.list[i]);
 
 	return n;
@@ -455,13 +456,13 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 	struct policy_set *s = xmemdup(new, sizeof(*new));
 	size_t at = all->first_free;
 
-	while (at < all->n && all->list[at])
+	while (at < all->count && all->list[at])
 		at++;
-	if (at == all->n)
-		all->list = xreallocarray(all->list, ++all->n, sizeof(struct policy_set *));
+	if (at == all->count)
+		all->list = xreallocarray(all->list, ++all->count, sizeof(struct policy_set *));
 	all->list[at] = s;
 	all->first_free = at + 1;
-	s->entries = count_policy_set_entries(s);
+	s->n_entries = count_policy_set_entries(s);
 	hash_table_add(&all->by_name, &s->by_name, hash_table_fnv1a(s->name, strlen(s->name)));
 	s->id = POLICY_SETS + 2 * (uint32_t)at;
 	s->n_nft = s->kind == POLICY_PORTS ? 1 : 2;
@@ -469,7 +470,7 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 		s->nft[i] = (struct nft_set){ .table = &policy_table,
 					      .name = s->nft_names[i],
 					      .comment = s->text,
-					      .ranges = shapes[s->kind].ranges };
+					      .is_interval = shapes[s->kind].ranges };
 		memcpy(s->nft[i].key, shapes[s->kind].key, sizeof(s->nft[i].key));
 		if (i == 1 && s->n_nft == 2)
 			s->nft[i].key[0] = NFT_TYPE_IPV6;
@@ -549,20 +550,21 @@ struct policy_set *policy_sets_get_or_create(struct policy_sets *all, struct pol
 void policy_sets_mark_installed(struct policy_sets *all, const char *name)
 {
 	const bool v6 = strlen(name) > 2 && strcmp(name + strlen(name) - 2, "-6") == 0;
-	struct policy_set left = { .kind = POLICY_PODS };
+	struct policy_set leftover = { .kind = POLICY_PODS };
 	struct policy_set *s;
 
-	while (left.kind < POLICY_SET_KINDS &&
-	       strncmp(name, shapes[left.kind].prefix, strlen(shapes[left.kind].prefix)) != 0)
-		left.kind++;
-	if (left.kind == POLICY_SET_KINDS)
+	while (leftover.kind < POLICY_SET_KINDS &&
+	       strncmp(name, shapes[leftover.kind].prefix, strlen(shapes[leftover.kind].prefix)) !=
+		       0)
+		leftover.kind++;
+	if (leftover.kind == POLICY_SET_KINDS)
 		return;
 	/* A name ends in 16 hex digits and, except for port sets, a family suffix. */
-	snprintf(left.name, sizeof(left.name), "%.*s", (int)strlen(shapes[left.kind].prefix) + 16,
-		 name);
-	s = find_policy_set_by_name(all, left.name);
+	snprintf(leftover.name, sizeof(leftover.name), "%.*s",
+		 (int)strlen(shapes[leftover.kind].prefix) + 16, name);
+	s = find_policy_set_by_name(all, leftover.name);
 	if (!s)
-		s = insert_policy_set(all, &left);
+		s = insert_policy_set(all, &leftover);
 	s->installed |= v6 ? 2 : 1;
 }
 
@@ -596,11 +598,11 @@ static void append_nft_interval_bound(struct nft_value *key, const struct policy
 bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_table *t,
 				    int64_t *budget)
 {
-	const size_t n = s->kind == POLICY_PORTS ? s->n_ports : s->blocks.n;
+	const size_t n = s->kind == POLICY_PORTS ? s->n_ports : s->blocks.count;
 
-	for (size_t i = s->elements.n; i < n; i++) {
-		const struct ip_range *b = s->kind == POLICY_PORTS ? NULL : &s->blocks.list[i];
-		const uint32_t map = s->id + (b && b->from.family == AF_INET6);
+	for (size_t i = s->elements.count; i < n; i++) {
+		const struct ip_range *block = s->kind == POLICY_PORTS ? NULL : &s->blocks.list[i];
+		const uint32_t map = s->id + (block && block->from.family == AF_INET6);
 		struct nft_value key = { 0 };
 
 		append_nft_interval_bound(&key, s, i, false);
@@ -609,10 +611,10 @@ bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_tab
 		if (!elements_has_nft_key(t, map, &key)) {
 			if (*budget <= 0)
 				break;
-			*budget -= b ? (int64_t)count_range_prefixes(b) : 1;
+			*budget -= block ? (int64_t)count_range_prefixes(block) : 1;
 		}
 		element_list_ref_desired(t, &s->elements, map, &key, NULL);
 	}
 
-	return s->elements.n == n;
+	return s->elements.count == n;
 }

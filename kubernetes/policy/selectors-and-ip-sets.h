@@ -45,7 +45,7 @@ struct jnode;
 /* A zeroed selector matches everything, but has no @text. */
 struct selector {
 	struct selector_term *terms; /* all must match */
-	size_t n;
+	size_t n_terms;
 	json_t *source; /* owns the strings of the terms */
 	/* Canonical form, such as "role=db,tier"; "" matches everything. */
 	char *text;
@@ -77,15 +77,15 @@ struct ip_range {
 /* All zeros: empty. */
 struct ip_ranges {
 	struct ip_range *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* Add the addresses of @net, minus those of the prefixes in @except. */
-void ip_ranges_add(struct ip_ranges *r, const struct ip_net *net, const struct ip_net *except,
+void ip_ranges_add(struct ip_ranges *ranges, const struct ip_net *net, const struct ip_net *except,
 		   size_t n_except);
 /* Sort and merge the ranges; call it after the last ip_ranges_add(). */
-void ip_ranges_merge(struct ip_ranges *r);
-void ip_ranges_clear(struct ip_ranges *r);
+void ip_ranges_merge(struct ip_ranges *ranges);
+void ip_ranges_clear(struct ip_ranges *ranges);
 
 struct port_range {
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
@@ -127,8 +127,8 @@ struct policy_set {
 	struct hash_node by_name;
 	char *text;		    /* the definition as text; hashed for the name */
 	char name[POLICY_SET_NAME]; /* without the family suffix */
-	size_t entries;		    /* size of the definition (namespace-limits.h) */
-	uint64_t counted;	    /* for namespace-limits.c: the last count that had it */
+	size_t n_entries;	    /* size of the definition (namespace-limits.h) */
+	uint64_t count_epoch;	    /* for namespace-limits.c: the last count that had it */
 	bool used;		    /* a chain of this node refers to it */
 	bool marked;		    /* for pod-policy-model.c's mark and sweep */
 	uint8_t installed;	    /* bit i: nft[i] exists in the kernel */
@@ -142,9 +142,9 @@ struct policy_set {
 /* All zeros: none. */
 struct policy_sets {
 	struct policy_set **list; /* by id; NULL: none */
-	size_t n;
-	size_t first_free; /* @list has no gap below this index */
-	uint64_t counts;   /* for namespace-limits.c: how many counts it has begun */
+	size_t count;
+	size_t first_free;    /* @list has no gap below this index */
+	uint64_t count_epoch; /* for namespace-limits.c: how many counts it has begun */
 	struct hash_table by_name;
 };
 

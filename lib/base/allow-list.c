@@ -203,11 +203,11 @@ static int report_invalid_entry(const char *text, enum allow_direction direction
 				struct err *e)
 {
 	char correction[ALLOW_ENTRY_STRLEN];
-	struct text_position odd;
+	struct text_position bad_char;
 
-	if (text_find_invalid_char(text, strlen(text), &odd))
+	if (text_find_invalid_char(text, strlen(text), &bad_char))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": character %zu is %s", text,
-			       odd.column, odd.name);
+			       bad_char.column, bad_char.name);
 	if (direction == ALLOW_EGRESS && find_correction(text, correction))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": write %s", text, correction);
 	if (!parse_ports(text, &(struct allow_entry){ 0 }))
@@ -298,7 +298,7 @@ void allow_list_clear(struct allow_list *list)
 /* Return: the entry's index, or @list->n. */
 static size_t find_entry(const struct allow_list *list, const struct allow_entry *b)
 {
-	for (size_t i = 0; i < list->n; i++) {
+	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *a = &list->entries[i];
 
 		if (a->kind == b->kind && a->is_lan == b->is_lan && a->protocol == b->protocol &&
@@ -308,14 +308,14 @@ static size_t find_entry(const struct allow_list *list, const struct allow_entry
 			return i;
 	}
 
-	return list->n;
+	return list->count;
 }
 
 static size_t count_entries(const struct allow_list *list, enum allow_kind kind)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		n += list->entries[i].kind == kind;
 
 	return n;
@@ -325,7 +325,7 @@ static size_t count_lan_names(const struct allow_list *list)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		n += list->entries[i].is_lan;
 
 	return n;
@@ -340,16 +340,17 @@ static int report_too_many_entries(struct err *e)
 
 int allow_list_add(struct allow_list *list, const struct allow_entry *entry, struct err *e)
 {
-	if (find_entry(list, entry) < list->n)
+	if (find_entry(list, entry) < list->count)
 		return 0;
-	if (list->n == ALLOW_MAX_ENTRIES)
+	if (list->count == ALLOW_MAX_ENTRIES)
 		return report_too_many_entries(e);
 	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
 		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
 			       ALLOW_MAX_NAMES,
 			       entry->is_lan ? "CIDRs in place of lan= names" : "wildcards");
-	list->entries = array_grow(list->entries, list->n, &list->capacity, sizeof(*list->entries));
-	list->entries[list->n++] = *entry;
+	list->entries =
+		array_grow(list->entries, list->count, &list->capacity, sizeof(*list->entries));
+	list->entries[list->count++] = *entry;
 	list->is_set = true;
 
 	return 0;
@@ -359,9 +360,9 @@ bool allow_list_remove(struct allow_list *list, const struct allow_entry *entry)
 {
 	const size_t i = find_entry(list, entry);
 
-	if (i == list->n)
+	if (i == list->count)
 		return false;
-	memmove(&list->entries[i], &list->entries[i + 1], (--list->n - i) * sizeof(*entry));
+	memmove(&list->entries[i], &list->entries[i + 1], (--list->count - i) * sizeof(*entry));
 
 	return true;
 }
@@ -442,10 +443,10 @@ char *allow_list_format(const struct allow_list *list)
 {
 	char *text, *end;
 
-	if (list->n == 0)
+	if (list->count == 0)
 		return xstrdup(list->is_set ? "none" : "all");
-	end = text = xcalloc(list->n, ALLOW_ENTRY_STRLEN);
-	for (size_t i = 0; i < list->n; i++) {
+	end = text = xcalloc(list->count, ALLOW_ENTRY_STRLEN);
+	for (size_t i = 0; i < list->count; i++) {
 		if (i > 0)
 			*end++ = ',';
 		end += strlen(allow_entry_format(&list->entries[i], end));
@@ -466,7 +467,7 @@ json_t *allow_list_to_json(const struct allow_list *list, enum allow_direction d
 	const char *key = get_keyword_key(direction);
 	json_t *rules = list->is_set ? json_pack("[{s:s}]", key, OWN_NETWORK) : NULL;
 
-	for (size_t i = 0; i < list->n; i++) {
+	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *entry = &list->entries[i];
 		char text[ALLOW_ENTRY_STRLEN];
 		json_t *port = NULL;
@@ -593,7 +594,7 @@ bool allow_list_resolves_all(const struct allow_list *list)
 
 bool allow_list_has_device(const struct allow_list *list, const char *name)
 {
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		if (list->entries[i].kind == ALLOW_DEV && strcmp(list->entries[i].name, name) == 0)
 			return true;
 
@@ -604,7 +605,7 @@ bool allow_list_has_only_devices(const struct allow_list *list)
 {
 	const size_t n = count_entries(list, ALLOW_DEV);
 
-	return n > 0 && n + count_entries(list, ALLOW_DNS) == list->n;
+	return n > 0 && n + count_entries(list, ALLOW_DNS) == list->count;
 }
 
 bool allow_list_relies_on_devices(const struct allow_list *list)
@@ -617,20 +618,21 @@ char *allow_list_format_devices(const struct allow_list *list)
 {
 	char *text = NULL, *end = NULL;
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++) {
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++) {
 		const struct allow_entry *first = list->entries;
 
-		if (x->kind != ALLOW_DEV)
+		if (entry->kind != ALLOW_DEV)
 			continue;
-		while (first->kind != ALLOW_DEV || strcmp(first->name, x->name) != 0)
+		while (first->kind != ALLOW_DEV || strcmp(first->name, entry->name) != 0)
 			first++;
-		if (first != x)
+		if (first != entry)
 			continue;
 		if (text)
 			*end++ = ',';
 		else
-			end = text = xcalloc(list->n, IFNAMSIZ);
-		end = stpcpy(end, x->name);
+			end = text = xcalloc(list->count, IFNAMSIZ);
+		end = stpcpy(end, entry->name);
 	}
 
 	return text;

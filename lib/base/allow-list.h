@@ -64,7 +64,7 @@ struct allow_entry {
 struct allow_list {
 	bool is_set; /* false: "all" */
 	struct allow_entry *entries;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 void allow_list_clear(struct allow_list *list);

@@ -26,7 +26,7 @@ struct advert_frame {
 
 static size_t build_gratuitous_arp(const struct ip_addr *ip, const uint8_t mac[6], uint8_t *ret)
 {
-	struct arp_announcement f = {
+	struct arp_announcement frame = {
 		.eth.ether_type = htons(ETHERTYPE_ARP),
 		.arp = { .ar_hrd = htons(ARPHRD_ETHER),
 			 .ar_pro = htons(ETHERTYPE_IP),
@@ -35,14 +35,14 @@ static size_t build_gratuitous_arp(const struct ip_addr *ip, const uint8_t mac[6
 			 .ar_op = htons(ARPOP_REQUEST) },
 	};
 
-	memset(f.eth.ether_dhost, 0xff, 6);
-	memcpy(f.eth.ether_shost, mac, 6);
-	memcpy(f.sender_mac, mac, 6);
-	memcpy(f.sender_ip, ip->b, 4);
-	memcpy(f.target_ip, ip->b, 4);
-	memcpy(ret, &f, sizeof(f));
+	memset(frame.eth.ether_dhost, 0xff, 6);
+	memcpy(frame.eth.ether_shost, mac, 6);
+	memcpy(frame.sender_mac, mac, 6);
+	memcpy(frame.sender_ip, ip->bytes, 4);
+	memcpy(frame.target_ip, ip->bytes, 4);
+	memcpy(ret, &frame, sizeof(frame));
 
-	return sizeof(f);
+	return sizeof(frame);
 }
 
 static size_t build_neighbour_advert(const struct ip_addr *ip, const uint8_t mac[6], uint8_t *ret)
@@ -50,10 +50,10 @@ static size_t build_neighbour_advert(const struct ip_addr *ip, const uint8_t mac
 	/* The all-nodes multicast address and its Ethernet multicast MAC. */
 	static const struct in6_addr all_nodes = { .s6_addr = { 0xff, 0x02, [15] = 1 } };
 	static const uint8_t all_nodes_mac[6] = { 0x33, 0x33, 0, 0, 0, 1 };
-	struct advert_frame f = {
+	struct advert_frame frame = {
 		.eth.ether_type = htons(ETHERTYPE_IPV6),
 		.ip = { .ip6_flow = htonl(6u << 28),
-			.ip6_plen = htons(sizeof(f) - offsetof(struct advert_frame, advert)),
+			.ip6_plen = htons(sizeof(frame) - offsetof(struct advert_frame, advert)),
 			.ip6_nxt = IPPROTO_ICMPV6,
 			.ip6_hlim = 255,
 			.ip6_dst = all_nodes },
@@ -61,19 +61,20 @@ static size_t build_neighbour_advert(const struct ip_addr *ip, const uint8_t mac
 		.option = { .nd_opt_type = ND_OPT_TARGET_LINKADDR, .nd_opt_len = 1 },
 	};
 
-	memcpy(f.eth.ether_dhost, all_nodes_mac, 6);
-	memcpy(f.eth.ether_shost, mac, 6);
-	memcpy(f.ip.ip6_src.s6_addr, ip->b, 16);
-	memcpy(f.advert.nd_na_target.s6_addr, ip->b, 16);
-	memcpy(f.mac, mac, 6);
-	f.advert.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
+	memcpy(frame.eth.ether_dhost, all_nodes_mac, 6);
+	memcpy(frame.eth.ether_shost, mac, 6);
+	memcpy(frame.ip.ip6_src.s6_addr, ip->bytes, 16);
+	memcpy(frame.advert.nd_na_target.s6_addr, ip->bytes, 16);
+	memcpy(frame.mac, mac, 6);
+	frame.advert.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
 	/* The checksum covers the pseudo-header and the message: RFC 8200, section 8.1. */
-	f.advert.nd_na_cksum = ip_checksum(&f.ip.ip6_src,
-					   sizeof(f) - offsetof(struct advert_frame, ip.ip6_src),
-					   ntohs(f.ip.ip6_plen) + IPPROTO_ICMPV6);
-	memcpy(ret, &f, sizeof(f));
+	frame.advert.nd_na_cksum =
+		ip_checksum(&frame.ip.ip6_src,
+			    sizeof(frame) - offsetof(struct advert_frame, ip.ip6_src),
+			    ntohs(frame.ip.ip6_plen) + IPPROTO_ICMPV6);
+	memcpy(ret, &frame, sizeof(frame));
 
-	return sizeof(f);
+	return sizeof(frame);
 }
 
 _Static_assert(sizeof(struct advert_frame) == ANNOUNCE_FRAME, "ANNOUNCE_FRAME");

@@ -20,9 +20,9 @@ struct elf_head {
 	size_t len;
 };
 
-static bool is_in_bounds(const struct elf_head *f, uint64_t at, uint64_t len)
+static bool is_in_bounds(const struct elf_head *head, uint64_t offset, uint64_t len)
 {
-	return len <= f->len && at <= f->len - len;
+	return len <= head->len && offset <= head->len - len;
 }
 
 static uint64_t align_to_4(uint64_t n)
@@ -30,94 +30,94 @@ static uint64_t align_to_4(uint64_t n)
 	return (n + 3) & ~(uint64_t)3;
 }
 
-/* Return: the text of heddle's note of @type in the segment at offset @at, or NULL. */
-static const char *find_note_in_segment(const struct elf_head *f, uint64_t at, uint64_t len,
+/* Return: the text of heddle's note of @type in the segment at offset @offset, or NULL. */
+static const char *find_note_in_segment(const struct elf_head *head, uint64_t offset, uint64_t len,
 					uint32_t type)
 {
-	const uint64_t end = at + len;
-	ElfW(Nhdr) n;
+	const uint64_t end = offset + len;
+	ElfW(Nhdr) note;
 
-	if (!is_in_bounds(f, at, len))
+	if (!is_in_bounds(head, offset, len))
 		return NULL;
-	while (end - at >= sizeof(n)) {
-		const char *owner = (const char *)f->bytes + at + sizeof(n), *text;
+	while (end - offset >= sizeof(note)) {
+		const char *owner = (const char *)head->bytes + offset + sizeof(note), *text;
 		uint64_t size;
 
-		memcpy(&n, f->bytes + at, sizeof(n));
-		size = sizeof(n) + align_to_4(n.n_namesz) + align_to_4(n.n_descsz);
-		if (size > end - at)
+		memcpy(&note, head->bytes + offset, sizeof(note));
+		size = sizeof(note) + align_to_4(note.n_namesz) + align_to_4(note.n_descsz);
+		if (size > end - offset)
 			return NULL;
-		text = owner + align_to_4(n.n_namesz);
-		if (n.n_type == type && n.n_namesz == sizeof(STAMP_OWNER) &&
+		text = owner + align_to_4(note.n_namesz);
+		if (note.n_type == type && note.n_namesz == sizeof(STAMP_OWNER) &&
 		    memcmp(owner, STAMP_OWNER, sizeof(STAMP_OWNER)) == 0)
-			return n.n_descsz > 0 && text[n.n_descsz - 1] == '\0' ? text : NULL;
-		at += size;
+			return note.n_descsz > 0 && text[note.n_descsz - 1] == '\0' ? text : NULL;
+		offset += size;
 	}
 
 	return NULL;
 }
 
-/* Return: the text of heddle's note of @type, which points into @f, or NULL. */
-static const char *find_note(const struct elf_head *f, uint32_t type)
+/* Return: the text of heddle's note of @type, which points into @head, or NULL. */
+static const char *find_note(const struct elf_head *head, uint32_t type)
 {
 	const char *text = NULL;
 	ElfW(Ehdr) elf;
 	ElfW(Phdr) segment;
 
-	if (!is_in_bounds(f, 0, sizeof(elf)))
+	if (!is_in_bounds(head, 0, sizeof(elf)))
 		return NULL;
-	memcpy(&elf, f->bytes, sizeof(elf));
+	memcpy(&elf, head->bytes, sizeof(elf));
 	if (memcmp(elf.e_ident, ELFMAG, SELFMAG) != 0 || elf.e_ident[EI_CLASS] != OUR_CLASS)
 		return NULL;
 
 	for (size_t i = 0; !text && i < elf.e_phnum; i++) {
-		uint64_t at = elf.e_phoff + i * sizeof(segment);
+		uint64_t offset = elf.e_phoff + i * sizeof(segment);
 
-		if (!is_in_bounds(f, at, sizeof(segment)))
+		if (!is_in_bounds(head, offset, sizeof(segment)))
 			return NULL;
-		memcpy(&segment, f->bytes + at, sizeof(segment));
+		memcpy(&segment, head->bytes + offset, sizeof(segment));
 		if (segment.p_type == PT_NOTE)
-			text = find_note_in_segment(f, segment.p_offset, segment.p_filesz, type);
+			text = find_note_in_segment(head, segment.p_offset, segment.p_filesz, type);
 	}
 
 	return text;
 }
 
-static void read_elf_head(int fd, struct elf_head *f)
+static void read_elf_head(int fd, struct elf_head *head)
 {
-	const ssize_t len = pread(fd, f->bytes, sizeof(f->bytes), 0);
+	const ssize_t len = pread(fd, head->bytes, sizeof(head->bytes), 0);
 
-	f->len = len < 0 ? 0 : (size_t)len;
+	head->len = len < 0 ? 0 : (size_t)len;
 }
 
 bool build_id_matches_plugin(int fd, const char *name)
 {
 	const char *build, *plugin;
-	struct elf_head f;
+	struct elf_head head;
 
-	read_elf_head(fd, &f);
-	build = find_note(&f, STAMP_BUILD);
-	plugin = find_note(&f, STAMP_PLUGIN);
+	read_elf_head(fd, &head);
+	build = find_note(&head, STAMP_BUILD);
+	plugin = find_note(&head, STAMP_PLUGIN);
 
 	return build && plugin && strcmp(build, heddle_build_id) == 0 && strcmp(plugin, name) == 0;
 }
 
 bool is_heddle_binary(int fd)
 {
-	struct elf_head f;
+	struct elf_head head;
 
-	read_elf_head(fd, &f);
+	read_elf_head(fd, &head);
 
-	return find_note(&f, STAMP_BUILD) != NULL;
+	return find_note(&head, STAMP_BUILD) != NULL;
 }
 
 struct version build_id_read_version(int fd)
 {
-	struct elf_head f;
+	struct elf_head head;
 	const char *text;
 
-	read_elf_head(fd, &f);
-	text = find_note(&f, STAMP_VERSION);
+	read_elf_head(fd, &head);
+	text = find_note(&head, STAMP_VERSION);
 
 	return version_parse(text ? text : "");
 }

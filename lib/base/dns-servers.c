@@ -24,11 +24,12 @@ static bool is_own_server(const struct ip_addr *ip)
 
 static int add_server(struct dns_servers *servers, const char *text, struct err *e)
 {
-	struct text_position odd;
+	struct text_position bad_char;
 	struct ip_addr ip;
 
-	if (text_find_invalid_char(text, strlen(text), &odd))
-		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains %s", text, odd.name);
+	if (text_find_invalid_char(text, strlen(text), &bad_char))
+		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains %s", text,
+			       bad_char.name);
 	if (text[strcspn(text, "\r\n")])
 		return err_cni(e, CNI_E_CONFIG,
 			       "DNS server \"%.64s\" contains a line break: put only commas "
@@ -47,13 +48,13 @@ static int add_server(struct dns_servers *servers, const char *text, struct err 
 			       "DNS server %s cannot be queried: give a unicast address that needs "
 			       "no interface name",
 			       text);
-	for (size_t i = 0; i < servers->n; i++)
+	for (size_t i = 0; i < servers->count; i++)
 		if (ip_equal(&servers->list[i], &ip))
 			return 0;
-	if (servers->n == DNS_SERVERS_MAX)
+	if (servers->count == DNS_SERVERS_MAX)
 		return err_cni(e, CNI_E_CONFIG, "too many DNS servers: a network can have %d",
 			       DNS_SERVERS_MAX);
-	servers->list[servers->n++] = ip;
+	servers->list[servers->count++] = ip;
 
 	return 0;
 }
@@ -89,12 +90,12 @@ int dns_servers_add_json(const struct jnode *array, void *servers, struct err *e
 
 bool dns_servers_remove(struct dns_servers *servers, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < servers->n; i++) {
+	for (size_t i = 0; i < servers->count; i++) {
 		if (!ip_equal(&servers->list[i], ip))
 			continue;
-		servers->n--;
+		servers->count--;
 		memmove(&servers->list[i], &servers->list[i + 1],
-			(servers->n - i) * sizeof(*servers->list));
+			(servers->count - i) * sizeof(*servers->list));
 		return true;
 	}
 
@@ -105,13 +106,13 @@ char *dns_servers_format(const struct dns_servers *servers)
 {
 	char text[DNS_SERVERS_MAX * IP_STRLEN] = "", ip[IP_STRLEN];
 
-	for (size_t i = 0; i < servers->n; i++)
+	for (size_t i = 0; i < servers->count; i++)
 		text_append(text, sizeof(text), ",", "%s", ip_str(&servers->list[i], ip));
 
-	return servers->n > 0 ? xstrdup(text) : NULL;
+	return servers->count > 0 ? xstrdup(text) : NULL;
 }
 
 json_t *dns_servers_to_json(const struct dns_servers *servers)
 {
-	return servers->n > 0 ? ip_list_json(servers->list, servers->n) : NULL;
+	return servers->count > 0 ? ip_list_json(servers->list, servers->count) : NULL;
 }

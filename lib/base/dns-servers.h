@@ -15,7 +15,7 @@ struct jnode;
 
 struct dns_servers {
 	struct ip_addr list[DNS_SERVERS_MAX]; /* in the order in which they are queried */
-	size_t n;
+	size_t count;
 };
 
 /*

@@ -22,10 +22,10 @@
 /* Return: the content, owned by the caller; NULL if it cannot be read.  @fd: consumed; may be negative */
 static char *read_and_close(int fd, size_t max, size_t *len)
 {
-	AUTO_FD int own = fd;
+	AUTO_FD int owned_fd = fd;
 	char *text;
 
-	return own >= 0 && file_read(own, max, &text, len) == 0 ? text : NULL;
+	return owned_fd >= 0 && file_read(owned_fd, max, &text, len) == 0 ? text : NULL;
 }
 
 /* Return: the /proc directory of the dockerd that @pidfile names, which stays that process's; or -1. */

@@ -51,75 +51,75 @@ static void shorten_error_message(char *text, size_t size)
 static void set_error_message(struct err *e, const char *reason, const char *fmt, va_list ap)
 {
 	const size_t extra = reason ? strlen(reason) + 2 : 0;
-	char *text = e->msg, *whole = NULL;
+	char *text = e->msg, *full_text = NULL;
 	size_t size = sizeof(e->msg), len;
-	va_list again;
+	va_list ap_copy;
 	int n;
 
-	va_copy(again, ap);
+	va_copy(ap_copy, ap);
 	n = vsnprintf(text, size, fmt, ap);
 	/* If malloc() fails, the message is simply truncated. */
-	if (n >= 0 && (size_t)n + extra >= size && (whole = malloc((size_t)n + extra + 1))) {
-		text = whole;
+	if (n >= 0 && (size_t)n + extra >= size && (full_text = malloc((size_t)n + extra + 1))) {
+		text = full_text;
 		size = (size_t)n + extra + 1;
-		vsnprintf(text, size, fmt, again);
+		vsnprintf(text, size, fmt, ap_copy);
 	}
-	va_end(again);
+	va_end(ap_copy);
 	len = strlen(text);
 	if (reason)
 		snprintf(text + len, size - len, ": %s", reason);
-	if (!whole)
+	if (!full_text)
 		return;
-	shorten_error_message(whole, sizeof(e->msg));
-	snprintf(e->msg, sizeof(e->msg), "%s", whole);
-	free(whole);
+	shorten_error_message(full_text, sizeof(e->msg));
+	snprintf(e->msg, sizeof(e->msg), "%s", full_text);
+	free(full_text);
 }
 
-static void err_set(struct err *e, int sys, int cni, const char *reason, const char *fmt,
+static void err_set(struct err *e, int errnum, int cni_code, const char *reason, const char *fmt,
 		    va_list ap)
 {
-	e->sys = sys;
-	e->cni = cni;
+	e->errnum = errnum;
+	e->cni_code = cni_code;
 	e->details[0] = '\0';
 	set_error_message(e, reason, fmt, ap);
 }
 
-int err_sys(struct err *e, int sys, const char *fmt, ...)
+int err_sys(struct err *e, int errnum, const char *fmt, ...)
 {
 	/* strerror() does not say which limit a name or path exceeds. */
 	static const char too_long[] = "the name is too long: the limit is 255 bytes for a file "
 				       "name, 4095 for a path and 107 for a socket path";
 	va_list ap;
 
-	if (sys == 0)
-		sys = EIO;
+	if (errnum == 0)
+		errnum = EIO;
 	if (!e)
-		return -sys;
+		return -errnum;
 
 	va_start(ap, fmt);
-	err_set(e, sys, 0, sys == ENAMETOOLONG ? too_long : strerror(sys), fmt, ap);
+	err_set(e, errnum, 0, errnum == ENAMETOOLONG ? too_long : strerror(errnum), fmt, ap);
 	va_end(ap);
 
-	return -sys;
+	return -errnum;
 }
 
-int err_msg(struct err *e, int sys, const char *fmt, ...)
+int err_msg(struct err *e, int errnum, const char *fmt, ...)
 {
 	va_list ap;
 
 	if (!e)
-		return -sys;
+		return -errnum;
 
 	va_start(ap, fmt);
-	err_set(e, sys, 0, NULL, fmt, ap);
+	err_set(e, errnum, 0, NULL, fmt, ap);
 	va_end(ap);
 
-	return -sys;
+	return -errnum;
 }
 
-static int cni_code_to_errno(int cni)
+static int cni_code_to_errno(int cni_code)
 {
-	switch (cni) {
+	switch (cni_code) {
 	case CNI_E_AGAIN:
 		return EAGAIN;
 	case CNI_E_IO:
@@ -134,18 +134,18 @@ static int cni_code_to_errno(int cni)
 	}
 }
 
-int err_cni(struct err *e, int cni, const char *fmt, ...)
+int err_cni(struct err *e, int cni_code, const char *fmt, ...)
 {
 	va_list ap;
 
 	if (!e)
-		return -cni_code_to_errno(cni);
+		return -cni_code_to_errno(cni_code);
 
 	va_start(ap, fmt);
-	err_set(e, cni_code_to_errno(cni), cni, NULL, fmt, ap);
+	err_set(e, cni_code_to_errno(cni_code), cni_code, NULL, fmt, ap);
 	va_end(ap);
 
-	return -cni_code_to_errno(cni);
+	return -cni_code_to_errno(cni_code);
 }
 
 int err_wrap(struct err *e, int r, const char *fmt, ...)

@@ -38,8 +38,8 @@ enum cni_code {
 };
 
 struct err {
-	int sys;	    /* positive errno, never 0 on failure */
-	int cni;	    /* enum cni_code; 0: printed as CNI_E_INTERNAL */
+	int errnum;	    /* positive errno, never 0 on failure */
+	int cni_code;	    /* enum cni_code; 0: printed as CNI_E_INTERNAL */
 	char msg[768];	    /* one sentence, outermost context first */
 	char details[1024]; /* further human-readable text, may be empty */
 };
@@ -47,27 +47,28 @@ struct err {
 /**
  * err_sys() - report a failed system call
  * @e:		filled in, may be NULL
- * @sys:	positive errno; 0 is taken as EIO
+ * @errnum:	positive errno; 0 is taken as EIO
  * @fmt:	the operation that failed; ": strerror(sys)" is appended
  *
- * Return: -@sys, so that `return err_sys(...)` is the idiom.
+ * Return: -@errnum, so that `return err_sys(...)` is the idiom.
  */
-int err_sys(struct err *e, int sys, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int err_sys(struct err *e, int errnum, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 
 /* As err_sys(), but nothing is appended to @fmt. */
-int err_msg(struct err *e, int sys, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int err_msg(struct err *e, int errnum, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 
 /**
  * err_cni() - report an error with a CNI error code
  * @e:		filled in, may be NULL
- * @cni:	enum cni_code
+ * @cni_code:	enum cni_code
  * @fmt:	the object, its value, why that is invalid, and what to do
  *
  * Return: the errno that goes with the code: -EINVAL, -EAGAIN for
  * CNI_E_AGAIN, -EIO for CNI_E_IO, -ESTALE for CNI_E_CHECK, -EBUSY for
  * CNI_E_UNAVAILABLE and CNI_E_LIMITED.
  */
-int err_cni(struct err *e, int cni, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int err_cni(struct err *e, int cni_code, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
 
 /**
  * err_wrap() - put the caller's context in front of the message

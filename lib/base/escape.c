@@ -85,7 +85,7 @@ char *escape_text(const char *text)
 	return ret;
 }
 
-void escape_print_line(FILE *to, const char *fmt, ...)
+void escape_print_line(FILE *stream, const char *fmt, ...)
 {
 	AUTO_FREE char *text = NULL, *escaped = NULL;
 	va_list ap;
@@ -94,10 +94,10 @@ void escape_print_line(FILE *to, const char *fmt, ...)
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
 	escaped = escape_text(text);
-	fprintf(to, "%s\n", escaped);
+	fprintf(stream, "%s\n", escaped);
 }
 
-void escape_print_json(FILE *to, const json_t *doc, size_t flags)
+void escape_print_json(FILE *stream, const json_t *doc, size_t flags)
 {
 	AUTO_FREE char *text = json_dumps(doc, flags);
 
@@ -107,12 +107,12 @@ void escape_print_json(FILE *to, const json_t *doc, size_t flags)
 		const size_t size = !at[plain] ? 0 : at[plain] == 0x7f ? 1 : 2;
 		const int code = size > 0 ? get_control_code(at + plain, size) : -1;
 
-		fwrite(at, 1, code < 0 ? plain + size : plain, to);
+		fwrite(at, 1, code < 0 ? plain + size : plain, stream);
 		if (code >= 0)
-			fprintf(to, "\\u%04X", code);
+			fprintf(stream, "\\u%04X", code);
 		at += plain + size;
 	}
-	fputc('\n', to);
+	fputc('\n', stream);
 }
 
 json_t *escape_to_json_string(const char *text)

@@ -36,13 +36,13 @@ bool escape_is_printable(const char *text);
 char *escape_text(const char *text);
 
 /* Prints one line: the formatted text with all control characters escaped, and a newline. */
-void escape_print_line(FILE *to, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void escape_print_line(FILE *stream, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /*
  * Prints @doc and a newline.  Unlike jansson, it also writes DEL and C1 as \u escapes, which keeps the
  * values.  @flags: of json_dumps().
  */
-void escape_print_json(FILE *to, const json_t *doc, size_t flags);
+void escape_print_json(FILE *stream, const json_t *doc, size_t flags);
 
 /* Return: @text as a JSON string, with "?" for each byte that is not UTF-8; owned by the caller. */
 json_t *escape_to_json_string(const char *text);

@@ -10,40 +10,40 @@
 
 void fd_list_close(struct fd_list *fds)
 {
-	while (fds->n > 0)
-		close(fds->fd[--fds->n]);
+	while (fds->count > 0)
+		close(fds->fd[--fds->count]);
 }
 
-int fd_passing_send(int to, const void *data, size_t len, const struct fd_list *fds, int flags)
+int fd_passing_send(int sock, const void *data, size_t len, const struct fd_list *fds, int flags)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))] = { 0 };
 	struct iovec iov = { (void *)(uintptr_t)data, len };
 	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
 	struct cmsghdr *c = (void *)control;
 
-	if (fds->n > 0) {
-		*c = (struct cmsghdr){ CMSG_LEN(fds->n * sizeof(int)), SOL_SOCKET, SCM_RIGHTS };
-		memcpy(CMSG_DATA(c), fds->fd, fds->n * sizeof(int));
+	if (fds->count > 0) {
+		*c = (struct cmsghdr){ CMSG_LEN(fds->count * sizeof(int)), SOL_SOCKET, SCM_RIGHTS };
+		memcpy(CMSG_DATA(c), fds->fd, fds->count * sizeof(int));
 		msg.msg_control = control;
-		msg.msg_controllen = CMSG_SPACE(fds->n * sizeof(int));
+		msg.msg_controllen = CMSG_SPACE(fds->count * sizeof(int));
 	}
 
-	return TEMP_FAILURE_RETRY(sendmsg(to, &msg, flags | MSG_NOSIGNAL)) < 0 ? -errno : 0;
+	return TEMP_FAILURE_RETRY(sendmsg(sock, &msg, flags | MSG_NOSIGNAL)) < 0 ? -errno : 0;
 }
 
-ssize_t fd_passing_receive(int from, void *data, size_t size, struct fd_list *fds)
+ssize_t fd_passing_receive(int sock, void *data, size_t size, struct fd_list *fds)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))];
 	struct iovec iov = { data, size };
 	struct msghdr msg = { NULL, 0, &iov, 1, control, CMSG_LEN(sizeof(fds->fd)) };
-	const ssize_t len = TEMP_FAILURE_RETRY(recvmsg(from, &msg, MSG_CMSG_CLOEXEC));
+	const ssize_t len = TEMP_FAILURE_RETRY(recvmsg(sock, &msg, MSG_CMSG_CLOEXEC));
 	const struct cmsghdr *c = len < 0 ? NULL : CMSG_FIRSTHDR(&msg);
 
 	if (len < 0)
 		return -errno;
 	if (c && c->cmsg_type == SCM_RIGHTS) {
-		fds->n = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
-		memcpy(fds->fd, CMSG_DATA(c), fds->n * sizeof(int));
+		fds->count = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+		memcpy(fds->fd, CMSG_DATA(c), fds->count * sizeof(int));
 	}
 
 	return (msg.msg_flags & MSG_CTRUNC) ? -EMFILE : len;

@@ -94,11 +94,11 @@ static int access_file(const struct file_rule *rules, const struct request *rq)
 }
 
 /* It does not wait for a client that does not read. */
-static void send_response(int to, int result, int fd)
+static void send_response(int sock, int result, int fd)
 {
 	const struct fd_list fds = { { fd }, fd >= 0 };
 
-	(void)fd_passing_send(to, &result, sizeof(result), &fds, MSG_DONTWAIT);
+	(void)fd_passing_send(sock, &result, sizeof(result), &fds, MSG_DONTWAIT);
 }
 
 /* A successful exec closes the response's socket. */
@@ -110,7 +110,7 @@ static _Noreturn void exec_broker_program(const struct file_broker *b, uint32_t 
 	int fds[FILE_BROKER_FDS_MAX];
 
 	for (size_t i = 0, next = 1; i < ARRAY_SIZE(fds); i++)
-		fds[i] = (slots >> i & 1) && next < received->n ? received->fd[next++] : -1;
+		fds[i] = (slots >> i & 1) && next < received->count ? received->fd[next++] : -1;
 	signal(SIGCHLD, SIG_DFL);
 	if (response < 0)
 		send_response(received->fd[0], -errno, -1);
@@ -156,40 +156,40 @@ static _Noreturn void run_broker(const struct file_broker *b, int channel)
 		_exit(1);
 	send_response(channel, 0, -1);
 	for (;;) {
-		AUTO(fd_list_close) struct fd_list fds = { .n = 0 };
+		AUTO(fd_list_close) struct fd_list fds = { .count = 0 };
 		struct request rq = { 0 };
 		/* The path's last byte stays zero. */
 		const ssize_t len = fd_passing_receive(channel, &rq, sizeof(rq) - 1, &fds);
 
 		if (len <= 0)
 			_exit(len < 0);
-		if (fds.n > 0)
+		if (fds.count > 0)
 			handle_request(b, &rq, &fds);
 	}
 }
 
 pid_t file_broker_start(const struct file_broker *b, struct err *e)
 {
-	AUTO_FD int ours = -1, its = -1;
+	AUTO_FD int client_end = -1, broker_end = -1;
 	int pair[2], ready;
 	pid_t child;
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return err_sys(e, errno, "start %s", b->name);
-	ours = pair[0];
-	its = pair[1];
+	client_end = pair[0];
+	broker_end = pair[1];
 	child = fork();
 	if (child < 0)
 		return err_sys(e, errno, "start %s", b->name);
 	if (child == 0) {
-		close(ours);
-		run_broker(b, its);
+		close(client_end);
+		run_broker(b, broker_end);
 	}
-	close(MOVE_FD(its));
-	if (TEMP_FAILURE_RETRY(recv(ours, &ready, sizeof(ready), 0)) <= 0)
+	close(MOVE_FD(broker_end));
+	if (TEMP_FAILURE_RETRY(recv(client_end, &ready, sizeof(ready), 0)) <= 0)
 		return err_msg(e, ECHILD, "cannot start %s: it could not drop its privileges",
 			       b->name);
-	broker_channel = MOVE_FD(ours);
+	broker_channel = MOVE_FD(client_end);
 
 	return child;
 }
@@ -200,7 +200,7 @@ pid_t file_broker_start(const struct file_broker *b, struct err *e)
 static int call_broker(enum request_kind kind, uint32_t flags, const char *path,
 		       struct fd_list *fds)
 {
-	AUTO(fd_list_close) struct fd_list received = { .n = 0 };
+	AUTO(fd_list_close) struct fd_list received = { .count = 0 };
 	struct request rq = { .kind = kind, .flags = flags };
 	const size_t len = strlen(path);
 	AUTO_FD int response = -1;
@@ -220,15 +220,15 @@ static int call_broker(enum request_kind kind, uint32_t flags, const char *path,
 		r = fd_passing_receive(response, &result, sizeof(result), &received);
 	if (r == -EPIPE || r == -ECONNRESET || (r == 0 && kind != REQUEST_SPAWN))
 		_exit(1);
-	if (r < 0 || received.n == 0)
+	if (r < 0 || received.count == 0)
 		return r < 0 ? (int)r : result;
 
-	return received.fd[--received.n];
+	return received.fd[--received.count];
 }
 
 static int call_broker_with_errno(enum request_kind kind, int flags, const char *path)
 {
-	const int r = call_broker(kind, (uint32_t)flags, path, &(struct fd_list){ .n = 1 });
+	const int r = call_broker(kind, (uint32_t)flags, path, &(struct fd_list){ .count = 1 });
 
 	if (r >= 0)
 		return r;
@@ -261,7 +261,7 @@ int file_broker_unlink(const char *path)
 
 int file_broker_spawn(const int *fds, size_t n)
 {
-	struct fd_list list = { .n = 1 };
+	struct fd_list list = { .count = 1 };
 	uint32_t slots = 0;
 
 	if (broker_channel < 0 || n > FILE_BROKER_FDS_MAX)
@@ -269,7 +269,7 @@ int file_broker_spawn(const int *fds, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		if (fds[i] < 0)
 			continue;
-		list.fd[list.n++] = fds[i];
+		list.fd[list.count++] = fds[i];
 		slots |= 1U << i;
 	}
 

@@ -89,10 +89,10 @@ static void compare_polled_paths(struct file_watch *w)
 /* @seconds: 0 stops the timer */
 static void set_poll_interval(const struct file_watch *w, time_t seconds)
 {
-	const struct itimerspec every = { .it_interval.tv_sec = seconds,
-					  .it_value.tv_sec = seconds };
+	const struct itimerspec interval = { .it_interval.tv_sec = seconds,
+					     .it_value.tv_sec = seconds };
 
-	(void)timerfd_settime(w->timer, 0, &every, NULL);
+	(void)timerfd_settime(w->timer, 0, &interval, NULL);
 }
 
 static void stop_polling(struct file_watch *w, size_t i)
@@ -105,9 +105,9 @@ static void stop_polling(struct file_watch *w, size_t i)
 
 bool file_watch_poll_now(struct file_watch *w)
 {
-	if (w->n_polled == 0 || clock_ms() - w->polled_at < POLL_MIN_MS)
+	if (w->n_polled == 0 || clock_ms() - w->last_poll_ms < POLL_MIN_MS)
 		return false;
-	w->polled_at = clock_ms();
+	w->last_poll_ms = clock_ms();
 	compare_polled_paths(w);
 
 	return w->has_polled_change;
@@ -264,17 +264,17 @@ const struct inotify_event *file_watch_next_event(struct file_watch *w)
 		w->has_polled_change = false;
 		return &any_change;
 	}
-	if (w->at == w->len) {
+	if (w->events_offset == w->events_len) {
 		const ssize_t len = w->inotify < 0 ? 0
 						   : read(w->inotify, w->events, sizeof(w->events));
 
 		if (len <= 0)
 			return NULL;
-		w->at = 0;
-		w->len = (size_t)len;
+		w->events_offset = 0;
+		w->events_len = (size_t)len;
 	}
-	event = (const void *)(w->events + w->at);
-	w->at += sizeof(*event) + event->len;
+	event = (const void *)(w->events + w->events_offset);
+	w->events_offset += sizeof(*event) + event->len;
 
 	return event;
 }

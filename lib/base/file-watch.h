@@ -23,9 +23,9 @@ struct file_watch {
 	size_t n_watched;
 	struct polled_path *polled;
 	size_t n_polled;
-	int64_t polled_at; /* ms */
+	int64_t last_poll_ms; /* ms */
 	bool has_polled_change;
-	size_t at, len; /* of the unread events */
+	size_t events_offset, events_len; /* of the unread events */
 	_Alignas(struct inotify_event) char events[4096];
 };
 

@@ -82,13 +82,13 @@ static int write_contents_and_mode(int fd, const struct file_new *f)
 
 	if (r < 0)
 		return r;
-	if (f->like && fchown(fd, f->like->st_uid, f->like->st_gid) < 0) {
+	if (f->attrs_from && fchown(fd, f->attrs_from->st_uid, f->attrs_from->st_gid) < 0) {
 		/* EINVAL: the ID is not mapped in this user namespace. */
 		if (!f->owner_is_optional || (errno != EPERM && errno != EINVAL))
 			return -errno;
-		(void)!fchown(fd, (uid_t)-1, f->like->st_gid);
+		(void)!fchown(fd, (uid_t)-1, f->attrs_from->st_gid);
 	}
-	if (fchmod(fd, f->like ? f->like->st_mode & 07777 : f->mode) < 0)
+	if (fchmod(fd, f->attrs_from ? f->attrs_from->st_mode & 07777 : f->mode) < 0)
 		return -errno;
 
 	return f->durable && fsync(fd) < 0 ? -errno : 0;
@@ -120,14 +120,14 @@ static int check_expected_contents(int dir, const struct file_new *f)
 int file_replace(int dir, const struct file_new *f)
 {
 	const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-	int fd = openat(dir, f->temp, flags, 0600), r;
+	int fd = openat(dir, f->temp_name, flags, 0600), r;
 
 	/*
 	 * Not O_TRUNC: a stale temporary file may be hard-linked to the final name, or have another
 	 * owner.
 	 */
-	if (fd < 0 && errno == EEXIST && unlinkat(dir, f->temp, 0) == 0)
-		fd = openat(dir, f->temp, flags, 0600);
+	if (fd < 0 && errno == EEXIST && unlinkat(dir, f->temp_name, 0) == 0)
+		fd = openat(dir, f->temp_name, flags, 0600);
 	if (fd < 0)
 		return -errno;
 	r = write_contents_and_mode(fd, f);
@@ -136,11 +136,11 @@ int file_replace(int dir, const struct file_new *f)
 		r = -errno;
 	if (r == 0 && f->expected)
 		r = check_expected_contents(dir, f);
-	if (r == 0 && (f->is_first ? linkat(dir, f->temp, dir, f->name, 0)
-				   : renameat(dir, f->temp, dir, f->name)) < 0)
+	if (r == 0 && (f->no_replace ? linkat(dir, f->temp_name, dir, f->name, 0)
+				     : renameat(dir, f->temp_name, dir, f->name)) < 0)
 		r = -errno;
-	if (r < 0 || f->is_first)
-		(void)unlinkat(dir, f->temp, 0);
+	if (r < 0 || f->no_replace)
+		(void)unlinkat(dir, f->temp_name, 0);
 
 	return r == 0 && f->durable && fsync(dir) < 0 ? -errno : r;
 }
@@ -149,12 +149,12 @@ int file_replace(int dir, const struct file_new *f)
 struct link_end {
 	int dir;
 	char name[PATH_MAX];
-	struct stat st;
+	struct stat stat;
 };
 
 static bool is_read_only(const struct link_end *end)
 {
-	return !(end->st.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) ||
+	return !(end->stat.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)) ||
 	       (faccessat(end->dir, end->name, W_OK, 0) < 0 && (errno == EROFS || errno == EPERM));
 }
 
@@ -187,22 +187,22 @@ static int follow_link(int link, struct link_end *end)
  */
 static int find_writable_end(struct link_end *end)
 {
-	uid_t stranger = 0;
+	uid_t foreign_uid = 0;
 
 	for (int depth = 0; depth <= MAXSYMLINKS; depth++) {
 		AUTO_FD int fd = openat(end->dir, end->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 		int r;
 
-		if (fd < 0 || fstat(fd, &end->st) < 0)
+		if (fd < 0 || fstat(fd, &end->stat) < 0)
 			return -errno;
-		if (!S_ISLNK(end->st.st_mode) && !S_ISREG(end->st.st_mode))
+		if (!S_ISLNK(end->stat.st_mode) && !S_ISREG(end->stat.st_mode))
 			return -ENOENT;
-		if (stranger != 0 && end->st.st_uid != stranger)
+		if (foreign_uid != 0 && end->stat.st_uid != foreign_uid)
 			return -EXDEV;
-		if (S_ISREG(end->st.st_mode))
+		if (S_ISREG(end->stat.st_mode))
 			return depth > 0 && is_read_only(end) ? -EROFS : 0;
-		if (end->st.st_uid != geteuid())
-			stranger = end->st.st_uid;
+		if (end->stat.st_uid != geteuid())
+			foreign_uid = end->stat.st_uid;
 		r = follow_link(fd, end);
 		if (r < 0)
 			return r;
@@ -232,18 +232,18 @@ int file_check_rewritable(int dir, const char *name)
 
 int file_rewrite(int dir, const struct file_new *f)
 {
-	struct file_new same = *f;
+	struct file_new target = *f;
 	struct link_end end;
 	int r;
 
-	if (f->is_first)
+	if (f->no_replace)
 		return file_replace(dir, f);
 	r = resolve_for_rewrite(dir, f->name, &end);
-	same.name = end.name;
-	same.like = &end.st;
-	same.owner_is_optional = true;
+	target.name = end.name;
+	target.attrs_from = &end.stat;
+	target.owner_is_optional = true;
 	if (r == 0)
-		r = file_replace(end.dir, &same);
+		r = file_replace(end.dir, &target);
 	else if (r == -ENOENT || r == -ENOTDIR || r == -ELOOP)
 		r = file_replace(dir, f);
 	cleanup_fd(&end.dir);

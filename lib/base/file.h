@@ -38,14 +38,14 @@ struct file_new {
 	 * Name of the temporary file, in the same directory.  A stale one is removed, so concurrent
 	 * writers need different names or a lock.
 	 */
-	const char *temp;
+	const char *temp_name;
 	const void *bytes;
 	size_t len;
-	mode_t mode;		 /* regardless of the umask */
-	const struct stat *like; /* copy owner and mode from this file; or NULL */
-	bool owner_is_optional;	 /* with @like: no error if the caller may not set the owner */
-	bool durable;		 /* fsync, so that the file survives a power failure */
-	bool is_first;		 /* fail with -EEXIST instead of replacing a file */
+	mode_t mode;		       /* regardless of the umask */
+	const struct stat *attrs_from; /* copy owner and mode from this file; or NULL */
+	bool owner_is_optional; /* with @attrs_from: no error if the caller may not set the owner */
+	bool durable;		/* fsync, so that the file survives a power failure */
+	bool no_replace;	/* fail with -EEXIST instead of replacing a file */
 	/*
 	 * For a file that other programs edit without a lock: fail with -ESTALE unless it has these
 	 * contents just before the rename.  A missing file counts as empty.  NULL: do not compare.
@@ -66,7 +66,7 @@ int file_replace(int dir, const struct file_new *f);
 /**
  * file_rewrite() - file_replace() for a config file that an administrator or another tool may manage
  * @dir: open directory
- * @f: its mode is only for a new file, and its @like is not used
+ * @f: its mode is only for a new file, and its @attrs_from is not used
  *
  * An existing file keeps its mode, and its owner and group as far as the caller may set them.  A
  * symlink stays, and its target is replaced; a dangling one counts as no file.

@@ -21,15 +21,16 @@ uint32_t hash_table_fnv1a(const void *key, size_t len)
 
 static struct hash_node **bucket_for_hash(struct hash_table *table, uint32_t hash)
 {
-	return table->buckets ? &table->buckets[hash & (table->n_buckets - 1)] : &table->only;
+	return table->buckets ? &table->buckets[hash & (table->n_buckets - 1)]
+			      : &table->single_chain;
 }
 
 static void insert_into_bucket(struct hash_table *table, struct hash_node *node)
 {
-	struct hash_node **at = bucket_for_hash(table, node->hash);
+	struct hash_node **link = bucket_for_hash(table, node->hash);
 
-	node->next = *at;
-	*at = node;
+	node->next = *link;
+	*link = node;
 }
 
 static void rehash_bucket_chain(struct hash_table *table, struct hash_node *list)
@@ -46,28 +47,28 @@ void hash_table_add(struct hash_table *table, struct hash_node *node, uint32_t h
 {
 	struct hash_table old = *table;
 
-	if (old.n >= old.n_buckets) {
+	if (old.count >= old.n_buckets) {
 		table->n_buckets = old.n_buckets ? 2 * old.n_buckets : MIN_BUCKETS;
 		table->buckets = xcalloc(table->n_buckets, sizeof(struct hash_node *));
-		table->only = NULL;
-		rehash_bucket_chain(table, old.only);
+		table->single_chain = NULL;
+		rehash_bucket_chain(table, old.single_chain);
 		for (uint32_t i = 0; i < old.n_buckets; i++)
 			rehash_bucket_chain(table, old.buckets[i]);
 		free(old.buckets);
 	}
 	node->hash = hash;
 	insert_into_bucket(table, node);
-	table->n++;
+	table->count++;
 }
 
 void hash_table_remove(struct hash_table *table, struct hash_node *node)
 {
-	struct hash_node **at = bucket_for_hash(table, node->hash);
+	struct hash_node **link = bucket_for_hash(table, node->hash);
 
-	while (*at != node)
-		at = &(*at)->next;
-	*at = node->next;
-	table->n--;
+	while (*link != node)
+		link = &(*link)->next;
+	*link = node->next;
+	table->count--;
 }
 
 static struct hash_node *find_hash_in_chain(struct hash_node *node, uint32_t hash)
@@ -81,7 +82,7 @@ static struct hash_node *find_hash_in_chain(struct hash_node *node, uint32_t has
 struct hash_node *hash_table_find(const struct hash_table *table, uint32_t hash)
 {
 	return find_hash_in_chain(table->buckets ? table->buckets[hash & (table->n_buckets - 1)]
-						 : table->only,
+						 : table->single_chain,
 				  hash);
 }
 
@@ -97,7 +98,7 @@ struct hash_node *hash_table_iterate(const struct hash_table *table, const struc
 	if (last && last->next)
 		return last->next;
 	if (!table->buckets)
-		return last ? NULL : table->only;
+		return last ? NULL : table->single_chain;
 	while (i < table->n_buckets && !table->buckets[i])
 		i++;
 

@@ -23,8 +23,9 @@ struct hash_node {
 
 /* A zero-initialised table is empty. */
 struct hash_table {
-	struct hash_node **buckets, *only; /* @only: the one chain while @buckets is NULL */
-	uint32_t n, n_buckets;
+	struct hash_node **buckets,
+		*single_chain; /* @single_chain: the one chain while @buckets is NULL */
+	uint32_t count, n_buckets;
 };
 
 #define HASH_ENTRY(type, member, node) ((type *)((char *)(node)-offsetof(type, member)))

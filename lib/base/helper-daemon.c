@@ -55,9 +55,10 @@ int helper_check_installed(const struct helper *h, struct err *e)
 
 static bool is_same_inode(const char *a, const char *b)
 {
-	struct stat x, y;
+	struct stat stat_a, stat_b;
 
-	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+	return stat(a, &stat_a) == 0 && stat(b, &stat_b) == 0 && stat_a.st_dev == stat_b.st_dev &&
+	       stat_a.st_ino == stat_b.st_ino;
 }
 
 /* Whether systemd's services share this process's network and user namespaces. */
@@ -74,9 +75,10 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
 	char file[PATH_MAX + 16], dir[PATH_MAX];
 
 	snprintf(file, sizeof(file), "/proc/1/root%s", program);
-	snprintf(dir, sizeof(dir), "/proc/1/root%s", h->dir);
+	snprintf(dir, sizeof(dir), "/proc/1/root%s", h->state_dir);
 
-	return has_own_systemd() && is_same_inode(file, program) && is_same_inode(dir, h->dir);
+	return has_own_systemd() && is_same_inode(file, program) &&
+	       is_same_inode(dir, h->state_dir);
 }
 
 /*
@@ -85,7 +87,7 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
  */
 static int start_systemd_unit(const struct helper *h, const char *path)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char unit[64], description[128];
 	const char *const argv[] = { "systemd-run",
 				     "--quiet",
@@ -108,23 +110,23 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 
 	snprintf(unit, sizeof(unit), "--unit=%s", h->name);
 	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
-	r = subprocess_run(argv, "", &end, NULL);
+	r = subprocess_run(argv, "", &result, NULL);
 
-	return r < 0 ? r : end.status == 0 ? 0 : -EIO;
+	return r < 0 ? r : result.status == 0 ? 0 : -EIO;
 }
 
 /* Wait until the unit that a concurrent caller has created is ready, or has failed. */
 static void wait_for_systemd_unit(const struct helper *h)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *const argv[] = { "systemctl", "start", h->name, NULL };
 
-	(void)subprocess_run(argv, "", &end, NULL);
+	(void)subprocess_run(argv, "", &result, NULL);
 }
 
 int helper_start(const struct helper *h, struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char path[PATH_MAX];
 	const char *const argv[] = { path, HELPER_DAEMON_OPTION, NULL };
 	int r = find_helper_executable(h, path, e);
@@ -141,20 +143,20 @@ int helper_start(const struct helper *h, struct err *e)
 		wait_for_systemd_unit(h);
 	}
 	/* If the daemon runs by now, this instance just exits.  If it cannot start, it says why. */
-	r = subprocess_run(argv, "", &end, e);
-	if (r < 0 || end.status == 0)
+	r = subprocess_run(argv, "", &result, e);
+	if (r < 0 || result.status == 0)
 		return r;
 
-	return err_cni(e, CNI_E_IO, "%.500s", end.errors);
+	return err_cni(e, CNI_E_IO, "%.500s", result.errors);
 }
 
 void helper_begin_stopping_unit(const char *name)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *const argv[] = { "systemctl", "stop", "--no-block", name, NULL };
 
 	if (has_own_systemd())
-		(void)subprocess_run(argv, "", &end, NULL);
+		(void)subprocess_run(argv, "", &result, NULL);
 }
 
 /* ---- called by the daemon itself ------------------------------------------- */
@@ -296,19 +298,19 @@ void helper_report_start(int *ready, const char *failure)
 int helper_sd_connect(void)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
-	struct sockaddr_un to = { .sun_family = AF_UNIX };
-	AUTO_FD int s = -1;
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
+	AUTO_FD int sock = -1;
 
-	if (!path || strlen(path) >= sizeof(to.sun_path))
+	if (!path || strlen(path) >= sizeof(addr.sun_path))
 		return -1;
-	memcpy(to.sun_path, path, strlen(path));
+	memcpy(addr.sun_path, path, strlen(path));
 	if (*path == '@')
-		to.sun_path[0] = '\0';
-	s = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (s >= 0 &&
-	    connect(s, (const struct sockaddr *)&to,
+		addr.sun_path[0] = '\0';
+	sock = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (sock >= 0 &&
+	    connect(sock, (const struct sockaddr *)&addr,
 		    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) == 0)
-		return MOVE_FD(s);
+		return MOVE_FD(sock);
 	syslog(LOG_WARNING, "cannot connect to systemd: %m");
 
 	return -1;
@@ -319,7 +321,7 @@ void helper_sd_notify(const char *text, int fd)
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = { 0 };
 	struct iovec iov = { (void *)(uintptr_t)text, strlen(text) };
 	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
-	AUTO_FD int s = helper_sd_connect();
+	AUTO_FD int sock = helper_sd_connect();
 
 	if (fd >= 0) {
 		struct cmsghdr *c = (void *)control;
@@ -329,6 +331,6 @@ void helper_sd_notify(const char *text, int fd)
 		msg.msg_control = control;
 		msg.msg_controllen = sizeof(control);
 	}
-	if (s >= 0 && sendmsg(s, &msg, MSG_NOSIGNAL) < 0)
+	if (sock >= 0 && sendmsg(sock, &msg, MSG_NOSIGNAL) < 0)
 		syslog(LOG_WARNING, "cannot notify systemd: %m");
 }

@@ -22,8 +22,8 @@ struct err;
 struct helper {
 	const char *name; /* of the executable and the unit: "heddle-names" */
 	const char *description;
-	const char *lock;
-	const char *dir; /* state directory of its containers */
+	const char *lock_name;
+	const char *state_dir; /* state directory of its containers */
 };
 
 bool helper_is_running(const char *lock);

@@ -19,18 +19,18 @@ static void unmap_ipv4_mapped(struct ip_addr *ip)
 {
 	static const uint8_t prefix[12] = { [10] = 0xff, [11] = 0xff };
 
-	if (ip->family != AF_INET6 || memcmp(ip->b, prefix, sizeof(prefix)) != 0)
+	if (ip->family != AF_INET6 || memcmp(ip->bytes, prefix, sizeof(prefix)) != 0)
 		return;
 	ip->family = AF_INET;
-	memcpy(ip->b, ip->b + 12, 4);
-	memset(ip->b + 4, 0, 12);
+	memcpy(ip->bytes, ip->bytes + 12, 4);
+	memset(ip->bytes + 4, 0, 12);
 }
 
 static int ip_parse_text(const char *text, struct ip_addr *ret)
 {
 	struct ip_addr ip = { .family = strchr(text, ':') ? AF_INET6 : AF_INET };
 
-	if (inet_pton(ip.family, text, ip.b) != 1)
+	if (inet_pton(ip.family, text, ip.bytes) != 1)
 		return -EINVAL;
 	*ret = ip;
 
@@ -91,18 +91,18 @@ static bool ip_is_v4_compatible(const struct ip_addr *ip)
 {
 	static const uint8_t prefix[12];
 
-	return ip->family == AF_INET6 && memcmp(ip->b, prefix, sizeof(prefix)) == 0 &&
-	       (ip->b[12] || ip->b[13]);
+	return ip->family == AF_INET6 && memcmp(ip->bytes, prefix, sizeof(prefix)) == 0 &&
+	       (ip->bytes[12] || ip->bytes[13]);
 }
 
 const char *ip_str(const struct ip_addr *ip, char buf[IP_STRLEN])
 {
 	buf[0] = '\0';
 	if (ip_is_v4_compatible(ip))
-		snprintf(buf, IP_STRLEN, "::%x:%x", ip->b[12] << 8 | ip->b[13],
-			 ip->b[14] << 8 | ip->b[15]);
+		snprintf(buf, IP_STRLEN, "::%x:%x", ip->bytes[12] << 8 | ip->bytes[13],
+			 ip->bytes[14] << 8 | ip->bytes[15]);
 	else if (ip_is_set(ip))
-		inet_ntop(ip->family, ip->b, buf, IP_STRLEN);
+		inet_ntop(ip->family, ip->bytes, buf, IP_STRLEN);
 
 	return buf;
 }
@@ -127,7 +127,7 @@ socklen_t ip_to_sockaddr(const struct ip_addr *ip, uint16_t port, struct sockadd
 
 	*ret = (struct sockaddr_storage){ .ss_family = ip->family };
 	v4->sin_port = htons(port);
-	memcpy(is_v4 ? (void *)&v4->sin_addr : &v6->sin6_addr, ip->b, ip_size(ip->family));
+	memcpy(is_v4 ? (void *)&v4->sin_addr : &v6->sin6_addr, ip->bytes, ip_size(ip->family));
 
 	return is_v4 ? sizeof(*v4) : sizeof(*v6);
 }
@@ -141,7 +141,7 @@ struct ip_addr ip_from_sockaddr(const void *sockaddr, uint16_t *ret_port)
 	if (!v4 || (v4->sin_family != AF_INET && v4->sin_family != AF_INET6))
 		return ip;
 	ip.family = (uint8_t)v4->sin_family;
-	memcpy(ip.b, ip.family == AF_INET ? (const void *)&v4->sin_addr : &v6->sin6_addr,
+	memcpy(ip.bytes, ip.family == AF_INET ? (const void *)&v4->sin_addr : &v6->sin6_addr,
 	       ip_size(ip.family));
 	if (ret_port)
 		*ret_port = ntohs(v4->sin_port);
@@ -157,7 +157,7 @@ int ip_cmp(const struct ip_addr *a, const struct ip_addr *b)
 
 	if (a->family != b->family)
 		return a->family < b->family ? -1 : 1;
-	order = memcmp(a->b, b->b, sizeof(a->b));
+	order = memcmp(a->bytes, b->bytes, sizeof(a->bytes));
 
 	return (order > 0) - (order < 0);
 }
@@ -166,28 +166,28 @@ bool ip_is_unspecified(const struct ip_addr *ip)
 {
 	static const uint8_t zero[16];
 
-	return ip_is_set(ip) && memcmp(ip->b, zero, ip_size(ip->family)) == 0;
+	return ip_is_set(ip) && memcmp(ip->bytes, zero, ip_size(ip->family)) == 0;
 }
 
 bool ip_is_multicast(const struct ip_addr *ip)
 {
-	return ip->family == AF_INET ? (ip->b[0] & 0xf0) == 0xe0
-				     : ip->family == AF_INET6 && ip->b[0] == 0xff;
+	return ip->family == AF_INET ? (ip->bytes[0] & 0xf0) == 0xe0
+				     : ip->family == AF_INET6 && ip->bytes[0] == 0xff;
 }
 
 bool ip_is_loopback(const struct ip_addr *ip)
 {
 	static const uint8_t one[16] = { [15] = 1 };
 
-	return ip->family == AF_INET ? ip->b[0] == 127
-				     : ip->family == AF_INET6 && memcmp(ip->b, one, 16) == 0;
+	return ip->family == AF_INET ? ip->bytes[0] == 127
+				     : ip->family == AF_INET6 && memcmp(ip->bytes, one, 16) == 0;
 }
 
 bool ip_is_link_local(const struct ip_addr *ip)
 {
-	return ip->family == AF_INET
-		       ? ip->b[0] == 169 && ip->b[1] == 254
-		       : ip->family == AF_INET6 && ip->b[0] == 0xfe && (ip->b[1] & 0xc0) == 0x80;
+	return ip->family == AF_INET ? ip->bytes[0] == 169 && ip->bytes[1] == 254
+				     : ip->family == AF_INET6 && ip->bytes[0] == 0xfe &&
+					       (ip->bytes[1] & 0xc0) == 0x80;
 }
 
 /* ---- arithmetic ---------------------------------------------------------- */
@@ -202,7 +202,7 @@ bool ip_prev(struct ip_addr *ip)
 	struct ip_addr prev = *ip;
 
 	for (size_t i = ip_size(ip->family); i-- > 0;) {
-		if (prev.b[i]-- != 0) {
+		if (prev.bytes[i]-- != 0) {
 			*ip = prev;
 			return true;
 		}
@@ -217,9 +217,9 @@ bool ip_add_offset(struct ip_addr *ip, uint64_t n)
 	uint64_t carry = n;
 
 	for (size_t i = ip_size(ip->family); i-- > 0 && carry;) {
-		uint64_t digit = sum.b[i] + (carry & 0xff);
+		uint64_t digit = sum.bytes[i] + (carry & 0xff);
 
-		sum.b[i] = (uint8_t)digit;
+		sum.bytes[i] = (uint8_t)digit;
 		carry = (carry >> 8) + (digit >> 8);
 	}
 	if (carry)
@@ -241,14 +241,14 @@ static uint64_t load_be64(const uint8_t b[8])
 
 uint64_t ip_distance(const struct ip_addr *from, const struct ip_addr *to)
 {
-	uint64_t high = load_be64(to->b) - load_be64(from->b);
+	uint64_t high = load_be64(to->bytes) - load_be64(from->bytes);
 	uint64_t low;
 
 	/* The four bytes of IPv4 are the upper half of the first word. */
 	if (to->family == AF_INET)
 		return high >> 32;
-	low = load_be64(to->b + 8) - load_be64(from->b + 8);
-	if (load_be64(to->b + 8) < load_be64(from->b + 8))
+	low = load_be64(to->bytes + 8) - load_be64(from->bytes + 8);
+	if (load_be64(to->bytes + 8) < load_be64(from->bytes + 8))
 		high--;
 
 	return high ? UINT64_MAX : low;
@@ -272,7 +272,7 @@ struct ip_addr ip_net_first(const struct ip_net *net)
 	struct ip_addr ip = net->addr;
 
 	for (size_t i = 0; i < ip_size(ip.family); i++)
-		ip.b[i] &= (uint8_t)~ip_host_mask(net->len, i);
+		ip.bytes[i] &= (uint8_t)~ip_host_mask(net->len, i);
 
 	return ip;
 }
@@ -291,7 +291,7 @@ struct ip_addr ip_net_last(const struct ip_net *net)
 	struct ip_addr ip = net->addr;
 
 	for (size_t i = 0; i < ip_size(ip.family); i++)
-		ip.b[i] |= ip_host_mask(net->len, i);
+		ip.bytes[i] |= ip_host_mask(net->len, i);
 
 	return ip;
 }
@@ -305,9 +305,9 @@ bool ip_net_has_host_bits(const struct ip_net *net)
 
 bool ip_net_same(const struct ip_net *a, const struct ip_net *b)
 {
-	const struct ip_addr x = ip_net_first(a), y = ip_net_first(b);
+	const struct ip_addr first_a = ip_net_first(a), first_b = ip_net_first(b);
 
-	return a->len == b->len && ip_equal(&x, &y);
+	return a->len == b->len && ip_equal(&first_a, &first_b);
 }
 
 bool ip_net_contains(const struct ip_net *net, const struct ip_addr *ip)
@@ -315,7 +315,7 @@ bool ip_net_contains(const struct ip_net *net, const struct ip_addr *ip)
 	if (ip->family != net->addr.family)
 		return false;
 	for (size_t i = 0; i < ip_size(ip->family); i++)
-		if ((ip->b[i] ^ net->addr.b[i]) & (uint8_t)~ip_host_mask(net->len, i))
+		if ((ip->bytes[i] ^ net->addr.bytes[i]) & (uint8_t)~ip_host_mask(net->len, i))
 			return false;
 
 	return true;
@@ -341,8 +341,8 @@ bool ip_net_is_broadcast(const struct ip_net *net, const struct ip_addr *ip)
 struct ip_addr ip_link_local_from_mac(const uint8_t mac[6])
 {
 	return (struct ip_addr){ .family = AF_INET6,
-				 .b = { 0xfe, 0x80, 0, 0, 0, 0, 0, 0, mac[0] ^ 2, mac[1], mac[2],
-					0xff, 0xfe, mac[3], mac[4], mac[5] } };
+				 .bytes = { 0xfe, 0x80, 0, 0, 0, 0, 0, 0, mac[0] ^ 2, mac[1],
+					    mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5] } };
 }
 
 uint16_t ip_checksum(const void *bytes, size_t len, uint32_t sum)

@@ -19,8 +19,8 @@
 #define IP_NET_STRLEN 50 /* any address, "/128" and its NUL */
 
 struct ip_addr {
-	uint8_t family; /* AF_INET, AF_INET6, or 0: no address */
-	uint8_t b[16];	/* network order; IPv4 uses 4, the rest are 0 */
+	uint8_t family;	   /* AF_INET, AF_INET6, or 0: no address */
+	uint8_t bytes[16]; /* network order; IPv4 uses 4, the rest are 0 */
 };
 
 struct ip_net {

@@ -16,7 +16,7 @@
  */
 static bool replace_nul_escapes(char *text, size_t len)
 {
-	static const char nul[] = "\\u0000", shown[] = "\\ufffd";
+	static const char nul[] = "\\u0000", replacement[] = "\\ufffd";
 	const size_t n = sizeof(nul) - 1;
 	bool found = false;
 
@@ -24,7 +24,7 @@ static bool replace_nul_escapes(char *text, size_t len)
 		if (text[i] != '\\')
 			continue;
 		if (memcmp(text + i, nul, n) == 0) {
-			memcpy(text + i, shown, n);
+			memcpy(text + i, replacement, n);
 			found = true;
 		}
 		i++;

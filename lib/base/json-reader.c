@@ -22,10 +22,10 @@
  * Suggest a fix for a comment or a trailing comma, based on jansson's message.  Return: "" for
  * other errors.
  */
-static const char *json_syntax_hint(const char *text, size_t len, const json_error_t *je)
+static const char *json_syntax_hint(const char *text, size_t len, const json_error_t *parse_error)
 {
-	const char *near = strstr(je->text, " near '");
-	size_t at = (size_t)je->position;
+	const char *near = strstr(parse_error->text, " near '");
+	size_t at = (size_t)parse_error->position;
 
 	if (!near || at > len)
 		return "";
@@ -41,25 +41,27 @@ static const char *json_syntax_hint(const char *text, size_t len, const json_err
 	return at > 0 && text[at - 1] == ',' ? ": remove the comma before it" : "";
 }
 
-static int report_json_syntax_error(const json_error_t *je, const struct text_position *bad_char,
-				    const char *hint, struct err *e)
+static int report_json_syntax_error(const json_error_t *parse_error,
+				    const struct text_position *bad_char, const char *hint,
+				    struct err *e)
 {
-	const bool bytes = strstr(je->text, "unable to decode byte") != NULL;
+	const bool is_bad_utf8 = strstr(parse_error->text, "unable to decode byte") != NULL;
 
-	if (bad_char->line > 0 && !bytes)
+	if (bad_char->line > 0 && !is_bad_utf8)
 		return err_cni(e, CNI_E_DECODE,
 			       "not valid JSON: line %zu, column %zu: %s appears outside a string",
 			       bad_char->line, bad_char->column, bad_char->name);
 
-	return err_cni(e, CNI_E_DECODE, "not valid JSON: line %d, column %d: %s%s", je->line,
-		       je->column, je->text, bytes ? ": save the file as UTF-8" : hint);
+	return err_cni(e, CNI_E_DECODE, "not valid JSON: line %d, column %d: %s%s",
+		       parse_error->line, parse_error->column, parse_error->text,
+		       is_bad_utf8 ? ": save the file as UTF-8" : hint);
 }
 
 int jn_parse(const char *text, size_t len, json_t **ret, struct err *e)
 {
 	struct text_position bad_char = { 0 };
 	AUTO_FREE char *copy = NULL;
-	json_error_t je;
+	json_error_t parse_error;
 	size_t blank = 0;
 	json_t *doc;
 
@@ -70,29 +72,31 @@ int jn_parse(const char *text, size_t len, json_t **ret, struct err *e)
 	if (blank == len)
 		return err_cni(e, CNI_E_DECODE, "not valid JSON: it is empty");
 
-	doc = json_loadb(text, len, JSON_REJECT_DUPLICATES, &je);
+	doc = json_loadb(text, len, JSON_REJECT_DUPLICATES, &parse_error);
 	/* Retry only if there are non-ASCII or control characters outside strings. */
-	if (!doc && *je.text && text_find_invalid_char(text, len, &bad_char)) {
+	if (!doc && *parse_error.text && text_find_invalid_char(text, len, &bad_char)) {
 		copy = xmalloc(len + 1);
 		memcpy(copy, text, len);
 		copy[len] = '\0';
 		if (text_to_utf8(&copy, &len) == 0) {
 			(void)text_normalize_json(copy, &len);
-			doc = json_loadb(copy, len, JSON_REJECT_DUPLICATES, &je);
+			doc = json_loadb(copy, len, JSON_REJECT_DUPLICATES, &parse_error);
 		}
 		/*
 		 * Ignore such a character after the error position: it may be in a string that
 		 * lacks a quote.
 		 */
-		if (!doc &&
-		    (!text_find_invalid_char(copy, len, &bad_char) ||
-		     bad_char.line > (size_t)je.line ||
-		     (bad_char.line == (size_t)je.line && bad_char.column > (size_t)je.column + 1)))
+		if (!doc && (!text_find_invalid_char(copy, len, &bad_char) ||
+			     bad_char.line > (size_t)parse_error.line ||
+			     (bad_char.line == (size_t)parse_error.line &&
+			      bad_char.column > (size_t)parse_error.column + 1)))
 			bad_char.line = 0;
 	}
 	if (!doc)
-		return report_json_syntax_error(&je, &bad_char,
-						json_syntax_hint(copy ? copy : text, len, &je), e);
+		return report_json_syntax_error(&parse_error, &bad_char,
+						json_syntax_hint(copy ? copy : text, len,
+								 &parse_error),
+						e);
 	*ret = doc;
 
 	return 0;
@@ -100,11 +104,11 @@ int jn_parse(const char *text, size_t len, json_t **ret, struct err *e)
 
 static void append_json_path(const struct jnode *n, char *buf, size_t len)
 {
-	if (n->up)
-		append_json_path(n->up, buf, len);
+	if (n->parent)
+		append_json_path(n->parent, buf, len);
 	if (n->key)
 		text_append(buf, len, "", "%s%s", *buf ? "." : "", n->key);
-	else if (n->up)
+	else if (n->parent)
 		text_append(buf, len, "", "[%zu]", n->index);
 }
 
@@ -161,7 +165,7 @@ bool jn_get(const struct jnode *obj, const char *key, struct jnode *ret)
 	}
 	if (!value || json_is_null(value))
 		return false;
-	*ret = (struct jnode){ .json = value, .up = obj, .key = key };
+	*ret = (struct jnode){ .json = value, .parent = obj, .key = key };
 
 	return true;
 }
@@ -269,11 +273,11 @@ int jn_get_uint(const struct jnode *obj, const char *key, uint64_t min, uint64_t
 	return jn_get(obj, key, &n) ? jn_uint(&n, min, max, ret, e) : 0;
 }
 
-/* Return: the index of @n's string in the space-separated @words; -EINVAL if it is not listed. */
-static int parse_enum_value(const struct jnode *n, const char *words, struct err *e)
+/* Return: the index of @n's string in the space-separated @choices; -EINVAL if it is not listed. */
+static int parse_enum_value(const struct jnode *n, const char *choices, struct err *e)
 {
 	char list[128] = "";
-	const char *text = "", *at = words;
+	const char *text = "", *at = choices;
 	int r = jn_str(n, &text, e);
 
 	for (int i = 0; r == 0; i++) {
@@ -312,7 +316,7 @@ static int read_json_key_by_type(const struct jnode *value, const struct jn_key 
 	case JN_U64:
 		return jn_uint(value, key->min, key->max ? key->max : INT64_MAX, member, e);
 	case JN_WORD:
-		r = is_empty ? 0 : parse_enum_value(value, key->words, e);
+		r = is_empty ? 0 : parse_enum_value(value, key->choices, e);
 		if (r >= 0 && !is_empty)
 			*(int *)member = (int)key->min + r;
 		return r < 0 ? r : 0;

@@ -23,10 +23,10 @@
 struct err;
 
 struct jnode {
-	json_t *json;		/* borrowed from the document */
-	const struct jnode *up; /* the object or array it is in, NULL for the root */
-	const char *key;	/* its name in an object, NULL in an array */
-	size_t index;		/* its position in an array */
+	json_t *json;		    /* borrowed from the document */
+	const struct jnode *parent; /* the object or array it is in, NULL for the root */
+	const char *key;	    /* its name in an object, NULL in an array */
+	size_t index;		    /* its position in an array */
 };
 
 /**
@@ -78,7 +78,7 @@ static inline size_t jn_count(const struct jnode *arr)
 /* Item @i of @arr, i < jn_count(arr). */
 static inline struct jnode jn_item(const struct jnode *arr, size_t i)
 {
-	return (struct jnode){ .json = json_array_get(arr->json, i), .up = arr, .index = i };
+	return (struct jnode){ .json = json_array_get(arr->json, i), .parent = arr, .index = i };
 }
 
 /**
@@ -117,7 +117,7 @@ enum jn_type {
 	JN_U64,	   /* uint64_t, min..max */
 	JN_IP,	   /* struct ip_addr; "" counts as absent, as with Go's net.IP */
 	JN_IP_NET, /* struct ip_net */
-	JN_WORD, /* enum: one of @words, of which the first has the value @min; "" counts as absent */
+	JN_WORD, /* enum: one of @choices, of which the first has the value @min; "" counts as absent */
 	JN_CALL, /* read by call(), which gets the member */
 };
 
@@ -127,7 +127,7 @@ struct jn_key {
 	size_t offset;	   /* in the struct that jn_read_object_keys() fills */
 	uint64_t min, max; /* of JN_U32 and JN_U64; max 0 means the type's own */
 	int (*call)(const struct jnode *value, void *member, struct err *e);
-	const char *words; /* for JN_WORD: "nftables iptables" */
+	const char *choices; /* for JN_WORD: "nftables iptables" */
 };
 
 /**

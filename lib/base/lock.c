@@ -59,7 +59,7 @@ static uint64_t fnv1a_update(uint64_t hash, const void *data, size_t len)
 	return hash;
 }
 
-static int acquire_named_lock(int fd, const char *what, short type, int wait_ms)
+static int acquire_named_lock(int fd, const char *name, short type, int wait_ms)
 {
 	static const struct timespec pause = { .tv_nsec = POLL_INTERVAL_NS };
 	struct flock lock = { .l_type = type, .l_whence = SEEK_SET, .l_len = 1 };
@@ -69,7 +69,7 @@ static int acquire_named_lock(int fd, const char *what, short type, int wait_ms)
 
 	if (netns != 0)
 		hash = fnv1a_update(hash, &netns, sizeof(netns));
-	lock.l_start = (off_t)(fnv1a_update(hash, what, strlen(what)) >> 2);
+	lock.l_start = (off_t)(fnv1a_update(hash, name, strlen(name)) >> 2);
 	while (fcntl(fd, F_OFD_SETLK, &lock) < 0) {
 		if (errno != EAGAIN && errno != EACCES && errno != EINTR)
 			return -errno;
@@ -84,20 +84,20 @@ static int acquire_named_lock(int fd, const char *what, short type, int wait_ms)
 	return 0;
 }
 
-int lock_acquire(const char *what, int wait_ms)
+int lock_acquire(const char *name, int wait_ms)
 {
 	AUTO_FD int fd = open_lock_file();
-	const int r = fd < 0 ? fd : acquire_named_lock(fd, what, F_WRLCK, wait_ms);
+	const int r = fd < 0 ? fd : acquire_named_lock(fd, name, F_WRLCK, wait_ms);
 
 	return r < 0 ? r : MOVE_FD(fd);
 }
 
-int lock_acquire_shared(int *fd, const char *what, int wait_ms)
+int lock_acquire_shared(int *fd, const char *name, int wait_ms)
 {
 	if (*fd < 0)
 		*fd = open_lock_file();
 
-	return *fd < 0 ? *fd : acquire_named_lock(*fd, what, F_RDLCK, wait_ms);
+	return *fd < 0 ? *fd : acquire_named_lock(*fd, name, F_RDLCK, wait_ms);
 }
 
 bool lock_file_was_unlinked(int fd)

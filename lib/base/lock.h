@@ -18,20 +18,20 @@
 
 /**
  * lock_acquire() - acquire an exclusive lock
- * @what: its name
+ * @name: its name
  * @wait_ms: timeout
  *
  * Return: a descriptor that holds the lock until its last copy is closed; -ETIMEDOUT; or the errno
  * of opening the lock file, as when /run is read-only.
  */
-int lock_acquire(const char *what, int wait_ms);
+int lock_acquire(const char *name, int wait_ms);
 
 /*
  * As lock_acquire(), for a shared lock.  *@fd: a descriptor from lock_acquire(), which then holds both
  * locks; or negative, to open a new one.  The caller closes it, even after a failure.  Return: 0,
  * or an errno as above.
  */
-int lock_acquire_shared(int *fd, const char *what, int wait_ms);
+int lock_acquire_shared(int *fd, const char *name, int wait_ms);
 
 /*
  * Whether the file of a held lock has been unlinked.  Other processes can then acquire the same

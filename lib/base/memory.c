@@ -19,13 +19,13 @@ void memory_set_oom_handler(void (*fn)(void *ctx), void *ctx)
 	oom_handler_ctx = ctx;
 }
 
-void *xcheck_alloc(void *got)
+void *xcheck_alloc(void *ptr)
 {
 	static const char text[] = "out of memory\n";
 	void (*handler)(void *ctx) = oom_handler;
 
-	if (got)
-		return got;
+	if (ptr)
+		return ptr;
 	oom_handler = NULL;
 	if (handler)
 		handler(oom_handler_ctx);
@@ -58,12 +58,12 @@ char *xstrndup(const char *text, size_t max)
 	return xcheck_alloc(strndup(text, max));
 }
 
-void *xmemdup(const void *of, size_t size)
+void *xmemdup(const void *src, size_t size)
 {
 	void *copy = xmalloc(size);
 
 	if (size > 0)
-		memcpy(copy, of, size);
+		memcpy(copy, src, size);
 
 	return copy;
 }

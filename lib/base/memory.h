@@ -23,10 +23,10 @@ void *xreallocarray(void *old, size_t n, size_t size)
 	__attribute__((alloc_size(2, 3), returns_nonnull));
 char *xstrdup(const char *text) __attribute__((malloc, returns_nonnull));
 char *xstrndup(const char *text, size_t max) __attribute__((malloc, returns_nonnull));
-/* @of: may be NULL if @size is 0. */
-void *xmemdup(const void *of, size_t size) __attribute__((malloc, returns_nonnull));
-/* Exit if @got, a library's allocation such as open_memstream(), is NULL.  Return: @got. */
-void *xcheck_alloc(void *got) __attribute__((returns_nonnull));
+/* @src: may be NULL if @size is 0. */
+void *xmemdup(const void *src, size_t size) __attribute__((malloc, returns_nonnull));
+/* Exit if @ptr, a library's allocation such as open_memstream(), is NULL.  Return: @ptr. */
+void *xcheck_alloc(void *ptr) __attribute__((returns_nonnull));
 char *xvasprintf(const char *fmt, va_list args)
 	__attribute__((malloc, returns_nonnull, format(printf, 1, 0)));
 char *xasprintf(const char *fmt, ...)

@@ -21,131 +21,131 @@ static const char two_repetitions[] =
 
 /* Expanded size of each open group; level 0 is the whole pattern. */
 struct regex_size {
-	size_t parts[MAX_GROUP_DEPTH]; /* atoms per level */
+	size_t atoms[MAX_GROUP_DEPTH]; /* atoms per level */
 	size_t depth;
-	size_t last;   /* atoms that the next quantifier applies to */
-	bool repeated; /* the last token was a quantifier */
+	size_t last_atoms;     /* atoms that the next quantifier applies to */
+	bool after_quantifier; /* the last token was a quantifier */
 };
 
 /* Skip a bracket expression, which may start with ']' and contain classes such as [:alpha:]. */
-static const char *skip_bracket_expression(const char *s)
+static const char *skip_bracket_expression(const char *pos)
 {
-	s += s[1] == '^' ? 2 : 1;
-	if (*s == ']')
-		s++;
-	for (; *s && *s != ']'; s++) {
-		if (*s == '[' && (s[1] == ':' || s[1] == '.' || s[1] == '=')) {
-			const char end[] = { s[1], ']', '\0' };
-			const char *behind = strstr(s + 2, end);
+	pos += pos[1] == '^' ? 2 : 1;
+	if (*pos == ']')
+		pos++;
+	for (; *pos && *pos != ']'; pos++) {
+		if (*pos == '[' && (pos[1] == ':' || pos[1] == '.' || pos[1] == '=')) {
+			const char end[] = { pos[1], ']', '\0' };
+			const char *class_end = strstr(pos + 2, end);
 
-			if (!behind)
-				return s + strlen(s);
-			s = behind + 1;
+			if (!class_end)
+				return pos + strlen(pos);
+			pos = class_end + 1;
 		}
 	}
 
-	return *s ? s + 1 : s;
+	return *pos ? pos + 1 : pos;
 }
 
 /*
- * Parse "{n}", "{n,}" or "{n,m}" and advance *@s.  Return: the number of copies that regcomp()
+ * Parse "{n}", "{n,}" or "{n,m}" and advance *@pos.  Return: the number of copies that regcomp()
  * makes; 0 if this is not an interval.
  */
-static size_t parse_regex_interval(const char **s)
+static size_t parse_regex_interval(const char **pos)
 {
 	char *end;
 	unsigned long least, most;
 
 	/* glibc reads "{,m}" as "{0,m}". */
-	if (!isdigit((unsigned char)(*s)[1]) && (*s)[1] != ',')
+	if (!isdigit((unsigned char)(*pos)[1]) && (*pos)[1] != ',')
 		return 0;
-	least = most = strtoul(*s + 1, &end, 10);
+	least = most = strtoul(*pos + 1, &end, 10);
 	if (*end == ',') {
 		end++;
 		most = isdigit((unsigned char)*end) ? strtoul(end, &end, 10) : least + 1;
 	}
 	if (*end != '}')
 		return 0;
-	*s = end + 1;
+	*pos = end + 1;
 	if (most < least)
 		most = least;
 
 	return most > REGEX_MAX_ATOMS ? REGEX_MAX_ATOMS + 1 : most > 0 ? most : 1;
 }
 
-static const char *count_regex_atoms(struct regex_size *c, size_t parts)
+static const char *count_regex_atoms(struct regex_size *size, size_t atoms)
 {
-	c->parts[c->depth] += parts;
-	c->last = parts;
-	c->repeated = false;
+	size->atoms[size->depth] += atoms;
+	size->last_atoms = atoms;
+	size->after_quantifier = false;
 
-	return c->parts[c->depth] > REGEX_MAX_ATOMS ? too_large : NULL;
+	return size->atoms[size->depth] > REGEX_MAX_ATOMS ? too_large : NULL;
 }
 
 /* Count a quantifier.  Go's lazy "a*?" is accepted, since it matches the same strings. */
-static const char *count_regex_quantifier(struct regex_size *c, size_t times, bool may_follow)
+static const char *count_regex_quantifier(struct regex_size *size, size_t times, bool may_follow)
 {
 	const char *why;
 
-	if (c->repeated && !may_follow)
+	if (size->after_quantifier && !may_follow)
 		return two_repetitions;
-	why = count_regex_atoms(c, c->last * (times - 1));
-	c->repeated = true;
+	why = count_regex_atoms(size, size->last_atoms * (times - 1));
+	size->after_quantifier = true;
 
 	return why;
 }
 
 /*
- * Count the token at *@s and advance past it.  Return: the reason to reject the pattern, or NULL.
+ * Count the token at *@pos and advance past it.  Return: the reason to reject the pattern, or NULL.
  */
-static const char *count_regex_token(struct regex_size *c, const char **s)
+static const char *count_regex_token(struct regex_size *size, const char **pos)
 {
 	size_t times;
 
-	switch (**s) {
+	switch (**pos) {
 	case '\\':
-		if (isdigit((unsigned char)(*s)[1]))
+		if (isdigit((unsigned char)(*pos)[1]))
 			return back_reference;
-		*s += (*s)[1] ? 2 : 1;
-		return count_regex_atoms(c, 1);
+		*pos += (*pos)[1] ? 2 : 1;
+		return count_regex_atoms(size, 1);
 	case '[':
-		*s = skip_bracket_expression(*s);
-		return count_regex_atoms(c, 1);
+		*pos = skip_bracket_expression(*pos);
+		return count_regex_atoms(size, 1);
 	case '{':
-		times = parse_regex_interval(s);
+		times = parse_regex_interval(pos);
 		if (times > 0)
-			return count_regex_quantifier(c, times, false);
+			return count_regex_quantifier(size, times, false);
 		break;
 	case '(':
-		(*s)++;
-		if (++c->depth == MAX_GROUP_DEPTH)
+		(*pos)++;
+		if (++size->depth == MAX_GROUP_DEPTH)
 			return too_large;
-		c->parts[c->depth] = 0;
-		c->last = 0;
-		c->repeated = false;
+		size->atoms[size->depth] = 0;
+		size->last_atoms = 0;
+		size->after_quantifier = false;
 		return NULL;
 	case ')':
-		(*s)++;
-		return c->depth == 0 ? count_regex_atoms(c, 1)
-				     : count_regex_atoms(c, c->parts[c->depth--] + 1);
+		(*pos)++;
+		return size->depth == 0 ? count_regex_atoms(size, 1)
+					: count_regex_atoms(size, size->atoms[size->depth--] + 1);
 	case '+':
 	case '*':
 	case '?':
-		times = **s == '+' ? 2 : 1;
-		return count_regex_quantifier(c, times, *(*s)++ == '?');
+		times = **pos == '+' ? 2 : 1;
+		return count_regex_quantifier(size, times, *(*pos)++ == '?');
 	}
-	(*s)++;
+	(*pos)++;
 
-	return count_regex_atoms(c, 1);
+	return count_regex_atoms(size, 1);
 }
 
 const char *regex_reject_reason(const char *re)
 {
-	struct regex_size c = { 0 };
+	struct regex_size size = { 0 };
 	const char *why = NULL;
 
 	while (*re && !why)
-		why = count_regex_token(&c, &re);
+		why = count_regex_token(&size, &re);
 
 	return why;
 }

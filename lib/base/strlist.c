@@ -21,11 +21,11 @@ struct digit_run {
 
 static struct digit_run scan_digit_run(const char *text)
 {
-	struct digit_run n = { .zeros = strspn(text, "0") };
+	struct digit_run run = { .zeros = strspn(text, "0") };
 
-	n.digits = strspn(text + n.zeros, "0123456789");
+	run.digits = strspn(text + run.zeros, "0123456789");
 
-	return n;
+	return run;
 }
 
 static int compare_sizes(size_t a, size_t b)
@@ -36,7 +36,7 @@ static int compare_sizes(size_t a, size_t b)
 int natural_cmp(const char *a, const char *b)
 {
 	while (*a && *b) {
-		struct digit_run na, nb;
+		struct digit_run run_a, run_b;
 		int r;
 
 		if (!is_digit(*a) || !is_digit(*b)) {
@@ -46,16 +46,16 @@ int natural_cmp(const char *a, const char *b)
 			b++;
 			continue;
 		}
-		na = scan_digit_run(a);
-		nb = scan_digit_run(b);
-		r = compare_sizes(na.digits, nb.digits);
+		run_a = scan_digit_run(a);
+		run_b = scan_digit_run(b);
+		r = compare_sizes(run_a.digits, run_b.digits);
 		if (r == 0)
-			r = memcmp(a + na.zeros, b + nb.zeros, na.digits);
-		r = r != 0 ? r : compare_sizes(na.zeros, nb.zeros);
+			r = memcmp(a + run_a.zeros, b + run_b.zeros, run_a.digits);
+		r = r != 0 ? r : compare_sizes(run_a.zeros, run_b.zeros);
 		if (r != 0)
 			return r;
-		a += na.zeros + na.digits;
-		b += nb.zeros + nb.digits;
+		a += run_a.zeros + run_a.digits;
+		b += run_b.zeros + run_b.digits;
 	}
 
 	return (unsigned char)*a - (unsigned char)*b;
@@ -65,8 +65,8 @@ int natural_cmp(const char *a, const char *b)
 
 static void append_string_copy(struct strlist *list, const char *text, size_t len)
 {
-	list->v = xreallocarray(list->v, list->n + 1, sizeof(*list->v));
-	list->v[list->n++] = xstrndup(text, len);
+	list->items = xreallocarray(list->items, list->count + 1, sizeof(*list->items));
+	list->items[list->count++] = xstrndup(text, len);
 }
 
 void strlist_add_csv(struct strlist *list, const char *text)
@@ -87,8 +87,8 @@ void strlist_add(struct strlist *list, const char *text)
 
 bool strlist_has(const struct strlist *list, const char *text)
 {
-	for (size_t i = 0; i < list->n; i++)
-		if (strcmp(list->v[i], text) == 0)
+	for (size_t i = 0; i < list->count; i++)
+		if (strcmp(list->items[i], text) == 0)
 			return true;
 
 	return false;
@@ -96,9 +96,9 @@ bool strlist_has(const struct strlist *list, const char *text)
 
 void strlist_clear(struct strlist *list)
 {
-	for (size_t i = 0; i < list->n; i++)
-		free(list->v[i]);
-	free(list->v);
+	for (size_t i = 0; i < list->count; i++)
+		free(list->items[i]);
+	free(list->items);
 	*list = (struct strlist){ 0 };
 }
 

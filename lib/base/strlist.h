@@ -16,8 +16,8 @@
 int natural_cmp(const char *a, const char *b);
 
 struct strlist {
-	char **v; /* owned, in the order given */
-	size_t n;
+	char **items; /* owned, in the order given */
+	size_t count;
 };
 
 /**

@@ -26,21 +26,21 @@ int boolean_parse(const char *text)
 	return -EINVAL;
 }
 
-void text_vappend(char *buf, size_t size, const char *between, const char *fmt, va_list ap)
+void text_vappend(char *buf, size_t size, const char *separator, const char *fmt, va_list ap)
 {
 	size_t used = strlen(buf);
 
-	while (*buf && *between && used + 1 < size)
-		buf[used++] = *between++;
+	while (*buf && *separator && used + 1 < size)
+		buf[used++] = *separator++;
 	vsnprintf(buf + used, size - used, fmt, ap);
 }
 
-void text_append(char *buf, size_t size, const char *between, const char *fmt, ...)
+void text_append(char *buf, size_t size, const char *separator, const char *fmt, ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
-	text_vappend(buf, size, between, fmt, ap);
+	text_vappend(buf, size, separator, fmt, ap);
 	va_end(ap);
 }
 
@@ -79,9 +79,9 @@ size_t edit_distance(const char *a, const char *b)
 	return row[n][m];
 }
 
-bool is_likely_typo(const char *word, const char *known)
+bool is_likely_typo(const char *word, const char *candidate)
 {
-	size_t limit = strlen(known) > 3 ? 2 : 1;
+	size_t limit = strlen(candidate) > 3 ? 2 : 1;
 
-	return edit_distance(word, known) <= limit;
+	return edit_distance(word, candidate) <= limit;
 }

@@ -63,11 +63,11 @@ static int spawn_from_path_or_sbin(pid_t *ret, const char *const argv[],
 	return r;
 }
 
-void subprocess_result_clear(struct subprocess_result *end)
+void subprocess_result_clear(struct subprocess_result *result)
 {
-	free(end->output);
-	free(end->errors);
-	*end = (struct subprocess_result){ 0 };
+	free(result->output);
+	free(result->errors);
+	*result = (struct subprocess_result){ 0 };
 }
 
 int sibling_program_path(const char *name, char ret[PATH_MAX], struct err *e)
@@ -92,9 +92,9 @@ static bool kill_if_late(pid_t pid, int timeout_s)
 {
 	const int64_t deadline = clock_ms() + 1000 * (int64_t)timeout_s;
 	AUTO_FD int fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	struct pollfd end = { .fd = fd, .events = POLLIN };
+	struct pollfd exit_poll = { .fd = fd, .events = POLLIN };
 
-	while (fd >= 0 && poll(&end, 1, (int)MAX(deadline - clock_ms(), 0)) <= 0)
+	while (fd >= 0 && poll(&exit_poll, 1, (int)MAX(deadline - clock_ms(), 0)) <= 0)
 		if (clock_ms() >= deadline)
 			return kill(pid, SIGKILL) == 0;
 
@@ -110,7 +110,7 @@ int subprocess_run(const char *const argv[], const char *input, struct subproces
 int subprocess_run_within(const char *const argv[], const char *input, int timeout_s,
 			  struct subprocess_result *ret, struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	AUTO(close_stdio_fds) int fds[3] = { -1, -1, -1 };
 	posix_spawn_file_actions_t files;
 	int status, r;
@@ -142,12 +142,12 @@ int subprocess_run_within(const char *const argv[], const char *input, int timeo
 			return err_sys(e, errno, "wait for %s", argv[0]);
 	if (is_late)
 		return err_msg(e, ETIMEDOUT, "%s does not answer within %d s", argv[0], timeout_s);
-	if ((r = read_captured_output(fds[1], &end.output, e)) < 0 ||
-	    (r = read_captured_output(fds[2], &end.errors, e)) < 0)
+	if ((r = read_captured_output(fds[1], &result.output, e)) < 0 ||
+	    (r = read_captured_output(fds[2], &result.errors, e)) < 0)
 		return r;
 	ret->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-	ret->output = MOVE_PTR(end.output);
-	ret->errors = MOVE_PTR(end.errors);
+	ret->output = MOVE_PTR(result.output);
+	ret->errors = MOVE_PTR(result.errors);
 
 	return 0;
 }

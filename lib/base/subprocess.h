@@ -38,6 +38,6 @@ int subprocess_run(const char *const argv[], const char *input, struct subproces
 /* The same, but kills it after @timeout_s, unless that is 0.  Return: also -ETIMEDOUT. */
 int subprocess_run_within(const char *const argv[], const char *input, int timeout_s,
 			  struct subprocess_result *ret, struct err *e);
-void subprocess_result_clear(struct subprocess_result *end);
+void subprocess_result_clear(struct subprocess_result *result);
 
 #endif

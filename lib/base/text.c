@@ -93,7 +93,7 @@ static size_t utf8_encode_char(char *to, uint32_t c)
 	return 4;
 }
 
-static int utf16_to_utf8(char **text, size_t *len, bool big)
+static int utf16_to_utf8(char **text, size_t *len, bool big_endian)
 {
 	const unsigned char *s = (const unsigned char *)*text;
 	const size_t n = *len / 2;
@@ -101,13 +101,13 @@ static int utf16_to_utf8(char **text, size_t *len, bool big)
 	size_t used = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		uint32_t c = (uint32_t)(s[2 * i + big] | s[2 * i + !big] << 8);
+		uint32_t c = (uint32_t)(s[2 * i + big_endian] | s[2 * i + !big_endian] << 8);
 
 		if (i == 0 && c == 0xfeff)
 			continue;
 		if (c >= 0xd800 && c < 0xdc00 && i + 1 < n) {
-			const uint32_t low =
-				(uint32_t)(s[2 * i + 2 + big] | s[2 * i + 2 + !big] << 8);
+			const uint32_t low = (uint32_t)(s[2 * i + 2 + big_endian] |
+							s[2 * i + 2 + !big_endian] << 8);
 
 			c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
 			i += low >= 0xdc00 && low < 0xe000;
@@ -207,14 +207,14 @@ bool text_normalize_json(char *text, size_t *len)
 
 bool text_find_invalid_char(const char *text, size_t len, struct text_position *ret)
 {
-	size_t line = 1, column = 1, size, inside = 0;
+	size_t line = 1, column = 1, size, string_end = 0;
 
 	for (size_t i = 0; i < len; i += size) {
 		const uint32_t c = utf8_decode_char(text + i, len - i, &size);
 
-		if (i >= inside && c == '"')
-			inside = skip_quoted_string(text, len, i);
-		if (i >= inside &&
+		if (i >= string_end && c == '"')
+			string_end = skip_quoted_string(text, len, i);
+		if (i >= string_end &&
 		    (c >= 0x7f || (c < ' ' && c != '\t' && c != '\r' && c != '\n'))) {
 			*ret = (struct text_position){ .line = line, .column = column };
 			snprintf(ret->name, sizeof(ret->name), "U+%04X (%s)", c,

@@ -70,12 +70,12 @@ int boolean_parse(const char *text);
 /**
  * text_append() - append formatted text to the string in @buf, truncating if necessary
  * @size: of @buf in bytes, including the NUL
- * @between: separator, written first unless @buf is empty: ", " for a list
+ * @separator: separator, written first unless @buf is empty: ", " for a list
  */
-__attribute__((format(printf, 4, 5))) void text_append(char *buf, size_t size, const char *between,
-						       const char *fmt, ...);
-__attribute__((format(printf, 4, 0))) void text_vappend(char *buf, size_t size, const char *between,
-							const char *fmt, va_list ap);
+__attribute__((format(printf, 4, 5))) void text_append(char *buf, size_t size,
+						       const char *separator, const char *fmt, ...);
+__attribute__((format(printf, 4, 0))) void
+text_vappend(char *buf, size_t size, const char *separator, const char *fmt, va_list ap);
 
 /* ---- typo suggestions ------------------------------------------------------ */
 
@@ -89,7 +89,7 @@ __attribute__((format(printf, 4, 0))) void text_vappend(char *buf, size_t size, 
 #define EDIT_DISTANCE_MAX 31
 size_t edit_distance(const char *a, const char *b);
 
-/* Whether @word is probably a typo for @known. */
-bool is_likely_typo(const char *word, const char *known);
+/* Whether @word is probably a typo for @candidate. */
+bool is_likely_typo(const char *word, const char *candidate);
 
 #endif

@@ -96,9 +96,9 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 		(void)json_array_append_new(ips,
 					    json_string(ip_str(&res->ips[i].address.addr, text)));
 	doc = json_pack("{s:i, s:s, s:s, s:s, s:I, s:I, s:s*, s:O}", "version", RECORD_VERSION,
-			"container", rq->container_id, "ifname", rq->own_ifname, "netns", rq->netns,
-			"inode", (json_int_t)id.inode, "cookie", (json_int_t)id.cookie, "hostMac",
-			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
+			"container", rq->container_id, "ifname", rq->orig_ifname, "netns",
+			rq->netns, "inode", (json_int_t)id.inode, "cookie", (json_int_t)id.cookie,
+			"hostMac", attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
 	if (doc && add.follows_config)
@@ -288,14 +288,15 @@ void attach_record_list(const char *network, struct attach_record_keys *ret)
 		if (strncmp(d->d_name, host, strlen(host)) != 0 || strlen(key) != OWNER_KEY_LEN ||
 		    (network && !owner_tag_matches_network(&owner, key, OWNER_KEY_LEN)))
 			continue;
-		ret->v = array_grow(ret->v, ret->n, &ret->capacity, sizeof(*ret->v));
-		memcpy(ret->v[ret->n++], key, OWNER_KEY_LEN + 1);
+		ret->items =
+			array_grow(ret->items, ret->count, &ret->capacity, sizeof(*ret->items));
+		memcpy(ret->items[ret->count++], key, OWNER_KEY_LEN + 1);
 	}
 }
 
 void attach_record_keys_clear(struct attach_record_keys *keys)
 {
-	free(keys->v);
+	free(keys->items);
 	*keys = (struct attach_record_keys){ 0 };
 }
 
@@ -320,23 +321,24 @@ static char *get_container_id(const char *tag, bool *is_cut)
 
 static bool is_same_id(const char *a, bool is_a_cut, const char *b, bool is_b_cut)
 {
-	const size_t n = strlen(a), m = strlen(b), shared = n < m ? n : m;
+	const size_t a_len = strlen(a), b_len = strlen(b), shared = a_len < b_len ? a_len : b_len;
 
 	if (!is_a_cut && !is_b_cut)
-		return n > 0 && strcmp(a, b) == 0;
+		return a_len > 0 && strcmp(a, b) == 0;
 
-	return (n == m || (n < m ? is_a_cut : is_b_cut)) && strncmp(a, b, shared) == 0 &&
-	       shared >= RANDOM_ID_MIN && strspn(a, "0123456789abcdef") >= shared;
+	return (a_len == b_len || (a_len < b_len ? is_a_cut : is_b_cut)) &&
+	       strncmp(a, b, shared) == 0 && shared >= RANDOM_ID_MIN &&
+	       strspn(a, "0123456789abcdef") >= shared;
 }
 
 bool attach_record_is_of_container(const char *tag, const char *container_id)
 {
-	const char *word = strchr(owner_tag_description(tag), ' ');
+	const char *tag_id = strchr(owner_tag_description(tag), ' ');
 	AUTO_FREE char *id = NULL;
 	bool is_cut;
 
 	/* Most tags differ in their text already, and need no record. */
-	if (word && strncmp(word + 1, container_id, strcspn(word + 1, " ")) != 0)
+	if (tag_id && strncmp(tag_id + 1, container_id, strcspn(tag_id + 1, " ")) != 0)
 		return false;
 	id = get_container_id(tag, &is_cut);
 

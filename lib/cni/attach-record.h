@@ -102,8 +102,8 @@ bool attach_record_has_result(const struct attach_record *record, const struct c
 const char *attach_record_find_host_mac(const char *key, const struct cni_result *res);
 
 struct attach_record_keys {
-	char (*v)[OWNER_KEY_LEN + 1];
-	size_t n, capacity;
+	char (*items)[OWNER_KEY_LEN + 1];
+	size_t count, capacity;
 };
 
 /* Lists the records of @network, or all for NULL.  @ret: attach_record_keys_clear() frees it. */

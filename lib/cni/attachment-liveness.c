@@ -29,19 +29,19 @@
 
 /* The state of one liveness_check(). */
 struct probe {
-	const struct liveness_query *q;
-	struct liveness answer;
+	const struct liveness_query *query;
+	struct liveness verdict;
 	struct owner owner; /* only the key of its tag, and host_ifname */
-	struct nl *host;    /* opened when it is needed */
-	int host_fd;
-	struct link port; /* the host end of its veth pair; index 0: there is none */
-	bool has_address; /* an interface that may be its own has @q->ip */
+	struct nl *host_nl; /* opened when it is needed */
+	int host_netns;
+	struct link host_veth; /* the host end of its veth pair; index 0: there is none */
+	bool has_address;      /* an interface that may be its own has @query->ip */
 };
 
 static void liveness_probe_clear(struct probe *p)
 {
-	nl_close(p->host);
-	cleanup_fd(&p->host_fd);
+	nl_close(p->host_nl);
+	cleanup_fd(&p->host_netns);
 }
 
 __attribute__((format(printf, 2, 3))) static void set_liveness_reason(struct probe *p,
@@ -50,13 +50,13 @@ __attribute__((format(printf, 2, 3))) static void set_liveness_reason(struct pro
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(p->answer.why, sizeof(p->answer.why), fmt, ap);
+	vsnprintf(p->verdict.why, sizeof(p->verdict.why), fmt, ap);
 	va_end(ap);
 }
 
 static int open_host_netlink(struct probe *p)
 {
-	return p->host ? 0 : nl_open(NETLINK_ROUTE, &p->host, NULL);
+	return p->host_nl ? 0 : nl_open(NETLINK_ROUTE, &p->host_nl, NULL);
 }
 
 static bool has_any_owner_tag(const struct link *link)
@@ -97,17 +97,17 @@ static bool is_veth_being_removed(struct nl *host, const struct link *link)
 	return r == -ENODEV || (r == 0 && peer.peer != link->index);
 }
 
-/* Return: 0, with @p->port if there is one; or a negative errno. */
+/* Return: 0, with @p->host_veth if there is one; or a negative errno. */
 static int find_host_veth(struct probe *p)
 {
 	struct link link;
 	int r = open_host_netlink(p);
 
 	if (r == 0)
-		r = link_find(p->host, p->owner.host_ifname, &link, NULL);
-	if (r > 0 && !is_veth_being_removed(p->host, &link)) {
-		p->port = link;
-		p->answer.has_interface = true;
+		r = link_find(p->host_nl, p->owner.host_ifname, &link, NULL);
+	if (r > 0 && !is_veth_being_removed(p->host_nl, &link)) {
+		p->host_veth = link;
+		p->verdict.has_interface = true;
 	}
 
 	return r < 0 ? r : 0;
@@ -118,7 +118,7 @@ static int find_host_veth(struct probe *p)
 /* Whether @link has the MAC and an address that the result reports for it. */
 static bool link_matches_result(const struct probe *p, struct nl *inside, const struct link *link)
 {
-	const struct cni_result *res = p->q->result;
+	const struct cni_result *res = p->query->result;
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	bool same_mac = false;
 
@@ -133,7 +133,7 @@ static bool link_matches_result(const struct probe *p, struct nl *inside, const 
 	}
 	if (same_mac || addr_list_all(inside, link->index, &addrs, NULL) < 0)
 		return same_mac;
-	for (size_t i = 0; i < addrs.n; i++)
+	for (size_t i = 0; i < addrs.count; i++)
 		for (size_t k = 0; k < res->n_ips; k++)
 			if (ip_equal(&addrs.list[i].net.addr, &res->ips[k].address.addr))
 				return true;
@@ -144,27 +144,27 @@ static bool link_matches_result(const struct probe *p, struct nl *inside, const 
 /* Whether the interface of the attachment is in the namespace @fd.  Return: 1, 0 or an errno. */
 static int find_attachment_interface(struct probe *p, int fd)
 {
-	const struct liveness_query *q = p->q;
+	const struct liveness_query *q = p->query;
 	const char *host_mac = q->result ? attach_record_find_host_mac(q->tag, q->result) : NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int id, r;
 
 	/* A veth with a different MAC comes from a later ADD. */
-	if (p->port.index) {
-		r = netns_get_nsid(p->host, fd, &id, NULL);
+	if (p->host_veth.index) {
+		r = netns_get_nsid(p->host_nl, fd, &id, NULL);
 		return r < 0 ? r
-			     : id >= 0 && id == p->port.peer_netns_id &&
-				       (!host_mac || link_has_mac(&p->port, host_mac));
+			     : id >= 0 && id == p->host_veth.peer_netns_id &&
+				       (!host_mac || link_has_mac(&p->host_veth, host_mac));
 	}
 	if (host_mac)
 		return 0;
 	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL)) < 0 ||
 	    (r = link_list_all(inside, &all, NULL)) < 0)
 		return r;
-	for (const struct link *link = all.list; link < all.list + all.n; link++) {
+	for (const struct link *link = all.list; link < all.list + all.count; link++) {
 		if (has_own_owner_tag(p, link)) {
-			p->answer.has_interface = true;
+			p->verdict.has_interface = true;
 			return 1;
 		}
 		if (q->result && q->ifname && strcmp(link->name, q->ifname) == 0 &&
@@ -177,7 +177,7 @@ static int find_attachment_interface(struct probe *p, int fd)
 
 static enum liveness_netns report_netns_error(struct probe *p, int r)
 {
-	set_liveness_reason(p, "its namespace %s: %s", p->q->netns, strerror(-r));
+	set_liveness_reason(p, "its namespace %s: %s", p->query->netns, strerror(-r));
 
 	return LIVENESS_NETNS_UNPROVEN;
 }
@@ -189,7 +189,7 @@ static enum liveness_netns set_netns_replaced_reason(struct probe *p, const char
 	else
 		set_liveness_reason(p,
 				    "its namespace is gone, and %s now refers to a different one",
-				    p->q->netns);
+				    p->query->netns);
 
 	return LIVENESS_NETNS_OTHER;
 }
@@ -197,27 +197,27 @@ static enum liveness_netns set_netns_replaced_reason(struct probe *p, const char
 /* Identify @fd, which is not the host's namespace and does not contradict the caller's identity. */
 static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 {
-	const struct liveness_query *q = p->q;
+	const struct liveness_query *q = p->query;
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	const bool has_record = attach_record_read(q->tag, &record);
-	const int recorded = record.identity.inode ? netns_identity_matches(&record.identity, fd)
-						   : 0;
+	const int matches_record =
+		record.identity.inode ? netns_identity_matches(&record.identity, fd) : 0;
 	int r;
 
-	if (recorded < 0)
-		return report_netns_error(p, recorded);
-	if (has_record && q->result && (recorded || p->port.index) &&
+	if (matches_record < 0)
+		return report_netns_error(p, matches_record);
+	if (has_record && q->result && (matches_record || p->host_veth.index) &&
 	    !attach_record_has_result(&record, q->result))
 		return set_netns_replaced_reason(
 			p, "it was attached again after this result was cached");
 	if (q->identity && !q->is_rebuilt)
 		return LIVENESS_NETNS_SAME;
 	r = find_attachment_interface(p, fd);
-	if (recorded || r > 0)
+	if (matches_record || r > 0)
 		return LIVENESS_NETNS_SAME;
 	if (r < 0)
 		return report_netns_error(p, r);
-	if (p->port.index || record.identity.inode)
+	if (p->host_veth.index || record.identity.inode)
 		return set_netns_replaced_reason(p, NULL);
 	if (q->is_rebuilt)
 		return set_netns_replaced_reason(p, "it was detached");
@@ -232,7 +232,7 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 
 static enum liveness_netns check_liveness_by_netns(struct probe *p)
 {
-	const struct liveness_query *q = p->q;
+	const struct liveness_query *q = p->query;
 	AUTO_FD int fd = netns_open(q->netns, NULL);
 	struct stat st;
 	int r;
@@ -266,13 +266,13 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
  */
 static enum liveness_netns check_liveness_by_netns_path(struct probe *p)
 {
-	if (access(p->q->netns, F_OK) < 0 && errno != EACCES) {
-		set_liveness_reason(p, "its namespace %s is gone", p->q->netns);
+	if (access(p->query->netns, F_OK) < 0 && errno != EACCES) {
+		set_liveness_reason(p, "its namespace %s is gone", p->query->netns);
 		return LIVENESS_NETNS_GONE;
 	}
 	set_liveness_reason(p, "no ADD is recorded for it");
 
-	return attach_record_exists(p->q->tag) ? LIVENESS_NETNS_SAME : LIVENESS_NETNS_UNPROVEN;
+	return attach_record_exists(p->query->tag) ? LIVENESS_NETNS_SAME : LIVENESS_NETNS_UNPROVEN;
 }
 
 /* ---- all other namespaces ------------------------------------------------------------------ */
@@ -283,19 +283,19 @@ static enum liveness_netns check_liveness_by_netns_path(struct probe *p)
  */
 static bool tag_may_match_container(const char *tag_text, const char *id)
 {
-	const char *word = strchr(owner_tag_description(tag_text), ' ');
-	const size_t len = word ? strcspn(++word, " ") : 0;
+	const char *tag_id = strchr(owner_tag_description(tag_text), ' ');
+	const size_t len = tag_id ? strcspn(++tag_id, " ") : 0;
 
-	if (len == 0 || (*word == 'u' && isdigit((unsigned char)word[1])))
+	if (len == 0 || (*tag_id == 'u' && isdigit((unsigned char)tag_id[1])))
 		return true;
 
-	return strncmp(word, id, len) == 0 && (!id[len] || !word[len]);
+	return strncmp(tag_id, id, len) == 0 && (!id[len] || !tag_id[len]);
 }
 
 /* An interface with another attachment's tag belongs to that one, whatever its address. */
 static bool is_another_attachment(const struct probe *p, const struct link *link)
 {
-	const struct liveness_query *q = p->q;
+	const struct liveness_query *q = p->query;
 
 	return has_any_owner_tag(link) &&
 	       (q->tag ||
@@ -308,7 +308,7 @@ static int link_may_be_attachment(struct probe *p, struct nl *inside, int index)
 	struct link link, outside;
 	int host_id = -1, r = link_get_by_index(inside, index, &link, NULL);
 
-	if (r < 0 || (r = netns_get_nsid(inside, p->host_fd, &host_id, NULL)) < 0)
+	if (r < 0 || (r = netns_get_nsid(inside, p->host_netns, &host_id, NULL)) < 0)
 		return r == -ENODEV ? 0 : r;
 	if (is_another_attachment(p, &link))
 		return 0;
@@ -316,20 +316,20 @@ static int link_may_be_attachment(struct probe *p, struct nl *inside, int index)
 	/* An interface whose peer is in a third namespace belongs to a nested host's container. */
 	return link.peer_netns_id < 0 ||
 	       (link.peer_netns_id == host_id &&
-		(link_get_by_index(p->host, link.peer, &outside, NULL) < 0 ||
+		(link_get_by_index(p->host_nl, link.peer, &outside, NULL) < 0 ||
 		 !is_another_attachment(p, &outside)));
 }
 
 static int find_attachment_by_address(struct probe *p, struct nl *inside)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	struct liveness_scan *scan = p->q->scan;
+	struct liveness_scan *scan = p->query->scan;
 	int r = addr_list_all(inside, 0, &all, NULL);
 
-	for (size_t i = 0; r >= 0 && i < all.n; i++) {
+	for (size_t i = 0; r >= 0 && i < all.count; i++) {
 		const struct ip_addr *ip = &all.list[i].net.addr;
 
-		if (scan ? ip_is_link_local(ip) : !ip_equal(ip, p->q->ip))
+		if (scan ? ip_is_link_local(ip) : !ip_equal(ip, p->query->ip))
 			continue;
 		r = link_may_be_attachment(p, inside, all.list[i].index);
 		if (r > 0 && !scan)
@@ -348,16 +348,16 @@ static int find_attachment_in_netns(int fd, const char *, void *data, struct err
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *inside = NULL;
 	struct probe *p = data;
-	const struct liveness_query *q = p->q;
+	const struct liveness_query *q = p->query;
 	int r;
 
-	if (p->answer.has_interface || (q->new_netns > 0 && netns_same(fd, q->new_netns)))
+	if (p->verdict.has_interface || (q->new_netns > 0 && netns_same(fd, q->new_netns)))
 		return 0;
 	r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL);
 	if (r == 0 && q->tag && !q->scan)
 		r = link_list_all(inside, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
-		p->answer.has_interface |= has_own_owner_tag(p, &all.list[i]);
+	for (size_t i = 0; i < all.count; i++)
+		p->verdict.has_interface |= has_own_owner_tag(p, &all.list[i]);
 
 	return r == 0 && q->ip ? find_attachment_by_address(p, inside) : r;
 }
@@ -367,18 +367,18 @@ static int visit_all_netns(struct probe *p)
 	int r = open_host_netlink(p);
 
 	if (r == 0)
-		r = p->host_fd = netns_open_self(NULL);
+		r = p->host_netns = netns_open_self(NULL);
 
 	return r < 0 ? r : netns_each_incl_processes(find_attachment_in_netns, p, NULL);
 }
 
 static int find_attachment_in_any_netns(struct probe *p)
 {
-	struct liveness_scan *scan = p->q->scan;
+	struct liveness_scan *scan = p->query->scan;
 
 	if (!scan)
 		return visit_all_netns(p);
-	if (!p->q->ip)
+	if (!p->query->ip)
 		return 0;
 	if (!scan->is_read) {
 		const int r = visit_all_netns(p);
@@ -391,7 +391,7 @@ static int find_attachment_in_any_netns(struct probe *p)
 		scan->is_read = true;
 	}
 	for (size_t i = 0; i < scan->n_addrs; i++)
-		p->has_address |= ip_equal(&scan->addrs[i], p->q->ip);
+		p->has_address |= ip_equal(&scan->addrs[i], p->query->ip);
 
 	return scan->has_failed ? -EIO : 0;
 }
@@ -427,12 +427,12 @@ static enum liveness_state return_liveness_with_reason(struct probe *p, enum liv
 
 static enum liveness_state decide_liveness(struct probe *p)
 {
-	const struct liveness_query *q = p->q;
-	struct liveness *a = &p->answer;
+	const struct liveness_query *q = p->query;
+	struct liveness *verdict = &p->verdict;
 	int r = 0;
 
-	if (q->scan && q->scan->is_marked) {
-		a->has_interface = true;
+	if (q->scan && q->scan->has_tagged_link) {
+		verdict->has_interface = true;
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
 	}
 	if (q->tag && !is_attachment_tag(q->tag, p->owner.host_ifname))
@@ -444,25 +444,25 @@ static enum liveness_state decide_liveness(struct probe *p)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "the host's interfaces cannot be read");
 	if (q->tag && q->netns)
-		a->netns = q->scope == LIVENESS_HOST_ONLY ? check_liveness_by_netns_path(p)
-							  : check_liveness_by_netns(p);
-	if (a->netns == LIVENESS_NETNS_SAME) {
+		verdict->netns = q->scope == LIVENESS_HOST_ONLY ? check_liveness_by_netns_path(p)
+								: check_liveness_by_netns(p);
+	if (verdict->netns == LIVENESS_NETNS_SAME) {
 		set_liveness_reason(p, "its namespace %s exists", q->netns);
 		return LIVENESS_ALIVE;
 	}
 	/* An unprivileged user cannot scan namespaces, but can see the host-side veth. */
-	if (q->scan && q->netns && a->netns == LIVENESS_NETNS_UNPROVEN && find_host_veth(p) == 0 &&
-	    a->has_interface)
+	if (q->scan && q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN &&
+	    find_host_veth(p) == 0 && verdict->has_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
-	if (!a->has_interface && q->scope == LIVENESS_ALL_NETNS)
+	if (!verdict->has_interface && q->scope == LIVENESS_ALL_NETNS)
 		r = find_attachment_in_any_netns(p);
 
 	/* If there is a path, keep the reason why it is not the attachment's namespace. */
-	if (a->has_interface)
+	if (verdict->has_interface)
 		return q->netns ? LIVENESS_ALIVE
 				: return_liveness_with_reason(p, LIVENESS_ALIVE,
 							      "its interface exists");
-	if (q->netns && a->netns == LIVENESS_NETNS_UNPROVEN)
+	if (q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN)
 		return LIVENESS_UNKNOWN;
 	if (q->earlier_boot)
 		return q->netns ? LIVENESS_DEAD
@@ -486,13 +486,13 @@ static enum liveness_state decide_liveness(struct probe *p)
 
 enum liveness_state liveness_check(const struct liveness_query *q, struct liveness *ret)
 {
-	AUTO(liveness_probe_clear) struct probe p = { .q = q, .host_fd = -1 };
+	AUTO(liveness_probe_clear) struct probe p = { .query = q, .host_netns = -1 };
 
-	p.answer.state = decide_liveness(&p);
+	p.verdict.state = decide_liveness(&p);
 	if (ret)
-		*ret = p.answer;
+		*ret = p.verdict;
 
-	return p.answer.state;
+	return p.verdict.state;
 }
 
 void liveness_remove_dead_record(const char *key, enum liveness_scope scope)

@@ -38,7 +38,7 @@ enum liveness_scope {
 
 /* For a caller that asks about many attachments, so that the namespaces are visited only once. */
 struct liveness_scan {
-	bool is_marked; /* set by the caller for each query: an interface has the tag */
+	bool has_tagged_link; /* set by the caller for each query: an interface has the tag */
 	/* Addresses of interfaces without a tag, read by the first query that needs them. */
 	struct ip_addr *addrs;
 	size_t n_addrs, capacity;

@@ -35,7 +35,7 @@ int attachment_read_ifname(const struct jnode *n, void *ret, struct err *e)
 	if (r == 0)
 		*(const char **)ret = name;
 	else if (e)
-		e->cni = CNI_E_CONFIG;
+		e->cni_code = CNI_E_CONFIG;
 
 	return r;
 }
@@ -115,9 +115,9 @@ struct cni_iface *attachment_add_to_result(struct cni_result *res, const char *n
 					   const uint8_t *mac, const char *sandbox)
 {
 	char text[MAC_STRLEN];
-	int at = cni_result_add_iface(res, name, mac ? mac_str(mac, text) : NULL, sandbox);
+	int index = cni_result_add_iface(res, name, mac ? mac_str(mac, text) : NULL, sandbox);
 
-	return &res->ifaces[at];
+	return &res->ifaces[index];
 }
 
 /* An ifb follows both ends of the veth pair; a bridge may have any name. */
@@ -204,9 +204,11 @@ int attachment_check_link(struct nl *nl, const char *name, const char *where, st
 int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *e)
 {
 	char buf[SYSCTL_NAME_SIZE];
-	const char *off = sysctl_find_disabled_forwarding(family, ifname, buf);
+	const char *disabled_sysctl = sysctl_find_disabled_forwarding(family, ifname, buf);
 
-	return off ? cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, off) : 0;
+	return disabled_sysctl
+		       ? cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, disabled_sysctl)
+		       : 0;
 }
 
 bool attachment_is_kubernetes_pod(const struct cni_request *rq)

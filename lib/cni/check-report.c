@@ -14,7 +14,7 @@ int cni_check_report_mismatch(struct err *e, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	if (e && e->cni != CNI_E_CHECK)
+	if (e && e->cni_code != CNI_E_CHECK)
 		(void)err_cni(e, CNI_E_CHECK, "%s", text);
 	err_detail(e, "%s", text);
 

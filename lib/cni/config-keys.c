@@ -69,33 +69,33 @@ static bool has_foreign_type(json_t *object)
 /* Return: the usual spelling of @key, or NULL if it is not known. */
 static const char *find_key(const char *key, bool is_foreign)
 {
-	const char *usual = bsearch(key, keys, ARRAY_SIZE(keys), sizeof(*keys), compare_keys);
+	const char *canonical = bsearch(key, keys, ARRAY_SIZE(keys), sizeof(*keys), compare_keys);
 
-	return usual && (!is_foreign || word_in_list(CNI_KEYS, usual)) ? usual : NULL;
+	return canonical && (!is_foreign || word_in_list(CNI_KEYS, canonical)) ? canonical : NULL;
 }
 
 static void normalize_object(json_t *object, bool is_foreign)
 {
-	const char *key, *usual;
+	const char *key, *canonical;
 	json_t *value;
 	void *next;
 
 	json_object_foreach_safe(object, next, key, value) {
-		usual = find_key(key, is_foreign);
-		if (!usual || strcmp(key, usual) == 0)
+		canonical = find_key(key, is_foreign);
+		if (!canonical || strcmp(key, canonical) == 0)
 			continue;
-		if (!json_object_get(object, usual))
-			(void)json_object_set(object, usual, value);
-		else if (word_in_list(RULE_KEYS, usual))
+		if (!json_object_get(object, canonical))
+			(void)json_object_set(object, canonical, value);
+		else if (word_in_list(RULE_KEYS, canonical))
 			continue;
 		(void)json_object_del(object, key);
 	}
 	json_object_foreach_safe(object, next, key, value) {
-		usual = find_key(key, is_foreign);
+		canonical = find_key(key, is_foreign);
 		/* A rule without one of its keys is wider, so its parser has to see the null. */
-		if (usual && json_is_null(value) && !word_in_list(RULE_KEYS, usual))
+		if (canonical && json_is_null(value) && !word_in_list(RULE_KEYS, canonical))
 			(void)json_object_del(object, key);
-		else if (usual && !word_in_list(OPAQUE_KEYS, usual))
+		else if (canonical && !word_in_list(OPAQUE_KEYS, canonical))
 			config_keys_normalize(value);
 	}
 }

@@ -38,8 +38,8 @@ int daemon_status_result(const char *socket, int r, const struct err *why, struc
 		return 0;
 	if (e) {
 		*e = *why;
-		if (!e->cni || e->cni == CNI_E_AGAIN)
-			e->cni = CNI_E_UNAVAILABLE;
+		if (!e->cni_code || e->cni_code == CNI_E_AGAIN)
+			e->cni_code = CNI_E_UNAVAILABLE;
 	}
 
 	return r;

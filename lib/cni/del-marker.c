@@ -21,8 +21,8 @@
 
 struct del_marker {
 	char ifname[IFNAMSIZ];
-	uint64_t netns; /* of the host: nested hosts may share this /run */
-	int64_t at;	/* clock_ms(); 0: none */
+	uint64_t netns;	    /* of the host: nested hosts may share this /run */
+	int64_t written_ms; /* clock_ms(); 0: none */
 };
 
 static int open_del_markers(int flags)
@@ -44,14 +44,14 @@ static off_t del_marker_offset(const char *host_ifname)
 static bool read_del_marker(int fd, const char *host_ifname, struct del_marker *ret)
 {
 	return pread(fd, ret, sizeof(*ret), del_marker_offset(host_ifname)) == sizeof(*ret) &&
-	       strncmp(ret->ifname, host_ifname, IFNAMSIZ) == 0 && ret->at != 0 &&
+	       strncmp(ret->ifname, host_ifname, IFNAMSIZ) == 0 && ret->written_ms != 0 &&
 	       ret->netns == own_netns();
 }
 
-static void write_del_marker(const char *host_ifname, int64_t at)
+static void write_del_marker(const char *host_ifname, int64_t written_ms)
 {
 	AUTO_FD int fd = open_del_markers(O_WRONLY | O_CREAT);
-	struct del_marker entry = { .netns = own_netns(), .at = at };
+	struct del_marker entry = { .netns = own_netns(), .written_ms = written_ms };
 
 	if (fd < 0 && file_make_dirs(CNI_RUN_DIR, 0755) == 0)
 		fd = open_del_markers(O_WRONLY | O_CREAT);
@@ -78,7 +78,7 @@ void del_marker_clear(const char *host_ifname)
 
 	if (fd < 0 || !read_del_marker(fd, host_ifname, &entry))
 		return;
-	entry.at = 0;
+	entry.written_ms = 0;
 	if (pwrite(fd, &entry, sizeof(entry), del_marker_offset(host_ifname)) < 0)
 		return;
 }
@@ -89,7 +89,7 @@ bool del_marker_exists(const char *host_ifname)
 	struct del_marker entry;
 
 	return fd >= 0 && read_del_marker(fd, host_ifname, &entry) &&
-	       clock_ms() - entry.at < DEL_MARKER_TTL_S * 1000;
+	       clock_ms() - entry.written_ms < DEL_MARKER_TTL_S * 1000;
 }
 
 bool del_marker_is_lasting(const char *host_ifname)
@@ -97,7 +97,7 @@ bool del_marker_is_lasting(const char *host_ifname)
 	AUTO_FD int fd = open_del_markers(O_RDONLY);
 	struct del_marker entry;
 
-	return fd >= 0 && read_del_marker(fd, host_ifname, &entry) && entry.at == INT64_MAX;
+	return fd >= 0 && read_del_marker(fd, host_ifname, &entry) && entry.written_ms == INT64_MAX;
 }
 
 bool del_ran_recently(void)

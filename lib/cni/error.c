@@ -32,10 +32,10 @@ static json_t *sanitized_json_string(const char *text)
 /* Without an explicit CNI code, EAGAIN maps to CNI_E_AGAIN and the rest to CNI_E_INTERNAL. */
 static int cni_code_of_error(const struct err *e)
 {
-	if (e->cni)
-		return e->cni;
+	if (e->cni_code)
+		return e->cni_code;
 
-	return e->sys == EAGAIN ? CNI_E_AGAIN : CNI_E_INTERNAL;
+	return e->errnum == EAGAIN ? CNI_E_AGAIN : CNI_E_INTERNAL;
 }
 
 void cni_error_to_json(const struct err *e, json_t *obj)

@@ -50,19 +50,19 @@ int exec_find_plugin(const char *dirs, const char *type, char ret[PATH_MAX])
 #define N_VARIABLES 6
 
 struct environment {
-	char *ours[N_VARIABLES]; /* owned; NULL: not set */
-	char **heddle;		 /* owned, of plugin_env_format() */
-	char **all;		 /* owned, ours and borrowed ones */
+	char *cni_vars[N_VARIABLES]; /* owned; NULL: not set */
+	char **heddle_vars;	     /* owned, of plugin_env_format() */
+	char **envp;		     /* owned; has those and borrowed ones */
 };
 
 static void exec_environment_clear(struct environment *env)
 {
 	for (size_t i = 0; i < N_VARIABLES; i++)
-		free(env->ours[i]);
-	for (size_t i = 0; env->heddle && env->heddle[i]; i++)
-		free(env->heddle[i]);
-	free(env->heddle);
-	free(env->all);
+		free(env->cni_vars[i]);
+	for (size_t i = 0; env->heddle_vars && env->heddle_vars[i]; i++)
+		free(env->heddle_vars[i]);
+	free(env->heddle_vars);
+	free(env->envp);
 }
 
 static bool exec_is_cni_variable(const char *assignment, const char *const names[N_VARIABLES])
@@ -77,8 +77,8 @@ static bool exec_is_cni_variable(const char *assignment, const char *const names
 	return false;
 }
 
-/* The caller's environment, with the variables of the protocol and heddle's own as in @x. */
-static void build_plugin_environment(const struct exec *x, struct environment *env)
+/* The caller's environment, with the variables of the protocol and heddle's own as in @exec. */
+static void build_plugin_environment(const struct exec *exec, struct environment *env)
 {
 	static const char *const commands[] = {
 		[CNI_ADD] = "ADD",	 [CNI_DEL] = "DEL",	  [CNI_CHECK] = "CHECK",
@@ -89,27 +89,28 @@ static void build_plugin_environment(const struct exec *x, struct environment *e
 		"CNI_COMMAND", "CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME", "CNI_ARGS", "CNI_PATH",
 	};
 	const char *const values[N_VARIABLES] = {
-		commands[x->command], x->container_id, x->netns, x->ifname, x->args, x->cni_path,
+		commands[exec->command], exec->container_id, exec->netns, exec->ifname, exec->args,
+		exec->cni_path,
 	};
 	size_t n = 0;
 
-	env->heddle = plugin_env_format(&x->env);
+	env->heddle_vars = plugin_env_format(&exec->env);
 	while (environ[n])
 		n++;
-	for (char **own = env->heddle; *own; own++)
+	for (char **var = env->heddle_vars; *var; var++)
 		n++;
-	env->all = xcalloc(n + N_VARIABLES + 1, sizeof(*env->all));
+	env->envp = xcalloc(n + N_VARIABLES + 1, sizeof(*env->envp));
 	n = 0;
 	for (char **old = environ; *old; old++)
 		if (!exec_is_cni_variable(*old, names) && !plugin_env_is_variable(*old))
-			env->all[n++] = *old;
-	for (char **own = env->heddle; *own; own++)
-		env->all[n++] = *own;
+			env->envp[n++] = *old;
+	for (char **var = env->heddle_vars; *var; var++)
+		env->envp[n++] = *var;
 	for (size_t i = 0; i < N_VARIABLES; i++) {
 		if (!values[i] || !*values[i])
 			continue;
-		env->ours[i] = xasprintf("%s=%s", names[i], values[i]);
-		env->all[n++] = env->ours[i];
+		env->cni_vars[i] = xasprintf("%s=%s", names[i], values[i]);
+		env->envp[n++] = env->cni_vars[i];
 	}
 }
 
@@ -155,24 +156,24 @@ static int spawn_plugin(pid_t *pid, const char *path, int in, int out, char **en
 
 struct child {
 	pid_t pid;
-	int out;   /* its stdout */
-	int pidfd; /* readable once it exits; -1 if unsupported */
-	int64_t deadline;
-	bool limited;
+	int stdout_fd; /* its stdout */
+	int pidfd;     /* readable once it exits; -1 if unsupported */
+	int64_t deadline_ms;
+	bool has_deadline;
 };
 
 static void close_plugin_process_fds(const struct child *c)
 {
-	cleanup_fd(&c->out);
+	cleanup_fd(&c->stdout_fd);
 	cleanup_fd(&c->pidfd);
 }
 
 /* Return: milliseconds for poll(), -1 without a limit. */
 static int exec_time_left(const struct child *c)
 {
-	int64_t left = c->deadline - clock_ms();
+	int64_t left = c->deadline_ms - clock_ms();
 
-	if (!c->limited)
+	if (!c->has_deadline)
 		return -1;
 
 	return left < 0 ? 0 : (int)left;
@@ -185,7 +186,7 @@ static int exec_time_left(const struct child *c)
 static int read_plugin_output(const struct child *c, char **ret, size_t *ret_len)
 {
 	struct pollfd fds[] = {
-		{ .fd = c->out, .events = POLLIN },
+		{ .fd = c->stdout_fd, .events = POLLIN },
 		{ .fd = c->pidfd, .events = POLLIN },
 	};
 	AUTO_FREE char *text = NULL;
@@ -207,7 +208,7 @@ static int read_plugin_output(const struct child *c, char **ret, size_t *ret_len
 			capacity += 4096 + capacity;
 			text = xreallocarray(text, capacity, 1);
 		}
-		got = read(c->out, text + len, capacity - len);
+		got = read(c->stdout_fd, text + len, capacity - len);
 		if (got == 0)
 			break;
 		if (got < 0 && errno != EINTR)
@@ -243,8 +244,8 @@ static int report_plugin_failure(const char *name, int status, const char *text,
 	return err_wrap(e, r, "%s", name);
 }
 
-static int wait_for_plugin(const struct exec *x, const struct child *c, char **ret, size_t *ret_len,
-			   struct err *e)
+static int wait_for_plugin(const struct exec *exec, const struct child *c, char **ret,
+			   size_t *ret_len, struct err *e)
 {
 	struct pollfd end = { .fd = c->pidfd, .events = POLLIN };
 	AUTO_FREE char *text = NULL;
@@ -252,7 +253,7 @@ static int wait_for_plugin(const struct exec *x, const struct child *c, char **r
 	int status, n, r = read_plugin_output(c, &text, &len);
 
 	/* The plugin may keep running after it closes stdout. */
-	if (r == 0 && c->pidfd >= 0 && c->limited) {
+	if (r == 0 && c->pidfd >= 0 && c->has_deadline) {
 		do {
 			n = poll(&end, 1, exec_time_left(c));
 		} while (n < 0 && errno == EINTR);
@@ -264,17 +265,17 @@ static int wait_for_plugin(const struct exec *x, const struct child *c, char **r
 		n = waitpid(c->pid, &status, 0);
 	} while (n < 0 && errno == EINTR);
 	if (r == -ETIMEDOUT)
-		return err_sys(e, ETIMEDOUT, "%s did not exit within %d s and was killed", x->name,
-			       x->timeout_ms / 1000);
+		return err_sys(e, ETIMEDOUT, "%s did not exit within %d s and was killed",
+			       exec->name, exec->timeout_ms / 1000);
 	if (r == -EFBIG)
-		return err_msg(e, EFBIG, "%s printed more than %zu bytes and was killed", x->name,
-			       OUTPUT_MAX);
+		return err_msg(e, EFBIG, "%s printed more than %zu bytes and was killed",
+			       exec->name, OUTPUT_MAX);
 	if (r < 0)
-		return err_sys(e, -r, "read the output of %s", x->name);
+		return err_sys(e, -r, "read the output of %s", exec->name);
 	if (n < 0)
-		return err_sys(e, errno, "wait for %s", x->name);
+		return err_sys(e, errno, "wait for %s", exec->name);
 	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-		return report_plugin_failure(x->name, status, text, len, e);
+		return report_plugin_failure(exec->name, status, text, len, e);
 	if (ret) {
 		*ret = MOVE_PTR(text);
 		*ret_len = len;
@@ -283,55 +284,55 @@ static int wait_for_plugin(const struct exec *x, const struct child *c, char **r
 	return 0;
 }
 
-int exec_plugin(const struct exec *x, char **ret, size_t *ret_len, struct err *e)
+int exec_plugin(const struct exec *exec, char **ret, size_t *ret_len, struct err *e)
 {
 	AUTO(exec_environment_clear) struct environment env = { 0 };
 	AUTO_FD int in = memfd_create("cni-config", MFD_CLOEXEC);
 	AUTO(close_plugin_process_fds)
 	struct child c = {
-		.out = -1,
+		.stdout_fd = -1,
 		.pidfd = -1,
-		.limited = x->timeout_ms > 0,
+		.has_deadline = exec->timeout_ms > 0,
 	};
 	int pipe_fds[2];
 	int r;
 
-	if (in < 0 || write(in, x->config, x->config_len) != (ssize_t)x->config_len ||
+	if (in < 0 || write(in, exec->config, exec->config_len) != (ssize_t)exec->config_len ||
 	    lseek(in, 0, SEEK_SET) < 0)
 		return err_sys(e, errno, "pass the config to the plugin");
-	build_plugin_environment(x, &env);
+	build_plugin_environment(exec, &env);
 	if (pipe2(pipe_fds, O_CLOEXEC) < 0)
-		return err_sys(e, errno, "run %s", x->path);
-	c.out = pipe_fds[0];
-	c.deadline = clock_ms() + x->timeout_ms;
-	r = spawn_plugin(&c.pid, x->path, in, pipe_fds[1], env.all);
+		return err_sys(e, errno, "run %s", exec->path);
+	c.stdout_fd = pipe_fds[0];
+	c.deadline_ms = clock_ms() + exec->timeout_ms;
+	r = spawn_plugin(&c.pid, exec->path, in, pipe_fds[1], env.envp);
 	close(pipe_fds[1]);
 	if (r < 0)
-		return err_sys(e, -r, "run %s", x->path);
+		return err_sys(e, -r, "run %s", exec->path);
 	c.pidfd = (int)syscall(SYS_pidfd_open, c.pid, 0);
 
-	return wait_for_plugin(x, &c, ret, ret_len, e);
+	return wait_for_plugin(exec, &c, ret, ret_len, e);
 }
 
 int exec_delegate(const struct cni_request *rq, const char *path, const char *name,
 		  enum cni_command command, char **ret, size_t *ret_len, struct err *e)
 {
-	struct exec x = {
+	struct exec exec = {
 		.path = path,
 		.name = name,
 		.command = command,
 		.container_id = rq->container_id,
 		.netns = rq->netns,
-		.ifname = rq->own_ifname ?: rq->ifname,
+		.ifname = rq->orig_ifname ?: rq->ifname,
 		.args = rq->args,
 		.cni_path = rq->path,
 		.env = plugin_env_get(),
-		.config = rq->text,
-		.config_len = rq->text_len,
+		.config = rq->conf_text,
+		.config_len = rq->conf_len,
 	};
 
-	x.env.has_lock = true;
-	x.env.strict_check = cni_check_is_strict(rq);
+	exec.env.has_lock = true;
+	exec.env.strict_check = cni_check_is_strict(rq);
 
-	return exec_plugin(&x, ret, ret_len, e);
+	return exec_plugin(&exec, ret, ret_len, e);
 }

@@ -51,7 +51,7 @@ int exec_find_plugin(const char *dirs, const char *type, char ret[PATH_MAX]);
  * code is kept; -EINVAL if it failed without one; -EINTR: it was killed; -ETIMEDOUT;
  * the errno of running it.
  */
-int exec_plugin(const struct exec *x, char **ret, size_t *ret_len, struct err *e);
+int exec_plugin(const struct exec *exec, char **ret, size_t *ret_len, struct err *e);
 
 /* As exec_plugin(), passing on the caller's own request to a delegate such as an IPAM plugin. */
 int exec_delegate(const struct cni_request *rq, const char *path, const char *name,

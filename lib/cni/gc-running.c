@@ -33,17 +33,17 @@ json_t *gc_complete_valid_list(const struct cni_request *rq)
 	AUTO(attach_record_keys_clear) struct attach_record_keys keys = { 0 };
 	AUTO_JSON json_t *list = json_array();
 
-	for (size_t i = 0; i < rq->n_valid; i++)
-		append_attachment(list, rq->valid[i].container_id, rq->valid[i].ifname);
+	for (size_t i = 0; i < rq->n_gc_valid; i++)
+		append_attachment(list, rq->gc_valid[i].container_id, rq->gc_valid[i].ifname);
 	attach_record_list(rq->network, &keys);
-	for (size_t i = 0; i < keys.n; i++) {
+	for (size_t i = 0; i < keys.count; i++) {
 		AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-		if (attach_record_read(keys.v[i], &record) &&
+		if (attach_record_read(keys.items[i], &record) &&
 		    !cni_is_valid_attachment(rq, record.container_id, record.ifname) &&
 		    is_running(&record))
 			append_attachment(list, record.container_id, record.ifname);
 	}
 
-	return json_array_size(list) > rq->n_valid ? MOVE_PTR(list) : NULL;
+	return json_array_size(list) > rq->n_gc_valid ? MOVE_PTR(list) : NULL;
 }

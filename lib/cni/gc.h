@@ -21,8 +21,8 @@ struct gc {
 	size_t n_valid;
 	struct owner owner;	     /* the network's tags */
 	char (*keys)[OWNER_KEY_LEN]; /* of the valid ones, sorted */
-	const char *zone;	     /* firewalld zone that may hold its addresses; NULL: none */
-	const char *only; /* gc_is_garbage_id(): if set, only this container is garbage */
+	const char *firewalld_zone;  /* firewalld zone that may hold its addresses; NULL: none */
+	const char *only_container; /* gc_is_garbage_id(): if set, only this container is garbage */
 };
 
 /**

@@ -26,13 +26,13 @@ static const char *const pod_bridges[] = { DEFAULT_BRIDGE, "bridge", "cbr0", "ku
 static bool plugin_uses_bridge(const json_t *plugin, const char *name)
 {
 	const bool is_flannel = strcmp(json_text(plugin, "type"), "flannel") == 0;
-	const char *own =
+	const char *bridge =
 		json_text(is_flannel ? json_object_get(plugin, "delegate") : plugin, "bridge");
 
-	if (!*own && (is_flannel || strcmp(json_text(plugin, "type"), "bridge") == 0))
-		own = DEFAULT_BRIDGE;
+	if (!*bridge && (is_flannel || strcmp(json_text(plugin, "type"), "bridge") == 0))
+		bridge = DEFAULT_BRIDGE;
 
-	return strcmp(own, name) == 0;
+	return strcmp(bridge, name) == 0;
 }
 
 /* Copy the name of a config file in @dir that uses the bridge, if there is one. */
@@ -84,7 +84,7 @@ static bool find_overlapping_bridge(struct nl *nl, const char *name, const json_
 	    addr_list_all(nl, link.index, &all, NULL) < 0 ||
 	    bridge_count_ports(nl, link.index, &ports, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < all.n; i++) {
+	for (size_t i = 0; i < all.count; i++) {
 		if (!overlaps_network(&all.list[i].net, network))
 			continue;
 		*ret = (struct leftover_bridge){ .has_ports = ports > 0 };

@@ -37,12 +37,12 @@ struct netd {
 
 const char *netd_socket(const char *path)
 {
-	const char *set = getenv("HEDDLE_NETD_SOCKET");
+	const char *from_env = getenv("HEDDLE_NETD_SOCKET");
 
 	if (path)
 		return path;
 
-	return set && *set ? set : NETD_SOCKET;
+	return from_env && *from_env ? from_env : NETD_SOCKET;
 }
 
 int netd_connect(const char *path, struct netd **ret, struct err *e)
@@ -70,7 +70,7 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 				      ? "heddle's pod has to run on this node"
 				      : "start it: systemctl start heddle-netd");
 		if (e)
-			e->sys = sys;
+			e->errnum = sys;
 		return -sys;
 	}
 	*ret = MOVE_PTR(n);
@@ -124,7 +124,7 @@ static int report_netd_connection_lost(const struct netd *n, int sys, struct err
 		      sys == ETIMEDOUT ? "timed out waiting for a response"
 				       : PHRASE_CONNECTION_CLOSED);
 	if (e)
-		e->sys = sys;
+		e->errnum = sys;
 
 	return -sys;
 }
@@ -147,14 +147,15 @@ static int poll_netd_socket(const struct netd *n, short events, int64_t deadline
 /* Read one response line.  Bytes after the newline are kept for the next call. */
 static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, struct err *e)
 {
-	size_t seen = 0, len;
+	size_t scanned = 0, len;
 	const char *end;
 	int r;
 
-	while (!(end = n->len > seen ? memchr(n->line + seen, '\n', n->len - seen) : NULL)) {
+	while (!(end = n->len > scanned ? memchr(n->line + scanned, '\n', n->len - scanned)
+					: NULL)) {
 		ssize_t got;
 
-		seen = n->len;
+		scanned = n->len;
 		if (poll_netd_socket(n, POLLIN, deadline) < 0)
 			return report_netd_connection_lost(n, ETIMEDOUT, e);
 		if (n->capacity - n->len < READ_CHUNK) {

@@ -45,20 +45,20 @@ static size_t read_first_line(char *buf, size_t size)
 	return len;
 }
 
-int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e)
+int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e)
 {
-	const bool in_file = strchr(word, '/'), is_argument = !in_file && strcmp(word, "-") != 0;
-	const char *source = in_file ? word : is_argument ? "the argument" : "standard input";
+	const bool in_file = strchr(arg, '/'), is_argument = !in_file && strcmp(arg, "-") != 0;
+	const char *source = in_file ? arg : is_argument ? "the argument" : "standard input";
 	AUTO_FREE char *text = xmalloc(TOKEN_INPUT_SIZE);
 	const char *token;
 	size_t len;
 
-	if (in_file && !freopen(word, "re", stdin))
-		return err_sys(e, errno, "join: open token file %s", word);
+	if (in_file && !freopen(arg, "re", stdin))
+		return err_sys(e, errno, "join: open token file %s", arg);
 	if (is_argument) {
 		/* Of UTF-16, a shell's $(cat FILE) leaves ASCII after the byte-order mark. */
-		snprintf(text, TOKEN_INPUT_SIZE, "%s", word + strspn(word, "\xfe\xff"));
-		memset(word, 'x', strlen(word));
+		snprintf(text, TOKEN_INPUT_SIZE, "%s", arg + strspn(arg, "\xfe\xff"));
+		memset(arg, 'x', strlen(arg));
 		len = strlen(text);
 	} else {
 		if (!in_file && isatty(STDIN_FILENO))
@@ -79,7 +79,7 @@ int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err 
 /* A join over TCP can succeed even though UDP is blocked. */
 static int wait_for_peer_path(const char *socket, struct err *e)
 {
-	const int64_t until = clock_ms() + WAIT_MS;
+	const int64_t deadline_ms = clock_ms() + WAIT_MS;
 
 	for (;;) {
 		AUTO_JSON json_t *paths = NULL;
@@ -87,7 +87,7 @@ static int wait_for_peer_path(const char *socket, struct err *e)
 
 		if (r < 0 || !json_object_get(paths, "alone"))
 			return r;
-		if (clock_ms() >= until)
+		if (clock_ms() >= deadline_ms)
 			return err_msg(e, EAGAIN, "%s.  This node keeps trying",
 				       json_text(paths, "alone"));
 		nanosleep(&poll_interval, NULL);
@@ -97,7 +97,7 @@ static int wait_for_peer_path(const char *socket, struct err *e)
 /* netd writes a network's conflist before it answers the next request. */
 static int wait_for_definitions(const char *socket, struct err *e)
 {
-	const int64_t until = clock_ms() + WAIT_MS;
+	const int64_t deadline_ms = clock_ms() + WAIT_MS;
 
 	for (;;) {
 		AUTO_JSON json_t *status = NULL;
@@ -107,7 +107,7 @@ static int wait_for_definitions(const char *socket, struct err *e)
 		if (r < 0 ||
 		    !json_is_false(json_object_get(json_object_get(status, "cluster"), "synced")))
 			return r;
-		if (clock_ms() >= until)
+		if (clock_ms() >= deadline_ms)
 			break;
 		nanosleep(&poll_interval, NULL);
 	}
@@ -122,12 +122,12 @@ static int wait_for_definitions(const char *socket, struct err *e)
 /* Wait until netd has probed the members.  Return: 1 with a dead path's cause in @e, or 0. */
 static int warn_of_path_fault(const char *socket, struct err *e)
 {
-	const int64_t until = clock_ms() + PATH_MS;
+	const int64_t deadline_ms = clock_ms() + PATH_MS;
 	AUTO_JSON json_t *list = NULL;
 	const json_t *node;
 	size_t i;
 
-	while (clock_ms() < until) {
+	while (clock_ms() < deadline_ms) {
 		AUTO_JSON json_t *check = NULL;
 
 		/* An earlier netd has no such method. */

@@ -10,11 +10,11 @@ struct err;
 #define NETD_JOIN_TOKEN_SIZE 256 /* allows for trailing whitespace */
 
 /*
- * Read the token from stdin ("-"), from a file (tokens contain no slash), or from @word itself.  In
- * that case overwrite @word, since any user can read a command line.  Return: 0; -EINVAL if there
+ * Read the token from stdin ("-"), from a file (tokens contain no slash), or from @arg itself.  In
+ * that case overwrite @arg, since any user can read a command line.  Return: 0; -EINVAL if there
  * is no token; the errno of opening the file.
  */
-int netd_join_read_token(char *word, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e);
+int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e);
 
 /**
  * netd_join_cluster() - make a running netd join, and wait until the node can be used

@@ -35,15 +35,15 @@ static void encode_base32(char *to, const uint8_t *digest, size_t n_chars)
 {
 	static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
 	uint32_t bits = 0;
-	unsigned int have = 0;
+	unsigned int n_bits = 0;
 
 	for (size_t i = 0; i < n_chars; i++) {
-		if (have < 5) {
+		if (n_bits < 5) {
 			bits = bits << 8 | *digest++;
-			have += 8;
+			n_bits += 8;
 		}
-		to[i] = digits[bits >> (have - 5) & 31];
-		have -= 5;
+		to[i] = digits[bits >> (n_bits - 5) & 31];
+		n_bits -= 5;
 	}
 	to[n_chars] = '\0';
 }

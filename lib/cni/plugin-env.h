@@ -40,10 +40,10 @@ struct plugin_env {
 	 * HEDDLE_KEEP_IPV6_OFF: IPv6 in the container, which is disabled.
 	 * HEDDLE_NO_DEFAULT_ROUTE: the container's default routes.
 	 */
-	bool keep_inside, keep_ipv6_off, no_default_route;
+	bool skips_container_side, keep_ipv6_off, no_default_route;
 
 	/* HEDDLE_BARE: ADD sets no addresses or routes on the interface, because dockerd does. */
-	bool bare;
+	bool skips_ip_config;
 
 	/* HEDDLE_PORTS_ONLY: REPAIR of an interface plugin runs only its built-in portmap. */
 	bool ports_only;
@@ -61,10 +61,10 @@ struct plugin_env {
 	bool bridge_checked;
 
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
-	const char *inside_ifname;
+	const char *container_ifname;
 
 	/* HEDDLE_ENGINE_ID: Docker's ID of the container.  CNI_CONTAINERID is the endpoint's. */
-	const char *engine_id;
+	const char *engine_container_id;
 
 	/*
 	 * HEDDLE_PRUNE: the parts for which this config replaces that of the ADD, as words with a space
@@ -72,7 +72,7 @@ struct plugin_env {
 	 * firewall, masquerade, portmap, bandwidth.  "shared-bridge" says that the firewall's settings
 	 * also cover the other networks on the bridge.  Without a word, REPAIR only adds.
 	 */
-	const char *prune;
+	const char *pruned_parts;
 };
 
 /* The parameters with which this process was started. */

@@ -42,7 +42,7 @@ int pod_registry_write(const char *socket, const char *id, const json_t *pod, st
 	if (dir < 0)
 		return dir;
 	r = json_file_save(dir, pod, JSON_COMPACT,
-			   (struct file_new){ .name = id, .temp = temp, .mode = 0600 });
+			   (struct file_new){ .name = id, .temp_name = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "write the file of pod interface %s", id) : 0;
 }

@@ -155,11 +155,11 @@ void cni_result_copy(const struct cni_result *from, struct cni_result *ret)
 	};
 	for (size_t i = 0; i < from->n_ifaces; i++) {
 		const struct cni_iface *old = &from->ifaces[i];
-		int at = cni_result_add_iface(ret, old->name, old->mac, old->sandbox);
+		int index = cni_result_add_iface(ret, old->name, old->mac, old->sandbox);
 
-		ret->ifaces[at].mtu = old->mtu;
-		ret->ifaces[at].socket_path = strdup_nonempty(old->socket_path);
-		ret->ifaces[at].pci_id = strdup_nonempty(old->pci_id);
+		ret->ifaces[index].mtu = old->mtu;
+		ret->ifaces[index].socket_path = strdup_nonempty(old->socket_path);
+		ret->ifaces[index].pci_id = strdup_nonempty(old->pci_id);
 	}
 	for (size_t i = 0; i < from->n_ips; i++)
 		cni_result_add_ip(ret, &from->ips[i]);
@@ -205,7 +205,7 @@ static int result_read_iface(const struct jnode *n, struct cni_result *res, stru
 		{ 0 },
 	};
 	struct iface_text text = { 0 };
-	struct cni_iface *to;
+	struct cni_iface *iface;
 	int r;
 
 	r = jn_read_object_keys(n, keys, &text, e);
@@ -214,10 +214,10 @@ static int result_read_iface(const struct jnode *n, struct cni_result *res, stru
 	if (!text.name || !*text.name)
 		return jn_error(n, e, "an interface must have a name");
 	r = cni_result_add_iface(res, text.name, text.mac, text.sandbox);
-	to = &res->ifaces[r];
-	to->mtu = text.mtu;
-	to->socket_path = strdup_nonempty(text.socket_path);
-	to->pci_id = strdup_nonempty(text.pci_id);
+	iface = &res->ifaces[r];
+	iface->mtu = text.mtu;
+	iface->socket_path = strdup_nonempty(text.socket_path);
+	iface->pci_id = strdup_nonempty(text.pci_id);
 
 	return 0;
 }
@@ -371,27 +371,27 @@ static int parse_legacy_ip_config(const struct jnode *n, const char *key, uint8_
 				  struct cni_result *res, struct err *e)
 {
 	struct cni_ip ip = { .iface = -1 };
-	struct jnode slot, value;
+	struct jnode ip_config, value;
 	int r;
 
-	if (!jn_get(n, key, &slot))
+	if (!jn_get(n, key, &ip_config))
 		return 0;
-	r = jn_object(&slot, e);
+	r = jn_object(&ip_config, e);
 	if (r < 0)
 		return r;
-	if (!jn_get(&slot, "ip", &value))
-		return jn_error(&slot, e, "ip is missing");
+	if (!jn_get(&ip_config, "ip", &value))
+		return jn_error(&ip_config, e, "ip is missing");
 	r = jn_ip_net(&value, &ip.address, e);
 	if (r == 0 && ip.address.addr.family != family)
 		return jn_error(&value, e, "it is not an %s address", ip_family_name(family));
-	if (r == 0 && jn_get(&slot, "gateway", &value))
+	if (r == 0 && jn_get(&ip_config, "gateway", &value))
 		r = jn_ip(&value, &ip.gateway, e);
 	if (r < 0)
 		return r;
 	drop_gateway_of_other_family(&ip.gateway, &ip.address);
 	cni_result_add_ip(res, &ip);
 
-	return parse_result_array(&slot, "routes", result_read_route, res, e);
+	return parse_result_array(&ip_config, "routes", result_read_route, res, e);
 }
 
 int cni_result_from_json(const struct jnode *n, enum cni_version version, struct cni_result *ret,
@@ -481,7 +481,7 @@ static void json_set_nonempty_array(json_t *obj, const char *key, json_t *array)
 static void write_legacy_ip_config(json_t *obj, const struct cni_result *res, uint8_t family)
 {
 	const struct cni_ip *ip = NULL;
-	json_t *slot, *routes;
+	json_t *ip_config, *routes;
 
 	for (size_t i = 0; !ip && i < res->n_ips; i++)
 		if (res->ips[i].address.addr.family == family)
@@ -489,16 +489,16 @@ static void write_legacy_ip_config(json_t *obj, const struct cni_result *res, ui
 	if (!ip)
 		return;
 
-	slot = json_object();
-	ip_net_json_set(slot, "ip", &ip->address);
-	ip_json_set(slot, "gateway", &ip->gateway);
+	ip_config = json_object();
+	ip_net_json_set(ip_config, "ip", &ip->address);
+	ip_json_set(ip_config, "gateway", &ip->gateway);
 	routes = json_array();
 	for (size_t i = 0; i < res->n_routes; i++)
 		if (res->routes[i].dst.addr.family == family)
 			(void)json_array_append_new(routes,
 						    result_write_route(&res->routes[i], CNI_0_2_0));
-	json_set_nonempty_array(slot, "routes", routes);
-	(void)json_object_set_new(obj, family == AF_INET ? "ip4" : "ip6", slot);
+	json_set_nonempty_array(ip_config, "routes", routes);
+	(void)json_object_set_new(obj, family == AF_INET ? "ip4" : "ip6", ip_config);
 }
 
 static void write_ifaces_ips_and_routes(json_t *obj, const struct cni_result *res,

@@ -29,10 +29,10 @@ void dockerd_closep(FILE **f)
 		fclose(*f);
 }
 
-/* Whether @what has no space or control character, which would end the request line early. */
-static bool is_valid_request_path(const char *what)
+/* Whether @url_path has no space or control character, which would end the request line early. */
+static bool is_valid_request_path(const char *url_path)
 {
-	for (const unsigned char *at = (const unsigned char *)what; *at; at++)
+	for (const unsigned char *at = (const unsigned char *)url_path; *at; at++)
 		if (*at <= ' ' || *at == 0x7f)
 			return false;
 
@@ -44,27 +44,27 @@ static int connect_with_timeout(const char *socket_path, int timeout_ms)
 {
 	const struct timeval timeout = { .tv_sec = timeout_ms / 1000,
 					 .tv_usec = timeout_ms % 1000 * 1000 };
-	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	AUTO_FD int pass = -1;
+	AUTO_FD int gate_fd = -1;
 
 	if (fd < 0)
 		return -errno;
 	if (strcmp(socket_path, DOCKERD_SOCKET) == 0) {
-		const int r = dockerd_gate_enter_unless_typed(timeout_ms, &pass);
+		const int r = dockerd_gate_enter_if_unattended(timeout_ms, &gate_fd);
 
 		if (r < 0)
 			return r;
 	}
-	if (strlen(socket_path) >= sizeof(at.sun_path))
+	if (strlen(socket_path) >= sizeof(addr.sun_path))
 		return -ENAMETOOLONG;
-	strcpy(at.sun_path, socket_path);
+	strcpy(addr.sun_path, socket_path);
 	/* The second limits connect(), which waits while the listen queue is full. */
 	if (timeout_ms > 0) {
 		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 		(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 	}
-	if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+	if (connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return errno == EAGAIN ? -ETIMEDOUT : -errno;
 
 	return MOVE_FD(fd);
@@ -80,11 +80,12 @@ static bool has_timed_out(FILE *f)
  * Send a request, and read the response up to its body.  @length: gets its Content-Length, if it has one.
  * Return: as dockerd_request().
  */
-static int open_response(const char *socket_path, const char *method, const char *what,
+static int open_response(const char *socket_path, const char *method, const char *url_path,
 			 const char *body, int timeout_ms, FILE **ret, long *length)
 {
-	AUTO_FD int fd = is_valid_request_path(what) ? connect_with_timeout(socket_path, timeout_ms)
-						     : -EINVAL;
+	AUTO_FD int fd = is_valid_request_path(url_path)
+				 ? connect_with_timeout(socket_path, timeout_ms)
+				 : -EINVAL;
 	AUTO(dockerd_closep) FILE *f = NULL;
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
@@ -93,7 +94,7 @@ static int open_response(const char *socket_path, const char *method, const char
 	if (fd < 0)
 		return fd;
 	f = xcheck_alloc(fdopen(MOVE_FD(fd), "r+"));
-	fprintf(f, "%s %s HTTP/1.0\r\nHost: docker\r\n", method, what);
+	fprintf(f, "%s %s HTTP/1.0\r\nHost: docker\r\n", method, url_path);
 	if (body)
 		fprintf(f, "Content-Type: application/json\r\nContent-Length: %zu\r\n",
 			strlen(body));
@@ -114,11 +115,12 @@ static int open_response(const char *socket_path, const char *method, const char
 	return status;
 }
 
-FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms)
+FILE *dockerd_open(const char *socket_path, const char *url_path, int timeout_ms)
 {
 	AUTO(dockerd_closep) FILE *f = NULL;
 
-	return open_response(socket_path, "GET", what, NULL, timeout_ms, &f, &(long){ 0 }) == 200
+	return open_response(socket_path, "GET", url_path, NULL, timeout_ms, &f, &(long){ 0 }) ==
+			       200
 		       ? MOVE_PTR(f)
 		       : NULL;
 }
@@ -160,13 +162,14 @@ static json_t *read_body(FILE *f, long length)
 	return json_load_lenient(text, fread(text, 1, (size_t)length, f), NULL);
 }
 
-int dockerd_request(const char *socket_path, const char *method, const char *what,
+int dockerd_request(const char *socket_path, const char *method, const char *url_path,
 		    const json_t *body, int timeout_ms, json_t **ret)
 {
 	AUTO_FREE char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
 	AUTO(dockerd_closep) FILE *f = NULL;
 	long length = -1;
-	const int status = open_response(socket_path, method, what, text, timeout_ms, &f, &length);
+	const int status =
+		open_response(socket_path, method, url_path, text, timeout_ms, &f, &length);
 	json_t *response = status > 0 ? read_body(f, length) : NULL;
 
 	if (status < 0)
@@ -188,19 +191,19 @@ char *dockerd_describe_failure(int status, const json_t *response)
 		       : xstrdup(json_string_value(json_object_get(response, "message")) ?: "");
 }
 
-json_t *dockerd_get_json(const char *socket_path, const char *what)
+json_t *dockerd_get_json(const char *socket_path, const char *url_path)
 {
-	AUTO(dockerd_closep) FILE *f = dockerd_open(socket_path, what, default_timeout_ms);
+	AUTO(dockerd_closep) FILE *f = dockerd_open(socket_path, url_path, default_timeout_ms);
 
 	return f ? json_load_lenient_file(f) : NULL;
 }
 
-int dockerd_call(const char *socket_path, const char *method, const char *what, const json_t *body,
-		 char **why)
+int dockerd_call(const char *socket_path, const char *method, const char *url_path,
+		 const json_t *body, char **why)
 {
 	AUTO_JSON json_t *response = NULL;
 	const int status =
-		dockerd_request(socket_path, method, what, body, default_timeout_ms, &response);
+		dockerd_request(socket_path, method, url_path, body, default_timeout_ms, &response);
 
 	*why = dockerd_describe_failure(status, response);
 

@@ -5,7 +5,7 @@
  * It uses HTTP/1.0, so a response is never chunked.  Paths
  * contain others' names and IDs, so one with a space or a control character is never sent.
  *
- * Except in a typed command, each request to DOCKERD_SOCKET passes dockerd-gate.h: it waits for a
+ * Except in an interactive command, each request to DOCKERD_SOCKET passes dockerd-gate.h: it waits for a
  * starting dockerd, and is not sent to one that is stopping or stopped.
  */
 #ifndef DOCKERD_CLIENT_H
@@ -53,17 +53,17 @@
  * Return: the HTTP status; -ETIMEDOUT; -ESHUTDOWN from the gate; -EINVAL for an invalid path; another
  * negative errno.
  */
-int dockerd_request(const char *socket_path, const char *method, const char *what,
+int dockerd_request(const char *socket_path, const char *method, const char *url_path,
 		    const json_t *body, int timeout_ms, json_t **ret);
 
 /* The message for a result of that function, owned by the caller; NULL on success, and without a response. */
 char *dockerd_describe_failure(int status, const json_t *response);
 
 /*
- * GET @what.  Return: a stream of the response body; NULL if there is no response, or its status is
+ * GET @url_path.  Return: a stream of the response body; NULL if there is no response, or its status is
  * not 200.
  */
-FILE *dockerd_open(const char *socket_path, const char *what, int timeout_ms);
+FILE *dockerd_open(const char *socket_path, const char *url_path, int timeout_ms);
 void dockerd_closep(FILE **f);
 
 /*
@@ -78,8 +78,8 @@ int dockerd_open_idle(const char *socket_path);
 /* Set this process's timeout for the two functions below.  0, the default, waits forever. */
 void dockerd_set_timeout(int ms);
 
-/* GET @what as JSON.  Return: owned by the caller; NULL as above, or if the body is not JSON. */
-json_t *dockerd_get_json(const char *socket_path, const char *what);
+/* GET @url_path as JSON.  Return: owned by the caller; NULL as above, or if the body is not JSON. */
+json_t *dockerd_get_json(const char *socket_path, const char *url_path);
 
 /**
  * dockerd_call() - send a request, and return its status
@@ -89,7 +89,7 @@ json_t *dockerd_get_json(const char *socket_path, const char *what);
  *
  * Return: the HTTP status; -EIO if dockerd does not respond; -EINVAL, with @why, for an invalid path.
  */
-int dockerd_call(const char *socket_path, const char *method, const char *what, const json_t *body,
-		 char **why);
+int dockerd_call(const char *socket_path, const char *method, const char *url_path,
+		 const json_t *body, char **why);
 
 #endif

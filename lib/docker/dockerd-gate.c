@@ -32,20 +32,20 @@
 
 /* The bytes of DOCKERD_GATE_FILE. */
 enum gate_lock {
-	LOCK_PASS,
-	LOCK_VOUCHER, /* a POSIX lock, which the watcher's children do not inherit */
-	LOCK_WAITER,  /* of all that wait for a start, only its holder asks systemd */
+	LOCK_CLIENT,
+	LOCK_READY,  /* a POSIX lock, which the watcher's children do not inherit */
+	LOCK_WAITER, /* of all that wait for a start, only its holder asks systemd */
 };
 
 enum dockerd_state { DOCKERD_ACCEPTING, DOCKERD_STARTING, DOCKERD_DOWN };
 
-static bool is_typed;
+static bool is_interactive;
 
 /* Forked children have a copy, which is not theirs. */
 static struct {
-	pid_t pid; /* of the process that vouches; 0: none */
-	int file, idle;
-} voucher;
+	pid_t pid; /* of the process that marks dockerd as ready; 0: none */
+	int lock_fd, idle_conn;
+} readiness;
 
 static pid_t draining_pid;
 
@@ -68,9 +68,9 @@ static bool set_lock(int file, int command, enum gate_lock which, short type)
 	return fcntl(file, command, &lock) == 0;
 }
 
-static bool has_voucher(int file)
+static bool is_marked_ready(int file)
 {
-	struct flock lock = { .l_type = F_WRLCK, .l_start = LOCK_VOUCHER, .l_len = 1 };
+	struct flock lock = { .l_type = F_WRLCK, .l_start = LOCK_READY, .l_len = 1 };
 
 	return fcntl(file, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
@@ -156,10 +156,10 @@ static bool is_running_outside_unit(void)
 	return lstat(DOCKERD_UNIT_LINK, &st) < 0 && dockerd_process_exists();
 }
 
-/* @file: with a pass, or negative.  @is_waiting: the last result was DOCKERD_STARTING */
+/* @file: with the client lock, or negative.  @is_waiting: the last result was DOCKERD_STARTING */
 static enum dockerd_state get_dockerd_state(int file, bool is_waiting)
 {
-	if (has_voucher(file) || is_running_outside_unit())
+	if (is_marked_ready(file) || is_running_outside_unit())
 		return DOCKERD_ACCEPTING;
 	/* At boot, a process waits for each container. */
 	if (is_waiting && file >= 0 && !set_lock(file, F_OFD_SETLK, LOCK_WAITER, F_WRLCK))
@@ -171,69 +171,69 @@ static enum dockerd_state get_dockerd_state(int file, bool is_waiting)
 /* ---- clients ---------------------------------------------------------------- */
 
 /* Return: as dockerd_gate_enter(). */
-static int wait_for_pass(int timeout_ms, int *pass)
+static int wait_for_client_lock(int timeout_ms, int *gate_fd)
 {
 	const int64_t deadline = timeout_ms > 0 ? clock_ms() + timeout_ms : INT64_MAX;
-	/* The watcher needs no pass, and would wait for its own. */
+	/* The watcher needs no client lock, and would wait for its own. */
 	AUTO_FD int file = draining_pid == getpid() ? -1 : open_gate_file();
 
 	for (bool is_waiting = false;; is_waiting = true) {
 		enum dockerd_state state;
 
-		(void)set_lock(file, F_OFD_SETLKW, LOCK_PASS, F_RDLCK);
+		(void)set_lock(file, F_OFD_SETLKW, LOCK_CLIENT, F_RDLCK);
 		state = get_dockerd_state(file, is_waiting);
 		if (state == DOCKERD_DOWN)
 			return -ESHUTDOWN;
 		if (state == DOCKERD_ACCEPTING)
 			break;
-		(void)set_lock(file, F_OFD_SETLK, LOCK_PASS, F_UNLCK);
+		(void)set_lock(file, F_OFD_SETLK, LOCK_CLIENT, F_UNLCK);
 		if (clock_ms() >= deadline)
 			return -ETIMEDOUT;
 		(void)poll(NULL, 0, START_PAUSE_MS);
 	}
-	*pass = MOVE_FD(file);
+	*gate_fd = MOVE_FD(file);
 
 	return 0;
 }
 
-int dockerd_gate_enter(int timeout_ms, int *pass)
+int dockerd_gate_enter(int timeout_ms, int *gate_fd)
 {
 	static int64_t refused_until;
 	int r;
 
-	*pass = -1;
+	*gate_fd = -1;
 	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	/* Closing another descriptor of the file would release the POSIX lock. */
-	if (voucher.pid == getpid()) {
-		struct pollfd idle = { .fd = voucher.idle, .events = POLLIN };
+	if (readiness.pid == getpid()) {
+		struct pollfd idle_conn = { .fd = readiness.idle_conn, .events = POLLIN };
 
-		return poll(&idle, 1, 0) > 0 ? -ESHUTDOWN : 0;
+		return poll(&idle_conn, 1, 0) > 0 ? -ESHUTDOWN : 0;
 	}
 	if (clock_ms() < refused_until)
 		return -ESHUTDOWN;
-	r = wait_for_pass(timeout_ms, pass);
+	r = wait_for_client_lock(timeout_ms, gate_fd);
 	if (r == -ESHUTDOWN)
 		refused_until = clock_ms() + REFUSAL_MS;
 
 	return r;
 }
 
-int dockerd_gate_enter_unless_typed(int timeout_ms, int *pass)
+int dockerd_gate_enter_if_unattended(int timeout_ms, int *gate_fd)
 {
-	*pass = -1;
+	*gate_fd = -1;
 
-	return is_typed ? 0 : dockerd_gate_enter(timeout_ms, pass);
+	return is_interactive ? 0 : dockerd_gate_enter(timeout_ms, gate_fd);
 }
 
-void dockerd_gate_set_typed(void)
+void dockerd_gate_set_interactive(void)
 {
-	is_typed = !getenv(UNATTENDED_ENV);
+	is_interactive = !getenv(UNATTENDED_ENV);
 }
 
 void dockerd_gate_set_unattended(void)
 {
-	is_typed = false;
+	is_interactive = false;
 	(void)setenv(UNATTENDED_ENV, "1", 1);
 }
 
@@ -245,9 +245,9 @@ static void drain_and_terminate(int number)
 				 ? open(DOCKERD_GATE_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC)
 				 : -1;
 
-	(void)set_lock(file, F_SETLK, LOCK_VOUCHER, F_UNLCK);
+	(void)set_lock(file, F_SETLK, LOCK_READY, F_UNLCK);
 	for (int ms = 0; file >= 0 && ms < DRAIN_MS; ms += DRAIN_PAUSE_MS) {
-		if (set_lock(file, F_SETLK, LOCK_PASS, F_WRLCK))
+		if (set_lock(file, F_SETLK, LOCK_CLIENT, F_WRLCK))
 			break;
 		(void)poll(NULL, 0, DRAIN_PAUSE_MS);
 	}
@@ -261,19 +261,19 @@ void dockerd_gate_drain_on_sigterm(void)
 	signal(SIGTERM, drain_and_terminate);
 }
 
-void dockerd_gate_vouch(int idle)
+void dockerd_gate_mark_ready(int idle_conn)
 {
 	if (access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return;
-	voucher.pid = getpid();
-	voucher.idle = idle;
-	voucher.file = open_gate_file();
-	(void)set_lock(voucher.file, F_SETLK, LOCK_VOUCHER, F_RDLCK);
+	readiness.pid = getpid();
+	readiness.idle_conn = idle_conn;
+	readiness.lock_fd = open_gate_file();
+	(void)set_lock(readiness.lock_fd, F_SETLK, LOCK_READY, F_RDLCK);
 }
 
-void dockerd_gate_stop_vouching(void)
+void dockerd_gate_unmark_ready(void)
 {
-	if (voucher.pid == getpid())
-		cleanup_fd(&voucher.file);
-	voucher.pid = 0;
+	if (readiness.pid == getpid())
+		cleanup_fd(&readiness.lock_fd);
+	readiness.pid = 0;
 }

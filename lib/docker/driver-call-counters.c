@@ -29,9 +29,9 @@ void docker_counters_add(const struct docker_counters *more)
 		return;
 	c = read_docker_counters_file(fd);
 	c.calls += more->calls;
-	c.refused += more->refused;
+	c.refused_calls += more->refused_calls;
 	c.pool_requests += more->pool_requests;
-	c.late += more->late;
+	c.late_responses += more->late_responses;
 	(void)file_write(fd, (const char *)&c, sizeof(c));
 }
 

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 struct docker_counters {
-	uint64_t calls, refused, pool_requests;
-	uint64_t late; /* responses sent after dockerd's timeout */
+	uint64_t calls, refused_calls, pool_requests;
+	uint64_t late_responses; /* responses sent after dockerd's timeout */
 };
 
 /* Add @more to the file.  A failure only loses the count. */

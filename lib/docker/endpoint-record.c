@@ -86,7 +86,7 @@ struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
 		.mac = json_text(doc, "mac"),
 		.needs_announcement = get_flag(doc, "announce"),
 		.ifname = json_text(doc, "ifname"),
-		.gateway = parse_gateway(json_object_get(doc, "gateway")),
+		.gateway_state = parse_gateway(json_object_get(doc, "gateway")),
 		.has_dns = get_flag(doc, "names"),
 		.dns_route_len = (int)json_integer_value(json_object_get(doc, "way")),
 		.in_cluster = get_flag(doc, "shared"),
@@ -95,16 +95,16 @@ struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
 		.lists_exposed_ports = get_flag(doc, "lists"),
 		.port_allocator = parse_port_allocator(json_text(doc, "publish")),
 		.port_mappings = json_incref(json_object_get(doc, "ports")),
-		.is_bound = json_object_get(doc, "bound"),
+		.has_host_binding = json_object_get(doc, "bound"),
 		.is_adopted = get_flag(doc, "old"),
 		.adopted = { .container_id = json_text(doc, "container"),
 			     .name = json_text(doc, "name"),
 			     .netns = json_text(doc, "netns") },
-		.source = json_incref((json_t *)(uintptr_t)doc),
+		.source_json = json_incref((json_t *)(uintptr_t)doc),
 	};
 	(void)ip_net_parse(json_text(doc, "ipv4"), &ep->ipv4);
 	(void)ip_net_parse(json_text(doc, "ipv6"), &ep->ipv6);
-	(void)ip_parse(json_text(doc, "bound"), &ep->bound_ip);
+	(void)ip_parse(json_text(doc, "bound"), &ep->host_binding_ip);
 	(void)ip_parse(json_text(doc, "bind"), &ep->default_host_ip);
 	parse_gateway_list(json_object_get(doc, "gateways"), ep);
 	parse_default_ip_ports(json_object_get(doc, "unbound"), ep);
@@ -157,14 +157,14 @@ static void put_ports(json_t *doc, const struct docker_endpoint *ep)
 	if (ep->port_allocator != DOCKER_PORTS_UNKNOWN)
 		put_text(doc, "publish", allocator_names[ep->port_allocator]);
 	put_if(doc, "ports", ep->port_mappings, json_incref(ep->port_mappings));
-	put_if(doc, "bound", ep->is_bound, format_ip(&ep->bound_ip));
+	put_if(doc, "bound", ep->has_host_binding, format_ip(&ep->host_binding_ip));
 	put_if(doc, "bind", has_default_ip, format_ip(&ep->default_host_ip));
 	put_if(doc, "unbound", has_default_ip, ports);
 }
 
 json_t *docker_endpoint_to_json(const struct docker_endpoint *ep)
 {
-	json_t *doc = json_copy(ep->source);
+	json_t *doc = json_copy(ep->source_json);
 	const bool has_joined = *ep->ifname;
 	const bool has_scope = has_joined || ep->is_adopted || json_object_get(doc, "shared");
 
@@ -179,8 +179,8 @@ json_t *docker_endpoint_to_json(const struct docker_endpoint *ep)
 	put_text(doc, "sandbox", ep->sandbox);
 	put_if(doc, "way", has_joined, json_integer(ep->dns_route_len));
 	put_text(doc, "ifname", ep->ifname);
-	put_if(doc, "gateway", ep->gateway != DOCKER_GATEWAY_UNKNOWN,
-	       json_boolean(ep->gateway == DOCKER_GATEWAY_RETURNED));
+	put_if(doc, "gateway", ep->gateway_state != DOCKER_GATEWAY_UNKNOWN,
+	       json_boolean(ep->gateway_state == DOCKER_GATEWAY_RETURNED));
 	put_if(doc, "names", has_joined, json_boolean(ep->has_dns));
 	put_if(doc, "shared", has_scope, json_boolean(ep->in_cluster));
 	put_flag(doc, "routes", ep->sets_default_route);
@@ -209,17 +209,18 @@ void docker_endpoint_freep(struct docker_endpoint **ep)
 	free((*ep)->gateways);
 	free((*ep)->default_ip_ports);
 	json_decref((*ep)->port_mappings);
-	json_decref((*ep)->source);
+	json_decref((*ep)->source_json);
 	free(MOVE_PTR(*ep));
 }
 
 void docker_endpoint_clear_join(struct docker_endpoint *ep)
 {
 	ep->sandbox = "";
-	ep->sets_default_route = ep->lists_exposed_ports = ep->is_bound = ep->is_adopted = false;
+	ep->sets_default_route = ep->lists_exposed_ports = ep->has_host_binding = ep->is_adopted =
+		false;
 	ep->port_allocator = DOCKER_PORTS_NONE;
 	json_decref(MOVE_PTR(ep->port_mappings));
-	ep->bound_ip = ep->default_host_ip = (struct ip_addr){ 0 };
+	ep->host_binding_ip = ep->default_host_ip = (struct ip_addr){ 0 };
 	ep->n_default_ip_ports = 0;
 }
 
@@ -239,20 +240,22 @@ struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, ui
 
 bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal)
 {
-	return !is_internal && ep->gateway == DOCKER_GATEWAY_WITHHELD && !ep->sets_default_route;
+	return !is_internal && ep->gateway_state == DOCKER_GATEWAY_WITHHELD &&
+	       !ep->sets_default_route;
 }
 
 void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep)
 {
-	list->v = array_grow(list->v, list->n, &list->capacity, sizeof(struct docker_endpoint *));
-	list->v[list->n++] = ep;
+	list->items = array_grow(list->items, list->count, &list->capacity,
+				 sizeof(struct docker_endpoint *));
+	list->items[list->count++] = ep;
 }
 
 void docker_endpoint_list_clear(struct docker_endpoint_list *list)
 {
-	for (size_t i = 0; i < list->n; i++)
-		docker_endpoint_freep(&list->v[i]);
-	free(list->v);
+	for (size_t i = 0; i < list->count; i++)
+		docker_endpoint_freep(&list->items[i]);
+	free(list->items);
 	*list = (struct docker_endpoint_list){ 0 };
 }
 
@@ -284,7 +287,8 @@ int docker_endpoint_save(const struct docker_endpoint *ep, struct err *e)
 
 	if (r == 0)
 		r = json_file_save(AT_FDCWD, doc, 0,
-				   (struct file_new){ .name = path, .temp = next, .mode = 0644 });
+				   (struct file_new){
+					   .name = path, .temp_name = next, .mode = 0644 });
 
 	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
 }

@@ -61,7 +61,7 @@ struct docker_endpoint {
 	struct ip_addr *gateways; /* of its default routes; at most one per family */
 	size_t n_gateways;
 	bool has_gateway_list; /* false, unlike an empty list: an earlier release attached it */
-	enum docker_gateway gateway;
+	enum docker_gateway gateway_state;
 	bool has_dns;	   /* the network has DNS names */
 	int dns_route_len; /* IPv4 prefix length of its route to heddle-names; 0: no route */
 	bool in_cluster;   /* the network spans hosts */
@@ -73,9 +73,9 @@ struct docker_endpoint {
 	enum docker_port_allocator port_allocator;
 
 	/* With DOCKER_PORTS_BY_HEDDLE: */
-	json_t *port_mappings;	 /* the container's, as CNI's "portMappings"; NULL: none yet */
-	bool is_bound;		 /* heddle allocates them because of a default host address */
-	struct ip_addr bound_ip; /* then this network's default host address; unset: all */
+	json_t *port_mappings; /* the container's, as CNI's "portMappings"; NULL: none yet */
+	bool has_host_binding; /* heddle allocates them because of a default host address */
+	struct ip_addr host_binding_ip; /* then this network's default host address; unset: all */
 
 	/* With DOCKER_PORTS_BY_DOCKERD: */
 	struct ip_addr default_host_ip; /* the network's; unset: none */
@@ -88,12 +88,12 @@ struct docker_endpoint {
 		const char *container_id, *name, *netns; /* "" until dockerd has listed them */
 	} adopted;
 
-	json_t *source; /* private: what was parsed */
+	json_t *source_json; /* private: what was parsed */
 };
 
 struct docker_endpoint_list {
-	struct docker_endpoint **v;
-	size_t n, capacity;
+	struct docker_endpoint **items;
+	size_t count, capacity;
 };
 
 /* Return: a record with nothing set.  Free it, like all below, with docker_endpoint_freep(). */

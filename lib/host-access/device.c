@@ -36,13 +36,13 @@
 #define LOCK_MS		60000
 #define CONFLICT_PROBES 3 /* in a row: a proxy that answers late once looks like a holder */
 
-int host_access_parse_key(const struct jnode *n, void *access, struct err *e)
+int host_access_parse_key(const struct jnode *node, void *access, struct err *e)
 {
 	struct host_access *a = access;
-	int r = jn_array(n, e);
+	int r = jn_array(node, e);
 
-	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
-		const struct jnode item = jn_item(n, i);
+	for (size_t i = 0; r == 0 && i < jn_count(node); i++) {
+		const struct jnode item = jn_item(node, i);
 		struct ip_addr ip;
 
 		r = jn_ip(&item, &ip, e);
@@ -103,7 +103,7 @@ static int apply_settings(const struct host_access *a, const struct link *dev, s
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && (s = get_setting(a, i)).name; i++)
-		if (dev->ipv6 || strcmp(s.family, "ipv4") == 0)
+		if (dev->has_ipv6 || strcmp(s.family, "ipv4") == 0)
 			r = sysctl_set_required(s.value, e, "net/%s/conf/%s/%s", s.family,
 						dev->name, s.name);
 	/* With 0 it stands in for the filter after a ruleset flush.  IPv6 has only the global setting. */
@@ -121,7 +121,7 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 	int r = 0;
 
 	for (size_t i = 0; (s = get_setting(a, i)).name; i++)
-		if ((dev->ipv6 || strcmp(s.family, "ipv4") == 0) &&
+		if ((dev->has_ipv6 || strcmp(s.family, "ipv4") == 0) &&
 		    !sysctl_equals(s.value, "net/%s/conf/%s/%s", s.family, dev->name, s.name))
 			r = cni_check_report_mismatch(e, "%s" PHRASE_OF_HOST_ACCESS "%s is not %s",
 						      s.name, dev->name, s.value);
@@ -304,9 +304,9 @@ static int list_own_links(struct nl *nl, struct link_list *ret, struct err *e)
 {
 	const int r = link_list_all(nl, ret, e);
 
-	for (size_t i = ret->n; i-- > 0;)
+	for (size_t i = ret->count; i-- > 0;)
 		if (is_heddle_ifname(ret->list[i].name))
-			ret->list[i] = ret->list[--ret->n];
+			ret->list[i] = ret->list[--ret->count];
 
 	return r;
 }
@@ -315,10 +315,10 @@ static int list_own_links(struct nl *nl, struct link_list *ret, struct err *e)
 static int probe_addresses(struct nl *nl, const struct link *dev, const struct link *parent,
 			   const struct ip_addr addrs[2], struct err *e)
 {
-	AUTO(link_list_clear) struct link_list own = { 0 };
+	AUTO(link_list_clear) struct link_list own_links = { 0 };
 	struct ip_net nets[2];
 	struct addr_conflict_search s = {
-		.index = dev->index, .mac = dev->mac, .nets = nets, .own = &own
+		.ifindex = dev->index, .mac = dev->mac, .nets = nets, .own_links = &own_links
 	};
 	char text[IP_STRLEN], holder[MAC_STRLEN];
 	int r;
@@ -328,7 +328,8 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 			nets[s.n_nets++] = ip_host_net(&addrs[f]);
 	if (!(parent->flags & IFF_RUNNING))
 		return 0;
-	if ((r = link_wait_up(nl, dev->index, e)) < 0 || (r = list_own_links(nl, &own, e)) < 0)
+	if ((r = link_wait_up(nl, dev->index, e)) < 0 ||
+	    (r = list_own_links(nl, &own_links, e)) < 0)
 		return r;
 	for (int i = 0; i < CONFLICT_PROBES; i++)
 		if ((r = addr_conflict_probe(&s, e)) <= 0)
@@ -336,7 +337,8 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 
 	return err_msg(e, EADDRINUSE,
 		       "%s is in use by %s on the LAN of %s: choose an unused address",
-		       ip_str(&s.found->addr, text), mac_str(s.holder, holder), parent->name);
+		       ip_str(&s.conflict->addr, text), mac_str(s.holder_mac, holder),
+		       parent->name);
 }
 
 /* The addresses are never selected as a source, except by the routes to the containers. */
@@ -614,7 +616,7 @@ int host_access_remove_all(struct err *e)
 
 	if (r == 0)
 		r = link_list_all(nl, &all, e);
-	for (const struct link *link = all.list; r == 0 && link < all.list + all.n; link++)
+	for (const struct link *link = all.list; r == 0 && link < all.list + all.count; link++)
 		if (is_host_access_device(link))
 			r = remove_device_and_filter(nl, link->name, e);
 

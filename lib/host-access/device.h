@@ -45,7 +45,7 @@ static inline bool host_access_is_enabled(const struct host_access *a)
 }
 
 /* JN_CALL parser for HOST_ACCESS_KEY, into a struct host_access. */
-int host_access_parse_key(const struct jnode *n, void *access, struct err *e);
+int host_access_parse_key(const struct jnode *node, void *access, struct err *e);
 
 void host_access_format_ifname(const char *network, char ret[IFNAMSIZ]);
 

@@ -30,7 +30,7 @@ enum { CHAIN_IN, CHAIN_FORWARD, CHAIN_NAT, N_CHAINS };
 struct filter {
 	struct nl *nft;
 	const char *ifname;
-	const struct host_access *a;
+	const struct host_access *access;
 	uint32_t mark;
 	struct link_list links; /* the host's, if Docker's bridges count */
 	char names[N_CHAINS][32], comment[NFT_COMMENT_SIZE];
@@ -60,7 +60,7 @@ static int read_forwarded_sources(struct filter *f, bool with_bridges, struct er
 
 	if (r == 0 && with_bridges && (r = nl_open(NETLINK_ROUTE, &route, e)) == 0)
 		r = link_list_all(route, &f->links, e);
-	for (const struct link *link = f->links.list; link < f->links.list + f->links.n; link++)
+	for (const struct link *link = f->links.list; link < f->links.list + f->links.count; link++)
 		if (is_docker_bridge(link))
 			hash ^= hash_table_fnv1a(link->name, strlen(link->name));
 	snprintf(f->comment + len, sizeof(f->comment) - len,
@@ -79,16 +79,16 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 	int r = nl_open(NETLINK_NETFILTER, &f->nft, e);
 
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->a->addrs[i]))
+		if (ip_is_set(&f->access->addrs[i]))
 			len += (size_t)snprintf(f->comment + len, sizeof(f->comment) - len, " %s",
-						ip_str(&f->a->addrs[i], text));
-	if (r == 0 && f->a->forwards)
+						ip_str(&f->access->addrs[i], text));
+	if (r == 0 && f->access->forwards)
 		r = read_forwarded_sources(f, with_bridges, e);
 	f->chains[CHAIN_IN] = (struct nft_chain){ table, f->names[CHAIN_IN], "filter",
 						  NF_INET_PRE_ROUTING, PRIORITY_RAW };
 	f->chains[CHAIN_FORWARD] =
 		(struct nft_chain){ table, f->names[CHAIN_FORWARD], "filter", NF_INET_FORWARD,
-				    f->a->forwards ? PRIORITY_MARKED : PRIORITY_RAW };
+				    f->access->forwards ? PRIORITY_MARKED : PRIORITY_RAW };
 	f->chains[CHAIN_NAT] = (struct nft_chain){ table, f->names[CHAIN_NAT], "nat",
 						   NF_INET_POST_ROUTING, PRIORITY_SNAT };
 	for (size_t i = 0; i < N_CHAINS; i++) {
@@ -101,7 +101,7 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 
 static size_t count_wanted_chains(const struct filter *f)
 {
-	return f->a->forwards ? N_CHAINS : CHAIN_NAT;
+	return f->access->forwards ? N_CHAINS : CHAIN_NAT;
 }
 
 static const char *const families[] = { "ip", "ip6" };
@@ -125,17 +125,17 @@ static void add_forwarding_rules(struct nft_batch *b, const struct filter *f)
 	for (size_t i = 0; i < ARRAY_SIZE(bridges); i++)
 		nft_add_rule(b, forward, "from an engine's own bridge",
 			     "oifname %s iifname %s accept", f->ifname, bridges[i]);
-	for (const struct link *link = f->links.list; link < f->links.list + f->links.n; link++)
+	for (const struct link *link = f->links.list; link < f->links.list + f->links.count; link++)
 		if (is_docker_bridge(link))
 			nft_add_rule(b, forward, "from an engine's own bridge",
 				     "oifname %s iifname %s accept", f->ifname, link->name);
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->a->addrs[i]))
+		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, &f->chains[CHAIN_NAT],
 				     "replies can reach only this address",
 				     "oifname %s iif != 0 meta nfproto ipv%c snat %s to %s",
 				     f->ifname, "46"[i], families[i],
-				     ip_str(&f->a->addrs[i], text));
+				     ip_str(&f->access->addrs[i], text));
 }
 
 /* Linux accepts a local address on any interface, and the parent answers ARP for it. */
@@ -152,18 +152,18 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
 	char text[IP_STRLEN];
 
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->a->addrs[i]))
+		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, in, "host access is only for the network's containers",
 				     "%s daddr %s iifname != %s iifname != lo drop", families[i],
-				     ip_str(&f->a->addrs[i], text), f->ifname);
+				     ip_str(&f->access->addrs[i], text), f->ifname);
 	nft_add_rule(b, in, "another interface", "iifname != %s accept", f->ifname);
 	nft_add_rules(b, in, sources, 0);
 	for (size_t i = 0; i < 2; i++)
-		if (ip_is_set(&f->a->addrs[i]))
+		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, in, "from a container", "%s daddr %s accept", families[i],
-				     ip_str(&f->a->addrs[i], text));
+				     ip_str(&f->access->addrs[i], text));
 	nft_add_rule(b, in, "not for the host access address", "drop");
-	if (f->a->forwards)
+	if (f->access->forwards)
 		add_forwarding_rules(b, f);
 	nft_add_rule(b, forward, "not forwarded by host access", "iifname %s drop", f->ifname);
 	nft_add_rule(b, forward, "not forwarded by host access", "oifname %s drop", f->ifname);
@@ -183,7 +183,7 @@ static const char *find_outdated_chain(const struct filter *f)
 	add_rules(&count, f);
 	/* Unless the wanted comment names the bridges, a live one may go on with them. */
 	for (size_t i = 0; i < count_wanted_chains(f); i++)
-		if (!f->live[i].found || f->live[i].state.n_rules < uses[i].n ||
+		if (!f->live[i].found || f->live[i].state.n_rules < uses[i].count ||
 		    strncmp(f->live[i].state.comment, f->comment, len) != 0 ||
 		    !strchr(",", f->live[i].state.comment[len]))
 			return f->names[i];
@@ -200,7 +200,7 @@ static void delete_chains(struct nft_batch *b, const struct filter *f)
 
 int host_access_filter_ensure(const char *ifname, const struct host_access *a, struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = a };
+	AUTO(close_filter) struct filter f = { .ifname = ifname, .access = a };
 	struct nft_batch b;
 	int r = open_filter(&f, true, e);
 
@@ -220,7 +220,7 @@ int host_access_filter_ensure(const char *ifname, const struct host_access *a, s
 int host_access_filter_check(const char *ifname, const struct host_access *a, bool with_bridges,
 			     struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = a };
+	AUTO(close_filter) struct filter f = { .ifname = ifname, .access = a };
 	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
 
@@ -233,7 +233,8 @@ int host_access_filter_check(const char *ifname, const struct host_access *a, bo
 
 int host_access_filter_remove(const char *ifname, struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .a = &(struct host_access){ 0 } };
+	AUTO(close_filter)
+	struct filter f = { .ifname = ifname, .access = &(struct host_access){ 0 } };
 	struct nft_batch b;
 	int r;
 

@@ -30,18 +30,18 @@ static int append_own_route(const struct route *route, void *data)
 
 	if (route->protocol != RULE_PROTOCOL || route->table != RT_TABLE_MAIN)
 		return 0;
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = *route;
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(*l->list));
+	l->list[l->count++] = *route;
 
 	return 0;
 }
 
 /* The source is unset if the device has no address of that family. */
 static struct route build_route(const struct host_access *a, const struct link *dev,
-				const struct cni_request *rq, const struct ip_addr *to)
+				const struct cni_request *rq, const struct ip_addr *dst)
 {
-	return (struct route){ .dst = ip_host_net(to),
-			       .src = a->addrs[to->family == AF_INET6],
+	return (struct route){ .dst = ip_host_net(dst),
+			       .src = a->addrs[dst->family == AF_INET6],
 			       .index = dev->index,
 			       .priority = get_metric(&rq->owner),
 			       .scope = -1,
@@ -67,14 +67,14 @@ static int delete_route(struct nl *nl, const struct route *route, struct err *e)
 static int check_reachable(const struct ip_net *container, const struct ip_addr *host,
 			   struct err *e)
 {
-	char own[IP_NET_STRLEN], text[IP_STRLEN];
+	char container_text[IP_NET_STRLEN], text[IP_STRLEN];
 
 	if (ip_net_contains(container, host) && !ip_equal(&container->addr, host))
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG,
 		       "the container has %s, and %s is not another address of that subnet",
-		       ip_net_str(container, own), ip_str(host, text));
+		       ip_net_str(container, container_text), ip_str(host, text));
 }
 
 int host_access_routes_ensure(struct nl *nl, const struct host_access *a, const struct link *dev,
@@ -84,16 +84,17 @@ int host_access_routes_ensure(struct nl *nl, const struct host_access *a, const 
 	AUTO(route_list_clear) struct route_list live = { 0 };
 	int r = route_each_on_link(nl, dev->index, append_own_route, &live, e);
 
-	for (const struct route *has = live.list; r == 0 && has < live.list + live.n; has++) {
-		bool keep = has->priority != get_metric(&rq->owner);
+	for (const struct route *existing = live.list; r == 0 && existing < live.list + live.count;
+	     existing++) {
+		bool keep = existing->priority != get_metric(&rq->owner);
 
 		for (size_t i = 0; !keep && i < res->n_ips; i++) {
 			const struct route want =
 				build_route(a, dev, rq, &res->ips[i].address.addr);
 
-			keep = is_same_route(has, &want);
+			keep = is_same_route(existing, &want);
 		}
-		r = keep ? 0 : delete_route(nl, has, e);
+		r = keep ? 0 : delete_route(nl, existing, e);
 	}
 	for (size_t i = 0; r == 0 && i < res->n_ips; i++) {
 		const struct route want = build_route(a, dev, rq, &res->ips[i].address.addr);
@@ -120,9 +121,9 @@ int host_access_routes_check(struct nl *nl, const struct host_access *a, const s
 		const struct route want = build_route(a, dev, rq, &res->ips[i].address.addr);
 		size_t k = 0;
 
-		while (k < live.n && !is_same_route(&live.list[k], &want))
+		while (k < live.count && !is_same_route(&live.list[k], &want))
 			k++;
-		if (ip_is_set(&want.src) && k == live.n)
+		if (ip_is_set(&want.src) && k == live.count)
 			r = cni_check_report_mismatch(e, PHRASE_NO_HOST_ROUTE " to %s via %s",
 						      ip_str(&want.dst.addr, text), dev->name);
 	}
@@ -135,7 +136,7 @@ int host_access_has_routes(struct nl *nl, const struct link *dev, struct err *e)
 	AUTO(route_list_clear) struct route_list live = { 0 };
 	const int r = route_each_on_link(nl, dev->index, append_own_route, &live, e);
 
-	return r < 0 ? r : live.n > 0;
+	return r < 0 ? r : live.count > 0;
 }
 
 static bool is_garbage(const struct cni_request *rq, const struct route *route)
@@ -144,9 +145,9 @@ static bool is_garbage(const struct cni_request *rq, const struct route *route)
 
 	if (rq->command != CNI_GC)
 		return route->priority == get_metric(&rq->owner);
-	for (size_t i = 0; i < rq->n_valid; i++) {
-		owner_init_attachment_tags(&owner, rq->network, rq->valid[i].container_id,
-					   rq->valid[i].ifname);
+	for (size_t i = 0; i < rq->n_gc_valid; i++) {
+		owner_init_attachment_tags(&owner, rq->network, rq->gc_valid[i].container_id,
+					   rq->gc_valid[i].ifname);
 		if (route->priority == get_metric(&owner))
 			return false;
 	}
@@ -164,7 +165,7 @@ int host_access_routes_delete(const struct cni_request *rq, struct err *e)
 	if (r < 0 || (r = host_access_find_device(nl, rq->network, &dev, e)) <= 0)
 		return r;
 	r = route_each_on_link(nl, dev.index, append_own_route, &live, e);
-	for (size_t i = 0; r == 0 && i < live.n; i++)
+	for (size_t i = 0; r == 0 && i < live.count; i++)
 		if (is_garbage(rq, &live.list[i]))
 			r = delete_route(nl, &live.list[i], e);
 

@@ -35,7 +35,7 @@ void withdrawal_set(const char *ifname, const char *reason)
 
 time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASON_SIZE])
 {
-	AUTO_FREE char *path = NULL, *word = NULL;
+	AUTO_FREE char *path = NULL, *address = NULL;
 	AUTO_FD int fd = -1;
 	char name[IFNAMSIZ];
 	struct ip_addr ip;
@@ -49,9 +49,9 @@ time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASO
 	    (len = read(fd, reason, WITHDRAWAL_REASON_SIZE - 1)) < 0)
 		return 0;
 	reason[len] = '\0';
-	word = xstrndup(reason, strcspn(reason, " "));
+	address = xstrndup(reason, strcspn(reason, " "));
 
-	return ip_parse(word, &ip) == 0 && ip_equal(&ip, &a->addrs[ip.family == AF_INET6])
+	return ip_parse(address, &ip) == 0 && ip_equal(&ip, &a->addrs[ip.family == AF_INET6])
 		       ? st.st_mtime
 		       : 0;
 }

@@ -57,7 +57,7 @@ static struct ip_addr random_subnet_address(const struct ip_net *net)
 	while (ip_equal(&ret, &first) || ip_equal(&ret, &last) || ip_equal(&ret, &net->addr)) {
 		(void)!getrandom(sample, sizeof(sample), 0);
 		for (int i = len; i < bits; i++)
-			ret.b[i / 8] ^= sample[i / 8] & (0x80 >> i % 8);
+			ret.bytes[i / 8] ^= sample[i / 8] & (0x80 >> i % 8);
 	}
 
 	return ret;
@@ -71,9 +71,9 @@ static int detect_proxy_arp(const struct dad_probe *found, const struct ip_net *
 	for (int i = 0; r > 0 && i < PROXY_PROBES; i++) {
 		struct ip_addr sample = random_subnet_address(net);
 		/* A host that has the sample may answer before the proxy. */
-		struct dad_probe p = { .index = found->index,
+		struct dad_probe p = { .ifindex = found->ifindex,
 				       .mac = found->mac,
-				       .only = found->taken_mac,
+				       .only_from_mac = found->conflict_mac,
 				       .addrs = &sample,
 				       .n_addrs = 1 };
 
@@ -86,21 +86,23 @@ static int detect_proxy_arp(const struct dad_probe *found, const struct ip_net *
 int addr_conflict_probe(struct addr_conflict_search *s, struct err *e)
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(s->n_nets + 1, sizeof(*addrs));
-	struct dad_probe p = { .index = s->index, .mac = s->mac, .addrs = addrs, .own = s->own };
+	struct dad_probe p = {
+		.ifindex = s->ifindex, .mac = s->mac, .addrs = addrs, .own_links = s->own_links
+	};
 	uint8_t proxy[MAC_LEN];
 	int r;
 
 	for (size_t i = 0; i < s->n_nets; i++)
 		addrs[p.n_addrs++] = s->nets[i].addr;
 	r = dad_probe_run(&p, e);
-	if (r > 0 && (r = detect_proxy_arp(&p, &s->nets[p.taken], e)) >= 0) {
-		memcpy(proxy, p.taken_mac, MAC_LEN);
-		p.proxy = proxy;
+	if (r > 0 && (r = detect_proxy_arp(&p, &s->nets[p.conflict_index], e)) >= 0) {
+		memcpy(proxy, p.conflict_mac, MAC_LEN);
+		p.proxy_mac = proxy;
 		r = r ? dad_probe_run(&p, e) : 1;
 	}
 	if (r > 0) {
-		s->found = &s->nets[p.taken];
-		memcpy(s->holder, p.taken_mac, MAC_LEN);
+		s->conflict = &s->nets[p.conflict_index];
+		memcpy(s->holder_mac, p.conflict_mac, MAC_LEN);
 	}
 
 	return r;
@@ -111,37 +113,39 @@ static int probe_address_conflicts_cb(void *data, struct err *e)
 	return addr_conflict_probe(data, e);
 }
 
-int addr_conflict_check(const struct addr_conflict_link *on, const struct cni_result *res,
+int addr_conflict_check(const struct addr_conflict_link *link, const struct cni_result *res,
 			struct err *e)
 {
 	AUTO_FREE struct ip_net *nets = xcalloc(res->n_ips + 1, sizeof(*nets));
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	struct addr_conflict_search s = { .index = on->index, .mac = on->mac, .nets = nets };
+	struct addr_conflict_search s = { .ifindex = link->ifindex,
+					  .mac = link->mac,
+					  .nets = nets };
 	char holder[64] = "the station ";
 	int r;
 
-	if ((r = addr_list_all(on->host, 0, &addrs, e)) < 0 ||
-	    (r = route_list_all(on->host, 0, &routes, e)) < 0)
+	if ((r = addr_list_all(link->host_nl, 0, &addrs, e)) < 0 ||
+	    (r = route_list_all(link->host_nl, 0, &routes, e)) < 0)
 		return r;
-	for (size_t i = 0; i < addrs.n; i++)
+	for (size_t i = 0; i < addrs.count; i++)
 		if (result_has_address(res, &addrs.list[i].net.addr))
 			return report_address_conflict(&addrs.list[i].net.addr, e, "this host");
-	for (size_t i = 0; i < routes.n; i++)
-		if (routes.list[i].index == on->master->index &&
+	for (size_t i = 0; i < routes.count; i++)
+		if (routes.list[i].index == link->master->index &&
 		    result_has_address(res, &routes.list[i].gw))
 			return report_address_conflict(&routes.list[i].gw, e, "this host's router");
-	if (res->n_ips == 0 || !(on->master->flags & IFF_RUNNING))
+	if (res->n_ips == 0 || !(link->master->flags & IFF_RUNNING))
 		return 0;
 
 	for (size_t i = 0; i < res->n_ips; i++)
 		nets[s.n_nets++] = res->ips[i].address;
-	r = link_wait_up(on->inside, on->index, e);
+	r = link_wait_up(link->container_nl, link->ifindex, e);
 	if (r == 0)
-		r = netns_run_inside(on->netns_fd, probe_address_conflicts_cb, &s, e);
+		r = netns_run_inside(link->netns_fd, probe_address_conflicts_cb, &s, e);
 	if (r <= 0)
 		return r;
-	mac_str(s.holder, holder + sizeof("the station ") - 1);
+	mac_str(s.holder_mac, holder + sizeof("the station ") - 1);
 
-	return report_address_conflict(&s.found->addr, e, holder);
+	return report_address_conflict(&s.conflict->addr, e, holder);
 }

@@ -22,13 +22,13 @@ struct link_list;
 struct nl;
 
 struct addr_conflict_search {
-	int index;		   /* interface, up and operational, without these addresses */
+	int ifindex;		   /* interface, up and operational, without these addresses */
 	const uint8_t *mac;	   /* its MAC address */
 	const struct ip_net *nets; /* the addresses, each with its subnet's length */
 	size_t n_nets;
-	const struct link_list *own; /* as in struct dad_probe */
-	const struct ip_net *found;  /* out: the conflicting entry of @nets */
-	uint8_t holder[6];	     /* out: MAC of the host that uses it */
+	const struct link_list *own_links; /* as in struct dad_probe */
+	const struct ip_net *conflict;	   /* out: the conflicting entry of @nets */
+	uint8_t holder_mac[6];		   /* out: MAC of the host that uses it */
 };
 
 /**
@@ -39,11 +39,11 @@ struct addr_conflict_search {
 int addr_conflict_probe(struct addr_conflict_search *s, struct err *e);
 
 struct addr_conflict_link {
-	struct nl *host;	   /* socket in @master's namespace */
+	struct nl *host_nl;	   /* socket in @master's namespace */
 	const struct link *master; /* the parent interface on the LAN */
-	struct nl *inside;	   /* socket in the container's namespace */
+	struct nl *container_nl;   /* socket in the container's namespace */
 	int netns_fd;
-	int index; /* the container's interface, up and without addresses */
+	int ifindex; /* the container's interface, up and without addresses */
 	const uint8_t *mac;
 };
 
@@ -54,7 +54,7 @@ struct addr_conflict_link {
  *
  * Return: 0; -EADDRINUSE naming address and holder; or another errno.
  */
-int addr_conflict_check(const struct addr_conflict_link *on, const struct cni_result *res,
+int addr_conflict_check(const struct addr_conflict_link *link, const struct cni_result *res,
 			struct err *e);
 
 #endif

@@ -33,7 +33,7 @@ struct nd_frame {
 union probe_frame {
 	struct arp_frame arp;
 	struct nd_frame nd;
-	uint8_t b[2048];
+	uint8_t bytes[2048];
 };
 
 /* ---- sending probes -------------------------------------------------------- */
@@ -50,7 +50,7 @@ static size_t build_arp_probe(union probe_frame *f, const uint8_t *mac, const st
 	arp->arp_pln = 4;
 	arp->arp_op = htons(ARPOP_REQUEST);
 	memcpy(arp->arp_sha, mac, ETH_ALEN);
-	memcpy(arp->arp_tpa, addr->b, 4);
+	memcpy(arp->arp_tpa, addr->bytes, 4);
 
 	return sizeof(f->arp);
 }
@@ -63,7 +63,7 @@ static size_t build_dad_solicitation(union probe_frame *f, const struct ip_addr 
 	uint8_t *to = nd->ip6.ip6_dst.s6_addr;
 
 	memcpy(to, group, sizeof(group));
-	memcpy(to + 13, addr->b + 13, 3);
+	memcpy(to + 13, addr->bytes + 13, 3);
 	memset(nd->ether.ether_dhost, 0x33, 2);
 	memcpy(nd->ether.ether_dhost + 2, to + 12, 4);
 	nd->ether.ether_type = htons(ETHERTYPE_IPV6);
@@ -72,7 +72,7 @@ static size_t build_dad_solicitation(union probe_frame *f, const struct ip_addr 
 	nd->ip6.ip6_nxt = IPPROTO_ICMPV6;
 	nd->ip6.ip6_hlim = 255;
 	nd->nd.nd_ns_type = ND_NEIGHBOR_SOLICIT;
-	memcpy(&nd->nd.nd_ns_target, addr->b, 16);
+	memcpy(&nd->nd.nd_ns_target, addr->bytes, 16);
 	/* The checksum covers the pseudo-header and the message: RFC 8200, section 8.1. */
 	nd->nd.nd_ns_cksum = ip_checksum(&nd->ip6.ip6_src,
 					 2 * sizeof(struct in6_addr) + sizeof(nd->nd),
@@ -99,13 +99,13 @@ static int send_dad_probes(int fd, const struct dad_probe *p, struct err *e)
 
 /* ---- receiving replies ----------------------------------------------------- */
 
-static bool frame_claims_address(const union probe_frame *f, size_t len, const uint8_t *own,
+static bool frame_claims_address(const union probe_frame *f, size_t len, const uint8_t *own_mac,
 				 const struct ip_addr *addr)
 {
 	static const uint8_t none[16], option[2] = { ND_OPT_TARGET_LINKADDR, 1 };
 	const uint16_t type = ntohs(f->arp.ether.ether_type);
 	const struct ether_arp *arp = &f->arp.arp;
-	const uint8_t *at = f->b + sizeof(f->nd);
+	const uint8_t *options = f->bytes + sizeof(f->nd);
 	bool is_probe;
 
 	if (addr->family == AF_INET) {
@@ -113,12 +113,12 @@ static bool frame_claims_address(const union probe_frame *f, size_t len, const u
 			return false;
 		is_probe = arp->arp_op == htons(ARPOP_REQUEST) &&
 			   memcmp(arp->arp_spa, none, 4) == 0;
-		return memcmp(arp->arp_sha, own, ETH_ALEN) != 0 &&
-		       memcmp(is_probe ? arp->arp_tpa : arp->arp_spa, addr->b, 4) == 0;
+		return memcmp(arp->arp_sha, own_mac, ETH_ALEN) != 0 &&
+		       memcmp(is_probe ? arp->arp_tpa : arp->arp_spa, addr->bytes, 4) == 0;
 	}
 
 	if (type != ETHERTYPE_IPV6 || len < sizeof(f->nd) || f->nd.ip6.ip6_nxt != IPPROTO_ICMPV6 ||
-	    memcmp(&f->nd.nd.nd_ns_target, addr->b, 16) != 0)
+	    memcmp(&f->nd.nd.nd_ns_target, addr->bytes, 16) != 0)
 		return false;
 	if (f->nd.nd.nd_ns_type == ND_NEIGHBOR_SOLICIT)
 		return memcmp(&f->nd.ip6.ip6_src, none, sizeof(none)) == 0;
@@ -126,33 +126,33 @@ static bool frame_claims_address(const union probe_frame *f, size_t len, const u
 	/* Ignore an advertisement whose target link-layer address option holds our own MAC. */
 	return f->nd.nd.nd_ns_type == ND_NEIGHBOR_ADVERT &&
 	       (len < sizeof(f->nd) + sizeof(option) + ETH_ALEN ||
-		memcmp(at, option, sizeof(option)) != 0 ||
-		memcmp(at + sizeof(option), own, ETH_ALEN) != 0);
+		memcmp(options, option, sizeof(option)) != 0 ||
+		memcmp(options + sizeof(option), own_mac, ETH_ALEN) != 0);
 }
 
-static bool is_ignored_sender(const struct dad_probe *p, const uint8_t *from)
+static bool is_ignored_sender(const struct dad_probe *p, const uint8_t *sender_mac)
 {
-	if (p->only)
-		return memcmp(from, p->only, ETH_ALEN) != 0;
-	for (size_t i = 0; p->own && i < p->own->n; i++)
-		if (memcmp(from, p->own->list[i].mac, ETH_ALEN) == 0)
+	if (p->only_from_mac)
+		return memcmp(sender_mac, p->only_from_mac, ETH_ALEN) != 0;
+	for (size_t i = 0; p->own_links && i < p->own_links->count; i++)
+		if (memcmp(sender_mac, p->own_links->list[i].mac, ETH_ALEN) == 0)
 			return true;
 
-	return memcmp(from, p->mac, ETH_ALEN) == 0 ||
-	       (p->proxy && memcmp(from, p->proxy, ETH_ALEN) == 0);
+	return memcmp(sender_mac, p->mac, ETH_ALEN) == 0 ||
+	       (p->proxy_mac && memcmp(sender_mac, p->proxy_mac, ETH_ALEN) == 0);
 }
 
 static bool check_frame_for_ip_conflict(struct dad_probe *p, const union probe_frame *f, size_t len)
 {
-	const uint8_t *from = f->arp.ether.ether_shost;
+	const uint8_t *sender_mac = f->arp.ether.ether_shost;
 
-	if (len < sizeof(f->arp.ether) || is_ignored_sender(p, from))
+	if (len < sizeof(f->arp.ether) || is_ignored_sender(p, sender_mac))
 		return false;
 	for (size_t i = 0; i < p->n_addrs; i++) {
 		if (!frame_claims_address(f, len, p->mac, &p->addrs[i]))
 			continue;
-		p->taken = i;
-		memcpy(p->taken_mac, from, ETH_ALEN);
+		p->conflict_index = i;
+		memcpy(p->conflict_mac, sender_mac, ETH_ALEN);
 		return true;
 	}
 
@@ -162,14 +162,15 @@ static bool check_frame_for_ip_conflict(struct dad_probe *p, const union probe_f
 /* Return: 1 if another host uses one of the addresses, 0 after DAD_WAIT_MS, or a negative errno. */
 static int wait_for_dad_reply(int fd, struct dad_probe *p, struct err *e)
 {
-	const int64_t end = clock_ms() + DAD_WAIT_MS;
-	struct pollfd in = { .fd = fd, .events = POLLIN };
+	const int64_t deadline = clock_ms() + DAD_WAIT_MS;
+	struct pollfd pfd = { .fd = fd, .events = POLLIN };
 
-	for (int64_t left = DAD_WAIT_MS; left > 0; left = end - clock_ms()) {
+	for (int64_t remaining_ms = DAD_WAIT_MS; remaining_ms > 0;
+	     remaining_ms = deadline - clock_ms()) {
 		union probe_frame f;
 		ssize_t n;
 
-		if (poll(&in, 1, (int)left) <= 0)
+		if (poll(&pfd, 1, (int)remaining_ms) <= 0)
 			continue;
 		n = recv(fd, &f, sizeof(f), MSG_DONTWAIT);
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
@@ -183,16 +184,17 @@ static int wait_for_dad_reply(int fd, struct dad_probe *p, struct err *e)
 
 int dad_probe_run(struct dad_probe *p, struct err *e)
 {
-	const struct sockaddr_ll at = { .sll_family = AF_PACKET,
-					.sll_protocol = htons(ETH_P_ALL),
-					.sll_ifindex = p->index };
+	const struct sockaddr_ll addr = { .sll_family = AF_PACKET,
+					  .sll_protocol = htons(ETH_P_ALL),
+					  .sll_ifindex = p->ifindex };
 	/* Advertisements go to multicast groups that the interface may not have joined yet. */
-	const struct packet_mreq all = { .mr_ifindex = p->index, .mr_type = PACKET_MR_ALLMULTI };
+	const struct packet_mreq allmulti = { .mr_ifindex = p->ifindex,
+					      .mr_type = PACKET_MR_ALLMULTI };
 	AUTO_FD int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	int r = 0;
 
-	if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 ||
-	    setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &all, sizeof(all)) < 0)
+	if (fd < 0 || bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0 ||
+	    setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &allmulti, sizeof(allmulti)) < 0)
 		return err_sys(e, errno, "open a packet socket");
 	for (int i = 0; r == 0 && i < DAD_TRIES; i++) {
 		r = send_dad_probes(fd, p, e);

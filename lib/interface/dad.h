@@ -28,15 +28,15 @@ struct link_list;
 #define DAD_WAIT_MS 30 /* ms after each try */
 
 struct dad_probe {
-	int index;	       /* interface, up and operational, without these addresses */
-	const uint8_t *mac;    /* its MAC address */
-	const uint8_t *proxy;  /* MAC of an ARP or NDP proxy to ignore; NULL: none */
-	const uint8_t *only;   /* MAC of the only host whose answer counts; NULL: any */
-	struct ip_addr *addrs; /* borrowed */
+	int ifindex;		      /* interface, up and operational, without these addresses */
+	const uint8_t *mac;	      /* its MAC address */
+	const uint8_t *proxy_mac;     /* MAC of an ARP or NDP proxy to ignore; NULL: none */
+	const uint8_t *only_from_mac; /* MAC of the only host whose answer counts; NULL: any */
+	struct ip_addr *addrs;	      /* borrowed */
 	size_t n_addrs;
-	const struct link_list *own; /* interfaces whose answers are ignored; NULL: none */
-	size_t taken;		     /* out: index of the conflicting address */
-	uint8_t taken_mac[6];	     /* out: MAC of the host that uses it */
+	const struct link_list *own_links; /* interfaces whose answers are ignored; NULL: none */
+	size_t conflict_index;		   /* out: index of the conflicting address */
+	uint8_t conflict_mac[6];	   /* out: MAC of the host that uses it */
 };
 
 /**

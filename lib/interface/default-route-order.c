@@ -19,13 +19,13 @@
 /* ---- source routing for replies -------------------------------------------- */
 
 /* A new rule takes precedence over existing ones, so add the most specific one last. */
-static int add_fib_policy_rule(struct nl *inside, struct rule rule, struct err *e)
+static int add_fib_policy_rule(struct nl *container_nl, struct rule rule, struct err *e)
 {
 	int r;
 
 	rule.protocol = RULE_PROTOCOL;
-	fib_rule_put_add(inside, &rule);
-	r = nl_commit(inside, e);
+	fib_rule_put_add(container_nl, &rule);
+	r = nl_commit(container_nl, e);
 
 	/* Without policy routing in the kernel, replies just follow the preferred default route. */
 	return r == -EEXIST || r == -EOPNOTSUPP || r == -EAFNOSUPPORT ? 0 : r;
@@ -35,11 +35,11 @@ static int add_fib_policy_rule(struct nl *inside, struct rule rule, struct err *
  * Whether @rule selects a reply table.  sbr's rules look the same and may name any table, but lack
  * the second rule of the pair.  The rules for LAN replies have a destination instead.
  */
-static bool is_reply_table_rule(const struct rule_list *all, const struct rule *rule)
+static bool is_reply_table_rule(const struct rule_list *rules, const struct rule *rule)
 {
 	if (rule->protocol != RULE_PROTOCOL || rule->table <= IFACE_FIRST_TABLE)
 		return false;
-	for (const struct rule *second = all->list; second < all->list + all->n; second++)
+	for (const struct rule *second = rules->list; second < rules->list + rules->count; second++)
 		if (second->protocol == RULE_PROTOCOL && second->table == RT_TABLE_MAIN &&
 		    second->priority == (rule->priority > 0 ? rule->priority - 1 : 0) &&
 		    ip_net_same(&second->src, &rule->src))
@@ -49,17 +49,17 @@ static bool is_reply_table_rule(const struct rule_list *all, const struct rule *
 }
 
 /* Deleting an interface removes its routes, but not the two policy rules of each address. */
-static int delete_stale_fib_rules(struct nl *inside, struct err *e)
+static int delete_stale_fib_rules(struct nl *container_nl, struct err *e)
 {
-	AUTO(fib_rule_list_clear) struct rule_list all = { 0 };
+	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	struct link link;
-	int r = fib_rule_list_all(inside, &all, e);
+	int r = fib_rule_list_all(container_nl, &rules, e);
 
-	for (size_t i = 0; r == 0 && i < all.n; i++) {
-		const struct rule *rule = &all.list[i];
+	for (size_t i = 0; r == 0 && i < rules.count; i++) {
+		const struct rule *rule = &rules.list[i];
 
-		if (!is_reply_table_rule(&all, rule) ||
-		    link_get_by_index(inside, (int)(rule->table - IFACE_FIRST_TABLE), &link,
+		if (!is_reply_table_rule(&rules, rule) ||
+		    link_get_by_index(container_nl, (int)(rule->table - IFACE_FIRST_TABLE), &link,
 				      NULL) == 0)
 			continue;
 		/*
@@ -72,8 +72,8 @@ static int delete_stale_fib_rules(struct nl *inside, struct err *e)
 						    .priority = rule->priority - k,
 						    .table = k == 0 ? rule->table : RT_TABLE_MAIN };
 
-			fib_rule_put_del(inside, &stale);
-			r = nl_commit(inside, e);
+			fib_rule_put_del(container_nl, &stale);
+			r = nl_commit(container_nl, e);
 		}
 		r = r == -ENOENT ? 0 : r;
 	}
@@ -83,7 +83,7 @@ static int delete_stale_fib_rules(struct nl *inside, struct err *e)
 
 static bool has_reply_rule(const struct rule_list *rules, const struct ip_net *from, uint32_t table)
 {
-	for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++)
+	for (const struct rule *rule = rules->list; rule < rules->list + rules->count; rule++)
 		if (rule->protocol == RULE_PROTOCOL && rule->table == table && rule->dst.len == 0 &&
 		    ip_net_same(&rule->src, from))
 			return true;
@@ -95,35 +95,37 @@ static bool has_reply_rule(const struct rule_list *rules, const struct ip_net *f
  * Makes replies from the addresses of @route's interface leave by that route.
  * @rules: the container's rules so far
  */
-static int add_reply_source_routing(struct nl *inside, int netns_fd, const struct rule_list *rules,
-				    const struct route *route, struct err *e)
+static int add_reply_source_routing(struct nl *container_nl, int netns_fd,
+				    const struct rule_list *rules, const struct route *route,
+				    struct err *e)
 {
-	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	struct route back = *route;
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	struct route reply_route = *route;
 	struct link link;
-	int r = addr_list_all(inside, route->index, &all, e);
+	int r = addr_list_all(container_nl, route->index, &addrs, e);
 	bool is_new = false;
 
-	back.table = IFACE_FIRST_TABLE + (uint32_t)route->index;
-	back.priority = 0; /* so that a demoted route is not added a second time */
-	for (const struct addr *own = all.list; r == 0 && own < all.list + all.n; own++) {
-		const struct ip_net from = ip_host_net(&own->net.addr);
-		const struct rule by_own_table = { .src = from, .table = back.table };
+	reply_route.table = IFACE_FIRST_TABLE + (uint32_t)route->index;
+	reply_route.priority = 0; /* so that a demoted route is not added a second time */
+	for (const struct addr *addr = addrs.list; r == 0 && addr < addrs.list + addrs.count;
+	     addr++) {
+		const struct ip_net from = ip_host_net(&addr->net.addr);
+		const struct rule by_own_table = { .src = from, .table = reply_route.table };
 		const struct rule by_main = { .src = from,
 					      .table = RT_TABLE_MAIN,
-					      .specific = true };
+					      .suppress_wider = true };
 
-		if (from.addr.family != route->dst.addr.family || own->scope != RT_SCOPE_UNIVERSE)
+		if (from.addr.family != route->dst.addr.family || addr->scope != RT_SCOPE_UNIVERSE)
 			continue;
-		r = route_ensure(inside, &back, e);
-		if (r < 0 || has_reply_rule(rules, &from, back.table))
+		r = route_ensure(container_nl, &reply_route, e);
+		if (r < 0 || has_reply_rule(rules, &from, reply_route.table))
 			continue;
-		if ((r = delete_stale_fib_rules(inside, e)) == 0 &&
-		    (r = add_fib_policy_rule(inside, by_own_table, e)) == 0)
-			r = add_fib_policy_rule(inside, by_main, e);
+		if ((r = delete_stale_fib_rules(container_nl, e)) == 0 &&
+		    (r = add_fib_policy_rule(container_nl, by_own_table, e)) == 0)
+			r = add_fib_policy_rule(container_nl, by_main, e);
 		is_new = true;
 	}
-	if (r < 0 || !is_new || (r = link_get_by_index(inside, route->index, &link, e)) < 0)
+	if (r < 0 || !is_new || (r = link_get_by_index(container_nl, route->index, &link, e)) < 0)
 		return r;
 
 	return udp_reply_source_ensure(netns_fd, link.name, e);
@@ -143,32 +145,32 @@ static bool is_older_default_route(const struct route *route, const struct route
 
 /*
  * Raises the metric of the routes that tie with @added, and of those that these would then tie with.
- * @all: by ascending metric, as the kernel lists routes to one destination; gets the new metrics
+ * @routes: by ascending metric, as the kernel lists routes to one destination; gets the new metrics
  */
-static int demote_older_default_routes(struct nl *inside, struct route_list *all,
+static int demote_older_default_routes(struct nl *container_nl, struct route_list *routes,
 				       const struct route *added, struct err *e)
 {
 	const uint32_t metric = added->priority
 					?: added->dst.addr.family == AF_INET6 ? IPV6_DEFAULT_METRIC
 									      : 0;
-	uint32_t unused = metric;
+	uint32_t free_metric = metric;
 	int r = 0;
 
-	for (size_t i = 0; i < all->n; i++)
-		if (is_older_default_route(&all->list[i], added) &&
-		    all->list[i].priority == unused && unused < UINT32_MAX)
-			unused++;
-	for (size_t i = all->n; r == 0 && i-- > 0;) {
-		struct route *route = &all->list[i];
+	for (size_t i = 0; i < routes->count; i++)
+		if (is_older_default_route(&routes->list[i], added) &&
+		    routes->list[i].priority == free_metric && free_metric < UINT32_MAX)
+			free_metric++;
+	for (size_t i = routes->count; r == 0 && i-- > 0;) {
+		struct route *route = &routes->list[i];
 		const struct route old = *route;
 
 		if (!is_older_default_route(route, added) || route->priority < metric ||
-		    route->priority >= unused)
+		    route->priority >= free_metric)
 			continue;
 		route->priority++;
-		route_put_add(inside, route);
-		route_put_del(inside, &old);
-		r = nl_commit(inside, e);
+		route_put_add(container_nl, route);
+		route_put_del(container_nl, &old);
+		r = nl_commit(container_nl, e);
 		r = r == -EEXIST || r == -ESRCH ? 0 : r;
 	}
 
@@ -176,38 +178,40 @@ static int demote_older_default_routes(struct nl *inside, struct route_list *all
 }
 
 /* Return: the interface of the default route with the lowest metric; 0 if there is none. */
-static int find_preferred_interface(const struct route_list *all)
+static int find_preferred_interface(const struct route_list *routes)
 {
 	const struct route *best = NULL;
 
-	for (const struct route *route = all->list; route < all->list + all->n; route++)
+	for (const struct route *route = routes->list; route < routes->list + routes->count;
+	     route++)
 		if (is_main_default_route(route) && (!best || route->priority < best->priority))
 			best = route;
 
 	return best ? best->index : 0;
 }
 
-int default_route_order_insert(struct nl *inside, int netns_fd, const struct route *added,
+int default_route_order_insert(struct nl *container_nl, int netns_fd, const struct route *added,
 			       struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
-	AUTO(route_list_clear) struct route_list all = { 0 };
-	int r = route_list_all(inside, added->dst.addr.family, &all, e), preferred;
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	int r = route_list_all(container_nl, added->dst.addr.family, &routes, e), preferred;
 	bool is_shared = false, has_older = false;
 
-	for (const struct route *route = all.list; route < all.list + all.n; route++) {
+	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {
 		is_shared |= route->index > LOOPBACK_INDEX && route->index != added->index;
 		has_older |= is_older_default_route(route, added);
 	}
 	if (r < 0 || !has_older || (added->table && added->table != RT_TABLE_MAIN))
 		return r < 0 ? r : is_shared;
-	if ((r = demote_older_default_routes(inside, &all, added, e)) < 0)
+	if ((r = demote_older_default_routes(container_nl, &routes, added, e)) < 0)
 		return r;
-	(void)fib_rule_list_all(inside, &rules, NULL); /* none without policy routing */
-	preferred = find_preferred_interface(&all);
-	for (const struct route *route = all.list; r == 0 && route < all.list + all.n; route++)
+	(void)fib_rule_list_all(container_nl, &rules, NULL); /* none without policy routing */
+	preferred = find_preferred_interface(&routes);
+	for (const struct route *route = routes.list; r == 0 && route < routes.list + routes.count;
+	     route++)
 		if (is_main_default_route(route) && route->index != preferred)
-			r = add_reply_source_routing(inside, netns_fd, &rules, route, e);
+			r = add_reply_source_routing(container_nl, netns_fd, &rules, route, e);
 
 	return r < 0 ? r : 1;
 }

@@ -21,14 +21,14 @@ struct route;
 
 /**
  * default_route_order_insert() - give a new default route its place among the container's others
- * @inside:	NETLINK_ROUTE socket of the container's namespace
+ * @container_nl:	NETLINK_ROUTE socket of the container's namespace
  * @netns_fd:	that namespace
  * @added:	a default route that has just been added.  Only the main table is ordered
  *
  * Return: 1 if another interface has routes of that family; 0 if not; or a negative errno.  A
  * kernel without policy routing is no error.
  */
-int default_route_order_insert(struct nl *inside, int netns_fd, const struct route *added,
+int default_route_order_insert(struct nl *container_nl, int netns_fd, const struct route *added,
 			       struct err *e);
 
 #endif

@@ -85,8 +85,8 @@ int hostdev_move_into_container(struct nl *host, const struct link *device,
 
 struct device_search {
 	struct filter filter;
-	struct nl *host;
-	int host_fd;
+	struct nl *host_nl;
+	int host_netns_fd;
 };
 
 static bool is_ifname_free(struct nl *host, const char *name)
@@ -99,16 +99,16 @@ static bool is_ifname_free(struct nl *host, const char *name)
 static int move_devices_to_host(int fd, const char *path, void *data, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(link_list_clear) struct link_list links = { 0 };
 	const struct device_search *s = data;
 	char name[IFNAMSIZ];
 	int r, host_id; /* the host's nsid, as seen from the container */
 
 	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = netns_get_nsid(nl, s->host_fd, &host_id, e)) < 0)
+	    (r = netns_get_nsid(nl, s->host_netns_fd, &host_id, e)) < 0)
 		return err_wrap(e, r, "%s", path);
-	r = link_list_all(nl, &all, e);
-	for (const struct link *link = all.list; link < all.list + all.n; link++) {
+	r = link_list_all(nl, &links, e);
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		/*
 		 * A container cannot create a physical device, or one whose peer or parent is on
 		 * the host.
@@ -123,8 +123,8 @@ static int move_devices_to_host(int fd, const char *path, void *data, struct err
 			continue;
 		if (tagged)
 			(void)parse_original_ifname(link->alias, name);
-		link_put_move_to_netns(nl, link->index, s->host_fd,
-				       is_ifname_free(s->host, name) ? name : ANY_NAME);
+		link_put_move_to_netns(nl, link->index, s->host_netns_fd,
+				       is_ifname_free(s->host_nl, name) ? name : ANY_NAME);
 	}
 	r = r < 0 ? r : nl_commit(nl, e);
 
@@ -138,7 +138,7 @@ static int init_host_device_search(struct device_search *s, struct nl *host, str
 
 	if (fd < 0)
 		return fd;
-	*s = (struct device_search){ .filter = filter, .host = host, .host_fd = fd };
+	*s = (struct device_search){ .filter = filter, .host_nl = host, .host_netns_fd = fd };
 
 	return 0;
 }
@@ -150,11 +150,11 @@ static int restore_device_name(struct nl *nl, const struct link *link, const cha
 			       struct err *e)
 {
 	bool has_original_name = strcmp(link->name, name) == 0;
-	bool taken = !has_original_name && !is_ifname_free(nl, name);
+	bool name_taken = !has_original_name && !is_ifname_free(nl, name);
 	int r;
 
 	link_put_flags(nl, link->index, 0, IFF_UP);
-	if (!has_original_name && !taken)
+	if (!has_original_name && !name_taken)
 		link_put_name(nl, link->index, name);
 	r = nl_commit(nl, e);
 	if (r < 0)
@@ -162,7 +162,7 @@ static int restore_device_name(struct nl *nl, const struct link *link, const cha
 	link_put_alias(nl, link->index, "");
 	r = nl_commit(nl, e);
 
-	if (r < 0 || !taken)
+	if (r < 0 || !name_taken)
 		return r;
 
 	return err_sys(e, EEXIST,
@@ -173,10 +173,10 @@ static int restore_device_name(struct nl *nl, const struct link *link, const cha
 
 static int restore_device_names(struct nl *host, struct filter filter, struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
-	int r = link_list_all(host, &all, e);
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int r = link_list_all(host, &links, e);
 
-	for (const struct link *link = all.list; link < all.list + all.n; link++) {
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct err next = { 0 };
 		char name[IFNAMSIZ];
 
@@ -202,7 +202,7 @@ int hostdev_move_back_to_host(struct nl *host, const struct cni_request *rq, str
 		return r;
 	if (rq->netns_fd >= 0)
 		r = move_devices_to_host(rq->netns_fd, rq->netns, &s, e);
-	close(s.host_fd);
+	close(s.host_netns_fd);
 
 	return err_keep_first(r, e, restore_device_names(host, filter, &next), &next);
 }
@@ -215,12 +215,12 @@ int hostdev_gc(struct nl *host, const struct cni_request *rq, struct err *e)
 	struct device_search s;
 	int r;
 
-	gc_init_valid_attachments(&gc, rq->network, rq->valid, rq->n_valid);
+	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
 	r = init_host_device_search(&s, host, filter, e);
 	if (r < 0)
 		return r;
 	r = netns_each(move_devices_to_host, &s, e);
-	close(s.host_fd);
+	close(s.host_netns_fd);
 
 	return err_keep_first(r, e, restore_device_names(host, filter, &next), &next);
 }

@@ -30,12 +30,12 @@ struct nl;
 
 struct iface_conf {
 	const struct cni_request *rq; /* the interface is CNI_IFNAME in CNI_NETNS */
-	const struct cni_result *res; /* addresses with .iface equal to @iface, all routes */
-	int iface;		      /* its index in res->ifaces */
+	const struct cni_result *res; /* addresses with .iface equal to @result_index, all routes */
+	int result_index;	      /* its index in res->ifaces */
 	bool dad;		      /* IPv6 duplicate address detection; nothing waits for it */
 	bool no_link_local;	      /* no link-local address unless it has IPv6 */
-	bool by_host;		      /* the host is the IPv6 router: ignore RAs */
-	bool by_gateway;	      /* route even the own subnet via the gateway */
+	bool host_is_router;	      /* the host is the IPv6 router: ignore RAs */
+	bool via_gateway;	      /* route even the own subnet via the gateway */
 };
 
 /**
@@ -49,7 +49,7 @@ struct iface_conf {
  * Return: 0, or the first error; the caller then deletes the interface, which
  * removes everything on it.
  */
-int iface_configure(struct nl *inside, const struct iface_conf *conf, int *ret_index,
+int iface_configure(struct nl *container_nl, const struct iface_conf *conf, int *ret_index,
 		    struct err *e);
 
 /* Whether an earlier address of the same interface has the gateway of res->ips[i]. */
@@ -65,7 +65,8 @@ bool iface_repeats_gateway(const struct cni_result *res, size_t i);
  *
  * Return: 0 or a negative errno; some drivers refuse while the interface is up.
  */
-int iface_announce_addresses(struct nl *inside, int index, const uint8_t mac[6], struct err *e);
+int iface_announce_addresses(struct nl *container_nl, int index, const uint8_t mac[6],
+			     struct err *e);
 
 /**
  * iface_check_against_result() - compare the interface with prevResult
@@ -78,7 +79,8 @@ int iface_announce_addresses(struct nl *inside, int index, const uint8_t mac[6],
  *
  * Return: 0, -ESTALE with the differences, or another negative errno.
  */
-int iface_check_against_result(struct nl *inside, const struct cni_request *rq, struct err *e);
+int iface_check_against_result(struct nl *container_nl, const struct cni_request *rq,
+			       struct err *e);
 
 /*
  * The name of a container's tun or WireGuard device, borrowed from @links; "" if it has none.  Kernel
@@ -90,18 +92,18 @@ const char *iface_find_tunnel(const struct link_list *links);
  * Whether an engine's CHECK accepts that an address or a route of @family is missing: the container
  * has disabled IPv6, or a VPN client has replaced its routes.  False at the strict level.
  */
-bool iface_is_owners_choice(struct nl *inside, const struct cni_request *rq, uint8_t family,
+bool iface_is_owners_choice(struct nl *container_nl, const struct cni_request *rq, uint8_t family,
 			    bool is_route);
 
 /*
  * Whether @link, which is interface @iface of @res, has route @i of @res.  Return: 1, 0 or a
  * negative errno.
  */
-int iface_has_result_route(struct nl *inside, const struct link *link, const struct cni_result *res,
-			   int iface, size_t i);
+int iface_has_result_route(struct nl *container_nl, const struct link *link,
+			   const struct cni_result *res, int iface, size_t i);
 
-/* As iface_check_against_result(), for the routes of iface_conf.by_gateway. */
-int iface_check_by_gateway(struct nl *inside, const struct cni_request *rq, struct err *e);
+/* As iface_check_against_result(), for the routes of iface_conf.via_gateway. */
+int iface_check_by_gateway(struct nl *container_nl, const struct cni_request *rq, struct err *e);
 
 /**
  * iface_repair_from_result() - restore the settings of the interface that differ from prevResult
@@ -112,9 +114,9 @@ int iface_check_by_gateway(struct nl *inside, const struct cni_request *rq, stru
  * gateway is removed; otherwise traffic would be split between them.
  *
  * Return: 1; 0 if iface_check_against_result() found no difference, and @ret_index is untouched; -ENODEV if there
- * is no such interface; or another negative errno.  With @conf->by_gateway never 0.
+ * is no such interface; or another negative errno.  With @conf->via_gateway never 0.
  */
-int iface_repair_from_result(struct nl *inside, const struct iface_conf *conf, int *ret_index,
+int iface_repair_from_result(struct nl *container_nl, const struct iface_conf *conf, int *ret_index,
 			     struct err *e);
 
 #endif

@@ -29,7 +29,7 @@ static void container_links_clear(struct container *c)
 
 static const struct link *find_link_by_index(const struct container *c, int index)
 {
-	for (size_t i = 0; i < c->links.n; i++)
+	for (size_t i = 0; i < c->links.count; i++)
 		if (c->links.list[i].index == index)
 			return &c->links.list[i];
 
@@ -57,27 +57,28 @@ static int replace_fib_policy_rule(struct nl *nl, const struct rule *rule, struc
 	return r == -EEXIST || r == -EOPNOTSUPP || r == -EAFNOSUPPORT ? 0 : r;
 }
 
-/* @back: a veth's default route, in that veth's table.  Return: how many rules, or an errno. */
-static int add_lan_reply_rules(const struct container *c, const struct route *back, struct err *e)
+/* @reply_route: a veth's default route, in that veth's table.  Return: how many rules, or an errno. */
+static int add_lan_reply_rules(const struct container *c, const struct route *reply_route,
+			       struct err *e)
 {
-	const struct addr *const end = c->addrs.list + c->addrs.n;
-	const uint8_t family = back->dst.addr.family;
+	const struct addr *const end = c->addrs.list + c->addrs.count;
+	const uint8_t family = reply_route->dst.addr.family;
 	int n = 0, r = 0;
 
-	for (const struct addr *own = c->addrs.list; own < end; own++) {
-		if (own->index != back->index || own->net.addr.family != family ||
-		    own->scope != RT_SCOPE_UNIVERSE)
+	for (const struct addr *veth_addr = c->addrs.list; veth_addr < end; veth_addr++) {
+		if (veth_addr->index != reply_route->index ||
+		    veth_addr->net.addr.family != family || veth_addr->scope != RT_SCOPE_UNIVERSE)
 			continue;
 		for (const struct addr *lan = c->addrs.list; r == 0 && lan < end; lan++) {
-			const struct rule rule = { .src = ip_host_net(&own->net.addr),
+			const struct rule rule = { .src = ip_host_net(&veth_addr->net.addr),
 						   .dst = { ip_net_first(&lan->net), lan->net.len },
-						   .table = back->table,
+						   .table = reply_route->table,
 						   .priority = c->priority,
 						   .protocol = RULE_PROTOCOL };
 
 			if (lan->net.addr.family != family || lan->scope != RT_SCOPE_UNIVERSE ||
 			    !is_lan_iface(find_link_by_index(c, lan->index)) ||
-			    ip_net_overlaps(&lan->net, &own->net))
+			    ip_net_overlaps(&lan->net, &veth_addr->net))
 				continue;
 			r = replace_fib_policy_rule(c->nl, &rule, e);
 			n++;
@@ -87,33 +88,34 @@ static int add_lan_reply_rules(const struct container *c, const struct route *ba
 	return r < 0 ? r : n;
 }
 
-int lan_route_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e)
+int lan_route_replies(struct nl *container_nl, int netns_fd, uint32_t priority, struct err *e)
 {
-	AUTO(container_links_clear) struct container c = { .nl = inside, .priority = priority };
+	AUTO(container_links_clear)
+	struct container c = { .nl = container_nl, .priority = priority };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	bool has_lan = false;
-	int r = link_list_all(inside, &c.links, e);
+	int r = link_list_all(container_nl, &c.links, e);
 
-	for (size_t i = 0; i < c.links.n; i++)
+	for (size_t i = 0; i < c.links.count; i++)
 		has_lan |= is_lan_iface(&c.links.list[i]);
-	if (r < 0 || !has_lan || (r = addr_list_all(inside, 0, &c.addrs, e)) < 0 ||
-	    (r = route_list_all(inside, 0, &routes, e)) < 0)
+	if (r < 0 || !has_lan || (r = addr_list_all(container_nl, 0, &c.addrs, e)) < 0 ||
+	    (r = route_list_all(container_nl, 0, &routes, e)) < 0)
 		return r;
-	for (size_t i = 0; r >= 0 && i < routes.n; i++) {
-		struct route back = routes.list[i];
-		const struct link *veth = find_link_by_index(&c, back.index);
-		const uint32_t table = IFACE_FIRST_TABLE + (uint32_t)back.index;
+	for (size_t i = 0; r >= 0 && i < routes.count; i++) {
+		struct route reply_route = routes.list[i];
+		const struct link *veth = find_link_by_index(&c, reply_route.index);
+		const uint32_t table = IFACE_FIRST_TABLE + (uint32_t)reply_route.index;
 
-		if (back.dst.len > 0 || !ip_is_set(&back.gw) ||
-		    (back.table != RT_TABLE_MAIN && back.table != table) || !veth ||
+		if (reply_route.dst.len > 0 || !ip_is_set(&reply_route.gw) ||
+		    (reply_route.table != RT_TABLE_MAIN && reply_route.table != table) || !veth ||
 		    strcmp(veth->kind, "veth") != 0)
 			continue;
-		back.table = table;
-		r = add_lan_reply_rules(&c, &back, e);
+		reply_route.table = table;
+		r = add_lan_reply_rules(&c, &reply_route, e);
 		if (r <= 0)
 			continue;
-		route_put_add(inside, &back);
-		r = nl_commit(inside, e);
+		route_put_add(container_nl, &reply_route);
+		r = nl_commit(container_nl, e);
 		/* A UDP server on all addresses would reply from the LAN interface's address. */
 		if (r == 0 || r == -EEXIST)
 			r = udp_reply_source_ensure(netns_fd, veth->name, e);

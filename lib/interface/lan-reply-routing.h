@@ -23,7 +23,7 @@ bool is_lan_iface(const struct link *link);
 
 /**
  * lan_route_replies() - add these rules to a container, as its interfaces are now
- * @inside:	NETLINK_ROUTE socket of the container's namespace
+ * @container_nl:	NETLINK_ROUTE socket of the container's namespace
  * @netns_fd:	that namespace
  * @priority:	of the rules; 0: before all others
  *
@@ -32,6 +32,6 @@ bool is_lan_iface(const struct link *link);
  *
  * Return: 0, also on a kernel without policy routing; or a negative errno.
  */
-int lan_route_replies(struct nl *inside, int netns_fd, uint32_t priority, struct err *e);
+int lan_route_replies(struct nl *container_nl, int netns_fd, uint32_t priority, struct err *e);
 
 #endif

@@ -19,7 +19,7 @@ static int tune_read_mac(const struct jnode *n, void *data, struct err *e)
 	int r;
 
 	if (jn_str(n, &text, NULL) == 0 && !*text) {
-		t->set &= ~(unsigned int)TUNE_MAC;
+		t->valid_mask &= ~(unsigned int)TUNE_MAC;
 		return 0;
 	}
 	r = jn_mac(n, t->mac, e);
@@ -28,7 +28,7 @@ static int tune_read_mac(const struct jnode *n, void *data, struct err *e)
 	if (t->mac[0] & 1)
 		return jn_error(n, e, "%s is a multicast address, an interface cannot have it",
 				text);
-	t->set |= TUNE_MAC;
+	t->valid_mask |= TUNE_MAC;
 
 	return 0;
 }
@@ -43,14 +43,14 @@ int link_tuning_from_json(const struct jnode *obj, struct tune *t, struct err *e
 		{ "txQLen", JN_U32, offsetof(struct tune, txqlen), 0, INT32_MAX },
 		{ 0 },
 	};
-	static const unsigned int what[] = { 0, TUNE_PROMISC, TUNE_MTU, TUNE_ALLMULTI,
-					     TUNE_TXQLEN };
+	static const unsigned int setting_bits[] = { 0, TUNE_PROMISC, TUNE_MTU, TUNE_ALLMULTI,
+						     TUNE_TXQLEN };
 	struct jnode value;
 	int r = jn_read_object_keys(obj, keys, t, e);
 
 	for (size_t i = 0; r == 0 && keys[i].name; i++) {
 		if (jn_get(obj, keys[i].name, &value))
-			t->set |= what[i];
+			t->valid_mask |= setting_bits[i];
 	}
 
 	return r;
@@ -60,15 +60,15 @@ void link_tuning_to_json(const struct tune *t, json_t *obj)
 {
 	char mac[MAC_STRLEN];
 
-	if (t->set & TUNE_MAC)
+	if (t->valid_mask & TUNE_MAC)
 		(void)json_object_set_new(obj, "mac", json_string(mac_str(t->mac, mac)));
-	if (t->set & TUNE_PROMISC)
+	if (t->valid_mask & TUNE_PROMISC)
 		(void)json_object_set_new(obj, "promisc", json_boolean(t->promisc));
-	if (t->set & TUNE_MTU)
+	if (t->valid_mask & TUNE_MTU)
 		(void)json_object_set_new(obj, "mtu", json_integer(t->mtu));
-	if (t->set & TUNE_ALLMULTI)
+	if (t->valid_mask & TUNE_ALLMULTI)
 		(void)json_object_set_new(obj, "allmulti", json_boolean(t->allmulti));
-	if (t->set & TUNE_TXQLEN)
+	if (t->valid_mask & TUNE_TXQLEN)
 		(void)json_object_set_new(obj, "txQLen", json_integer(t->txqlen));
 }
 
@@ -77,7 +77,7 @@ void link_tuning_to_json(const struct tune *t, json_t *obj)
 struct tune link_tuning_from_link(const struct link *link, unsigned int set)
 {
 	struct tune t = {
-		.set = set,
+		.valid_mask = set,
 		.promisc = link->flags & IFF_PROMISC,
 		.allmulti = link->flags & IFF_ALLMULTI,
 		.mtu = link->mtu,
@@ -86,7 +86,7 @@ struct tune link_tuning_from_link(const struct link *link, unsigned int set)
 
 	memcpy(t.mac, link->mac, sizeof(t.mac));
 	if (!link->has_mac)
-		t.set &= ~(unsigned int)TUNE_MAC;
+		t.valid_mask &= ~(unsigned int)TUNE_MAC;
 
 	return t;
 }
@@ -106,7 +106,7 @@ unsigned int link_tuning_diff(const struct tune *want, const struct tune *have)
 	if (want->txqlen != have->txqlen)
 		differs |= TUNE_TXQLEN;
 
-	return differs & want->set;
+	return differs & want->valid_mask;
 }
 
 void link_tuning_put(struct nl *nl, int index, const struct tune *t)
@@ -114,15 +114,15 @@ void link_tuning_put(struct nl *nl, int index, const struct tune *t)
 	struct nlmsghdr *req;
 	struct ifinfomsg *ifi;
 
-	if (t->set & TUNE_MAC)
+	if (t->valid_mask & TUNE_MAC)
 		link_put_mac(nl, index, t->mac);
-	if (t->set & TUNE_PROMISC)
+	if (t->valid_mask & TUNE_PROMISC)
 		link_put_flags(nl, index, t->promisc ? IFF_PROMISC : 0, IFF_PROMISC);
-	if (t->set & TUNE_MTU)
+	if (t->valid_mask & TUNE_MTU)
 		link_put_mtu(nl, index, t->mtu);
-	if (t->set & TUNE_ALLMULTI)
+	if (t->valid_mask & TUNE_ALLMULTI)
 		link_put_flags(nl, index, t->allmulti ? IFF_ALLMULTI : 0, IFF_ALLMULTI);
-	if (t->set & TUNE_TXQLEN) {
+	if (t->valid_mask & TUNE_TXQLEN) {
 		req = nl_put(nl, RTM_SETLINK, 0,
 			     "set the queue length of interface number %d to %u", index, t->txqlen);
 		ifi = mnl_nlmsg_put_extra_header(req, sizeof(*ifi));
@@ -138,7 +138,7 @@ static const char *format_on_off(bool on)
 
 int link_tuning_check(const struct link *link, const struct tune *want, struct err *e)
 {
-	const struct tune have = link_tuning_from_link(link, want->set);
+	const struct tune have = link_tuning_from_link(link, want->valid_mask);
 	unsigned int differs = link_tuning_diff(want, &have);
 	char live[MAC_STRLEN], wanted[MAC_STRLEN];
 	int r = 0;

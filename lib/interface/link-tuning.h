@@ -27,7 +27,7 @@ enum tune_setting {
 };
 
 struct tune {
-	unsigned int set; /* enum tune_setting: which members are valid */
+	unsigned int valid_mask; /* enum tune_setting: which members are valid */
 	uint8_t mac[MAC_LEN];
 	bool promisc, allmulti; /* the explicit flags, ignoring packet sockets */
 	uint32_t mtu;

@@ -17,7 +17,7 @@ struct nl;
 #define LO_INDEX 1 /* lo's ifindex in every namespace */
 
 /* Bring lo up or down.  Return: 0, or -ENODEV in a namespace without one. */
-int loopback_set_up_or_down(struct nl *inside, bool up, struct err *e);
+int loopback_set_up_or_down(struct nl *container_nl, bool up, struct err *e);
 
 /*
  * DEL of a plugin whose interface is lo: bring it down.  Return: 0, also if the namespace is gone;
@@ -31,10 +31,10 @@ int loopback_bring_down_on_del(const struct cni_request *rq, struct err *e);
  *
  * Return: 0 or a negative errno.
  */
-int loopback_add_to_result(struct nl *inside, const char *netns, struct cni_result *res,
+int loopback_add_to_result(struct nl *container_nl, const char *netns, struct cni_result *res,
 			   struct err *e);
 
 /* Return: 0, or -ESTALE (cni_check_report_mismatch()) if lo is down. */
-int loopback_check_is_up(struct nl *inside, struct err *e);
+int loopback_check_is_up(struct nl *container_nl, struct err *e);
 
 #endif

@@ -11,8 +11,8 @@
 static void route_list_append(struct route_list *routes, const struct route *route)
 {
 	routes->list =
-		array_grow(routes->list, routes->n, &routes->capacity, sizeof(*routes->list));
-	routes->list[routes->n++] = *route;
+		array_grow(routes->list, routes->count, &routes->capacity, sizeof(*routes->list));
+	routes->list[routes->count++] = *route;
 }
 
 void source_routing_plan_clear(struct source_routing_plan *plan)
@@ -36,7 +36,7 @@ struct rule source_routing_build_rule(const struct source_routing_source *source
 
 static bool is_host_source_rule(const struct rule *rule)
 {
-	return rule->plain && rule->src.len == ip_bits(rule->src.addr.family);
+	return rule->is_src_only && rule->src.len == ip_bits(rule->src.addr.family);
 }
 
 bool source_routing_is_own_rule(const struct rule *rule)
@@ -51,11 +51,11 @@ bool source_routing_is_upstream_rule(const struct rule *rule)
 
 static bool is_route_table_used(const struct srcroute *s, uint32_t table)
 {
-	for (size_t i = 0; i < s->rules->n; i++) {
+	for (size_t i = 0; i < s->rules->count; i++) {
 		if (s->rules->list[i].table == table)
 			return true;
 	}
-	for (size_t i = 0; i < s->routes->n; i++) {
+	for (size_t i = 0; i < s->routes->count; i++) {
 		if (s->routes->list[i].table == table)
 			return true;
 	}
@@ -85,20 +85,20 @@ static struct route build_default_route(const struct srcroute *s,
 	return (struct route){
 		.dst.addr.family = source->net.addr.family,
 		.gw = source->gateway,
-		.index = s->index,
+		.index = s->ifindex,
 		.table = source->table,
 		.protocol = RULE_PROTOCOL,
 		.scope = -1,
 	};
 }
 
-static bool has_default_route(const struct route_list *routes, const struct route *like)
+static bool has_default_route(const struct route_list *routes, const struct route *wanted)
 {
-	for (size_t i = 0; i < routes->n; i++) {
+	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 
-		if (route->dst.len == 0 && route->dst.addr.family == like->dst.addr.family &&
-		    route->table == like->table && route->index == like->index)
+		if (route->dst.len == 0 && route->dst.addr.family == wanted->dst.addr.family &&
+		    route->table == wanted->table && route->index == wanted->index)
 			return true;
 	}
 
@@ -113,7 +113,7 @@ static bool has_default_route(const struct route_list *routes, const struct rout
 static bool route_applies_to_source(const struct srcroute *s, const struct route *route,
 				    const struct source_routing_source *source)
 {
-	if (route->index != s->index || route->table != RT_TABLE_MAIN ||
+	if (route->index != s->ifindex || route->table != RT_TABLE_MAIN ||
 	    route->dst.addr.family != source->net.addr.family || ip_is_link_local(&route->dst.addr))
 		return false;
 	if (!ip_is_set(&route->src) && !ip_is_set(&route->gw))
@@ -127,11 +127,12 @@ static void source_routing_copy_routes(const struct srcroute *s,
 				       const struct source_routing_source *source, bool by_gateway,
 				       struct route_list *ret)
 {
-	for (size_t i = 0; i < s->routes->n; i++) {
+	for (size_t i = 0; i < s->routes->count; i++) {
 		struct route copy = s->routes->list[i];
 
 		if (!route_applies_to_source(s, &copy, source) ||
-		    ip_is_set(&copy.gw) != by_gateway || (copy.dst.len == 0 && source->fixed))
+		    ip_is_set(&copy.gw) != by_gateway ||
+		    (copy.dst.len == 0 && source->has_fixed_gateway))
 			continue;
 		copy.table = source->table;
 		copy.protocol = RULE_PROTOCOL;
@@ -152,7 +153,7 @@ static bool is_subnet_route(const struct route *route, const struct source_routi
  */
 static bool route_stays_in_main_table(const struct srcroute *s, const struct route *route)
 {
-	if (!s->hints || ip_is_set(&route->gw))
+	if (!s->source_hints || ip_is_set(&route->gw))
 		return false;
 	for (size_t i = 0; i < s->n_sources; i++) {
 		if (is_subnet_route(route, &s->sources[i]))
@@ -165,7 +166,7 @@ static bool route_stays_in_main_table(const struct srcroute *s, const struct rou
 static void plan_main_table_removals(const struct srcroute *s, bool by_gateway,
 				     struct route_list *ret)
 {
-	for (size_t i = 0; i < s->routes->n; i++) {
+	for (size_t i = 0; i < s->routes->count; i++) {
 		const struct route *route = &s->routes->list[i];
 		bool copied = false;
 
@@ -180,7 +181,7 @@ static void plan_main_table_removals(const struct srcroute *s, bool by_gateway,
 bool source_routing_has_prefsrc_route(const struct route_list *routes, int index,
 				      const struct source_routing_source *source)
 {
-	for (size_t i = 0; i < routes->n; i++) {
+	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 
 		if (route->table == RT_TABLE_MAIN && route->index == index &&
@@ -199,15 +200,15 @@ static void plan_prefsrc_routes(const struct srcroute *s, struct route_list *ret
 		const struct route hint = {
 			.dst = { ip_net_first(&source->net), source->net.len },
 			.src = source->net.addr,
-			.index = s->index,
+			.index = s->ifindex,
 			.table = RT_TABLE_MAIN,
 			.protocol = RULE_PROTOCOL,
 			.scope = -1,
 		};
 
 		if (source->net.len == ip_bits(source->net.addr.family) ||
-		    source_routing_has_prefsrc_route(s->routes, s->index, source) ||
-		    source_routing_has_prefsrc_route(ret, s->index, source))
+		    source_routing_has_prefsrc_route(s->routes, s->ifindex, source) ||
+		    source_routing_has_prefsrc_route(ret, s->ifindex, source))
 			continue;
 		route_list_append(ret, &hint);
 	}
@@ -229,7 +230,7 @@ void source_routing_plan_tables(const struct srcroute *s, struct source_routing_
 	}
 	plan_main_table_removals(s, false, &ret->removed);
 	plan_main_table_removals(s, true, &ret->removed);
-	if (s->hints)
+	if (s->source_hints)
 		plan_prefsrc_routes(s, &ret->hints);
 }
 
@@ -238,7 +239,7 @@ void source_routing_plan_given_table(const struct srcroute *s, struct source_rou
 	for (size_t i = 0; i < s->n_sources; i++) {
 		const struct route route = build_default_route(s, &s->sources[i]);
 
-		if (s->sources[i].fixed && !has_default_route(s->routes, &route) &&
+		if (s->sources[i].has_fixed_gateway && !has_default_route(s->routes, &route) &&
 		    !has_default_route(&ret->added, &route))
 			route_list_append(&ret->added, &route);
 	}

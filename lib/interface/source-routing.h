@@ -30,7 +30,7 @@
 struct source_routing_source {
 	struct ip_net net;
 	struct ip_addr gateway; /* of the default route, unset: the interface's */
-	bool fixed;		/* that gateway replaces the interface's */
+	bool has_fixed_gateway; /* that gateway replaces the interface's */
 	uint32_t table;		/* 0: none chosen yet */
 };
 
@@ -38,10 +38,10 @@ struct source_routing_source {
 struct srcroute {
 	const struct rule_list *rules; /* of the namespace */
 	const struct route_list *routes;
-	int index; /* the interface */
+	int ifindex; /* the interface */
 	struct source_routing_source *sources;
 	size_t n_sources;
-	bool hints;
+	bool source_hints;
 };
 
 /* Choose a table without routes and rules for each source that has none. */

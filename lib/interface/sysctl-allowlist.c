@@ -38,7 +38,7 @@ int allowlist_read_sysctl_file(const char *path, char **ret, struct err *e)
 	if (r < 0) {
 		(void)err_sys(e, -r, "read %s", path);
 		if (e)
-			e->cni = CNI_E_IO;
+			e->cni_code = CNI_E_IO;
 		return r;
 	}
 	*ret = MOVE_PTR(text);

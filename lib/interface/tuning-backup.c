@@ -130,16 +130,16 @@ static int tuning_backup_open_or_make_dir(const char *dir, struct err *e)
 	return fd == -ENOENT ? err_sys(e, ENOENT, "open the directory %s", dir) : fd;
 }
 
-static int tuning_backup_file_name(const struct backup_location *at, char ret[NAME_MAX + 1],
+static int tuning_backup_file_name(const struct backup_location *location, char ret[NAME_MAX + 1],
 				   struct err *e)
 {
-	int n = snprintf(ret, NAME_MAX + 1, "%s_%s.json", at->container_id, at->ifname);
+	int n = snprintf(ret, NAME_MAX + 1, "%s_%s.json", location->container_id, location->ifname);
 
 	if (n < 0 || n > NAME_MAX)
 		return err_cni(e, CNI_E_ENV,
 			       "CNI_CONTAINERID: it is too long for the name of a file in %s (%d "
 			       "bytes)",
-			       at->dir, NAME_MAX);
+			       location->dir, NAME_MAX);
 
 	return 0;
 }
@@ -171,34 +171,35 @@ static int read_tuning_backup_json(int dir, const char *name, json_t **ret, stru
 
 /* ---- one attachment ------------------------------------------------------ */
 
-int tuning_backup_save(const struct backup_location *at, const struct backup *b, struct err *e)
+int tuning_backup_save(const struct backup_location *location, const struct backup *b,
+		       struct err *e)
 {
-	AUTO_JSON json_t *doc = tuning_backup_to_json(b, at->owner);
+	AUTO_JSON json_t *doc = tuning_backup_to_json(b, location->owner);
 	char name[NAME_MAX + 1], temp[TEMP_SIZE];
 	AUTO_FD int dir = -1;
 	int r;
 
-	if ((r = tuning_backup_file_name(at, name, e)) < 0 ||
-	    (r = tuning_backup_open_or_make_dir(at->dir, e)) < 0)
+	if ((r = tuning_backup_file_name(location, name, e)) < 0 ||
+	    (r = tuning_backup_open_or_make_dir(location->dir, e)) < 0)
 		return r;
 	dir = r;
 
-	tuning_backup_temp_name(at->owner, temp);
+	tuning_backup_temp_name(location->owner, temp);
 	r = json_file_save(dir, doc, JSON_INDENT(1),
-			   (struct file_new){ .name = name, .temp = temp, .mode = 0600 });
+			   (struct file_new){ .name = name, .temp_name = temp, .mode = 0600 });
 	if (r < 0) {
 		(void)err_sys(e, -r, "write %s", name);
 		if (e)
-			e->cni = CNI_E_IO;
-		return err_wrap(e, r, "%s", at->dir);
+			e->cni_code = CNI_E_IO;
+		return err_wrap(e, r, "%s", location->dir);
 	}
 
 	return 0;
 }
 
-int tuning_backup_load(const struct backup_location *at, struct backup *ret, struct err *e)
+int tuning_backup_load(const struct backup_location *location, struct backup *ret, struct err *e)
 {
-	AUTO_FD int dir = tuning_backup_open_dir(at->dir, e);
+	AUTO_FD int dir = tuning_backup_open_dir(location->dir, e);
 	AUTO_JSON json_t *doc = NULL;
 	char name[NAME_MAX + 1];
 	struct jnode root;
@@ -209,10 +210,10 @@ int tuning_backup_load(const struct backup_location *at, struct backup *ret, str
 	if (dir < 0)
 		return dir;
 	/* Without a valid file name, no file can have been written. */
-	if (tuning_backup_file_name(at, name, NULL) < 0)
+	if (tuning_backup_file_name(location, name, NULL) < 0)
 		return 0;
 	r = read_tuning_backup_json(dir, name, &doc, e);
-	if (r <= 0 || tuning_backup_has_other_owner(doc, at->owner))
+	if (r <= 0 || tuning_backup_has_other_owner(doc, location->owner))
 		return r < 0 ? r : 0;
 	root = jn_root(doc);
 	r = link_tuning_from_json(&root, &b.link, NULL);
@@ -231,34 +232,34 @@ static int tuning_backup_remove_file(int dir, const char *name, struct err *e)
 	if (unlinkat(dir, name, 0) < 0 && errno != ENOENT) {
 		(void)err_sys(e, errno, "remove %s", name);
 		if (e)
-			e->cni = CNI_E_IO;
+			e->cni_code = CNI_E_IO;
 		return -EIO;
 	}
 
 	return 0;
 }
 
-int tuning_backup_remove(const struct backup_location *at, struct err *e)
+int tuning_backup_remove(const struct backup_location *location, struct err *e)
 {
-	AUTO_FD int dir = tuning_backup_open_dir(at->dir, e);
+	AUTO_FD int dir = tuning_backup_open_dir(location->dir, e);
 	AUTO_JSON json_t *doc = NULL;
 	char name[NAME_MAX + 1], temp[TEMP_SIZE];
 	int r;
 
 	if (dir < 0)
 		return dir == -ENOENT ? 0 : dir;
-	if (tuning_backup_file_name(at, name, NULL) < 0)
+	if (tuning_backup_file_name(location, name, NULL) < 0)
 		return 0;
-	tuning_backup_temp_name(at->owner, temp);
+	tuning_backup_temp_name(location->owner, temp);
 	r = tuning_backup_remove_file(dir, temp, e);
 	if (r == 0)
 		r = read_tuning_backup_json(dir, name, &doc, e);
 	if (r >= 0)
-		r = doc && tuning_backup_has_other_owner(doc, at->owner)
+		r = doc && tuning_backup_has_other_owner(doc, location->owner)
 			    ? 0
 			    : tuning_backup_remove_file(dir, name, e);
 
-	return r < 0 ? err_wrap(e, r, "%s", at->dir) : 0;
+	return r < 0 ? err_wrap(e, r, "%s", location->dir) : 0;
 }
 
 /* ---- garbage collection ---------------------------------------------------- */

@@ -55,7 +55,8 @@ struct backup_location {
 };
 
 /* Write or replace the file, creating the directory if needed.  Return: 0 or a negative errno. */
-int tuning_backup_save(const struct backup_location *at, const struct backup *b, struct err *e);
+int tuning_backup_save(const struct backup_location *location, const struct backup *b,
+		       struct err *e);
 
 /**
  * tuning_backup_load() - read the file
@@ -64,13 +65,13 @@ int tuning_backup_save(const struct backup_location *at, const struct backup *b,
  * Return: 1; 0 if there is none, it is another attachment's, or it is truncated; -ENOENT if the
  * directory is missing; another errno of open() or read().
  */
-int tuning_backup_load(const struct backup_location *at, struct backup *ret, struct err *e);
+int tuning_backup_load(const struct backup_location *location, struct backup *ret, struct err *e);
 
 /*
  * Remove the file, and remains of a killed tuning_backup_save().  Another attachment's file stays.
  * Return: 0, also if there was none; or a negative errno.
  */
-int tuning_backup_remove(const struct backup_location *at, struct err *e);
+int tuning_backup_remove(const struct backup_location *location, struct err *e);
 
 /*
  * Remove stale files from the directory @path.  The upstream plugin's files name no network, and

@@ -14,7 +14,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
-void veth_put_create_pair(struct nl *host, const struct cni_request *rq, const uint8_t *host_mac,
+void veth_put_create_pair(struct nl *host_nl, const struct cni_request *rq, const uint8_t *host_mac,
 			  const uint8_t *mac, uint32_t mtu, int master)
 {
 	const struct link_veth veth = {
@@ -28,18 +28,18 @@ void veth_put_create_pair(struct nl *host, const struct cni_request *rq, const u
 		.master = master,
 	};
 
-	link_put_veth(host, &veth);
+	link_put_veth(host_nl, &veth);
 }
 
 /* ---- delete -------------------------------------------------------------- */
 
-void veth_rollback(struct nl *host, const struct owner *owner, const uint8_t *mac)
+void veth_rollback(struct nl *host_nl, const struct owner *owner, const uint8_t *mac)
 {
 	struct link link;
 
-	if (link_get(host, owner->host_ifname, &link, NULL) == 0 &&
+	if (link_get(host_nl, owner->host_ifname, &link, NULL) == 0 &&
 	    memcmp(link.mac, mac, MAC_LEN) == 0)
-		(void)link_del_async(host, link.index, NULL);
+		(void)link_del_async(host_nl, link.index, NULL);
 }
 
 /* ---- repair -------------------------------------------------------------- */
@@ -63,12 +63,12 @@ static int get_previous_mac(const struct cni_request *rq, const char *name, bool
  * Recreate a pair whose host end is gone.  If the container's end still exists, another host
  * created it.
  */
-static int recreate_veth_pair(struct nl *host, struct nl *inside, const struct cni_request *rq,
-			      uint32_t mtu, int master, struct err *e)
+static int recreate_veth_pair(struct nl *host_nl, struct nl *container_nl,
+			      const struct cni_request *rq, uint32_t mtu, int master, struct err *e)
 {
 	uint8_t host_mac[MAC_LEN], mac[MAC_LEN];
-	struct link inner;
-	int r = link_get(inside, rq->ifname, &inner, e);
+	struct link container_end;
+	int r = link_get(container_nl, rq->ifname, &container_end, e);
 
 	if (r == 0)
 		return err_msg(e, EEXIST,
@@ -78,25 +78,26 @@ static int recreate_veth_pair(struct nl *host, struct nl *inside, const struct c
 	    (r = get_previous_mac(rq, rq->owner.host_ifname, true, host_mac, e)) < 0 ||
 	    (r = get_previous_mac(rq, rq->ifname, false, mac, e)) < 0)
 		return r;
-	veth_put_create_pair(host, rq, host_mac, mac, mtu, master);
+	veth_put_create_pair(host_nl, rq, host_mac, mac, mtu, master);
 
-	return nl_commit(host, e);
+	return nl_commit(host_nl, e);
 }
 
 /* Restore the name of the container's end; it must be down to be renamed. */
-static int restore_container_ifname(struct nl *inside, const struct cni_request *rq,
+static int restore_container_ifname(struct nl *container_nl, const struct cni_request *rq,
 				    const struct link *port, struct err *e)
 {
-	struct link inner;
-	int r = link_get(inside, rq->ifname, &inner, NULL);
+	struct link container_end;
+	int r = link_get(container_nl, rq->ifname, &container_end, NULL);
 
-	if (r == 0 && inner.index == port->peer)
+	if (r == 0 && container_end.index == port->peer)
 		return 0;
-	if (r == -ENODEV && link_get_by_index(inside, port->peer, &inner, NULL) == 0 &&
-	    inner.peer == port->index && strcmp(inner.kind, "veth") == 0) {
-		link_put_flags(inside, inner.index, 0, IFF_UP);
-		link_put_name(inside, inner.index, rq->ifname);
-		return nl_commit(inside, e);
+	if (r == -ENODEV &&
+	    link_get_by_index(container_nl, port->peer, &container_end, NULL) == 0 &&
+	    container_end.peer == port->index && strcmp(container_end.kind, "veth") == 0) {
+		link_put_flags(container_nl, container_end.index, 0, IFF_UP);
+		link_put_name(container_nl, container_end.index, rq->ifname);
+		return nl_commit(container_nl, e);
 	}
 
 	return err_msg(e, EEXIST,
@@ -104,27 +105,28 @@ static int restore_container_ifname(struct nl *inside, const struct cni_request 
 		       port->name, rq->ifname);
 }
 
-int veth_repair(struct nl *host, struct nl *inside, const struct cni_request *rq, uint32_t mtu,
-		int master, struct link *ret, struct err *e)
+int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_request *rq,
+		uint32_t mtu, int master, struct link *ret, struct err *e)
 {
 	const char *name = rq->owner.host_ifname;
-	int r = link_get(host, name, ret, e), joined = r == -ENODEV;
-	const bool keep_inside = plugin_env_get().keep_inside;
+	int r = link_get(host_nl, name, ret, e), joined = r == -ENODEV;
+	const bool keep_inside = plugin_env_get().skips_container_side;
 
 	/* A new pair would stay without addresses.  The caller sees that it is gone, and retries. */
 	if (r == -ENODEV && keep_inside)
 		return r;
-	if (r == -ENODEV && (r = recreate_veth_pair(host, inside, rq, mtu, master, e)) == 0)
-		r = link_get(host, name, ret, e);
-	if (r < 0 || (!keep_inside && (r = restore_container_ifname(inside, rq, ret, e)) < 0))
+	if (r == -ENODEV &&
+	    (r = recreate_veth_pair(host_nl, container_nl, rq, mtu, master, e)) == 0)
+		r = link_get(host_nl, name, ret, e);
+	if (r < 0 || (!keep_inside && (r = restore_container_ifname(container_nl, rq, ret, e)) < 0))
 		return r;
 	if (ret->master != master) {
-		link_put_master(host, ret->index, master);
+		link_put_master(host_nl, ret->index, master);
 		joined = 1;
 	}
 	if (!(ret->flags & IFF_UP))
-		link_put_flags(host, ret->index, IFF_UP, IFF_UP);
-	r = nl_commit(host, e);
+		link_put_flags(host_nl, ret->index, IFF_UP, IFF_UP);
+	r = nl_commit(host_nl, e);
 
 	return r < 0 ? r : joined;
 }

@@ -18,31 +18,31 @@ struct owner;
 
 /**
  * veth_put_create_pair() - queue the request that creates the attachment's pair
- * @host:	rtnetlink socket of the host's namespace
+ * @host_nl:	rtnetlink socket of the host's namespace
  * @rq:		an ADD or REPAIR: the container's end is CNI_IFNAME in CNI_NETNS
  * @host_mac:	MAC address of the host's end, six bytes; it comes up
  * @mac:	of the container's end, which stays down
  * @mtu:	of both, 0: the kernel's default
  * @master:	bridge to attach the host's end to, 0: none
  */
-void veth_put_create_pair(struct nl *host, const struct cni_request *rq, const uint8_t *host_mac,
+void veth_put_create_pair(struct nl *host_nl, const struct cni_request *rq, const uint8_t *host_mac,
 			  const uint8_t *mac, uint32_t mtu, int master);
 
 /**
  * veth_rollback() - delete the pair that an ADD may have created
- * @host:	rtnetlink socket of the host's namespace
+ * @host_nl:	rtnetlink socket of the host's namespace
  * @owner:	the attachment
  * @mac:	the MAC address that this ADD chose for the host's end, six bytes
  *
  * The kernel's reply can be lost, so the pair may exist after a failure.  A pair of that name with
  * another MAC address is not this ADD's.
  */
-void veth_rollback(struct nl *host, const struct owner *owner, const uint8_t *mac);
+void veth_rollback(struct nl *host_nl, const struct owner *owner, const uint8_t *mac);
 
 /**
  * veth_repair() - ensure that an attachment's pair exists, is attached and has the right names
- * @host:	rtnetlink socket of the host's namespace
- * @inside:	… of the container's
+ * @host_nl:	rtnetlink socket of the host's namespace
+ * @container_nl:	… of the container's
  * @rq:		a REPAIR; a missing pair is recreated with the MAC addresses of prevResult
  * @mtu:	of a new pair, 0: the kernel's default
  * @master:	bridge to attach the host's end to, 0: none
@@ -51,7 +51,7 @@ void veth_rollback(struct nl *host, const struct owner *owner, const uint8_t *ma
  * Return: 1 if this call created or attached it, 0 if not; -EEXIST if one of the names is
  * another interface's; or another negative errno.
  */
-int veth_repair(struct nl *host, struct nl *inside, const struct cni_request *rq, uint32_t mtu,
-		int master, struct link *ret, struct err *e);
+int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_request *rq,
+		uint32_t mtu, int master, struct link *ret, struct err *e);
 
 #endif

@@ -49,13 +49,13 @@ bool link_may_be_uplink(const struct link *link)
 int uplink_keep_accept_ra(struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(link_list_clear) struct link_list links = { 0 };
 	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
 	if (r == 0)
-		r = link_list_all(nl, &all, e);
-	for (size_t i = 0; r == 0 && i < all.n; i++) {
-		const struct link *link = &all.list[i];
+		r = link_list_all(nl, &links, e);
+	for (size_t i = 0; r == 0 && i < links.count; i++) {
+		const struct link *link = &links.list[i];
 		const bool is_unenslaved_nic = link_may_be_uplink(link) && !*link->kind &&
 					       !link->master;
 

@@ -32,8 +32,8 @@ static struct nlmsghdr *put_addr_request(struct nl *nl, uint16_t type, uint16_t 
 	ifa->ifa_family = net->addr.family;
 	ifa->ifa_prefixlen = net->len;
 	ifa->ifa_index = (uint32_t)index;
-	mnl_attr_put(req, IFA_LOCAL, ip_size(net->addr.family), net->addr.b);
-	mnl_attr_put(req, IFA_ADDRESS, ip_size(net->addr.family), net->addr.b);
+	mnl_attr_put(req, IFA_LOCAL, ip_size(net->addr.family), net->addr.bytes);
+	mnl_attr_put(req, IFA_ADDRESS, ip_size(net->addr.family), net->addr.bytes);
 
 	return req;
 }
@@ -51,7 +51,7 @@ static struct nlmsghdr *put_newaddr_request(struct nl *nl, int index, const stru
 	struct ip_addr broadcast = ip_net_last(net);
 
 	if (net->addr.family == AF_INET && net->len < 31)
-		mnl_attr_put(req, IFA_BROADCAST, 4, broadcast.b);
+		mnl_attr_put(req, IFA_BROADCAST, 4, broadcast.bytes);
 	if (net->addr.family == AF_INET)
 		flags &= ~(uint32_t)IFA_F_NODAD;
 	if (flags)
@@ -165,8 +165,8 @@ static int addr_list_append(const struct addr *addr, void *data)
 {
 	struct addr_list *l = data;
 
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = *addr;
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(*l->list));
+	l->list[l->count++] = *addr;
 
 	return 0;
 }
@@ -187,7 +187,7 @@ int addr_exists_on_link(struct nl *nl, int index, const struct ip_net *net, stru
 	AUTO(addr_list_clear) struct addr_list l = { 0 };
 	int r = addr_list_all(nl, index, &l, e);
 
-	for (size_t i = 0; i < l.n && r == 0; i++)
+	for (size_t i = 0; i < l.count && r == 0; i++)
 		r = l.list[i].net.len == net->len && ip_equal(&l.list[i].net.addr, &net->addr);
 
 	return r;
@@ -199,24 +199,24 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 		struct err *e)
 {
 	const uint32_t flags = IFA_F_NODAD | IFA_F_NOPREFIXROUTE;
-	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	int changed = 0, r = addr_list_all(nl, index, &all, e);
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	int changed = 0, r = addr_list_all(nl, index, &addrs, e);
 
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < n; i++)
 		wanted[i].present = false;
-	for (const struct addr *addr = all.list; addr < all.list + all.n; addr++) {
-		bool wrong = addr->protocol == protocol;
+	for (const struct addr *addr = addrs.list; addr < addrs.list + addrs.count; addr++) {
+		bool must_delete = addr->protocol == protocol;
 
 		for (struct addr_wanted *w = wanted; w < wanted + n; w++) {
 			if (addr->net.len != w->net.len || !ip_equal(&addr->net.addr, &w->net.addr))
 				continue;
 			/* The scope cannot be changed in place: delete and re-add the address. */
-			w->present = addr_is_anycast(addr) == w->no_source;
-			wrong = !w->present;
+			w->present = addr_is_anycast(addr) == w->is_anycast;
+			must_delete = !w->present;
 		}
-		if (wrong) {
+		if (must_delete) {
 			addr_put_del(nl, index, &addr->net);
 			changed++;
 		}
@@ -224,7 +224,7 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 	for (size_t i = 0; i < n; i++) {
 		if (wanted[i].present)
 			continue;
-		if (wanted[i].no_source)
+		if (wanted[i].is_anycast)
 			addr_put_add_anycast(nl, index, &wanted[i].net, flags, protocol);
 		else
 			addr_put_add_with_proto(nl, index, &wanted[i].net, flags, protocol);
@@ -248,7 +248,7 @@ static int find_link_local(struct nl *nl, const struct link *link, struct ip_net
 	if (!(link->flags & IFF_RUNNING))
 		return 1;
 	r = addr_list_all(nl, link->index, &l, e);
-	for (size_t i = 0; i < l.n; i++)
+	for (size_t i = 0; i < l.count; i++)
 		if (l.list[i].net.addr.family == AF_INET6 && ip_is_link_local(&l.list[i].net.addr))
 			*ret = l.list[i].net;
 

@@ -57,8 +57,8 @@ void addr_put_del(struct nl *nl, int index, const struct ip_net *net);
 /* An address that an interface should have. */
 struct addr_wanted {
 	struct ip_net net;
-	bool no_source; /* see addr_put_add_anycast() */
-	bool present;	/* used internally by addr_ensure() */
+	bool is_anycast; /* see addr_put_add_anycast() */
+	bool present;	 /* used internally by addr_ensure() */
 };
 
 /**
@@ -67,7 +67,7 @@ struct addr_wanted {
  * @wanted: all addresses of @protocol; added without DAD and without a prefix route
  * @protocol: the caller's IFA_PROTO tag; other addresses with this tag are deleted
  *
- * An existing address that differs in @no_source is re-added.  All changes are attempted even if
+ * An existing address that differs in @is_anycast is re-added.  All changes are attempted even if
  * some fail.
  *
  * Return: the number of additions and deletions, or a negative errno.
@@ -87,7 +87,7 @@ int addr_each(struct nl *nl, int index, int (*fn)(const struct addr *addr, void 
 /* As addr_each(), into a list that addr_list_clear() frees. */
 struct addr_list {
 	struct addr *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 int addr_list_all(struct nl *nl, int index, struct addr_list *ret, struct err *e);
 void addr_list_clear(struct addr_list *l);

@@ -19,15 +19,15 @@
 
 /* ---- a forked child -------------------------------------------------------- */
 
-int run_detached(int keep, void (*job)(void *data), void *data)
+int run_detached(int keep_fd, void (*job)(void *data), void *data)
 {
 	pid_t pid = fork();
 
 	if (pid != 0)
 		return pid < 0 ? -errno : 0;
 	(void)setsid();
-	if ((keep < 0 || dup2(keep, 0) == 0) &&
-	    syscall(SYS_close_range, keep < 0 ? 0U : 1U, ~0U, 0) == 0)
+	if ((keep_fd < 0 || dup2(keep_fd, 0) == 0) &&
+	    syscall(SYS_close_range, keep_fd < 0 ? 0U : 1U, ~0U, 0) == 0)
 		job(data);
 	_exit(0);
 }
@@ -56,27 +56,27 @@ int run_in_child(int (*job)(const void *data), const void *data)
  */
 struct async_child {
 	char stack[16384 - 256] __attribute__((aligned(16)));
-	pid_t alive; /* its PID; the kernel clears it on exit */
+	pid_t live_pid; /* its PID; the kernel clears it on exit */
 	pid_t parent;
-	int socket, held;		  /* -1: none */
+	int socket, held_fd;		  /* -1: none */
 	char message[LINGER_MESSAGE_MAX]; /* for @socket */
 	struct async_child *next;
 };
 
 static struct async_child *alloc_child_slot(void)
 {
-	static struct async_child first, *all = &first;
-	struct async_child *c = all;
+	static struct async_child first, *slots = &first;
+	struct async_child *c = slots;
 
-	while (c && __atomic_load_n(&c->alive, __ATOMIC_ACQUIRE) != 0)
+	while (c && __atomic_load_n(&c->live_pid, __ATOMIC_ACQUIRE) != 0)
 		c = c->next;
 	if (c)
 		return c;
 	c = mmap(NULL, sizeof(*c), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK,
 		 -1, 0);
 	xcheck_alloc(c == MAP_FAILED ? NULL : c);
-	c->next = all;
-	all = c;
+	c->next = slots;
+	slots = c;
 
 	return c;
 }
@@ -84,12 +84,12 @@ static struct async_child *alloc_child_slot(void)
 /* Wait for the parent to exit, after which the child holds the last reference to the socket. */
 static void wait_for_parent_exit(pid_t parent)
 {
-	const uint64_t end = 1ULL << (SIGUSR1 - 1);
+	const uint64_t death_signal = 1ULL << (SIGUSR1 - 1);
 
 	if (syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGUSR1) < 0)
 		return;
 	while (syscall(SYS_getppid) == parent &&
-	       syscall(SYS_rt_sigtimedwait, &end, NULL, NULL, sizeof(end)) < 0)
+	       syscall(SYS_rt_sigtimedwait, &death_signal, NULL, NULL, sizeof(death_signal)) < 0)
 		;
 }
 
@@ -101,8 +101,8 @@ static int async_child_main(void *data)
 {
 	const struct async_child *c = data;
 	const struct nlmsghdr *nlh = (const struct nlmsghdr *)c->message;
-	const int low = c->socket < c->held ? c->socket : c->held;
-	const int high = c->socket < c->held ? c->held : c->socket;
+	const int low = c->socket < c->held_fd ? c->socket : c->held_fd;
+	const int high = c->socket < c->held_fd ? c->held_fd : c->socket;
 
 	/*
 	 * Start a new session, and close everything but the sockets.  Without close_range() (before
@@ -117,7 +117,7 @@ static int async_child_main(void *data)
 	(void)syscall(SYS_close_range, high + 1, ~0U, 0);
 	if (c->socket >= 0)
 		(void)syscall(SYS_sendto, c->socket, nlh, nlh->nlmsg_len, 0, NULL, 0);
-	if (c->held >= 0) {
+	if (c->held_fd >= 0) {
 		wait_for_parent_exit(c->parent);
 		(void)syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
 	}
@@ -127,31 +127,31 @@ static int async_child_main(void *data)
 }
 
 /*
- * @message: sent on @socket; NULL and -1 for none.  @held: descriptor to close last, or -1.
+ * @message: sent on @socket; NULL and -1 for none.  @held_fd: descriptor to close last, or -1.
  *   Return: the child's PID or an errno.
  */
-static pid_t clone_async_child(int socket, const struct nlmsghdr *message, int held)
+static pid_t clone_async_child(int socket, const struct nlmsghdr *message, int held_fd)
 {
 	struct async_child *c = alloc_child_slot();
 	int flags;
-	sigset_t all, before;
+	sigset_t all, old_mask;
 	pid_t pid;
 
 	if (message)
 		memcpy(c->message, message, message->nlmsg_len);
 	c->socket = socket;
-	c->held = held;
-	c->parent = held < 0 ? 0 : getpid();
+	c->held_fd = held_fd;
+	c->parent = held_fd < 0 ? 0 : getpid();
 
 	flags = CLONE_VM | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID | SIGCHLD;
 	/* Block all signals: the caller's handlers must not run in the child. */
 	sigfillset(&all);
-	sigprocmask(SIG_BLOCK, &all, &before);
-	pid = clone(async_child_main, c->stack + sizeof(c->stack), flags, c, &c->alive, NULL,
-		    &c->alive);
+	sigprocmask(SIG_BLOCK, &all, &old_mask);
+	pid = clone(async_child_main, c->stack + sizeof(c->stack), flags, c, &c->live_pid, NULL,
+		    &c->live_pid);
 	if (pid < 0)
 		pid = -errno;
-	sigprocmask(SIG_SETMASK, &before, NULL);
+	sigprocmask(SIG_SETMASK, &old_mask, NULL);
 
 	return pid;
 }

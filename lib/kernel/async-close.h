@@ -28,12 +28,12 @@ struct nlmsghdr;
 
 /**
  * run_detached() - run a function in a detached, forked child
- * @keep: a descriptor that @job gets as descriptor 0, or -1 for none
+ * @keep_fd: a descriptor that @job gets as descriptor 0, or -1 for none
  * @job: called with @data
  *
  * Return: 0, or a negative errno if fork() failed; the caller should then run @job itself.
  */
-int run_detached(int keep, void (*job)(void *data), void *data);
+int run_detached(int keep_fd, void (*job)(void *data), void *data);
 
 /**
  * run_in_child() - run a function that starts such children, in a process that exits

@@ -93,24 +93,24 @@ static int load_program(const char *name, const struct bpf_insn select[], size_t
 		INSN_MOVE(1, 7),
 		INSN_CALL(BPF_FUNC_sk_release),
 	};
-	const size_t pass = 1 + n_select + ARRAY_SIZE(assign);
-	AUTO_FREE struct bpf_insn *program = xcalloc(pass + 2, sizeof(*program));
+	const size_t pass_index = 1 + n_select + ARRAY_SIZE(assign);
+	AUTO_FREE struct bpf_insn *program = xcalloc(pass_index + 2, sizeof(*program));
 	union bpf_attr attr;
 
 	program[0] = INSN_MOVE(6, 1);
 	memcpy(&program[1], select, n_select * sizeof(*select));
 	memcpy(&program[1 + n_select], assign, sizeof(assign));
-	program[pass] = INSN_SET(0, SK_PASS);
-	program[pass + 1] = INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
-	for (size_t i = 0; i < pass; i++)
+	program[pass_index] = INSN_SET(0, SK_PASS);
+	program[pass_index + 1] = INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+	for (size_t i = 0; i < pass_index; i++)
 		if (program[i].off == INSN_PASS)
-			program[i].off = (int16_t)(pass - i - 1);
+			program[i].off = (int16_t)(pass_index - i - 1);
 
 	memset(&attr, 0, sizeof(attr));
 	attr.prog_type = BPF_PROG_TYPE_SK_LOOKUP;
 	attr.expected_attach_type = BPF_SK_LOOKUP;
 	attr.insns = (uintptr_t)program;
-	attr.insn_cnt = (uint32_t)pass + 2;
+	attr.insn_cnt = (uint32_t)pass_index + 2;
 	attr.license = (uintptr_t) "GPL";
 	snprintf(attr.prog_name, sizeof(attr.prog_name), "%s", name);
 

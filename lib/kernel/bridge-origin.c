@@ -62,8 +62,8 @@ bool bridge_origin_is_heddle(const struct bridge_evidence *evidence)
 	if (!link)
 		return is_heddle_ifname(evidence->name);
 	if (is_heddle_ifname(link->name))
-		return evidence->is_lenient || link->guarded || *link->alias;
-	if (!link->guarded)
+		return evidence->is_lenient || link->no_ll_learn || *link->alias;
+	if (!link->no_ll_learn)
 		return false;
 	if (evidence->is_lenient)
 		return !host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, link->name);

@@ -25,7 +25,7 @@ static void bridge_vlan_parse_attr(const struct nlattr *entry, struct bridge_vla
 	const struct bridge_vlan_info *info = NULL;
 	const struct nlattr *attr;
 	unsigned int last = 0;
-	uint8_t use = BRIDGE_VLAN_MEMBER;
+	uint8_t flags = BRIDGE_VLAN_MEMBER;
 
 	mnl_attr_for_each_nested(attr, entry) {
 		if (mnl_attr_get_type(attr) == BRIDGE_VLANDB_ENTRY_INFO &&
@@ -37,12 +37,12 @@ static void bridge_vlan_parse_attr(const struct nlattr *entry, struct bridge_vla
 	if (!info)
 		return;
 	if (info->flags & BRIDGE_VLAN_INFO_UNTAGGED)
-		use |= BRIDGE_VLAN_UNTAGGED;
+		flags |= BRIDGE_VLAN_UNTAGGED;
 	if (info->flags & BRIDGE_VLAN_INFO_PVID)
-		use |= BRIDGE_VLAN_PVID;
+		flags |= BRIDGE_VLAN_PVID;
 	for (unsigned int vid = info->vid; vid <= (last ? last : info->vid); vid++)
 		if (vid < BRIDGE_VLANS)
-			ret->use[vid] = use;
+			ret->flags[vid] = flags;
 }
 
 static int parse_vlan_message(const struct nlmsghdr *nlh, void *data)
@@ -76,8 +76,8 @@ int bridge_vlan_read_port(struct nl *nl, int index, struct bridge_vlans *ret, st
 void bridge_vlan_use(struct bridge_vlans *vlans, uint32_t vlan)
 {
 	for (size_t vid = 0; vid < BRIDGE_VLANS; vid++)
-		vlans->use[vid] &= (uint8_t)~BRIDGE_VLAN_PVID;
-	vlans->use[vlan] = UNTAGGED_PVID;
+		vlans->flags[vid] &= (uint8_t)~BRIDGE_VLAN_PVID;
+	vlans->flags[vlan] = UNTAGGED_PVID;
 }
 
 /* Changes are sent as ranges.  They are idempotent, so concurrent ADDs do no harm. */
@@ -86,15 +86,15 @@ int bridge_vlan_set_port(struct nl *nl, int index, const struct bridge_vlans *ha
 {
 	for (uint16_t vid = 1, next; vid < BRIDGE_VLANS - 1; vid = next) {
 		next = (uint16_t)(vid + 1);
-		if (have->use[vid] == want->use[vid])
+		if (have->flags[vid] == want->flags[vid])
 			continue;
-		while (next < BRIDGE_VLANS - 1 && have->use[next] != want->use[next] &&
-		       want->use[next] == want->use[vid])
+		while (next < BRIDGE_VLANS - 1 && have->flags[next] != want->flags[next] &&
+		       want->flags[next] == want->flags[vid])
 			next++;
-		if (want->use[vid])
+		if (want->flags[vid])
 			link_put_bridge_port_vlan(nl, index, vid, (uint16_t)(next - 1),
-						  want->use[vid] & BRIDGE_VLAN_PVID,
-						  want->use[vid] & BRIDGE_VLAN_UNTAGGED);
+						  want->flags[vid] & BRIDGE_VLAN_PVID,
+						  want->flags[vid] & BRIDGE_VLAN_UNTAGGED);
 		else
 			link_put_vlan_del(nl, index, vid, (uint16_t)(next - 1));
 	}
@@ -197,7 +197,7 @@ static int is_veth_gateway_in_vlan(struct nl *nl, const struct link *bridge, uin
 	r = bridge_vlan_read_port(nl, port.index, &have, e);
 	bridge_vlan_use(&want, vlan);
 
-	return r < 0 ? r : have.use[vlan] == want.use[vlan];
+	return r < 0 ? r : have.flags[vlan] == want.flags[vlan];
 }
 
 int bridge_vlan_is_gateway_connected(struct nl *nl, const struct link *bridge, uint32_t vlan,
@@ -212,7 +212,7 @@ int bridge_vlan_is_gateway_connected(struct nl *nl, const struct link *bridge, u
 		return is_veth_gateway_in_vlan(nl, bridge, vlan, gateway, e);
 	r = bridge_vlan_read_port(nl, bridge->index, &have, e);
 
-	return r < 0 ? r : gateway->peer == bridge->index && have.use[vlan];
+	return r < 0 ? r : gateway->peer == bridge->index && have.flags[vlan];
 }
 
 /*

@@ -36,21 +36,21 @@ static struct nlmsghdr *put_fib_rule_request(struct nl *nl, uint16_t type, uint1
 	frh->src_len = rule->src.len;
 	frh->dst_len = rule->dst.len;
 	frh->table = rule->table < 256 ? (uint8_t)rule->table : RT_TABLE_UNSPEC;
-	frh->action = rule->nop ? FR_ACT_NOP : rule->target ? FR_ACT_GOTO : FR_ACT_TO_TBL;
+	frh->action = rule->nop ? FR_ACT_NOP : rule->goto_priority ? FR_ACT_GOTO : FR_ACT_TO_TBL;
 	if (rule->src.len > 0)
-		mnl_attr_put(req, FRA_SRC, ip_size(frh->family), rule->src.addr.b);
+		mnl_attr_put(req, FRA_SRC, ip_size(frh->family), rule->src.addr.bytes);
 	if (rule->dst.len > 0)
-		mnl_attr_put(req, FRA_DST, ip_size(frh->family), rule->dst.addr.b);
+		mnl_attr_put(req, FRA_DST, ip_size(frh->family), rule->dst.addr.bytes);
 	mnl_attr_put_u32(req, FRA_TABLE, rule->table);
 	mnl_attr_put_u8(req, FRA_PROTOCOL, rule->protocol);
 	if (rule->priority)
 		mnl_attr_put_u32(req, FRA_PRIORITY, rule->priority);
-	if (rule->specific)
+	if (rule->suppress_wider)
 		mnl_attr_put_u32(req, FRA_SUPPRESS_PREFIXLEN, get_suppressed_length(rule));
 	if (*rule->iifname)
 		mnl_attr_put_strz(req, FRA_IIFNAME, rule->iifname);
-	if (rule->target)
-		mnl_attr_put_u32(req, FRA_GOTO, rule->target);
+	if (rule->goto_priority)
+		mnl_attr_put_u32(req, FRA_GOTO, rule->goto_priority);
 	if (rule->mark) {
 		mnl_attr_put_u32(req, FRA_FWMARK, rule->mark);
 		mnl_attr_put_u32(req, FRA_FWMASK, rule->mark_mask);
@@ -81,11 +81,11 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 	switch (mnl_attr_get_type(attr)) {
 	case FRA_SRC:
 		if (mnl_attr_get_payload_len(attr) == size)
-			memcpy(rule->src.addr.b, mnl_attr_get_payload(attr), size);
+			memcpy(rule->src.addr.bytes, mnl_attr_get_payload(attr), size);
 		break;
 	case FRA_DST:
 		if (mnl_attr_get_payload_len(attr) == size)
-			memcpy(rule->dst.addr.b, mnl_attr_get_payload(attr), size);
+			memcpy(rule->dst.addr.bytes, mnl_attr_get_payload(attr), size);
 		break;
 	case FRA_TABLE:
 		rule->table = nl_attr_u32(attr);
@@ -99,31 +99,31 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 		break;
 	case FRA_FWMARK:
 		rule->mark = nl_attr_u32(attr);
-		rule->plain = false;
+		rule->is_src_only = false;
 		break;
 	case FRA_FWMASK:
 		rule->mark_mask = nl_attr_u32(attr);
-		rule->plain = false;
+		rule->is_src_only = false;
 		break;
 	case FRA_IIFNAME:
 		nl_attr_str(attr, rule->iifname, sizeof(rule->iifname));
-		rule->plain = false;
+		rule->is_src_only = false;
 		break;
 	case FRA_GOTO:
-		rule->target = nl_attr_u32(attr);
+		rule->goto_priority = nl_attr_u32(attr);
 		break;
 	case FRA_PAD:
 		break;
 	/* The kernel sends -1 for no suppression. */
 	case FRA_SUPPRESS_PREFIXLEN:
-		rule->specific = nl_attr_u32(attr) == get_suppressed_length(rule);
-		rule->plain &= nl_attr_u32(attr) == UINT32_MAX;
+		rule->suppress_wider = nl_attr_u32(attr) == get_suppressed_length(rule);
+		rule->is_src_only &= nl_attr_u32(attr) == UINT32_MAX;
 		break;
 	case FRA_SUPPRESS_IFGROUP:
-		rule->plain &= nl_attr_u32(attr) == UINT32_MAX;
+		rule->is_src_only &= nl_attr_u32(attr) == UINT32_MAX;
 		break;
 	default:
-		rule->plain = false;
+		rule->is_src_only = false;
 		break;
 	}
 }
@@ -144,8 +144,8 @@ static int parse_fib_rule_message(const struct nlmsghdr *nlh, void *data)
 		.table = frh->table,
 		.nop = frh->action == FR_ACT_NOP,
 		.inverted = frh->flags & FIB_RULE_INVERT,
-		.plain = frh->action == FR_ACT_TO_TBL && frh->dst_len == 0 && frh->tos == 0 &&
-			 !(frh->flags & FIB_RULE_INVERT),
+		.is_src_only = frh->action == FR_ACT_TO_TBL && frh->dst_len == 0 && frh->tos == 0 &&
+			       !(frh->flags & FIB_RULE_INVERT),
 	};
 	mnl_attr_for_each(attr, nlh, sizeof(*frh))
 		parse_fib_rule_attr(attr, &rule);
@@ -183,8 +183,8 @@ static int fib_rule_list_append(const struct rule *rule, void *data)
 {
 	struct rule_list *l = data;
 
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = *rule;
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(*l->list));
+	l->list[l->count++] = *rule;
 
 	return 0;
 }
@@ -202,13 +202,13 @@ void fib_rule_list_clear(struct rule_list *l)
 
 bool fib_rule_list_has(const struct rule_list *l, const struct rule *rule)
 {
-	for (const struct rule *one = l->list; one < l->list + l->n; one++)
-		if (one->priority == rule->priority && one->protocol == rule->protocol &&
-		    ip_net_same(&one->src, &rule->src) && one->dst.len == rule->dst.len &&
-		    (one->dst.len == 0 || ip_net_same(&one->dst, &rule->dst)) &&
-		    one->mark == rule->mark && one->mark_mask == rule->mark_mask &&
-		    strcmp(one->iifname, rule->iifname) == 0 && one->table == rule->table &&
-		    one->target == rule->target && one->nop == rule->nop)
+	for (const struct rule *listed = l->list; listed < l->list + l->count; listed++)
+		if (listed->priority == rule->priority && listed->protocol == rule->protocol &&
+		    ip_net_same(&listed->src, &rule->src) && listed->dst.len == rule->dst.len &&
+		    (listed->dst.len == 0 || ip_net_same(&listed->dst, &rule->dst)) &&
+		    listed->mark == rule->mark && listed->mark_mask == rule->mark_mask &&
+		    strcmp(listed->iifname, rule->iifname) == 0 && listed->table == rule->table &&
+		    listed->goto_priority == rule->goto_priority && listed->nop == rule->nop)
 			return true;
 
 	return false;
@@ -220,13 +220,13 @@ void fib_rule_list_add(struct rule_list *l, const struct rule *rule)
 		(void)fib_rule_list_append(rule, l);
 }
 
-int fib_rule_add_missing(struct nl *nl, const struct rule_list *now, const struct rule_list *wanted,
-			 struct err *e)
+int fib_rule_add_missing(struct nl *nl, const struct rule_list *current,
+			 const struct rule_list *wanted, struct err *e)
 {
 	int r;
 
-	for (size_t i = 0; i < wanted->n; i++)
-		if (!fib_rule_list_has(now, &wanted->list[i]))
+	for (size_t i = 0; i < wanted->count; i++)
+		if (!fib_rule_list_has(current, &wanted->list[i]))
 			fib_rule_put_add(nl, &wanted->list[i]);
 	r = nl_commit(nl, e);
 
@@ -236,12 +236,12 @@ int fib_rule_add_missing(struct nl *nl, const struct rule_list *now, const struc
 #define BYPASS_TRIES 4 /* to find an address that is not the host's */
 
 /* Pick an address in the subnet that is not the host's, to test route lookups with. */
-static struct ip_addr pick_nonlocal_address(struct nl *nl, const struct ip_net *member)
+static struct ip_addr pick_nonlocal_address(struct nl *nl, const struct ip_net *subnet_addr)
 {
-	struct ip_addr addr = ip_net_last(member);
+	struct ip_addr addr = ip_net_last(subnet_addr);
 
-	if (route_is_local_address(nl, &member->addr, NULL) <= 0)
-		return member->addr;
+	if (route_is_local_address(nl, &subnet_addr->addr, NULL) <= 0)
+		return subnet_addr->addr;
 	for (int i = 0;
 	     i < BYPASS_TRIES && ip_prev(&addr) && route_is_local_address(nl, &addr, NULL) > 0; i++)
 		;
@@ -250,23 +250,24 @@ static struct ip_addr pick_nonlocal_address(struct nl *nl, const struct ip_net *
 }
 
 /*
- * Whether @rule diverts packets for @to away from interface @index.  A rule for source addresses
+ * Whether @rule diverts packets for @dst away from interface @index.  A rule for source addresses
  * that the host does not have diverts nothing.  A rule for all sources also counts if it leaves no
  * route.
  */
 static bool fib_rule_diverts_subnet(struct nl *nl, const struct rule *rule,
-				    const struct ip_addr *to, int index)
+				    const struct ip_addr *dst, int index)
 {
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	size_t i = 0;
 	int oif;
 
 	if (rule->src.len == 0 || rule->inverted)
-		return route_lookup_oif(nl, NULL, to, NULL) != index;
-	(void)addr_list_all(nl, 0, &own, NULL);
-	while (i < own.n && !ip_net_contains(&rule->src, &own.list[i].net.addr))
+		return route_lookup_oif(nl, NULL, dst, NULL) != index;
+	(void)addr_list_all(nl, 0, &host_addrs, NULL);
+	while (i < host_addrs.count && !ip_net_contains(&rule->src, &host_addrs.list[i].net.addr))
 		i++;
-	oif = i < own.n ? route_lookup_oif(nl, &own.list[i].net.addr, to, NULL) : 0;
+	oif = i < host_addrs.count ? route_lookup_oif(nl, &host_addrs.list[i].net.addr, dst, NULL)
+				   : 0;
 
 	return oif > 0 && oif != index;
 }
@@ -275,24 +276,24 @@ static bool fib_rule_diverts_subnet(struct nl *nl, const struct rule *rule,
  * Rules are dumped in priority order; stop at the main table's.  Skip fwmark rules, which affect
  * only marked packets, and VRF rules, which have no table.
  */
-int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *member, struct rule *ret,
-			    struct err *e)
+int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *subnet_addr,
+			    struct rule *ret, struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
 	int r = fib_rule_list_all(nl, &l, e);
-	struct ip_addr to = { 0 };
+	struct ip_addr dst = { 0 };
 
-	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.n; rule++) {
-		if (rule->src.addr.family != member->addr.family)
+	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.count; rule++) {
+		if (rule->src.addr.family != subnet_addr->addr.family)
 			continue;
-		if (rule->table == RT_TABLE_MAIN && rule->plain && rule->src.len == 0)
+		if (rule->table == RT_TABLE_MAIN && rule->is_src_only && rule->src.len == 0)
 			break;
 		if (rule->table == RT_TABLE_MAIN || rule->table == RT_TABLE_LOCAL ||
 		    rule->table == RT_TABLE_UNSPEC || (rule->mark && !rule->inverted))
 			continue;
-		if (!ip_is_set(&to))
-			to = pick_nonlocal_address(nl, member);
-		if (!fib_rule_diverts_subnet(nl, rule, &to, index))
+		if (!ip_is_set(&dst))
+			dst = pick_nonlocal_address(nl, subnet_addr);
+		if (!fib_rule_diverts_subnet(nl, rule, &dst, index))
 			continue;
 		*ret = *rule;
 		return 1;
@@ -310,7 +311,7 @@ static struct rule build_main_table_rule(const struct ip_net *subnet, uint32_t p
 	return (struct rule){ .src.addr.family = subnet->addr.family,
 			      .dst = { ip_net_first(subnet), subnet->len },
 			      .table = RT_TABLE_MAIN,
-			      .specific = true,
+			      .suppress_wider = true,
 			      .priority = priority,
 			      .protocol = RULE_PROTOCOL };
 }
@@ -319,13 +320,13 @@ static struct rule build_main_table_rule(const struct ip_net *subnet, uint32_t p
 static int remove_main_table_rules_except(struct nl *nl, const struct ip_net *subnet,
 					  uint32_t priority, struct err *e)
 {
-	const struct rule ours = build_main_table_rule(subnet, priority);
+	const struct rule wanted = build_main_table_rule(subnet, priority);
 	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
 	int r = fib_rule_list_all(nl, &l, e);
 
-	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.n; rule++) {
+	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.count; rule++) {
 		if (rule->protocol != RULE_PROTOCOL || rule->table != RT_TABLE_MAIN ||
-		    !ip_net_same(&rule->dst, &ours.dst) || rule->priority == priority)
+		    !ip_net_same(&rule->dst, &wanted.dst) || rule->priority == priority)
 			continue;
 		fib_rule_put_del(nl, rule);
 		r = nl_commit(nl, e);
@@ -341,13 +342,13 @@ static int upgrade_main_table_rule(struct nl *nl, const struct ip_net *subnet, s
 	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
 	int r = fib_rule_list_all(nl, &l, e);
 
-	for (const struct rule *old = l.list; r == 0 && old < l.list + l.n; old++) {
-		const struct rule ours = build_main_table_rule(subnet, old->priority);
+	for (const struct rule *old = l.list; r == 0 && old < l.list + l.count; old++) {
+		const struct rule wanted = build_main_table_rule(subnet, old->priority);
 
-		if (old->specific || old->protocol != RULE_PROTOCOL ||
-		    old->table != RT_TABLE_MAIN || !ip_net_same(&old->dst, &ours.dst))
+		if (old->suppress_wider || old->protocol != RULE_PROTOCOL ||
+		    old->table != RT_TABLE_MAIN || !ip_net_same(&old->dst, &wanted.dst))
 			continue;
-		fib_rule_put_add(nl, &ours);
+		fib_rule_put_add(nl, &wanted);
 		r = nl_commit(nl, e);
 		if (r < 0 && r != -EEXIST)
 			return r;
@@ -362,22 +363,24 @@ static int upgrade_main_table_rule(struct nl *nl, const struct ip_net *subnet, s
 }
 
 /* A restarted VPN may put its rule before ours, so ours moves to the priority just before it. */
-int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *member, struct err *e)
+int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *subnet_addr,
+			   struct err *e)
 {
 	struct rule rule;
-	int r = upgrade_main_table_rule(nl, member, e);
+	int r = upgrade_main_table_rule(nl, subnet_addr, e);
 
 	if (r < 0)
 		return r;
-	r = fib_rule_find_diverting(nl, index, member, &rule, e);
+	r = fib_rule_find_diverting(nl, index, subnet_addr, &rule, e);
 	if (r <= 0 || rule.priority <= 1)
 		return r < 0 ? r : 0;
-	rule = build_main_table_rule(member, rule.priority - 1);
+	rule = build_main_table_rule(subnet_addr, rule.priority - 1);
 	fib_rule_put_add(nl, &rule);
 	r = nl_commit(nl, e);
 
-	return r < 0 && r != -EEXIST ? r
-				     : remove_main_table_rules_except(nl, member, rule.priority, e);
+	return r < 0 && r != -EEXIST
+		       ? r
+		       : remove_main_table_rules_except(nl, subnet_addr, rule.priority, e);
 }
 
 int main_table_rule_remove(struct nl *nl, const struct ip_net *subnet, struct err *e)

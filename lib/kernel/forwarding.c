@@ -26,7 +26,7 @@ struct saved_settings {
 		char path[SYSCTL_NAME_SIZE], value[VALUE_SIZE];
 		char ifname[IFNAMSIZ]; /* empty for a global setting */
 	} * list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static void saved_sysctls_clear(struct saved_settings *saved)
@@ -37,10 +37,10 @@ static void saved_sysctls_clear(struct saved_settings *saved)
 static void save_sysctl(struct saved_settings *saved, const char *ifname, const char *path,
 			const char *value)
 {
-	saved->list = array_grow(saved->list, saved->n, &saved->capacity, sizeof(*saved->list));
-	snprintf(saved->list[saved->n].ifname, IFNAMSIZ, "%.15s", ifname);
-	snprintf(saved->list[saved->n].path, SYSCTL_NAME_SIZE, "%s", path);
-	snprintf(saved->list[saved->n++].value, VALUE_SIZE, "%s", value);
+	saved->list = array_grow(saved->list, saved->count, &saved->capacity, sizeof(*saved->list));
+	snprintf(saved->list[saved->count].ifname, IFNAMSIZ, "%.15s", ifname);
+	snprintf(saved->list[saved->count].path, SYSCTL_NAME_SIZE, "%s", path);
+	snprintf(saved->list[saved->count++].value, VALUE_SIZE, "%s", value);
 }
 
 /* Saves @key of each interface, and the default for new ones, where someone else has turned it on. */
@@ -65,7 +65,7 @@ static void save_interface_sysctls(struct saved_settings *saved, uint8_t family,
 /* An interface may be gone by now. */
 static void restore_saved_sysctls(const struct saved_settings *saved)
 {
-	for (size_t i = 0; i < saved->n; i++)
+	for (size_t i = 0; i < saved->count; i++)
 		(void)sysctl_set(saved->list[i].value, NULL, "%s", saved->list[i].path);
 }
 
@@ -122,7 +122,7 @@ static int enable_global_forwarding(uint8_t family, const char *ifname, struct e
 	else if ((r = uplink_keep_accept_ra(e)) < 0)
 		return r;
 	save_interface_sysctls(&saved, family, "forwarding");
-	for (size_t i = 0; i < saved.n; i++)
+	for (size_t i = 0; i < saved.count; i++)
 		if (strcmp(saved.list[i].ifname, ifname) != 0)
 			host_setting_record(kept_forwarding_setting(family), saved.list[i].ifname,
 					    FORWARDING_BY_HEDDLE);
@@ -140,19 +140,19 @@ static int enable_global_forwarding(uint8_t family, const char *ifname, struct e
 
 int forwarding_enable(uint8_t family, const char *ifname, struct err *e)
 {
-	char now[VALUE_SIZE];
-	int r = sysctl_get(now, sizeof(now), "%s", global_forwarding_path(family));
+	char current[VALUE_SIZE];
+	int r = sysctl_get(current, sizeof(current), "%s", global_forwarding_path(family));
 
 	if (r < 0)
 		return err_sys(e, -r, "read /proc/sys/%s", global_forwarding_path(family));
-	if (strcmp(now, "0") == 0 && (r = enable_global_forwarding(family, ifname, e)) < 0)
+	if (strcmp(current, "0") == 0 && (r = enable_global_forwarding(family, ifname, e)) < 0)
 		return r;
 	if (family == AF_INET)
 		return host_setting_require(SETTING_LINK_FORWARD, ifname, "1", e);
 	if (link_forwarding_equals(family, ifname, "1"))
 		return 0;
 	/* This write, too, deletes the advertised default routes of all interfaces. */
-	if (strcmp(now, FORWARDING_BY_HEDDLE) == 0 && (r = uplink_keep_accept_ra(e)) < 0)
+	if (strcmp(current, FORWARDING_BY_HEDDLE) == 0 && (r = uplink_keep_accept_ra(e)) < 0)
 		return r;
 
 	return host_setting_require(SETTING_LINK_FORWARD6, ifname, "1", e);

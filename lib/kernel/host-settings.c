@@ -27,7 +27,7 @@
 
 static const struct {
 	const char *name, *path;
-	enum host_restore when;
+	enum host_restore restore_when;
 } settings[] = {
 #define SETTING(name, path, when, ...) { #name, path, RESTORE_##when },
 #define RULE(...)
@@ -46,10 +46,10 @@ struct record {
 /* The records of this boot, locked for as long as @fd is open. */
 struct ledger {
 	int fd;
-	char boot[BOOT_LEN + 1];
+	char boot_id[BOOT_LEN + 1];
 	uint64_t netns;
 	struct record *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static void sysctl_ledger_close(struct ledger *l)
@@ -78,8 +78,8 @@ static bool is_integer(const char *text)
 
 static void sysctl_ledger_add(struct ledger *l, const struct record *record)
 {
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = *record;
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(*l->list));
+	l->list[l->count++] = *record;
 }
 
 /* Damaged lines and those of another boot are dropped: /run of a container may outlive a boot. */
@@ -88,13 +88,14 @@ static void sysctl_ledger_parse(struct ledger *l, char *text)
 	char *rest = NULL;
 
 	for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
-		struct record r;
+		struct record record;
 		char boot[BOOT_LEN + 1];
 
-		if (sscanf(line, "%36s %" SCNu64 " %u %31s %11s %11s", boot, &r.netns, &r.ifindex,
-			   r.name, r.previous, r.value) == 6 &&
-		    strcmp(boot, l->boot) == 0 && is_integer(r.previous) && is_integer(r.value))
-			sysctl_ledger_add(l, &r);
+		if (sscanf(line, "%36s %" SCNu64 " %u %31s %11s %11s", boot, &record.netns,
+			   &record.ifindex, record.name, record.previous, record.value) == 6 &&
+		    strcmp(boot, l->boot_id) == 0 && is_integer(record.previous) &&
+		    is_integer(record.value))
+			sysctl_ledger_add(l, &record);
 	}
 }
 
@@ -113,9 +114,9 @@ static int open_sysctl_ledger_file(bool create)
 /* Not file_lock(), whose timer would disturb netd. */
 static int lock_sysctl_ledger_file(int fd)
 {
-	const struct flock all = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+	const struct flock whole_file = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
 
-	for (int waited_ms = 0; fcntl(fd, F_OFD_SETLK, &all) < 0; waited_ms++) {
+	for (int waited_ms = 0; fcntl(fd, F_OFD_SETLK, &whole_file) < 0; waited_ms++) {
 		if (errno != EAGAIN && errno != EACCES && errno != EINTR)
 			return -errno;
 		if (waited_ms >= LOCK_MS)
@@ -135,7 +136,7 @@ static int sysctl_ledger_open(struct ledger *l, bool create)
 	l->fd = open_sysctl_ledger_file(create);
 	if (l->fd < 0)
 		return l->fd;
-	if ((r = sysctl_get(l->boot, sizeof(l->boot), "kernel/random/boot_id")) < 0 ||
+	if ((r = sysctl_get(l->boot_id, sizeof(l->boot_id), "kernel/random/boot_id")) < 0 ||
 	    (r = lock_sysctl_ledger_file(l->fd)) < 0 ||
 	    (r = file_read(l->fd, FILE_MAX, &text, NULL)) < 0)
 		return r;
@@ -152,9 +153,9 @@ static void sysctl_ledger_save(const struct ledger *l)
 	size_t len = 0;
 	FILE *f = xcheck_alloc(open_memstream(&text, &len));
 
-	for (const struct record *r = l->list; r < l->list + l->n; r++)
-		fprintf(f, "%s %" PRIu64 " %u %s %s %s\n", l->boot, r->netns, r->ifindex, r->name,
-			r->previous, r->value);
+	for (const struct record *record = l->list; record < l->list + l->count; record++)
+		fprintf(f, "%s %" PRIu64 " %u %s %s %s\n", l->boot_id, record->netns,
+			record->ifindex, record->name, record->previous, record->value);
 	fclose(f);
 	if (pwrite(l->fd, text, len, 0) == (ssize_t)len)
 		(void)!ftruncate(l->fd, (off_t)len);
@@ -163,10 +164,10 @@ static void sysctl_ledger_save(const struct ledger *l)
 static struct record *sysctl_ledger_find(const struct ledger *l, enum host_setting id,
 					 unsigned int ifindex)
 {
-	for (struct record *r = l->list; r < l->list + l->n; r++)
-		if (r->netns == l->netns && r->ifindex == ifindex &&
-		    strcmp(r->name, settings[id].name) == 0)
-			return r;
+	for (struct record *record = l->list; record < l->list + l->count; record++)
+		if (record->netns == l->netns && record->ifindex == ifindex &&
+		    strcmp(record->name, settings[id].name) == 0)
+			return record;
 
 	return NULL;
 }
@@ -278,11 +279,11 @@ int host_settings_allow_group(gid_t gid)
 /* ---- restoring ------------------------------------------------------------------------------- */
 
 /*
- * Restore one setting of the interface @only, or of all if that is NULL.
+ * Restore one setting of the interface @only_ifname, or of all if that is NULL.
  * Return: 1 if the record is done with, 0 if it is not affected, or a negative errno.
  */
 static int restore_recorded_sysctl(const struct record *record, enum host_setting id,
-				   const char *only, struct err *e)
+				   const char *only_ifname, struct err *e)
 {
 	char ifname[IFNAMSIZ] = "", buf[SYSCTL_NAME_SIZE];
 	const char *path;
@@ -292,7 +293,7 @@ static int restore_recorded_sysctl(const struct record *record, enum host_settin
 		return 0;
 	if (record->ifindex && !if_indextoname(record->ifindex, ifname))
 		return errno == ENXIO || errno == ENODEV;
-	if (only && strcmp(ifname, only) != 0)
+	if (only_ifname && strcmp(ifname, only_ifname) != 0)
 		return 0;
 	path = format_sysctl_path(id, ifname, buf);
 	if (sysctl_equals(record->value, "%s", path))
@@ -301,23 +302,24 @@ static int restore_recorded_sysctl(const struct record *record, enum host_settin
 	return r < 0 ? r : 1;
 }
 
-static int restore_host_setting(struct ledger *l, enum host_setting id, const char *only,
+static int restore_host_setting(struct ledger *l, enum host_setting id, const char *only_ifname,
 				struct err *e)
 {
 	size_t kept = 0;
 	int r = 0;
 
-	for (size_t i = 0; i < l->n; i++) {
+	for (size_t i = 0; i < l->count; i++) {
 		struct err next;
-		const int done = l->list[i].netns == l->netns
-					 ? restore_recorded_sysctl(&l->list[i], id, only, &next)
-					 : 0;
+		const int done =
+			l->list[i].netns == l->netns
+				? restore_recorded_sysctl(&l->list[i], id, only_ifname, &next)
+				: 0;
 
 		r = err_keep_first(r, e, done < 0 ? done : 0, &next);
 		if (done <= 0)
 			l->list[kept++] = l->list[i];
 	}
-	l->n = kept;
+	l->count = kept;
 
 	return r;
 }
@@ -352,7 +354,7 @@ int host_settings_restore_link(const char *ifname, struct err *e)
 	if (r < 0)
 		return report_sysctl_ledger_error(r, e);
 	for (size_t id = 0; id < ARRAY_SIZE(settings); id++)
-		if (settings[id].when == RESTORE_WITH_NETWORK)
+		if (settings[id].restore_when == RESTORE_WITH_NETWORK)
 			r = err_keep_first(r, e,
 					   restore_host_setting(&l, (enum host_setting)id, ifname,
 								&next),

@@ -70,7 +70,8 @@ static const struct kernel_option *find_option(enum object object, const char *k
  * Searches @len bytes of attributes at any depth.  IFLA_INFO_KIND, TCA_KIND, TCA_ACT_KIND and
  * NFTA_EXPR_NAME all have the type 1.  Return: NULL unless exactly one option is used there.
  */
-static const struct kernel_option *find_used_option(enum object object, const void *at, size_t len)
+static const struct kernel_option *find_used_option(enum object object, const void *attrs,
+						    size_t len)
 {
 	const struct kernel_option *found = NULL;
 
@@ -82,7 +83,7 @@ static const struct kernel_option *find_used_option(enum object object, const vo
 		const char *end = stpcpy(attr.kind, options[i].kind) + 1;
 
 		attr.head.nla_len = (uint16_t)(end - (const char *)&attr);
-		if (options[i].object != object || !memmem(at, len, &attr, attr.head.nla_len))
+		if (options[i].object != object || !memmem(attrs, len, &attr, attr.head.nla_len))
 			continue;
 		if (found)
 			return NULL;
@@ -96,26 +97,28 @@ static const struct kernel_option *find_used_option(enum object object, const vo
  * ENOENT for a rule points at what is missing: its table, its chain, or an expression.  Linux 5.10
  * points at nothing if it lacks an expression.  Source: nf_tables_newrule() in nf_tables_api.c.
  */
-static const struct kernel_option *find_nft_option(const struct nlmsghdr *request, int sys,
+static const struct kernel_option *find_nft_option(const struct nlmsghdr *request, int errnum,
 						   size_t offset)
 {
-	const struct nlattr *bad = (const void *)((const char *)request + offset);
+	const struct nlattr *bad_attr = (const void *)((const char *)request + offset);
 	const struct nfgenmsg *nfg = mnl_nlmsg_get_payload(request);
 	const uint16_t type = request->nlmsg_type;
 
 	if (offset >= request->nlmsg_len ||
-	    (offset && !mnl_attr_ok(bad, (int)(request->nlmsg_len - offset))))
+	    (offset && !mnl_attr_ok(bad_attr, (int)(request->nlmsg_len - offset))))
 		return NULL;
-	if (sys == ENOENT && type == NFT(NEWRULE))
-		return find_used_option(EXPRESSION, bad,
-					offset ? bad->nla_len : request->nlmsg_len);
+	if (errnum == ENOENT && type == NFT(NEWRULE))
+		return find_used_option(EXPRESSION, bad_attr,
+					offset ? bad_attr->nla_len : request->nlmsg_len);
 	/* CONFIG_NFT_NAT also builds the chain type. */
-	if (sys == ENOENT && type == NFT(NEWCHAIN) && offset && bad->nla_type == NFTA_CHAIN_TYPE &&
-	    bad->nla_len == NLA_HDRLEN + sizeof("nat"))
+	if (errnum == ENOENT && type == NFT(NEWCHAIN) && offset &&
+	    bad_attr->nla_type == NFTA_CHAIN_TYPE &&
+	    bad_attr->nla_len == NLA_HDRLEN + sizeof("nat"))
 		return find_option(EXPRESSION, "nat");
 	/* Older kernels accept any table.  In the other families, a chain may lack only its hook. */
-	if (sys != EOPNOTSUPP || (type != NFT(NEWTABLE) &&
-				  (type != NFT(NEWCHAIN) || nfg->nfgen_family != NFPROTO_BRIDGE)))
+	if (errnum != EOPNOTSUPP ||
+	    (type != NFT(NEWTABLE) &&
+	     (type != NFT(NEWCHAIN) || nfg->nfgen_family != NFPROTO_BRIDGE)))
 		return NULL;
 
 	return find_option(FAMILY, nfg->nfgen_family == NFPROTO_INET	 ? "inet"
@@ -124,7 +127,7 @@ static const struct kernel_option *find_nft_option(const struct nlmsghdr *reques
 									 : "");
 }
 
-static const struct kernel_option *find_missing_option(const struct kernel_refusal *r)
+static const struct kernel_option *find_missing_option(const struct kernel_refusal *refusal)
 {
 	static const char *const unknown[] = {
 		[LINK] = "Unknown device type",
@@ -133,30 +136,33 @@ static const struct kernel_option *find_missing_option(const struct kernel_refus
 		[ACTION] = "Failed to load TC action module",
 	};
 
-	if (r->sys != ENOENT && r->sys != EOPNOTSUPP)
+	if (refusal->errnum != ENOENT && refusal->errnum != EOPNOTSUPP)
 		return NULL;
-	if (NFNL_SUBSYS_ID(r->request->nlmsg_type) == NFNL_SUBSYS_NFTABLES)
-		return find_nft_option(r->request, r->sys, r->offset);
-	for (enum object object = LINK; r->ext_ack && object <= ACTION; object++)
-		if (strncmp(r->ext_ack, unknown[object], strlen(unknown[object])) == 0)
-			return find_used_option(object, r->request, r->request->nlmsg_len);
+	if (NFNL_SUBSYS_ID(refusal->request->nlmsg_type) == NFNL_SUBSYS_NFTABLES)
+		return find_nft_option(refusal->request, refusal->errnum, refusal->offset);
+	for (enum object object = LINK; refusal->ext_ack && object <= ACTION; object++)
+		if (strncmp(refusal->ext_ack, unknown[object], strlen(unknown[object])) == 0)
+			return find_used_option(object, refusal->request,
+						refusal->request->nlmsg_len);
 
 	return NULL;
 }
 
-bool kernel_option_report_missing(const struct kernel_refusal *refusal, const char *what,
+bool kernel_option_report_missing(const struct kernel_refusal *refusal, const char *description,
 				  struct err *e)
 {
 	const struct kernel_option *option = find_missing_option(refusal);
-	char load[160] = "";
+	char module_advice[160] = "";
 
 	if (!option)
 		return false;
 	if (option->module)
-		text_append(load, sizeof(load), "", "install its module (modprobe %s%s), or ",
-			    option->module, option->package ?: "");
-	(void)err_msg(e, refusal->sys, "%s: " KERNEL_OPTION_LACKS "%s: %sboot a kernel that has it",
-		      what, option->name, load);
+		text_append(module_advice, sizeof(module_advice), "",
+			    "install its module (modprobe %s%s), or ", option->module,
+			    option->package ?: "");
+	(void)err_msg(e, refusal->errnum,
+		      "%s: " KERNEL_OPTION_LACKS "%s: %sboot a kernel that has it", description,
+		      option->name, module_advice);
 
 	return true;
 }

@@ -26,16 +26,16 @@ struct nlmsghdr;
 /* The kernel's refusal of a netlink request. */
 struct kernel_refusal {
 	const struct nlmsghdr *request; /* the whole message */
-	int sys;			/* the positive errno */
+	int errnum;			/* the positive errno */
 	const char *ext_ack;		/* NLMSGERR_ATTR_MSG, or NULL */
 	size_t offset;			/* NLMSGERR_ATTR_OFFS, or 0 */
 };
 
 /*
- * If a missing option has caused @refusal, set @e to say so, with the same errno.  @what: describes
+ * If a missing option has caused @refusal, set @e to say so, with the same errno.  @description: describes
  * the request.  Return: whether it has.
  */
-bool kernel_option_report_missing(const struct kernel_refusal *refusal, const char *what,
+bool kernel_option_report_missing(const struct kernel_refusal *refusal, const char *description,
 				  struct err *e);
 
 #endif

@@ -46,7 +46,7 @@ int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)
 	const int r = lan_bridge_is_foreign(link) ? bridge_list_ports(route, link->index, &ports, e)
 						  : 0;
 
-	for (size_t i = 0; r >= 0 && i < ports.n; i++)
+	for (size_t i = 0; r >= 0 && i < ports.count; i++)
 		if (may_lead_to_machine(&ports.list[i]))
 			return 1;
 
@@ -66,7 +66,7 @@ static int copy_next_hops(const struct route_list *routes, const struct link *br
 {
 	int n = 0;
 
-	for (size_t i = 0; i < routes->n; i++) {
+	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 		const bool is_default = route->dst.len <= 1; /* VPNs split it into two halves */
 
@@ -82,17 +82,18 @@ int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, size_
 				   struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	AUTO(addr_list_clear) struct addr_list own = { 0 };
+	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link bridge;
 	int r = nl_open(NETLINK_ROUTE, &nl, e), n = 0;
 
 	if (r < 0 || (r = lan_bridge_find(nl, name, &bridge, e)) <= 0 ||
-	    (r = addr_list_all(nl, 0, &own, e)) < 0 || (r = route_list_all(nl, 0, &routes, e)) < 0)
+	    (r = addr_list_all(nl, 0, &host_addrs, e)) < 0 ||
+	    (r = route_list_all(nl, 0, &routes, e)) < 0)
 		return r;
-	*ret = xcalloc(own.n + routes.n + 1, sizeof(**ret));
-	for (size_t i = 0; i < own.n; i++)
-		(*ret)[n++] = own.list[i].net.addr;
+	*ret = xcalloc(host_addrs.count + routes.count + 1, sizeof(**ret));
+	for (size_t i = 0; i < host_addrs.count; i++)
+		(*ret)[n++] = host_addrs.list[i].net.addr;
 	n += copy_next_hops(&routes, &bridge, true, *ret + n);
 	*ret_n_forbidden = (size_t)n;
 

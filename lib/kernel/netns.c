@@ -68,7 +68,7 @@ static int open_on_host(const char *path, struct err *e)
 			    "%s is not a network namespace", path);
 	}
 	if (e)
-		e->cni = CNI_E_NETNS;
+		e->cni_code = CNI_E_NETNS;
 
 	return r;
 }
@@ -117,17 +117,17 @@ bool netns_same(int a, int b)
 
 bool netns_is_of_other_user(int fd)
 {
-	int user = ioctl(fd, NS_GET_USERNS);
+	int userns = ioctl(fd, NS_GET_USERNS);
 	uid_t owner = 0;
 
 	/* The outermost one decides.  The kernel hides the parent of the caller's own. */
-	while (user >= 0) {
-		const int parent = ioctl(user, NS_GET_PARENT);
+	while (userns >= 0) {
+		const int parent = ioctl(userns, NS_GET_PARENT);
 
-		if (parent < 0 ? errno != EPERM : ioctl(user, NS_GET_OWNER_UID, &owner) < 0)
+		if (parent < 0 ? errno != EPERM : ioctl(userns, NS_GET_OWNER_UID, &owner) < 0)
 			owner = 0;
-		close(user);
-		user = parent;
+		close(userns);
+		userns = parent;
 	}
 
 	return owner != 0 && owner != geteuid();
@@ -155,29 +155,29 @@ int netns_enter(int fd, struct err *e)
 
 int netns_open_current(struct err *e)
 {
-	static bool tried; /* test once: later namespaces were entered or created by us */
-	AUTO_FD int home = netns_open_self(e);
-	const int r = home < 0 || tried ? home : netns_enter(home, e);
+	static bool can_reenter; /* test once: later namespaces were entered or created by us */
+	AUTO_FD int original_ns = netns_open_self(e);
+	const int r = original_ns < 0 || can_reenter ? original_ns : netns_enter(original_ns, e);
 
-	tried |= r >= 0;
+	can_reenter |= r >= 0;
 
-	return r < 0 ? r : MOVE_FD(home);
+	return r < 0 ? r : MOVE_FD(original_ns);
 }
 
 int netns_run_inside(int fd, int (*fn)(void *data, struct err *e), void *data, struct err *e)
 {
-	AUTO_FD int home = netns_open_current(e);
+	AUTO_FD int original_ns = netns_open_current(e);
 	int r;
 
-	if (home < 0)
-		return home;
+	if (original_ns < 0)
+		return original_ns;
 	r = netns_enter(fd, e);
 	if (r < 0)
 		return r;
 
 	r = fn(data, e);
 
-	if (setns(home, CLONE_NEWNET) < 0)
+	if (setns(original_ns, CLONE_NEWNET) < 0)
 		abort();
 
 	return r;
@@ -302,9 +302,9 @@ int netns_get_nsid(struct nl *nl, int fd, int *ret, struct err *e)
 	return query_nsid(nl, NETNSA_FD, fd, ret, e);
 }
 
-int netns_nsid_exists(struct nl *nl, int number, struct err *e)
+int netns_nsid_exists(struct nl *nl, int nsid, struct err *e)
 {
-	int id = -1, r = query_nsid(nl, NETNSA_NSID, number, &id, e);
+	int id = -1, r = query_nsid(nl, NETNSA_NSID, nsid, &id, e);
 
 	return r == 0 ? id >= 0 : r == -ENOENT ? 0 : r;
 }
@@ -314,28 +314,28 @@ int netns_assign_nsid(struct nl *nl, int fd, struct err *e)
 	struct nlmsghdr *req;
 	struct rtgenmsg *gen;
 	uint32_t random;
-	int number, r;
+	int nsid, r;
 
 	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
 		return err_sys(e, errno, "choose a random nsid");
-	number = (int)(random % NETNS_FIRST_NSID) + NETNS_FIRST_NSID;
+	nsid = (int)(random % NETNS_FIRST_NSID) + NETNS_FIRST_NSID;
 	req = nl_put(nl, RTM_NEWNSID, 0, "assign an nsid to a network namespace");
 	gen = mnl_nlmsg_put_extra_header(req, sizeof(*gen));
 	gen->rtgen_family = AF_UNSPEC;
 	mnl_attr_put_u32(req, NETNSA_FD, (uint32_t)fd);
-	mnl_attr_put_u32(req, NETNSA_NSID, (uint32_t)number);
+	mnl_attr_put_u32(req, NETNSA_NSID, (uint32_t)nsid);
 	r = nl_commit(nl, e);
 	/* It already has an nsid, or this nsid is taken; in that case the lookup gives -1. */
 	if (r == -EEXIST || r == -ENOSPC)
-		r = netns_get_nsid(nl, fd, &number, e);
+		r = netns_get_nsid(nl, fd, &nsid, e);
 	if (r < 0)
 		return r;
-	if (number < NETNS_FIRST_NSID)
+	if (nsid < NETNS_FIRST_NSID)
 		return err_msg(e, EEXIST,
 			       "the host already has an interface whose peer is in this network "
 			       "namespace");
 
-	return number;
+	return nsid;
 }
 
 /* ---- iterating over all network namespaces --------------------------------- */
@@ -358,12 +358,12 @@ static void unescape_mount_path(char *path)
 
 struct seen {
 	ino_t *list;
-	size_t n;
+	size_t count;
 };
 
 static bool netns_is_seen(const struct seen *seen, ino_t inode)
 {
-	for (size_t i = 0; i < seen->n; i++) {
+	for (size_t i = 0; i < seen->count; i++) {
 		if (seen->list[i] == inode)
 			return true;
 	}
@@ -373,8 +373,8 @@ static bool netns_is_seen(const struct seen *seen, ino_t inode)
 
 static void netns_add_seen(struct seen *seen, ino_t inode)
 {
-	seen->list = xreallocarray(seen->list, seen->n + 1, sizeof(*seen->list));
-	seen->list[seen->n++] = inode;
+	seen->list = xreallocarray(seen->list, seen->count + 1, sizeof(*seen->list));
+	seen->list[seen->count++] = inode;
 }
 
 /*

@@ -112,8 +112,8 @@ int netns_get_nsid(struct nl *nl, int fd, int *ret, struct err *e);
  */
 int netns_assign_nsid(struct nl *nl, int fd, struct err *e);
 
-/* Whether the nsid @number is in use.  Return: 1, 0 or a negative errno. */
-int netns_nsid_exists(struct nl *nl, int number, struct err *e);
+/* Whether the nsid @nsid is in use.  Return: 1, 0 or a negative errno. */
+int netns_nsid_exists(struct nl *nl, int nsid, struct err *e);
 
 /**
  * netns_cookie() - get a namespace's cookie, which is unique until the next boot

@@ -42,11 +42,13 @@ struct nl {
 	uint32_t next_seq;
 	char *buf; /* queued messages, back to back */
 	size_t used, size;
-	struct nlmsghdr *last; /* the message being built, in buf; its length isn't in used yet */
-	size_t ack;	       /* offset of the last nl_put() message, which requests the ACK */
-	struct description *what; /* a description of each queued message */
-	size_t n_what, what_capacity;
-	struct description inline_what[INLINE_DESCRIPTIONS]; /* inline storage for @what and @buf */
+	struct nlmsghdr
+		*last_msg; /* the message being built, in buf; its length isn't in used yet */
+	size_t ack_offset; /* offset of the last nl_put() message, which requests the ACK */
+	struct description *descriptions; /* a description of each queued message */
+	size_t n_queued, queue_capacity;
+	struct description inline_descriptions
+		[INLINE_DESCRIPTIONS]; /* inline storage for @descriptions and @buf */
 	char inline_buf[2 * NL_MSG_SPACE] __attribute__((aligned(NLMSG_ALIGNTO)));
 };
 
@@ -66,14 +68,14 @@ int nl_open(int bus, struct nl **ret, struct err *e)
 
 	nl = xmalloc(sizeof(*nl));
 	/* Leave the buffers untouched, to avoid page faults. */
-	memset(nl, 0, offsetof(struct nl, inline_what));
+	memset(nl, 0, offsetof(struct nl, inline_descriptions));
 	nl->sock = sock;
 	nl->needs_strict = bus != NETLINK_SOCK_DIAG; /* which ignores the option */
 	nl->first_seq = nl->next_seq = 1;
 	nl->buf = nl->inline_buf;
 	nl->size = sizeof(nl->inline_buf);
-	nl->what = nl->inline_what;
-	nl->what_capacity = INLINE_DESCRIPTIONS;
+	nl->descriptions = nl->inline_descriptions;
+	nl->queue_capacity = INLINE_DESCRIPTIONS;
 	*ret = nl;
 
 	return 0;
@@ -86,8 +88,8 @@ void nl_close(struct nl *nl)
 	mnl_socket_close(nl->sock);
 	if (nl->buf != nl->inline_buf)
 		free(nl->buf);
-	if (nl->what != nl->inline_what)
-		free(nl->what);
+	if (nl->descriptions != nl->inline_descriptions)
+		free(nl->descriptions);
 	free(nl);
 }
 
@@ -115,51 +117,52 @@ uint32_t nl_port_id(const struct nl *nl)
 /* The message under construction has its final length once the next one begins. */
 static void nl_finish_last_message(struct nl *nl)
 {
-	if (nl->last)
-		nl->used += MNL_ALIGN(nl->last->nlmsg_len);
-	nl->last = NULL;
+	if (nl->last_msg)
+		nl->used += MNL_ALIGN(nl->last_msg->nlmsg_len);
+	nl->last_msg = NULL;
 }
 
 void nl_discard_queue(struct nl *nl)
 {
-	nl->last = NULL;
+	nl->last_msg = NULL;
 	nl->used = 0;
-	nl->ack = 0;
-	nl->n_what = 0;
+	nl->ack_offset = 0;
+	nl->n_queued = 0;
 	nl->first_seq = nl->next_seq;
 }
 
-/* Grow a buffer, moving it to the heap if it is still the inline storage @own. */
-static void *grow_inline_buffer(void *now, const void *own, size_t used, size_t size)
+/* Grow a buffer, moving it to the heap if it is still the inline storage @inline_buf. */
+static void *grow_inline_buffer(void *buf, const void *inline_buf, size_t used, size_t size)
 {
-	void *bigger = xreallocarray(now == own ? NULL : now, size, 1);
+	void *bigger = xreallocarray(buf == inline_buf ? NULL : buf, size, 1);
 
-	if (now == own)
-		memcpy(bigger, own, used);
+	if (buf == inline_buf)
+		memcpy(bigger, inline_buf, used);
 
 	return bigger;
 }
 
 struct nlmsghdr *nl_put_raw(struct nl *nl, uint16_t type, uint16_t flags)
 {
-	const size_t what_used = nl->n_what * sizeof(*nl->what);
+	const size_t descriptions_size = nl->n_queued * sizeof(*nl->descriptions);
 
 	nl_finish_last_message(nl);
 	if (nl->size - nl->used < NL_MSG_SPACE) {
 		nl->size *= 2;
 		nl->buf = grow_inline_buffer(nl->buf, nl->inline_buf, nl->used, nl->size);
 	}
-	if (nl->n_what == nl->what_capacity) {
-		nl->what_capacity *= 2;
-		nl->what = grow_inline_buffer(nl->what, nl->inline_what, what_used, 2 * what_used);
+	if (nl->n_queued == nl->queue_capacity) {
+		nl->queue_capacity *= 2;
+		nl->descriptions = grow_inline_buffer(nl->descriptions, nl->inline_descriptions,
+						      descriptions_size, 2 * descriptions_size);
 	}
-	nl->last = mnl_nlmsg_put_header(nl->buf + nl->used);
-	nl->last->nlmsg_type = type;
-	nl->last->nlmsg_flags = NLM_F_REQUEST | flags;
-	nl->last->nlmsg_seq = nl->next_seq++;
-	nl->what[nl->n_what++].text[0] = '\0';
+	nl->last_msg = mnl_nlmsg_put_header(nl->buf + nl->used);
+	nl->last_msg->nlmsg_type = type;
+	nl->last_msg->nlmsg_flags = NLM_F_REQUEST | flags;
+	nl->last_msg->nlmsg_seq = nl->next_seq++;
+	nl->descriptions[nl->n_queued++].text[0] = '\0';
 
-	return nl->last;
+	return nl->last_msg;
 }
 
 struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char *fmt, ...)
@@ -167,49 +170,51 @@ struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char
 	struct nlmsghdr *nlh = nl_put_raw(nl, type, flags);
 	va_list ap;
 
-	nl->ack = nl->used;
+	nl->ack_offset = nl->used;
 	va_start(ap, fmt);
-	vsnprintf(nl->what[nl->n_what - 1].text, DESCRIPTION_SIZE, fmt, ap);
+	vsnprintf(nl->descriptions[nl->n_queued - 1].text, DESCRIPTION_SIZE, fmt, ap);
 	va_end(ap);
 
 	return nlh;
 }
 
 /*
- * @request: the copy of the refused message in @nlh, or NULL.  @at: the payload offset of the
+ * @request: the copy of the refused message in @nlh, or NULL.  @attr_offset: the payload offset of the
  * extended ACK's attributes.
  */
-static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh, int sys,
-				const struct nlmsghdr *request, size_t at, struct err *e)
+static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh, int errnum,
+				const struct nlmsghdr *request, size_t attr_offset, struct err *e)
 {
 	const uint32_t i = nlh->nlmsg_seq - nl->first_seq;
-	const char *what = i < nl->n_what && nl->what[i].text[0] ? nl->what[i].text : "netlink";
-	struct kernel_refusal refusal = { .request = request, .sys = sys };
+	const char *description = i < nl->n_queued && nl->descriptions[i].text[0]
+					  ? nl->descriptions[i].text
+					  : "netlink";
+	struct kernel_refusal refusal = { .request = request, .errnum = errnum };
 	const struct nlattr *attr;
 
 	if (nlh->nlmsg_flags & NLM_F_ACK_TLVS)
-		mnl_attr_for_each(attr, nlh, (unsigned int)at) {
+		mnl_attr_for_each(attr, nlh, (unsigned int)attr_offset) {
 			if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_OFFS)
 				refusal.offset = nl_attr_u32(attr);
 			else if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_MSG &&
 				 mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
 				refusal.ext_ack = mnl_attr_get_str(attr);
 		}
-	if (request && kernel_option_report_missing(&refusal, what, e))
-		return -sys;
-	err_sys(e, sys, "%s", what);
+	if (request && kernel_option_report_missing(&refusal, description, e))
+		return -errnum;
+	err_sys(e, errnum, "%s", description);
 	if (refusal.ext_ack && e)
 		text_append(e->msg, sizeof(e->msg), " ", "(%s)", refusal.ext_ack);
 
-	return -sys;
+	return -errnum;
 }
 
 /* The first description in the queue; a batch delimiter has none. */
 static const char *describe_queue(const struct nl *nl)
 {
-	for (size_t i = 0; i < nl->n_what; i++)
-		if (nl->what[i].text[0])
-			return nl->what[i].text;
+	for (size_t i = 0; i < nl->n_queued; i++)
+		if (nl->descriptions[i].text[0])
+			return nl->descriptions[i].text;
 
 	return "netlink";
 }
@@ -219,38 +224,40 @@ struct reply_state {
 	struct nl *nl;
 	int (*cb)(const struct nlmsghdr *nlh, void *data);
 	void *data;
-	struct err *e;
-	int r;		  /* first error */
-	size_t failed;	  /* position of the message it belongs to */
-	bool interrupted; /* NLM_F_DUMP_INTR was seen */
-	bool single;	  /* only one reply is expected */
-	bool done;	  /* nothing more will come */
+	struct err *err;
+	int result;	     /* first error */
+	size_t failed_index; /* position of the message it belongs to */
+	bool interrupted;    /* NLM_F_DUMP_INTR was seen */
+	bool expects_one;    /* only one reply is expected */
+	bool done;	     /* nothing more will come */
 };
 
-static void handle_nlmsg_error(struct reply_state *o, const struct nlmsghdr *nlh)
+static void handle_nlmsg_error(struct reply_state *state, const struct nlmsghdr *nlh)
 {
 	const struct nlmsgerr *err = mnl_nlmsg_get_payload(nlh);
 	const struct nlmsghdr *request = NULL;
 	size_t size = sizeof(*err);
 
-	if (nlh->nlmsg_len < mnl_nlmsg_size(size) || err->error == 0 || o->r != 0)
+	if (nlh->nlmsg_len < mnl_nlmsg_size(size) || err->error == 0 || state->result != 0)
 		return;
 	/* Without NLM_F_CAPPED, a copy of the whole request precedes the attributes. */
 	if (!(nlh->nlmsg_flags & NLM_F_CAPPED)) {
 		size += err->msg.nlmsg_len - sizeof(err->msg);
 		request = size <= mnl_nlmsg_get_payload_len(nlh) ? &err->msg : NULL;
 	}
-	o->r = report_netlink_error(o->nl, nlh, -err->error, request, size, o->e);
-	o->failed = nlh->nlmsg_seq - o->nl->first_seq;
+	state->result =
+		report_netlink_error(state->nl, nlh, -err->error, request, size, state->err);
+	state->failed_index = nlh->nlmsg_seq - state->nl->first_seq;
 }
 
-static void handle_nlmsg_done(struct reply_state *o, const struct nlmsghdr *nlh)
+static void handle_nlmsg_done(struct reply_state *state, const struct nlmsghdr *nlh)
 {
 	const int *status = mnl_nlmsg_get_payload(nlh);
 
-	if (nlh->nlmsg_len >= mnl_nlmsg_size(sizeof(*status)) && *status < 0 && o->r == 0)
-		o->r = report_netlink_error(o->nl, nlh, -*status, NULL, sizeof(*status), o->e);
-	o->done = true;
+	if (nlh->nlmsg_len >= mnl_nlmsg_size(sizeof(*status)) && *status < 0 && state->result == 0)
+		state->result = report_netlink_error(state->nl, nlh, -*status, NULL,
+						     sizeof(*status), state->err);
+	state->done = true;
 }
 
 /*
@@ -265,7 +272,7 @@ static bool is_error_of_whole_batch(const struct nl *nl, const struct nlmsghdr *
 {
 	const struct nlmsgerr *err = mnl_nlmsg_get_payload(nlh);
 
-	return nl->what[nlh->nlmsg_seq - nl->first_seq].text[0] == '\0' ||
+	return nl->descriptions[nlh->nlmsg_seq - nl->first_seq].text[0] == '\0' ||
 	       (nlh->nlmsg_len >= mnl_nlmsg_size(sizeof(*err)) && err->error == -ERESTART);
 }
 
@@ -273,41 +280,42 @@ static bool is_error_of_whole_batch(const struct nl *nl, const struct nlmsghdr *
  * Process one datagram.  @last_seq is the message that requested the ACK: its error, its ACK or the
  * end of its dump completes the exchange.  Replies to earlier, abandoned requests are skipped.
  */
-static void process_netlink_replies(struct reply_state *o, const struct nlmsghdr *nlh, int len,
+static void process_netlink_replies(struct reply_state *state, const struct nlmsghdr *nlh, int len,
 				    uint32_t last_seq)
 {
 	int r;
 	for (; mnl_nlmsg_ok(nlh, len); nlh = mnl_nlmsg_next(nlh, &len)) {
-		if (nlh->nlmsg_seq - o->nl->first_seq >= o->nl->n_what)
+		if (nlh->nlmsg_seq - state->nl->first_seq >= state->nl->n_queued)
 			continue;
 		if (nlh->nlmsg_flags & NLM_F_DUMP_INTR)
-			o->interrupted = true;
+			state->interrupted = true;
 		if (nlh->nlmsg_type == NLMSG_ERROR) {
-			handle_nlmsg_error(o, nlh);
-			o->done = o->done || nlh->nlmsg_seq == last_seq ||
-				  is_error_of_whole_batch(o->nl, nlh);
+			handle_nlmsg_error(state, nlh);
+			state->done = state->done || nlh->nlmsg_seq == last_seq ||
+				      is_error_of_whole_batch(state->nl, nlh);
 		} else if (nlh->nlmsg_type == NLMSG_DONE) {
-			handle_nlmsg_done(o, nlh);
+			handle_nlmsg_done(state, nlh);
 		} else if (nlh->nlmsg_type >= NLMSG_MIN_TYPE) {
-			r = o->cb && o->r >= 0 ? o->cb(nlh, o->data) : 0;
+			r = state->cb && state->result >= 0 ? state->cb(nlh, state->data) : 0;
 			if (r < 0)
-				o->r = r;
-			o->done = o->done || o->single;
+				state->result = r;
+			state->done = state->done || state->expects_one;
 		}
 	}
 }
 
-static int nl_receive_into(struct reply_state *o, char *reply, uint32_t last_seq)
+static int nl_receive_into(struct reply_state *state, char *reply, uint32_t last_seq)
 {
-	struct nl *nl = o->nl;
+	struct nl *nl = state->nl;
 	ssize_t n;
 
 	do
 		n = mnl_socket_recvfrom(nl->sock, reply, RECV_SIZE);
 	while (n < 0 && errno == EINTR);
 	if (n < 0)
-		return err_sys(o->e, errno, "%s: wait for the kernel's reply", describe_queue(nl));
-	process_netlink_replies(o, (const struct nlmsghdr *)reply, (int)n, last_seq);
+		return err_sys(state->err, errno, "%s: wait for the kernel's reply",
+			       describe_queue(nl));
+	process_netlink_replies(state, (const struct nlmsghdr *)reply, (int)n, last_seq);
 
 	return 0;
 }
@@ -315,20 +323,20 @@ static int nl_receive_into(struct reply_state *o, char *reply, uint32_t last_seq
 /*
  * Receive one datagram.  All sockets share a static buffer; a nested query from a callback, or
  * another thread, allocates its own.
- * Return: 0, with the result in @o->r; or the socket's errno.
+ * Return: 0, with the result in @state->result; or the socket's errno.
  */
-static int nl_receive_one(struct reply_state *o, uint32_t last_seq)
+static int nl_receive_one(struct reply_state *state, uint32_t last_seq)
 {
-	static char usual[RECV_SIZE] __attribute__((aligned(4096)));
+	static char shared_buf[RECV_SIZE] __attribute__((aligned(4096)));
 	static bool busy;
-	AUTO_FREE char *own = NULL;
+	AUTO_FREE char *own_buf = NULL;
 	int r;
 
 	if (__atomic_exchange_n(&busy, true, __ATOMIC_ACQUIRE)) {
-		own = xmalloc(RECV_SIZE);
-		return nl_receive_into(o, own, last_seq);
+		own_buf = xmalloc(RECV_SIZE);
+		return nl_receive_into(state, own_buf, last_seq);
 	}
-	r = nl_receive_into(o, usual, last_seq);
+	r = nl_receive_into(state, shared_buf, last_seq);
 	__atomic_store_n(&busy, false, __ATOMIC_RELEASE);
 
 	return r;
@@ -337,7 +345,7 @@ static int nl_receive_one(struct reply_state *o, uint32_t last_seq)
 /* The message that requests the ACK.  Older kernels ignore NLM_F_ACK on NFNL_MSG_BATCH_END. */
 static struct nlmsghdr *find_message_requesting_ack(struct nl *nl)
 {
-	return (struct nlmsghdr *)(nl->buf + nl->ack);
+	return (struct nlmsghdr *)(nl->buf + nl->ack_offset);
 }
 
 /* The kernel refuses a second dump (EBUSY) until the first one has been read to its end. */
@@ -358,7 +366,8 @@ static int nl_send(struct nl *nl, struct err *e)
 	ssize_t n;
 
 	/* Kernels without strict checking ignore dump filters, so callers filter too. */
-	if (nl->last && (nl->last->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP && nl->needs_strict) {
+	if (nl->last_msg && (nl->last_msg->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP &&
+	    nl->needs_strict) {
 		(void)mnl_socket_setsockopt(nl->sock, NETLINK_GET_STRICT_CHK, &one, sizeof(one));
 		nl->needs_strict = false;
 	}
@@ -380,29 +389,29 @@ static int nl_send(struct nl *nl, struct err *e)
 }
 
 /* Send the queue once and process all replies.  The queue is kept for a retry. */
-static int nl_exchange(struct reply_state *o)
+static int nl_exchange(struct reply_state *state)
 {
-	int r = nl_send(o->nl, o->e);
-	uint32_t last_seq = find_message_requesting_ack(o->nl)->nlmsg_seq;
+	int r = nl_send(state->nl, state->err);
+	uint32_t last_seq = find_message_requesting_ack(state->nl)->nlmsg_seq;
 
-	while (r == 0 && !o->done && o->r != -ECANCELED)
-		r = nl_receive_one(o, last_seq);
+	while (r == 0 && !state->done && state->result != -ECANCELED)
+		r = nl_receive_one(state, last_seq);
 
-	return r < 0 ? r : o->r;
+	return r < 0 ? r : state->result;
 }
 
 int nl_commit_at(struct nl *nl, size_t *ret_failed, struct err *e)
 {
-	struct reply_state o = { .nl = nl, .e = e };
+	struct reply_state state = { .nl = nl, .err = e };
 	int r;
 
-	if (!nl->last)
+	if (!nl->last_msg)
 		return 0;
 	find_message_requesting_ack(nl)->nlmsg_flags |= NLM_F_ACK;
-	r = nl_exchange(&o);
+	r = nl_exchange(&state);
 	nl_discard_queue(nl);
 	if (r < 0 && ret_failed)
-		*ret_failed = o.failed;
+		*ret_failed = state.failed_index;
 
 	return r;
 }
@@ -415,18 +424,18 @@ int nl_commit(struct nl *nl, struct err *e)
 int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 	     struct err *e)
 {
-	bool dump = (nl->last->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
-	struct reply_state o;
+	bool dump = (nl->last_msg->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
+	struct reply_state state;
 	int tries = 0, r;
 
 	if (dump && nl->has_unread)
 		drain_cancelled_dump(nl);
 	do {
-		o = (struct reply_state){
-			.nl = nl, .cb = cb, .data = data, .e = e, .single = !dump
+		state = (struct reply_state){
+			.nl = nl, .cb = cb, .data = data, .err = e, .expects_one = !dump
 		};
-		r = nl_exchange(&o);
-	} while (r == 0 && o.interrupted && ++tries < DUMP_TRIES);
+		r = nl_exchange(&state);
+	} while (r == 0 && state.interrupted && ++tries < DUMP_TRIES);
 
 	nl->has_unread |= dump && r == -ECANCELED;
 	nl_discard_queue(nl);
@@ -438,39 +447,40 @@ int nl_query_batch(struct nl *nl, void (*cb)(size_t at, const struct nlmsghdr *n
 		   void *data, struct err *e)
 {
 	char replies[REPLIES_PER_RECV][REPLY_SIZE] __attribute__((aligned(NLMSG_ALIGNTO)));
-	struct reply_state o = { .nl = nl, .e = e };
-	struct mmsghdr got[REPLIES_PER_RECV] = { 0 };
+	struct reply_state state = { .nl = nl, .err = e };
+	struct mmsghdr msgs[REPLIES_PER_RECV] = { 0 };
 	struct iovec iov[REPLIES_PER_RECV];
-	size_t left = nl->n_what;
+	size_t left = nl->n_queued;
 	int r = nl_send(nl, e), n;
 
 	for (size_t i = 0; i < REPLIES_PER_RECV; i++) {
 		iov[i] = (struct iovec){ &replies[i], REPLY_SIZE };
-		got[i].msg_hdr = (struct msghdr){ .msg_iov = &iov[i], .msg_iovlen = 1 };
+		msgs[i].msg_hdr = (struct msghdr){ .msg_iov = &iov[i], .msg_iovlen = 1 };
 	}
 	while (r == 0 && left > 0) {
-		n = recvmmsg(nl_fd(nl), got,
+		n = recvmmsg(nl_fd(nl), msgs,
 			     left < REPLIES_PER_RECV ? (unsigned int)left : REPLIES_PER_RECV,
 			     MSG_WAITFORONE, NULL);
 		if (n < 0 && errno != EINTR)
-			r = err_sys(e, errno, "%s: wait for the kernel's reply", nl->what[0].text);
+			r = err_sys(e, errno, "%s: wait for the kernel's reply",
+				    nl->descriptions[0].text);
 		for (int i = 0; i < n; i++) {
 			const struct nlmsghdr *nlh = (const void *)replies[i];
-			const size_t at = nlh->nlmsg_seq - nl->first_seq;
+			const size_t index = nlh->nlmsg_seq - nl->first_seq;
 
 			/* Skip replies to earlier, abandoned requests. */
-			if (!mnl_nlmsg_ok(nlh, (int)got[i].msg_len) || at >= nl->n_what)
+			if (!mnl_nlmsg_ok(nlh, (int)msgs[i].msg_len) || index >= nl->n_queued)
 				continue;
 			left--;
 			if (nlh->nlmsg_type != NLMSG_ERROR)
-				cb(at, nlh, data);
+				cb(index, nlh, data);
 			else if (((struct nlmsgerr *)mnl_nlmsg_get_payload(nlh))->error != -ENOENT)
-				handle_nlmsg_error(&o, nlh);
+				handle_nlmsg_error(&state, nlh);
 		}
 	}
 	nl_discard_queue(nl);
 
-	return r < 0 ? r : o.r;
+	return r < 0 ? r : state.result;
 }
 
 int nl_dump_begin(struct nl *nl, struct err *e)
@@ -484,11 +494,11 @@ int nl_dump_begin(struct nl *nl, struct err *e)
 int nl_dump_next(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 		 struct err *e)
 {
-	struct reply_state o = { .nl = nl, .cb = cb, .data = data, .e = e };
-	int r = nl_receive_one(&o, find_message_requesting_ack(nl)->nlmsg_seq);
+	struct reply_state state = { .nl = nl, .cb = cb, .data = data, .err = e };
+	int r = nl_receive_one(&state, find_message_requesting_ack(nl)->nlmsg_seq);
 
-	r = r < 0 ? r : o.r;
-	if (r == 0 && !o.done)
+	r = r < 0 ? r : state.result;
+	if (r == 0 && !state.done)
 		return 1;
 	nl_discard_queue(nl);
 
@@ -499,11 +509,11 @@ int nl_dump_next(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data
 
 int nl_subscribe(int bus, unsigned int groups)
 {
-	const struct sockaddr_nl at = { .nl_family = AF_NETLINK, .nl_groups = groups };
+	const struct sockaddr_nl addr = { .nl_family = AF_NETLINK, .nl_groups = groups };
 	const int rcvbuf = EVENT_RCVBUF;
 	AUTO_FD int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, bus);
 
-	if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+	if (fd < 0 || bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return -errno;
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &rcvbuf, sizeof(rcvbuf)) < 0)
 		(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &rcvbuf, sizeof(rcvbuf));
@@ -511,7 +521,7 @@ int nl_subscribe(int bus, unsigned int groups)
 	return MOVE_FD(fd);
 }
 
-int nl_drain_events(int fd, void (*take)(const struct nlmsghdr *nlh, void *data), void *data)
+int nl_drain_events(int fd, void (*cb)(const struct nlmsghdr *nlh, void *data), void *data)
 {
 	char buf[EVENT_BUF_SIZE] __attribute__((aligned(NLMSG_ALIGNTO)));
 	bool lost = false, received = false;
@@ -523,8 +533,8 @@ int nl_drain_events(int fd, void (*take)(const struct nlmsghdr *nlh, void *data)
 
 		lost |= len < 0 && errno == ENOBUFS;
 		received |= len >= 0;
-		for (; take && mnl_nlmsg_ok(nlh, left); nlh = mnl_nlmsg_next(nlh, &left))
-			take(nlh, data);
+		for (; cb && mnl_nlmsg_ok(nlh, left); nlh = mnl_nlmsg_next(nlh, &left))
+			cb(nlh, data);
 	}
 
 	return lost ? -ENOBUFS : received;
@@ -552,7 +562,7 @@ void nl_attr_ip(const struct nlattr *attr, uint8_t family, struct ip_addr *ret)
 	if (mnl_attr_get_payload_len(attr) != ip_size(family))
 		return;
 	*ret = (struct ip_addr){ .family = family };
-	memcpy(ret->b, mnl_attr_get_payload(attr), ip_size(family));
+	memcpy(ret->bytes, mnl_attr_get_payload(attr), ip_size(family));
 }
 
 void nl_attr_str(const struct nlattr *attr, char *buf, size_t size)
@@ -569,31 +579,31 @@ void nl_attr_store_field(const struct nlattr *attr, const struct nl_field fields
 {
 	const uint16_t len = mnl_attr_get_payload_len(attr);
 	uint32_t number;
-	void *to;
+	void *member;
 
 	while (fields->size && fields->attr != mnl_attr_get_type(attr))
 		fields++;
-	to = (char *)ret + fields->offset;
+	member = (char *)ret + fields->offset;
 	if (fields->size == 0)
 		return;
 	if (fields->type == NL_STR) {
-		nl_attr_str(attr, to, fields->size);
+		nl_attr_str(attr, member, fields->size);
 		return;
 	}
 	if (fields->type == NL_IP) {
 		if (len == 4 || len == 16)
-			nl_attr_ip(attr, len == 4 ? AF_INET : AF_INET6, to);
+			nl_attr_ip(attr, len == 4 ? AF_INET : AF_INET6, member);
 		return;
 	}
 	number = len == 1 ? nl_attr_u8(attr) : len == 2 ? nl_attr_u16(attr) : nl_attr_u32(attr);
 	if (fields->type == NL_PORT)
 		number = ntohs((uint16_t)number);
 	if (fields->size == 1)
-		memcpy(to, &(uint8_t){ (uint8_t)number }, 1);
+		memcpy(member, &(uint8_t){ (uint8_t)number }, 1);
 	else if (fields->size == 2)
-		memcpy(to, &(uint16_t){ (uint16_t)number }, 2);
+		memcpy(member, &(uint16_t){ (uint16_t)number }, 2);
 	else
-		memcpy(to, &number, sizeof(number));
+		memcpy(member, &number, sizeof(number));
 }
 
 void nl_nest_store_fields(const struct nlattr *nest, const struct nl_field fields[], void *ret)

@@ -29,7 +29,8 @@ bool route_event_is_in_policy_table(const struct nlmsghdr *nlh, struct ip_net *r
 	mnl_attr_for_each(attr, nlh, sizeof(*rtm))
 		if (mnl_attr_get_type(attr) == RTA_DST &&
 		    mnl_attr_get_payload_len(attr) == ip_size(rtm->rtm_family))
-			memcpy(ret->addr.b, mnl_attr_get_payload(attr), ip_size(rtm->rtm_family));
+			memcpy(ret->addr.bytes, mnl_attr_get_payload(attr),
+			       ip_size(rtm->rtm_family));
 
 	return true;
 }
@@ -50,7 +51,7 @@ bool route_event_is_in_policy_table(const struct nlmsghdr *nlh, struct ip_net *r
 
 static void put_subnet_test(struct sock_filter ret[SUBNET_INSNS], const struct ip_net *subnet)
 {
-	const uint8_t *b = subnet->addr.b;
+	const uint8_t *b = subnet->addr.bytes;
 	const uint32_t first = (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 |
 			       b[3];
 	const uint32_t mask = subnet->len >= 32 ? UINT32_MAX : ~(UINT32_MAX >> subnet->len);

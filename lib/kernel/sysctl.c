@@ -18,35 +18,35 @@
 
 static bool sysctl_has_value(int fd, const char *value)
 {
-	char now[256];
-	ssize_t n = read(fd, now, sizeof(now) - 1);
+	char current[256];
+	ssize_t n = read(fd, current, sizeof(current) - 1);
 
 	if (n <= 0)
 		return false;
-	now[n] = '\0';
-	now[strcspn(now, "\n")] = '\0';
+	current[n] = '\0';
+	current[strcspn(current, "\n")] = '\0';
 
-	return strcmp(now, value) == 0;
+	return strcmp(current, value) == 0;
 }
 
 static int sysctl_write(const char *value, struct err *e, const char *fmt, va_list ap)
 {
 	char path[PATH_MAX] = "/proc/sys/";
 	AUTO_FD int fd = -1;
-	int why = 0;
+	int open_errno = 0;
 
 	vsnprintf(path + strlen(path), sizeof(path) - strlen(path), fmt, ap);
 	fd = open(path, O_RDWR | O_CLOEXEC);
 	if (fd < 0 && errno != ENOENT) {
-		why = errno;
+		open_errno = errno;
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 	}
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", path);
 	if (sysctl_has_value(fd, value))
 		return 0;
-	if (why || pwrite(fd, value, strlen(value), 0) < 0)
-		return err_sys(e, why ?: errno, "write \"%s\" to %s", value, path);
+	if (open_errno || pwrite(fd, value, strlen(value), 0) < 0)
+		return err_sys(e, open_errno ?: errno, "write \"%s\" to %s", value, path);
 
 	return 0;
 }

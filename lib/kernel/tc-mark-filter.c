@@ -170,7 +170,7 @@ int tc_mark_filter_add(struct nl *nl, int index, struct err *e)
 
 int tc_mark_filter_del(struct nl *nl, int index, struct err *e)
 {
-	struct filters left = { 0 };
+	struct filters remaining = { 0 };
 	int r = tc_mark_filter_exists(nl, index, e);
 
 	if (r <= 0)
@@ -180,8 +180,8 @@ int tc_mark_filter_del(struct nl *nl, int index, struct err *e)
 	r = nl_commit(nl, e);
 	if (r < 0 && r != -ENOENT)
 		return r;
-	if (list_filters(nl, index, TC_H_MIN_INGRESS, &left, NULL) == 0 &&
-	    list_filters(nl, index, TC_H_MIN_EGRESS, &left, NULL) == 0 && !left.has_any &&
+	if (list_filters(nl, index, TC_H_MIN_INGRESS, &remaining, NULL) == 0 &&
+	    list_filters(nl, index, TC_H_MIN_EGRESS, &remaining, NULL) == 0 && !remaining.has_any &&
 	    tc_get_ingress(nl, index, NULL) == TC_CLSACT)
 		(void)commit_clsact(nl, RTM_DELQDISC, 0, index, NULL);
 

@@ -121,26 +121,26 @@ static void tc_put_filter_header(struct nlmsghdr *req, int index, uint32_t paren
 	mnl_attr_put_strz(req, TCA_KIND, "u32");
 }
 
-static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int to, int how)
+static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int target, int eaction)
 {
 	/* A selector with one key and an empty mask matches every packet. */
 	static const union {
 		struct tc_u32_sel sel;
 		char bytes[sizeof(struct tc_u32_sel) + sizeof(struct tc_u32_key)];
-	} all = { .sel = { .flags = TC_U32_TERMINAL, .nkeys = 1 } };
+	} match_all = { .sel = { .flags = TC_U32_TERMINAL, .nkeys = 1 } };
 	const struct tc_mirred parms = {
 		.action = TC_ACT_STOLEN,
-		.eaction = how,
-		.ifindex = (uint32_t)to,
+		.eaction = eaction,
+		.ifindex = (uint32_t)target,
 	};
 	struct nlmsghdr *req = nl_put(nl, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL,
-				      "redirect interface number %d to number %d", index, to);
+				      "redirect interface number %d to number %d", index, target);
 	struct nlattr *options, *actions, *first, *mirred;
 
 	tc_put_filter_header(req, index, has_clsact ? CLSACT_INGRESS : INGRESS_HANDLE, 0);
 	options = mnl_attr_nest_start(req, TCA_OPTIONS);
 	mnl_attr_put_u32(req, TCA_U32_CLASSID, TC_H_MAKE(1 << 16, 1));
-	mnl_attr_put(req, TCA_U32_SEL, sizeof(all.bytes), &all);
+	mnl_attr_put(req, TCA_U32_SEL, sizeof(match_all.bytes), &match_all);
 	actions = mnl_attr_nest_start(req, TCA_U32_ACT);
 	first = mnl_attr_nest_start(req, 1);
 	mnl_attr_put_strz(req, TCA_ACT_KIND, "mirred");
@@ -152,14 +152,14 @@ static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int to, int
 	mnl_attr_nest_end(req, options);
 }
 
-void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int to)
+void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int target)
 {
-	tc_put_mirred(nl, index, has_clsact, to, TCA_EGRESS_REDIR);
+	tc_put_mirred(nl, index, has_clsact, target, TCA_EGRESS_REDIR);
 }
 
-void tc_put_ingress_redirect(struct nl *nl, int index, int at)
+void tc_put_ingress_redirect(struct nl *nl, int index, int target)
 {
-	tc_put_mirred(nl, index, false, at, TCA_INGRESS_REDIR);
+	tc_put_mirred(nl, index, false, target, TCA_INGRESS_REDIR);
 }
 
 static void put_qdisc_delete(struct nl *nl, int index, uint32_t parent, uint32_t handle,
@@ -283,7 +283,7 @@ static int parse_ingress_qdisc_reply(const struct nlmsghdr *nlh, void *data)
  * only the ACK.
  */
 static int tc_get_qdisc(struct nl *nl, int index, uint32_t parent,
-			int (*take)(const struct nlmsghdr *nlh, void *data), void *data,
+			int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 			struct err *e)
 {
 	struct nlmsghdr *req = nl_put(nl, RTM_GETQDISC, NLM_F_ECHO | NLM_F_ACK,
@@ -291,7 +291,7 @@ static int tc_get_qdisc(struct nl *nl, int index, uint32_t parent,
 	int r;
 
 	tc_put_header(req, index, parent, 0);
-	r = nl_query(nl, take, data, e);
+	r = nl_query(nl, cb, data, e);
 
 	return r == -ENOENT ? 0 : r;
 }
@@ -318,8 +318,8 @@ int tc_get_ingress(struct nl *nl, int index, struct err *e)
 }
 
 struct redirect_reply {
-	struct tc_redirect found; /* .to is -1 until one is found */
-	bool filters;		  /* at least one filter exists */
+	struct tc_redirect found; /* .target_ifindex is -1 until one is found */
+	bool has_filters;	  /* at least one filter exists */
 };
 
 static int parse_redirect_filter(const struct nlmsghdr *nlh, void *data)
@@ -332,18 +332,19 @@ static int parse_redirect_filter(const struct nlmsghdr *nlh, void *data)
 
 	if (nlh->nlmsg_type != RTM_NEWTFILTER)
 		return 0;
-	reply->filters = true;
+	reply->has_filters = true;
 	if (!actions)
 		return 0;
 	mnl_attr_for_each_nested(action, actions) {
 		const struct nlattr *kind = find_nested_attr(action, TCA_ACT_KIND);
-		const struct nlattr *of = find_nested_attr(action, TCA_ACT_OPTIONS);
-		const struct nlattr *parms = of ? find_nested_attr(of, TCA_MIRRED_PARMS) : NULL;
+		const struct nlattr *act_options = find_nested_attr(action, TCA_ACT_OPTIONS);
+		const struct nlattr *parms =
+			act_options ? find_nested_attr(act_options, TCA_MIRRED_PARMS) : NULL;
 		const struct tc_mirred *mirred =
 			parms ? attr_payload_checked(parms, sizeof(*mirred)) : NULL;
 
-		if (reply->found.to < 0 && mirred && kind && attr_equals_string(kind, "mirred") &&
-		    mirred->eaction == TCA_EGRESS_REDIR)
+		if (reply->found.target_ifindex < 0 && mirred && kind &&
+		    attr_equals_string(kind, "mirred") && mirred->eaction == TCA_EGRESS_REDIR)
 			reply->found =
 				(struct tc_redirect){ (int)mirred->ifindex, tcm->tcm_handle };
 	}
@@ -355,15 +356,15 @@ int tc_get_redirect(struct nl *nl, int index, struct tc_redirect *ret, struct er
 {
 	struct nlmsghdr *req = nl_put(nl, RTM_GETTFILTER, NLM_F_DUMP,
 				      "list the ingress filters of interface number %d", index);
-	struct redirect_reply reply = { .found.to = -1 };
+	struct redirect_reply reply = { .found.target_ifindex = -1 };
 	int r;
 
 	tc_put_header(req, index, CLSACT_INGRESS, 0); /* also matches an ingress qdisc */
 	r = nl_query(nl, parse_redirect_filter, &reply, e);
 	if (r < 0)
 		return r;
-	if (reply.filters)
+	if (reply.has_filters)
 		*ret = reply.found;
 
-	return reply.filters;
+	return reply.has_filters;
 }

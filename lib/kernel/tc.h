@@ -46,10 +46,10 @@ struct tc_tbf tc_tbf_of_bits(uint64_t rate, uint64_t burst);
 /* -EEXIST: the interface already has such a qdisc. */
 void tc_put_tbf(struct nl *nl, int index, const struct tc_tbf *tbf);
 void tc_put_ingress(struct nl *nl, int index);
-/* Redirect the ingress of @index, which has a clsact or an ingress qdisc, to the egress of @to. */
-void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int to);
-/* Redirect the ingress of @index, which has an ingress qdisc, to the ingress of @at. */
-void tc_put_ingress_redirect(struct nl *nl, int index, int at);
+/* Redirect the ingress of @index, which has a clsact or an ingress qdisc, to the egress of @target. */
+void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int target);
+/* Redirect the ingress of @index, which has an ingress qdisc, to the ingress of @target. */
+void tc_put_ingress_redirect(struct nl *nl, int index, int target);
 
 /* -EINVAL or -ENOENT: the interface has a different qdisc there, or none. */
 void tc_put_del_tbf(struct nl *nl, int index);
@@ -79,8 +79,8 @@ enum tc_ingress { TC_NO_INGRESS, TC_INGRESS, TC_CLSACT };
 int tc_get_ingress(struct nl *nl, int index, struct err *e);
 
 struct tc_redirect {
-	int to;		 /* target ifindex; 0: target deleted; -1: no filter redirects */
-	uint32_t handle; /* of the filter */
+	int target_ifindex; /* target ifindex; 0: target deleted; -1: no filter redirects */
+	uint32_t handle;    /* of the filter */
 };
 
 /**

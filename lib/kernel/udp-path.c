@@ -14,11 +14,11 @@ int udp_path_find(const struct ip_addr *from, const struct ip_addr *to, uint16_t
 	const bool v4 = to->family == AF_INET;
 	AUTO_FD int fd = socket(to->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_storage addr;
-	struct sockaddr *any = (struct sockaddr *)&addr;
+	struct sockaddr *sa = (struct sockaddr *)&addr;
 	socklen_t len = sizeof(addr);
 
-	if (fd < 0 || (from && bind(fd, any, ip_to_sockaddr(from, 0, &addr)) < 0) ||
-	    connect(fd, any, ip_to_sockaddr(to, port, &addr)) < 0 || getsockname(fd, any, &len) < 0)
+	if (fd < 0 || (from && bind(fd, sa, ip_to_sockaddr(from, 0, &addr)) < 0) ||
+	    connect(fd, sa, ip_to_sockaddr(to, port, &addr)) < 0 || getsockname(fd, sa, &len) < 0)
 		return -errno;
 	*ret = (struct udp_path){ .source = ip_from_sockaddr(&addr, NULL) };
 	len = sizeof(ret->mtu);

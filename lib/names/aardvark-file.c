@@ -21,15 +21,15 @@ static void translate_aardvark_line(FILE *f, char *line, bool internal)
 	struct ip_addr addrs[MAX_ITEMS];
 	/* Netavark removes the line with the container; lo always exists. */
 	struct zone_entry entry = { .key = "-",
-				    .link = "lo",
-				    .device = "-",
+				    .host_ifname = "lo",
+				    .query_ifname = "-",
 				    .addrs = addrs,
 				    .names = names,
 				    .internal = internal };
 	char *lists[3], *item;
 	size_t n_names = 0;
 
-	entry.container = strsep(&line, " ");
+	entry.container_id = strsep(&line, " ");
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
 		lists[i] = strsep(&line, " ");
 	if (!lists[2])
@@ -48,9 +48,9 @@ static void translate_aardvark_line(FILE *f, char *line, bool internal)
 int aardvark_file_parse(char *text, const char *file_name, struct dns_zone *ret)
 {
 	AUTO_FREE char *name = xstrdup(file_name);
-	char *suffix = strstr(name, INTERNAL_SUFFIX), *ours = NULL, *line;
+	char *suffix = strstr(name, INTERNAL_SUFFIX), *zone_text = NULL, *line;
 	size_t len;
-	FILE *f = open_memstream(&ours, &len);
+	FILE *f = open_memstream(&zone_text, &len);
 
 	if (!f)
 		return -ENOMEM;
@@ -61,9 +61,9 @@ int aardvark_file_parse(char *text, const char *file_name, struct dns_zone *ret)
 	while ((line = strsep(&text, "\n")) && text)
 		translate_aardvark_line(f, line, suffix != NULL);
 	if (fclose(f) != 0) {
-		free(ours);
+		free(zone_text);
 		return -ENOMEM;
 	}
 
-	return zone_parse(ours, name, ret, NULL);
+	return zone_parse(zone_text, name, ret, NULL);
 }

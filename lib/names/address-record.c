@@ -99,22 +99,22 @@ void address_record_add(int fd, const char *name, bool is_entry, const struct ip
 					   : *name == '*' ? ADDRESS_OF_WILDCARD
 							  : ADDRESS_OF_ENTRY;
 	const uint32_t hash = hash_table_fnv1a(name, strlen(name)) ^
-			      hash_table_fnv1a(ip->b, ip_size(ip->family));
+			      hash_table_fnv1a(ip->bytes, ip_size(ip->family));
 	struct slot bucket[BUCKET_SLOTS] = { 0 };
 	struct slot slot = { SLOT_MAGIC, (uint32_t)expires_s, ip->family };
-	off_t at = (off_t)(((size_t)source * BUCKETS + hash % BUCKETS) * sizeof(bucket));
+	off_t offset = (off_t)(((size_t)source * BUCKETS + hash % BUCKETS) * sizeof(bucket));
 	size_t i;
 
 	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL || (!is_entry && *name == '*') ||
-	    pread(fd, bucket, sizeof(bucket), at) < 0)
+	    pread(fd, bucket, sizeof(bucket), offset) < 0)
 		return;
-	memcpy(slot.address, ip->b, ip_size(ip->family));
+	memcpy(slot.address, ip->bytes, ip_size(ip->family));
 	snprintf(slot.name, sizeof(slot.name), "%s", name);
 	i = choose_slot(bucket, &slot);
 	if (is_same_pair(&bucket[i], &slot) && bucket[i].expires_s >= slot.expires_s)
 		return;
-	at += (off_t)(i * sizeof(slot));
-	if (lseek(fd, at, SEEK_SET) == at)
+	offset += (off_t)(i * sizeof(slot));
+	if (lseek(fd, offset, SEEK_SET) == offset)
 		(void)file_write(fd, (const char *)&slot, sizeof(slot));
 }
 
@@ -133,8 +133,8 @@ static void append_pair(struct address_record *record, size_t *capacity, const c
 	    strcmp(entry.name, name) != 0)
 		return;
 	memcpy(pair.name, entry.name, sizeof(pair.name));
-	record->v = array_grow(record->v, record->n, capacity, sizeof(pair));
-	record->v[record->n++] = pair;
+	record->items = array_grow(record->items, record->count, capacity, sizeof(pair));
+	record->items[record->count++] = pair;
 }
 
 /* Return: 0 or a negative errno. */
@@ -153,7 +153,7 @@ static int read_slots(int fd, struct address_record *record, size_t *capacity)
 			if (s->magic != SLOT_MAGIC || !memchr(s->name, 0, sizeof(s->name)) ||
 			    (s->family != AF_INET && s->family != AF_INET6))
 				continue;
-			memcpy(ip.b, s->address, ip_size(ip.family));
+			memcpy(ip.bytes, s->address, ip_size(ip.family));
 			append_pair(record, capacity, s->name, &ip, s->expires_s);
 		}
 	}
@@ -187,8 +187,8 @@ int address_record_read(const char *network, struct address_record *ret, struct 
 		for (size_t k = 0; k < lookups[i].n_addresses; k++)
 			append_pair(&record, &capacity, lookups[i].name, &lookups[i].addresses[k],
 				    0);
-	if (record.n > 0)
-		qsort(record.v, record.n, sizeof(*record.v), compare_pairs);
+	if (record.count > 0)
+		qsort(record.items, record.count, sizeof(*record.items), compare_pairs);
 	*ret = record;
 	record = (struct address_record){ 0 };
 
@@ -197,7 +197,7 @@ int address_record_read(const char *network, struct address_record *ret, struct 
 
 void address_record_clear(struct address_record *record)
 {
-	free(record->v);
+	free(record->items);
 	*record = (struct address_record){ 0 };
 }
 
@@ -205,19 +205,19 @@ const struct named_address *address_record_find(const struct address_record *rec
 						const struct allow_entry *entry,
 						const struct ip_addr *ip)
 {
-	size_t low = 0, high = record->n;
+	size_t low = 0, high = record->count;
 
 	while (low < high) {
 		const size_t mid = low + (high - low) / 2;
 
-		if (ip_cmp(&record->v[mid].ip, ip) < 0)
+		if (ip_cmp(&record->items[mid].ip, ip) < 0)
 			low = mid + 1;
 		else
 			high = mid;
 	}
-	for (; low < record->n && ip_equal(&record->v[low].ip, ip); low++)
-		if (allow_entry_matches_name(entry, record->v[low].name))
-			return &record->v[low];
+	for (; low < record->count && ip_equal(&record->items[low].ip, ip); low++)
+		if (allow_entry_matches_name(entry, record->items[low].name))
+			return &record->items[low];
 
 	return NULL;
 }

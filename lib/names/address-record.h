@@ -39,8 +39,8 @@ struct named_address {
 };
 
 struct address_record {
-	struct named_address *v; /* owned; sorted by address, and then the latest first */
-	size_t n;
+	struct named_address *items; /* owned; sorted by address, and then the latest first */
+	size_t count;
 };
 
 /* Seconds of the monotonic clock, which the kernel's timeouts follow too. */

@@ -25,42 +25,42 @@ struct wire_name {
 struct record {
 	struct wire_name owner;
 	uint16_t type, class;
-	size_t ttl, data; /* offsets */
+	size_t ttl_offset, data_offset; /* offsets */
 	size_t data_len;
 };
 
 /* A cursor in the answer section. */
 struct reader {
 	const uint8_t *packet;
-	size_t len, at;
-	unsigned int left; /* records */
+	size_t len, offset;
+	unsigned int records_left; /* records */
 };
 
-/* Return: the offset after the name at @at; 0 if it is malformed. */
-static size_t read_name(const struct reader *r, size_t at, struct wire_name *ret)
+/* Return: the offset after the name at @offset; 0 if it is malformed. */
+static size_t read_name(const struct reader *reader, size_t offset, struct wire_name *ret)
 {
 	unsigned int pointers = 0;
 	size_t end = 0;
 
 	ret->len = 0;
-	while (at < r->len) {
-		const size_t label = r->packet[at];
+	while (offset < reader->len) {
+		const size_t label = reader->packet[offset];
 
 		if ((label & POINTER) == POINTER) {
-			if (at + 2 > r->len || ++pointers > POINTERS_MAX)
+			if (offset + 2 > reader->len || ++pointers > POINTERS_MAX)
 				return 0;
-			end = end ?: at + 2;
-			at = dns_get16(r->packet + at) & ~(POINTER << 8);
+			end = end ?: offset + 2;
+			offset = dns_get16(reader->packet + offset) & ~(POINTER << 8);
 			continue;
 		}
-		if (label > DNS_LABEL_MAX || at + 1 + label > r->len ||
+		if (label > DNS_LABEL_MAX || offset + 1 + label > reader->len ||
 		    ret->len + 1 + label > sizeof(ret->bytes))
 			return 0;
 		/* No length is the code of a letter. */
 		for (size_t i = 0; i <= label; i++)
-			ret->bytes[ret->len++] = (uint8_t)tolower(r->packet[at++]);
+			ret->bytes[ret->len++] = (uint8_t)tolower(reader->packet[offset++]);
 		if (label == 0)
-			return end ?: at;
+			return end ?: offset;
 	}
 
 	return 0;
@@ -75,69 +75,72 @@ static bool is_same_name(const struct wire_name *a, const struct wire_name *b)
 static bool begin_answers(const uint8_t *packet, size_t len, struct reader *ret,
 			  struct wire_name *ret_question)
 {
-	size_t at;
+	size_t offset;
 
 	*ret = (struct reader){ .packet = packet, .len = len };
 	if (len < DNS_HEADER || dns_get16(packet + 4) != 1)
 		return false;
-	at = read_name(ret, DNS_HEADER, ret_question);
-	ret->at = at + QUESTION_FIXED;
-	ret->left = dns_get16(packet + 6);
+	offset = read_name(ret, DNS_HEADER, ret_question);
+	ret->offset = offset + QUESTION_FIXED;
+	ret->records_left = dns_get16(packet + 6);
 
-	return at > 0 && ret->at <= len;
+	return offset > 0 && ret->offset <= len;
 }
 
-/* Return: false at the end, or at a malformed record, where @r->left is not 0. */
-static bool read_record(struct reader *r, struct record *ret)
+/* Return: false at the end, or at a malformed record, where @reader->records_left is not 0. */
+static bool read_record(struct reader *reader, struct record *ret)
 {
-	const size_t at = r->left > 0 ? read_name(r, r->at, &ret->owner) : 0;
+	const size_t offset =
+		reader->records_left > 0 ? read_name(reader, reader->offset, &ret->owner) : 0;
 
-	if (at == 0 || at + RECORD_FIXED > r->len)
+	if (offset == 0 || offset + RECORD_FIXED > reader->len)
 		return false;
-	ret->type = dns_get16(r->packet + at);
-	ret->class = dns_get16(r->packet + at + 2);
-	ret->ttl = at + 4;
-	ret->data = at + RECORD_FIXED;
-	ret->data_len = dns_get16(r->packet + at + 8);
-	if (ret->data + ret->data_len > r->len)
+	ret->type = dns_get16(reader->packet + offset);
+	ret->class = dns_get16(reader->packet + offset + 2);
+	ret->ttl_offset = offset + 4;
+	ret->data_offset = offset + RECORD_FIXED;
+	ret->data_len = dns_get16(reader->packet + offset + 8);
+	if (ret->data_offset + ret->data_len > reader->len)
 		return false;
-	r->at = ret->data + ret->data_len;
-	r->left--;
+	reader->offset = ret->data_offset + ret->data_len;
+	reader->records_left--;
 
 	return true;
 }
 
-static void add_address(const uint8_t *packet, const struct record *record, struct dns_answer *to)
+static void add_address(const uint8_t *packet, const struct record *record,
+			struct dns_answer *answer)
 {
 	struct ip_addr ip = { .family = record->type == DNS_A ? AF_INET : AF_INET6 };
 
-	if (record->data_len != ip_size(ip.family) || to->n == DNS_ANSWER_ADDRESSES)
+	if (record->data_len != ip_size(ip.family) || answer->n_addresses == DNS_ANSWER_ADDRESSES)
 		return;
-	memcpy(ip.b, packet + record->data, record->data_len);
-	to->addresses[to->n++] = ip;
+	memcpy(ip.bytes, packet + record->data_offset, record->data_len);
+	answer->addresses[answer->n_addresses++] = ip;
 }
 
 /*
  * Add the addresses of @name.  Without any, replace it by the target of its CNAME record.
  * Return: 1 if it was replaced; 0; -EBADMSG.
  */
-static int resolve_name(struct reader r, struct wire_name *name, struct dns_answer *to)
+static int resolve_name(struct reader reader, struct wire_name *name, struct dns_answer *answer)
 {
 	struct wire_name target = { .len = 0 };
 	struct record record;
 
-	while (read_record(&r, &record)) {
+	while (read_record(&reader, &record)) {
 		if (record.class != DNS_IN || !is_same_name(&record.owner, name))
 			continue;
 		if (record.type == DNS_A || record.type == DNS_AAAA)
-			add_address(r.packet, &record, to);
+			add_address(reader.packet, &record, answer);
 		else if (record.type == TYPE_CNAME &&
-			 read_name(&r, record.data, &target) != record.data + record.data_len)
+			 read_name(&reader, record.data_offset, &target) !=
+				 record.data_offset + record.data_len)
 			return -EBADMSG;
 	}
-	if (r.left > 0 && !(r.packet[2] & FLAG_TC))
+	if (reader.records_left > 0 && !(reader.packet[2] & FLAG_TC))
 		return -EBADMSG;
-	if (to->n > 0 || target.len == 0)
+	if (answer->n_addresses > 0 || target.len == 0)
 		return 0;
 	*name = target;
 
@@ -146,7 +149,7 @@ static int resolve_name(struct reader r, struct wire_name *name, struct dns_answ
 
 int dns_answer_parse(const uint8_t *response, size_t len, struct dns_answer *ret)
 {
-	struct dns_answer found = { .n = 0 };
+	struct dns_answer found = { .n_addresses = 0 };
 	struct wire_name name;
 	struct reader reader = { 0 };
 	int r = 1;
@@ -172,7 +175,7 @@ void dns_answer_limit_ttls(uint8_t *response, size_t len, uint32_t seconds)
 	if (!begin_answers(response, len, &reader, &record.owner))
 		return;
 	while (read_record(&reader, &record)) {
-		uint8_t *ttl = response + record.ttl;
+		uint8_t *ttl = response + record.ttl_offset;
 
 		if (((uint32_t)dns_get16(ttl) << 16 | dns_get16(ttl + 2)) <= seconds)
 			continue;

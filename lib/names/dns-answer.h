@@ -20,7 +20,7 @@
 
 struct dns_answer {
 	struct ip_addr addresses[DNS_ANSWER_ADDRESSES];
-	size_t n;
+	size_t n_addresses;
 };
 
 /**

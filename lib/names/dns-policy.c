@@ -16,8 +16,8 @@
 void dns_policy_text_clear(struct dns_policy_text *text)
 {
 	free(text->servers);
-	free(text->via);
-	free(text->listed);
+	free(text->via_ifnames);
+	free(text->allowed_names);
 	*text = (struct dns_policy_text){ 0 };
 }
 
@@ -26,14 +26,14 @@ void dns_policy_text_clear(struct dns_policy_text *text)
 static struct firewall_conf get_firewall_config(const struct cni_request *rq)
 {
 	return firewall_conf_parse(
-		json_object_get(rq->whole ? rq->whole->json : rq->conf.json, "firewall"));
+		json_object_get(rq->root_conf ? rq->root_conf->json : rq->conf.json, "firewall"));
 }
 
 static int read_servers(const struct cni_request *rq, char **ret, struct err *e)
 {
-	AUTO_FREE char *given = cni_arg(rq->args, DNS_SERVERS_ARG);
-	struct dns_servers servers = { .n = 0 };
-	int r = given ? dns_servers_add_text(&servers, given, e) : 0;
+	AUTO_FREE char *arg_servers = cni_arg(rq->args, DNS_SERVERS_ARG);
+	struct dns_servers servers = { .count = 0 };
+	int r = arg_servers ? dns_servers_add_text(&servers, arg_servers, e) : 0;
 	struct jnode list;
 
 	if (r == 0 && jn_get(&rq->conf, "dnsServers", &list))
@@ -54,7 +54,7 @@ static char *format_listed_names(const struct allow_list *list)
 	if (!allow_list_has_kind(list, ALLOW_NAME))
 		return NULL;
 	f = xcheck_alloc(open_memstream(&text, &len));
-	for (size_t i = 0, n = 0; i < list->n; i++)
+	for (size_t i = 0, n = 0; i < list->count; i++)
 		if (list->entries[i].kind == ALLOW_NAME)
 			fprintf(f, "%s%s", n++ ? "," : "",
 				allow_entry_format(&list->entries[i], entry));
@@ -81,52 +81,53 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
 	if (entry->internal) {
 		if (!is_audited && !allow_list_resolves_all(&list))
-			entry->list = ZONE_LIST_ENFORCED;
+			entry->list_mode = ZONE_LIST_ENFORCED;
 		return 0;
 	}
 	if (entry->servers && !is_audited && allow_list_has_only_devices(&list) &&
 	    firewall.binds_dns)
-		entry->via = text->via = allow_list_format_devices(&list);
-	entry->listed = text->listed = format_listed_names(&list);
+		entry->via_ifnames = text->via_ifnames = allow_list_format_devices(&list);
+	entry->allowed_names = text->allowed_names = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
-		entry->list = entry->listed || is_audited ? ZONE_LIST_RESOLVES_ALL : ZONE_LIST_NONE;
+		entry->list_mode = entry->allowed_names || is_audited ? ZONE_LIST_RESOLVES_ALL
+								      : ZONE_LIST_NONE;
 	else
-		entry->list = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
-	entry->internal = entry->list == ZONE_LIST_ENFORCED;
+		entry->list_mode = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
+	entry->internal = entry->list_mode == ZONE_LIST_ENFORCED;
 
 	return 0;
 }
 
 bool dns_policy_is_configured(const struct cni_request *rq)
 {
-	AUTO_FREE char *given = cni_arg(rq->args, DNS_SERVERS_ARG);
+	AUTO_FREE char *arg_servers = cni_arg(rq->args, DNS_SERVERS_ARG);
 
-	return given || json_object_get(rq->conf.json, "dnsServers") ||
+	return arg_servers || json_object_get(rq->conf.json, "dnsServers") ||
 	       get_firewall_config(rq).egress.governs_dns;
 }
 
 bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
 {
-	return a->internal == b->internal && a->list == b->list &&
+	return a->internal == b->internal && a->list_mode == b->list_mode &&
 	       strcmp(a->servers ?: "", b->servers ?: "") == 0 &&
-	       strcmp(a->via ?: "", b->via ?: "") == 0 &&
-	       strcmp(a->listed ?: "", b->listed ?: "") == 0;
+	       strcmp(a->via_ifnames ?: "", b->via_ifnames ?: "") == 0 &&
+	       strcmp(a->allowed_names ?: "", b->allowed_names ?: "") == 0;
 }
 
 /* ---- for a query ----------------------------------------------------------- */
 
 /* Only the entry that matches is parsed: a list may have many, and this runs for each query. */
-bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, size_t *at,
+bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, size_t *cursor,
 			    struct allow_entry *ret)
 {
-	while (entry->listed && entry->listed[*at]) {
-		const char *item = entry->listed + *at;
+	while (entry->allowed_names && entry->allowed_names[*cursor]) {
+		const char *item = entry->allowed_names + *cursor;
 		const bool is_lan = strncmp(item, ALLOW_LAN_PREFIX, strlen(ALLOW_LAN_PREFIX)) == 0;
 		const char *listed = is_lan ? item + strlen(ALLOW_LAN_PREFIX) : item;
 		const size_t len = strcspn(item, ","), name_len = strcspn(listed, ":/,");
 		char text[ALLOW_ENTRY_STRLEN];
 
-		*at += len + (item[len] == ',');
+		*cursor += len + (item[len] == ',');
 		if (len >= sizeof(text) || name_len > ALLOW_NAME_MAX)
 			continue;
 		ret->kind = ALLOW_NAME;
@@ -145,9 +146,9 @@ bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, si
 bool dns_policy_is_listed(const struct zone_entry *entry, const char *name)
 {
 	struct allow_entry found;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	return dns_policy_find_listed(entry, name, &at, &found);
+	return dns_policy_find_listed(entry, name, &cursor, &found);
 }
 
 bool dns_policy_can_forward(const struct zone_entry *entry, const char *name)

@@ -25,7 +25,7 @@ struct zone_entry;
 
 /* The strings that a zone entry borrows. */
 struct dns_policy_text {
-	char *servers, *via, *listed;
+	char *servers, *via_ifnames, *allowed_names;
 };
 
 void dns_policy_text_clear(struct dns_policy_text *text);
@@ -48,11 +48,11 @@ bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b);
 /**
  * dns_policy_find_listed() - iterate over the entries of the attachment's list that cover a name
  * @name: in lower case, without a final dot
- * @at: the cursor; 0 at first
+ * @cursor: the cursor; 0 at first
  *
  * Return: false after the last.
  */
-bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, size_t *at,
+bool dns_policy_find_listed(const struct zone_entry *entry, const char *name, size_t *cursor,
 			    struct allow_entry *ret);
 
 bool dns_policy_is_listed(const struct zone_entry *entry, const char *name);

@@ -35,7 +35,7 @@ static size_t parse_dns_query_name(const uint8_t *packet, size_t len, size_t at,
 
 		if (label > DNS_LABEL_MAX || at + label > len || used + label + 2 > sizeof(q->name))
 			return 0;
-		if (q->labels++ > 0)
+		if (q->n_labels++ > 0)
 			q->name[used++] = '.';
 		for (; label > 0; label--, at++)
 			q->name[used++] = packet[at] > ' ' && packet[at] < 0x7f && packet[at] != '.'
@@ -96,8 +96,8 @@ int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 		return -EINVAL;
 	q.type = dns_get16(packet + at);
 	q.class = dns_get16(packet + at + 2);
-	q.end = at + 4;
-	parse_edns_record(packet, len, q.end, &q);
+	q.question_end = at + 4;
+	parse_edns_record(packet, len, q.question_end, &q);
 	*ret = q;
 
 	return 0;
@@ -106,9 +106,10 @@ int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 /* Return: the length of @name before @suffix; 0 if it does not end in @suffix. */
 static size_t name_length_before_suffix(const char *name, const char *suffix)
 {
-	size_t len = strlen(name), end = strlen(suffix);
+	size_t len = strlen(name), suffix_len = strlen(suffix);
 
-	return len > end && strcmp(name + len - end, suffix) == 0 ? len - end : 0;
+	return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0 ? len - suffix_len
+										: 0;
 }
 
 bool dns_parse_reverse_name(const char *name, struct ip_addr *ret)
@@ -116,14 +117,16 @@ bool dns_parse_reverse_name(const char *name, struct ip_addr *ret)
 	static const char digits[] = "0123456789abcdef";
 	struct ip_addr ip = { .family = AF_INET6 };
 	char text[IP_STRLEN];
-	unsigned int b[4];
+	unsigned int octets[4];
 	int end = 0;
 
 	if (name_length_before_suffix(name, ".in-addr.arpa") > 0) {
-		if (sscanf(name, "%3u.%3u.%3u.%3u%n", &b[3], &b[2], &b[1], &b[0], &end) != 4 ||
+		if (sscanf(name, "%3u.%3u.%3u.%3u%n", &octets[3], &octets[2], &octets[1],
+			   &octets[0], &end) != 4 ||
 		    strcmp(name + end, ".in-addr.arpa") != 0)
 			return false;
-		snprintf(text, sizeof(text), "%u.%u.%u.%u", b[0], b[1], b[2], b[3]);
+		snprintf(text, sizeof(text), "%u.%u.%u.%u", octets[0], octets[1], octets[2],
+			 octets[3]);
 		return ip_parse(text, ret) == 0 && ret->family == AF_INET;
 	}
 
@@ -135,7 +138,7 @@ bool dns_parse_reverse_name(const char *name, struct ip_addr *ret)
 
 		if (!digit || name[2 * i + 1] != '.')
 			return false;
-		ip.b[15 - i / 2] |= (uint8_t)((digit - digits) << (i % 2 ? 4 : 0));
+		ip.bytes[15 - i / 2] |= (uint8_t)((digit - digits) << (i % 2 ? 4 : 0));
 	}
 	*ret = ip;
 
@@ -149,16 +152,16 @@ void dns_response_begin(struct dns_response *resp, uint8_t *packet, size_t capac
 {
 	*resp = (struct dns_response){
 		.packet = packet,
-		.len = q->end,
+		.len = q->question_end,
 		.has_edns = q->has_edns,
 		.dnssec_ok = q->dnssec_ok,
-		.high_code = (uint8_t)(code >> 4),
+		.extended_rcode = (uint8_t)(code >> 4),
 	};
 	resp->capacity = capacity - (resp->has_edns ? OPT_SIZE : 0);
 	memcpy(packet, query, resp->len);
 	packet[2] = (uint8_t)(FLAG_QR | FLAG_AA | (query[2] & (OPCODE_MASK | FLAG_RD)));
 	packet[3] = (uint8_t)(FLAG_RA | (query[3] & FLAG_CD) | (code & 0x0f));
-	dns_put16(packet + 4, q->end > DNS_HEADER);
+	dns_put16(packet + 4, q->question_end > DNS_HEADER);
 	memset(packet + 6, 0, 6);
 }
 
@@ -188,7 +191,7 @@ bool dns_response_add_ip(struct dns_response *resp, const struct ip_addr *ip)
 	uint8_t *data = append_answer_record(resp, ip->family == AF_INET ? DNS_A : DNS_AAAA, len);
 
 	if (data)
-		memcpy(data, ip->b, len);
+		memcpy(data, ip->bytes, len);
 
 	return data;
 }
@@ -221,7 +224,7 @@ size_t dns_response_finish(struct dns_response *resp)
 		memset(at, 0, OPT_SIZE);
 		at[2] = TYPE_OPT;
 		dns_put16(at + 3, EDNS_UDP_SIZE);
-		at[5] = resp->high_code;
+		at[5] = resp->extended_rcode;
 		at[7] = resp->dnssec_ok ? FLAG_DO : 0;
 		resp->packet[11] = 1;
 		resp->len += OPT_SIZE;
@@ -232,7 +235,7 @@ size_t dns_response_finish(struct dns_response *resp)
 
 size_t dns_reject_query(uint8_t *ret, const uint8_t *packet, size_t len, int code)
 {
-	struct dns_query q = { .end = DNS_HEADER };
+	struct dns_query q = { .question_end = DNS_HEADER };
 	struct dns_response resp;
 	size_t at = DNS_HEADER;
 
@@ -259,15 +262,15 @@ int dns_parse_first_address(const uint8_t *response, size_t len, const struct dn
 	const size_t size = ip_size(ip.family);
 	size_t at;
 
-	if (len < q->end || dns_rcode(response) != DNS_OK || dns_get16(response + 4) != 1)
+	if (len < q->question_end || dns_rcode(response) != DNS_OK || dns_get16(response + 4) != 1)
 		return -ENOENT;
 	if (dns_get16(response + 6) == 0)
 		return 0;
-	at = dns_skip_name(response, len, q->end);
+	at = dns_skip_name(response, len, q->question_end);
 	if (at + RECORD_FIXED + size > len || dns_get16(response + at) != q->type ||
 	    dns_get16(response + at + 8) != size)
 		return -ENOENT;
-	memcpy(ip.b, response + at + RECORD_FIXED, size);
+	memcpy(ip.bytes, response + at + RECORD_FIXED, size);
 	*ret = ip;
 
 	return 1;
@@ -284,9 +287,9 @@ bool dns_is_response_to(const uint8_t *answer, size_t answer_len, const uint8_t 
 		return false;
 	if (dns_get16(answer + 4) == 0)
 		return dns_rcode(answer) != DNS_OK;
-	if (dns_parse_query(query, query_len, &q) < 0 || answer_len < q.end)
+	if (dns_parse_query(query, query_len, &q) < 0 || answer_len < q.question_end)
 		return false;
-	for (size_t i = DNS_HEADER; i < q.end; i++)
+	for (size_t i = DNS_HEADER; i < q.question_end; i++)
 		if (tolower(answer[i]) != tolower(query[i]))
 			return false;
 

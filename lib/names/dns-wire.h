@@ -36,10 +36,10 @@ enum {
 
 struct dns_query {
 	char name[DNS_NAME_SIZE]; /* lower case, "" for the root */
-	unsigned int labels;
+	unsigned int n_labels;
 	uint16_t type, class;
-	size_t end;    /* offset of the end of the question section */
-	bool has_edns; /* the response then has an OPT record, too */
+	size_t question_end; /* offset of the end of the question section */
+	bool has_edns;	     /* the response then has an OPT record, too */
 	bool dnssec_ok;
 	uint8_t edns_version;
 	size_t max_response; /* the client's maximum UDP response size */
@@ -67,7 +67,7 @@ struct dns_response {
 	uint16_t n_records;
 	bool is_truncated; /* a record did not fit: set TC */
 	bool has_edns, dnssec_ok;
-	uint8_t high_code; /* upper bits of an extended RCODE */
+	uint8_t extended_rcode; /* upper bits of an extended RCODE */
 };
 
 /**

@@ -40,9 +40,9 @@ struct docker_dns_view {
 	 * "tags" has the attachments' owner tags by network; earlier releases did not write it.
 	 */
 	const json_t *state;
-	const json_t *order;	      /* the content of ID.networks; NULL: not known yet */
+	const json_t *network_order;  /* the content of ID.networks; NULL: not known yet */
 	const struct dns_zone *zones; /* those of "names" that exist */
-	size_t n;
+	size_t n_zones;
 };
 
 enum docker_dns_upstream {

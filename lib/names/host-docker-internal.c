@@ -19,7 +19,8 @@
 static bool is_rootless(const struct cni_request *rq)
 {
 	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
-	const char *suffix = name && !plugin_env_get().engine_id ? strrchr(name, '.') : NULL;
+	const char *suffix = name && !plugin_env_get().engine_container_id ? strrchr(name, '.')
+									   : NULL;
 
 	return (suffix && strcmp(suffix, USERS_SUFFIX) == 0) || !firewalld_bus_allowed();
 }
@@ -28,23 +29,23 @@ static bool is_rootless(const struct cni_request *rq)
 static struct ip_addr get_route_source_address(const struct ip_addr *to)
 {
 	AUTO_FD int fd = socket(to->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	struct sockaddr_storage at;
-	socklen_t len = ip_to_sockaddr(to, 9, &at);
+	struct sockaddr_storage addr;
+	socklen_t len = ip_to_sockaddr(to, 9, &addr);
 
-	if (fd < 0 || connect(fd, (struct sockaddr *)&at, len) < 0 ||
-	    getsockname(fd, (struct sockaddr *)&at, &len) < 0)
+	if (fd < 0 || connect(fd, (struct sockaddr *)&addr, len) < 0 ||
+	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 		return (struct ip_addr){ 0 };
 
-	return ip_from_sockaddr(&at, NULL);
+	return ip_from_sockaddr(&addr, NULL);
 }
 
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry)
 {
-	if ((entry->internal && entry->list == ZONE_LIST_NONE) ||
+	if ((entry->internal && entry->list_mode == ZONE_LIST_NONE) ||
 	    attachment_is_kubernetes_pod(rq) || is_rootless(rq))
 		return;
 	for (size_t i = 0; i < entry->n_addrs; i++) {
-		struct ip_addr *host = &entry->host[entry->addrs[i].family == AF_INET6];
+		struct ip_addr *host = &entry->host_addrs[entry->addrs[i].family == AF_INET6];
 
 		if (!ip_is_set(host))
 			*host = get_route_source_address(&entry->addrs[i]);

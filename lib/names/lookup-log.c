@@ -78,20 +78,21 @@ static bool is_valid_address(const struct ip_addr *ip)
 /* The writer parses packets, so its output is not trusted. */
 static bool is_valid_slot(const struct slot *slot)
 {
-	const struct lookup_record *r = &slot->record;
+	const struct lookup_record *record = &slot->record;
 
-	if (slot->magic != SLOT_MAGIC || !memchr(r->name, 0, sizeof(r->name)) ||
-	    !memchr(r->container, 0, sizeof(r->container)) || !is_valid_address(&r->client) ||
-	    r->n_addresses > LOOKUP_LOG_ADDRESSES || *(const uint8_t *)&r->is_unlisted > 1)
+	if (slot->magic != SLOT_MAGIC || !memchr(record->name, 0, sizeof(record->name)) ||
+	    !memchr(record->container, 0, sizeof(record->container)) ||
+	    !is_valid_address(&record->client) || record->n_addresses > LOOKUP_LOG_ADDRESSES ||
+	    *(const uint8_t *)&record->is_unlisted > 1)
 		return false;
-	for (const char *c = r->container; *c; c++)
+	for (const char *c = record->container; *c; c++)
 		if (*c <= ' ' || *c > '~')
 			return false;
-	for (size_t i = 0; i < r->n_addresses; i++)
-		if (!is_valid_address(&r->addresses[i]))
+	for (size_t i = 0; i < record->n_addresses; i++)
+		if (!is_valid_address(&record->addresses[i]))
 			return false;
 
-	return is_plain_name(r->name);
+	return is_plain_name(record->name);
 }
 
 static bool has_address(const struct lookup_record *record, const struct ip_addr *ip)
@@ -118,7 +119,7 @@ static size_t choose_slot(const struct slot bucket[BUCKET_SLOTS], struct lookup_
 
 	for (size_t i = 0; i < BUCKET_SLOTS; i++) {
 		const struct lookup_record *old = &bucket[i].record;
-		const int64_t time = is_valid_slot(&bucket[i]) ? old->time : -1;
+		const int64_t time = is_valid_slot(&bucket[i]) ? old->time_s : -1;
 
 		if (time >= 0 && ip_equal(&old->client, &record->client) &&
 		    strcmp(old->container, record->container) == 0 &&
@@ -140,14 +141,14 @@ void lookup_log_add(const char *network, const struct lookup_record *record)
 	const uint32_t hash = hash_table_fnv1a(record->name, strlen(record->name)) ^
 			      hash_table_fnv1a(record->container, strlen(record->container));
 	struct slot bucket[BUCKET_SLOTS] = { 0 }, slot = { SLOT_MAGIC, *record };
-	off_t at = (off_t)(hash % (LOOKUP_LOG_RECORDS / BUCKET_SLOTS) * sizeof(bucket));
+	off_t offset = (off_t)(hash % (LOOKUP_LOG_RECORDS / BUCKET_SLOTS) * sizeof(bucket));
 	AUTO_FREE char *path = format_log_path(network);
 	AUTO_FD int fd = is_valid_slot(&slot) ? file_broker_open(path, O_RDWR) : -1;
 
-	if (fd < 0 || pread(fd, bucket, sizeof(bucket), at) < 0)
+	if (fd < 0 || pread(fd, bucket, sizeof(bucket), offset) < 0)
 		return;
-	at += (off_t)(choose_slot(bucket, &slot.record) * sizeof(slot));
-	if (lseek(fd, at, SEEK_SET) == at)
+	offset += (off_t)(choose_slot(bucket, &slot.record) * sizeof(slot));
+	if (lseek(fd, offset, SEEK_SET) == offset)
 		(void)file_write(fd, (const char *)&slot, sizeof(slot));
 }
 
@@ -155,7 +156,7 @@ static int compare_records(const void *one, const void *other)
 {
 	const struct lookup_record *a = one, *b = other;
 
-	return a->time != b->time ? (a->time > b->time ? -1 : 1) : strcmp(a->name, b->name);
+	return a->time_s != b->time_s ? (a->time_s > b->time_s ? -1 : 1) : strcmp(a->name, b->name);
 }
 
 int lookup_log_read(const char *network, struct lookup_record **ret, size_t *ret_n, struct err *e)

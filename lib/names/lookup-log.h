@@ -24,7 +24,7 @@ struct err;
 #define LOOKUP_LOG_ADDRESSES 16 /* per record */
 
 struct lookup_record {
-	int64_t time;	       /* of the last lookup, in seconds since 1970 */
+	int64_t time_s;	       /* of the last lookup, in seconds since 1970 */
 	struct ip_addr client; /* the container's first address on the network */
 	char container[72];    /* its name, or its short ID */
 	char name[256];	       /* valid as an entry of a list, and not a wildcard */

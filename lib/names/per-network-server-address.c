@@ -20,8 +20,8 @@
 struct container_view {
 	struct nl *nl;
 	struct route_list routes;
-	int index;	       /* of the attachment's interface */
-	struct ip_addr common; /* the server's address */
+	int ifindex;		      /* of the attachment's interface */
+	struct ip_addr common_server; /* the server's address */
 };
 
 bool is_per_network_dns_address(const struct ip_addr *ip)
@@ -33,75 +33,78 @@ bool is_per_network_dns_address(const struct ip_addr *ip)
 	return ip_net_contains(&block, ip);
 }
 
-static void container_routes_clear(struct container_view *in)
+static void container_routes_clear(struct container_view *view)
 {
-	route_list_clear(&in->routes);
-	nl_closep(&in->nl);
+	route_list_clear(&view->routes);
+	nl_closep(&view->nl);
 }
 
-/* @in: cleared by the caller, also after an error */
-static int read_container_routes(const struct block_request *rq, struct container_view *in,
+/* @view: cleared by the caller, also after an error */
+static int read_container_routes(const struct block_request *rq, struct container_view *view,
 				 struct err *e)
 {
 	struct link link;
 	int r;
 
-	if ((r = netns_nl_open(rq->netns, NETLINK_ROUTE, &in->nl, e)) < 0 ||
-	    (r = link_get(in->nl, rq->ifname, &link, e)) < 0)
+	if ((r = netns_nl_open(rq->netns, NETLINK_ROUTE, &view->nl, e)) < 0 ||
+	    (r = link_get(view->nl, rq->ifname, &link, e)) < 0)
 		return r;
-	in->index = link.index;
-	(void)ip_parse(rq->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6, &in->common);
+	view->ifindex = link.index;
+	(void)ip_parse(rq->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6,
+		       &view->common_server);
 
-	return route_list_all(in->nl, (uint8_t)rq->family, &in->routes, e);
+	return route_list_all(view->nl, (uint8_t)rq->family, &view->routes, e);
 }
 
 /* Find a route to @dst on the attachment's interface or, with !@on_own_link, on another one. */
-static const struct route *find_host_route(const struct container_view *in,
+static const struct route *find_host_route(const struct container_view *view,
 					   const struct ip_addr *dst, bool on_own_link)
 {
-	for (size_t i = 0; i < in->routes.n; i++) {
-		const struct route *route = &in->routes.list[i];
+	for (size_t i = 0; i < view->routes.count; i++) {
+		const struct route *route = &view->routes.list[i];
 
-		if (ip_equal(&route->dst.addr, dst) && (route->index == in->index) == on_own_link)
+		if (ip_equal(&route->dst.addr, dst) &&
+		    (route->index == view->ifindex) == on_own_link)
 			return route;
 	}
 
 	return NULL;
 }
 
-static bool has_per_network_dns_route(const struct container_view *in, int index)
+static bool has_per_network_dns_route(const struct container_view *view, int index)
 {
-	for (size_t i = 0; i < in->routes.n; i++)
-		if (in->routes.list[i].index == index &&
-		    is_per_network_dns_address(&in->routes.list[i].dst.addr))
+	for (size_t i = 0; i < view->routes.count; i++)
+		if (view->routes.list[i].index == index &&
+		    is_per_network_dns_address(&view->routes.list[i].dst.addr))
 			return true;
 
 	return false;
 }
 
-static bool other_link_needs_common_dns(const struct container_view *in)
+static bool other_link_needs_common_dns(const struct container_view *view)
 {
-	for (size_t i = 0; i < in->routes.n; i++) {
-		const struct route *route = &in->routes.list[i];
+	for (size_t i = 0; i < view->routes.count; i++) {
+		const struct route *route = &view->routes.list[i];
 
-		if (route->index != in->index && ip_equal(&route->dst.addr, &in->common) &&
-		    !has_per_network_dns_route(in, route->index))
+		if (route->index != view->ifindex &&
+		    ip_equal(&route->dst.addr, &view->common_server) &&
+		    !has_per_network_dns_route(view, route->index))
 			return true;
 	}
 
 	return false;
 }
 
-static struct ip_addr choose_dns_address(const struct container_view *in, const char *network)
+static struct ip_addr choose_dns_address(const struct container_view *view, const char *network)
 {
-	struct ip_addr ip = in->common;
+	struct ip_addr ip = view->common_server;
 	struct owner owner;
 
 	owner_init_network(&owner, network);
 	for (uint32_t i = 0; i < BLOCK_SIZE; i++) {
-		ip.b[ip_size(ip.family) - 1] =
+		ip.bytes[ip_size(ip.family) - 1] =
 			(uint8_t)(BLOCK_FIRST + (owner.group + i) % BLOCK_SIZE);
-		if (!find_host_route(in, &ip, false))
+		if (!find_host_route(view, &ip, false))
 			break;
 	}
 
@@ -109,44 +112,45 @@ static struct ip_addr choose_dns_address(const struct container_view *in, const 
 }
 
 /* Without a route to the common address, both addresses are reached by the default route. */
-static int ensure_dns_route(const struct container_view *in, const struct ip_addr *own,
+static int ensure_dns_route(const struct container_view *view, const struct ip_addr *server,
 			    struct err *e)
 {
-	const struct route *to_common = find_host_route(in, &in->common, true);
-	struct route route = { .dst = ip_host_net(own), .index = in->index, .scope = -1 };
+	const struct route *to_common = find_host_route(view, &view->common_server, true);
+	struct route route = { .dst = ip_host_net(server), .index = view->ifindex, .scope = -1 };
 
 	if (!to_common)
 		return 0;
 	route.gw = to_common->gw;
 
-	return route_ensure(in->nl, &route, e);
+	return route_ensure(view->nl, &route, e);
 }
 
 int per_network_dns_assign(const struct block_request *rq, struct block_servers *ret, struct err *e)
 {
-	AUTO(container_routes_clear) struct container_view in = { 0 };
-	struct ip_addr own;
-	int r = read_container_routes(rq, &in, e);
+	AUTO(container_routes_clear) struct container_view view = { 0 };
+	struct ip_addr server;
+	int r = read_container_routes(rq, &view, e);
 
 	if (r < 0)
 		return r;
-	own = choose_dns_address(&in, rq->network);
-	r = ensure_dns_route(&in, &own, e);
+	server = choose_dns_address(&view, rq->network);
+	r = ensure_dns_route(&view, &server, e);
 	if (r < 0)
 		return r;
-	ret->n = 0;
-	if (!other_link_needs_common_dns(&in))
-		ret->list[ret->n++] = in.common;
+	ret->count = 0;
+	if (!other_link_needs_common_dns(&view))
+		ret->list[ret->count++] = view.common_server;
 	for (int i = 0; i < BLOCK_LIBC_SERVERS; i++)
-		ret->list[ret->n++] = own;
+		ret->list[ret->count++] = server;
 
 	return 0;
 }
 
-int per_network_dns_repair(const struct block_request *rq, const struct ip_addr *own, struct err *e)
+int per_network_dns_repair(const struct block_request *rq, const struct ip_addr *server,
+			   struct err *e)
 {
-	AUTO(container_routes_clear) struct container_view in = { 0 };
-	int r = read_container_routes(rq, &in, e);
+	AUTO(container_routes_clear) struct container_view view = { 0 };
+	int r = read_container_routes(rq, &view, e);
 
-	return r < 0 ? r : ensure_dns_route(&in, own, e);
+	return r < 0 ? r : ensure_dns_route(&view, server, e);
 }

@@ -28,7 +28,7 @@ struct block_request {
 /* The name servers that an attachment puts first in resolv.conf. */
 struct block_servers {
 	struct ip_addr list[1 + BLOCK_LIBC_SERVERS];
-	size_t n;
+	size_t count;
 };
 
 /* Whether @ip is in NAMES_BLOCK or NAMES_BLOCK6. */
@@ -50,8 +50,8 @@ bool is_per_network_dns_address(const struct ip_addr *ip);
 int per_network_dns_assign(const struct block_request *rq, struct block_servers *ret,
 			   struct err *e);
 
-/* Restore the route to @own, which per_network_dns_assign() has chosen.  Return: 0 or an errno. */
-int per_network_dns_repair(const struct block_request *rq, const struct ip_addr *own,
+/* Restore the route to @server, which per_network_dns_assign() has chosen.  Return: 0 or an errno. */
+int per_network_dns_repair(const struct block_request *rq, const struct ip_addr *server,
 			   struct err *e);
 
 #endif

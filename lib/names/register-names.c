@@ -36,8 +36,8 @@ struct registration {
 	const struct cni_request *rq;
 	const struct cni_result *res; /* the attachment */
 	const char *domain;
-	char *name;  /* owned, container_name_for_dns(); NULL: none */
-	char *links; /* owned, HEDDLE_LINKS; NULL: none */
+	char *name;	    /* owned, container_name_for_dns(); NULL: none */
+	char *link_aliases; /* owned, HEDDLE_LINKS; NULL: none */
 	char id[CONTAINER_SHORT_ID + 1];
 	struct zone_entry entry; /* its lists are owned */
 	struct dns_policy_text policy;
@@ -48,9 +48,9 @@ struct registration {
 static void dns_registration_clear(struct registration *reg)
 {
 	free(reg->name);
-	free(reg->links);
+	free(reg->link_aliases);
 	dns_policy_text_clear(&reg->policy);
-	free((void *)reg->entry.links);
+	free((void *)reg->entry.link_aliases);
 	free(reg->entry.addrs);
 	free((void *)reg->entry.names);
 }
@@ -89,11 +89,12 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 	size_t n = 0;
 	char *rest, *item;
 
-	reg->links = cni_arg(reg->rq->args, "HEDDLE_LINKS");
-	if (!reg->links)
+	reg->link_aliases = cni_arg(reg->rq->args, "HEDDLE_LINKS");
+	if (!reg->link_aliases)
 		return 0;
-	reg->entry.links = xcalloc(strlen(reg->links) + 3, sizeof(*reg->entry.links));
-	rest = reg->links;
+	reg->entry.link_aliases =
+		xcalloc(strlen(reg->link_aliases) + 3, sizeof(*reg->entry.link_aliases));
+	rest = reg->link_aliases;
 	while ((item = strsep(&rest, ","))) {
 		char *alias = strrchr(item, ':');
 
@@ -102,8 +103,8 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 		*alias++ = '\0';
 		if (!dns_name_is_valid(item) || !dns_name_is_valid(alias))
 			return report_invalid_link_alias(item, e);
-		reg->entry.links[n++] = item;
-		reg->entry.links[n++] = alias;
+		reg->entry.link_aliases[n++] = item;
+		reg->entry.link_aliases[n++] = alias;
 	}
 
 	return 0;
@@ -113,9 +114,9 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 
 static int find_host_interfaces(struct registration *reg, struct err *e)
 {
-	reg->entry.device = attachment_host_ifname(reg->res);
-	reg->entry.link = attachment_find_host_veth(reg->rq, reg->res);
-	if (reg->entry.link)
+	reg->entry.query_ifname = attachment_host_ifname(reg->res);
+	reg->entry.host_ifname = attachment_find_host_veth(reg->rq, reg->res);
+	if (reg->entry.host_ifname)
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG,
@@ -130,7 +131,7 @@ static int find_host_interfaces(struct registration *reg, struct err *e)
  */
 static bool is_internal_network(const struct cni_request *rq, const struct cni_result *res)
 {
-	const json_t *plugin = rq->whole ? rq->whole->json : rq->conf.json;
+	const json_t *plugin = rq->root_conf ? rq->root_conf->json : rq->conf.json;
 	const struct firewall_conf firewall =
 		firewall_conf_parse(json_object_get(plugin, "firewall"));
 
@@ -169,7 +170,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	if (r < 0)
 		return r;
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
-	reg->entry.container = plugin_env_get().engine_id ?: rq->container_id;
+	reg->entry.container_id = plugin_env_get().engine_container_id ?: rq->container_id;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
 	    jn_get(&aliases, rq->network, &list) && (r = jn_array(&list, e)) < 0)
@@ -193,7 +194,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 		add_unique_dns_name(reg, text);
 	}
 	snprintf(reg->id, sizeof(reg->id), "%s",
-		 container_id_strip_namespace(reg->entry.container));
+		 container_id_strip_namespace(reg->entry.container_id));
 	add_dns_name_if_valid(reg, reg->id);
 
 	return 0;
@@ -210,30 +211,30 @@ static const char *dns_server_address(const struct registration *reg)
  * A VPN client, macvlan or another network may take over the default route. So each network adds a
  * host route to the server, and the others' routes remain when the container leaves one.
  */
-static int add_dns_server_route(const struct registration *reg, struct nl *host, struct nl *inside,
-				struct err *e)
+static int add_dns_server_route(const struct registration *reg, struct nl *host_nl,
+				struct nl *container_nl, struct err *e)
 {
-	struct route add = { .scope = -1 };
+	struct route route = { .scope = -1 };
 	struct ip_addr server;
 	size_t i = 0;
 	int r;
 
 	/* A Docker container has this route from dockerd, and in its cached result. */
-	if (plugin_env_get().bare || plugin_env_get().inside_ifname)
+	if (plugin_env_get().skips_ip_config || plugin_env_get().container_ifname)
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
 	while (i < reg->res->n_ips && reg->res->ips[i].gateway.family != reg->family)
 		i++;
 	if (i == reg->res->n_ips)
 		return 0;
-	add.gw = reg->res->ips[i].gateway;
-	r = route_is_local_address(host, &add.gw, e);
+	route.gw = reg->res->ips[i].gateway;
+	r = route_is_local_address(host_nl, &route.gw, e);
 	if (r <= 0)
 		return r;
 	(void)ip_parse(dns_server_address(reg), &server);
-	add.dst = ip_host_net(&server);
-	route_put_add(inside, &add);
-	r = nl_commit(inside, e);
+	route.dst = ip_host_net(&server);
+	route_put_add(container_nl, &route);
+	r = nl_commit(container_nl, e);
 	/* Since the ADD, sbr may have moved this route and the gateway's out of the main table. */
 	if (reg->rq->command == CNI_REPAIR && (r == -ENETUNREACH || r == -EHOSTUNREACH))
 		return 0;
@@ -266,30 +267,30 @@ static bool is_own_zone_entry(const char *key, const void *data)
 
 int dns_unregister(const struct cni_request *rq, struct err *e)
 {
-	bool last = false;
-	int r = zone_remove_entries(zone_dir(), rq->network, is_own_zone_entry, &rq->owner, &last,
-				    e);
+	bool was_last = false;
+	int r = zone_remove_entries(zone_dir(), rq->network, is_own_zone_entry, &rq->owner,
+				    &was_last, e);
 
-	return r < 0 || !last ? r : dns_server_release(e);
+	return r < 0 || !was_last ? r : dns_server_release(e);
 }
 
 /* A VPN client may have deleted the route to the server, so that no query leaks. */
 static bool is_route_left_to_owner(const struct registration *reg)
 {
-	return plugin_env_get().keep_inside || plugin_env_skips_family(reg->family);
+	return plugin_env_get().skips_container_side || plugin_env_skips_family(reg->family);
 }
 
 static int apply_dns_registration(const struct registration *reg,
 				  const struct dns_server_host *host, struct err *e)
 {
-	AUTO(nl_closep) struct nl *outside = NULL;
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct zone_entry entry = reg->entry;
 	int r;
 
 	host_address_fill_zone_entry(reg->rq, &entry);
 	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
-	if (r == 0 && entry.list != ZONE_LIST_NONE)
+	if (r == 0 && entry.list_mode != ZONE_LIST_NONE)
 		r = lookup_log_create(reg->rq->network, e)
 			    ?: address_record_create(reg->rq->network, e);
 	/* After an ADD, the Docker driver does this. */
@@ -303,12 +304,12 @@ static int apply_dns_registration(const struct registration *reg,
 	if (is_route_left_to_owner(reg))
 		return 0;
 	if (host)
-		return add_dns_server_route(reg, host->route, host->inside, e);
-	r = nl_open(NETLINK_ROUTE, &outside, e);
+		return add_dns_server_route(reg, host->rtnl, host->container_nl, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r == 0)
-		r = netns_nl_open(reg->rq->netns_fd, NETLINK_ROUTE, &inside, e);
+		r = netns_nl_open(reg->rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	return r < 0 ? r : add_dns_server_route(reg, outside, inside, e);
+	return r < 0 ? r : add_dns_server_route(reg, host_nl, container_nl, e);
 }
 
 static struct block_request per_network_dns_request_of(const struct registration *reg)
@@ -340,8 +341,9 @@ static int set_result_nameservers(const struct registration *reg, char ***list, 
 	r = per_network_dns_assign(&rq, &servers, e);
 	if (r < 0)
 		return r;
-	prepend_to_dns_list(list, ip_str(&servers.list[servers.n - 1], text), BLOCK_LIBC_SERVERS);
-	if (servers.n > BLOCK_LIBC_SERVERS)
+	prepend_to_dns_list(list, ip_str(&servers.list[servers.count - 1], text),
+			    BLOCK_LIBC_SERVERS);
+	if (servers.count > BLOCK_LIBC_SERVERS)
 		prepend_to_dns_list(list, dns_server_address(reg), 1);
 
 	return 0;
@@ -376,55 +378,57 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
  */
 static bool has_wrong_device(const struct registration *reg, const struct zone_entry *entry)
 {
-	bool is_known = ifb_is_name(entry->device);
+	bool is_known = ifb_is_name(entry->query_ifname);
 
 	for (size_t i = 0; i < reg->res->n_ifaces; i++)
-		is_known |= strcmp(reg->res->ifaces[i].name, entry->device) == 0;
+		is_known |= strcmp(reg->res->ifaces[i].name, entry->query_ifname) == 0;
 
-	return is_known && strcmp(entry->device, reg->entry.device) != 0;
+	return is_known && strcmp(entry->query_ifname, reg->entry.query_ifname) != 0;
 }
 
 int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	AUTO(dns_registration_clear) struct registration reg = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev, &reg, e), first = 0;
+	int r = build_dns_registration(rq, domain, rq->prev, &reg, e), mismatch = 0;
 	size_t i = 0;
 
 	if (r < 0)
 		return r;
-	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, &net, NULL) == 0)
-		while (i < net.n && !is_own_zone_entry(net.entries[i].key, &rq->owner))
+	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, &zone, NULL) == 0)
+		while (i < zone.n_entries && !is_own_zone_entry(zone.entries[i].key, &rq->owner))
 			i++;
-	if (i == net.n)
-		first = cni_check_report_mismatch(e,
+	if (i == zone.n_entries)
+		mismatch =
+			cni_check_report_mismatch(e,
 						  "%s/%s has no name in %s" PHRASE_REPAIR_RESTORES,
 						  rq->container_id, rq->ifname, zone_dir());
-	else if (has_wrong_device(&reg, &net.entries[i]))
-		first = cni_check_report_mismatch(
+	else if (has_wrong_device(&reg, &zone.entries[i]))
+		mismatch = cni_check_report_mismatch(
 			e, "the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
-			rq->container_id, rq->ifname, reg.entry.device, zone_dir(), rq->network,
-			net.entries[i].device);
-	else if (net.entries[i].internal != reg.entry.internal &&
-		 net.entries[i].list == reg.entry.list)
-		first = cni_check_report_mismatch(
+			rq->container_id, rq->ifname, reg.entry.query_ifname, zone_dir(),
+			rq->network, zone.entries[i].query_ifname);
+	else if (zone.entries[i].internal != reg.entry.internal &&
+		 zone.entries[i].list_mode == reg.entry.list_mode)
+		mismatch = cni_check_report_mismatch(
 			e,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
 			rq->container_id, rq->ifname, reg.entry.internal ? "on" : "not on",
 			zone_dir(), rq->network);
-	else if (!dns_policy_equal(&net.entries[i], &reg.entry))
-		first = cni_check_report_mismatch(e,
+	else if (!dns_policy_equal(&zone.entries[i], &reg.entry))
+		mismatch =
+			cni_check_report_mismatch(e,
 						  "%s/%s has other DNS servers or another egress "
 						  "list than the zone file %s/%s",
 						  rq->container_id, rq->ifname, zone_dir(),
 						  rq->network);
 	else
-		first = docker_dns_guard_check(rq->netns, e);
-	if (first < 0 && first != -ESTALE)
-		return first;
+		mismatch = docker_dns_guard_check(rq->netns, e);
+	if (mismatch < 0 && mismatch != -ESTALE)
+		return mismatch;
 	r = dns_server_check(reg.family, e);
 
-	return r < 0 && r != -ESTALE ? r : first < 0 ? first : r;
+	return r < 0 && r != -ESTALE ? r : mismatch < 0 ? mismatch : r;
 }
 
 /* The cached result has the network's own server address, if it has one. */
@@ -452,17 +456,18 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 	return r < 0 || is_route_left_to_owner(&reg) ? r : repair_per_network_dns_route(&reg, e);
 }
 
-/* Return: the attachment's entry in @net, which is read here, if it is nameless and outdated. */
+/* Return: the attachment's entry in @zone, which is read here, if it is nameless and outdated. */
 static struct zone_entry *find_outdated_nameless_entry(const struct cni_request *rq,
-						       struct dns_zone *net)
+						       struct dns_zone *zone)
 {
 	const struct firewall_conf firewall =
 		firewall_conf_parse(json_object_get(rq->conf.json, "firewall"));
 
 	if (!firewall.exists ||
-	    zone_read_entry(zone_dir(), rq->network, rq->owner.tag, net, NULL) < 0)
+	    zone_read_entry(zone_dir(), rq->network, rq->owner.tag, zone, NULL) < 0)
 		return NULL;
-	for (struct zone_entry *entry = net->entries; entry < net->entries + net->n; entry++)
+	for (struct zone_entry *entry = zone->entries; entry < zone->entries + zone->n_entries;
+	     entry++)
 		if (entry->n_addrs == 0 && is_own_zone_entry(entry->key, &rq->owner) &&
 		    entry->internal != firewall.is_internal)
 			return entry;
@@ -472,9 +477,9 @@ static struct zone_entry *find_outdated_nameless_entry(const struct cni_request 
 
 int dns_nameless_entry_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 
-	if (!find_outdated_nameless_entry(rq, &net))
+	if (!find_outdated_nameless_entry(rq, &zone))
 		return 0;
 
 	return cni_check_report_mismatch(
@@ -484,14 +489,14 @@ int dns_nameless_entry_check(const struct cni_request *rq, struct err *e)
 
 int dns_nameless_entry_repair(const struct cni_request *rq, struct err *e)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
-	struct zone_entry *entry = find_outdated_nameless_entry(rq, &net);
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
+	struct zone_entry *entry = find_outdated_nameless_entry(rq, &zone);
 
 	if (!entry)
 		return 0;
 	entry->internal = !entry->internal;
 
-	return zone_put_entry(zone_dir(), rq->network, net.domain, entry, e);
+	return zone_put_entry(zone_dir(), rq->network, zone.domain, entry, e);
 }
 
 static bool is_stale_zone_entry(const char *key, const void *data)
@@ -502,13 +507,13 @@ static bool is_stale_zone_entry(const char *key, const void *data)
 int dns_registration_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
-	bool last = false;
+	bool was_last = false;
 	int r;
 
-	gc_init_valid_attachments(&gc, rq->network, rq->valid, rq->n_valid);
-	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &last, e);
+	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
+	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &was_last, e);
 
-	return r < 0 || !last ? r : dns_server_release(e);
+	return r < 0 || !was_last ? r : dns_server_release(e);
 }
 
 /* ---- config -------------------------------------------------------------- */

@@ -19,14 +19,14 @@
 struct lookup {
 	const struct dns_zone_view *view;
 	const struct zone_entry *client;
-	const struct dns_query *q;
+	const struct dns_query *query;
 	const char *name;      /* the query's name, or the target of a link alias */
-	bool is_known;	       /* a live container has the name */
-	bool is_inside;	       /* in a network's domain, a link alias or lost: never forwarded */
+	bool name_exists;      /* a live container has the name */
+	bool is_local_name;    /* in a network's domain, a link alias or lost: never forwarded */
 	bool is_exact;	       /* matched without a suffix or "tasks.", or by a wildcard */
 	bool is_in_domain;     /* it ends in the domain of a network */
 	struct ip_addr *addrs; /* MAX_ADDRESSES entries */
-	size_t n;
+	size_t n_addrs;
 	bool is_derived; /* look for derived names instead of explicit ones */
 	enum dns_fallback fallback;
 };
@@ -42,11 +42,11 @@ static const struct zone_entry *find_client_zone_entry(const struct dns_zone_vie
 {
 	const struct zone_entry *entry;
 
-	for (size_t i = 0; i < view->n; i++) {
-		size_t at = 0;
+	for (size_t i = 0; i < view->n_zones; i++) {
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(&view->nets[i], NAMES_IP, &client->ip, &at)))
-			if (strcmp(entry->device, client->device) == 0 &&
+		while ((entry = zone_find_entry(&view->zones[i], NAMES_IP, &client->ip, &cursor)))
+			if (strcmp(entry->query_ifname, client->device) == 0 &&
 			    is_container_alive(view, entry))
 				return entry;
 	}
@@ -54,13 +54,14 @@ static const struct zone_entry *find_client_zone_entry(const struct dns_zone_vie
 	return NULL;
 }
 
-static bool is_client_on_network(const struct lookup *s, const struct dns_zone *net)
+static bool is_client_on_network(const struct lookup *lookup, const struct dns_zone *zone)
 {
 	const struct zone_entry *entry;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((entry = zone_find_entry(net, NAMES_CONTAINER, s->client->container, &at)))
-		if (entry == s->client || is_container_alive(s->view, entry))
+	while ((entry = zone_find_entry(zone, NAMES_CONTAINER, lookup->client->container_id,
+					&cursor)))
+		if (entry == lookup->client || is_container_alive(lookup->view, entry))
 			return true;
 
 	return false;
@@ -79,14 +80,14 @@ static bool zone_entry_has_name(const struct zone_entry *entry, const char *name
 }
 
 /* Whether netd has marked the container as draining, for all names or for this one. */
-static bool is_container_draining(const struct dns_zone *net, const struct zone_entry *entry,
+static bool is_container_draining(const struct dns_zone *zone, const struct zone_entry *entry,
 				  const char *name)
 {
 	const struct zone_entry *mark;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while (net->has_draining && entry->n_addrs > 0 &&
-	       (mark = zone_find_entry(net, NAMES_IP, &entry->addrs[0], &at)))
+	while (zone->has_draining && entry->n_addrs > 0 &&
+	       (mark = zone_find_entry(zone, NAMES_IP, &entry->addrs[0], &cursor)))
 		if (mark->draining && (!mark->names[0] || zone_entry_has_name(mark, name)))
 			return true;
 
@@ -100,25 +101,27 @@ struct entry_filter {
 };
 
 /* Return: the number of matching entries. */
-static size_t collect_addresses_for_name(struct lookup *s, const struct dns_zone *net,
-					 const char *name, struct entry_filter of)
+static size_t collect_addresses_for_name(struct lookup *lookup, const struct dns_zone *zone,
+					 const char *name, struct entry_filter filter)
 {
 	const struct zone_entry *entry;
-	size_t at = 0, n = 0;
+	size_t cursor = 0, n = 0;
 
-	while ((entry = zone_find_entry(net, NAMES_NAME, name, &at))) {
-		if (entry->service != of.services || entry->draining ||
-		    !is_container_alive(s->view, entry))
+	while ((entry = zone_find_entry(zone, NAMES_NAME, name, &cursor))) {
+		if (entry->is_service != filter.services || entry->draining ||
+		    !is_container_alive(lookup->view, entry))
 			continue;
-		s->is_known = true;
-		s->is_exact |= strcmp(container_name_strip_mark(name), s->q->name) == 0;
-		if (!of.draining && is_container_draining(net, entry, name))
+		lookup->name_exists = true;
+		lookup->is_exact |= strcmp(container_name_strip_mark(name), lookup->query->name) ==
+				    0;
+		if (!filter.draining && is_container_draining(zone, entry, name))
 			continue;
-		for (size_t i = 0; i < entry->n_addrs && s->n < MAX_ADDRESSES; i++) {
+		for (size_t i = 0; i < entry->n_addrs && lookup->n_addrs < MAX_ADDRESSES; i++) {
 			uint16_t type = entry->addrs[i].family == AF_INET ? DNS_A : DNS_AAAA;
 
-			if (s->q->class == DNS_IN && (s->q->type == type || s->q->type == DNS_ANY))
-				s->addrs[s->n++] = entry->addrs[i];
+			if (lookup->query->class == DNS_IN &&
+			    (lookup->query->type == type || lookup->query->type == DNS_ANY))
+				lookup->addrs[lookup->n_addrs++] = entry->addrs[i];
 		}
 		n++;
 	}
@@ -126,70 +129,73 @@ static size_t collect_addresses_for_name(struct lookup *s, const struct dns_zone
 	return n;
 }
 
-static void collect_container_addresses(struct lookup *s, const struct dns_zone *net,
+static void collect_container_addresses(struct lookup *lookup, const struct dns_zone *zone,
 					const char *name)
 {
-	if (collect_addresses_for_name(s, net, name, (struct entry_filter){ .draining = false }) ==
-	    0)
-		(void)collect_addresses_for_name(s, net, name,
+	if (collect_addresses_for_name(lookup, zone, name,
+				       (struct entry_filter){ .draining = false }) == 0)
+		(void)collect_addresses_for_name(lookup, zone, name,
 						 (struct entry_filter){ .draining = true });
 }
 
 /* A service's name resolves to its VIP; with the prefix "tasks.", to its containers. */
-static void lookup_service_or_container(struct lookup *s, const struct dns_zone *net,
+static void lookup_service_or_container(struct lookup *lookup, const struct dns_zone *zone,
 					const char *name)
 {
 	char marked[sizeof(DERIVED_NAME_MARK) + DNS_NAME_SIZE];
 
-	if (s->is_derived) {
+	if (lookup->is_derived) {
 		snprintf(marked, sizeof(marked), DERIVED_NAME_MARK "%s", name);
-		collect_container_addresses(s, net, marked);
+		collect_container_addresses(lookup, zone, marked);
 		return;
 	}
-	if (collect_addresses_for_name(s, net, name, (struct entry_filter){ .services = true }) ==
-	    0)
-		collect_container_addresses(s, net, name);
+	if (collect_addresses_for_name(lookup, zone, name,
+				       (struct entry_filter){ .services = true }) == 0)
+		collect_container_addresses(lookup, zone, name);
 	if (strncmp(name, TASKS, strlen(TASKS)) == 0)
-		collect_container_addresses(s, net, name + strlen(TASKS));
+		collect_container_addresses(lookup, zone, name + strlen(TASKS));
 }
 
 /* NAME.NETWORK disambiguates a name that exists on several of the client's networks. */
-static void lookup_with_network_suffix(struct lookup *s, const struct dns_zone *net,
+static void lookup_with_network_suffix(struct lookup *lookup, const struct dns_zone *zone,
 				       const char *name)
 {
-	char before[DNS_NAME_SIZE];
+	char bare_name[DNS_NAME_SIZE];
 
-	lookup_service_or_container(s, net, name);
-	if (!dns_name_is_below(name, net->name))
+	lookup_service_or_container(lookup, zone, name);
+	if (!dns_name_is_below(name, zone->name))
 		return;
-	snprintf(before, sizeof(before), "%.*s", (int)(strlen(name) - strlen(net->name) - 1), name);
-	lookup_service_or_container(s, net, before);
+	snprintf(bare_name, sizeof(bare_name), "%.*s", (int)(strlen(name) - strlen(zone->name) - 1),
+		 name);
+	lookup_service_or_container(lookup, zone, bare_name);
 }
 
-static void lookup_name_in_domain(struct lookup *s, const struct dns_zone *net, const char *domain)
+static void lookup_name_in_domain(struct lookup *lookup, const struct dns_zone *zone,
+				  const char *domain)
 {
-	size_t len = strlen(s->name), end = strlen(domain);
+	size_t len = strlen(lookup->name), domain_len = strlen(domain);
 	char name[DNS_NAME_SIZE];
 
-	if (end == 0 || len < end || strcmp(s->name + len - end, domain) != 0)
+	if (domain_len == 0 || len < domain_len ||
+	    strcmp(lookup->name + len - domain_len, domain) != 0)
 		return;
-	if (len == end) {
+	if (len == domain_len) {
 		/* The domain itself exists, but has no records. */
-		s->is_known = true;
-	} else if (s->name[len - end - 1] == '.') {
-		s->is_inside = s->is_in_domain = true;
-		snprintf(name, sizeof(name), "%.*s", (int)(len - end - 1), s->name);
-		lookup_with_network_suffix(s, net, name);
+		lookup->name_exists = true;
+	} else if (lookup->name[len - domain_len - 1] == '.') {
+		lookup->is_local_name = lookup->is_in_domain = true;
+		snprintf(name, sizeof(name), "%.*s", (int)(len - domain_len - 1), lookup->name);
+		lookup_with_network_suffix(lookup, zone, name);
 	}
 }
 
 /* The name may be bare, or end in the network's domain or in Podman's. */
-static void lookup_name_in_network(struct lookup *s, const struct dns_zone *net)
+static void lookup_name_in_network(struct lookup *lookup, const struct dns_zone *zone)
 {
-	lookup_with_network_suffix(s, net, s->name);
-	lookup_name_in_domain(s, net, net->domain);
-	if (strcmp(net->domain, NAMES_PODMAN_DOMAIN) != 0)
-		lookup_name_in_domain(s, net, NAMES_PODMAN_DOMAIN);
+	lookup_with_network_suffix(lookup, zone, lookup->name);
+	lookup_name_in_domain(lookup, zone, zone->domain);
+	if (strcmp(zone->domain, NAMES_PODMAN_DOMAIN) != 0)
+		lookup_name_in_domain(lookup, zone, NAMES_PODMAN_DOMAIN);
 }
 
 /* Whether @name is @alias or @alias.@domain. */
@@ -202,18 +208,21 @@ static bool matches_link_alias(const char *name, const char *alias, const char *
 }
 
 /* Return: the target if the query is for one of the client's link aliases; otherwise NULL. */
-static const char *resolve_link_alias(struct lookup *s)
+static const char *resolve_link_alias(struct lookup *lookup)
 {
 	const struct zone_entry *entry;
 
-	for (size_t i = 0; i < s->view->n; i++) {
-		const struct dns_zone *net = &s->view->nets[i];
-		size_t at = 0;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		const struct dns_zone *zone = &lookup->view->zones[i];
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(net, NAMES_CONTAINER, s->client->container, &at)))
-			for (const char **link = entry->links; link && *link; link += 2)
-				if (matches_link_alias(s->q->name, link[1], net->domain)) {
-					s->is_exact = strcmp(s->q->name, link[1]) == 0;
+		while ((entry = zone_find_entry(zone, NAMES_CONTAINER, lookup->client->container_id,
+						&cursor)))
+			for (const char **link = entry->link_aliases; link && *link; link += 2)
+				if (matches_link_alias(lookup->query->name, link[1],
+						       zone->domain)) {
+					lookup->is_exact = strcmp(lookup->query->name, link[1]) ==
+							   0;
 					return link[0];
 				}
 	}
@@ -233,49 +242,50 @@ bool responder_has_wildcard(const struct dns_zone_view *view)
 {
 	if (view->wildcards == DNS_WILDCARDS_OFF)
 		return false;
-	for (size_t i = 0; i < view->n; i++)
-		if (view->nets[i].has_wildcard)
+	for (size_t i = 0; i < view->n_zones; i++)
+		if (view->zones[i].has_wildcard)
 			return true;
 
 	return false;
 }
 
 /* Whether the name has the form NAME.NETWORK for one of the client's networks. */
-static bool has_network_suffix(const struct lookup *s)
+static bool has_network_suffix(const struct lookup *lookup)
 {
-	for (size_t i = 0; i < s->view->n; i++)
-		if (dns_name_is_below(s->name, s->view->nets[i].name) &&
-		    is_client_on_network(s, &s->view->nets[i]))
+	for (size_t i = 0; i < lookup->view->n_zones; i++)
+		if (dns_name_is_below(lookup->name, lookup->view->zones[i].name) &&
+		    is_client_on_network(lookup, &lookup->view->zones[i]))
 			return true;
 
 	return false;
 }
 
 /* Whether the client itself has @alias, on any of its networks. */
-static bool is_alias_of_client(const struct lookup *s, const char *alias)
+static bool is_alias_of_client(const struct lookup *lookup, const char *alias)
 {
 	const struct zone_entry *entry;
 
-	for (size_t i = 0; i < s->view->n; i++) {
-		size_t at = 0;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(&s->view->nets[i], NAMES_NAME, alias, &at)))
-			if (strcmp(entry->container, s->client->container) == 0 &&
-			    is_container_alive(s->view, entry))
+		while ((entry = zone_find_entry(&lookup->view->zones[i], NAMES_NAME, alias,
+						&cursor)))
+			if (strcmp(entry->container_id, lookup->client->container_id) == 0 &&
+			    is_container_alive(lookup->view, entry))
 				return true;
 	}
 
 	return false;
 }
 
-static void collect_wildcard_addresses(struct lookup *s, const char *alias)
+static void collect_wildcard_addresses(struct lookup *lookup, const char *alias)
 {
-	for (size_t i = 0; i < s->view->n; i++) {
-		const struct dns_zone *net = &s->view->nets[i];
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		const struct dns_zone *zone = &lookup->view->zones[i];
 
-		if (is_client_on_network(s, net))
-			collect_container_addresses(s, net, alias);
-		if (s->is_known && s->view->wildcards == DNS_WILDCARDS_FIRST_NETWORK)
+		if (is_client_on_network(lookup, zone))
+			collect_container_addresses(lookup, zone, alias);
+		if (lookup->name_exists && lookup->view->wildcards == DNS_WILDCARDS_FIRST_NETWORK)
 			return;
 	}
 }
@@ -284,46 +294,47 @@ static void collect_wildcard_addresses(struct lookup *s, const char *alias)
  * Look up the wildcards that cover the name, the longest first.  The search ends at one of the client's
  * own: a proxy's backends may lie in its domain, and a shorter wildcard may be a proxy in front of it.
  */
-static void lookup_wildcard_alias(struct lookup *s)
+static void lookup_wildcard_alias(struct lookup *lookup)
 {
 	char alias[1 + DNS_NAME_SIZE];
 
-	if (!responder_has_wildcard(s->view) || is_name_of_host(s->name) || has_network_suffix(s))
+	if (!responder_has_wildcard(lookup->view) || is_name_of_host(lookup->name) ||
+	    has_network_suffix(lookup))
 		return;
-	for (const char *dot = strchr(s->name, '.'); dot && !s->is_known;
+	for (const char *dot = strchr(lookup->name, '.'); dot && !lookup->name_exists;
 	     dot = strchr(dot + 1, '.')) {
 		snprintf(alias, sizeof(alias), "*%s", dot);
-		if (is_alias_of_client(s, alias))
+		if (is_alias_of_client(lookup, alias))
 			return;
 		if (wildcard_get_domain(alias))
-			collect_wildcard_addresses(s, alias);
+			collect_wildcard_addresses(lookup, alias);
 	}
-	s->is_exact = s->is_known;
+	lookup->is_exact = lookup->name_exists;
 }
 
 /* ---- responses ------------------------------------------------------------- */
 
-static enum dns_action respond_to_reverse_query(const struct lookup *s, const struct ip_addr *ip,
-						struct dns_response *resp)
+static enum dns_action respond_to_reverse_query(const struct lookup *lookup,
+						const struct ip_addr *ip, struct dns_response *resp)
 {
 	const struct zone_entry *entry;
 	char name[2 * DNS_NAME_SIZE];
 
-	for (size_t i = 0; i < s->view->n; i++) {
-		const struct dns_zone *net = &s->view->nets[i];
-		size_t at = 0;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		const struct dns_zone *zone = &lookup->view->zones[i];
+		size_t cursor = 0;
 
-		if (!is_client_on_network(s, net))
+		if (!is_client_on_network(lookup, zone))
 			continue;
-		while ((entry = zone_find_entry(net, NAMES_IP, ip, &at))) {
+		while ((entry = zone_find_entry(zone, NAMES_IP, ip, &cursor))) {
 			if (!entry->names[0] || entry->draining ||
-			    !is_container_alive(s->view, entry))
+			    !is_container_alive(lookup->view, entry))
 				continue;
 			snprintf(name, sizeof(name), "%s%s%s",
 				 container_name_strip_mark(entry->names[0]),
-				 *net->domain ? "." : "", net->domain);
-			if (strlen(name) < DNS_NAME_SIZE - 2 && s->q->class == DNS_IN &&
-			    (s->q->type == DNS_PTR || s->q->type == DNS_ANY))
+				 *zone->domain ? "." : "", zone->domain);
+			if (strlen(name) < DNS_NAME_SIZE - 2 && lookup->query->class == DNS_IN &&
+			    (lookup->query->type == DNS_PTR || lookup->query->type == DNS_ANY))
 				(void)dns_response_add_ptr(resp, name);
 			return DNS_RESPOND;
 		}
@@ -335,116 +346,117 @@ static enum dns_action respond_to_reverse_query(const struct lookup *s, const st
 /* A container may be named like a TLD, whose zone records a validating resolver still needs. */
 static bool is_tld_zone_query(const struct dns_query *q)
 {
-	return q->labels == 1 && (q->type == DNS_NS || q->type == DNS_SOA || q->type == DNS_DS ||
-				  q->type == DNS_DNSKEY);
+	return q->n_labels == 1 && (q->type == DNS_NS || q->type == DNS_SOA || q->type == DNS_DS ||
+				    q->type == DNS_DNSKEY);
 }
 
 bool dns_query_is_single_label(const struct dns_query *q)
 {
-	return q->labels == 1 && !is_tld_zone_query(q);
+	return q->n_labels == 1 && !is_tld_zone_query(q);
 }
 
-static bool zone_has_lost_name(const struct dns_zone *net, const char *name)
+static bool zone_has_lost_name(const struct dns_zone *zone, const char *name)
 {
 	const struct zone_entry *entry;
-	size_t at = 0;
+	size_t cursor = 0;
 
-	while ((entry = zone_find_entry(net, NAMES_NAME, name, &at)))
+	while ((entry = zone_find_entry(zone, NAMES_NAME, name, &cursor)))
 		if (entry->draining && entry->n_addrs == 0)
 			return true;
 
 	return false;
 }
 
-bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *net)
+bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *zone)
 {
 	char derived[sizeof(DERIVED_NAME_MARK) + DNS_NAME_SIZE];
 
-	if (!net->has_draining || !dns_query_is_single_label(q))
+	if (!zone->has_draining || !dns_query_is_single_label(q))
 		return false;
 	snprintf(derived, sizeof(derived), DERIVED_NAME_MARK "%s", q->name);
 
-	return zone_has_lost_name(net, q->name) || zone_has_lost_name(net, derived);
+	return zone_has_lost_name(zone, q->name) || zone_has_lost_name(zone, derived);
 }
 
 /*
  * Whether one of the client's networks forwards the name.  An internal network forwards none, and
  * an egress list only its own, since queries could exfiltrate data.  @route: filled in, or NULL
  */
-static bool find_route(const struct lookup *s, struct dns_route *route)
+static bool find_route(const struct lookup *lookup, struct dns_route *route)
 {
 	const struct zone_entry *entry;
 	bool can_forward = false;
 
-	for (size_t i = 0; i < s->view->n; i++) {
-		size_t at = 0;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(&s->view->nets[i], NAMES_CONTAINER,
-						s->client->container, &at))) {
-			if (!is_container_alive(s->view, entry))
+		while ((entry = zone_find_entry(&lookup->view->zones[i], NAMES_CONTAINER,
+						lookup->client->container_id, &cursor))) {
+			if (!is_container_alive(lookup->view, entry))
 				continue;
-			can_forward |= dns_policy_can_forward(entry, s->q->name);
-			if (route && route->n < ARRAY_SIZE(route->v) &&
-			    (entry->servers || entry->list != ZONE_LIST_NONE))
-				route->v[route->n++] =
-					(struct dns_route_entry){ s->view->nets[i].name, entry };
+			can_forward |= dns_policy_can_forward(entry, lookup->query->name);
+			if (route && route->n_entries < ARRAY_SIZE(route->entries) &&
+			    (entry->servers || entry->list_mode != ZONE_LIST_NONE))
+				route->entries[route->n_entries++] =
+					(struct dns_route_entry){ lookup->view->zones[i].name,
+								  entry };
 		}
 	}
 	if (route)
-		memcpy(route->name, s->q->name, sizeof(route->name));
+		memcpy(route->name, lookup->query->name, sizeof(route->name));
 
 	return can_forward;
 }
 
 /* An alias like shop.example.com overrides the addresses of that public name, not its other records. */
-static bool is_public_dns_record(const struct lookup *s)
+static bool is_public_dns_record(const struct lookup *lookup)
 {
-	const uint16_t type = s->q->type;
+	const uint16_t type = lookup->query->type;
 
-	return s->is_exact && !s->is_in_domain && s->q->labels > 1 && type != DNS_A &&
-	       type != DNS_AAAA && type != DNS_ANY;
+	return lookup->is_exact && !lookup->is_in_domain && lookup->query->n_labels > 1 &&
+	       type != DNS_A && type != DNS_AAAA && type != DNS_ANY;
 }
 
 /*
  * The index of the address that comes first.  Each client, name and type has its own counter: with
  * a shared one, a resolver that queries A and AAAA would always get the same of two replicas.
  */
-static size_t next_dns_answer_rotation(const struct lookup *s)
+static size_t next_dns_answer_rotation(const struct lookup *lookup)
 {
 	uint32_t hash = 2166136261u; /* FNV-1a */
 	size_t slot;
 
-	if (s->n < 2 || !s->view->rotation)
+	if (lookup->n_addrs < 2 || !lookup->view->rotation)
 		return 0;
-	for (const char *at = s->client->container; *at; at++)
+	for (const char *at = lookup->client->container_id; *at; at++)
 		hash = (hash ^ (uint8_t)*at) * 16777619u;
-	for (const char *at = s->q->name; *at; at++)
+	for (const char *at = lookup->query->name; *at; at++)
 		hash = (hash ^ (uint8_t)*at) * 16777619u;
-	slot = (hash % (ANSWER_ROTATIONS / 2)) * 2 + (s->q->type == DNS_AAAA);
+	slot = (hash % (ANSWER_ROTATIONS / 2)) * 2 + (lookup->query->type == DNS_AAAA);
 
 	/* The offset spreads the first queries of different clients over the replicas. */
-	return (s->view->rotation[slot]++ + (hash >> 16)) % s->n;
+	return (lookup->view->rotation[slot]++ + (hash >> 16)) % lookup->n_addrs;
 }
 
 static bool zone_entry_has_host_address(const struct zone_entry *entry)
 {
-	return ip_is_set(&entry->host[0]) || ip_is_set(&entry->host[1]);
+	return ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]);
 }
 
 /* Return: an attachment of the client that has the host's addresses, or NULL. */
-static const struct zone_entry *find_entry_with_host_address(const struct lookup *s)
+static const struct zone_entry *find_entry_with_host_address(const struct lookup *lookup)
 {
 	const struct zone_entry *entry;
 
-	if (zone_entry_has_host_address(s->client))
-		return s->client;
-	for (size_t i = 0; i < s->view->n; i++) {
-		size_t at = 0;
+	if (zone_entry_has_host_address(lookup->client))
+		return lookup->client;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(&s->view->nets[i], NAMES_CONTAINER,
-						s->client->container, &at)))
+		while ((entry = zone_find_entry(&lookup->view->zones[i], NAMES_CONTAINER,
+						lookup->client->container_id, &cursor)))
 			if (zone_entry_has_host_address(entry) &&
-			    is_container_alive(s->view, entry))
+			    is_container_alive(lookup->view, entry))
 				return entry;
 	}
 
@@ -452,43 +464,47 @@ static const struct zone_entry *find_entry_with_host_address(const struct lookup
 }
 
 /* Handle host.docker.internal and host.containers.internal, if no container has that name. */
-static enum dns_action respond_to_host_name(struct lookup *s, struct dns_response *resp)
+static enum dns_action respond_to_host_name(struct lookup *lookup, struct dns_response *resp)
 {
 	static const uint16_t types[] = { DNS_A, DNS_AAAA };
 	const struct zone_entry *entry;
 
-	if (!is_name_of_host(s->q->name))
+	if (!is_name_of_host(lookup->query->name))
 		return DNS_FORWARD;
-	entry = find_entry_with_host_address(s);
+	entry = find_entry_with_host_address(lookup);
 	if (!entry)
 		return DNS_FORWARD;
-	for (size_t i = 0; s->q->class == DNS_IN && i < ARRAY_SIZE(types); i++)
-		if (ip_is_set(&entry->host[i]) && (s->q->type == types[i] || s->q->type == DNS_ANY))
-			(void)dns_response_add_ip(resp, &entry->host[i]);
+	for (size_t i = 0; lookup->query->class == DNS_IN && i < ARRAY_SIZE(types); i++)
+		if (ip_is_set(&entry->host_addrs[i]) &&
+		    (lookup->query->type == types[i] || lookup->query->type == DNS_ANY))
+			(void)dns_response_add_ip(resp, &entry->host_addrs[i]);
 	/* If upstream has the name without AAAA, its A record must not get our IPv6 address beside it. */
-	s->fallback = s->q->type == DNS_AAAA && ip_is_set(&entry->host[0]) ? DNS_FALLBACK_ON_FAILURE
-									   : DNS_FALLBACK_ON_NODATA;
+	lookup->fallback = lookup->query->type == DNS_AAAA && ip_is_set(&entry->host_addrs[0])
+				   ? DNS_FALLBACK_ON_FAILURE
+				   : DNS_FALLBACK_ON_NODATA;
 
-	return find_route(s, NULL) ? DNS_FORWARD_WITH_FALLBACK : DNS_RESPOND;
+	return find_route(lookup, NULL) ? DNS_FORWARD_WITH_FALLBACK : DNS_RESPOND;
 }
 
-static void lookup_name_in_client_networks(struct lookup *s)
+static void lookup_name_in_client_networks(struct lookup *lookup)
 {
-	for (size_t i = 0; i < s->view->n; i++)
-		if (is_client_on_network(s, &s->view->nets[i])) {
-			lookup_name_in_network(s, &s->view->nets[i]);
-			s->is_inside |= dns_query_is_for_lost_container(s->q, &s->view->nets[i]);
+	for (size_t i = 0; i < lookup->view->n_zones; i++)
+		if (is_client_on_network(lookup, &lookup->view->zones[i])) {
+			lookup_name_in_network(lookup, &lookup->view->zones[i]);
+			lookup->is_local_name |=
+				dns_query_is_for_lost_container(lookup->query,
+								&lookup->view->zones[i]);
 		}
 }
 
-static void add_found_addresses(const struct lookup *s, struct dns_response *resp)
+static void add_found_addresses(const struct lookup *lookup, struct dns_response *resp)
 {
-	const size_t first = next_dns_answer_rotation(s);
+	const size_t first = next_dns_answer_rotation(lookup);
 
-	if (!s->is_known)
+	if (!lookup->name_exists)
 		resp->packet[3] |= DNS_NXDOMAIN;
-	for (size_t i = 0; i < s->n; i++)
-		if (!dns_response_add_ip(resp, &s->addrs[(first + i) % s->n]))
+	for (size_t i = 0; i < lookup->n_addrs; i++)
+		if (!dns_response_add_ip(resp, &lookup->addrs[(first + i) % lookup->n_addrs]))
 			break;
 }
 
@@ -496,42 +512,43 @@ static void add_found_addresses(const struct lookup *s, struct dns_response *res
  * NETWORK.heddle.internal gets NXDOMAIN, although names below it exist: musl ends its search list at
  * NODATA, and so would not find a container or an outside host that has the name of the network.
  */
-static enum dns_action respond_to_name_query(struct lookup *s, struct dns_response *resp)
+static enum dns_action respond_to_name_query(struct lookup *lookup, struct dns_response *resp)
 {
-	const char *linked = resolve_link_alias(s);
+	const char *link_target = resolve_link_alias(lookup);
 
-	s->name = linked ? linked : s->q->name;
+	lookup->name = link_target ? link_target : lookup->query->name;
 	/* Whatever the networks' domains are: the host's resolver may know all networks' names. */
-	s->is_in_domain = host_names_is_in_domain(s->q->name);
-	s->is_inside = linked || s->is_in_domain;
-	lookup_name_in_client_networks(s);
-	s->is_derived = !s->is_known;
-	if (s->is_derived)
-		lookup_name_in_client_networks(s);
-	if (!s->is_known && !s->is_inside)
-		lookup_wildcard_alias(s);
-	if (!s->is_known && is_tld_zone_query(s->q))
+	lookup->is_in_domain = host_names_is_in_domain(lookup->query->name);
+	lookup->is_local_name = link_target || lookup->is_in_domain;
+	lookup_name_in_client_networks(lookup);
+	lookup->is_derived = !lookup->name_exists;
+	if (lookup->is_derived)
+		lookup_name_in_client_networks(lookup);
+	if (!lookup->name_exists && !lookup->is_local_name)
+		lookup_wildcard_alias(lookup);
+	if (!lookup->name_exists && is_tld_zone_query(lookup->query))
 		return DNS_FORWARD;
-	if (!s->is_known && !s->is_inside)
-		return respond_to_host_name(s, resp);
-	if ((is_public_dns_record(s) || is_tld_zone_query(s->q)) && find_route(s, NULL))
-		return s->is_known ? DNS_FORWARD_WITH_FALLBACK : DNS_FORWARD;
-	add_found_addresses(s, resp);
+	if (!lookup->name_exists && !lookup->is_local_name)
+		return respond_to_host_name(lookup, resp);
+	if ((is_public_dns_record(lookup) || is_tld_zone_query(lookup->query)) &&
+	    find_route(lookup, NULL))
+		return lookup->name_exists ? DNS_FORWARD_WITH_FALLBACK : DNS_FORWARD;
+	add_found_addresses(lookup, resp);
 
 	return DNS_RESPOND;
 }
 
 /* The domain and NETWORK.heddle.internal exist, as resolvers that minimise queries expect. */
-static void lookup_name_for_host(struct lookup *s)
+static void lookup_name_for_host(struct lookup *lookup)
 {
 	char name[DNS_NAME_SIZE];
 
-	s->is_known = host_names_split(s->q->name, NULL, name) && !*name;
-	for (size_t i = 0; i < s->view->n; i++) {
-		if (!host_names_split(s->q->name, s->view->nets[i].name, name))
+	lookup->name_exists = host_names_split(lookup->query->name, NULL, name) && !*name;
+	for (size_t i = 0; i < lookup->view->n_zones; i++) {
+		if (!host_names_split(lookup->query->name, lookup->view->zones[i].name, name))
 			continue;
-		s->is_known |= !*name;
-		lookup_service_or_container(s, &s->view->nets[i], name);
+		lookup->name_exists |= !*name;
+		lookup_service_or_container(lookup, &lookup->view->zones[i], name);
 	}
 }
 
@@ -544,11 +561,11 @@ static size_t respond_to_invalid_query(int r, const uint8_t *packet, size_t len,
 size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const uint8_t *packet,
 			   size_t len, uint8_t *ret)
 {
-	static const struct zone_entry host = { .container = "" };
+	static const struct zone_entry host = { .container_id = "" };
 	struct ip_addr addrs[MAX_ADDRESSES];
 	struct dns_response resp;
 	struct dns_query q;
-	struct lookup s = { .view = view, .client = &host, .q = &q, .addrs = addrs };
+	struct lookup lookup = { .view = view, .client = &host, .query = &q, .addrs = addrs };
 	int r = dns_parse_query(packet, len, &q);
 
 	if (r < 0)
@@ -557,11 +574,11 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : r);
 	if (r == DNS_OK && q.edns_version == 0) {
-		lookup_name_for_host(&s);
-		s.is_derived = !s.is_known;
-		if (s.is_derived)
-			lookup_name_for_host(&s);
-		add_found_addresses(&s, &resp);
+		lookup_name_for_host(&lookup);
+		lookup.is_derived = !lookup.name_exists;
+		if (lookup.is_derived)
+			lookup_name_for_host(&lookup);
+		add_found_addresses(&lookup, &resp);
 	}
 
 	return dns_response_finish(&resp);
@@ -581,37 +598,37 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 				      struct dns_route *route)
 {
 	struct ip_addr addrs[MAX_ADDRESSES]; /* too large to zero for each query */
-	struct lookup s = { .view = view, .addrs = addrs };
+	struct lookup lookup = { .view = view, .addrs = addrs };
 	enum dns_action kind;
 	struct dns_response resp;
 	struct dns_query q;
 	struct ip_addr ip;
 	int r = dns_parse_query(packet, len, &q);
 
-	route->n = 0;
+	route->n_entries = 0;
 	if (r == -EBADMSG)
 		return DNS_DROP;
-	s.client = find_client_zone_entry(view, client);
-	if (!s.client)
+	lookup.client = find_client_zone_entry(view, client);
+	if (!lookup.client)
 		return DNS_DROP;
 	if (r < 0) {
 		*ret_len = respond_to_invalid_query(r, packet, len, ret);
 		return DNS_RESPOND;
 	}
-	s.q = &q;
+	lookup.query = &q;
 	dns_response_begin(&resp, ret, client->by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : DNS_OK);
 	if (q.edns_version > 0) {
 		*ret_len = dns_response_finish(&resp);
 		return DNS_RESPOND;
 	}
-	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&s, &ip, &resp)
-						   : respond_to_name_query(&s, &resp);
-	if (kind != DNS_RESPOND && !find_route(&s, route)) {
+	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&lookup, &ip, &resp)
+						   : respond_to_name_query(&lookup, &resp);
+	if (kind != DNS_RESPOND && !find_route(&lookup, route)) {
 		resp.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;
 	}
-	route->fallback = s.fallback;
+	route->fallback = lookup.fallback;
 	if (kind != DNS_FORWARD)
 		*ret_len = dns_response_finish(&resp);
 

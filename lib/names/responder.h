@@ -42,8 +42,8 @@ enum dns_wildcards {
 };
 
 struct dns_zone_view {
-	const struct dns_zone *nets;
-	size_t n;
+	const struct dns_zone *zones;
+	size_t n_zones;
 	/* Whether an attachment's container still exists. */
 	bool (*is_alive)(const struct zone_entry *entry, void *data);
 	void *data;
@@ -73,7 +73,7 @@ enum dns_action {
  * @packet: @len bytes
  * @ret: DNS_SIZE bytes; written for DNS_RESPOND and DNS_FORWARD_WITH_FALLBACK
  */
-enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *asker,
+enum dns_action dns_respond(const struct dns_zone_view *view, const struct dns_client *client,
 			    const uint8_t *packet, size_t len, uint8_t *ret, size_t *ret_len);
 
 /* When our response replaces upstream's, for DNS_FORWARD_WITH_FALLBACK.  Each includes those above. */
@@ -91,8 +91,8 @@ struct dns_route {
 	struct dns_route_entry {
 		const char *network; /* borrowed from the view, as is @entry */
 		const struct zone_entry *entry;
-	} v[DNS_ROUTE_ENTRIES];
-	size_t n;
+	} entries[DNS_ROUTE_ENTRIES];
+	size_t n_entries;
 	enum dns_fallback fallback;
 };
 
@@ -126,10 +126,10 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 bool dns_query_is_single_label(const struct dns_query *q);
 
 /*
- * Whether @q is for the single-label name of a container of @net whose host is dead.  Unless a live
+ * Whether @q is for the single-label name of a container of @zone whose host is dead.  Unless a live
  * one has it too, such a name gets NXDOMAIN: a failover must not wait for the upstream servers.
  */
-bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *net);
+bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *zone);
 
 /* Whether a wildcard alias can answer in @view.  If not, a query costs no further lookups. */
 bool responder_has_wildcard(const struct dns_zone_view *view);

@@ -54,7 +54,7 @@ static const struct helper *get_dns_server_helper(void)
 	static struct helper names = { "heddle-names", "names of this host's containers",
 				       NAMES_SERVER_LOCK };
 
-	names.dir = zone_dir();
+	names.state_dir = zone_dir();
 
 	return &names;
 }
@@ -66,30 +66,30 @@ int dns_server_find_binary(struct err *e)
 
 /* ---- setup, check and teardown --------------------------------------------- */
 
-/* @direct: sk_lookup steers port 53 to the server, so no DNAT is needed */
-static const struct ruleset *select_dns_ruleset(bool direct)
+/* @has_sk_lookup: sk_lookup steers port 53 to the server, so no DNAT is needed */
+static const struct ruleset *select_dns_ruleset(bool has_sk_lookup)
 {
-	return direct ? &ruleset_names : &ruleset_inet;
+	return has_sk_lookup ? &ruleset_names : &ruleset_inet;
 }
 
 static int ensure_dns_server(const struct dns_server_host *host, int family, struct err *e)
 {
-	bool direct = helper_is_running(NAMES_SK_LOOKUP_LOCK);
-	int r = add_dns_address_to_lo(host->route, AF_INET, e);
+	bool has_sk_lookup = helper_is_running(NAMES_SK_LOOKUP_LOCK);
+	int r = add_dns_address_to_lo(host->rtnl, AF_INET, e);
 	const struct ruleset *rules;
-	struct ruleset_state view;
+	struct ruleset_state state;
 
 	if (r == 0 && family == AF_INET6)
-		r = add_dns_address_to_lo(host->route, family, e);
-	if (r == 0 && !direct && !helper_is_running(NAMES_SERVER_LOCK)) {
+		r = add_dns_address_to_lo(host->rtnl, family, e);
+	if (r == 0 && !has_sk_lookup && !helper_is_running(NAMES_SERVER_LOCK)) {
 		r = helper_start(get_dns_server_helper(), e);
-		direct = helper_is_running(NAMES_SK_LOOKUP_LOCK);
+		has_sk_lookup = helper_is_running(NAMES_SK_LOOKUP_LOCK);
 	}
 	if (r < 0)
 		return r;
-	rules = select_dns_ruleset(direct);
-	r = ruleset_probe_installed(host->nft, rules, &view, e);
-	return r < 0 || view.installed ? r : ruleset_ensure(host->nft, rules, e);
+	rules = select_dns_ruleset(has_sk_lookup);
+	r = ruleset_probe_installed(host->nft, rules, &state, e);
+	return r < 0 || state.installed ? r : ruleset_ensure(host->nft, rules, e);
 }
 
 int dns_server_ensure(int family, const struct dns_server_host *host, struct err *e)
@@ -113,25 +113,26 @@ int dns_server_check(int family, struct err *e)
 	AUTO(nl_closep) struct nl *nft = NULL;
 	const struct ip_net net = dns_server_prefix(family);
 	struct err step = { 0 };
-	int first = 0, r;
+	int mismatch = 0, r;
 
 	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
 	    (r = addr_exists_on_link(route, LO, &net, e)) < 0)
 		return r;
 	if (r == 0)
-		first = cni_check_report_mismatch(e, "lo has no address %s" PHRASE_REPAIR_RESTORES,
-						  family == AF_INET ? NAMES_ADDRESS
-								    : NAMES_ADDRESS6);
+		mismatch = cni_check_report_mismatch(e,
+						     "lo has no address %s" PHRASE_REPAIR_RESTORES,
+						     family == AF_INET ? NAMES_ADDRESS
+								       : NAMES_ADDRESS6);
 	r = nl_open(NETLINK_NETFILTER, &nft, &step);
 	if (r == 0)
 		r = ruleset_check(nft, select_dns_ruleset(helper_is_running(NAMES_SK_LOOKUP_LOCK)),
 				  &step);
-	CNI_CHECK_STEP(first, cni_check_merge_error(e, r, &step));
+	CNI_CHECK_STEP(mismatch, cni_check_merge_error(e, r, &step));
 	if (!helper_is_running(NAMES_SERVER_LOCK))
-		first = cni_check_report_mismatch(
+		mismatch = cni_check_report_mismatch(
 			e, "heddle-names is not running" PHRASE_REPAIR_STARTS);
 
-	return first;
+	return mismatch;
 }
 
 static int remove_dns_address_from_lo(struct nl *nl, int family, struct err *e)

@@ -13,8 +13,8 @@ struct nl;
 
 /* Open sockets of the host's network namespace, and of the container's. */
 struct dns_server_host {
-	struct nl *route, *nft;
-	struct nl *inside; /* rtnetlink; unused by dns_server_ensure() */
+	struct nl *rtnl, *nft;
+	struct nl *container_nl; /* rtnetlink; unused by dns_server_ensure() */
 };
 
 /**

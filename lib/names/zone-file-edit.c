@@ -60,14 +60,14 @@ static int create_zone_dir(const char *dir)
  * the file if it can, which every server notices.
  */
 struct edit {
-	const char *text; /* the file's complete lines; borrowed */
-	FILE *end;	  /* stream for appended lines */
+	const char *text;    /* the file's complete lines; borrowed */
+	FILE *append_stream; /* stream for appended lines */
 	char *added;
-	size_t n_added; /* bytes */
+	size_t added_len; /* bytes */
 	struct edit_line {
-		size_t at, len; /* including the newline */
-	} * gone;
-	size_t n_gone;
+		size_t offset, len; /* including the newline */
+	} * removed;
+	size_t n_removed;
 };
 
 #define COMPACT_MIN 4096 /* bytes; smaller files are never compacted */
@@ -75,56 +75,57 @@ struct edit {
 static void zone_edit_begin(struct edit *edit, const char *text)
 {
 	*edit = (struct edit){ .text = text };
-	edit->end = xcheck_alloc(open_memstream(&edit->added, &edit->n_added));
+	edit->append_stream = xcheck_alloc(open_memstream(&edit->added, &edit->added_len));
 }
 
 static void zone_edit_clear(struct edit *edit)
 {
-	if (edit->end)
-		fclose(edit->end);
+	if (edit->append_stream)
+		fclose(edit->append_stream);
 	free(edit->added);
-	free(edit->gone);
+	free(edit->removed);
 	*edit = (struct edit){ .text = NULL };
 }
 
 /* @line: points into @edit->text */
 static void zone_edit_remove_line(struct edit *edit, const char *line)
 {
-	edit->gone = xreallocarray(edit->gone, edit->n_gone + 1, sizeof(*edit->gone));
-	edit->gone[edit->n_gone++] = (struct edit_line){ .at = (size_t)(line - edit->text),
-							 .len = strcspn(line, "\n") + 1 };
+	edit->removed = xreallocarray(edit->removed, edit->n_removed + 1, sizeof(*edit->removed));
+	edit->removed[edit->n_removed++] =
+		(struct edit_line){ .offset = (size_t)(line - edit->text),
+				    .len = strcspn(line, "\n") + 1 };
 }
 
 /* Whether removed lines and tombstones make up more than half of the file. */
 static bool zone_needs_compaction(const struct edit *edit)
 {
-	size_t lost = 0, len = 0;
+	size_t wasted = 0, len = 0;
 
 	for (const char *line = edit->text, *end; *line; line = end + 1) {
 		/* A removed line is a run of newlines. */
 		end = *line == '\n' ? line + strspn(line, "\n") - 1 : strchr(line, '\n');
 		len += (size_t)(end - line) + 1;
 		if (*line == '\n' || is_zone_tombstone_line(line))
-			lost += (size_t)(end - line) + 1;
+			wasted += (size_t)(end - line) + 1;
 	}
-	for (size_t i = 0; i < edit->n_gone; i++)
-		lost += edit->gone[i].len;
+	for (size_t i = 0; i < edit->n_removed; i++)
+		wasted += edit->removed[i].len;
 
-	return len > COMPACT_MIN && lost > len / 2;
+	return len > COMPACT_MIN && wasted > len / 2;
 }
 
 static int blank_out_zone_line(int fd, struct edit_line line)
 {
-	char ends[512];
+	char newlines[512];
 
-	memset(ends, '\n', sizeof(ends));
+	memset(newlines, '\n', sizeof(newlines));
 	while (line.len > 0) {
-		size_t len = line.len < sizeof(ends) ? line.len : sizeof(ends);
-		ssize_t n = pwrite(fd, ends, len, (off_t)line.at);
+		size_t len = line.len < sizeof(newlines) ? line.len : sizeof(newlines);
+		ssize_t n = pwrite(fd, newlines, len, (off_t)line.offset);
 
 		if (n <= 0)
 			return n < 0 ? -errno : -EIO;
-		line.at += (size_t)n;
+		line.offset += (size_t)n;
 		line.len -= (size_t)n;
 	}
 
@@ -136,21 +137,21 @@ static int zone_edit_commit(struct edit *edit, const char *path)
 {
 	AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
-	const bool only_removes = ftell(edit->end) == 0;
+	const bool only_removes = ftell(edit->append_stream) == 0;
 	int r;
 
 	if (size < 0)
 		return -errno;
-	for (size_t i = 0; i < edit->n_gone; i++) {
-		const char *container = edit->text + edit->gone[i].at;
+	for (size_t i = 0; i < edit->n_removed; i++) {
+		const char *container = edit->text + edit->removed[i].offset;
 
 		for (int field = 0; field < 3; field++)
 			container += strcspn(container, " \n") + 1;
-		fprintf(edit->end, "- %zu - %.*s\n", edit->gone[i].at,
+		fprintf(edit->append_stream, "- %zu - %.*s\n", edit->removed[i].offset,
 			(int)strcspn(container, " \n"), container);
 	}
-	(void)xcheck_alloc(fclose(MOVE_PTR(edit->end)) == 0 ? edit->added : NULL);
-	r = file_write(fd, edit->added, edit->n_added);
+	(void)xcheck_alloc(fclose(MOVE_PTR(edit->append_stream)) == 0 ? edit->added : NULL);
+	r = file_write(fd, edit->added, edit->added_len);
 	if (r < 0) {
 		(void)!ftruncate(fd, size);
 		if (!only_removes || !is_out_of_space(r) ||
@@ -158,8 +159,8 @@ static int zone_edit_commit(struct edit *edit, const char *path)
 			return r;
 	}
 	/* Best effort after a tombstone, which is all that this release needs. */
-	for (size_t i = 0; i < edit->n_gone; i++)
-		if (blank_out_zone_line(fd, edit->gone[i]) < 0 && r < 0)
+	for (size_t i = 0; i < edit->n_removed; i++)
+		if (blank_out_zone_line(fd, edit->removed[i]) < 0 && r < 0)
 			return r;
 
 	return 0;
@@ -190,7 +191,7 @@ static int replace_zone_file(const char *dir, const char *path, const char *text
 	snprintf(temp, sizeof(temp), "%s/.new", dir);
 
 	return file_replace(AT_FDCWD, &(struct file_new){ .name = path,
-							  .temp = temp,
+							  .temp_name = temp,
 							  .bytes = text,
 							  .len = len,
 							  .mode = ZONE_FILE_MODE });
@@ -235,12 +236,12 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 	}
 	if (!has_local && !c->entry)
 		return unlink(path) < 0 ? -errno : 0;
-	if (edit.n_gone == 0 && !c->entry)
+	if (edit.n_removed == 0 && !c->entry)
 		return 0;
-	if (may_compact && edit.n_gone > 0 && zone_needs_compaction(&edit))
+	if (may_compact && edit.n_removed > 0 && zone_needs_compaction(&edit))
 		return -ESTALE;
 	if (c->entry)
-		zone_print_entry(edit.end, c->entry);
+		zone_print_entry(edit.append_stream, c->entry);
 
 	return zone_edit_commit(&edit, path);
 }
@@ -333,10 +334,10 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
 }
 
 int zone_remove_entries(const char *dir, const char *network,
-			bool (*goes)(const char *key, const void *data), const void *data,
+			bool (*should_remove)(const char *key, const void *data), const void *data,
 			bool *ret_last, struct err *e)
 {
-	const struct zone_change c = { .should_remove = goes, .data = data };
+	const struct zone_change c = { .should_remove = should_remove, .data = data };
 
 	return apply_zone_change(dir, network, &c, ret_last, e);
 }
@@ -365,14 +366,14 @@ static char *merge_zone_lines(char *old, const char *text)
 			lines[n++] = line;
 	qsort(lines, n, sizeof(*lines), compare_zone_line_keys);
 	for (const char *end; (end = strchr(text, '\n')); text = end + 1) {
-		char *const *known =
+		char *const *old_line =
 			bsearch(&text, lines, n, sizeof(*lines), compare_zone_line_keys);
 
-		to = known ? stpcpy(to, *known) : mempcpy(to, text, (size_t)(end - text));
+		to = old_line ? stpcpy(to, *old_line) : mempcpy(to, text, (size_t)(end - text));
 		*to++ = '\n';
 		/* Use each old line only once: the buffer has no room for repeats. */
-		if (known)
-			(*known)[OWNER_KEY_LEN] = '\0';
+		if (old_line)
+			(*old_line)[OWNER_KEY_LEN] = '\0';
 	}
 	*to = '\0';
 
@@ -382,7 +383,7 @@ static char *merge_zone_lines(char *old, const char *text)
 /* Order-independent hash of the lines (FNV-1a), ignoring blank lines and tombstones. */
 static uint64_t hash_zone_lines(const char *text)
 {
-	uint64_t all = 0;
+	uint64_t sum = 0;
 
 	for (const char *line = text, *end; *line; line = *end ? end + 1 : end) {
 		uint64_t hash = 0xcbf29ce484222325;
@@ -391,16 +392,16 @@ static uint64_t hash_zone_lines(const char *text)
 		for (const char *c = line; c < end; c++)
 			hash = (hash ^ (unsigned char)*c) * 0x100000001b3;
 		if (end > line && !is_zone_tombstone_line(line))
-			all += hash;
+			sum += hash;
 	}
 
-	return all;
+	return sum;
 }
 
 int zone_write(const char *dir, const char *network, const char *text, int wait_ms, ino_t *ret_ino,
 	       struct err *e)
 {
-	AUTO_FREE char *old = NULL, *cut = NULL, *new = NULL;
+	AUTO_FREE char *old = NULL, *old_copy = NULL, *new = NULL;
 	AUTO_FD int lock = -1;
 	char path[PATH_MAX];
 	struct stat st;
@@ -417,8 +418,8 @@ int zone_write(const char *dir, const char *network, const char *text, int wait_
 	} else if ((r = create_zone_dir(dir)) == 0) {
 		(void)read_zone_text(path, &old);
 		if (old) {
-			cut = xstrdup(old);
-			text = new = merge_zone_lines(cut, text);
+			old_copy = xstrdup(old);
+			text = new = merge_zone_lines(old_copy, text);
 		}
 		if (!old || hash_zone_lines(old) != hash_zone_lines(new))
 			r = replace_zone_file(dir, path, text, strlen(text));
@@ -440,7 +441,7 @@ static const char *skip_zone_line_fields(const char *line, int fields)
 	return line;
 }
 
-static int update_zone_line_locked(const char *path, ino_t ino, const char *line, bool gone)
+static int update_zone_line_locked(const char *path, ino_t ino, const char *line, bool is_removal)
 {
 	AUTO(zone_edit_clear) struct edit edit = { 0 };
 	AUTO_FREE char *old = NULL, *key = NULL;
@@ -454,7 +455,7 @@ static int update_zone_line_locked(const char *path, ino_t ino, const char *line
 			(int)(skip_zone_line_fields(line, 3 + remote) - from), from);
 	zone_edit_begin(&edit, old);
 	found = strstr(old, key);
-	if (!found && gone)
+	if (!found && is_removal)
 		return 0;
 	if (found) {
 		while (found > old && *found != '\n')
@@ -468,31 +469,31 @@ static int update_zone_line_locked(const char *path, ino_t ino, const char *line
 		if (remote &&
 		    strncmp(found, line, (size_t)(skip_zone_line_fields(line, 5) - line)) != 0)
 			return -ESTALE;
-		if (!gone &&
+		if (!is_removal &&
 		    (strncmp(found, line, strlen(line)) == 0 || (*found != '-' && *line != '-')))
 			return 0;
 		zone_edit_remove_line(&edit, found);
 	}
 	/* Compaction needs space, so it waits for an addition. */
-	if (!gone && (r > 0 || zone_needs_compaction(&edit)))
+	if (!is_removal && (r > 0 || zone_needs_compaction(&edit)))
 		return -ESTALE;
-	if (!gone)
-		fputs(line, edit.end);
+	if (!is_removal)
+		fputs(line, edit.append_stream);
 	r = zone_edit_commit(&edit, path);
 
 	/* A plugin has written the file as root. netd cannot edit it, but can replace it. */
 	return r == -EACCES ? -ESTALE : r;
 }
 
-int zone_update_line(const char *dir, const char *network, ino_t ino, const char *line, bool gone,
-		     struct err *e)
+int zone_update_line(const char *dir, const char *network, ino_t ino, const char *line,
+		     bool is_removal, struct err *e)
 {
 	AUTO_FD int lock = lock_acquire(NAMES_DIR_LOCK, 0);
 	char path[PATH_MAX];
 	int r;
 
 	snprintf(path, sizeof(path), "%s/%s", dir, network);
-	r = lock < 0 ? lock : update_zone_line_locked(path, ino, line, gone);
+	r = lock < 0 ? lock : update_zone_line_locked(path, ino, line, is_removal);
 
 	return r < 0 && r != -ESTALE ? err_sys(e, -r, "write %s", path) : r;
 }

@@ -60,15 +60,15 @@ void zone_dir_set_owner(void)
 {
 	const char *const names[] = { strrchr(NAMES_DIR, '/') + 1, strrchr(zone_dir(), '/') + 1 };
 	int fd = open(NAMES_DIR "/..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	struct stat above;
+	struct stat parent;
 
-	if (fd >= 0 && fstat(fd, &above) < 0)
-		above.st_uid = 0;
+	if (fd >= 0 && fstat(fd, &parent) < 0)
+		parent.st_uid = 0;
 	for (size_t i = 0; i < ARRAY_SIZE(names) && fd >= 0; i++) {
 		AUTO_FD int last = fd;
 
 		fd = openat(last, names[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-		if (fd < 0 || fchown(fd, above.st_uid, 0) < 0 || fchmod(fd, 0770) < 0)
+		if (fd < 0 || fchown(fd, parent.st_uid, 0) < 0 || fchmod(fd, 0770) < 0)
 			break;
 	}
 	if (fd >= 0)
@@ -77,62 +77,63 @@ void zone_dir_set_owner(void)
 
 /* ---- index --------------------------------------------------------------- */
 
-static uint32_t *get_zone_index_bucket(const struct dns_zone *net, enum names_kind kind,
+static uint32_t *get_zone_index_bucket(const struct dns_zone *zone, enum names_kind kind,
 				       const void *value)
 {
 	const struct ip_addr *ip = value;
-	const void *byte = kind == NAMES_IP ? ip->b : value;
+	const void *byte = kind == NAMES_IP ? ip->bytes : value;
 	size_t len = kind == NAMES_IP ? ip_size(ip->family) : strlen(value);
 
-	return &net->heads[(hash_table_fnv1a(byte, len) ^ (uint32_t)kind) & (net->n_heads - 1)];
+	return &zone->buckets[(hash_table_fnv1a(byte, len) ^ (uint32_t)kind) &
+			      (zone->n_buckets - 1)];
 }
 
 /* Appends to the ring, so that entries are found in file order. */
-static void add_zone_index_key(struct dns_zone *net, enum names_kind kind, const void *value,
+static void add_zone_index_key(struct dns_zone *zone, enum names_kind kind, const void *value,
 			       size_t entry)
 {
-	uint32_t *last = get_zone_index_bucket(net, kind, value), i = (uint32_t)++net->n_keys;
-	uint32_t *next = &net->keys[i - 1].next;
+	uint32_t *last = get_zone_index_bucket(zone, kind, value), i = (uint32_t)++zone->n_keys;
+	uint32_t *next = &zone->keys[i - 1].next;
 
-	net->keys[i - 1].entry = (uint32_t)entry;
+	zone->keys[i - 1].entry = (uint32_t)entry;
 	*next = i;
 	if (*last > 0) {
-		*next = net->keys[*last - 1].next;
-		net->keys[*last - 1].next = i;
+		*next = zone->keys[*last - 1].next;
+		zone->keys[*last - 1].next = i;
 	}
 	*last = i;
 }
 
 /* Index the entries from @first on. The table is rebuilt when it becomes too small. */
-static void index_zone_entries(struct dns_zone *net, size_t first)
+static void index_zone_entries(struct dns_zone *zone, size_t first)
 {
-	size_t n = net->n_keys, heads = net->n_heads ? net->n_heads : 1;
+	size_t n = zone->n_keys, n_buckets = zone->n_buckets ? zone->n_buckets : 1;
 
-	for (size_t i = first; i < net->n; i++) {
-		n += 1 + net->entries[i].n_addrs;
-		for (size_t k = 0; net->entries[i].names[k]; k++)
+	for (size_t i = first; i < zone->n_entries; i++) {
+		n += 1 + zone->entries[i].n_addrs;
+		for (size_t k = 0; zone->entries[i].names[k]; k++)
 			n++;
 	}
-	while (heads < n)
-		heads *= 2;
-	if (heads > net->n_heads) {
-		free(net->heads);
-		free(net->keys);
-		net->heads = xcalloc(heads, sizeof(*net->heads));
-		net->keys = NULL;
-		net->n_heads = heads;
-		net->n_keys = 0;
+	while (n_buckets < n)
+		n_buckets *= 2;
+	if (n_buckets > zone->n_buckets) {
+		free(zone->buckets);
+		free(zone->keys);
+		zone->buckets = xcalloc(n_buckets, sizeof(*zone->buckets));
+		zone->keys = NULL;
+		zone->n_buckets = n_buckets;
+		zone->n_keys = 0;
 		first = 0;
 	}
-	net->keys = xreallocarray(net->keys, n, sizeof(*net->keys));
-	for (size_t i = first; i < net->n; i++) {
-		const struct zone_entry *entry = &net->entries[i];
+	zone->keys = xreallocarray(zone->keys, n, sizeof(*zone->keys));
+	for (size_t i = first; i < zone->n_entries; i++) {
+		const struct zone_entry *entry = &zone->entries[i];
 
-		add_zone_index_key(net, NAMES_CONTAINER, entry->container, i);
+		add_zone_index_key(zone, NAMES_CONTAINER, entry->container_id, i);
 		for (size_t k = 0; k < entry->n_addrs; k++)
-			add_zone_index_key(net, NAMES_IP, &entry->addrs[k], i);
+			add_zone_index_key(zone, NAMES_IP, &entry->addrs[k], i);
 		for (size_t k = 0; entry->names[k]; k++)
-			add_zone_index_key(net, NAMES_NAME, entry->names[k], i);
+			add_zone_index_key(zone, NAMES_NAME, entry->names[k], i);
 	}
 }
 
@@ -140,7 +141,7 @@ static bool zone_entry_matches_key(const struct zone_entry *entry, enum names_ki
 				   const void *value)
 {
 	if (kind == NAMES_CONTAINER)
-		return strcmp(entry->container, value) == 0;
+		return strcmp(entry->container_id, value) == 0;
 	for (size_t i = 0; kind == NAMES_IP && i < entry->n_addrs; i++)
 		if (ip_equal(&entry->addrs[i], value))
 			return true;
@@ -151,23 +152,23 @@ static bool zone_entry_matches_key(const struct zone_entry *entry, enum names_ki
 	return false;
 }
 
-const struct zone_entry *zone_find_entry(const struct dns_zone *net, enum names_kind kind,
-					 const void *value, size_t *at)
+const struct zone_entry *zone_find_entry(const struct dns_zone *zone, enum names_kind kind,
+					 const void *value, size_t *cursor)
 {
-	size_t last = net->keys ? *get_zone_index_bucket(net, kind, value) : 0, i = *at;
-	const struct names_key *had = i > 0 ? &net->keys[i - 1] : NULL;
+	size_t last = zone->keys ? *get_zone_index_bucket(zone, kind, value) : 0, i = *cursor;
+	const struct names_key *previous = i > 0 ? &zone->keys[i - 1] : NULL;
 
 	while (last > 0 && i != last) {
 		const struct names_key *key;
 
-		i = net->keys[(i > 0 ? i : last) - 1].next;
-		key = &net->keys[i - 1];
+		i = zone->keys[(i > 0 ? i : last) - 1].next;
+		key = &zone->keys[i - 1];
 		/* A name that an entry has twice counts once. */
-		if ((had && had->entry == key->entry) ||
-		    !zone_entry_matches_key(&net->entries[key->entry], kind, value))
+		if ((previous && previous->entry == key->entry) ||
+		    !zone_entry_matches_key(&zone->entries[key->entry], kind, value))
 			continue;
-		*at = i;
-		return &net->entries[key->entry];
+		*cursor = i;
+		return &zone->entries[key->entry];
 	}
 
 	return NULL;
@@ -186,13 +187,13 @@ bool is_zone_tombstone_line(const char *line)
 }
 
 /* @line: NUL-terminated */
-static bool parse_zone_tombstone(const char *line, size_t *ret_at, const char **ret_container)
+static bool parse_zone_tombstone(const char *line, size_t *ret_offset, const char **ret_container)
 {
 	char *end;
 
 	if (!is_zone_tombstone_line(line))
 		return false;
-	*ret_at = strtoul(line + 2, &end, 10);
+	*ret_offset = strtoul(line + 2, &end, 10);
 	*ret_container = end + 3;
 
 	return true;
@@ -204,21 +205,21 @@ struct list_pool {
 	const char **names;
 };
 
-/* Return: @piece, which zone_clear() will free. */
-static void *track_zone_allocation(struct dns_zone *net, void *piece)
+/* Return: @allocation, which zone_clear() will free. */
+static void *track_zone_allocation(struct dns_zone *zone, void *allocation)
 {
-	net->allocations =
-		xreallocarray(net->allocations, net->n_allocations + 1, sizeof(*net->allocations));
+	zone->allocations = xreallocarray(zone->allocations, zone->n_allocations + 1,
+					  sizeof(*zone->allocations));
 
-	return net->allocations[net->n_allocations++] = piece;
+	return zone->allocations[zone->n_allocations++] = allocation;
 }
 
 /* Allocated separately, because few containers have link aliases. */
-static void parse_link_aliases(char *list, struct dns_zone *net, struct zone_entry *ret)
+static void parse_link_aliases(char *list, struct dns_zone *zone, struct zone_entry *ret)
 {
 	/* Two pointers per item, and an item has at least three characters. */
 	const char **links =
-		track_zone_allocation(net, xcalloc(strlen(list) + 3, sizeof(*ret->links)));
+		track_zone_allocation(zone, xcalloc(strlen(list) + 3, sizeof(*ret->link_aliases)));
 	size_t n = 0;
 	char *item;
 
@@ -233,7 +234,7 @@ static void parse_link_aliases(char *list, struct dns_zone *net, struct zone_ent
 		links[n++] = item;
 		links[n++] = alias;
 	}
-	ret->links = links;
+	ret->link_aliases = links;
 }
 
 static void parse_host_addresses(char *list, struct zone_entry *ret)
@@ -242,7 +243,7 @@ static void parse_host_addresses(char *list, struct zone_entry *ret)
 
 	for (const char *item; (item = strsep(&list, ","));)
 		if (ip_parse(item, &ip) == 0)
-			ret->host[ip.family == AF_INET6] = ip;
+			ret->host_addrs[ip.family == AF_INET6] = ip;
 }
 
 static void parse_named_field(char *field, struct zone_entry *ret)
@@ -252,17 +253,17 @@ static void parse_named_field(char *field, struct zone_entry *ret)
 	else if (strncmp(field, SERVERS, strlen(SERVERS)) == 0)
 		ret->servers = field + strlen(SERVERS);
 	else if (strncmp(field, VIA, strlen(VIA)) == 0)
-		ret->via = field + strlen(VIA);
+		ret->via_ifnames = field + strlen(VIA);
 	else if (strncmp(field, LISTED, strlen(LISTED)) == 0)
-		ret->listed = field + strlen(LISTED);
+		ret->allowed_names = field + strlen(LISTED);
 	else if (strncmp(field, LIST, strlen(LIST)) == 0)
 		for (size_t i = ZONE_LIST_ENFORCED; i < ARRAY_SIZE(list_modes); i++)
 			if (strcmp(field + strlen(LIST), list_modes[i]) == 0)
-				ret->list = (enum zone_list)i;
+				ret->list_mode = (enum zone_list)i;
 }
 
 /* Return: whether the line is a valid entry. */
-static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *pool,
+static bool parse_zone_line(char *line, struct dns_zone *zone, struct list_pool *pool,
 			    struct zone_entry *ret)
 {
 	char *field[FIELDS], *item, *links, *flag;
@@ -274,9 +275,9 @@ static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *
 	}
 	*ret = (struct zone_entry){
 		.key = field[0],
-		.link = field[1],
-		.device = field[2],
-		.container = field[3],
+		.host_ifname = field[1],
+		.query_ifname = field[2],
+		.container_id = field[3],
 		.addrs = pool->addrs,
 		.names = pool->names,
 	};
@@ -287,51 +288,51 @@ static bool parse_zone_line(char *line, struct dns_zone *net, struct list_pool *
 	while ((item = strsep(&field[5], ",")))
 		if (dns_name_is_valid(item)) {
 			*pool->names++ = item;
-			net->has_wildcard |= wildcard_get_domain(item) != NULL;
+			zone->has_wildcard |= wildcard_get_domain(item) != NULL;
 		}
 	*pool->names++ = NULL;
 	links = strsep(&line, " ");
 	if (links && *links)
-		parse_link_aliases(links, net, ret);
+		parse_link_aliases(links, zone, ret);
 	flag = strsep(&line, " ");
 	ret->internal = flag && strcmp(flag, INTERNAL) == 0;
-	ret->service = flag && strcmp(flag, SERVICE) == 0;
+	ret->is_service = flag && strcmp(flag, SERVICE) == 0;
 	ret->draining = flag && strcmp(flag, DRAINING) == 0;
-	net->has_draining |= ret->draining;
+	zone->has_draining |= ret->draining;
 	while ((item = strsep(&line, " ")))
 		parse_named_field(item, ret);
-	net->has_listed |= ret->listed != NULL;
+	zone->has_allowed_names |= ret->allowed_names != NULL;
 
 	return true;
 }
 
-static int compare_zone_entry_offsets(const void *at, const void *entry)
+static int compare_zone_entry_offsets(const void *offset, const void *entry)
 {
-	size_t a = *(const size_t *)at, b = ((const struct zone_entry *)entry)->at;
+	size_t a = *(const size_t *)offset, b = ((const struct zone_entry *)entry)->line_offset;
 
 	return a < b ? -1 : a > b;
 }
 
 /* The entry's keys stay in the index, but no longer match. */
-static void apply_zone_tombstone(struct dns_zone *net, size_t at, const char *container)
+static void apply_zone_tombstone(struct dns_zone *zone, size_t offset, const char *container)
 {
-	struct zone_entry *entry =
-		bsearch(&at, net->entries, net->n, sizeof(*entry), compare_zone_entry_offsets);
+	struct zone_entry *entry = bsearch(&offset, zone->entries, zone->n_entries, sizeof(*entry),
+					   compare_zone_entry_offsets);
 
-	if (!entry || strcmp(entry->container, container) != 0)
+	if (!entry || strcmp(entry->container_id, container) != 0)
 		return;
-	entry->key = entry->link = entry->device = "-";
-	entry->container = "";
+	entry->key = entry->host_ifname = entry->query_ifname = "-";
+	entry->container_id = "";
 	entry->n_addrs = 0;
 	entry->names[0] = NULL;
-	entry->links = NULL;
-	entry->service = entry->draining = false;
+	entry->link_aliases = NULL;
+	entry->is_service = entry->draining = false;
 }
 
-/* Add the entries of @text, which @net owns. @from: its offset in the file */
-static void parse_zone_lines(struct dns_zone *net, char *text, size_t from)
+/* Add the entries of @text, which @zone owns. @from: its offset in the file */
+static void parse_zone_lines(struct dns_zone *zone, char *text, size_t from)
 {
-	size_t lines = 1, commas = 0, first = net->n, at;
+	size_t lines = 1, commas = 0, first = zone->n_entries, offset;
 	const char *begin = text, *container;
 	struct list_pool pool = { 0 };
 	char *line;
@@ -341,44 +342,46 @@ static void parse_zone_lines(struct dns_zone *net, char *text, size_t from)
 		lines += *c == '\n';
 		commas += *c == ',';
 	}
-	pool.addrs = track_zone_allocation(net, xcalloc(lines + commas + 1, sizeof(*pool.addrs)));
-	pool.names = track_zone_allocation(net, xcalloc(2 * lines + commas, sizeof(*pool.names)));
-	net->entries = xreallocarray(net->entries, net->n + lines, sizeof(*net->entries));
+	pool.addrs = track_zone_allocation(zone, xcalloc(lines + commas + 1, sizeof(*pool.addrs)));
+	pool.names = track_zone_allocation(zone, xcalloc(2 * lines + commas, sizeof(*pool.names)));
+	zone->entries =
+		xreallocarray(zone->entries, zone->n_entries + lines, sizeof(*zone->entries));
 	while ((line = strsep(&text, "\n"))) {
-		if (parse_zone_tombstone(line, &at, &container)) {
-			apply_zone_tombstone(net, at, container);
-		} else if (parse_zone_line(line, net, &pool, &net->entries[net->n])) {
-			net->entries[net->n++].at = (uint32_t)(from + (size_t)(line - begin));
+		if (parse_zone_tombstone(line, &offset, &container)) {
+			apply_zone_tombstone(zone, offset, container);
+		} else if (parse_zone_line(line, zone, &pool, &zone->entries[zone->n_entries])) {
+			zone->entries[zone->n_entries++].line_offset =
+				(uint32_t)(from + (size_t)(line - begin));
 		}
 	}
 	/* Drop removed entries from @first on, which have no keys yet. */
 	n = first;
-	for (size_t i = first; i < net->n; i++)
-		if (*net->entries[i].container)
-			net->entries[n++] = net->entries[i];
-	net->n = n;
+	for (size_t i = first; i < zone->n_entries; i++)
+		if (*zone->entries[i].container_id)
+			zone->entries[n++] = zone->entries[i];
+	zone->n_entries = n;
 
-	index_zone_entries(net, first);
+	index_zone_entries(zone, first);
 }
 
 int zone_parse(char *text, const char *name, struct dns_zone *ret, struct err *e)
 {
-	struct dns_zone net = { .name = xstrdup(name) };
-	char *rest = track_zone_allocation(&net, text);
+	struct dns_zone zone = { .name = xstrdup(name) };
+	char *rest = track_zone_allocation(&zone, text);
 	char *first = strsep(&rest, "\n");
 
 	if (!first || strncmp(first, ZONE_MAGIC, strlen(ZONE_MAGIC)) != 0 || !rest) {
-		zone_clear(&net);
+		zone_clear(&zone);
 		return err_msg(e, EINVAL,
 			       "the DNS zone file of %s has an unknown format, perhaps from "
 			       "another release: restart the network's containers",
 			       name);
 	}
-	net.domain = first + strlen(ZONE_MAGIC);
-	if (strcmp(net.domain, "-") == 0)
-		net.domain = "";
-	parse_zone_lines(&net, rest, (size_t)(rest - text));
-	*ret = net;
+	zone.domain = first + strlen(ZONE_MAGIC);
+	if (strcmp(zone.domain, "-") == 0)
+		zone.domain = "";
+	parse_zone_lines(&zone, rest, (size_t)(rest - text));
+	*ret = zone;
 
 	return 0;
 }
@@ -483,37 +486,37 @@ int zone_read(const char *dir, const char *name, struct dns_zone *ret, struct er
 	return 0;
 }
 
-int zone_read_changes(const char *dir, struct dns_zone *net)
+int zone_read_changes(const char *dir, struct dns_zone *zone)
 {
 	char path[PATH_MAX];
 	char *text = NULL;
 	size_t len, from;
 	int r;
 
-	snprintf(path, sizeof(path), "%s/%s", dir, net->name);
-	r = read_zone_text_from_offset(path, net->len, &net->ino, &text);
+	snprintf(path, sizeof(path), "%s/%s", dir, zone->name);
+	r = read_zone_text_from_offset(path, zone->len, &zone->ino, &text);
 	if (!text)
 		return r;
 	len = strip_partial_line(text);
-	text = track_zone_allocation(net, text);
-	from = net->len;
-	net->len += len;
+	text = track_zone_allocation(zone, text);
+	from = zone->len;
+	zone->len += len;
 	if (len > 0)
-		parse_zone_lines(net, text, from);
+		parse_zone_lines(zone, text, from);
 
 	return 0;
 }
 
-void zone_clear(struct dns_zone *net)
+void zone_clear(struct dns_zone *zone)
 {
-	for (size_t i = 0; i < net->n_allocations; i++)
-		free(net->allocations[i]);
-	free(net->allocations);
-	free(net->entries);
-	free(net->heads);
-	free(net->keys);
-	free(net->name);
-	*net = (struct dns_zone){ .name = NULL };
+	for (size_t i = 0; i < zone->n_allocations; i++)
+		free(zone->allocations[i]);
+	free(zone->allocations);
+	free(zone->entries);
+	free(zone->buckets);
+	free(zone->keys);
+	free(zone->name);
+	*zone = (struct dns_zone){ .name = NULL };
 }
 
 /* ---- print --------------------------------------------------------------- */
@@ -549,10 +552,10 @@ bool dns_name_is_valid(const char *name)
 
 bool dns_name_is_below(const char *name, const char *domain)
 {
-	const size_t len = strlen(name), end = strlen(domain);
+	const size_t len = strlen(name), domain_len = strlen(domain);
 
-	return end > 0 && len > end + 1 && name[len - end - 1] == '.' &&
-	       strcasecmp(name + len - end, domain) == 0;
+	return domain_len > 0 && len > domain_len + 1 && name[len - domain_len - 1] == '.' &&
+	       strcasecmp(name + len - domain_len, domain) == 0;
 }
 
 static void print_lowercase(FILE *f, const char *name)
@@ -568,13 +571,13 @@ void zone_print_header(FILE *f, const char *domain)
 
 void zone_print_entry(FILE *f, const struct zone_entry *entry)
 {
-	const char *flag = entry->internal  ? INTERNAL
-			   : entry->service ? SERVICE
-					    : (entry->draining ? DRAINING : NULL);
+	const char *flag = entry->internal     ? INTERNAL
+			   : entry->is_service ? SERVICE
+					       : (entry->draining ? DRAINING : NULL);
 	char text[IP_STRLEN];
 
-	fprintf(f, "%.*s %s %s %s ", OWNER_KEY_LEN, entry->key, entry->link, entry->device,
-		entry->container);
+	fprintf(f, "%.*s %s %s %s ", OWNER_KEY_LEN, entry->key, entry->host_ifname,
+		entry->query_ifname, entry->container_id);
 	for (size_t i = 0; i < entry->n_addrs; i++)
 		fprintf(f, "%s%s", i ? "," : "", ip_str(&entry->addrs[i], text));
 	fputs(entry->n_addrs ? " " : "- ", f);
@@ -583,24 +586,26 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		print_lowercase(f, entry->names[i]);
 	}
 	fputs(entry->names[0] ? "" : "-", f);
-	for (size_t i = 0; entry->links && entry->links[i]; i++) {
+	for (size_t i = 0; entry->link_aliases && entry->link_aliases[i]; i++) {
 		fputs(i % 2 ? ":" : i ? "," : " ", f);
-		print_lowercase(f, entry->links[i]);
+		print_lowercase(f, entry->link_aliases[i]);
 	}
-	if (flag || ip_is_set(&entry->host[0]) || ip_is_set(&entry->host[1]) || entry->servers ||
-	    entry->list != ZONE_LIST_NONE)
-		fprintf(f, "%s %s", entry->links && entry->links[0] ? "" : " -", flag ?: "-");
-	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host); i++)
-		if (ip_is_set(&entry->host[i]))
-			fprintf(f, "%s%s", n++ ? "," : " " HOST, ip_str(&entry->host[i], text));
+	if (flag || ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]) ||
+	    entry->servers || entry->list_mode != ZONE_LIST_NONE)
+		fprintf(f, "%s %s", entry->link_aliases && entry->link_aliases[0] ? "" : " -",
+			flag ?: "-");
+	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host_addrs); i++)
+		if (ip_is_set(&entry->host_addrs[i]))
+			fprintf(f, "%s%s", n++ ? "," : " " HOST,
+				ip_str(&entry->host_addrs[i], text));
 	if (entry->servers)
 		fprintf(f, " " SERVERS "%s", entry->servers);
-	if (entry->servers && entry->via)
-		fprintf(f, " " VIA "%s", entry->via);
-	if (entry->list != ZONE_LIST_NONE)
-		fprintf(f, " " LIST "%s", list_modes[entry->list]);
-	if (entry->list != ZONE_LIST_NONE && entry->listed)
-		fprintf(f, " " LISTED "%s", entry->listed);
+	if (entry->servers && entry->via_ifnames)
+		fprintf(f, " " VIA "%s", entry->via_ifnames);
+	if (entry->list_mode != ZONE_LIST_NONE)
+		fprintf(f, " " LIST "%s", list_modes[entry->list_mode]);
+	if (entry->list_mode != ZONE_LIST_NONE && entry->allowed_names)
+		fprintf(f, " " LISTED "%s", entry->allowed_names);
 	fputc('\n', f);
 }
 

@@ -71,38 +71,40 @@ enum zone_list {
 };
 
 struct zone_entry {
-	const char *key, *link, *device, *container;
+	const char *key, *host_ifname, *query_ifname, *container_id;
 	struct ip_addr *addrs; /* n_addrs of them */
 	uint32_t n_addrs;
-	uint32_t at;		/* offset of its line in the file that was read */
-	const char **names;	/* lower case, NULL-terminated */
-	const char **links;	/* name, alias, name, …, NULL; or NULL */
-	struct ip_addr host[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
-	const char *servers;	/* upstream servers, with commas between them; NULL: the host's */
-	const char *via;	/* interfaces that lead to @servers, likewise; NULL: any */
-	const char *listed;	/* the list's names, as entries with commas between them; or NULL */
-	enum zone_list list;
-	bool internal; /* no query is forwarded, except for @listed */
-	bool service;  /* the name resolves only to these addresses */
-	bool draining; /* the container with these addresses is stopping or unhealthy */
+	uint32_t line_offset;	   /* offset of its line in the file that was read */
+	const char **names;	   /* lower case, NULL-terminated */
+	const char **link_aliases; /* name, alias, name, …, NULL; or NULL */
+	struct ip_addr
+		host_addrs[2];	 /* host.docker.internal, IPv4 and IPv6; unset: no such address */
+	const char *servers;	 /* upstream servers, with commas between them; NULL: the host's */
+	const char *via_ifnames; /* interfaces that lead to @servers, likewise; NULL: any */
+	const char
+		*allowed_names; /* the list's names, as entries with commas between them; or NULL */
+	enum zone_list list_mode;
+	bool internal;	 /* no query is forwarded, except for @allowed_names */
+	bool is_service; /* the name resolves only to these addresses */
+	bool draining;	 /* the container with these addresses is stopping or unhealthy */
 };
 
 struct dns_zone {
 	char *name;
 	const char *domain; /* suffix of the names, "" for none */
 	struct zone_entry *entries;
-	size_t n;
+	size_t n_entries;
 	/* Hash index. Each bucket is a ring of keys; this is its last key's index + 1, or 0. */
-	uint32_t *heads;
-	size_t n_heads; /* a power of two */
+	uint32_t *buckets;
+	size_t n_buckets; /* a power of two */
 	struct names_key *keys;
 	size_t n_keys;
-	bool has_draining;  /* some entry is or was draining */
-	bool has_listed;    /* some entry has or had @listed */
-	bool has_wildcard;  /* some entry has or had a wildcard alias that answers */
-	ino_t ino;	    /* of the file */
-	size_t len;	    /* bytes of the file read so far */
-	void **allocations; /* allocations that hold the entries' strings and lists */
+	bool has_draining;	/* some entry is or was draining */
+	bool has_allowed_names; /* some entry has or had @allowed_names */
+	bool has_wildcard;	/* some entry has or had a wildcard alias that answers */
+	ino_t ino;		/* of the file */
+	size_t len;		/* bytes of the file read so far */
+	void **allocations;	/* allocations that hold the entries' strings and lists */
 	size_t n_allocations;
 };
 
@@ -140,15 +142,15 @@ int zone_read_entry(const char *dir, const char *name, const char *key, struct d
 		    struct err *e);
 /* As zone_read(), from a string. @text: from malloc(); @ret takes ownership. */
 int zone_parse(char *text, const char *name, struct dns_zone *ret, struct err *e);
-void zone_clear(struct dns_zone *net);
+void zone_clear(struct dns_zone *zone);
 
 /**
  * zone_read_changes() - apply the changes appended to a zone file since it was last read
- * @net: from zone_read(); removed entries stay in the list, without names and addresses
+ * @zone: from zone_read(); removed entries stay in the list, without names and addresses
  *
  * Return: 0; -ESTALE if the file has been replaced; or another errno.
  */
-int zone_read_changes(const char *dir, struct dns_zone *net);
+int zone_read_changes(const char *dir, struct dns_zone *zone);
 
 /* The keys of a network's indexes. */
 enum names_kind { NAMES_NAME, NAMES_CONTAINER, NAMES_IP };
@@ -156,12 +158,12 @@ enum names_kind { NAMES_NAME, NAMES_CONTAINER, NAMES_IP };
 /**
  * zone_find_entry() - iterate over the entries with a name, a container ID or an address
  * @value: a string, or a struct ip_addr
- * @at: the cursor; 0 at first
+ * @cursor: the cursor; 0 at first
  *
  * Return: NULL after the last.
  */
-const struct zone_entry *zone_find_entry(const struct dns_zone *net, enum names_kind kind,
-					 const void *value, size_t *at);
+const struct zone_entry *zone_find_entry(const struct dns_zone *zone, enum names_kind kind,
+					 const void *value, size_t *cursor);
 
 /* Whether @ip is one of the server's addresses, of either family. */
 bool dns_is_server_address(const struct ip_addr *ip);
@@ -184,7 +186,7 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
 
 /**
  * zone_remove_entries() - remove attachments from a network's zone file
- * @goes: whether to remove the attachment with @key
+ * @should_remove: whether to remove the attachment with @key
  * @ret_last: set if no zone file is left; may be NULL
  *
  * The file is deleted with the last local container.
@@ -192,7 +194,7 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
  * Return: 0, even if there is no file; or an errno.
  */
 int zone_remove_entries(const char *dir, const char *network,
-			bool (*goes)(const char *key, const void *data), const void *data,
+			bool (*should_remove)(const char *key, const void *data), const void *data,
 			bool *ret_last, struct err *e);
 
 /* Format lines for zone_write(): first the domain ("" for none), then the containers. */
@@ -214,15 +216,15 @@ int zone_write(const char *dir, const char *network, const char *text, int wait_
  * zone_update_line() - replace or remove one container's line in a file from zone_write()
  * @ino: of that file
  * @line: from zone_print_entry(), including the newline
- * @gone: remove the line
+ * @is_removal: remove the line
  *
  * A local container's line that has a key is kept unchanged, unless it is removed.
  *
  * Return: 0; -ESTALE if the whole file must be rewritten; -ETIMEDOUT if another process holds the
  * lock; or another errno.
  */
-int zone_update_line(const char *dir, const char *network, ino_t ino, const char *line, bool gone,
-		     struct err *e);
+int zone_update_line(const char *dir, const char *network, ino_t ino, const char *line,
+		     bool is_removal, struct err *e);
 
 /* Whether @dir has no zone file. */
 bool zone_dir_is_empty(const char *dir);

@@ -53,7 +53,7 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 	if ((r = parse_value(key, value, &list, e)) < 0 ||
 	    (r = parse_value(key, entries, &edit, e)) < 0)
 		return r;
-	if (edit.n == 0)
+	if (edit.count == 0)
 		return err_msg(e, EINVAL, "none and all are not entries: use --%s %s", key,
 			       edit.is_set ? "none" : "all");
 	if (!list.is_set)
@@ -62,7 +62,7 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 			"the network has no %s list, so it allows everything: start one with "
 			"--%s LIST",
 			key, key);
-	for (size_t i = 0; i < edit.n; i++) {
+	for (size_t i = 0; i < edit.count; i++) {
 		if (add && (r = allow_list_add(&list, &edit.entries[i], e)) < 0)
 			return err_wrap(e, r, "%s", key);
 		if (!add && !allow_list_remove(&list, &edit.entries[i]))
@@ -89,12 +89,12 @@ bool allow_option_has_lan_names(const char *value)
 
 static const char *find_bridge_obstacle(const struct network *net, const struct driver_options *o)
 {
-	if (net->adopted)
+	if (net->has_adopted_bridge)
 		return "heddle did not create its bridge, which may have other ports; omit the "
 		       "bridge's name";
 	if (o->vlan)
 		return "the networks of several VLANs share one bridge; omit the option vlan";
-	if (!o->bridge_address)
+	if (!o->bridge_has_gateway)
 		return "its bridge has no address, so this host does not route its traffic";
 
 	return NULL;
@@ -105,8 +105,8 @@ static const char *find_egress_obstacle(const struct network *net, const struct 
 {
 	/* Only masquerading ends a connection when its route moves to another interface. */
 	if (allow_list_has_kind(egress, ALLOW_DEV) && !net->internal &&
-	    (!o->masquerade || o->routed4 || o->routed6 || ip_is_set(&o->source4) ||
-	     ip_is_set(&o->source6)))
+	    (!o->masquerade || o->routed4 || o->routed6 || ip_is_set(&o->snat_ip4) ||
+	     ip_is_set(&o->snat_ip6)))
 		return "dev= needs masquerading, without a routed gateway mode or an outbound "
 		       "address";
 	if (!net->dns &&
@@ -170,7 +170,7 @@ static const char *get_conf_key(enum allow_direction direction)
 void allow_options_to_conf(const struct network *net, const struct driver_options *o,
 			   json_t *firewall)
 {
-	if (net->dns_bound)
+	if (net->binds_dns_to_tunnel)
 		json_object_set_new(firewall, "bindDNS", json_true());
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
 		AUTO(allow_list_clear) struct allow_list list = { 0 };

@@ -12,29 +12,29 @@
 
 #define VERSION 1
 
-bool network_metadata_is_supported(const struct jnode *heddle)
+bool network_metadata_is_supported(const struct jnode *metadata)
 {
 	struct jnode version;
 
-	return jn_get(heddle, "version", &version) && json_integer_value(version.json) == VERSION;
+	return jn_get(metadata, "version", &version) && json_integer_value(version.json) == VERSION;
 }
 
 /* ---- reading ------------------------------------------------------------- */
 
-int network_pairs_from_json(const struct jnode *n, void *pairs, struct err *e)
+int network_pairs_from_json(const struct jnode *node, void *pairs, struct err *e)
 {
 	struct network_pairs *ret = pairs;
-	const bool first = ret->n == 0; /* the keys of an object are unique */
+	const bool was_empty = ret->count == 0; /* the keys of an object are unique */
 	const char *key;
 	json_t *value;
-	int r = jn_object(n, e);
+	int r = jn_object(node, e);
 
 	if (r < 0)
 		return r;
-	json_object_foreach(n->json, key, value) {
+	json_object_foreach(node->json, key, value) {
 		if (!json_is_string(value))
 			continue;
-		if (first)
+		if (was_empty)
 			network_pairs_add(ret, key, json_string_value(value));
 		else
 			network_pairs_set(ret, key, json_string_value(value));
@@ -43,16 +43,16 @@ int network_pairs_from_json(const struct jnode *n, void *pairs, struct err *e)
 	return 0;
 }
 
-static int parse_aux_addresses(const struct jnode *n, struct network_subnet *s, struct err *e)
+static int parse_aux_addresses(const struct jnode *node, struct network_subnet *s, struct err *e)
 {
 	const char *key;
 	json_t *value;
-	int r = jn_object(n, e);
+	int r = jn_object(node, e);
 
 	if (r < 0)
 		return r;
-	json_object_foreach(n->json, key, value) {
-		const struct jnode item = { .json = value, .up = n, .key = key };
+	json_object_foreach(node->json, key, value) {
+		const struct jnode item = { .json = value, .parent = node, .key = key };
 		struct ip_addr addr;
 
 		r = jn_ip(&item, &addr, e);
@@ -64,7 +64,7 @@ static int parse_aux_addresses(const struct jnode *n, struct network_subnet *s, 
 	return 0;
 }
 
-static int parse_subnets_json(const struct jnode *n, void *data, struct err *e)
+static int parse_subnets_json(const struct jnode *node, void *data, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "subnet", JN_IP_NET, offsetof(struct network_subnet, subnet) },
@@ -72,10 +72,10 @@ static int parse_subnets_json(const struct jnode *n, void *data, struct err *e)
 		{ "gateway", JN_IP, offsetof(struct network_subnet, gateway) },
 		{ 0 },
 	};
-	int r = jn_array(n, e);
+	int r = jn_array(node, e);
 
-	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
-		const struct jnode item = jn_item(n, i);
+	for (size_t i = 0; r == 0 && i < jn_count(node); i++) {
+		const struct jnode item = jn_item(node, i);
 		struct network_subnet given = { 0 }, *s;
 		struct jnode aux;
 
@@ -95,10 +95,10 @@ static int parse_subnets_json(const struct jnode *n, void *data, struct err *e)
 }
 
 /* @member: char * */
-static int copy_json_string(const struct jnode *n, void *member, struct err *e)
+static int copy_json_string(const struct jnode *node, void *member, struct err *e)
 {
 	const char *text;
-	int r = jn_str(n, &text, e);
+	int r = jn_str(node, &text, e);
 
 	if (r == 0)
 		*(char **)member = xstrdup(text);
@@ -106,21 +106,21 @@ static int copy_json_string(const struct jnode *n, void *member, struct err *e)
 	return r;
 }
 
-static int parse_network_scope(const struct jnode *n, void *data, struct err *e)
+static int parse_network_scope(const struct jnode *node, void *data, struct err *e)
 {
 	struct network *net = data;
 	const char *text;
-	int r = jn_str(n, &text, e);
+	int r = jn_str(node, &text, e);
 
 	if (r < 0)
 		return r;
 	if (network_scope_parse(text, &net->scope) < 0)
-		return jn_error(n, e, "\"%s\" is not one of local, global and swarm", text);
+		return jn_error(node, e, "\"%s\" is not one of local, global and swarm", text);
 
 	return 0;
 }
 
-int network_metadata_parse(const struct jnode *heddle, struct network *net, struct err *e)
+int network_metadata_parse(const struct jnode *metadata, struct network *net, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "driver", JN_CALL, offsetof(struct network, driver), .call = copy_json_string },
@@ -133,12 +133,12 @@ int network_metadata_parse(const struct jnode *heddle, struct network *net, stru
 		{ "configOnly", JN_BOOL, offsetof(struct network, config_only) },
 		{ "configFrom", JN_CALL, offsetof(struct network, config_from),
 		  .call = copy_json_string },
-		{ "adopted", JN_BOOL, offsetof(struct network, adopted) },
+		{ "adopted", JN_BOOL, offsetof(struct network, has_adopted_bridge) },
 		{ "dns", JN_BOOL, offsetof(struct network, dns) },
-		{ "routesPublished", JN_BOOL, offsetof(struct network, routes_published) },
-		{ "fromTop", JN_BOOL, offsetof(struct network, from_top) },
+		{ "routesPublished", JN_BOOL, offsetof(struct network, routes_only_published) },
+		{ "fromTop", JN_BOOL, offsetof(struct network, allocates_from_top) },
 		{ "relayLenient", JN_BOOL, offsetof(struct network, relay_lenient) },
-		{ "dnsBound", JN_BOOL, offsetof(struct network, dns_bound) },
+		{ "dnsBound", JN_BOOL, offsetof(struct network, binds_dns_to_tunnel) },
 		{ "subnets", JN_CALL, .call = parse_subnets_json },
 		{ "options", JN_CALL, offsetof(struct network, options),
 		  .call = network_pairs_from_json },
@@ -146,12 +146,12 @@ int network_metadata_parse(const struct jnode *heddle, struct network *net, stru
 		  .call = network_pairs_from_json },
 		{ 0 },
 	};
-	int r = jn_read_object_keys(heddle, keys, net, e);
+	int r = jn_read_object_keys(metadata, keys, net, e);
 
 	if (r < 0)
 		return r;
 	if (!net->driver)
-		return jn_error(heddle, e, "driver is missing");
+		return jn_error(metadata, e, "driver is missing");
 
 	return 0;
 }
@@ -162,8 +162,9 @@ json_t *network_pairs_to_json(const struct network_pairs *pairs)
 {
 	AUTO_JSON json_t *obj = json_object();
 
-	for (size_t i = 0; i < pairs->n; i++) {
-		if (json_object_set_new(obj, pairs->v[i].key, json_string(pairs->v[i].value)) < 0)
+	for (size_t i = 0; i < pairs->count; i++) {
+		if (json_object_set_new(obj, pairs->items[i].key,
+					json_string(pairs->items[i].value)) < 0)
 			return NULL;
 	}
 
@@ -208,12 +209,12 @@ json_t *network_metadata_to_json(const struct network *net)
 			 "version", VERSION, "driver", net->driver, "scope",
 			 network_scope_str(net->scope), "ipv4", net->ipv4, "ipv6", net->ipv6,
 			 "internal", net->internal, "attachable", net->attachable, "configOnly",
-			 net->config_only, "adopted", net->adopted, "subnets", subnets_to_json(net),
-			 "options", network_pairs_to_json(&net->options), "labels",
-			 network_pairs_to_json(&net->labels), "created", net->created, "configFrom",
-			 net->config_from, "dns", net->dns ? json_true() : NULL, "routesPublished",
-			 net->routes_published ? json_true() : NULL, "fromTop",
-			 net->from_top ? json_true() : NULL, "relayLenient",
+			 net->config_only, "adopted", net->has_adopted_bridge, "subnets",
+			 subnets_to_json(net), "options", network_pairs_to_json(&net->options),
+			 "labels", network_pairs_to_json(&net->labels), "created", net->created,
+			 "configFrom", net->config_from, "dns", net->dns ? json_true() : NULL,
+			 "routesPublished", net->routes_only_published ? json_true() : NULL,
+			 "fromTop", net->allocates_from_top ? json_true() : NULL, "relayLenient",
 			 net->relay_lenient ? json_true() : NULL, "dnsBound",
-			 net->dns_bound ? json_true() : NULL);
+			 net->binds_dns_to_tunnel ? json_true() : NULL);
 }

@@ -21,23 +21,23 @@ struct network;
 struct network_pairs;
 struct network_subnet;
 
-/* Whether @heddle is a metadata object of a supported version. */
-bool network_metadata_is_supported(const struct jnode *heddle);
+/* Whether @metadata is a metadata object of a supported version. */
+bool network_metadata_is_supported(const struct jnode *metadata);
 
 /**
  * network_metadata_parse() - parse the metadata into a network
- * @heddle: must satisfy network_metadata_is_supported()
+ * @metadata: must satisfy network_metadata_is_supported()
  * @net: empty except for its name; on failure it keeps the values read so far
  *
  * Return: 0; -EINVAL with the path of the invalid value.
  */
-int network_metadata_parse(const struct jnode *heddle, struct network *net, struct err *e);
+int network_metadata_parse(const struct jnode *metadata, struct network *net, struct err *e);
 
 /* Return: the metadata object, owned by the caller; NULL if a string is not UTF-8. */
 json_t *network_metadata_to_json(const struct network *net);
 
 /* Add an object's string members to @pairs, a struct network_pairs. Other types are skipped. */
-int network_pairs_from_json(const struct jnode *n, void *pairs, struct err *e);
+int network_pairs_from_json(const struct jnode *node, void *pairs, struct err *e);
 /* Both return a new JSON object, or NULL if a string is not UTF-8. */
 json_t *network_aux_to_json(const struct network_subnet *s);
 json_t *network_pairs_to_json(const struct network_pairs *pairs);

@@ -20,7 +20,7 @@
 #define PLAIN_ACL "a hand-written list"
 
 /* One of the two conflists that are compared. */
-struct half {
+struct conflist_side {
 	const json_t *conf;
 	json_t *plugin; /* the driver's */
 };
@@ -30,10 +30,12 @@ struct mismatch_rule {
 	/* "KEY" of the driver's plugin, or "PLUGIN.KEY".  The first has the value. */
 	const char *keys[4];
 	/* Return: the setting's value, owned by the caller; NULL: not set.  By default, the key's. */
-	char *(*read)(const struct half *h, const char *key);
-	bool (*is_relevant)(const struct half *h); /* must hold for both halves; may be NULL */
-	const char *order; /* the values from the strictest to the loosest, for word_in_list() */
-	bool (*is_looser)(const char *key, const char *actual, const char *shown);
+	char *(*read)(const struct conflist_side *side, const char *key);
+	bool (*is_relevant)(
+		const struct conflist_side *side); /* must hold for both sides; may be NULL */
+	const char *
+		strictness_order; /* the values from the strictest to the loosest, for word_in_list() */
+	bool (*is_looser)(const char *key, const char *actual, const char *declared);
 	bool must_be_named; /* to count as looser: otherwise the edit only replaces a default */
 	bool is_link; /* running containers cannot follow, and heddle may have chosen the value */
 };
@@ -41,12 +43,12 @@ struct mismatch_rule {
 /* ---- keys ------------------------------------------------------------------ */
 
 /* @path: as in mismatch_rule.keys.  Return: the object that would have the key, or NULL. */
-static json_t *find_parent(const struct half *h, const char *path)
+static json_t *find_parent(const struct conflist_side *side, const char *path)
 {
 	const char *dot = strchr(path, '.');
 	AUTO_FREE char *type = dot ? xstrndup(path, (size_t)(dot - path)) : NULL;
 
-	return type ? conflist_find_plugin(h->conf, type) : h->plugin;
+	return type ? conflist_find_plugin(side->conf, type) : side->plugin;
 }
 
 static const char *get_key_name(const char *path)
@@ -54,17 +56,18 @@ static const char *get_key_name(const char *path)
 	return strchr(path, '.') ? strchr(path, '.') + 1 : path;
 }
 
-static json_t *get_key(const struct half *h, const char *path)
+static json_t *get_key(const struct conflist_side *side, const char *path)
 {
-	return json_object_get(find_parent(h, path), get_key_name(path));
+	return json_object_get(find_parent(side, path), get_key_name(path));
 }
 
-static bool has_text(const struct half *h, const char *path, const char *text)
+static bool has_text(const struct conflist_side *side, const char *path, const char *text)
 {
-	return strcmp(json_string_value(get_key(h, path)) ?: "", text) == 0;
+	return strcmp(json_string_value(get_key(side, path)) ?: "", text) == 0;
 }
 
-static void copy_key(const struct half *to, const struct half *from, const char *path)
+static void copy_key(const struct conflist_side *to, const struct conflist_side *from,
+		     const char *path)
 {
 	json_t *value = get_key(from, path), *parent = find_parent(to, path);
 
@@ -83,9 +86,9 @@ static void copy_key(const struct half *to, const struct half *from, const char 
 /* ---- values ---------------------------------------------------------------- */
 
 /* 0, false and "" mean the same to the plugins as a missing key. */
-static char *read_value(const struct half *h, const char *key)
+static char *read_value(const struct conflist_side *side, const char *key)
 {
-	const json_t *value = get_key(h, key);
+	const json_t *value = get_key(side, key);
 	char text[IP_STRLEN];
 	struct ip_addr ip;
 
@@ -99,57 +102,57 @@ static char *read_value(const struct half *h, const char *key)
 	return json_is_true(value) ? xstrdup("true") : NULL;
 }
 
-static char *read_bool(const struct half *h, const char *key)
+static char *read_bool(const struct conflist_side *side, const char *key)
 {
-	return read_value(h, key) ?: xstrdup("false");
+	return read_value(side, key) ?: xstrdup("false");
 }
 
-static char *read_rate(const struct half *h, const char *key)
+static char *read_rate(const struct conflist_side *side, const char *key)
 {
-	AUTO_FREE char *rate = read_value(h, key);
+	AUTO_FREE char *rate = read_value(side, key);
 
 	return rate ? xasprintf("%sbit", rate) : NULL;
 }
 
-static bool has_icc(const struct half *h)
+static bool has_icc(const struct conflist_side *side)
 {
-	return !has_text(h, "firewall.ingressPolicy", "isolated");
+	return !has_text(side, "firewall.ingressPolicy", "isolated");
 }
 
-static char *read_icc(const struct half *h, const char *)
+static char *read_icc(const struct conflist_side *side, const char *)
 {
-	return xstrdup(has_icc(h) ? "true" : "false");
+	return xstrdup(has_icc(side) ? "true" : "false");
 }
 
-static bool is_open_to_networks(const struct half *h)
+static bool is_open_to_networks(const struct conflist_side *side)
 {
-	return has_icc(h) && !has_text(h, "firewall.ingressPolicy", "same-bridge");
+	return has_icc(side) && !has_text(side, "firewall.ingressPolicy", "same-bridge");
 }
 
-static char *read_isolate(const struct half *h, const char *)
+static char *read_isolate(const struct conflist_side *side, const char *)
 {
-	if (is_open_to_networks(h))
+	if (is_open_to_networks(side))
 		return xstrdup("false");
 
-	return xstrdup(json_is_true(get_key(h, "firewall.strict")) ? "strict" : "true");
+	return xstrdup(json_is_true(get_key(side, "firewall.strict")) ? "strict" : "true");
 }
 
-static char *read_gateway_mode(const struct half *h, const char *key)
+static char *read_gateway_mode(const struct conflist_side *side, const char *key)
 {
-	return xstrdup(has_text(h, key, "open") ? "nat-unprotected" : "nat");
+	return xstrdup(has_text(side, key, "open") ? "nat-unprotected" : "nat");
 }
 
-static char *read_relay(const struct half *h, const char *key)
+static char *read_relay(const struct conflist_side *side, const char *key)
 {
-	const bool is_lenient = json_is_true(get_key(h, "portmap.relayLenient"));
+	const bool is_lenient = json_is_true(get_key(side, "portmap.relayLenient"));
 
-	return read_value(h, key) ?: xstrdup(is_lenient ? "lenient" : "auto");
+	return read_value(side, key) ?: xstrdup(is_lenient ? "lenient" : "auto");
 }
 
-static char *read_dns_servers(const struct half *h, const char *key)
+static char *read_dns_servers(const struct conflist_side *side, const char *key)
 {
-	const struct jnode list = jn_root(get_key(h, key));
-	struct dns_servers servers = { .n = 0 };
+	const struct jnode list = jn_root(get_key(side, key));
+	struct dns_servers servers = { .count = 0 };
 
 	if (list.json)
 		(void)dns_servers_add_json(&list, &servers, NULL);
@@ -157,9 +160,9 @@ static char *read_dns_servers(const struct half *h, const char *key)
 	return dns_servers_format(&servers);
 }
 
-static char *read_routed_exemptions(const struct half *h, const char *key)
+static char *read_routed_exemptions(const struct conflist_side *side, const char *key)
 {
-	const json_t *acl = get_key(h, key), *rule;
+	const json_t *acl = get_key(side, key), *rule;
 	char *text = json_is_array(acl) ? xstrdup("") : NULL;
 	size_t i;
 
@@ -173,13 +176,13 @@ static char *read_routed_exemptions(const struct half *h, const char *key)
 	return text;
 }
 
-static char *read_addresses(const struct half *h, const char *key)
+static char *read_addresses(const struct conflist_side *side, const char *key)
 {
 	char text[2 * IP_STRLEN] = "";
 	const json_t *item;
 	size_t i;
 
-	json_array_foreach(get_key(h, key), i, item)
+	json_array_foreach(get_key(side, key), i, item)
 		text_append(text, sizeof(text), ",", "%s", json_string_value(item) ?: "?");
 
 	return *text ? xstrdup(text) : NULL;
@@ -190,73 +193,74 @@ static enum allow_direction get_direction(const char *key)
 	return strcmp(get_key_name(key), "egress") == 0 ? ALLOW_EGRESS : ALLOW_INGRESS;
 }
 
-static char *read_allow_list(const struct half *h, const char *key)
+static char *read_allow_list(const struct conflist_side *side, const char *key)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
-	allow_conf_get_list(h->conf, get_direction(key), &list);
+	allow_conf_get_list(side->conf, get_direction(key), &list);
 	if (list.is_set)
 		return allow_list_format(&list);
 
-	return json_is_array(get_key(h, key)) ? xstrdup(PLAIN_ACL) : NULL;
+	return json_is_array(get_key(side, key)) ? xstrdup(PLAIN_ACL) : NULL;
 }
 
-static char *read_allow_mode(const struct half *h, const char *key)
+static char *read_allow_mode(const struct conflist_side *side, const char *key)
 {
-	return read_value(h, key) ?: xstrdup("enforce");
+	return read_value(side, key) ?: xstrdup("enforce");
 }
 
 /* ---- when a setting has an effect -------------------------------------------- */
 
-static bool is_not_internal(const struct half *h)
+static bool is_not_internal(const struct conflist_side *side)
 {
-	return !json_is_true(get_key(h, "firewall.internal"));
+	return !json_is_true(get_key(side, "firewall.internal"));
 }
 
-static bool has_allow_list(const struct half *h)
+static bool has_allow_list(const struct conflist_side *side)
 {
-	return conflist_get_firewall(h->conf).has_allow_list;
+	return conflist_get_firewall(side->conf).has_allow_list;
 }
 
 /* Doctor's fix for a routed network of an earlier release sets "", and leaves the settings alone. */
-static bool has_no_empty_unpublished(const struct half *h)
+static bool has_no_empty_unpublished(const struct conflist_side *side)
 {
-	return !get_key(h, "firewall.unpublished") || !has_text(h, "firewall.unpublished", "");
+	return !get_key(side, "firewall.unpublished") ||
+	       !has_text(side, "firewall.unpublished", "");
 }
 
 /* ---- which value is looser ---------------------------------------------------- */
 
-static bool has_higher_rate(const char *, const char *actual, const char *shown)
+static bool has_higher_rate(const char *, const char *actual, const char *declared)
 {
-	return shown && (!actual || strtod(actual, NULL) > strtod(shown, NULL));
+	return declared && (!actual || strtod(actual, NULL) > strtod(declared, NULL));
 }
 
-static bool has_other_address(const char *, const char *actual, const char *shown)
+static bool has_other_address(const char *, const char *actual, const char *declared)
 {
 	struct ip_addr ip;
 
-	return shown && ip_parse(shown, &ip) == 0 && !ip_is_unspecified(&ip) &&
+	return declared && ip_parse(declared, &ip) == 0 && !ip_is_unspecified(&ip) &&
 	       (!actual || ip_parse(actual, &ip) < 0 || !ip_is_loopback(&ip));
 }
 
-static bool has_other_exemption(const char *, const char *actual, const char *shown)
+static bool has_other_exemption(const char *, const char *actual, const char *declared)
 {
-	AUTO(strlist_clear) struct strlist has = { 0 }, says = { 0 };
+	AUTO(strlist_clear) struct strlist actual_list = { 0 }, declared_list = { 0 };
 
-	if (!shown || !actual)
-		return shown;
-	strlist_add_csv(&has, actual);
-	strlist_add_csv(&says, shown);
-	for (size_t i = 0; i < has.n; i++)
-		if (*has.v[i] && !strlist_has(&says, has.v[i]))
+	if (!declared || !actual)
+		return declared;
+	strlist_add_csv(&actual_list, actual);
+	strlist_add_csv(&declared_list, declared);
+	for (size_t i = 0; i < actual_list.count; i++)
+		if (*actual_list.items[i] && !strlist_has(&declared_list, actual_list.items[i]))
 			return true;
 
 	return false;
 }
 
-static bool exempts_other_container(const char *key, const char *actual, const char *shown)
+static bool exempts_other_container(const char *key, const char *actual, const char *declared)
 {
-	return actual && has_other_exemption(key, actual, shown ?: "");
+	return actual && has_other_exemption(key, actual, declared ?: "");
 }
 
 /* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
@@ -281,10 +285,10 @@ static bool entry_covers(const struct allow_entry *wide, const struct allow_entr
 static bool list_covers(const struct allow_list *wide, const struct allow_list *narrow,
 			bool exceptions)
 {
-	for (size_t i = 0; i < narrow->n; i++) {
+	for (size_t i = 0; i < narrow->count; i++) {
 		bool is_covered = (narrow->entries[i].kind == ALLOW_EXCEPT) != exceptions;
 
-		for (size_t k = 0; !is_covered && k < wide->n; k++)
+		for (size_t k = 0; !is_covered && k < wide->count; k++)
 			is_covered = entry_covers(&wide->entries[k], &narrow->entries[i]);
 		if (!is_covered)
 			return false;
@@ -294,26 +298,27 @@ static bool list_covers(const struct allow_list *wide, const struct allow_list *
 }
 
 /* A plain ACL in place of a list counts as looser, because it cannot be compared. */
-static bool allows_more(const char *key, const char *actual, const char *shown)
+static bool allows_more(const char *key, const char *actual, const char *declared)
 {
-	AUTO(allow_list_clear) struct allow_list has = { 0 }, says = { 0 };
+	AUTO(allow_list_clear) struct allow_list actual_list = { 0 }, declared_list = { 0 };
 
-	if (!shown || allow_list_parse(shown, get_direction(key), &says, NULL) < 0)
+	if (!declared || allow_list_parse(declared, get_direction(key), &declared_list, NULL) < 0)
 		return false;
 	if (!actual || strcmp(actual, PLAIN_ACL) == 0 ||
-	    allow_list_parse(actual, get_direction(key), &has, NULL) < 0)
+	    allow_list_parse(actual, get_direction(key), &actual_list, NULL) < 0)
 		return true;
 
-	return !list_covers(&says, &has, false) || (has.n > 0 && !list_covers(&has, &says, true));
+	return !list_covers(&declared_list, &actual_list, false) ||
+	       (actual_list.count > 0 && !list_covers(&actual_list, &declared_list, true));
 }
 
-static bool is_looser(const struct mismatch_rule *rule, const char *actual, const char *shown)
+static bool is_looser(const struct mismatch_rule *rule, const char *actual, const char *declared)
 {
 	if (rule->is_looser)
-		return rule->is_looser(rule->keys[0], actual, shown);
+		return rule->is_looser(rule->keys[0], actual, declared);
 
-	return rule->order && word_in_list(rule->order, actual) &&
-	       word_in_list(strstr(rule->order, shown) ?: "", actual);
+	return rule->strictness_order && word_in_list(rule->strictness_order, actual) &&
+	       word_in_list(strstr(rule->strictness_order, declared) ?: "", actual);
 }
 
 /* ---- the settings ------------------------------------------------------------- */
@@ -321,23 +326,23 @@ static bool is_looser(const struct mismatch_rule *rule, const char *actual, cons
 /* clang-format off */
 static const struct mismatch_rule rules[] = {
 	{ NULL, { "firewall.internal", "firewall.hairpin", "ipMasq", "ipMasqSubnet" }, read_bool,
-	  .order = " true false " },
-	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .order = " false true " },
+	  .strictness_order = " true false " },
+	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .strictness_order = " false true " },
 	{ DRIVER_OPTION_ICC_EXCEPT, { "firewall.iccExcept" }, read_addresses, .is_looser = exempts_other_container },
 	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
-	  .order = " strict true false ", .must_be_named = true },
+	  .strictness_order = " strict true false ", .must_be_named = true },
 	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,
-	  .order = " nat nat-unprotected ", .must_be_named = true },
-	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal, .order = " false true " },
+	  .strictness_order = " nat nat-unprotected ", .must_be_named = true },
+	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal, .strictness_order = " false true " },
 	{ "outbound_addr4", { "ipMasqSourceV4" } },
 	{ "outbound_addr6", { "ipMasqSourceV6" } },
 	{ "mtu", { "mtu" } },
 	{ "host_binding_ipv4", { "portmap.hostIP" }, .is_looser = has_other_address },
 	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
-	  .order = " off auto lenient force ", .must_be_named = true },
+	  .strictness_order = " off auto lenient force ", .must_be_named = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
-	{ "host-access-forward", { "hostAccessForward" }, read_bool, .order = " false true " },
+	{ "host-access-forward", { "hostAccessForward" }, read_bool, .strictness_order = " false true " },
 	{ "fastpath", { "firewall.fastpath" }, read_bool },
 	{ "ingress_rate", { "bandwidth.ingressRate", "bandwidth.ingressBurst" }, read_rate,
 	  .is_looser = has_higher_rate },
@@ -346,7 +351,7 @@ static const struct mismatch_rule rules[] = {
 	{ OPTION_ALLOW_EGRESS, { "firewall.egress" }, read_allow_list, .is_looser = allows_more },
 	{ OPTION_ALLOW_INGRESS, { "firewall.ingress" }, read_allow_list, .is_looser = allows_more },
 	{ OPTION_ALLOW_MODE, { "firewall.allowMode" }, read_allow_mode, has_allow_list,
-	  .order = " enforce audit " },
+	  .strictness_order = " enforce audit " },
 	{ DRIVER_OPTION_BLOCK_ROUTED, { "firewall.blockRoutedExcept" }, read_routed_exemptions,
 	  .is_looser = has_other_exemption },
 	{ "com.docker.network.bridge.name", { "bridge" }, .is_link = true },
@@ -360,22 +365,22 @@ static const struct mismatch_rule rules[] = {
 
 void conflist_mismatches_clear(struct conflist_mismatches *list)
 {
-	for (struct conflist_mismatch *m = list->v; m < list->v + list->n; m++) {
+	for (struct conflist_mismatch *m = list->items; m < list->items + list->count; m++) {
 		free(m->name);
-		free(m->shown);
+		free(m->declared);
 		free(m->actual);
 		free(m->description);
-		free(m->flags);
+		free(m->update_flags);
 	}
-	free(list->v);
+	free(list->items);
 	json_decref(list->generated);
 	*list = (struct conflist_mismatches){ 0 };
 }
 
 static void append_mismatch(struct conflist_mismatches *list, const struct conflist_mismatch *m)
 {
-	list->v = xreallocarray(list->v, list->n + 1, sizeof(*list->v));
-	list->v[list->n++] = *m;
+	list->items = xreallocarray(list->items, list->count + 1, sizeof(*list->items));
+	list->items[list->count++] = *m;
 }
 
 /* Return: "@flag @key=@value", quoted for a shell; owned by the caller. */
@@ -398,16 +403,16 @@ static char *format_flags(const struct network *net, const char *option,
 }
 
 static void compare_setting(const struct mismatch_rule *rule, const struct network *net,
-			    const struct half *file, const struct half *generated,
+			    const struct conflist_side *file, const struct conflist_side *generated,
 			    struct conflist_mismatches *list)
 {
-	struct driver_option_info option = { .update = UPDATE_LIVE };
+	struct driver_option_info option = { .update_class = UPDATE_LIVE };
 	const struct network_pair *pair = NULL;
-	AUTO_FREE char *shown = (rule->read ?: read_value)(generated, rule->keys[0]);
+	AUTO_FREE char *declared = (rule->read ?: read_value)(generated, rule->keys[0]);
 	AUTO_FREE char *actual = (rule->read ?: read_value)(file, rule->keys[0]);
 	struct conflist_mismatch m = { .rule = rule };
 
-	if (strcmp(shown ?: "", actual ?: "") == 0 ||
+	if (strcmp(declared ?: "", actual ?: "") == 0 ||
 	    (rule->is_relevant && !(rule->is_relevant(file) && rule->is_relevant(generated))) ||
 	    (rule->option && driver_option_describe(net, rule->option, &option, NULL) < 0))
 		return;
@@ -417,13 +422,13 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 	m.kind = rule->option ? CHANGE_OPTION : CHANGE_INTERNAL;
 	m.name = rule->option ? xstrdup(pair ? pair->key : rule->option) : NULL;
 	m.description = xasprintf("%s is %s in the object heddle, but %s by the key %s in plugins",
-				  rule->option ?: "internal", shown ?: "unset", actual ?: "unset",
-				  rule->keys[0]);
-	m.flags = format_flags(net, rule->option, pair);
+				  rule->option ?: "internal", declared ?: "unset",
+				  actual ?: "unset", rule->keys[0]);
+	m.update_flags = format_flags(net, rule->option, pair);
 	/* Containers follow the firewall's keys even where the option itself cannot be changed. */
-	m.update = rule->is_link ? UPDATE_REFUSED : option.update ?: UPDATE_LIVE;
-	m.is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, shown);
-	m.shown = MOVE_PTR(shown);
+	m.update_class = rule->is_link ? UPDATE_REFUSED : option.update_class ?: UPDATE_LIVE;
+	m.is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, declared);
+	m.declared = MOVE_PTR(declared);
 	m.actual = MOVE_PTR(actual);
 	append_mismatch(list, &m);
 }
@@ -459,22 +464,22 @@ static bool is_excluded(const json_t *range, const struct ip_addr *ip)
 	return false;
 }
 
-static void compare_aux_address(const struct network_aux *aux, const struct half *file,
+static void compare_aux_address(const struct network_aux *aux, const struct conflist_side *file,
 				struct conflist_mismatches *list)
 {
 	const json_t *range = find_ipam_range(file->plugin, &aux->addr);
 	struct conflist_mismatch m = { .kind = CHANGE_AUX_ADDRESS,
-				       .update = UPDATE_NEW_CONTAINERS };
+				       .update_class = UPDATE_NEW_CONTAINERS };
 	char text[IP_STRLEN];
 
 	if (!range || is_excluded(range, &aux->addr))
 		return;
 	m.name = xstrdup(aux->name);
-	m.shown = xstrdup(ip_str(&aux->addr, text));
+	m.declared = xstrdup(ip_str(&aux->addr, text));
 	m.description = xasprintf("%s is an auxiliary address in the object heddle, but the key "
 				  "exclude in plugins lacks it",
 				  text);
-	m.flags = format_pair_flag("--aux-address", aux->name, text);
+	m.update_flags = format_pair_flag("--aux-address", aux->name, text);
 	append_mismatch(list, &m);
 }
 
@@ -482,15 +487,16 @@ void conflist_find_mismatches(const json_t *doc, const struct network *net,
 			      struct conflist_mismatches *ret)
 {
 	AUTO(network_clear) struct network copy = { 0 };
-	const struct half file = { doc, conflist_find_plugin(doc, net->driver) };
-	struct half generated;
+	const struct conflist_side file = { doc, conflist_find_plugin(doc, net->driver) };
+	struct conflist_side generated;
 
 	*ret = (struct conflist_mismatches){ 0 };
 	network_copy(net, &copy);
 	if (!file.plugin || network_build_conflist(&copy, NULL, NULL) < 0)
 		return;
 	ret->generated = json_incref(copy.conf);
-	generated = (struct half){ copy.conf, conflist_find_plugin(copy.conf, net->driver) };
+	generated =
+		(struct conflist_side){ copy.conf, conflist_find_plugin(copy.conf, net->driver) };
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
 		compare_setting(&rules[i], net, &file, &generated, ret);
 	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
@@ -500,7 +506,7 @@ void conflist_find_mismatches(const json_t *doc, const struct network *net,
 
 /* ---- resolving ------------------------------------------------------------------- */
 
-static void exclude_address(const struct half *file, const char *text)
+static void exclude_address(const struct conflist_side *file, const char *text)
 {
 	struct ip_addr ip;
 	json_t *range = ip_parse(text, &ip) < 0 ? NULL : find_ipam_range(file->plugin, &ip);
@@ -511,8 +517,8 @@ static void exclude_address(const struct half *file, const char *text)
 }
 
 /* An internal network has no default routes.  Routes that the user added stay. */
-static void patch_default_routes(const struct half *file, const struct network *net,
-				 const struct half *generated)
+static void patch_default_routes(const struct conflist_side *file, const struct network *net,
+				 const struct conflist_side *generated)
 {
 	AUTO(network_clear) struct network opposite = { 0 };
 
@@ -529,13 +535,14 @@ static void patch_default_routes(const struct half *file, const struct network *
 void conflist_resolve_mismatch(json_t *doc, const struct network *net,
 			       const struct conflist_mismatches *list, size_t i)
 {
-	const struct half file = { doc, conflist_find_plugin(doc, net->driver) };
-	const struct half generated = { list->generated,
-					conflist_find_plugin(list->generated, net->driver) };
-	const struct conflist_mismatch *m = &list->v[i];
+	const struct conflist_side file = { doc, conflist_find_plugin(doc, net->driver) };
+	const struct conflist_side generated = {
+		list->generated, conflist_find_plugin(list->generated, net->driver)
+	};
+	const struct conflist_mismatch *m = &list->items[i];
 
 	if (m->kind == CHANGE_AUX_ADDRESS) {
-		exclude_address(&file, m->shown);
+		exclude_address(&file, m->declared);
 		return;
 	}
 	for (size_t k = 0; k < ARRAY_SIZE(m->rule->keys) && m->rule->keys[k]; k++)

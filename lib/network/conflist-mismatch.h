@@ -19,17 +19,17 @@ struct mismatch_rule;
 struct conflist_mismatch {
 	enum network_change_kind kind; /* CHANGE_INTERNAL, CHANGE_OPTION or CHANGE_AUX_ADDRESS */
 	char *name;		       /* as in struct network_change */
-	char *shown, *actual;	       /* the value by "heddle" and by "plugins"; NULL: not set */
-	char *description;	  /* "internal is true in the object heddle, but false in …" */
-	char *flags;		  /* with which `heddle network update` applies @shown */
-	enum update_class update; /* UPDATE_REFUSED: no update can apply it */
-	bool is_looser;		  /* "plugins" permits traffic that "heddle" forbids */
+	char *declared, *actual;       /* the value by "heddle" and by "plugins"; NULL: not set */
+	char *description;  /* "internal is true in the object heddle, but false in …" */
+	char *update_flags; /* with which `heddle network update` applies @declared */
+	enum update_class update_class; /* UPDATE_REFUSED: no update can apply it */
+	bool is_looser;			/* "plugins" permits traffic that "heddle" forbids */
 	const struct mismatch_rule *rule;
 };
 
 struct conflist_mismatches {
-	struct conflist_mismatch *v;
-	size_t n;
+	struct conflist_mismatch *items;
+	size_t count;
 	json_t *generated; /* the conflist of the settings */
 };
 
@@ -45,7 +45,7 @@ void conflist_mismatches_clear(struct conflist_mismatches *list);
 void conflist_find_mismatches(const json_t *doc, const struct network *net,
 			      struct conflist_mismatches *ret);
 
-/* Write the keys of the setting @list->v[@i] into @doc, which was compared with @net. */
+/* Write the keys of the setting @list->items[@i] into @doc, which was compared with @net. */
 void conflist_resolve_mismatch(json_t *doc, const struct network *net,
 			       const struct conflist_mismatches *list, size_t i);
 

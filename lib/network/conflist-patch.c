@@ -69,31 +69,31 @@ static size_t count_ranges(const json_t *sets, const char *subnet)
 }
 
 /*
- * Patches @written, an element of @sets.  A new ipRange replaces hand-written bounds, which host-local
+ * Patches @in_file, an element of @sets.  A new ipRange replaces hand-written bounds, which host-local
  * would intersect with it.  Several ranges of one subnet keep their bounds, or they would overlap.
  */
-static void patch_range(const json_t *sets, json_t *written, json_t *old, json_t *new)
+static void patch_range(const json_t *sets, json_t *in_file, json_t *old, json_t *new)
 {
 	if (strcmp(json_text(old, "ipRange"), json_text(new, "ipRange")) != 0 &&
 	    count_ranges(sets, json_text(new, "subnet")) == 1) {
-		json_object_del(written, "rangeStart");
-		json_object_del(written, "rangeEnd");
+		json_object_del(in_file, "rangeStart");
+		json_object_del(in_file, "rangeEnd");
 	}
-	conflist_patch_object(written, old, new);
+	conflist_patch_object(in_file, old, new);
 }
 
-/* Whether the metadata's array @written has the subnets of @generated, which a hand edit can change. */
-static bool has_same_subnets(const json_t *written, const json_t *generated)
+/* Whether the metadata's array @in_file has the subnets of @generated, which a hand edit can change. */
+static bool has_same_subnets(const json_t *in_file, const json_t *generated)
 {
 	const json_t *subnet;
 	size_t i;
 
 	json_array_foreach(generated, i, subnet)
 		if (strcmp(json_text(subnet, "subnet"),
-			   json_text(json_array_get(written, i), "subnet")) != 0)
+			   json_text(json_array_get(in_file, i), "subnet")) != 0)
 			return false;
 
-	return json_is_array(written) && json_array_size(written) == json_array_size(generated);
+	return json_is_array(in_file) && json_array_size(in_file) == json_array_size(generated);
 }
 
 static void patch_subnets(json_t *doc, const json_t *old, const json_t *new)
@@ -118,12 +118,12 @@ static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 
 	json_array_foreach(new, i, set)
 		json_array_foreach(set, k, range) {
-			json_t *was = find_range(old, json_text(range, "subnet"));
-			json_t *written = find_range(doc, json_text(range, "subnet"));
+			json_t *old_range = find_range(old, json_text(range, "subnet"));
+			json_t *in_file = find_range(doc, json_text(range, "subnet"));
 
-			if (written)
-				patch_range(doc, written, was, range);
-			else if (!was)
+			if (in_file)
+				patch_range(doc, in_file, old_range, range);
+			else if (!old_range)
 				json_array_append(doc, set);
 		}
 }
@@ -131,25 +131,25 @@ static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 /* @old and @new: the generated values of @key, NULL where it is absent. */
 static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 {
-	json_t *written = json_object_get(doc, key);
+	json_t *in_file = json_object_get(doc, key);
 
 	if (is_same_json(old, new))
 		return;
-	if (json_is_object(written) && json_is_object(new ?: old))
-		conflist_patch_object(written, old, new);
-	else if (json_is_array(written) && strcmp(key, "ranges") == 0)
-		patch_ranges(written, old, new);
-	else if (strcmp(key, "subnets") == 0 && has_same_subnets(written, old))
-		patch_subnets(written, old, new);
-	else if (json_is_array(written) &&
+	if (json_is_object(in_file) && json_is_object(new ?: old))
+		conflist_patch_object(in_file, old, new);
+	else if (json_is_array(in_file) && strcmp(key, "ranges") == 0)
+		patch_ranges(in_file, old, new);
+	else if (strcmp(key, "subnets") == 0 && has_same_subnets(in_file, old))
+		patch_subnets(in_file, old, new);
+	else if (json_is_array(in_file) &&
 		 (strcmp(key, "routes") == 0 || strcmp(key, "exclude") == 0))
-		patch_set(written, old, new);
+		patch_set(in_file, old, new);
 	else
-		written = NULL;
+		in_file = NULL;
 
-	if (!new &&json_object_size(written) == 0 && json_array_size(written) == 0)
+	if (!new &&json_object_size(in_file) == 0 && json_array_size(in_file) == 0)
 		json_object_del(doc, key);
-	else if (!written)
+	else if (!in_file)
 		json_object_set(doc, key, new);
 }
 
@@ -171,11 +171,11 @@ static void patch_chained_plugins(const json_t *doc, json_t *old, json_t *new)
 	static const char *const types[] = { "firewall", "portmap", "bandwidth" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
-		json_t *written = conflist_find_plugin(doc, types[i]);
+		json_t *in_file = conflist_find_plugin(doc, types[i]);
 
-		if (!written)
+		if (!in_file)
 			continue;
-		conflist_patch_object(written, json_object_get(old, types[i]),
+		conflist_patch_object(in_file, json_object_get(old, types[i]),
 				      json_object_get(new, types[i]));
 		json_object_del(old, types[i]);
 		json_object_del(new, types[i]);
@@ -185,7 +185,7 @@ static void patch_chained_plugins(const json_t *doc, json_t *old, json_t *new)
 int conflist_patch(json_t *doc, const struct network *old, const struct network *new, struct err *e)
 {
 	AUTO(network_clear) struct network from = { 0 }, to = { 0 };
-	json_t *plugin = conflist_find_plugin(doc, old->driver), *was, *is;
+	json_t *plugin = conflist_find_plugin(doc, old->driver), *old_plugin, *new_plugin;
 	int r;
 
 	if (!plugin)
@@ -199,10 +199,10 @@ int conflist_patch(json_t *doc, const struct network *old, const struct network 
 	if ((r = network_build_conflist(&from, NULL, e)) < 0 ||
 	    (r = network_build_conflist(&to, NULL, e)) < 0)
 		return r;
-	was = conflist_find_plugin(from.conf, old->driver);
-	is = conflist_find_plugin(to.conf, old->driver);
-	patch_chained_plugins(doc, was, is);
-	conflist_patch_object(plugin, was, is);
+	old_plugin = conflist_find_plugin(from.conf, old->driver);
+	new_plugin = conflist_find_plugin(to.conf, old->driver);
+	patch_chained_plugins(doc, old_plugin, new_plugin);
+	conflist_patch_object(plugin, old_plugin, new_plugin);
 	json_object_del(from.conf, "plugins");
 	json_object_del(to.conf, "plugins");
 	conflist_patch_object(doc, from.conf, to.conf);

@@ -121,9 +121,9 @@ static void add_default_route(json_t *routes, const struct network *net, uint8_t
 	json_array_append_new(routes, route);
 }
 
-static json_t *format_ipam_config(const struct network *net, const char *leases)
+static json_t *format_ipam_config(const struct network *net, const char *lease_dir)
 {
-	bool elsewhere = leases && strcmp(leases, DEFAULT_LEASE_DIR) != 0;
+	bool is_custom_dir = lease_dir && strcmp(lease_dir, DEFAULT_LEASE_DIR) != 0;
 	json_t *routes;
 
 	if (network_has_dhcp(net))
@@ -138,7 +138,8 @@ static json_t *format_ipam_config(const struct network *net, const char *leases)
 
 	return json_pack("{s:s, s:o, s:o, s:s*, s:o*}", "type", "host-local", "ranges",
 			 format_ipam_ranges(net), "routes", routes, "dataDir",
-			 elsewhere ? leases : NULL, "fromTop", net->from_top ? json_true() : NULL);
+			 is_custom_dir ? lease_dir : NULL, "fromTop",
+			 net->allocates_from_top ? json_true() : NULL);
 }
 
 /* ---- plugins ------------------------------------------------------------- */
@@ -150,13 +151,14 @@ static json_t *format_ipam_config(const struct network *net, const char *leases)
 static void set_rate_limit(json_t *bandwidth, const char *rate_key, const char *burst_key,
 			   uint64_t rate, uint32_t mtu)
 {
-	const uint64_t least = 2 * 8 * (uint64_t)(mtu > JUMBO_MTU ? mtu : JUMBO_MTU);
+	const uint64_t min_burst = 2 * 8 * (uint64_t)(mtu > JUMBO_MTU ? mtu : JUMBO_MTU);
 
 	if (!rate)
 		return;
 	json_object_set_new(bandwidth, rate_key, json_integer((json_int_t)rate));
 	json_object_set_new(bandwidth, burst_key,
-			    json_integer((json_int_t)(rate / 40 > least ? rate / 40 : least)));
+			    json_integer(
+				    (json_int_t)(rate / 40 > min_burst ? rate / 40 : min_burst)));
 }
 
 /*
@@ -190,7 +192,7 @@ static void add_builtin_chained_plugins(json_t *plugin, const struct network *ne
 
 static void set_dns_servers(json_t *plugin, const struct driver_options *o)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 
 	if (o->dns_servers && dns_servers_add_text(&servers, o->dns_servers, NULL) == 0)
 		json_object_set_new(plugin, "dnsServers", dns_servers_to_json(&servers));
@@ -207,8 +209,8 @@ static json_t *format_routed_exemptions(const struct network *net, const char *o
 		strlist_add(&subnets, ip_net_str(&net->subnets[i].subnet, text));
 	if (strcmp(option, "none") != 0)
 		strlist_add_csv(&subnets, option);
-	for (size_t i = 0; i < subnets.n; i++)
-		json_array_append_new(acl, json_pack("{s:s}", "cidr", subnets.v[i]));
+	for (size_t i = 0; i < subnets.count; i++)
+		json_array_append_new(acl, json_pack("{s:s}", "cidr", subnets.items[i]));
 
 	return acl;
 }
@@ -218,23 +220,23 @@ static json_t *format_routed_exemptions(const struct network *net, const char *o
  * They would otherwise ignore the built-in chained plugins and attach containers without them.
  */
 static json_t *format_bridge_plugin(const struct network *net, const struct driver_options *o,
-				    const char *leases)
+				    const char *lease_dir)
 {
 	json_t *plugin = json_pack("{s:s, s:s, s:b, s:b, s:s, s:b, s:{s:b, s:b}, s:o}", "type",
-				   "bridge", "bridge", net->link, "isGateway", o->bridge_address,
-				   "ipMasq", o->masquerade, "ipMasqBackend", "heddle",
-				   "hairpinMode", true, "capabilities", "ips", true, "mac", true,
-				   "ipam", format_ipam_config(net, leases));
+				   "bridge", "bridge", net->link, "isGateway",
+				   o->bridge_has_gateway, "ipMasq", o->masquerade, "ipMasqBackend",
+				   "heddle", "hairpinMode", true, "capabilities", "ips", true,
+				   "mac", true, "ipam", format_ipam_config(net, lease_dir));
 	const char *policy = "isolated", *unpublished = o->unpublished_reachable ? "open" : NULL;
 
 	if (!plugin)
 		return NULL;
 	set_json_int_if_nonzero(plugin, "mtu", o->mtu);
 	set_json_int_if_nonzero(plugin, "vlan", o->vlan);
-	if (o->masquerade && o->bridge_address && !net->internal)
+	if (o->masquerade && o->bridge_has_gateway && !net->internal)
 		json_object_set_new(plugin, "ipMasqSubnet", json_true());
-	ip_json_set(plugin, "ipMasqSourceV4", &o->source4);
-	ip_json_set(plugin, "ipMasqSourceV6", &o->source6);
+	ip_json_set(plugin, "ipMasqSourceV4", &o->snat_ip4);
+	ip_json_set(plugin, "ipMasqSourceV6", &o->snat_ip6);
 	if (o->routed4)
 		json_object_set_new(plugin, "routedV4", json_true());
 	if (o->routed6)
@@ -260,7 +262,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 					      "ingressPolicy", policy, "hairpin",
 					      o->icc || net->internal ? NULL : json_true(),
 					      "internal", net->internal ? json_true() : NULL,
-					      "strict", o->strict ? json_true() : NULL,
+					      "strict", o->strict_isolation ? json_true() : NULL,
 					      "unpublished", unpublished, "iccExcept",
 					      icc_except_to_json(net, o)));
 	if (o->block_routed_except)
@@ -309,12 +311,12 @@ static void set_host_access(json_t *plugin, const struct network *net,
 }
 
 static json_t *format_macvlan_plugin(const struct network *net, const struct driver_options *o,
-				     const char *leases)
+				     const char *lease_dir)
 {
 	json_t *plugin = json_pack("{s:s, s:{s:b, s:b}, s:o, s:s*, s:s*}", "type", "macvlan",
 				   "capabilities", "ips", true, "mac", true, "ipam",
-				   format_ipam_config(net, leases), "master", o->parent, "mode",
-				   o->mode);
+				   format_ipam_config(net, lease_dir), "master", o->parent, "mode",
+				   o->macvlan_mode);
 
 	if (!plugin)
 		return NULL;
@@ -354,7 +356,7 @@ static json_t *format_overlay_plugin(const struct network *net, const struct dri
  * would remove the attachments of the other engines. `heddle gc` knows them all.
  */
 static json_t *format_conflist(const struct network *net, const struct driver_options *o,
-			       const char *leases)
+			       const char *lease_dir)
 {
 	AUTO_JSON json_t *doc = NULL;
 	json_t *plugin;
@@ -362,14 +364,14 @@ static json_t *format_conflist(const struct network *net, const struct driver_op
 	if (network_is_overlay(net))
 		plugin = format_overlay_plugin(net, o);
 	else if (network_is_macvlan(net))
-		plugin = format_macvlan_plugin(net, o, leases);
+		plugin = format_macvlan_plugin(net, o, lease_dir);
 	else
-		plugin = format_bridge_plugin(net, o, leases);
+		plugin = format_bridge_plugin(net, o, lease_dir);
 	doc = json_pack("{s:s, s:[s, s, s], s:b, s:s, s:o, s:[o]}", "cniVersion", "1.0.0",
 			"cniVersions", "0.4.0", "1.0.0", "1.1.0", "disableGC", true, "name",
 			net->name, "heddle", network_metadata_to_json(net), "plugins", plugin);
 
-	if (!doc || (net->labels.n > 0 &&
+	if (!doc || (net->labels.count > 0 &&
 		     json_object_set_new(doc, "args",
 					 json_pack("{s:o}", "podman_labels",
 						   network_pairs_to_json(&net->labels))) < 0))
@@ -378,7 +380,7 @@ static json_t *format_conflist(const struct network *net, const struct driver_op
 	return MOVE_PTR(doc);
 }
 
-int network_build_conflist(struct network *net, const char *leases, struct err *e)
+int network_build_conflist(struct network *net, const char *lease_dir, struct err *e)
 {
 	struct driver_options o;
 	char name[IFNAMSIZ];
@@ -413,7 +415,7 @@ int network_build_conflist(struct network *net, const char *leases, struct err *
 			free(net->link);
 			net->link = link ? xstrdup(link) : NULL;
 		}
-		doc = format_conflist(net, &o, leases);
+		doc = format_conflist(net, &o, lease_dir);
 	}
 	if (!doc)
 		return err_msg(e, EINVAL,

@@ -24,13 +24,13 @@ struct network;
 /**
  * network_build_conflist() - generate the conflist of a heddle network
  * @net: validated; receives conf, id and link (except an overlay's link, which netd chooses)
- * @leases: lease directory; NULL for DEFAULT_LEASE_DIR
+ * @lease_dir: lease directory; NULL for DEFAULT_LEASE_DIR
  *
  * A config-only network has no plugins, so its document is not a conflist.
  *
  * Return: 0; -EINVAL for an invalid option.
  */
-int network_build_conflist(struct network *net, const char *leases, struct err *e);
+int network_build_conflist(struct network *net, const char *lease_dir, struct err *e);
 
 /*
  * Find the config of plugin @type in the conflist @conf, either in the chain or built into another

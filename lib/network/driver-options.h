@@ -45,9 +45,9 @@ enum update_class {
 #define DRIVER_OPTION_ICC_EXCEPT   "icc-except"
 
 struct driver_options {
-	const char *bridge;   /* bridge name; NULL: derived from the network ID */
-	const char *parent;   /* macvlan parent; NULL: the default route's interface */
-	const char *mode;     /* macvlan mode; NULL: the plugin's default */
+	const char *bridge;	  /* bridge name; NULL: derived from the network ID */
+	const char *parent;	  /* macvlan parent; NULL: the default route's interface */
+	const char *macvlan_mode; /* macvlan mode; NULL: the plugin's default */
 	const char *ifprefix; /* "net": containers have net0, net1 …; NULL: the caller's default */
 	const char *relay;    /* portmap's "relay" key; NULL: not given */
 	const char *dns_servers;	    /* with commas between them; NULL: the host's */
@@ -55,14 +55,14 @@ struct driver_options {
 	uint64_t ingress_rate, egress_rate; /* of each container, in bits per second; 0: no limit */
 	uint32_t mtu, vlan;		    /* 0: not given */
 	struct ip_addr host_ip;		    /* default address of published ports; unset: all */
-	struct ip_addr source4, source6;    /* SNAT addresses; unset: the egress interface's */
+	struct ip_addr snat_ip4, snat_ip6;  /* SNAT addresses; unset: the egress interface's */
 	bool icc;			    /* inter-container communication within the network */
 	struct ip_addr icc_except[2];	    /* icc-except.h: IPv4, IPv6; unset: none */
 	bool isolate;			    /* block traffic from other networks */
-	bool strict;			    /* also isolate from networks that don't set @isolate */
+	bool strict_isolation;		    /* also isolate from networks that don't set @isolate */
 	bool masquerade;		    /* masquerade outbound traffic */
 	bool routed4, routed6;		    /* route this family without NAT, published ports too */
-	bool bridge_address;		    /* the bridge holds the gateway address */
+	bool bridge_has_gateway;	    /* the bridge holds the gateway address */
 	bool link_local;		    /* keep link-local addresses even without IPv6 */
 	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
 	bool block_unpublished_tcp;	    /* on an overlay, also without masquerading */
@@ -80,7 +80,7 @@ struct driver_options {
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
 	bool is_swarm_scope;	     /* scope=swarm */
 	bool internal;		     /* com.docker.network.internal */
-	bool maps_ports;	     /* heddle, not dockerd, publishes the ports */
+	bool heddle_publishes_ports; /* heddle, not dockerd, publishes the ports */
 	enum list_exposed list_exposed;
 };
 
@@ -102,10 +102,10 @@ struct driver_options driver_options_get(const struct network *net);
 /* An option's row of the table.  The strings are static. */
 struct driver_option_info {
 	const char *name; /* the same for all aliases */
-	enum update_class update;
-	const char *fixed;	/* with UPDATE_REFUSED: the reason */
-	bool is_list;		/* the value has entries, separated by commas */
-	const char *empty_list; /* the value of a list without entries; NULL: it is removed */
+	enum update_class update_class;
+	const char *immutable_reason; /* with UPDATE_REFUSED: the reason */
+	bool is_list;		      /* the value has entries, separated by commas */
+	const char *empty_list;	      /* the value of a list without entries; NULL: it is removed */
 	/* What all members need for a cluster network, as an enum member_feature; 0: nothing. */
 	uint32_t feature;	 /* to have the option under this name */
 	uint32_t update_feature; /* to add, change or remove it, if older releases cannot */
@@ -157,7 +157,7 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
 int driver_options_normalize(struct network *net, struct err *e);
 
 /**
- * driver_options_derive_flags() - set @net->routes_published and @net->dns_bound from its options
+ * driver_options_derive_flags() - set @net->routes_only_published and @net->binds_dns_to_tunnel from its options
  * @old: the network before an update; NULL for a new one
  *
  * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a

@@ -15,13 +15,13 @@ static bool fills_block(const struct network_subnet *s, const struct ip_net *blo
 
 	(void)ip_next(&second);
 
-	return ip_is_set(&block->addr) && ip_equal(&s->last, &last) &&
-	       (ip_equal(&s->first, &first) || ip_equal(&s->first, &second));
+	return ip_is_set(&block->addr) && ip_equal(&s->range_last, &last) &&
+	       (ip_equal(&s->range_first, &first) || ip_equal(&s->range_first, &second));
 }
 
 void ip_range_clear(struct network_subnet *s)
 {
-	s->first = s->last = (struct ip_addr){ 0 };
+	s->range_first = s->range_last = (struct ip_addr){ 0 };
 	s->range = (struct ip_net){ 0 };
 }
 
@@ -30,8 +30,8 @@ void ip_range_set_block(struct network_subnet *s, struct ip_net block)
 	ip_range_clear(s);
 	if (!ip_is_set(&block.addr))
 		return;
-	s->first = ip_net_first(&block);
-	s->last = ip_net_last(&block);
+	s->range_first = ip_net_first(&block);
+	s->range_last = ip_net_last(&block);
 	s->range = block;
 }
 
@@ -42,8 +42,8 @@ void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct 
 	while (block.len > 0 && !ip_net_contains(&block, &last))
 		block.len--;
 	block.addr = ip_net_first(&block);
-	s->first = first;
-	s->last = last;
+	s->range_first = first;
+	s->range_last = last;
 	s->range = fills_block(s, &block) ? block : (struct ip_net){ 0 };
 	if (fills_block(s, &s->subnet))
 		ip_range_clear(s);
@@ -52,27 +52,27 @@ void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct 
 void ip_range_narrow(struct network_subnet *s, struct ip_addr first, struct ip_addr last)
 {
 	if (!ip_range_is_set(s)) {
-		s->first = ip_net_first(&s->subnet);
-		s->last = ip_net_last(&s->subnet);
+		s->range_first = ip_net_first(&s->subnet);
+		s->range_last = ip_net_last(&s->subnet);
 	}
 	if (ip_range_contains(s, &first))
-		s->first = first;
+		s->range_first = first;
 	if (ip_range_contains(s, &last))
-		s->last = last;
+		s->range_last = last;
 	if (!ip_is_set(&s->range.addr) && fills_block(s, &s->subnet))
 		ip_range_clear(s);
 }
 
 void ip_range_copy(struct network_subnet *to, const struct network_subnet *from)
 {
-	to->first = from->first;
-	to->last = from->last;
+	to->range_first = from->range_first;
+	to->range_last = from->range_last;
 	to->range = from->range;
 }
 
 bool ip_range_is_set(const struct network_subnet *s)
 {
-	return ip_is_set(&s->first);
+	return ip_is_set(&s->range_first);
 }
 
 bool ip_range_contains(const struct network_subnet *s, const struct ip_addr *ip)
@@ -80,7 +80,8 @@ bool ip_range_contains(const struct network_subnet *s, const struct ip_addr *ip)
 	if (!ip_net_contains(&s->subnet, ip))
 		return false;
 
-	return !ip_range_is_set(s) || (ip_cmp(&s->first, ip) <= 0 && ip_cmp(ip, &s->last) <= 0);
+	return !ip_range_is_set(s) ||
+	       (ip_cmp(&s->range_first, ip) <= 0 && ip_cmp(ip, &s->range_last) <= 0);
 }
 
 bool ip_range_is_same(const struct network_subnet *a, const struct network_subnet *b)
@@ -96,7 +97,8 @@ static const char *format_bounds(const struct network_subnet *s, char buf[IP_RAN
 
 	if (!ip_range_is_set(s))
 		return NULL;
-	snprintf(buf, IP_RANGE_STRLEN, "%s-%s", ip_str(&s->first, first), ip_str(&s->last, last));
+	snprintf(buf, IP_RANGE_STRLEN, "%s-%s", ip_str(&s->range_first, first),
+		 ip_str(&s->range_last, last));
 
 	return buf;
 }
@@ -108,7 +110,7 @@ const char *ip_range_format(const struct network_subnet *s, char buf[IP_RANGE_ST
 
 const char *ip_range_format_exact(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
 {
-	if (!ip_equal(&s->first, &s->range.addr))
+	if (!ip_equal(&s->range_first, &s->range.addr))
 		return format_bounds(s, buf);
 
 	return ip_range_format(s, buf);

@@ -20,7 +20,8 @@ void network_ipam_clear(struct network_ipam *ipam)
 
 bool network_ipam_is_set(const struct network_ipam *ipam)
 {
-	return ipam->subnets.n > 0 || ipam->ranges.n > 0 || ipam->gateways.n > 0 || ipam->aux.n > 0;
+	return ipam->subnets.count > 0 || ipam->ranges.count > 0 || ipam->gateways.count > 0 ||
+	       ipam->aux.count > 0;
 }
 
 static int parse_subnet_flag(struct network *net, const char *text, struct err *e)
@@ -125,17 +126,17 @@ int network_parse_ipam_flags(const struct network_ipam *ipam, struct network *ne
 {
 	int r = 0;
 
-	if (ipam->ranges.n > ipam->subnets.n || ipam->gateways.n > ipam->subnets.n)
+	if (ipam->ranges.count > ipam->subnets.count || ipam->gateways.count > ipam->subnets.count)
 		return err_cni(e, CNI_E_CONFIG,
 			       "every ip-range or gateway must have a corresponding subnet");
-	for (size_t i = 0; r == 0 && i < ipam->subnets.n; i++)
-		r = parse_subnet_flag(net, ipam->subnets.v[i], e);
-	for (size_t i = 0; r == 0 && i < ipam->ranges.n; i++)
-		r = parse_ip_range_flag(net, ipam->ranges.v[i], e);
-	for (size_t i = 0; r == 0 && i < ipam->gateways.n; i++)
-		r = parse_gateway_flag(net, ipam->gateways.v[i], e);
-	for (size_t i = 0; r == 0 && i < ipam->aux.n; i++)
-		r = parse_aux_address_flag(net, &ipam->aux.v[i], e);
+	for (size_t i = 0; r == 0 && i < ipam->subnets.count; i++)
+		r = parse_subnet_flag(net, ipam->subnets.items[i], e);
+	for (size_t i = 0; r == 0 && i < ipam->ranges.count; i++)
+		r = parse_ip_range_flag(net, ipam->ranges.items[i], e);
+	for (size_t i = 0; r == 0 && i < ipam->gateways.count; i++)
+		r = parse_gateway_flag(net, ipam->gateways.items[i], e);
+	for (size_t i = 0; r == 0 && i < ipam->aux.count; i++)
+		r = parse_aux_address_flag(net, &ipam->aux.items[i], e);
 
 	return r;
 }

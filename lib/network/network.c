@@ -45,8 +45,8 @@ static struct network_pairs copy_pairs(const struct network_pairs *pairs)
 {
 	struct network_pairs copy = { 0 };
 
-	for (size_t i = 0; i < pairs->n; i++)
-		network_pairs_add(&copy, pairs->v[i].key, pairs->v[i].value);
+	for (size_t i = 0; i < pairs->count; i++)
+		network_pairs_add(&copy, pairs->items[i].key, pairs->items[i].value);
 
 	return copy;
 }
@@ -202,17 +202,17 @@ int network_scope_parse(const char *text, enum network_scope *ret)
 
 static struct network_pair *network_find_pair(const struct network_pairs *pairs, const char *key)
 {
-	for (size_t i = 0; i < pairs->n; i++)
-		if (strcmp(pairs->v[i].key, key) == 0)
-			return &pairs->v[i];
+	for (size_t i = 0; i < pairs->count; i++)
+		if (strcmp(pairs->items[i].key, key) == 0)
+			return &pairs->items[i];
 
 	return NULL;
 }
 
 void network_pairs_add(struct network_pairs *pairs, const char *key, const char *value)
 {
-	pairs->v = xreallocarray(pairs->v, pairs->n + 1, sizeof(*pairs->v));
-	pairs->v[pairs->n++] = (struct network_pair){ xstrdup(key), xstrdup(value) };
+	pairs->items = xreallocarray(pairs->items, pairs->count + 1, sizeof(*pairs->items));
+	pairs->items[pairs->count++] = (struct network_pair){ xstrdup(key), xstrdup(value) };
 }
 
 void network_pairs_set(struct network_pairs *pairs, const char *key, const char *value)
@@ -242,16 +242,16 @@ void network_pairs_remove(struct network_pairs *pairs, const char *key)
 		return;
 	free(pair->key);
 	free(pair->value);
-	pairs->n--;
-	memmove(pair, pair + 1, (size_t)(pairs->v + pairs->n - pair) * sizeof(*pair));
+	pairs->count--;
+	memmove(pair, pair + 1, (size_t)(pairs->items + pairs->count - pair) * sizeof(*pair));
 }
 
 void network_pairs_clear(struct network_pairs *pairs)
 {
-	for (size_t i = 0; i < pairs->n; i++) {
-		free(pairs->v[i].key);
-		free(pairs->v[i].value);
+	for (size_t i = 0; i < pairs->count; i++) {
+		free(pairs->items[i].key);
+		free(pairs->items[i].value);
 	}
-	free(pairs->v);
+	free(pairs->items);
 	*pairs = (struct network_pairs){ 0 };
 }

@@ -38,8 +38,8 @@ struct network_pair {
 };
 
 struct network_pairs {
-	struct network_pair *v; /* in the order given; keys are unique, the last value wins */
-	size_t n;
+	struct network_pair *items; /* in the order given; keys are unique, the last value wins */
+	size_t count;
 };
 
 /* As in Docker, auxiliary addresses of these names replace the gateway in the default routes. */
@@ -54,9 +54,9 @@ struct network_aux {
 struct network_subnet {
 	struct ip_net subnet;
 	/* The range, which only the functions of ip-range.h set. */
-	struct ip_addr first, last; /* unset: the whole subnet */
-	struct ip_net range;	    /* the CIDR block that engines know it by; family 0: none */
-	struct ip_addr gateway;	    /* unset: none (internal), or not chosen yet */
+	struct ip_addr range_first, range_last; /* unset: the whole subnet */
+	struct ip_net range;	/* the CIDR block that engines know it by; family 0: none */
+	struct ip_addr gateway; /* unset: none (internal), or not chosen yet */
 	struct network_aux *aux;
 	size_t n_aux;
 };
@@ -69,13 +69,13 @@ struct network {
 	enum network_scope scope;
 	char *created; /* RFC 3339 with nanoseconds, UTC */
 	bool ipv4, ipv6, internal, attachable, config_only;
-	bool dns;	       /* containers resolve each other by name */
-	bool adopted;	       /* the bridge existed before and is never deleted */
-	bool routes_published; /* routed mode opens only published ports; false: all */
-	bool from_top;	       /* allocate downwards, as Docker's IPAM allocates upwards */
-	bool relay_lenient;    /* the default of the option relay is portmap's "relayLenient" */
-	bool dns_bound;	       /* see allow_options_can_bind_dns() */
-	char *config_from;     /* NULL: none */
+	bool dns;		    /* containers resolve each other by name */
+	bool has_adopted_bridge;    /* the bridge existed before and is never deleted */
+	bool routes_only_published; /* routed mode opens only published ports; false: all */
+	bool allocates_from_top;    /* allocate downwards, as Docker's IPAM allocates upwards */
+	bool relay_lenient;	  /* the default of the option relay is portmap's "relayLenient" */
+	bool binds_dns_to_tunnel; /* see allow_options_can_bind_dns() */
+	char *config_from;	  /* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;
 	struct network_pairs options, labels;
@@ -83,7 +83,7 @@ struct network {
 	char *file;   /* path of the conflist; NULL: not on disk */
 	json_t *conf; /* the conflist, or NULL */
 	/* The inode of @file and its ctime in ns, when the store read it; 0: it has not. */
-	uint64_t file_inode, file_changed;
+	uint64_t file_inode, file_ctime_ns;
 };
 
 void network_clear(struct network *net); /* frees the members and zeroes @net */

@@ -28,11 +28,11 @@
 
 static int report_invalid_value(const struct option_arg *arg, struct err *e, const char *why)
 {
-	struct text_position odd;
+	struct text_position invalid;
 
-	if (text_find_invalid_char(arg->pair->value, strlen(arg->pair->value), &odd))
+	if (text_find_invalid_char(arg->pair->value, strlen(arg->pair->value), &invalid))
 		return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: it contains %s (%s)",
-			       arg->pair->key, odd.name, why);
+			       arg->pair->key, invalid.name, why);
 
 	return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: %s (%s)", arg->pair->key,
 		       arg->pair->value, why);
@@ -44,7 +44,7 @@ int option_parse_bool(const struct option_arg *arg, struct err *e)
 
 	if (value < 0)
 		return report_invalid_value(arg, e, "must be true or false");
-	*(bool *)arg->to = value;
+	*(bool *)arg->result = value;
 
 	return 0;
 }
@@ -55,7 +55,7 @@ int option_parse_isolate(const struct option_arg *arg, struct err *e)
 
 	if (value < 0)
 		return report_invalid_value(arg, e, "must be true or false, or strict");
-	*(bool *)arg->to = value;
+	*(bool *)arg->result = value;
 
 	return 0;
 }
@@ -64,7 +64,7 @@ int option_parse_flag(const struct option_arg *arg, struct err *e)
 {
 	if (*arg->pair->value)
 		return option_parse_bool(arg, e);
-	*(bool *)arg->to = true;
+	*(bool *)arg->result = true;
 
 	return 0;
 }
@@ -74,7 +74,7 @@ int option_parse_negated_bool(const struct option_arg *arg, struct err *e)
 	int r = option_parse_bool(arg, e);
 
 	if (r == 0)
-		*(bool *)arg->to = !*(bool *)arg->to;
+		*(bool *)arg->result = !*(bool *)arg->result;
 
 	return r;
 }
@@ -83,7 +83,7 @@ int option_parse_link_local(const struct option_arg *arg, struct err *e)
 {
 	int r = option_parse_bool(arg, e);
 
-	if (r == 0 && arg->net->ipv6 && !*(bool *)arg->to)
+	if (r == 0 && arg->net->ipv6 && !*(bool *)arg->result)
 		return report_invalid_value(arg, e,
 					    "a network with IPv6 needs link-local addresses");
 
@@ -112,7 +112,7 @@ int option_parse_mtu(const struct option_arg *arg, struct err *e)
 	if (mtu != 0 && (mtu < MTU_MIN || mtu > MTU_MAX))
 		return err_cni(e, CNI_E_CONFIG, "invalid MTU number: %lld is not in %d..%d", mtu,
 			       MTU_MIN, MTU_MAX);
-	*(uint32_t *)arg->to = (uint32_t)mtu;
+	*(uint32_t *)arg->result = (uint32_t)mtu;
 
 	return 0;
 }
@@ -127,7 +127,7 @@ int option_parse_vlan(const struct option_arg *arg, struct err *e)
 	if (vlan < 0 || vlan > VLAN_MAX)
 		return err_cni(e, CNI_E_CONFIG, "invalid VLAN: %lld is not in 0..%d", vlan,
 			       VLAN_MAX);
-	*(uint32_t *)arg->to = (uint32_t)vlan;
+	*(uint32_t *)arg->result = (uint32_t)vlan;
 
 	return 0;
 }
@@ -142,7 +142,7 @@ int option_parse_vni(const struct option_arg *arg, struct err *e)
 	if (vni < 1 || vni > VNI_MAX)
 		return err_cni(e, CNI_E_CONFIG, "invalid vxlan id value: %lld is not in 1..%d", vni,
 			       VNI_MAX);
-	*(uint32_t *)arg->to = (uint32_t)vni;
+	*(uint32_t *)arg->result = (uint32_t)vni;
 
 	return 0;
 }
@@ -155,7 +155,7 @@ int option_parse_ifname(const struct option_arg *arg, struct err *e)
 	if (r == 0 && strchr(arg->pair->value, '"'))
 		return report_invalid_value(arg, e, "it must not contain a quotation mark");
 	if (r == 0)
-		*(const char **)arg->to = arg->pair->value;
+		*(const char **)arg->result = arg->pair->value;
 
 	return r;
 }
@@ -177,7 +177,7 @@ int option_parse_host_binding(const struct option_arg *arg, struct err *e)
 	if (ip_parse(arg->pair->value, &ip) < 0 || (ip.family == AF_INET6 && ip_is_loopback(&ip)))
 		return report_invalid_value(arg, e,
 					    "must be an address of this host other than ::1");
-	*(struct ip_addr *)arg->to = ip;
+	*(struct ip_addr *)arg->result = ip;
 
 	return 0;
 }
@@ -192,7 +192,7 @@ static int parse_snat_address(const struct option_arg *arg, uint8_t family, stru
 			arg, e,
 			family == AF_INET ? "it must be an external IPv4 address of this host"
 					  : "it must be an external IPv6 address of this host");
-	*(struct ip_addr *)arg->to = ip;
+	*(struct ip_addr *)arg->result = ip;
 
 	return 0;
 }
@@ -213,7 +213,7 @@ int option_parse_macvlan_mode(const struct option_arg *arg, struct err *e)
 
 	for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
 		if (strcmp(arg->pair->value, modes[i]) == 0) {
-			*(const char **)arg->to = arg->pair->value;
+			*(const char **)arg->result = arg->pair->value;
 			return 0;
 		}
 	}
@@ -228,10 +228,10 @@ static int parse_address_pair(const struct option_arg *arg, const char *syntax, 
 	struct ip_addr addrs[2] = { 0 }, ip;
 
 	strlist_add_csv(&list, arg->pair->value);
-	if (list.n == 0)
+	if (list.count == 0)
 		return report_invalid_value(arg, e, syntax);
-	for (size_t i = 0; i < list.n; i++) {
-		if (ip_parse(list.v[i], &ip) < 0 || ip_is_set(&addrs[ip.family == AF_INET6]))
+	for (size_t i = 0; i < list.count; i++) {
+		if (ip_parse(list.items[i], &ip) < 0 || ip_is_set(&addrs[ip.family == AF_INET6]))
 			return report_invalid_value(arg, e, syntax);
 		addrs[ip.family == AF_INET6] = ip;
 	}
@@ -239,7 +239,7 @@ static int parse_address_pair(const struct option_arg *arg, const char *syntax, 
 		return report_invalid_value(
 			arg, e,
 			"only a local network can have it: each host needs its own address");
-	memcpy(arg->to, addrs, sizeof(addrs));
+	memcpy(arg->result, addrs, sizeof(addrs));
 
 	return 0;
 }
@@ -271,7 +271,7 @@ int option_parse_network_name(const struct option_arg *arg, struct err *e)
 {
 	if (!*arg->pair->value || strlen(arg->pair->value) > NETWORK_NAME_MAX)
 		return report_invalid_value(arg, e, "must be the name of a network");
-	*(const char **)arg->to = arg->pair->value;
+	*(const char **)arg->result = arg->pair->value;
 
 	return 0;
 }
@@ -285,7 +285,7 @@ static int parse_two_valued_option(const struct option_arg *arg, const char *no,
 	if (!is_yes && strcmp(arg->pair->value, no) != 0)
 		return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: %s (must be %s or %s)",
 			       arg->pair->key, arg->pair->value, no, yes);
-	*(bool *)arg->to = is_yes;
+	*(bool *)arg->result = is_yes;
 
 	return 0;
 }
@@ -298,12 +298,12 @@ int option_parse_ports(const struct option_arg *arg, struct err *e)
 int option_parse_list_exposed(const struct option_arg *arg, struct err *e)
 {
 	const int value = boolean_parse(arg->pair->value);
-	enum list_exposed *to = arg->to;
+	enum list_exposed *result = arg->result;
 
 	if (value >= 0)
-		*to = value ? LIST_EXPOSED_TRUE : LIST_EXPOSED_FALSE;
+		*result = value ? LIST_EXPOSED_TRUE : LIST_EXPOSED_FALSE;
 	else if (strcmp(arg->pair->value, "auto") == 0)
-		*to = LIST_EXPOSED_AUTO;
+		*result = LIST_EXPOSED_AUTO;
 	else
 		return report_invalid_value(arg, e, "must be true, false or auto");
 
@@ -316,18 +316,18 @@ int option_parse_relay(const struct option_arg *arg, struct err *e)
 
 	if (strcmp(value, "off") != 0 && strcmp(value, "auto") != 0 && strcmp(value, "force") != 0)
 		return report_invalid_value(arg, e, "must be off, auto or force");
-	*(const char **)arg->to = value;
+	*(const char **)arg->result = value;
 
 	return 0;
 }
 
 int option_parse_dns_servers(const struct option_arg *arg, struct err *e)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	const int r = dns_servers_add_text(&servers, arg->pair->value, e);
 
 	if (r == 0)
-		*(const char **)arg->to = arg->pair->value;
+		*(const char **)arg->result = arg->pair->value;
 
 	return r;
 }
@@ -340,19 +340,19 @@ int option_parse_block_routed(const struct option_arg *arg, struct err *e)
 	bool is_valid;
 
 	strlist_add_csv(&subnets, value);
-	is_valid = subnets.n > 0;
-	for (size_t i = 0; i < subnets.n; i++)
-		is_valid &= ip_net_parse(subnets.v[i], &subnet) == 0 &&
+	is_valid = subnets.count > 0;
+	for (size_t i = 0; i < subnets.count; i++)
+		is_valid &= ip_net_parse(subnets.items[i], &subnet) == 0 &&
 			    !ip_net_has_host_bits(&subnet);
 	if (!is_valid && strcmp(value, "none") != 0)
 		return report_invalid_value(
 			arg, e,
 			"must be none, or subnets such as 10.200.0.0/24 with commas between them");
-	if (subnets.n > ROUTED_SUBNETS_MAX)
+	if (subnets.count > ROUTED_SUBNETS_MAX)
 		return err_cni(e, CNI_E_CONFIG,
 			       "option %s has more than %d subnets: use wider ones", arg->pair->key,
 			       ROUTED_SUBNETS_MAX);
-	*(const char **)arg->to = value;
+	*(const char **)arg->result = value;
 
 	return 0;
 }
@@ -369,7 +369,7 @@ int option_parse_fastpath(const struct option_arg *arg, struct err *e)
 			arg, e,
 			"on a cluster network it must be true or false; force is a setting of each "
 			"node's netd.conf");
-	*(const char **)arg->to = value < 0 ? "force" : value ? "true" : "false";
+	*(const char **)arg->result = value < 0 ? "force" : value ? "true" : "false";
 
 	return 0;
 }
@@ -383,7 +383,7 @@ int option_parse_rate(const struct option_arg *arg, struct err *e)
 	size_t i = 0;
 
 	if (strcmp(text, "0") == 0) {
-		*(uint64_t *)arg->to = 0;
+		*(uint64_t *)arg->result = 0;
 		return 0;
 	}
 	for (; i < ARRAY_SIZE(units) && strcasecmp(unit, units[i]) != 0; i++)
@@ -395,7 +395,7 @@ int option_parse_rate(const struct option_arg *arg, struct err *e)
 					    "no limit");
 	if (rate < RATE_MIN || rate > RATE_GBIT_MAX * 1e9)
 		return report_invalid_value(arg, e, "must be between 8kbit and 1tbit");
-	*(uint64_t *)arg->to = (uint64_t)(rate + 0.5);
+	*(uint64_t *)arg->result = (uint64_t)(rate + 0.5);
 
 	return 0;
 }
@@ -406,7 +406,7 @@ int option_parse_allow_list(const struct option_arg *arg, struct err *e)
 
 	if (!list)
 		return -EINVAL;
-	*(const char **)arg->to = strcmp(list, "all") == 0 ? NULL : arg->pair->value;
+	*(const char **)arg->result = strcmp(list, "all") == 0 ? NULL : arg->pair->value;
 
 	return 0;
 }

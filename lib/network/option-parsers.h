@@ -2,7 +2,7 @@
 /*
  * option-parsers - parse the value of one driver option, for the table in driver-options.c
  *
- * Each parser validates @arg->pair->value, and stores the result in @arg->to.  It returns 0, or
+ * Each parser validates @arg->pair->value, and stores the result in @arg->result.  It returns 0, or
  * -EINVAL with the reason in @e.
  */
 #ifndef OPTION_PARSERS_H
@@ -16,7 +16,7 @@ struct network_pair;
 struct option_arg {
 	const struct network *net;
 	const struct network_pair *pair;
-	void *to;
+	void *result;
 };
 
 typedef int option_parser(const struct option_arg *arg, struct err *e);

@@ -20,18 +20,18 @@ static bool is_address_reserved(const struct network_subnet *s, const struct ip_
 /* The gateway is the lowest free address of --ip-range or, without a range, of the subnet. */
 static int choose_subnet_gateway(struct network_subnet *s, struct err *e)
 {
-	const struct ip_net *in = ip_is_set(&s->range.addr) ? &s->range : &s->subnet;
-	struct ip_addr ip = ip_net_first(in);
+	const struct ip_net *pool = ip_is_set(&s->range.addr) ? &s->range : &s->subnet;
+	struct ip_addr ip = ip_net_first(pool);
 	char text[IP_NET_STRLEN];
 
 	if (ip_is_set(&s->gateway))
 		return 0;
 	while (is_address_reserved(s, &ip))
-		if (!ip_next(&ip) || !ip_net_contains(in, &ip))
+		if (!ip_next(&ip) || !ip_net_contains(pool, &ip))
 			return err_msg(e, ENOSPC,
 				       "no available addresses on this pool: %s has no free "
 				       "address for the gateway; choose one with --gateway",
-				       ip_net_str(in, text));
+				       ip_net_str(pool, text));
 	s->gateway = ip;
 
 	return 0;
@@ -47,7 +47,7 @@ static void add_placeholder_subnet(struct network *net, uint8_t family)
 	(void)network_add_subnet(net, &any);
 }
 
-int network_choose_subnets(struct network *net, const struct network_subnets_source *from,
+int network_choose_subnets(struct network *net, const struct network_subnets_source *source,
 			   struct err *e)
 {
 	int r = 0;
@@ -60,9 +60,9 @@ int network_choose_subnets(struct network *net, const struct network_subnets_sou
 		const bool is_new = ip_is_unspecified(&net->subnets[i].subnet.addr);
 
 		if (is_new)
-			r = from->choose(from->ctx, i, e);
-		else if (from->check)
-			r = from->check(from->ctx, i, e);
+			r = source->choose(source->ctx, i, e);
+		else if (source->check)
+			r = source->check(source->ctx, i, e);
 		/* An automatically chosen macvlan subnet has no router on the LAN. */
 		if (r == 0 && !(is_new && network_is_macvlan(net)))
 			r = choose_subnet_gateway(&net->subnets[i], e);

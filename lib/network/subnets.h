@@ -26,7 +26,7 @@ struct network_subnets_source {
  *
  * Return: 0; the allocator's error; -ENOSPC if no address is free for a gateway.
  */
-int network_choose_subnets(struct network *net, const struct network_subnets_source *from,
+int network_choose_subnets(struct network *net, const struct network_subnets_source *source,
 			   struct err *e);
 
 #endif

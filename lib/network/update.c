@@ -49,13 +49,13 @@ static int set_option(struct network *net, const char *key, const char *value, s
 	if (r < 0)
 		return r;
 	/* Repeating a fixed setting is no change. */
-	if (option.update == UPDATE_REFUSED && value) {
+	if (option.update_class == UPDATE_REFUSED && value) {
 		if (driver_options_check_applied(net, key, value, NULL) < 0)
 			network_pairs_set(&net->options, key, value);
 		return 0;
 	}
-	for (size_t i = net->options.n; i-- > 0;) {
-		const char *alias = net->options.v[i].key;
+	for (size_t i = net->options.count; i-- > 0;) {
+		const char *alias = net->options.items[i].key;
 
 		if (!driver_option_is_alias(net, alias, key))
 			continue;
@@ -80,11 +80,11 @@ static int set_requested_options(struct network *net, const struct network_pairs
 
 	network_copy(net, &given);
 	network_pairs_clear(&given.options);
-	for (size_t i = 0; i < options->n; i++)
-		network_pairs_add(&given.options, options->v[i].key, options->v[i].value);
+	for (size_t i = 0; i < options->count; i++)
+		network_pairs_add(&given.options, options->items[i].key, options->items[i].value);
 	r = driver_options_normalize(&given, e);
-	for (size_t i = 0; r == 0 && i < options->n; i++) {
-		const char *key = options->v[i].key,
+	for (size_t i = 0; r == 0 && i < options->count; i++) {
+		const char *key = options->items[i].key,
 			   *value = network_pairs_get(&given.options, key);
 		const struct network_pair *renamed = value ? NULL : driver_option_find(&given, key);
 
@@ -100,20 +100,20 @@ static int edit_dns_servers(const char *value, const char *entries, bool add, ch
 			    struct err *e)
 {
 	AUTO(strlist_clear) struct strlist edits = { 0 };
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	int r = value ? dns_servers_add_text(&servers, value, e) : 0;
-	const size_t n_before = servers.n;
+	const size_t n_before = servers.count;
 	struct ip_addr ip;
 
 	strlist_add_csv(&edits, entries);
-	for (size_t i = 0; r == 0 && i < edits.n; i++)
+	for (size_t i = 0; r == 0 && i < edits.count; i++)
 		if (add)
-			r = dns_servers_add_text(&servers, edits.v[i], e);
-		else if (ip_parse(edits.v[i], &ip) == 0)
+			r = dns_servers_add_text(&servers, edits.items[i], e);
+		else if (ip_parse(edits.items[i], &ip) == 0)
 			(void)dns_servers_remove(&servers, &ip);
 	if (r == 0)
-		*ret = value && servers.n == n_before ? xstrdup(value)
-						      : dns_servers_format(&servers);
+		*ret = value && servers.count == n_before ? xstrdup(value)
+							  : dns_servers_format(&servers);
 
 	return r;
 }
@@ -144,14 +144,14 @@ static int apply_options(struct network *net, const struct network_update *u, st
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < u->options_rm.n; i++)
-		r = set_option(net, u->options_rm.v[i], NULL, e);
+	for (size_t i = 0; r == 0 && i < u->options_rm.count; i++)
+		r = set_option(net, u->options_rm.items[i], NULL, e);
 	if (r == 0)
 		r = set_requested_options(net, &u->options, e);
-	for (size_t i = 0; r == 0 && i < u->entries_rm.n; i++)
-		r = edit_list_option(net, &u->entries_rm.v[i], false, e);
-	for (size_t i = 0; r == 0 && i < u->entries_add.n; i++)
-		r = edit_list_option(net, &u->entries_add.v[i], true, e);
+	for (size_t i = 0; r == 0 && i < u->entries_rm.count; i++)
+		r = edit_list_option(net, &u->entries_rm.items[i], false, e);
+	for (size_t i = 0; r == 0 && i < u->entries_add.count; i++)
+		r = edit_list_option(net, &u->entries_add.items[i], true, e);
 
 	return r;
 }
@@ -188,15 +188,15 @@ static int parse_address_flags(const struct network *net, const struct network_i
 
 	for (size_t i = 0; i < net->n_subnets; i++)
 		strlist_add_csv(&subnets, ip_net_str(&net->subnets[i].subnet, text));
-	for (size_t i = 0; i < given->subnets.n; i++) {
+	for (size_t i = 0; i < given->subnets.count; i++) {
 		struct ip_net subnet;
 
-		if (has_subnet(net, given->subnets.v[i]))
+		if (has_subnet(net, given->subnets.items[i]))
 			continue;
-		if (ip_net_parse(given->subnets.v[i], &subnet) == 0 &&
+		if (ip_net_parse(given->subnets.items[i], &subnet) == 0 &&
 		    (subnet.addr.family == AF_INET || net->ipv6))
 			return network_update_refuse(net, "the subnet", FIXED_SUBNET, e);
-		strlist_add_csv(&subnets, given->subnets.v[i]);
+		strlist_add_csv(&subnets, given->subnets.items[i]);
 	}
 	ipam.subnets = subnets;
 
@@ -211,10 +211,10 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < u->aux_rm.n; i++)
-		remove_aux_address(net, u->aux_rm.v[i]);
-	for (size_t i = 0; i < u->ipam.aux.n; i++)
-		remove_aux_address(net, u->ipam.aux.v[i].key);
+	for (size_t i = 0; i < u->aux_rm.count; i++)
+		remove_aux_address(net, u->aux_rm.items[i]);
+	for (size_t i = 0; i < u->ipam.aux.count; i++)
+		remove_aux_address(net, u->ipam.aux.items[i].key);
 	for (size_t i = 0; i < given.n_subnets; i++) {
 		const struct network_subnet *from = &given.subnets[i];
 		struct network_subnet *to = i < n_old ? &net->subnets[i]
@@ -248,10 +248,10 @@ int network_update_apply(const struct network *old, const struct network_update 
 	network_copy(old, &net);
 	if (u->internal_given)
 		net.internal = u->internal;
-	for (size_t i = 0; i < u->labels_rm.n; i++)
-		network_pairs_remove(&net.labels, u->labels_rm.v[i]);
-	for (size_t i = 0; i < u->labels.n; i++)
-		network_pairs_set(&net.labels, u->labels.v[i].key, u->labels.v[i].value);
+	for (size_t i = 0; i < u->labels_rm.count; i++)
+		network_pairs_remove(&net.labels, u->labels_rm.items[i]);
+	for (size_t i = 0; i < u->labels.count; i++)
+		network_pairs_set(&net.labels, u->labels.items[i].key, u->labels.items[i].value);
 	if ((r = apply_addresses(&net, u, e)) < 0 || (r = apply_options(&net, u, e)) < 0)
 		return r;
 	driver_options_derive_flags(&net, old);
@@ -266,8 +266,8 @@ int network_update_apply(const struct network *old, const struct network_update 
 static bool has_option_key(const struct network_pairs *pairs, const struct network *net,
 			   const char *key)
 {
-	for (size_t i = 0; i < pairs->n; i++)
-		if (driver_option_is_alias(net, pairs->v[i].key, key))
+	for (size_t i = 0; i < pairs->count; i++)
+		if (driver_option_is_alias(net, pairs->items[i].key, key))
 			return true;
 
 	return false;
@@ -280,8 +280,8 @@ bool network_update_names(const struct network_update *u, const struct network *
 		return u->internal_given;
 	if (kind == CHANGE_AUX_ADDRESS)
 		return network_pairs_get(&u->ipam.aux, name);
-	for (size_t i = 0; i < u->options_rm.n; i++)
-		if (driver_option_is_alias(net, u->options_rm.v[i], name))
+	for (size_t i = 0; i < u->options_rm.count; i++)
+		if (driver_option_is_alias(net, u->options_rm.items[i], name))
 			return true;
 
 	return has_option_key(&u->options, net, name) ||
@@ -310,37 +310,37 @@ void network_update_list_absent(const struct network *old, const struct network_
 {
 	AUTO(network_pairs_clear) struct network_pairs aux = { 0 };
 	AUTO(strlist_clear) struct strlist removed = { 0 };
-	const char *has = network_pairs_get(&old->options, "dns-servers");
-	struct dns_servers servers = { .n = 0 };
+	const char *old_servers = network_pairs_get(&old->options, "dns-servers");
+	struct dns_servers servers = { .count = 0 };
 	struct ip_addr ip;
 
-	for (size_t i = 0; i < u->labels_rm.n; i++)
-		if (!network_pairs_get(&old->labels, u->labels_rm.v[i]))
-			add_absent(ret, "label", u->labels_rm.v[i]);
+	for (size_t i = 0; i < u->labels_rm.count; i++)
+		if (!network_pairs_get(&old->labels, u->labels_rm.items[i]))
+			add_absent(ret, "label", u->labels_rm.items[i]);
 	list_aux_addresses(old, &aux);
-	for (size_t i = 0; i < u->aux_rm.n; i++)
-		if (!network_pairs_get(&aux, u->aux_rm.v[i]))
-			add_absent(ret, "auxiliary address named", u->aux_rm.v[i]);
-	for (size_t i = 0; i < u->entries_rm.n; i++)
-		if (strcmp(u->entries_rm.v[i].key, "dns-servers") == 0)
-			strlist_add_csv(&removed, u->entries_rm.v[i].value);
-	if (has)
-		(void)dns_servers_add_text(&servers, has, NULL);
-	for (size_t i = 0; i < removed.n; i++)
-		if (ip_parse(removed.v[i], &ip) < 0 || !dns_servers_remove(&servers, &ip))
-			add_absent(ret, "DNS server", removed.v[i]);
+	for (size_t i = 0; i < u->aux_rm.count; i++)
+		if (!network_pairs_get(&aux, u->aux_rm.items[i]))
+			add_absent(ret, "auxiliary address named", u->aux_rm.items[i]);
+	for (size_t i = 0; i < u->entries_rm.count; i++)
+		if (strcmp(u->entries_rm.items[i].key, "dns-servers") == 0)
+			strlist_add_csv(&removed, u->entries_rm.items[i].value);
+	if (old_servers)
+		(void)dns_servers_add_text(&servers, old_servers, NULL);
+	for (size_t i = 0; i < removed.count; i++)
+		if (ip_parse(removed.items[i], &ip) < 0 || !dns_servers_remove(&servers, &ip))
+			add_absent(ret, "DNS server", removed.items[i]);
 }
 
 /* ---- comparing ------------------------------------------------------------- */
 
 void network_changes_clear(struct network_changes *c)
 {
-	for (size_t i = 0; i < c->n; i++) {
-		free(c->v[i].name);
-		free(c->v[i].from);
-		free(c->v[i].to);
+	for (size_t i = 0; i < c->count; i++) {
+		free(c->items[i].name);
+		free(c->items[i].old_value);
+		free(c->items[i].new_value);
 	}
-	free(c->v);
+	free(c->items);
 	*c = (struct network_changes){ 0 };
 }
 
@@ -366,56 +366,58 @@ static void add_change(struct network_changes *c, enum network_change_kind kind,
 {
 	if (is_same_value(from, to))
 		return;
-	c->v = xreallocarray(c->v, c->n + 1, sizeof(*c->v));
-	c->v[c->n++] = (struct network_change){
+	c->items = xreallocarray(c->items, c->count + 1, sizeof(*c->items));
+	c->items[c->count++] = (struct network_change){
 		.kind = kind,
 		.name = name ? xstrdup(name) : NULL,
-		.from = from ? xstrdup(from) : NULL,
-		.to = to ? xstrdup(to) : NULL,
-		.update = update,
+		.old_value = from ? xstrdup(from) : NULL,
+		.new_value = to ? xstrdup(to) : NULL,
+		.update_class = update,
 	};
 }
 
 void network_changes_add_missing(struct network_changes *c, const struct network *net,
 				 const struct network_change *change)
 {
-	for (const struct network_change *has = c->v; has < c->v + c->n; has++)
-		if (has->kind == change->kind &&
-		    (is_same_value(has->name, change->name) ||
-		     (has->kind == CHANGE_OPTION &&
-		      driver_option_is_alias(net, has->name, change->name))))
+	for (const struct network_change *existing = c->items; existing < c->items + c->count;
+	     existing++)
+		if (existing->kind == change->kind &&
+		    (is_same_value(existing->name, change->name) ||
+		     (existing->kind == CHANGE_OPTION &&
+		      driver_option_is_alias(net, existing->name, change->name))))
 			return;
-	add_change(c, change->kind, change->name, change->from, change->to, change->update);
+	add_change(c, change->kind, change->name, change->old_value, change->new_value,
+		   change->update_class);
 }
 
 static void compare_pairs(const struct network_pairs *old, const struct network_pairs *new,
 			  enum network_change_kind kind, enum update_class update,
 			  struct network_changes *c)
 {
-	for (size_t i = 0; i < old->n; i++)
-		add_change(c, kind, old->v[i].key, old->v[i].value,
-			   network_pairs_get(new, old->v[i].key), update);
-	for (size_t i = 0; i < new->n; i++)
-		if (!network_pairs_get(old, new->v[i].key))
-			add_change(c, kind, new->v[i].key, NULL, new->v[i].value, update);
+	for (size_t i = 0; i < old->count; i++)
+		add_change(c, kind, old->items[i].key, old->items[i].value,
+			   network_pairs_get(new, old->items[i].key), update);
+	for (size_t i = 0; i < new->count; i++)
+		if (!network_pairs_get(old, new->items[i].key))
+			add_change(c, kind, new->items[i].key, NULL, new->items[i].value, update);
 }
 
 static int compare_options(const struct network *old, const struct network *new,
 			   struct network_changes *c, struct err *e)
 {
-	const size_t first = c->n;
+	const size_t first = c->count;
 
 	compare_pairs(&old->options, &new->options, CHANGE_OPTION, UPDATE_REFUSED, c);
-	for (size_t i = first; i < c->n; i++) {
-		AUTO_FREE char *setting = xasprintf("the option %s", c->v[i].name);
+	for (size_t i = first; i < c->count; i++) {
+		AUTO_FREE char *setting = xasprintf("the option %s", c->items[i].name);
 		struct driver_option_info option;
-		const int r = driver_option_describe(new, c->v[i].name, &option, e);
+		const int r = driver_option_describe(new, c->items[i].name, &option, e);
 
 		if (r < 0)
 			return r;
-		if (option.update == UPDATE_REFUSED)
-			return network_update_refuse(old, setting, option.fixed, e);
-		c->v[i].update = option.update;
+		if (option.update_class == UPDATE_REFUSED)
+			return network_update_refuse(old, setting, option.immutable_reason, e);
+		c->items[i].update_class = option.update_class;
 	}
 
 	return 0;
@@ -454,20 +456,23 @@ static int compare_subnets(const struct network *old, const struct network *new,
 	if (new->n_subnets != old->n_subnets + adds_ipv6)
 		return network_update_refuse(old, "the subnet", FIXED_SUBNET, e);
 	for (size_t i = 0; i < new->n_subnets; i++) {
-		const struct network_subnet *is = &new->subnets[i];
-		const struct network_subnet *was = i < old->n_subnets ? &old->subnets[i] : NULL;
+		const struct network_subnet *new_subnet = &new->subnets[i];
+		const struct network_subnet *old_subnet = i < old->n_subnets ? &old->subnets[i]
+									     : NULL;
 
-		if (was ? !ip_net_same(&was->subnet, &is->subnet)
-			: is->subnet.addr.family != AF_INET6)
+		if (old_subnet ? !ip_net_same(&old_subnet->subnet, &new_subnet->subnet)
+			       : new_subnet->subnet.addr.family != AF_INET6)
 			return network_update_refuse(old, "the subnet", FIXED_SUBNET, e);
-		if (was && (ip_is_set(&was->gateway) || ip_is_set(&is->gateway)) &&
-		    !ip_equal(&was->gateway, &is->gateway))
+		if (old_subnet &&
+		    (ip_is_set(&old_subnet->gateway) || ip_is_set(&new_subnet->gateway)) &&
+		    !ip_equal(&old_subnet->gateway, &new_subnet->gateway))
 			return network_update_refuse(old, "the gateway", FIXED_GATEWAY, e);
-		if (!was)
-			add_change(c, CHANGE_SUBNET, NULL, NULL, ip_net_str(&is->subnet, to),
-				   UPDATE_NEW_CONTAINERS);
-		add_change(c, CHANGE_IP_RANGE, NULL, was ? ip_range_format(was, from) : NULL,
-			   ip_range_format(is, to), UPDATE_NEW_CONTAINERS);
+		if (!old_subnet)
+			add_change(c, CHANGE_SUBNET, NULL, NULL,
+				   ip_net_str(&new_subnet->subnet, to), UPDATE_NEW_CONTAINERS);
+		add_change(c, CHANGE_IP_RANGE, NULL,
+			   old_subnet ? ip_range_format(old_subnet, from) : NULL,
+			   ip_range_format(new_subnet, to), UPDATE_NEW_CONTAINERS);
 	}
 
 	return compare_aux_addresses(old, new, c, e);

@@ -63,14 +63,14 @@ enum network_change_kind {
 
 struct network_change {
 	enum network_change_kind kind;
-	char *name;	 /* of the option, label or auxiliary address; otherwise NULL */
-	char *from, *to; /* NULL: not set */
-	enum update_class update;
+	char *name;		     /* of the option, label or auxiliary address; otherwise NULL */
+	char *old_value, *new_value; /* NULL: not set */
+	enum update_class update_class;
 };
 
 struct network_changes {
-	struct network_change *v;
-	size_t n;
+	struct network_change *items;
+	size_t count;
 };
 
 void network_changes_clear(struct network_changes *c);

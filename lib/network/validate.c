@@ -47,20 +47,20 @@ int network_check_name(const char *name, struct err *e)
 /* Error messages, one per line. */
 struct error_list {
 	char *text;
-	size_t n;
+	size_t count;
 };
 
 static void __attribute__((format(printf, 2, 3)))
-add_error(struct error_list *c, const char *fmt, ...)
+add_error(struct error_list *errors, const char *fmt, ...)
 {
-	AUTO_FREE char *before = c->text, *line = NULL;
+	AUTO_FREE char *before = errors->text, *line = NULL;
 	va_list ap;
 
 	va_start(ap, fmt);
 	line = xvasprintf(fmt, ap);
 	va_end(ap);
-	c->n++;
-	c->text = xasprintf("%s%s%s", before ? before : "", before ? "\n" : "", line);
+	errors->count++;
+	errors->text = xasprintf("%s%s%s", before ? before : "", before ? "\n" : "", line);
 }
 
 static struct ip_net clear_host_bits(const struct ip_net *net)
@@ -68,7 +68,7 @@ static struct ip_net clear_host_bits(const struct ip_net *net)
 	return (struct ip_net){ ip_net_first(net), net->len };
 }
 
-static void validate_ip_range(const struct network_subnet *s, struct error_list *c)
+static void validate_ip_range(const struct network_subnet *s, struct error_list *errors)
 {
 	char range[IP_NET_STRLEN], other[IP_NET_STRLEN];
 	struct ip_net want = clear_host_bits(&s->range);
@@ -76,40 +76,42 @@ static void validate_ip_range(const struct network_subnet *s, struct error_list 
 	ip_net_str(&s->range, range);
 	ip_net_str(&s->subnet, other);
 	if (s->range.addr.family != s->subnet.addr.family) {
-		add_error(c, "invalid ip-range %s: parent subnet is an %s block", range,
+		add_error(errors, "invalid ip-range %s: parent subnet is an %s block", range,
 			  ip_family_name(s->subnet.addr.family));
 		return;
 	}
 	if (s->range.len < s->subnet.len)
-		add_error(c, "invalid ip-range %s: CIDR block is bigger than its parent subnet %s",
+		add_error(errors,
+			  "invalid ip-range %s: CIDR block is bigger than its parent subnet %s",
 			  range, other);
 	if (!ip_net_overlaps(&s->subnet, &s->range))
-		add_error(c, "invalid ip-range %s: parent subnet %s doesn't contain ip-range",
+		add_error(errors, "invalid ip-range %s: parent subnet %s doesn't contain ip-range",
 			  range, other);
 	if (ip_net_has_host_bits(&s->range))
-		add_error(c, "invalid ip-range %s: it should be %s", range,
+		add_error(errors, "invalid ip-range %s: it should be %s", range,
 			  ip_net_str(&want, other));
 }
 
 /* @what is "gateway" or "auxiliary address"; @name identifies it in the message. */
 static void validate_address_in_subnet(const struct network_subnet *s, const struct ip_addr *ip,
-				       const char *what, const char *name, struct error_list *c)
+				       const char *what, const char *name,
+				       struct error_list *errors)
 {
 	char subnet[IP_NET_STRLEN];
 
 	if (ip->family != s->subnet.addr.family)
-		add_error(c, "invalid %s %s: parent subnet is an %s block", what, name,
+		add_error(errors, "invalid %s %s: parent subnet is an %s block", what, name,
 			  ip_family_name(s->subnet.addr.family));
 	else if (!ip_net_contains(&s->subnet, ip))
-		add_error(c, "invalid %s %s: parent subnet %s doesn't contain this address", what,
-			  name, ip_net_str(&s->subnet, subnet));
+		add_error(errors, "invalid %s %s: parent subnet %s doesn't contain this address",
+			  what, name, ip_net_str(&s->subnet, subnet));
 }
 
 /* Return: why @subnet cannot hold a gateway and a container, or NULL if it can. */
 static const char *get_unusable_subnet_reason(const struct ip_net *subnet)
 {
 	static const struct ip_net link_local = {
-		.addr = { .family = AF_INET6, .b = { 0xfe, 0x80 } },
+		.addr = { .family = AF_INET6, .bytes = { 0xfe, 0x80 } },
 		.len = 64,
 	};
 
@@ -131,7 +133,7 @@ static bool is_link_local_router(const struct network_aux *aux)
 	return strcmp(aux->name, NETWORK_AUX_ROUTER6) == 0 && ip_is_link_local(&aux->addr);
 }
 
-static void validate_subnet(const struct network_subnet *s, struct error_list *c)
+static void validate_subnet(const struct network_subnet *s, struct error_list *errors)
 {
 	char subnet[IP_NET_STRLEN], want[IP_NET_STRLEN], gateway[IP_STRLEN];
 	struct ip_net net = clear_host_bits(&s->subnet);
@@ -139,39 +141,40 @@ static void validate_subnet(const struct network_subnet *s, struct error_list *c
 
 	ip_net_str(&s->subnet, subnet);
 	if (ip_net_has_host_bits(&s->subnet))
-		add_error(c, "invalid subnet %s: it should be %s", subnet, ip_net_str(&net, want));
+		add_error(errors, "invalid subnet %s: it should be %s", subnet,
+			  ip_net_str(&net, want));
 	if (why)
-		add_error(c, "invalid subnet %s: %s", subnet, why);
+		add_error(errors, "invalid subnet %s: %s", subnet, why);
 	if (ip_is_set(&s->range.addr))
-		validate_ip_range(s, c);
+		validate_ip_range(s, errors);
 	if (ip_is_set(&s->gateway))
 		validate_address_in_subnet(s, &s->gateway, "gateway", ip_str(&s->gateway, gateway),
-					   c);
+					   errors);
 	for (size_t i = 0; i < s->n_aux; i++)
 		if (!is_link_local_router(&s->aux[i]))
 			validate_address_in_subnet(s, &s->aux[i].addr, "auxiliary address",
-						   s->aux[i].name, c);
+						   s->aux[i].name, errors);
 }
 
 int network_check_config(const struct network *net, struct err *e)
 {
-	struct error_list c = { 0 };
+	struct error_list errors = { 0 };
 	int r = 0;
 
 	for (size_t i = 0; i < net->n_subnets; i++)
 		if (net->ipv6 || net->subnets[i].subnet.addr.family == AF_INET)
-			validate_subnet(&net->subnets[i], &c);
-	if (c.n > 0)
+			validate_subnet(&net->subnets[i], &errors);
+	if (errors.count > 0)
 		r = err_msg(e, EINVAL, "invalid network config:");
 	/* Like Docker, print several errors as a bulleted list. */
-	for (const char *line = c.text; e && line && *line; line += *line == '\n') {
+	for (const char *line = errors.text; e && line && *line; line += *line == '\n') {
 		size_t len = strcspn(line, "\n");
 
-		text_append(e->msg, sizeof(e->msg), "\n", "%s%.*s", c.n > 1 ? "* " : "", (int)len,
-			    line);
+		text_append(e->msg, sizeof(e->msg), "\n", "%s%.*s", errors.count > 1 ? "* " : "",
+			    (int)len, line);
 		line += len;
 	}
-	free(c.text);
+	free(errors.text);
 
 	return r;
 }
@@ -233,11 +236,11 @@ static int validate_host_access(const struct network *net, struct err *e)
 		if (why)
 			return err_msg(e, EINVAL, "invalid host-access address %s: %s",
 				       ip_str(ip, text), why);
-		if (ip_is_set(ip) && o.mode && strcmp(o.mode, "bridge") != 0)
+		if (ip_is_set(ip) && o.macvlan_mode && strcmp(o.macvlan_mode, "bridge") != 0)
 			return err_msg(e, EINVAL,
 				       "host-access needs macvlan_mode=bridge: in mode %s the "
 				       "kernel passes no packets between the macvlans of a parent",
-				       o.mode);
+				       o.macvlan_mode);
 	}
 
 	return 0;

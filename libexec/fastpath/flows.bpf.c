@@ -79,7 +79,7 @@ struct flow_key {
 };
 
 struct flow {
-	__u64 expires;		 /* 0: the opposite direction has not been seen */
+	__u64 expires_ns;	 /* 0: the opposite direction has not been seen */
 	const void *xfrm_counts; /* of this network namespace, see has_ipsec() */
 	struct hop out;
 	__u32 max_segment; /* the largest one that the kernel has forwarded in this lease */
@@ -89,7 +89,7 @@ struct flow {
 struct packet {
 	struct flow_key key;
 	__u32 seq, ack;
-	__u32 segment; /* bytes of the inner frame on the wire, after GSO */
+	__u32 segment_len; /* bytes of the inner frame on the wire, after GSO */
 	__u8 ecn;
 	bool is_control; /* SYN, FIN or RST */
 };
@@ -122,16 +122,16 @@ const volatile __u32 established_ms SEC(".rodata.conf") = 0;
 /* @len bytes at @offset, or NULL.  It invalidates earlier pointers into the packet. */
 INLINE const void *header_at(struct __sk_buff *skb, __u32 offset, __u32 len)
 {
-	const volatile struct __sk_buff *now = skb;
-	const void *data = (void *)(long)now->data;
+	const volatile struct __sk_buff *volatile_skb = skb;
+	const void *data = (void *)(long)volatile_skb->data;
 
-	if (data + offset + len <= (void *)(long)now->data_end)
+	if (data + offset + len <= (void *)(long)volatile_skb->data_end)
 		return data + offset;
 	if (skb->len < offset + len || bpf_skb_pull_data(skb, offset + len))
 		return NULL;
-	data = (void *)(long)now->data;
+	data = (void *)(long)volatile_skb->data;
 
-	return data + offset + len <= (void *)(long)now->data_end ? data + offset : NULL;
+	return data + offset + len <= (void *)(long)volatile_skb->data_end ? data + offset : NULL;
 }
 
 INLINE bool is_plain_ip4(const struct iphdr *ip, __u8 protocol)
@@ -151,8 +151,8 @@ INLINE bool parse_tcp(struct __sk_buff *skb, __u32 frame, __u32 ip_len, struct p
 	p->seq = tcp->seq;
 	p->ack = tcp->ack_seq;
 	p->is_control = tcp->syn || tcp->fin || tcp->rst || !tcp->ack;
-	p->segment = skb->gso_size ? ETH_HLEN + ip_len + tcp->doff * 4 + skb->gso_size
-				   : skb->len - frame;
+	p->segment_len = skb->gso_size ? ETH_HLEN + ip_len + tcp->doff * 4 + skb->gso_size
+				       : skb->len - frame;
 
 	return true;
 }
@@ -218,16 +218,16 @@ INLINE bool words_equal(const void *a, const void *b, __u32 size)
 
 INLINE struct flow_key reverse_key(const struct flow_key *key, const struct hop *out)
 {
-	struct flow_key back = {
+	struct flow_key reverse = {
 		.in = *out, .sport = key->dport, .dport = key->sport, .eth.type = key->eth.type
 	};
 
-	__builtin_memcpy(back.saddr, key->daddr, sizeof(back.saddr));
-	__builtin_memcpy(back.daddr, key->saddr, sizeof(back.daddr));
-	__builtin_memcpy(back.eth.src, key->eth.dst, ETH_ALEN);
-	__builtin_memcpy(back.eth.dst, key->eth.src, ETH_ALEN);
+	__builtin_memcpy(reverse.saddr, key->daddr, sizeof(reverse.saddr));
+	__builtin_memcpy(reverse.daddr, key->saddr, sizeof(reverse.daddr));
+	__builtin_memcpy(reverse.eth.src, key->eth.dst, ETH_ALEN);
+	__builtin_memcpy(reverse.eth.dst, key->eth.src, ETH_ALEN);
 
-	return back;
+	return reverse;
 }
 
 INLINE struct sample *get_sample(void)
@@ -268,9 +268,9 @@ INLINE bool has_ipsec(const struct flow *flow)
 INLINE bool conntrack_allows(struct __sk_buff *skb, const struct net *net,
 			     const struct flow_key *key, bool is_encapsulated)
 {
-	const __u64 own =
+	const __u64 skb_ct =
 		is_encapsulated ? 0 : BPF_CORE_READ((struct sk_buff *)skb, _nfct) & NFCT_PTRMASK;
-	struct bpf_ct_opts opts = { .netns_get_nsid = BPF_F_CURRENT_NETNS, .l4proto = IPPROTO_TCP };
+	struct bpf_ct_opts opts = { .netns_id = BPF_F_CURRENT_NETNS, .l4proto = IPPROTO_TCP };
 	struct bpf_sock_tuple t = { .ipv6 = { .sport = key->sport, .dport = key->dport } };
 	struct nf_conn *ct;
 	bool allows;
@@ -287,8 +287,9 @@ INLINE bool conntrack_allows(struct __sk_buff *skb, const struct net *net,
 		ct = bpf_skb_ct_lookup(skb, &t, sizeof(t.ipv6), &opts, sizeof(opts));
 	}
 	if (!ct)
-		return !own && opts.error == -2; /* ENOENT: a bridge without br_netfilter */
-	allows = (!own || own == (__u64)ct) && ct->proto.tcp.state == TCP_CONNTRACK_ESTABLISHED &&
+		return !skb_ct && opts.error == -2; /* ENOENT: a bridge without br_netfilter */
+	allows = (!skb_ct || skb_ct == (__u64)ct) &&
+		 ct->proto.tcp.state == TCP_CONNTRACK_ESTABLISHED &&
 		 !(ct->status & (IPS_NAT_MASK | IPS_SEQ_ADJUST | IPS_HELPER)) &&
 		 BPF_CORE_READ(net, ct.nf_ct_proto.tcp.tcp_be_liberal);
 	if (allows)
@@ -303,27 +304,27 @@ INLINE void learn(struct __sk_buff *skb, const struct sample *s, __u32 offset, s
 {
 	const struct net *net = BPF_CORE_READ((struct sk_buff *)skb, dev, nd_net.net);
 	const __u64 now = bpf_ktime_get_coarse_ns();
-	const struct flow *old, *back;
+	const struct flow *old, *reverse;
 	struct packet p = { 0 };
 	struct flow_key key;
 
 	if (!parse_frame(skb, offset, &p))
 		return;
 	p.key.in = s->packet.key.in;
-	if (!words_equal(&p, &s->packet, offsetof(struct packet, segment)) ||
+	if (!words_equal(&p, &s->packet, offsetof(struct packet, segment_len)) ||
 	    !conntrack_allows(skb, net, &p.key, offset != 0))
 		return;
 	if (bpf_core_field_exists(net->xfrm.policy_count))
 		new->xfrm_counts = &net->xfrm.policy_count;
-	new->max_segment = s->packet.segment;
+	new->max_segment = s->packet.segment_len;
 	/* Replies must come from there: a flooded frame shows nothing about its receiver. */
 	key = reverse_key(&p.key, &new->out);
-	back = bpf_map_lookup_elem(&heddle_flows, &key);
-	if (back && words_equal(&back->out, &p.key.in, sizeof(back->out)))
-		new->expires = now + LEASE_NS;
+	reverse = bpf_map_lookup_elem(&heddle_flows, &key);
+	if (reverse && words_equal(&reverse->out, &p.key.in, sizeof(reverse->out)))
+		new->expires_ns = now + LEASE_NS;
 	/* A packet that the lease could not redirect must not lower its limit. */
 	old = bpf_map_lookup_elem(&heddle_flows, &p.key);
-	if (!old || old->expires <= now || old->max_segment < new->max_segment)
+	if (!old || old->expires_ns <= now || old->max_segment < new->max_segment)
 		bpf_map_update_elem(&heddle_flows, &p.key, new, BPF_ANY);
 }
 
@@ -335,14 +336,15 @@ INLINE const struct flow *find_lease(struct __sk_buff *skb, const struct packet 
 
 	if (p->is_control) {
 		if (flow) {
-			const struct flow_key back = reverse_key(&p->key, &flow->out);
+			const struct flow_key reverse = reverse_key(&p->key, &flow->out);
 
-			bpf_map_delete_elem(&heddle_flows, &back);
+			bpf_map_delete_elem(&heddle_flows, &reverse);
 			bpf_map_delete_elem(&heddle_flows, &p->key);
 		}
 		return NULL;
 	}
-	if (flow && p->segment <= flow->max_segment && bpf_ktime_get_coarse_ns() < flow->expires)
+	if (flow && p->segment_len <= flow->max_segment &&
+	    bpf_ktime_get_coarse_ns() < flow->expires_ns)
 		return flow;
 	if ((flow || bpf_get_prandom_u32() % SAMPLE_ONE_IN == 0) && (s = get_sample())) {
 		s->packet = *p;
@@ -396,27 +398,28 @@ INLINE int encapsulate(struct __sk_buff *skb, const struct packet *p, const stru
 			    BPF_F_ADJ_ROOM_ENCAP_L4_UDP | BPF_F_ADJ_ROOM_ENCAP_L2_ETH |
 			    BPF_F_ADJ_ROOM_ENCAP_L2(ETH_HLEN);
 	struct {
-		struct outer o;
+		struct outer outer;
 		struct ether inner;
-	} h = { flow->outer, p->key.eth };
-	const __u32 len = skb->len + sizeof(h.o) - ETH_HLEN;
+	} headers = { flow->outer, p->key.eth };
+	const __u32 len = skb->len + sizeof(headers.outer) - ETH_HLEN;
 	__u32 sum = 0;
 
 	if (len > 0xffff || has_ipsec(flow) ||
-	    bpf_skb_adjust_room(skb, sizeof(h.o), BPF_ADJ_ROOM_MAC, flags))
+	    bpf_skb_adjust_room(skb, sizeof(headers.outer), BPF_ADJ_ROOM_MAC, flags))
 		return KERNEL_PATH;
-	h.o.ip.tos = (h.o.ip.tos & ~ECN_CE) | (p->ecn == ECN_CE ? ECN_ECT0 : p->ecn);
-	h.o.ip.tot_len = bpf_htons(len);
-	h.o.ip.id = (__u16)bpf_get_prandom_u32();
-	h.o.ip.check = 0;
-	h.o.udp.len = bpf_htons(len - sizeof(h.o.ip));
-	h.o.udp.check = 0;
+	headers.outer.ip.tos = (headers.outer.ip.tos & ~ECN_CE) |
+			       (p->ecn == ECN_CE ? ECN_ECT0 : p->ecn);
+	headers.outer.ip.tot_len = bpf_htons(len);
+	headers.outer.ip.id = (__u16)bpf_get_prandom_u32();
+	headers.outer.ip.check = 0;
+	headers.outer.udp.len = bpf_htons(len - sizeof(headers.outer.ip));
+	headers.outer.udp.check = 0;
 #pragma unroll
-	for (__u32 i = 0; i < sizeof(h.o.ip) / 2; i++)
-		sum += ((const __u16 *)&h)[ETH_HLEN / 2 + i];
+	for (__u32 i = 0; i < sizeof(headers.outer.ip) / 2; i++)
+		sum += ((const __u16 *)&headers)[ETH_HLEN / 2 + i];
 	sum = (sum & 0xffff) + (sum >> 16);
-	h.o.ip.check = (__u16) ~(sum + (sum >> 16));
-	if (bpf_skb_store_bytes(skb, 0, &h, sizeof(h), 0))
+	headers.outer.ip.check = (__u16) ~(sum + (sum >> 16));
+	if (bpf_skb_store_bytes(skb, 0, &headers, sizeof(headers), 0))
 		return TC_ACT_SHOT;
 
 	return (int)bpf_redirect(flow->out.ifindex, 0);

@@ -42,7 +42,7 @@ struct nf_conn {
 #pragma clang attribute pop
 
 struct bpf_ct_opts {
-	__s32 netns_get_nsid, error;
+	__s32 netns_id, error;
 	__u8 l4proto, dir, reserved[2];
 };
 

@@ -20,7 +20,7 @@
 
 /* An empty message would look like the end of the channel. */
 struct response {
-	uint64_t n;
+	uint64_t n_packets;
 	struct nflog_packet packets[PARSER_BATCH];
 };
 
@@ -39,37 +39,38 @@ static _Noreturn void run_parser(int channel)
 	if (channel < 0 || confine_process(&confinement, NULL) < 0)
 		_exit(1);
 	for (;;) {
-		AUTO(fd_list_close) struct fd_list fds = { .n = 0 };
+		AUTO(fd_list_close) struct fd_list fds = { .count = 0 };
 		uint8_t message[NFLOG_MESSAGE_SIZE];
 		ssize_t len = fd_passing_receive(channel, message, 1, &fds);
 
-		if (len <= 0 || fds.n != 1)
+		if (len <= 0 || fds.count != 1)
 			_exit(len != 0);
-		response.n = 0;
-		while (response.n < PARSER_BATCH &&
+		response.n_packets = 0;
+		while (response.n_packets < PARSER_BATCH &&
 		       (len = recv(fds.fd[0], message, sizeof(message), MSG_DONTWAIT)) > 0)
-			response.n +=
-				nflog_parse(message, (size_t)len, &response.packets[response.n]);
-		(void)send(channel, &response, get_response_size((size_t)response.n), MSG_NOSIGNAL);
+			response.n_packets += nflog_parse(message, (size_t)len,
+							  &response.packets[response.n_packets]);
+		(void)send(channel, &response, get_response_size((size_t)response.n_packets),
+			   MSG_NOSIGNAL);
 	}
 }
 
 int parser_start(struct parser *p)
 {
-	AUTO_FD int ours = -1, its = -1;
+	AUTO_FD int parent_end = -1, child_end = -1;
 	int pair[2];
 	pid_t child;
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return -errno;
-	ours = pair[0];
-	its = pair[1];
+	parent_end = pair[0];
+	child_end = pair[1];
 	child = fork();
 	if (child < 0)
 		return -errno;
 	if (child == 0)
-		run_parser(its);
-	*p = (struct parser){ child, MOVE_FD(ours) };
+		run_parser(child_end);
+	*p = (struct parser){ child, MOVE_FD(parent_end) };
 
 	return 0;
 }
@@ -101,8 +102,8 @@ static bool call_parser(const struct parser *p, int nflog, struct response *ret)
 		return false;
 	len = recv(p->channel, ret, sizeof(*ret), MSG_DONTWAIT);
 
-	return len > 0 && ret->n <= PARSER_BATCH &&
-	       (size_t)len == get_response_size((size_t)ret->n);
+	return len > 0 && ret->n_packets <= PARSER_BATCH &&
+	       (size_t)len == get_response_size((size_t)ret->n_packets);
 }
 
 size_t parser_read(struct parser *p, int nflog, struct nflog_packet ret[PARSER_BATCH])
@@ -116,7 +117,7 @@ size_t parser_read(struct parser *p, int nflog, struct nflog_packet ret[PARSER_B
 			parser_stop(p);
 			continue;
 		}
-		for (size_t i = 0; i < response.n; i++)
+		for (size_t i = 0; i < response.n_packets; i++)
 			if (is_valid_packet(&response.packets[i]))
 				ret[n++] = response.packets[i];
 		break;

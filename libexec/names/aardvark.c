@@ -40,17 +40,17 @@ static int read_aardvark_dir(struct aardvark *a)
 	int failure = d || errno == ENOENT ? 0 : -errno;
 	const struct dirent *item;
 
-	while (a->n > 0)
-		zone_clear(&a->nets[--a->n]);
+	while (a->n_zones > 0)
+		zone_clear(&a->zones[--a->n_zones]);
 	while (d && (item = readdir(d))) {
 		int r;
 
 		if (*item->d_name == '.' || strcmp(item->d_name, "aardvark.pid") == 0)
 			continue;
-		a->nets = xreallocarray(a->nets, a->n + 1, sizeof(*a->nets));
-		r = read_aardvark_file(a->dir, item->d_name, &a->nets[a->n]);
+		a->zones = xreallocarray(a->zones, a->n_zones + 1, sizeof(*a->zones));
+		r = read_aardvark_file(a->dir, item->d_name, &a->zones[a->n_zones]);
 		if (r == 0)
-			a->n++;
+			a->n_zones++;
 		else if (r != -ENOENT && r != -EISDIR && r != -ELOOP && r != -EFBIG)
 			failure = r;
 	}
@@ -76,9 +76,9 @@ static void reload_aardvark_zones(struct aardvark *a)
 		       a->dir, strerror(-r));
 	a->is_stale = false;
 	a->has_failed = r < 0;
-	if (r < 0 && !ev_is_active(&a->retry)) {
-		ev_timer_set(&a->retry, RETRY_S, 0.);
-		ev_timer_start(a->loop, &a->retry);
+	if (r < 0 && !ev_is_active(&a->retry_timer)) {
+		ev_timer_set(&a->retry_timer, RETRY_S, 0.);
+		ev_timer_start(a->loop, &a->retry_timer);
 	}
 }
 
@@ -104,8 +104,8 @@ int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct e
 	if ((r = file_watch_open(&a->files, e)) < 0)
 		return r;
 	ev_io_init(&a->watch, on_aardvark_dir_change, a->files.fd, EV_READ);
-	ev_init(&a->retry, on_aardvark_retry_timer);
-	a->watch.data = a->retry.data = a;
+	ev_init(&a->retry_timer, on_aardvark_retry_timer);
+	a->watch.data = a->retry_timer.data = a;
 	ev_set_priority(&a->watch, EV_MAXPRI);
 	ev_io_start(loop, &a->watch);
 

@@ -24,19 +24,19 @@ struct aardvark {
 	struct ev_loop *loop;
 	struct file_watch files;
 	ev_io watch;
-	ev_timer retry;
+	ev_timer retry_timer;
 	bool has_failed;	/* a file could not be read the last time */
 	bool is_watched;	/* the directory exists only after Podman has needed it */
-	bool is_stale;		/* @nets has to be read again */
+	bool is_stale;		/* @zones has to be read again */
 	unsigned int iteration; /* of the loop, at the last refresh */
-	struct dns_zone *nets;
-	size_t n;
+	struct dns_zone *zones;
+	size_t n_zones;
 };
 
 /* Start to follow Podman's files.  Return: 0 or an errno. */
 int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct err *e);
 
-/* Bring @a->nets up to date, at most once per iteration of the loop. */
+/* Bring @a->zones up to date, at most once per iteration of the loop. */
 void aardvark_refresh_zones(struct aardvark *a);
 
 #endif

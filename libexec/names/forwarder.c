@@ -41,8 +41,8 @@ struct listed_query {
 		struct strlist entry_names; /* of the entries that cover the name */
 	} * records;
 	size_t n_records;
-	bool is_audited; /* the name may be listed soon */
-	ev_io writer;	 /* while the response is held */
+	bool is_audited;     /* the name may be listed soon */
+	ev_io set_writer_io; /* while the response is held */
 	uint8_t *response;
 	size_t response_len;
 	uint8_t servfail[DNS_UDP_SIZE];
@@ -53,14 +53,15 @@ struct listed_query {
 
 static struct lookup_record make_lookup_record(const struct zone_entry *entry, const char *name)
 {
-	struct lookup_record record = { .time = time(NULL),
-					.is_unlisted = entry->list != ZONE_LIST_RESOLVES_ALL &&
+	struct lookup_record record = { .time_s = time(NULL),
+					.is_unlisted = entry->list_mode != ZONE_LIST_RESOLVES_ALL &&
 						       !dns_policy_is_listed(entry, name) };
 
 	if (entry->n_addrs > 0)
 		record.client = entry->addrs[0];
 	snprintf(record.container, sizeof(record.container), "%s",
-		 entry->names[0] ? container_name_strip_mark(entry->names[0]) : entry->container);
+		 entry->names[0] ? container_name_strip_mark(entry->names[0])
+				 : entry->container_id);
 	snprintf(record.name, sizeof(record.name), "%s", name);
 
 	return record;
@@ -84,8 +85,8 @@ static struct allow_log_entry make_log_event(const struct zone_entry *entry,
 					 .container = allow_log_container_of_zone(entry) };
 
 	if (record->is_unlisted)
-		event.verdict = entry->list == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
-								 : ALLOW_LOG_REFUSED;
+		event.verdict = entry->list_mode == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
+								      : ALLOW_LOG_REFUSED;
 	snprintf(event.name, sizeof(event.name), "%s", record->name);
 	restore_unusual_bytes(event.name, query);
 
@@ -108,27 +109,31 @@ static void log_response(struct pending_record *p, const uint8_t *response, size
 
 	event->has_records = len >= DNS_HEADER && dns_rcode(response) == DNS_OK &&
 			     dns_get16(response + 6) > 0;
-	for (size_t i = 0; i < answer->n && i < ALLOW_LOG_ADDRESSES; i++)
+	for (size_t i = 0; i < answer->n_addresses && i < ALLOW_LOG_ADDRESSES; i++)
 		event->addresses[event->n_addresses++] = answer->addresses[i];
 	log_event(p->network, event);
 }
 
 void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query)
 {
-	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
-		const struct lookup_record record = make_lookup_record(at->entry, route->name);
-		const struct allow_log_entry event = make_log_event(at->entry, &record, query);
+	for (const struct dns_route_entry *attachment = route->entries;
+	     attachment < route->entries + route->n_entries; attachment++) {
+		const struct lookup_record record =
+			make_lookup_record(attachment->entry, route->name);
+		const struct allow_log_entry event =
+			make_log_event(attachment->entry, &record, query);
 
-		if (at->entry->list == ZONE_LIST_NONE)
+		if (attachment->entry->list_mode == ZONE_LIST_NONE)
 			continue;
-		lookup_log_add(at->network, &record);
-		log_event(at->network, &event);
+		lookup_log_add(attachment->network, &record);
+		log_event(attachment->network, &event);
 	}
 }
 
 static void log_addresses(const struct listed_query *q, const struct dns_answer *answer)
 {
-	const size_t n = answer->n < LOOKUP_LOG_ADDRESSES ? answer->n : LOOKUP_LOG_ADDRESSES;
+	const size_t n = answer->n_addresses < LOOKUP_LOG_ADDRESSES ? answer->n_addresses
+								    : LOOKUP_LOG_ADDRESSES;
 
 	for (size_t i = 0; n > 0 && i < q->n_records; i++) {
 		struct lookup_record *record = &q->records[i].record;
@@ -142,11 +147,11 @@ static void log_addresses(const struct listed_query *q, const struct dns_answer 
 static void record_addresses(const struct pending_record *p, const struct dns_answer *answer)
 {
 	const int64_t until = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
-	AUTO_FD int fd = answer->n > 0 ? address_record_open(p->network) : -1;
+	AUTO_FD int fd = answer->n_addresses > 0 ? address_record_open(p->network) : -1;
 
-	for (size_t i = 0; fd >= 0 && i < answer->n; i++) {
-		for (size_t k = 0; k < p->entry_names.n; k++)
-			address_record_add(fd, p->entry_names.v[k], true, &answer->addresses[i],
+	for (size_t i = 0; fd >= 0 && i < answer->n_addresses; i++) {
+		for (size_t k = 0; k < p->entry_names.count; k++)
+			address_record_add(fd, p->entry_names.items[k], true, &answer->addresses[i],
 					   until);
 		if (!strlist_has(&p->entry_names, p->record.name))
 			address_record_add(fd, p->record.name, false, &answer->addresses[i], until);
@@ -207,23 +212,23 @@ static int request_set_update(const struct listed_query *q, const struct dns_ans
 {
 	static struct set_request rq;
 
-	if (q->forwarder->set_writer < 0)
+	if (q->forwarder->set_writer_fd < 0)
 		return -ECHILD;
-	if (q->sets.n > ARRAY_SIZE(rq.sets))
+	if (q->sets.count > ARRAY_SIZE(rq.sets))
 		return -E2BIG;
-	rq.n_sets = (uint32_t)q->sets.n;
-	for (size_t i = 0; i < q->sets.n; i++)
-		snprintf(rq.sets[i], sizeof(rq.sets[i]), "%s", q->sets.v[i]);
-	rq.n_addresses = (uint32_t)answer->n;
-	memcpy(rq.addresses, answer->addresses, answer->n * sizeof(*rq.addresses));
+	rq.n_sets = (uint32_t)q->sets.count;
+	for (size_t i = 0; i < q->sets.count; i++)
+		snprintf(rq.sets[i], sizeof(rq.sets[i]), "%s", q->sets.items[i]);
+	rq.n_addresses = (uint32_t)answer->n_addresses;
+	memcpy(rq.addresses, answer->addresses, answer->n_addresses * sizeof(*rq.addresses));
 
-	return set_writer_send(q->forwarder->set_writer, &rq);
+	return set_writer_send(q->forwarder->set_writer_fd, &rq);
 }
 
 static void on_upstream_response(const uint8_t *response, size_t len, void *data)
 {
 	struct listed_query *q = data;
-	struct dns_answer answer = { .n = 0 };
+	struct dns_answer answer = { .n_addresses = 0 };
 	int r = dns_answer_parse(response, len, &answer);
 
 	log_addresses(q, &answer);
@@ -231,7 +236,8 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 		log_response(&q->records[i], response, len, &answer);
 	for (size_t i = 0; r == 0 && i < q->n_records; i++)
 		record_addresses(&q->records[i], &answer);
-	if (r == 0 ? answer.n == 0 || (q->sets.n == 0 && !q->is_audited) : q->sets.n == 0) {
+	if (r == 0 ? answer.n_addresses == 0 || (q->sets.count == 0 && !q->is_audited)
+		   : q->sets.count == 0) {
 		finish_listed_query(q, response, len);
 		return;
 	}
@@ -239,7 +245,7 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 	q->response_len = len;
 	if (r == 0)
 		dns_answer_limit_ttls(q->response, len, TTL_MAX_S);
-	if (q->sets.n == 0) {
+	if (q->sets.count == 0) {
 		finish_listed_query(q, q->response, len);
 		return;
 	}
@@ -252,18 +258,19 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 		fail_listed_query(q, r);
 		return;
 	}
-	ev_io_init(&q->writer, on_sets_written, r, EV_READ);
-	q->writer.data = q;
-	ev_io_start(q->forwarder->loop, &q->writer);
+	ev_io_init(&q->set_writer_io, on_sets_written, r, EV_READ);
+	q->set_writer_io.data = q;
+	ev_io_start(q->forwarder->loop, &q->set_writer_io);
 }
 
 /* ---- the query ------------------------------------------------------------- */
 
 static bool is_client_address(const struct dns_route *route, const struct ip_addr *ip)
 {
-	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++)
-		for (size_t i = 0; i < at->entry->n_addrs; i++)
-			if (ip_equal(&at->entry->addrs[i], ip))
+	for (const struct dns_route_entry *attachment = route->entries;
+	     attachment < route->entries + route->n_entries; attachment++)
+		for (size_t i = 0; i < attachment->entry->n_addrs; i++)
+			if (ip_equal(&attachment->entry->addrs[i], ip))
 				return true;
 
 	return false;
@@ -276,59 +283,64 @@ static bool is_client_address(const struct dns_route *route, const struct ip_add
  */
 static bool find_network_servers(const struct dns_route *route, struct resolv *ret)
 {
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 	bool found = false;
 
-	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
-		if (!at->entry->servers || !dns_policy_can_forward(at->entry, route->name))
+	for (const struct dns_route_entry *attachment = route->entries;
+	     attachment < route->entries + route->n_entries; attachment++) {
+		if (!attachment->entry->servers ||
+		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
 		found = true;
 		/* Several networks may have more than DNS_SERVERS_MAX together. */
-		(void)dns_servers_add_text(&servers, at->entry->servers, NULL);
+		(void)dns_servers_add_text(&servers, attachment->entry->servers, NULL);
 	}
-	ret->n = 0;
-	for (size_t i = 0; i < servers.n; i++) {
+	ret->n_servers = 0;
+	for (size_t i = 0; i < servers.count; i++) {
 		struct sockaddr_storage address;
 
 		if (is_client_address(route, &servers.list[i]))
 			continue;
 		(void)ip_to_sockaddr(&servers.list[i], DNS_PORT, &address);
-		memcpy(&ret->servers[ret->n++], &address, sizeof(*ret->servers));
+		memcpy(&ret->servers[ret->n_servers++], &address, sizeof(*ret->servers));
 	}
 
-	return servers.n > 0 ? ret->n > 0 : found;
+	return servers.count > 0 ? ret->n_servers > 0 : found;
 }
 
 static bool has_server(const struct zone_entry *entry, const union resolv_address *server)
 {
 	const struct ip_addr ip = ip_from_sockaddr(&server->any, NULL);
-	struct dns_servers servers = { .n = 0 };
+	struct dns_servers servers = { .count = 0 };
 
 	(void)dns_servers_add_text(&servers, entry->servers, NULL);
 
 	return dns_servers_remove(&servers, &ip);
 }
 
-/* @are_hosts: the host's servers stand in for those of the networks, so they are bound too. */
-static void bind_servers(const struct dns_route *route, bool are_hosts, struct upstream_request *rq)
+/* @are_host_servers: the host's servers stand in for those of the networks, so they are bound too. */
+static void bind_servers(const struct dns_route *route, bool are_host_servers,
+			 struct upstream_request *rq)
 {
 	const union resolv_address *servers = rq->servers->servers;
 
 	memset(rq->devices, 0, sizeof(rq->devices));
-	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
-		if (!at->entry->via || !at->entry->servers ||
-		    !dns_policy_can_forward(at->entry, route->name))
+	for (const struct dns_route_entry *attachment = route->entries;
+	     attachment < route->entries + route->n_entries; attachment++) {
+		if (!attachment->entry->via_ifnames || !attachment->entry->servers ||
+		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
-		for (size_t i = 0; i < rq->servers->n; i++)
-			if (are_hosts || has_server(at->entry, &servers[i]))
-				upstream_choose_device(&servers[i], at->entry->via, rq->devices[i]);
+		for (size_t i = 0; i < rq->servers->n_servers; i++)
+			if (are_host_servers || has_server(attachment->entry, &servers[i]))
+				upstream_choose_device(&servers[i], attachment->entry->via_ifnames,
+						       rq->devices[i]);
 	}
 }
 
-static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *at,
+static void add_list_of_attachment(struct listed_query *q, const struct dns_route_entry *attachment,
 				   const char *name, const uint8_t *query)
 {
-	const struct lookup_record record = make_lookup_record(at->entry, name);
+	const struct lookup_record record = make_lookup_record(attachment->entry, name);
 	char set[ALLOW_OBJECT_STRLEN];
 	struct allow_entry listed;
 	struct strlist *names;
@@ -336,12 +348,13 @@ static void add_list_of_attachment(struct listed_query *q, const struct dns_rout
 
 	q->records = xreallocarray(q->records, q->n_records + 1, sizeof(*q->records));
 	q->records[q->n_records++] =
-		(struct pending_record){ xstrdup(at->network), record,
-					 make_log_event(at->entry, &record, query) };
-	q->is_audited |= at->entry->list == ZONE_LIST_AUDITED;
+		(struct pending_record){ xstrdup(attachment->network), record,
+					 make_log_event(attachment->entry, &record, query) };
+	q->is_audited |= attachment->entry->list_mode == ZONE_LIST_AUDITED;
 	names = &q->records[q->n_records - 1].entry_names;
-	while (dns_policy_find_listed(at->entry, name, &cursor, &listed)) {
-		strlist_add_csv(&q->sets, allow_name_set(at->network, &listed, AF_INET, set));
+	while (dns_policy_find_listed(attachment->entry, name, &cursor, &listed)) {
+		strlist_add_csv(&q->sets,
+				allow_name_set(attachment->network, &listed, AF_INET, set));
 		if (!strlist_has(names, listed.name))
 			strlist_add(names, listed.name);
 	}
@@ -353,11 +366,12 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 {
 	struct listed_query *q = NULL;
 
-	for (const struct dns_route_entry *at = route->v; at < route->v + route->n; at++) {
-		if (at->entry->list == ZONE_LIST_NONE)
+	for (const struct dns_route_entry *attachment = route->entries;
+	     attachment < route->entries + route->n_entries; attachment++) {
+		if (attachment->entry->list_mode == ZONE_LIST_NONE)
 			continue;
 		q = q ?: xcalloc(1, sizeof(*q));
-		add_list_of_attachment(q, at, route->name, rq->packet);
+		add_list_of_attachment(q, attachment, route->name, rq->packet);
 	}
 	if (!q)
 		return NULL;
@@ -374,15 +388,15 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 {
 	struct listed_query *q = create_listed_query(f, route, rq);
 	struct upstream_request upstream = *rq;
-	struct resolv own = { .n = 0 };
+	struct resolv network_servers = { .n_servers = 0 };
 
-	upstream.servers = &own;
+	upstream.servers = &network_servers;
 	upstream.fallback_on = route->fallback;
-	if (!find_network_servers(route, &own)) {
+	if (!find_network_servers(route, &network_servers)) {
 		resolv_conf_reload_if_changed(f->resolv_file, &f->host_servers);
 		upstream.servers = &f->host_servers;
 	}
-	bind_servers(route, upstream.servers != &own, &upstream);
+	bind_servers(route, upstream.servers != &network_servers, &upstream);
 	if (q) {
 		upstream.done = on_upstream_response;
 		upstream.data = q;

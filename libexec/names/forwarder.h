@@ -22,7 +22,7 @@ struct forwarder {
 	struct ev_loop *loop;
 	const char *resolv_file; /* HOST_RESOLV_CONF */
 	struct resolv host_servers;
-	int set_writer; /* from set_writer_start(); -1: none */
+	int set_writer_fd; /* from set_writer_start(); -1: none */
 };
 
 /**

@@ -36,13 +36,13 @@
 enum { FD_ADDRESSES, FD_UDP, FD_TCP, FD_CONNECTIONS };
 
 struct connection {
-	size_t done; /* bytes of the frame that is being received or sent */
+	size_t n_transferred; /* bytes of the frame that is being received or sent */
 	uint8_t frame[FRAME_SIZE];
 };
 
 struct host_server {
 	struct nl *nl;
-	int index; /* of HOST_NAMES_LINK */
+	int ifindex; /* of HOST_NAMES_LINK */
 	struct ip_net address;
 	struct pollfd fds[FD_CONNECTIONS + CONNECTIONS];
 	struct connection connections[CONNECTIONS];
@@ -84,8 +84,8 @@ static void put_site_address(struct host_server *s)
 	*ifa = (struct ifaddrmsg){ .ifa_family = AF_INET,
 				   .ifa_prefixlen = s->address.len,
 				   .ifa_scope = RT_SCOPE_SITE,
-				   .ifa_index = (uint32_t)s->index };
-	mnl_attr_put(req, IFA_LOCAL, ip_size(AF_INET), s->address.addr.b);
+				   .ifa_index = (uint32_t)s->ifindex };
+	mnl_attr_put(req, IFA_LOCAL, ip_size(AF_INET), s->address.addr.bytes);
 }
 
 static int set_up_link(struct host_server *s, struct err *e)
@@ -99,11 +99,11 @@ static int set_up_link(struct host_server *s, struct err *e)
 		return err_msg(e, EEXIST,
 			       "cannot create the interface " HOST_NAMES_LINK
 			       ": another program's has that name; rename it");
-	s->index = link.index;
-	if (link.ipv6)
-		link_put_no_link_local(s->nl, s->index);
+	s->ifindex = link.index;
+	if (link.has_ipv6)
+		link_put_no_link_local(s->nl, s->ifindex);
 	put_site_address(s);
-	link_put_flags(s->nl, s->index, IFF_UP, IFF_UP);
+	link_put_flags(s->nl, s->ifindex, IFF_UP, IFF_UP);
 
 	return nl_commit(s->nl, e);
 }
@@ -117,15 +117,15 @@ static int set_up_link(struct host_server *s, struct err *e)
 static int open_listener(const struct host_server *s, int type, struct err *e)
 {
 	AUTO_FD int fd = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	struct sockaddr_storage at;
-	const socklen_t len = ip_to_sockaddr(&s->address.addr, HOST_NAMES_PORT, &at);
+	struct sockaddr_storage addr;
+	const socklen_t len = ip_to_sockaddr(&s->address.addr, HOST_NAMES_PORT, &addr);
 	const int is_tcp = type == SOCK_STREAM;
 
 	if (fd < 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, HOST_NAMES_LINK, sizeof(HOST_NAMES_LINK)) <
 		    0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &is_tcp, sizeof(is_tcp)) < 0 ||
-	    bind(fd, (struct sockaddr *)&at, len) < 0 || (is_tcp && listen(fd, SOMAXCONN) < 0))
+	    bind(fd, (struct sockaddr *)&addr, len) < 0 || (is_tcp && listen(fd, SOMAXCONN) < 0))
 		return err_sys(e, errno, "listen at " HOST_NAMES_ADDRESS " %s port %d",
 			       is_tcp ? "TCP" : "UDP", HOST_NAMES_PORT);
 
@@ -159,16 +159,16 @@ static bool is_reachable(const struct zone_entry *entry, void *data)
 	const struct host_server *s = data;
 	struct link link;
 
-	if (link_find(s->nl, entry->link, &link, NULL) <= 0)
+	if (link_find(s->nl, entry->host_ifname, &link, NULL) <= 0)
 		return false;
-	for (size_t i = 0; i < entry->n_addrs && !entry->service; i++) {
+	for (size_t i = 0; i < entry->n_addrs && !entry->is_service; i++) {
 		const int oif = route_lookup_oif(s->nl, NULL, &entry->addrs[i], NULL);
 
 		if (oif > 0 && (oif == link.index || oif == link.master))
 			return true;
 	}
 
-	return entry->service;
+	return entry->is_service;
 }
 
 static const char *get_conf_dir(void)
@@ -244,14 +244,14 @@ static size_t respond(struct host_server *s, const uint8_t *query, size_t len, b
 	AUTO_FREE struct dns_zone *zones = NULL;
 	struct dns_query q;
 	const bool is_complete = dns_parse_query(query, len, &q) < 0 ||
-				 read_zones(q.name, &zones, &view.n);
+				 read_zones(q.name, &zones, &view.n_zones);
 
-	view.nets = zones;
+	view.zones = zones;
 	len = dns_respond_to_host(&view, by_tcp, query, len, s->response);
 	if (len > 0 && !is_complete && dns_rcode(s->response) == DNS_NXDOMAIN)
 		s->response[3] ^= DNS_NXDOMAIN ^ DNS_SERVFAIL;
-	while (view.n > 0)
-		zone_clear(&zones[--view.n]);
+	while (view.n_zones > 0)
+		zone_clear(&zones[--view.n_zones]);
 
 	return len;
 }
@@ -284,7 +284,7 @@ static void accept_connection(struct host_server *s)
 		i = (i + 1) % CONNECTIONS;
 	cleanup_fd(&slots[i].fd);
 	slots[i] = (struct pollfd){ .fd = fd, .events = POLLIN };
-	s->connections[i].done = 0;
+	s->connections[i].n_transferred = 0;
 	s->next_connection = (i + 1) % CONNECTIONS;
 }
 
@@ -292,13 +292,13 @@ static void accept_connection(struct host_server *s)
 static bool serve_connection(struct host_server *s, struct pollfd *slot, struct connection *c)
 {
 	const bool is_sending = slot->events == POLLOUT;
-	const int r = is_sending ? dns_tcp_send(slot->fd, c->frame, &c->done)
-				 : dns_tcp_receive(slot->fd, c->frame, &c->done);
+	const int r = is_sending ? dns_tcp_send(slot->fd, c->frame, &c->n_transferred)
+				 : dns_tcp_receive(slot->fd, c->frame, &c->n_transferred);
 	size_t len;
 
 	if (r <= 0)
 		return r == 0;
-	c->done = 0;
+	c->n_transferred = 0;
 	slot->events = is_sending ? POLLIN : POLLOUT;
 	if (is_sending)
 		return true;
@@ -316,7 +316,7 @@ static int serve(struct host_server *s, struct err *e)
 			return err_sys(e, errno, "wait for DNS queries");
 		if (s->fds[FD_ADDRESSES].revents &&
 		    nl_drain_events(s->fds[FD_ADDRESSES].fd, NULL, NULL) != 0 &&
-		    addr_exists_on_link(s->nl, s->index, &s->address, NULL) <= 0)
+		    addr_exists_on_link(s->nl, s->ifindex, &s->address, NULL) <= 0)
 			return err_msg(e, ENODEV,
 				       "the interface " HOST_NAMES_LINK
 				       " or its address was deleted: a restart restores it");

@@ -29,7 +29,7 @@ static void add_nameserver(struct resolv *resolv, char *text)
 
 	if (zone)
 		*zone++ = '\0';
-	if (resolv->n == RESOLV_SERVERS || strcmp(text, NAMES_ADDRESS) == 0)
+	if (resolv->n_servers == RESOLV_SERVERS || strcmp(text, NAMES_ADDRESS) == 0)
 		return;
 	if (inet_pton(AF_INET, text, &a.ip4.sin_addr) == 1) {
 		a.ip4.sin_port = htons(DNS_PORT);
@@ -38,39 +38,40 @@ static void add_nameserver(struct resolv *resolv, char *text)
 		a.ip6.sin6_family = AF_INET6;
 		a.ip6.sin6_port = htons(DNS_PORT);
 		a.ip6.sin6_scope_id = zone ? if_nametoindex(zone) : 0;
-		resolv->zoned |= zone != NULL;
+		resolv->has_scope_id |= zone != NULL;
 	} else {
 		return;
 	}
-	resolv->servers[resolv->n++] = a;
+	resolv->servers[resolv->n_servers++] = a;
 }
 
 void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 {
-	struct resolv new = { .n = 0 };
+	struct resolv new = { .n_servers = 0 };
 	char line[512], server[128];
-	struct stat now;
+	struct stat current;
 	FILE *f;
 	int fd;
 
-	if (stat(path, &now) == 0 && resolv->n > 0 && !resolv->zoned &&
-	    now.st_ino == resolv->seen.st_ino && now.st_dev == resolv->seen.st_dev &&
-	    now.st_size == resolv->seen.st_size &&
-	    memcmp(&now.st_mtim, &resolv->seen.st_mtim, sizeof(now.st_mtim)) == 0)
+	if (stat(path, &current) == 0 && resolv->n_servers > 0 && !resolv->has_scope_id &&
+	    current.st_ino == resolv->file_stat.st_ino &&
+	    current.st_dev == resolv->file_stat.st_dev &&
+	    current.st_size == resolv->file_stat.st_size &&
+	    memcmp(&current.st_mtim, &resolv->file_stat.st_mtim, sizeof(current.st_mtim)) == 0)
 		return;
 	fd = file_broker_open(path, O_RDONLY);
 	f = fd < 0 ? NULL : fdopen(fd, "r");
 	if (fd >= 0 && !f)
 		close(fd);
-	if (!f && resolv->n > 0)
+	if (!f && resolv->n_servers > 0)
 		return;
-	if (f && fstat(fileno(f), &new.seen) == 0)
+	if (f && fstat(fileno(f), &new.file_stat) == 0)
 		while (fgets(line, sizeof(line), f))
 			if (sscanf(line, "nameserver %127s", server) == 1)
 				add_nameserver(&new, server);
 	if (f)
 		fclose(f);
-	if (new.n == 0)
+	if (new.n_servers == 0)
 		add_nameserver(&new, (char[]){ "127.0.0.1" });
 	*resolv = new;
 }

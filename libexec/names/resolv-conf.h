@@ -27,9 +27,9 @@ union resolv_address {
 
 struct resolv {
 	union resolv_address servers[DNS_SERVERS_MAX]; /* a network can have more than the file */
-	size_t n;
-	struct stat seen; /* of the file */
-	bool zoned;	  /* a server has a scope ID, whose interface may be recreated */
+	size_t n_servers;
+	struct stat file_stat; /* of the file */
+	bool has_scope_id;     /* a server has a scope ID, whose interface may be recreated */
 };
 
 /**

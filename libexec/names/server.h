@@ -47,12 +47,12 @@ enum sockets_kind {
 	SOCKETS_TCP6,
 	SOCKETS_UDP6,
 	SOCKETS_RAW6,
-	SOCKETS_LOOKUP,	    /* BPF link that steers port 53 to the sockets */
-	SOCKETS_RUNS,	    /* the lock NAMES_SERVER_LOCK */
-	SOCKETS_DIRECT,	    /* the lock NAMES_SK_LOOKUP_LOCK */
-	SOCKETS_PACKET,	    /* sends responses that a firewall blocks on raw4 */
-	SOCKETS_BATCH,	    /* memfd with the queries in progress */
-	SOCKETS_SET_WRITER, /* only for a new supervisor, whose servers have no capabilities */
+	SOCKETS_LOOKUP,	     /* BPF link that steers port 53 to the sockets */
+	SOCKETS_SERVER_LOCK, /* the lock NAMES_SERVER_LOCK */
+	SOCKETS_LOOKUP_LOCK, /* the lock NAMES_SK_LOOKUP_LOCK */
+	SOCKETS_PACKET,	     /* sends responses that a firewall blocks on raw4 */
+	SOCKETS_BATCH,	     /* memfd with the queries in progress */
+	SOCKETS_SET_WRITER,  /* only for a new supervisor, whose servers have no capabilities */
 	SOCKETS_KINDS
 };
 
@@ -169,8 +169,8 @@ struct link_cache {
 struct dns_zones {
 	const char *dir;
 	struct ev_loop *loop;
-	struct dns_zone *nets;
-	size_t n;
+	struct dns_zone *items;
+	size_t count;
 	struct file_watch files;
 	ev_io watch;
 	ev_check poll;
@@ -207,7 +207,7 @@ int zones_reload_files(struct dns_zones *zones);
 void zones_delete_files(const struct dns_zones *zones);
 
 /* As dns_respond_and_route(), and logs a refused name. @ifindex: the query's ingress interface */
-enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *asker,
+enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *client_ip,
 				       int ifindex, bool by_tcp, const uint8_t *packet, size_t len,
 				       uint8_t *ret, size_t *ret_len, struct dns_route *route);
 
@@ -220,7 +220,7 @@ struct tcp_client;
 /* A listening UDP socket. */
 struct udp_port {
 	ev_io io;
-	int raw;	 /* responds from port 53 when io is bound to another; -1: none */
+	int raw_fd;	 /* responds from port 53 when io is bound to another; -1: none */
 	uint16_t number; /* the port that io is bound to */
 };
 
@@ -228,22 +228,23 @@ struct udp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
 	struct forwarder *forwarder;
-	struct udp_port ports[2];  /* IPv4, IPv6 */
-	int packet;		   /* a packet socket; -1: none */
-	struct udp_query *open;	   /* list of forwarded queries */
-	struct udp_memory *memory; /* shared with the next server, in case this one is killed */
-	size_t next_saved;	   /* next slot to try in that memory */
+	struct udp_port ports[2];    /* IPv4, IPv6 */
+	int packet_fd;		     /* a packet socket; -1: none */
+	struct udp_query *forwarded; /* list of forwarded queries */
+	struct udp_memory
+		*shared_memory; /* shared with the next server, in case this one is killed */
+	size_t next_saved;	/* next slot to try in that memory */
 };
 
 struct tcp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
 	struct forwarder *forwarder;
-	ev_io io[2];		 /* IPv4, IPv6 */
-	ev_timer accept_retry;	 /* resumes accepting after an error */
-	struct tcp_client *open; /* list of connections */
-	size_t n_queries;	 /* of all connections */
-	uint64_t last_turn;	 /* given to a connection that has to wait */
+	ev_io io[2];		    /* IPv4, IPv6 */
+	ev_timer accept_retry;	    /* resumes accepting after an error */
+	struct tcp_client *clients; /* list of connections */
+	size_t n_queries;	    /* of all connections */
+	uint64_t last_wait_seq;	    /* given to a connection that has to wait */
 };
 
 /* Start the watchers, but read no query; the caller sets the first three members. Return: 0 or an errno. */

@@ -23,12 +23,12 @@
 static int load_dns_program(const int sockets[LOOKUP_SOCKETS])
 {
 	struct ip_addr ip4, ip6;
-	uint32_t at4, at6[4];
+	uint32_t addr4, addr6[4];
 
 	(void)ip_parse(NAMES_ADDRESS, &ip4);
 	(void)ip_parse(NAMES_ADDRESS6, &ip6);
-	memcpy(&at4, ip4.b, sizeof(at4));
-	memcpy(at6, ip6.b, sizeof(at6));
+	memcpy(&addr4, ip4.bytes, sizeof(addr4));
+	memcpy(addr6, ip6.bytes, sizeof(addr6));
 
 	const struct bpf_insn select[] = {
 		INSN_FIELD(2, local_port),
@@ -37,16 +37,16 @@ static int load_dns_program(const int sockets[LOOKUP_SOCKETS])
 		INSN_UNLESS_EQUAL(2, DNS_PORT, INSN_PASS),
 		INSN_SET(3, LOOKUP_UDP4),
 		INSN_FIELD(2, local_ip4),
-		INSN_IF_EQUAL(2, at4, 9),
+		INSN_IF_EQUAL(2, addr4, 9),
 		INSN_SET(3, LOOKUP_UDP6),
 		INSN_FIELD(2, local_ip6[0]),
-		INSN_UNLESS_EQUAL(2, at6[0], INSN_PASS),
+		INSN_UNLESS_EQUAL(2, addr6[0], INSN_PASS),
 		INSN_FIELD(2, local_ip6[1]),
-		INSN_UNLESS_EQUAL(2, at6[1], INSN_PASS),
+		INSN_UNLESS_EQUAL(2, addr6[1], INSN_PASS),
 		INSN_FIELD(2, local_ip6[2]),
-		INSN_UNLESS_EQUAL(2, at6[2], INSN_PASS),
+		INSN_UNLESS_EQUAL(2, addr6[2], INSN_PASS),
 		INSN_FIELD(2, local_ip6[3]),
-		INSN_UNLESS_EQUAL(2, at6[3], INSN_PASS),
+		INSN_UNLESS_EQUAL(2, addr6[3], INSN_PASS),
 		/* The index for TCP is that for UDP plus one. */
 		INSN_FIELD(2, protocol),
 		INSN_IF_EQUAL(2, IPPROTO_UDP, 1),

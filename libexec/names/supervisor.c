@@ -45,13 +45,14 @@ void supervisor_record_binary(void)
 /* A file that is still changing is being written. */
 bool supervisor_is_binary_replaced(void)
 {
-	struct stat now, before = binary_last_seen;
+	struct stat current, before = binary_last_seen;
 
-	if (!*binary_path || access(binary_path, X_OK) < 0 || stat(binary_path, &now) < 0)
+	if (!*binary_path || access(binary_path, X_OK) < 0 || stat(binary_path, &current) < 0)
 		return false;
-	binary_last_seen = now;
+	binary_last_seen = current;
 
-	return !is_same_file_version(&now, &binary_at_start) && is_same_file_version(&now, &before);
+	return !is_same_file_version(&current, &binary_at_start) &&
+	       is_same_file_version(&current, &before);
 }
 
 /* @process: see SUPERVISOR_OPTION. Returns only on failure. */
@@ -101,14 +102,14 @@ static bool wait_for_server_exit(pid_t server)
 
 pid_t supervisor_run(struct sockets *s, pid_t server, int *ready)
 {
-	bool is_first = server == 0, again = false;
+	bool is_first = server == 0, wants_restart = false;
 	unsigned int backoff_ms = BACKOFF_MS;
 	pid_t supervisor = getpid();
-	struct stat now;
+	struct stat current;
 
 	(void)prctl(PR_SET_NAME, "names-keeper");
 	for (;; server = 0) {
-		int64_t began = clock_ms();
+		int64_t started_ms = clock_ms();
 
 		if (server == 0)
 			server = fork_dns_server(s, is_first);
@@ -117,11 +118,11 @@ pid_t supervisor_run(struct sockets *s, pid_t server, int *ready)
 		is_first = false;
 		if (*ready >= 0)
 			close(MOVE_FD(*ready));
-		if (again && server > 0 && stat(binary_path, &now) == 0 &&
-		    !is_same_file_version(&now, &binary_at_start))
+		if (wants_restart && server > 0 && stat(binary_path, &current) == 0 &&
+		    !is_same_file_version(&current, &binary_at_start))
 			reexec_server_binary(s, server);
-		again = server > 0 && wait_for_server_exit(server);
-		if (server > 0 && clock_ms() - began >= SHORT_MS) {
+		wants_restart = server > 0 && wait_for_server_exit(server);
+		if (server > 0 && clock_ms() - started_ms >= SHORT_MS) {
 			backoff_ms = BACKOFF_MS;
 			continue;
 		}

@@ -25,7 +25,7 @@ struct attempt {
 	ev_io io; /* fd is -1 when the attempt has failed */
 	struct upstream_query *query;
 	const union resolv_address *server;
-	double started;
+	double started_at;
 	bool was_silent;       /* the server, at the start */
 	size_t sent, received; /* TCP only, as is the next */
 	uint8_t *response;     /* owned, a frame */
@@ -37,11 +37,11 @@ struct upstream_query {
 	struct resolv servers;
 	struct attempt attempts[DNS_SERVERS_MAX];
 	size_t n_attempts;
-	ev_timer next, timeout;
+	ev_timer next_server_timer, timeout;
 	uint16_t client_id;
-	bool is_short;
-	int code;	 /* of the response if no server gives a usable one */
-	uint8_t frame[]; /* the query, with the ID that servers see */
+	bool has_short_timeout;
+	int failure_rcode; /* of the response if no server gives a usable one */
+	uint8_t frame[];   /* the query, with the ID that servers see */
 };
 
 /* ---- silent servers ------------------------------------------------------- */
@@ -50,7 +50,7 @@ struct upstream_query {
 struct health {
 	union resolv_address server;
 	bool by_tcp;
-	double used, responded, silent_until; /* monotonic seconds */
+	double used_at, responded_at, silent_until; /* monotonic seconds */
 };
 
 static double monotonic_seconds(void)
@@ -69,20 +69,20 @@ static struct health *get_nameserver_health(const struct attempt *a)
 	const bool by_tcp = a->query->rq.by_tcp;
 	struct health *oldest = table;
 
-	if (a->query->servers.n == 1)
+	if (a->query->servers.n_servers == 1)
 		return NULL;
 	for (struct health *h = table; h < table + sizeof(table) / sizeof(*table); h++) {
 		if (h->by_tcp == by_tcp &&
 		    memcmp(&h->server, a->server, resolv_size(a->server)) == 0) {
-			h->used = monotonic_seconds();
+			h->used_at = monotonic_seconds();
 			return h;
 		}
-		if (h->used < oldest->used)
+		if (h->used_at < oldest->used_at)
 			oldest = h;
 	}
 	*oldest = (struct health){ .server = *a->server,
 				   .by_tcp = by_tcp,
-				   .used = monotonic_seconds() };
+				   .used_at = monotonic_seconds() };
 
 	return oldest;
 }
@@ -93,7 +93,7 @@ static void mark_nameserver_responsive(const struct attempt *a)
 
 	if (!h)
 		return;
-	h->responded = monotonic_seconds();
+	h->responded_at = monotonic_seconds();
 	h->silent_until = 0;
 }
 
@@ -102,7 +102,7 @@ static void mark_nameserver_silent(const struct attempt *a)
 {
 	struct health *h = get_nameserver_health(a);
 
-	if (h && a->io.fd >= 0 && !a->was_silent && h->responded < a->started)
+	if (h && a->io.fd >= 0 && !a->was_silent && h->responded_at < a->started_at)
 		h->silent_until = monotonic_seconds() + SILENT_S;
 }
 
@@ -129,7 +129,7 @@ static bool needs_fallback(const struct upstream_request *rq, const uint8_t *res
 
 static void finish_upstream_query(struct upstream_query *q, uint8_t *response, size_t len)
 {
-	ev_timer_stop(q->loop, &q->next);
+	ev_timer_stop(q->loop, &q->next_server_timer);
 	ev_timer_stop(q->loop, &q->timeout);
 	if (needs_fallback(&q->rq, response)) {
 		response = q->frame + FRAME_PREFIX + q->rq.len;
@@ -163,7 +163,7 @@ static void on_upstream_query_timeout(struct ev_loop *, ev_timer *timer, int)
 
 	finish_upstream_query(q, response,
 			      upstream_write_error_response(response, q->rq.packet, q->rq.len,
-							    q->code));
+							    q->failure_rcode));
 }
 
 /* ---- interfaces ----------------------------------------------------------- */
@@ -231,7 +231,7 @@ static bool query_next_nameserver(struct upstream_query *q)
 		socket(server->any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	const struct health *h;
 
-	*a = (struct attempt){ .query = q, .server = server, .started = monotonic_seconds() };
+	*a = (struct attempt){ .query = q, .server = server, .started_at = monotonic_seconds() };
 	ev_io_init(&a->io, on_upstream_socket_ready, fd, q->rq.by_tcp ? EV_WRITE : EV_READ);
 	a->io.data = a;
 	if (fd < 0)
@@ -244,9 +244,9 @@ static bool query_next_nameserver(struct upstream_query *q)
 	}
 	ev_io_start(q->loop, &a->io);
 	h = get_nameserver_health(a);
-	a->was_silent = h && a->started < h->silent_until;
-	q->next.repeat = a->was_silent ? NEXT_SILENT_S : NEXT_S;
-	ev_timer_again(q->loop, &q->next);
+	a->was_silent = h && a->started_at < h->silent_until;
+	q->next_server_timer.repeat = a->was_silent ? NEXT_SILENT_S : NEXT_S;
+	ev_timer_again(q->loop, &q->next_server_timer);
 
 	return true;
 }
@@ -254,7 +254,7 @@ static bool query_next_nameserver(struct upstream_query *q)
 /* Add the next server.  If none is left and none is pending, the query fails from the event loop. */
 static void try_next_nameserver(struct upstream_query *q)
 {
-	while (q->n_attempts < q->servers.n)
+	while (q->n_attempts < q->servers.n_servers)
 		if (query_next_nameserver(q))
 			return;
 	for (size_t i = 0; i < q->n_attempts; i++)
@@ -267,7 +267,7 @@ static void on_next_nameserver_timer(struct ev_loop *loop, ev_timer *timer, int)
 {
 	struct upstream_query *q = timer->data;
 
-	if (q->n_attempts < q->servers.n) {
+	if (q->n_attempts < q->servers.n_servers) {
 		mark_nameserver_silent(&q->attempts[q->n_attempts - 1]);
 		try_next_nameserver(q);
 		return;
@@ -333,8 +333,8 @@ static void on_upstream_socket_ready(struct ev_loop *, ev_io *io, int events)
 			finish_upstream_query(q, response, (size_t)len);
 			return;
 		}
-		if (!q->is_short)
-			q->code = code;
+		if (!q->has_short_timeout)
+			q->failure_rcode = code;
 	}
 	close_upstream_socket(a);
 	try_next_nameserver(q);
@@ -344,10 +344,10 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 {
 	struct upstream_query *q =
 		calloc(1, sizeof(*q) + FRAME_PREFIX + rq->len + rq->fallback_len);
-	struct dns_query asked;
+	struct dns_query question;
 	uint16_t id;
 
-	if (!q || dns_parse_query(rq->packet, rq->len, &asked) < 0 ||
+	if (!q || dns_parse_query(rq->packet, rq->len, &question) < 0 ||
 	    getrandom(&id, sizeof(id), 0) != sizeof(id)) {
 		free(q);
 		return NULL;
@@ -358,18 +358,19 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 	q->rq.servers = &q->servers;
 	q->rq.packet = q->frame + FRAME_PREFIX;
 	q->client_id = dns_get16(rq->packet);
-	q->is_short = dns_query_is_single_label(&asked) ||
-		      (rq->fallback_len > 0 && rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN);
-	q->code = q->is_short ? DNS_NXDOMAIN : DNS_SERVFAIL;
+	q->has_short_timeout =
+		dns_query_is_single_label(&question) ||
+		(rq->fallback_len > 0 && rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN);
+	q->failure_rcode = q->has_short_timeout ? DNS_NXDOMAIN : DNS_SERVFAIL;
 	dns_put16(q->frame, rq->len);
 	memcpy(q->frame + FRAME_PREFIX, rq->packet, rq->len);
 	if (rq->fallback_len > 0)
 		memcpy(q->frame + FRAME_PREFIX + rq->len, rq->fallback, rq->fallback_len);
 	dns_put16(q->frame + FRAME_PREFIX, id);
-	ev_init(&q->next, on_next_nameserver_timer);
-	ev_timer_init(&q->timeout, on_upstream_query_timeout, q->is_short ? SHORT_S : TIMEOUT_S,
-		      0.);
-	q->next.data = q->timeout.data = q;
+	ev_init(&q->next_server_timer, on_next_nameserver_timer);
+	ev_timer_init(&q->timeout, on_upstream_query_timeout,
+		      q->has_short_timeout ? SHORT_S : TIMEOUT_S, 0.);
+	q->next_server_timer.data = q->timeout.data = q;
 	ev_timer_start(loop, &q->timeout);
 	try_next_nameserver(q);
 

@@ -95,7 +95,7 @@ static size_t find_dns_zone(const struct dns_zones *zones, const char *name)
 {
 	size_t i = 0;
 
-	while (i < zones->n && strcmp(zones->nets[i].name, name) != 0)
+	while (i < zones->count && strcmp(zones->items[i].name, name) != 0)
 		i++;
 
 	return i;
@@ -103,10 +103,10 @@ static size_t find_dns_zone(const struct dns_zones *zones, const char *name)
 
 static void unload_dns_zone(struct dns_zones *zones, size_t i)
 {
-	if (i == zones->n)
+	if (i == zones->count)
 		return;
-	zone_clear(&zones->nets[i]);
-	zones->nets[i] = zones->nets[--zones->n];
+	zone_clear(&zones->items[i]);
+	zones->items[i] = zones->items[--zones->count];
 }
 
 /* @why: logged only for the first of consecutive failures */
@@ -124,18 +124,18 @@ static void schedule_zone_reload(struct dns_zones *zones, const char *why)
 /* If a file cannot be read, its known names stay; if it is gone, they are removed. */
 static void load_dns_zone(struct dns_zones *zones, const char *name)
 {
-	struct dns_zone net;
+	struct dns_zone zone;
 	struct err e = { 0 };
 	int r;
 
 	if (*name == '.')
 		return;
-	r = zone_read(zones->dir, name, &net, &e);
+	r = zone_read(zones->dir, name, &zone, &e);
 	if (r == 0 || r == -ENOENT)
 		unload_dns_zone(zones, find_dns_zone(zones, name));
 	if (r == 0) {
-		zones->nets = xreallocarray(zones->nets, zones->n + 1, sizeof(*zones->nets));
-		zones->nets[zones->n++] = net;
+		zones->items = xreallocarray(zones->items, zones->count + 1, sizeof(*zones->items));
+		zones->items[zones->count++] = zone;
 	}
 	/* Retrying cannot fix these. */
 	if (r == -EINVAL || r == -EFBIG || r == -ELOOP || r == -EISDIR)
@@ -148,7 +148,7 @@ static void load_dns_zone_changes(struct dns_zones *zones, const char *name)
 {
 	size_t i = find_dns_zone(zones, name);
 
-	if (i == zones->n || zone_read_changes(zones->dir, &zones->nets[i]) < 0)
+	if (i == zones->count || zone_read_changes(zones->dir, &zones->items[i]) < 0)
 		load_dns_zone(zones, name);
 }
 
@@ -167,8 +167,8 @@ int zones_reload_files(struct dns_zones *zones)
 		load_dns_zone(zones, item->d_name);
 	if (d)
 		closedir(d);
-	for (size_t i = zones->n; i-- > 0;) {
-		snprintf(path, sizeof(path), "%s/%s", zones->dir, zones->nets[i].name);
+	for (size_t i = zones->count; i-- > 0;) {
+		snprintf(path, sizeof(path), "%s/%s", zones->dir, zones->items[i].name);
 		if (access(path, F_OK) < 0 && errno == ENOENT)
 			unload_dns_zone(zones, i);
 	}
@@ -190,8 +190,8 @@ void zones_delete_files(const struct dns_zones *zones)
 {
 	char path[PATH_MAX];
 
-	for (size_t i = 0; i < zones->n; i++) {
-		snprintf(path, sizeof(path), "%s/%s", zones->dir, zones->nets[i].name);
+	for (size_t i = 0; i < zones->count; i++) {
+		snprintf(path, sizeof(path), "%s/%s", zones->dir, zones->items[i].name);
 		file_broker_unlink(path);
 	}
 }
@@ -256,17 +256,17 @@ static bool is_container_alive(const struct zone_entry *entry, void *data)
 {
 	struct dns_zones *zones = data;
 
-	return cached_ifindex(&zones->links, entry->link) > 0;
+	return cached_ifindex(&zones->links, entry->host_ifname) > 0;
 }
 
 bool zones_have_live_container(struct dns_zones *zones)
 {
 	if (zones->is_incomplete)
 		return true;
-	for (size_t i = 0; i < zones->n; i++)
-		for (size_t k = 0; k < zones->nets[i].n; k++)
-			if (strcmp(zones->nets[i].entries[k].device, "-") != 0 &&
-			    is_container_alive(&zones->nets[i].entries[k], zones))
+	for (size_t i = 0; i < zones->count; i++)
+		for (size_t k = 0; k < zones->items[i].n_entries; k++)
+			if (strcmp(zones->items[i].entries[k].query_ifname, "-") != 0 &&
+			    is_container_alive(&zones->items[i].entries[k], zones))
 				return true;
 
 	return false;
@@ -274,8 +274,8 @@ bool zones_have_live_container(struct dns_zones *zones)
 
 bool zones_have_listed_names(const struct dns_zones *zones)
 {
-	for (size_t i = 0; i < zones->n; i++)
-		if (zones->nets[i].has_listed)
+	for (size_t i = 0; i < zones->count; i++)
+		if (zones->items[i].has_allowed_names)
 			return true;
 
 	return false;
@@ -287,12 +287,13 @@ static size_t append_podman_networks(struct dns_zones *zones)
 	const struct aardvark *a = &zones->aardvark;
 
 	aardvark_refresh_zones(&zones->aardvark);
-	if (a->n > 0) {
-		zones->nets = xreallocarray(zones->nets, zones->n + a->n, sizeof(*zones->nets));
-		memcpy(zones->nets + zones->n, a->nets, a->n * sizeof(*a->nets));
+	if (a->n_zones > 0) {
+		zones->items = xreallocarray(zones->items, zones->count + a->n_zones,
+					     sizeof(*zones->items));
+		memcpy(zones->items + zones->count, a->zones, a->n_zones * sizeof(*a->zones));
 	}
 
-	return zones->n + a->n;
+	return zones->count + a->n_zones;
 }
 
 /*
@@ -306,27 +307,28 @@ static const char *find_ingress_device(struct dns_zones *zones, const struct ip_
 
 	if (client->family != AF_INET6 || ifindex != LOOPBACK_INDEX)
 		return cached_ifname(&zones->links, ifindex);
-	for (size_t i = 0; i < zones->n; i++) {
-		size_t at = 0;
+	for (size_t i = 0; i < zones->count; i++) {
+		size_t cursor = 0;
 
-		while ((entry = zone_find_entry(&zones->nets[i], NAMES_IP, client, &at)))
-			if (strcmp(entry->device, "-") != 0 && is_container_alive(entry, zones))
-				return entry->device;
+		while ((entry = zone_find_entry(&zones->items[i], NAMES_IP, client, &cursor)))
+			if (strcmp(entry->query_ifname, "-") != 0 &&
+			    is_container_alive(entry, zones))
+				return entry->query_ifname;
 	}
 
 	return NULL;
 }
 
-enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *asker,
+enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_addr *client_ip,
 				       int ifindex, bool by_tcp, const uint8_t *packet, size_t len,
 				       uint8_t *ret, size_t *ret_len, struct dns_route *route)
 {
-	const struct dns_client from = { .ip = *asker,
-					 .device = find_ingress_device(zones, asker, ifindex),
+	const struct dns_client from = { .ip = *client_ip,
+					 .device = find_ingress_device(zones, client_ip, ifindex),
 					 .by_tcp = by_tcp };
 	const size_t n = append_podman_networks(zones);
-	const struct dns_zone_view view = { .nets = zones->nets,
-					    .n = n,
+	const struct dns_zone_view view = { .zones = zones->items,
+					    .n_zones = n,
 					    .is_alive = is_container_alive,
 					    .data = zones,
 					    .rotation = zones->rotation };

@@ -6,7 +6,7 @@
 
 void flow_lru_insert(struct flows *flows, struct flow *f)
 {
-	f->last = ev_now(f->worker->loop);
+	f->last_active = ev_now(f->worker->loop);
 	TAILQ_INSERT_HEAD(&flows->list, f, list);
 }
 
@@ -43,16 +43,17 @@ struct flow *flow_find_over_limit(const struct flows *flows, const struct flow_i
 	size_t n[N_GROUPS] = { 0 };
 
 	for (struct flow *f = TAILQ_FIRST(&flows->list); f; f = TAILQ_NEXT(f, list)) {
-		if (f->id.outside != id->outside)
+		if (f->id.from_outside != id->from_outside)
 			continue;
-		for (int g = common_client_group(&f->id.client, &id->client); g < N_GROUPS; g++) {
-			oldest[g] = f;
-			n[g]++;
+		for (int group = common_client_group(&f->id.client, &id->client); group < N_GROUPS;
+		     group++) {
+			oldest[group] = f;
+			n[group]++;
 		}
 	}
-	for (int g = id->outside ? SAME_ADDRESS : SAME_SIDE; g < N_GROUPS; g++)
-		if (n[g] >= max[g])
-			return oldest[g];
+	for (int group = id->from_outside ? SAME_ADDRESS : SAME_SIDE; group < N_GROUPS; group++)
+		if (n[group] >= max[group])
+			return oldest[group];
 
 	return NULL;
 }

@@ -2,18 +2,18 @@
 /*
  * ports - the two processes of heddle-ports
  *
- *	ports-keeper	root: holds the lock, maintains the rules, authorizes each client and
+ *	ports-keeper	the parent, root: holds the lock, maintains the rules, authorizes each client and
  *			connects to the container.  It never reads what a client sends.
  *	heddle-ports	the worker: user nobody, no capabilities, no files.  It accepts clients,
  *			limits them, and copies their data.
  *
- * The worker sends requests over a socket pair, and waits for each response.  When the keeper shuts
+ * The worker sends requests over a socket pair, and waits for each response.  When the parent shuts
  * that channel down, the worker sends all its sockets through it and exits: so a new program takes
  * over the connections of the one that it replaces.
  *
- *	keeper-worker-channel.c	messages with descriptors
- *	privileged-keeper.c	the keeper's event loop, and its responses
- *	relay-nft-rules.c		the chains and sets that the keeper maintains
+ *	parent-worker-channel.c	messages with descriptors
+ *	privileged-parent.c	the parent's event loop, and its responses
+ *	relay-nft-rules.c		the chains and sets that the parent maintains
  *	steering.c	the sk_lookup program that replaces most of those chains
  *	sockets.c	the listeners and raw sockets
  *	relay-worker.c	the worker's event loop and privileges
@@ -53,21 +53,21 @@ static inline socklen_t address_size(const union address *a)
 	return a->any.sa_family == AF_INET ? sizeof(a->ip4) : sizeof(a->ip6);
 }
 
-/* ---- keeper-worker-channel.c ----------------------------------------------------------------------------- */
+/* ---- parent-worker-channel.c ----------------------------------------------------------------------------- */
 
 /* One TCP connection, or the datagrams between one client port and one host address and port. */
 struct flow_id {
 	union address client, original_dst;
-	union address to; /* the container */
-	int32_t index;	  /* ingress interface; 0: unknown */
+	union address container; /* the container */
+	int32_t ifindex;	 /* ingress interface; 0: unknown */
 	uint8_t proto;
-	uint8_t outside, fallback; /* 0 or 1, see struct relay_client */
+	uint8_t from_outside, ipv4_fallback; /* 0 or 1, see struct relay_client */
 };
 
 /* Two releases exchange these at an upgrade: a change of the layout needs new numbers. */
 enum message_kind {
 	MESSAGE_READY = 0x100, /* the worker has dropped its privileges */
-	MESSAGE_LOOKUP,	       /* the response has @id.to, or @error */
+	MESSAGE_LOOKUP,	       /* the response has @id.container, or @error */
 	MESSAGE_CONNECT,       /* the same, and a socket that connects there */
 	MESSAGE_LISTENER,      /* handed over: its socket */
 	MESSAGE_FLOW,	    /* handed over: the sockets of the client (TCP) and of the container */
@@ -90,11 +90,11 @@ int channel_receive_message(int channel, struct message *ret);
 void message_close_fds(struct message *m);
 
 /*
- * Send a request to the keeper, and set @id->to.  Return: a socket for MESSAGE_CONNECT, else
+ * Send a request to the parent, and set @id->container.  Return: a socket for MESSAGE_CONNECT, else
  * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
  * connect().
  */
-int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id);
+int worker_request_from_parent(struct worker *w, enum message_kind kind, struct flow_id *id);
 
 /* ---- sockets.c ----------------------------------------------------------------------------- */
 
@@ -129,36 +129,36 @@ struct rules {
 	struct file_watch sysctls; /* route_localnet */
 	struct published_link {
 		char name[IFNAMSIZ];
-		bool routed; /* its route_localnet has been on */
-	} * links;	     /* host interfaces towards containers with published ports */
+		bool had_route_localnet; /* its route_localnet has been on */
+	} * links; /* host interfaces towards containers with published ports */
 	size_t n_links;
-	enum forward_filter filtered;
-	bool bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
+	enum forward_filter forward_filter;
+	bool had_bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
 	struct steering steering;
-	bool detour;	   /* the set `detour` is filled */
-	bool keeps_tproxy; /* for a reason that lasts as long as this program */
-	bool is_guarded;   /* outside clients get the relay's source address, and nobody else */
-	bool uses_tproxy;  /* as of the last relay_rules_ensure_chains() */
+	bool relays_localhost; /* the set `detour` is filled */
+	bool keeps_tproxy;     /* for a reason that lasts as long as this program */
+	bool has_source_guard; /* outside clients get the relay's source address, and nobody else */
+	bool uses_tproxy;      /* as of the last relay_rules_ensure_chains() */
 };
 
 /* Return: true if a live container has a published port, or if the sets cannot be read. */
-bool relay_rules_are_needed(struct rules *r);
+bool relay_rules_are_needed(struct rules *rules);
 /* Ensure the chains, and fill the sets `detour`, `filtered` and `filtered6`.  Return: 0 or a negative errno. */
-int relay_rules_reconcile(struct rules *r, struct err *e);
+int relay_rules_reconcile(struct rules *rules, struct err *e);
 /*
  * Deliver clients by the sk_lookup program if it suffices, and else by tproxy, without a gap between
  * the two.  Return: 0 or a negative errno.
  */
-int relay_rules_ensure_chains(struct rules *r, struct err *e);
+int relay_rules_ensure_chains(struct rules *rules, struct err *e);
 /* Whether that has to run again for the ports that are published now. */
-bool relay_rules_lag_behind_ports(const struct rules *r);
+bool relay_rules_lag_behind_ports(const struct rules *rules);
 /* Only rescan for an administrator's forward rules. */
-void relay_rescan_forward_filter(struct rules *r);
-void relay_rules_remove(struct rules *r);
+void relay_rescan_forward_filter(struct rules *rules);
+void relay_rules_remove(struct rules *rules);
 
-/* ---- privileged-keeper.c ------------------------------------------------------------------------------ */
+/* ---- privileged-parent.c ------------------------------------------------------------------------------ */
 
-/* In memory that both processes share.  The keeper increments, the worker compares. */
+/* In memory that both processes share.  The parent increments, the worker compares. */
 struct generations {
 	atomic_uint ruleset; /* any change of rules: a port's target or policy may differ */
 };
@@ -166,20 +166,20 @@ struct generations {
 /* In the environment of a new program: the channel to the previous worker. */
 #define HANDOVER_VARIABLE "HEDDLE_PORTS_HANDOVER"
 
-struct ports_keeper {
+struct relay_parent {
 	struct rules rules;
-	struct nl *route;
-	int locks[2];  /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
-	bool degraded; /* cannot change the worker's UID, and asks to be replaced */
+	struct nl *rtnl;
+	int locks[2];	   /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
+	bool lacks_setuid; /* cannot change the worker's UID, and asks to be replaced */
 	int channel;
-	int monitor;	     /* nftables notifications */
-	int sync;	     /* see port-relay-sync.h; negative: none */
+	int nft_monitor;     /* nftables notifications */
+	int sync_listener;   /* see port-relay-sync.h; negative: none */
 	bool rules_changed;  /* since the last scan for forward rules */
 	bool chains_changed; /* in heddle's table, since the relay's were last ensured */
-	ev_tstamp searched;
+	ev_tstamp filter_scanned_at;
 	struct generations *generations;
-	ev_io request, setting, notification, address, plugin;
-	ev_timer reconcile, search;
+	ev_io request_io, sysctl_io, nft_io, address_io, plugin_io;
+	ev_timer reconcile_timer, scan_timer;
 	/*
 	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe
 	 * lacks the mount point of the program's file system.
@@ -188,18 +188,19 @@ struct ports_keeper {
 };
 
 /* Return: 1; 0 if another process has the lock after @wait_ms; or a negative errno. */
-int keeper_acquire_locks(struct ports_keeper *k, int wait_ms);
-void keeper_release_locks(struct ports_keeper *k);
+int parent_acquire_locks(struct relay_parent *parent, int wait_ms);
+void parent_release_locks(struct relay_parent *parent);
 /*
  * Fork the worker, which takes over @s, and wait until it is ready.  @private_fd: closed in the
  * worker, or -1.  Return: 0 or a negative errno.
  */
-int keeper_start_worker(struct ports_keeper *k, struct sockets *s, int private_fd, struct err *e);
+int parent_start_worker(struct relay_parent *parent, struct sockets *s, int private_fd,
+			struct err *e);
 /*
  * Run the event loop.  Exits with 0 when no port is published any more, and with 1 if the worker
  * dies.
  */
-_Noreturn void keeper_run_event_loop(struct ports_keeper *k);
+_Noreturn void parent_run_event_loop(struct relay_parent *parent);
 
 /* ---- relay-worker.c ------------------------------------------------------------------------------ */
 
@@ -207,7 +208,7 @@ struct flow {
 	TAILQ_ENTRY(flow) list;
 	struct worker *worker;
 	struct flow_id id;
-	ev_tstamp last; /* when it last carried data */
+	ev_tstamp last_active; /* when it last carried data */
 };
 
 /* The flows of one protocol, the most recently active first. */
@@ -220,10 +221,11 @@ struct worker {
 	struct ev_loop *loop;
 	int channel;
 	const struct generations *generations;
-	unsigned int rechecked; /* the ruleset generation of the last run of @recheck */
+	unsigned int
+		rechecked_generation; /* the ruleset generation of the last run of @recheck_timer */
 	struct sockets sockets;
-	ev_io listeners[N_LISTENERS], shutdown;
-	ev_timer tick, recheck;
+	ev_io listeners[N_LISTENERS], shutdown_io;
+	ev_timer expiry_timer, recheck_timer;
 	struct flows tcp, udp;
 	char buffer[1 << 16];
 };

@@ -25,10 +25,10 @@
 
 /* ---- what is published --------------------------------------------------------------------- */
 
-struct listing {
+struct published_links {
 	struct published_link *links;
-	size_t n, capacity;
-	bool alive; /* a container has its interface on this host */
+	size_t n_links, capacity;
+	bool has_live_container; /* a container has its interface on this host */
 };
 
 static struct published_link *find_link_by_name(struct published_link *links, size_t n,
@@ -44,81 +44,83 @@ static struct published_link *find_link_by_name(struct published_link *links, si
 static int record_published_port_owner(const struct nft_elem *elem, void *data)
 {
 	const struct liveness_query query = { .scope = LIVENESS_HOST_ONLY, .tag = elem->comment };
-	struct listing *l = data;
-	const char *name = (const char *)elem->key.b + elem->key.len - IFNAMSIZ;
+	struct published_links *found = data;
+	const char *name = (const char *)elem->key.bytes + elem->key.len - IFNAMSIZ;
 
-	l->alive = l->alive || liveness_check(&query, NULL) != LIVENESS_DEAD;
-	if (find_link_by_name(l->links, l->n, name))
+	found->has_live_container = found->has_live_container ||
+				    liveness_check(&query, NULL) != LIVENESS_DEAD;
+	if (find_link_by_name(found->links, found->n_links, name))
 		return 0;
-	l->links = array_grow(l->links, l->n, &l->capacity, sizeof(*l->links));
-	l->links[l->n] = (struct published_link){ .routed = false };
-	memcpy(l->links[l->n++].name, name, IFNAMSIZ - 1);
+	found->links =
+		array_grow(found->links, found->n_links, &found->capacity, sizeof(*found->links));
+	found->links[found->n_links] = (struct published_link){ .had_route_localnet = false };
+	memcpy(found->links[found->n_links++].name, name, IFNAMSIZ - 1);
 
 	return 0;
 }
 
 /* Another program may have created the container's interface, which then has no owner tag. */
-static bool link_has_carrier(const struct rules *r, const struct published_link *link)
+static bool link_has_carrier(const struct rules *rules, const struct published_link *link)
 {
 	struct ifreq rq = { 0 };
 
 	memcpy(rq.ifr_name, link->name, sizeof(rq.ifr_name));
 
 	return !*link->name ||
-	       (ioctl(nl_fd(r->nft), SIOCGIFFLAGS, &rq) == 0 && (rq.ifr_flags & IFF_RUNNING));
+	       (ioctl(nl_fd(rules->nft), SIOCGIFFLAGS, &rq) == 0 && (rq.ifr_flags & IFF_RUNNING));
 }
 
-static void unwatch_unlisted_links(struct rules *r, const struct listing *now)
+static void unwatch_unlisted_links(struct rules *rules, const struct published_links *current)
 {
 	char path[PATH_MAX];
 
-	for (size_t i = 0; i < r->n_links; i++) {
-		if (find_link_by_name(now->links, now->n, r->links[i].name))
+	for (size_t i = 0; i < rules->n_links; i++) {
+		if (find_link_by_name(current->links, current->n_links, rules->links[i].name))
 			continue;
-		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, r->links[i].name);
-		file_watch_remove(&r->sysctls, path);
+		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, rules->links[i].name);
+		file_watch_remove(&rules->sysctls, path);
 	}
 }
 
-bool relay_rules_are_needed(struct rules *r)
+bool relay_rules_are_needed(struct rules *rules)
 {
-	struct listing now = { 0 };
+	struct published_links current = { 0 };
 	int result = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&result, &tries, NULL)) {
-		result = nft_dump_elems(r->nft, &ruleset_published4, record_published_port_owner,
-					&now, NULL);
+		result = nft_dump_elems(rules->nft, &ruleset_published4,
+					record_published_port_owner, &current, NULL);
 		if (result == 0)
-			result = nft_dump_elems(r->nft, &ruleset_published6,
-						record_published_port_owner, &now, NULL);
+			result = nft_dump_elems(rules->nft, &ruleset_published6,
+						record_published_port_owner, &current, NULL);
 	}
-	for (size_t i = 0; i < now.n; i++) {
+	for (size_t i = 0; i < current.n_links; i++) {
 		const struct published_link *before =
-			find_link_by_name(r->links, r->n_links, now.links[i].name);
+			find_link_by_name(rules->links, rules->n_links, current.links[i].name);
 
-		now.links[i].routed = before && before->routed;
-		now.alive |= link_has_carrier(r, &now.links[i]);
+		current.links[i].had_route_localnet = before && before->had_route_localnet;
+		current.has_live_container |= link_has_carrier(rules, &current.links[i]);
 	}
-	unwatch_unlisted_links(r, &now);
-	free(r->links);
-	r->links = now.links;
-	r->n_links = now.n;
+	unwatch_unlisted_links(rules, &current);
+	free(rules->links);
+	rules->links = current.links;
+	rules->n_links = current.n_links;
 
-	return now.alive || result < 0;
+	return current.has_live_container || result < 0;
 }
 
 /* ---- the relay's own sets ------------------------------------------------------------------ */
 
 /* These sets act as flags: they contain TCP and UDP, or are empty. */
-static void toggle_nft_flag_set(struct rules *r, const struct nft_set *set, bool on)
+static void toggle_nft_flag_set(struct rules *rules, const struct nft_set *set, bool on)
 {
 	const struct nft_value tcp = nft_build_key(set, IPPROTO_TCP);
 	struct nft_elem elem;
 	struct nft_batch b;
 
-	if (nft_get_elem(r->nft, set, &tcp, &elem, NULL) == on)
+	if (nft_get_elem(rules->nft, set, &tcp, &elem, NULL) == on)
 		return;
-	nft_begin_batch(&b, r->nft, 0);
+	nft_begin_batch(&b, rules->nft, 0);
 	if (on) {
 		nft_add_elem_fields(&b, set, "heddle-ports", IPPROTO_TCP);
 		nft_add_elem_fields(&b, set, "heddle-ports", IPPROTO_UDP);
@@ -132,45 +134,45 @@ static void toggle_nft_flag_set(struct rules *r, const struct nft_set *set, bool
  * Whether route_localnet is off on an interface that needs it: it was on before, or it is
  * read-only. Where ADD has left it off, no container needs it.
  */
-static bool lacks_route_localnet(struct rules *r)
+static bool lacks_route_localnet(struct rules *rules)
 {
 	char path[PATH_MAX];
 	bool lacks = false;
 
-	for (size_t i = 0; i < r->n_links; i++) {
-		struct published_link *link = &r->links[i];
+	for (size_t i = 0; i < rules->n_links; i++) {
+		struct published_link *link = &rules->links[i];
 
 		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, link->name);
-		(void)file_watch_add(&r->sysctls, path, IN_MODIFY);
+		(void)file_watch_add(&rules->sysctls, path, IN_MODIFY);
 		if (sysctl_equals("1", LOCALNET, link->name))
-			link->routed = true;
+			link->had_route_localnet = true;
 		else if (sysctl_equals("0", LOCALNET, link->name) &&
 			 !sysctl_equals("1", LOCALNET, "all"))
-			lacks |= link->routed || access(path, W_OK) < 0;
+			lacks |= link->had_route_localnet || access(path, W_OK) < 0;
 	}
 
 	return lacks;
 }
 
-void relay_rescan_forward_filter(struct rules *r)
+void relay_rescan_forward_filter(struct rules *rules)
 {
 	char chain[FORWARD_FILTER_STRLEN];
 	struct err e = { 0 };
-	const int found = forward_filter_find_drop(r->nft, chain, &e);
+	const int found = forward_filter_find_drop(rules->nft, chain, &e);
 	/* If the rules cannot be read, assume that they drop. */
 	const enum forward_filter kind = found < 0 ? FORWARD_FILTER_IPV6
 						   : (enum forward_filter)found;
 
-	if (kind > r->filtered)
+	if (kind > rules->forward_filter)
 		syslog(LOG_NOTICE, "not relaying clients from outside the host%s: %s%s",
 		       kind == FORWARD_FILTER_SOME
 			       ? ", except over IPv6 to networks that Docker has created"
 			       : "",
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
-	r->filtered = kind;
-	steering_set_forward_filter(&r->steering, kind);
-	toggle_nft_flag_set(r, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
-	toggle_nft_flag_set(r, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
+	rules->forward_filter = kind;
+	steering_set_forward_filter(&rules->steering, kind);
+	toggle_nft_flag_set(rules, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
+	toggle_nft_flag_set(rules, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
 }
 
 /* ---- chains -------------------------------------------------------------------------------- */
@@ -184,34 +186,34 @@ static bool has_br_netfilter_hooks(void)
 	if (access("/proc/sys/net/bridge", F_OK) < 0 || nl_open(NETLINK_ROUTE, &route, NULL) < 0 ||
 	    link_list_all(route, &all, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (strcmp(all.list[i].kind, "bridge") == 0)
 			return true;
 
 	return false;
 }
 
-static int ensure_tproxy_chains(struct rules *r, struct err *e)
+static int ensure_tproxy_chains(struct rules *rules, struct err *e)
 {
 	/* The chain `relay_bridged` has to be newer than those hooks, see ruleset-relay.c. */
-	const bool renew = !r->bridge_hooks && has_br_netfilter_hooks();
-	const int result = renew ? ruleset_rebuild(r->nft, &ruleset_relay, e)
-				 : ruleset_ensure(r->nft, &ruleset_relay, e);
+	const bool renew = !rules->had_bridge_hooks && has_br_netfilter_hooks();
+	const int result = renew ? ruleset_rebuild(rules->nft, &ruleset_relay, e)
+				 : ruleset_ensure(rules->nft, &ruleset_relay, e);
 
-	r->bridge_hooks |= renew && result == 0;
+	rules->had_bridge_hooks |= renew && result == 0;
 
 	return result;
 }
 
 /* Delete those of the first @n chains of ruleset_relay that exist. */
-static void delete_relay_chains(struct rules *r, size_t n)
+static void delete_relay_chains(struct rules *rules, size_t n)
 {
 	struct ruleset_state view;
 	struct nft_batch b;
 
-	if (ruleset_probe_installed(r->nft, &ruleset_relay, &view, NULL) < 0)
+	if (ruleset_probe_installed(rules->nft, &ruleset_relay, &view, NULL) < 0)
 		return;
-	nft_begin_batch(&b, r->nft, 0);
+	nft_begin_batch(&b, rules->nft, 0);
 	for (size_t i = 0; i < n; i++)
 		if (view.chain_exists[i])
 			nft_del_chain(&b, &ruleset_relay.chains[i].chain);
@@ -219,60 +221,60 @@ static void delete_relay_chains(struct rules *r, size_t n)
 }
 
 /* sk_lookup sees no UDP broadcast, and the program handles only IPv6 ports of all addresses. */
-static bool needs_tproxy(const struct rules *r)
+static bool needs_tproxy(const struct rules *rules)
 {
-	return r->keeps_tproxy || r->detour || r->steering.n_datagram > 0 ||
-	       r->steering.n_one_address > 0 || r->steering.error < 0;
+	return rules->keeps_tproxy || rules->relays_localhost || rules->steering.n_datagram > 0 ||
+	       rules->steering.n_single_address > 0 || rules->steering.error < 0;
 }
 
-bool relay_rules_lag_behind_ports(const struct rules *r)
+bool relay_rules_lag_behind_ports(const struct rules *rules)
 {
-	return needs_tproxy(r) != r->uses_tproxy;
+	return needs_tproxy(rules) != rules->uses_tproxy;
 }
 
-int relay_rules_ensure_chains(struct rules *r, struct err *e)
+int relay_rules_ensure_chains(struct rules *rules, struct err *e)
 {
 	int result;
 
 	/* `forward` guards the relay's source addresses only if it is of this layout. */
-	r->is_guarded = ruleset_check(r->nft, &ruleset_inet, NULL) == 0 &&
-			ruleset_ensure(r->nft, &ruleset_relay_source, NULL) == 0;
-	r->uses_tproxy = needs_tproxy(r);
-	if (!r->uses_tproxy && r->is_guarded && steering_attach(&r->steering)) {
-		delete_relay_chains(r, ruleset_relay.n_chains - ruleset_relay_source.n_chains);
+	rules->has_source_guard = ruleset_check(rules->nft, &ruleset_inet, NULL) == 0 &&
+				  ruleset_ensure(rules->nft, &ruleset_relay_source, NULL) == 0;
+	rules->uses_tproxy = needs_tproxy(rules);
+	if (!rules->uses_tproxy && rules->has_source_guard && steering_attach(&rules->steering)) {
+		delete_relay_chains(rules, ruleset_relay.n_chains - ruleset_relay_source.n_chains);
 		return 0;
 	}
-	result = ensure_tproxy_chains(r, e);
-	r->is_guarded |= result == 0;
-	if (result == 0 || !r->is_guarded)
-		steering_detach(&r->steering);
+	result = ensure_tproxy_chains(rules, e);
+	rules->has_source_guard |= result == 0;
+	if (result == 0 || !rules->has_source_guard)
+		steering_detach(&rules->steering);
 
 	return result;
 }
 
-int relay_rules_reconcile(struct rules *r, struct err *e)
+int relay_rules_reconcile(struct rules *rules, struct err *e)
 {
 	/* The sets come with the chains, and the program must know the filter before it is attached. */
-	int result = ruleset_ensure(r->nft, &ruleset_relay_source, e);
+	int result = ruleset_ensure(rules->nft, &ruleset_relay_source, e);
 
-	r->detour = lacks_route_localnet(r);
-	relay_rescan_forward_filter(r);
+	rules->relays_localhost = lacks_route_localnet(rules);
+	relay_rescan_forward_filter(rules);
 	if (result == 0)
-		result = relay_rules_ensure_chains(r, e);
-	toggle_nft_flag_set(r, &ruleset_detour, r->detour);
+		result = relay_rules_ensure_chains(rules, e);
+	toggle_nft_flag_set(rules, &ruleset_detour, rules->relays_localhost);
 
 	return result;
 }
 
-void relay_rules_remove(struct rules *r)
+void relay_rules_remove(struct rules *rules)
 {
 	struct nft_batch b;
 
-	nft_begin_batch(&b, r->nft, 0);
+	nft_begin_batch(&b, rules->nft, 0);
 	nft_flush_set(&b, &ruleset_detour);
 	nft_flush_set(&b, &ruleset_filtered);
 	nft_flush_set(&b, &ruleset_filtered6);
 	(void)nft_commit(&b, NULL);
-	steering_detach(&r->steering);
-	delete_relay_chains(r, ruleset_relay.n_chains);
+	steering_detach(&rules->steering);
+	delete_relay_chains(rules, ruleset_relay.n_chains);
 }

@@ -29,9 +29,9 @@ static void set_flow_limits(struct worker *w)
 /* ---- the channel --------------------------------------------------------------------------- */
 
 /*
- * The keeper sends nothing unsolicited, so it has exited or is being replaced: hand over and exit.
+ * The parent sends nothing unsolicited, so it has exited or is being replaced: hand over and exit.
  */
-static void on_keeper_shutdown(struct ev_loop *, ev_io *io, int)
+static void on_parent_shutdown(struct ev_loop *, ev_io *io, int)
 {
 	struct worker *w = io->data;
 
@@ -73,7 +73,7 @@ static void on_recheck_timer(struct ev_loop *loop, ev_timer *timer, int)
 {
 	struct worker *w = timer->data;
 
-	if (tcp_relay_recheck_streams(w, w->rechecked))
+	if (tcp_relay_recheck_streams(w, w->rechecked_generation))
 		ev_timer_stop(loop, timer);
 }
 
@@ -86,9 +86,9 @@ static void on_flow_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 	start_relay_listeners(w);
 	udp_relay_expire_flows(w);
 	tcp_relay_expire_streams(w);
-	if (generation != w->rechecked && !ev_is_active(&w->recheck)) {
-		w->rechecked = generation;
-		ev_timer_again(loop, &w->recheck);
+	if (generation != w->rechecked_generation && !ev_is_active(&w->recheck_timer)) {
+		w->rechecked_generation = generation;
+		ev_timer_again(loop, &w->recheck_timer);
 	}
 }
 
@@ -131,13 +131,13 @@ void worker_run_relay_loop(struct sockets *s, int channel, const struct generati
 		w.listeners[i].data = &w;
 	}
 	start_relay_listeners(&w);
-	ev_io_init(&w.shutdown, on_keeper_shutdown, channel, EV_READ);
-	ev_timer_init(&w.tick, on_flow_expiry_timer, TICK_S, TICK_S);
-	ev_timer_init(&w.recheck, on_recheck_timer, 0, RECHECK_S);
-	w.rechecked = generations->ruleset - 1;
-	w.shutdown.data = w.tick.data = w.recheck.data = &w;
-	ev_io_start(w.loop, &w.shutdown);
-	ev_timer_start(w.loop, &w.tick);
+	ev_io_init(&w.shutdown_io, on_parent_shutdown, channel, EV_READ);
+	ev_timer_init(&w.expiry_timer, on_flow_expiry_timer, TICK_S, TICK_S);
+	ev_timer_init(&w.recheck_timer, on_recheck_timer, 0, RECHECK_S);
+	w.rechecked_generation = generations->ruleset - 1;
+	w.shutdown_io.data = w.expiry_timer.data = w.recheck_timer.data = &w;
+	ev_io_start(w.loop, &w.shutdown_io);
+	ev_timer_start(w.loop, &w.expiry_timer);
 	adopt_inherited_flows(&w);
 	ev_run(w.loop, 0);
 	_exit(1);

@@ -23,17 +23,17 @@ static bool set_int_sockopt(int fd, int level, int name, int value)
 static union address make_listener_sockaddr(int i)
 {
 	const bool outside = i & LISTENER_OUTSIDE;
-	union address at = { .ip6 = { .sin6_port = htons(RULESET_RELAY_PORT) } };
+	union address addr = { .ip6 = { .sin6_port = htons(RULESET_RELAY_PORT) } };
 
-	at.any.sa_family = i & LISTENER_IP6 ? AF_INET6 : AF_INET;
+	addr.any.sa_family = i & LISTENER_IP6 ? AF_INET6 : AF_INET;
 	if (i & LISTENER_IP6)
 		(void)inet_pton(AF_INET6, outside ? RULESET_RELAY_OUTSIDE6 : RULESET_RELAY6,
-				&at.ip6.sin6_addr);
+				&addr.ip6.sin6_addr);
 	else
 		(void)inet_pton(AF_INET, outside ? RULESET_RELAY_OUTSIDE4 : RULESET_RELAY4,
-				&at.ip4.sin_addr);
+				&addr.ip4.sin_addr);
 
-	return at;
+	return addr;
 }
 
 /*
@@ -44,10 +44,10 @@ static union address make_listener_sockaddr(int i)
  */
 static int open_relay_listener(int i)
 {
-	const union address at = make_listener_sockaddr(i);
+	const union address addr = make_listener_sockaddr(i);
 	const bool v6 = i & LISTENER_IP6, udp = i & LISTENER_UDP;
 	const int level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
-	AUTO_FD int fd = socket(at.any.sa_family,
+	AUTO_FD int fd = socket(addr.any.sa_family,
 				(udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0 || !set_int_sockopt(fd, level, v6 ? IPV6_TRANSPARENT : IP_TRANSPARENT, 1) ||
@@ -55,7 +55,7 @@ static int open_relay_listener(int i)
 	     (!set_int_sockopt(fd, level, v6 ? IPV6_RECVORIGDSTADDR : IP_RECVORIGDSTADDR, 1) ||
 	      !set_int_sockopt(fd, level, v6 ? IPV6_RECVPKTINFO : IP_PKTINFO, 1))) ||
 	    (!udp && !set_int_sockopt(fd, SOL_SOCKET, SO_REUSEADDR, 1)) ||
-	    bind(fd, &at.any, address_size(&at)) < 0 || (!udp && listen(fd, BACKLOG) < 0))
+	    bind(fd, &addr.any, address_size(&addr)) < 0 || (!udp && listen(fd, BACKLOG) < 0))
 		return -errno;
 
 	return MOVE_FD(fd);
@@ -83,14 +83,14 @@ static int open_raw_reply_socket(int family)
 /* Keep a handed-over listener if this release listens on the same address. */
 static void adopt_inherited_listener(struct sockets *s, struct message *m)
 {
-	union address at = { .ip6 = { 0 } };
+	union address addr = { .ip6 = { 0 } };
 
-	if (getsockname(m->fds[0], &at.any, &(socklen_t){ sizeof(at) }) < 0)
+	if (getsockname(m->fds[0], &addr.any, &(socklen_t){ sizeof(addr) }) < 0)
 		return;
 	for (int i = m->id.proto == IPPROTO_UDP; i < N_LISTENERS; i += 2) {
 		const union address wanted = make_listener_sockaddr(i);
 
-		if (s->listeners[i] < 0 && memcmp(&at, &wanted, address_size(&wanted)) == 0)
+		if (s->listeners[i] < 0 && memcmp(&addr, &wanted, address_size(&wanted)) == 0)
 			s->listeners[i] = MOVE_FD(m->fds[0]);
 	}
 }

@@ -61,7 +61,7 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		INSN_FIELD(2, protocol),
 		INSN_UNLESS_EQUAL(2, IPPROTO_TCP, INSN_PASS),
 		COPY(local_port, KEY),
-		INSN_LOOKUP(s->ports, KEY),
+		INSN_LOOKUP(s->ports_map, KEY),
 		INSN_IF_ABSENT(INSN_PASS),
 		INSN_READ(7, 0, 0),
 
@@ -70,14 +70,14 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		READ_INGRESS_INDEX(9),
 		INSN_STORE(9, AT(index)),
 		COPY_ADDRESS(local_ip6),
-		INSN_LOOKUP(s->addresses, KEY),
+		INSN_LOOKUP(s->addresses_map, KEY),
 		INSN_IF_ABSENT(INSN_PASS),
 		INSN_READ(2, 0, 0),
 		INSN_UNLESS_EQUAL(2, FROM_HOST, INSN_PASS),
 
 		/* The host's own packets arrive on the interface that has their destination. */
 		COPY_ADDRESS(remote_ip6),
-		INSN_LOOKUP(s->addresses, KEY),
+		INSN_LOOKUP(s->addresses_map, KEY),
 		INSN_SET(8, FROM_OUTSIDE),
 		INSN_IF_ABSENT(1),
 		INSN_READ(8, 0, 0),
@@ -87,7 +87,7 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		INSN_IF_EQUAL(7, 0, INSN_PASS),
 
 		INSN_STORE(9, KEY),
-		INSN_LOOKUP(s->internal, KEY),
+		INSN_LOOKUP(s->internal_map, KEY),
 		INSN_SET(3, 0),
 		INSN_IF_EQUAL(8, FROM_HOST, 2),
 		INSN_IF_PRESENT(INSN_PASS),
@@ -112,28 +112,29 @@ static int compare_keys(const void *a, const void *b)
 
 static void append_key(struct map_keys *keys, const struct map_key *key)
 {
-	keys->list = array_grow(keys->list, keys->n, &keys->capacity, sizeof(*keys->list));
-	keys->list[keys->n++] = *key;
+	keys->list = array_grow(keys->list, keys->count, &keys->capacity, sizeof(*keys->list));
+	keys->list[keys->count++] = *key;
 }
 
 static bool has_key(const struct map_keys *keys, const struct map_key *key)
 {
-	return keys->n > 0 && bsearch(key, keys->list, keys->n, sizeof(*key), compare_keys);
+	return keys->count > 0 && bsearch(key, keys->list, keys->count, sizeof(*key), compare_keys);
 }
 
-/* Change the keys of @map from @has to @wanted, which it takes over. */
-static void replace_keys(struct steering *s, int map, struct map_keys *has, struct map_keys wanted)
+/* Change the keys of @map from @current to @wanted, which it takes over. */
+static void replace_keys(struct steering *s, int map, struct map_keys *current,
+			 struct map_keys wanted)
 {
-	if (wanted.n > 0)
-		qsort(wanted.list, wanted.n, sizeof(*wanted.list), compare_keys);
-	for (size_t i = 0; i < wanted.n; i++)
-		if (!has_key(has, &wanted.list[i]))
+	if (wanted.count > 0)
+		qsort(wanted.list, wanted.count, sizeof(*wanted.list), compare_keys);
+	for (size_t i = 0; i < wanted.count; i++)
+		if (!has_key(current, &wanted.list[i]))
 			put_entry(s, map, &wanted.list[i], FROM_HOST);
-	for (size_t i = 0; i < has->n; i++)
-		if (!has_key(&wanted, &has->list[i]))
-			put_entry(s, map, &has->list[i], 0);
-	free(has->list);
-	*has = wanted;
+	for (size_t i = 0; i < current->count; i++)
+		if (!has_key(&wanted, &current->list[i]))
+			put_entry(s, map, &current->list[i], 0);
+	free(current->list);
+	*current = wanted;
 }
 
 /* ---- ports --------------------------------------------------------------------------------- */
@@ -172,8 +173,9 @@ static void set_port_sets(struct steering *s, bool udp, uint32_t port, uint8_t s
 	s->sets[udp][port] = sets;
 	s->n_relayed += (size_t)(!!(sets & ~IN(PORT6)) - !!(before & ~IN(PORT6)));
 	s->n_datagram += (size_t)(!!(sets & datagram) - !!(before & datagram));
-	if (!udp && select_clients(sets, s->filtered) != select_clients(before, s->filtered))
-		put_entry(s, s->ports, &port, select_clients(sets, s->filtered));
+	if (!udp &&
+	    select_clients(sets, s->forward_filter) != select_clients(before, s->forward_filter))
+		put_entry(s, s->ports_map, &port, select_clients(sets, s->forward_filter));
 }
 
 struct set_change {
@@ -187,12 +189,12 @@ struct set_change {
 static int apply_element(const struct nft_elem *elem, void *data)
 {
 	const struct set_change *c = data;
-	const bool udp = elem->key.b[0] == IPPROTO_UDP;
-	const uint32_t port = (uint32_t)(elem->key.b[4] << 8 | elem->key.b[5]);
+	const bool udp = elem->key.bytes[0] == IPPROTO_UDP;
+	const uint32_t port = (uint32_t)(elem->key.bytes[4] << 8 | elem->key.bytes[5]);
 	const uint8_t before = c->sets[udp][port];
 	const uint8_t sets = c->added ? before | c->bit : before & ~c->bit;
 
-	if (!udp && elem->key.b[0] != IPPROTO_TCP)
+	if (!udp && elem->key.bytes[0] != IPPROTO_TCP)
 		return 0;
 	if (c->steering)
 		set_port_sets(c->steering, udp, port, sets);
@@ -217,8 +219,8 @@ static int count_one_address_ports(struct steering *s, struct nl *nft)
 
 	if (r < 0)
 		return r;
-	s->n_relayed += n - s->n_one_address;
-	s->n_one_address = n;
+	s->n_relayed += n - s->n_single_address;
+	s->n_single_address = n;
 
 	return 0;
 }
@@ -246,12 +248,12 @@ static int read_port_sets(struct steering *s, struct nl *nft)
 
 void steering_set_forward_filter(struct steering *s, enum forward_filter filtered)
 {
-	if (filtered == s->filtered)
+	if (filtered == s->forward_filter)
 		return;
-	s->filtered = filtered;
+	s->forward_filter = filtered;
 	for (uint32_t port = 0; port <= UINT16_MAX; port++)
 		if (s->sets[false][port] & IN(OUTSIDE6))
-			put_entry(s, s->ports, &port,
+			put_entry(s, s->ports_map, &port,
 				  select_clients(s->sets[false][port], filtered));
 }
 
@@ -285,7 +287,7 @@ static int append_internal_link(const struct nft_elem *elem, void *data)
 {
 	char name[IFNAMSIZ] = "";
 
-	memcpy(name, elem->key.b, sizeof(name) - 1);
+	memcpy(name, elem->key.bytes, sizeof(name) - 1);
 	append_key(data, &(struct map_key){ .bits = if_nametoindex(name) });
 
 	return 0;
@@ -301,8 +303,8 @@ static int read_internal_links(struct steering *s, struct nl *nft)
 		free(links.list);
 		return r;
 	}
-	replace_keys(s, s->internal, &s->internal_links, links);
-	s->lacks_link = has_key(&s->internal_links, &(struct map_key){ .bits = 0 });
+	replace_keys(s, s->internal_map, &s->internal_links, links);
+	s->lacks_bridge = has_key(&s->internal_links, &(struct map_key){ .bits = 0 });
 
 	return 0;
 }
@@ -315,9 +317,10 @@ static int append_local_route(const struct route *route, void *data)
 	struct ip_addr names;
 
 	/* Port 53 of heddle-names is not a port of the host. */
-	if (ip_parse(NAMES_ADDRESS6, &names) == 0 && memcmp(names.b, route->dst.addr.b, 8) == 0)
+	if (ip_parse(NAMES_ADDRESS6, &names) == 0 &&
+	    memcmp(names.bytes, route->dst.addr.bytes, 8) == 0)
 		return 0;
-	memcpy(key.address, route->dst.addr.b, sizeof(key.address));
+	memcpy(key.address, route->dst.addr.bytes, sizeof(key.address));
 	if (key.bits == 128 && IN6_IS_ADDR_LINKLOCAL((const struct in6_addr *)key.address)) {
 		key.bits = KEY_BITS;
 		key.index = LOOPBACK_INDEX;
@@ -337,7 +340,7 @@ static int read_local_routes(struct steering *s, struct nl *route)
 	if (r < 0)
 		free(routes.list);
 	else
-		replace_keys(s, s->addresses, &s->local_routes, routes);
+		replace_keys(s, s->addresses_map, &s->local_routes, routes);
 
 	return r;
 }
@@ -370,13 +373,14 @@ void steering_refresh(struct steering *s, struct nl *nft, struct nl *route)
 		return;
 	if (nl_drain_events(s->route_events, NULL, NULL) != 0 || s->routes_stale)
 		s->routes_stale = read_local_routes(s, route) < 0;
-	if (s->internal_stale || s->lacks_link)
+	if (s->internal_stale || s->lacks_bridge)
 		s->internal_stale = read_internal_links(s, nft) < 0;
 }
 
 void steering_init(struct steering *s)
 {
-	s->program = s->link = s->ports = s->addresses = s->internal = s->route_events = -1;
+	s->program = s->bpf_link = s->ports_map = s->addresses_map = s->internal_map =
+		s->route_events = -1;
 	s->sets_stale = s->internal_stale = s->routes_stale = true;
 }
 
@@ -386,12 +390,12 @@ int steering_load(struct steering *s, int local_listener, int outside_listener)
 	const int listeners[] = { local_listener, outside_listener };
 	int r;
 
-	if ((r = s->ports = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16)) < 0 ||
-	    (r = s->internal = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL)) <
-		    0 ||
-	    (r = s->addresses = bpf_map_open(BPF_MAP_TYPE_LPM_TRIE, sizeof(struct map_key),
-					     MAX_ADDRESSES)) < 0 ||
-	    (r = bpf_map_put(s->addresses, &link_local, FROM_LINK_LOCAL)) < 0 ||
+	if ((r = s->ports_map = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16)) < 0 ||
+	    (r = s->internal_map =
+		     bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL)) < 0 ||
+	    (r = s->addresses_map = bpf_map_open(BPF_MAP_TYPE_LPM_TRIE, sizeof(struct map_key),
+						 MAX_ADDRESSES)) < 0 ||
+	    (r = bpf_map_put(s->addresses_map, &link_local, FROM_LINK_LOCAL)) < 0 ||
 	    (r = s->route_events = subscribe_to_local_routes()) < 0 ||
 	    (r = s->program = load_steering_program(s, listeners)) < 0) {
 		steering_close(s);
@@ -410,8 +414,8 @@ static void close_descriptor(int *fd)
 
 void steering_close(struct steering *s)
 {
-	int *const all[] = { &s->link,	    &s->program,  &s->ports,
-			     &s->addresses, &s->internal, &s->route_events };
+	int *const all[] = { &s->bpf_link,	&s->program,	  &s->ports_map,
+			     &s->addresses_map, &s->internal_map, &s->route_events };
 
 	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
 		close_descriptor(all[i]);
@@ -421,13 +425,13 @@ bool steering_attach(struct steering *s)
 {
 	if (s->program < 0 || s->error < 0 || s->sets_stale || s->internal_stale || s->routes_stale)
 		return false;
-	if (s->link < 0)
-		s->link = sk_lookup_link(s->program);
+	if (s->bpf_link < 0)
+		s->bpf_link = sk_lookup_link(s->program);
 
-	return s->link >= 0;
+	return s->bpf_link >= 0;
 }
 
 void steering_detach(struct steering *s)
 {
-	close_descriptor(&s->link);
+	close_descriptor(&s->bpf_link);
 }

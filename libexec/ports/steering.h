@@ -4,7 +4,7 @@
  *
  * The program makes the selection of the chains relay_select and relay_outside (ruleset-relay.c),
  * but runs only when the host looks for a listener, so forwarded packets cost nothing.  It cannot
- * read nftables' sets or routes: the keeper copies them into its maps whenever they change.
+ * read nftables' sets or routes: the parent copies them into its maps whenever they change.
  *
  * The program also runs for other tools' socket lookups in prerouting, such as `-m socket`.  So it
  * takes neither packets that are routed nor those that DNAT is about to translate.
@@ -24,21 +24,21 @@ struct nlmsghdr;
 /* The keys that one of the maps has, sorted. */
 struct map_keys {
 	struct map_key *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 struct steering {
 	/* Descriptors; -1: none.  Without the program, only the copy of the sets is kept. */
-	int program, link, ports, addresses, internal;
+	int program, bpf_link, ports_map, addresses_map, internal_map;
 	int route_events; /* readable when steering_refresh() should run */
 	struct map_keys local_routes, internal_links;
-	enum forward_filter filtered;
+	enum forward_filter forward_filter;
 	bool sets_stale, internal_stale, routes_stale;
-	bool lacks_link;	  /* an internal network's bridge does not exist yet */
+	bool lacks_bridge;	  /* an internal network's bridge does not exist yet */
 	int error;		  /* of a map update; the program must not be used then */
 	size_t n_relayed;	  /* elements of the relay's sets */
 	size_t n_datagram;	  /* of these, those that only tproxy can serve */
-	size_t n_one_address;	  /* and those of one IPv6 address, which need tproxy too */
+	size_t n_single_address;  /* and those of one IPv6 address, which need tproxy too */
 	uint8_t sets[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
 };
 

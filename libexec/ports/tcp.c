@@ -47,9 +47,9 @@ static struct side *get_stream_peer_side(struct side *side)
 
 static void close_with_rst(int fd)
 {
-	const struct linger now = { .l_onoff = 1 };
+	const struct linger no_linger = { .l_onoff = 1 };
 
-	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &now, sizeof(now));
+	(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &no_linger, sizeof(no_linger));
 	close(fd);
 }
 
@@ -89,10 +89,10 @@ static bool recheck_stream(struct stream *s)
 	struct flow_id id = s->flow.id;
 	int r;
 
-	if (!id.outside || s->generation == generation)
+	if (!id.from_outside || s->generation == generation)
 		return true;
 	s->generation = generation;
-	r = worker_request_from_keeper(w, MESSAGE_RECHECK, &id);
+	r = worker_request_from_parent(w, MESSAGE_RECHECK, &id);
 	if (r != -EACCES && r != -EPERM)
 		return true;
 	close_tcp_stream(s, true);
@@ -204,9 +204,9 @@ static void on_tcp_stream_writable(struct ev_loop *loop, ev_io *io, int)
 	 * The server may listen only on 0.0.0.0.  The client's connect() has succeeded, so it will
 	 * not fall back to IPv4 itself.
 	 */
-	if (error && !s->flow.id.fallback && s->flow.id.to.any.sa_family == AF_INET6) {
+	if (error && !s->flow.id.ipv4_fallback && s->flow.id.container.any.sa_family == AF_INET6) {
 		close_tcp_stream_side(side, false);
-		s->flow.id.fallback = true;
+		s->flow.id.ipv4_fallback = true;
 		connect_stream_to_container(s);
 	} else if (error || (peer->reset && peer->eof)) {
 		close_tcp_stream(s, true);
@@ -239,7 +239,7 @@ static void connect_stream_to_container(struct stream *s)
 	int fd;
 
 	s->generation = w->generations->ruleset;
-	fd = worker_request_from_keeper(w, MESSAGE_CONNECT, &s->flow.id);
+	fd = worker_request_from_parent(w, MESSAGE_CONNECT, &s->flow.id);
 	/* The worker is about to hand over, and its successor connects. */
 	if (fd == -EPIPE)
 		return;
@@ -288,8 +288,8 @@ static bool was_redirected(int fd, const union address *local)
 
 void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 {
-	struct flow_id id = { .proto = IPPROTO_TCP, .outside = outside };
-	socklen_t client_size = sizeof(union address), asked_size = sizeof(union address);
+	struct flow_id id = { .proto = IPPROTO_TCP, .from_outside = outside };
+	socklen_t client_size = sizeof(union address), dst_size = sizeof(union address);
 	const int fd = accept4(w->sockets.listeners[listener], &id.client.any, &client_size,
 			       SOCK_NONBLOCK | SOCK_CLOEXEC);
 	struct flow *excess;
@@ -300,20 +300,20 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 		return;
 	}
 	excess = outside ? flow_find_over_limit(&w->tcp, &id) : NULL;
-	if ((excess && ev_now(w->loop) - excess->last < IDLE_S) ||
-	    getsockname(fd, &id.original_dst.any, &asked_size) < 0) {
+	if ((excess && ev_now(w->loop) - excess->last_active < IDLE_S) ||
+	    getsockname(fd, &id.original_dst.any, &dst_size) < 0) {
 		close_with_rst(fd);
 		return;
 	}
 	if (was_redirected(fd, &id.original_dst)) {
-		(void)worker_request_from_keeper(w, MESSAGE_REDIRECTED, &id);
+		(void)worker_request_from_parent(w, MESSAGE_REDIRECTED, &id);
 		close_with_rst(fd);
 		return;
 	}
 	if (excess)
 		close_tcp_stream((struct stream *)excess, true);
 	if (id.client.any.sa_family == AF_INET6)
-		id.index = (int32_t)id.client.ip6.sin6_scope_id;
+		id.ifindex = (int32_t)id.client.ip6.sin6_scope_id;
 	tcp_relay_adopt_connection(w, &id, fd, -1);
 }
 
@@ -338,7 +338,7 @@ void tcp_relay_hand_over_streams(struct worker *w)
 void tcp_relay_expire_streams(struct worker *w)
 {
 	for (struct flow *f = TAILQ_LAST(&w->tcp.list, flow_list), *newer;
-	     f && ev_now(w->loop) - f->last > DRAIN_S; f = newer) {
+	     f && ev_now(w->loop) - f->last_active > DRAIN_S; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
 		if (is_stream_reset((struct stream *)f))
 			close_tcp_stream((struct stream *)f, true);
@@ -353,7 +353,7 @@ bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation)
 		struct stream *s = (struct stream *)f;
 
 		next = TAILQ_NEXT(f, list);
-		if (f->id.outside && (int)(generation - s->generation) > 0) {
+		if (f->id.from_outside && (int)(generation - s->generation) > 0) {
 			(void)recheck_stream(s);
 			budget--;
 		}

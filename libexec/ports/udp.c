@@ -24,17 +24,17 @@ struct udp_flow {
 	int fd;
 	ev_io readable;
 	struct in_addr source;	 /* of IPv4 replies; never a broadcast address */
-	unsigned int generation; /* of the ruleset in which @flow.id.to was found */
-	void *first;		 /* sent over IPv6 and not answered yet; owned, or NULL */
+	unsigned int generation; /* of the ruleset in which @flow.id.container was found */
+	void *first_datagram;	 /* sent over IPv6 and not answered yet; owned, or NULL */
 	size_t first_len;
 };
 
 static bool is_same_address(const union address *a, const union address *b)
 {
-	const struct ip_addr x = ip_from_sockaddr(a, NULL), y = ip_from_sockaddr(b, NULL);
+	const struct ip_addr ip_a = ip_from_sockaddr(a, NULL), ip_b = ip_from_sockaddr(b, NULL);
 
-	return a->ip4.sin_port == b->ip4.sin_port && ip_equal(&x, &y) &&
-	       (x.family == AF_INET || a->ip6.sin6_scope_id == b->ip6.sin6_scope_id);
+	return a->ip4.sin_port == b->ip4.sin_port && ip_equal(&ip_a, &ip_b) &&
+	       (ip_a.family == AF_INET || a->ip6.sin6_scope_id == b->ip6.sin6_scope_id);
 }
 
 static void close_udp_flow(struct udp_flow *f)
@@ -44,7 +44,7 @@ static void close_udp_flow(struct udp_flow *f)
 	ev_io_stop(w->loop, &f->readable);
 	close(f->fd);
 	TAILQ_REMOVE(&w->udp.list, &f->flow, list);
-	free(f->first);
+	free(f->first_datagram);
 	free(f);
 }
 
@@ -57,8 +57,8 @@ static bool revalidate_udp_flow(struct udp_flow *f)
 
 	if (f->generation == generation)
 		return true;
-	r = worker_request_from_keeper(f->flow.worker, MESSAGE_LOOKUP, &id);
-	if (r == -EPIPE || (r == 0 && is_same_address(&id.to, &f->flow.id.to))) {
+	r = worker_request_from_parent(f->flow.worker, MESSAGE_LOOKUP, &id);
+	if (r == -EPIPE || (r == 0 && is_same_address(&id.container, &f->flow.id.container))) {
 		f->generation = generation;
 		return true;
 	}
@@ -104,12 +104,12 @@ static void retry_udp_flow_over_ipv4(struct udp_flow *f)
 	struct flow_id id = f->flow.id;
 	int fd;
 
-	id.fallback = true;
-	if (id.to.any.sa_family != AF_INET6 ||
-	    (fd = worker_request_from_keeper(w, MESSAGE_CONNECT, &id)) < 0)
+	id.ipv4_fallback = true;
+	if (id.container.any.sa_family != AF_INET6 ||
+	    (fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id)) < 0)
 		return;
-	if (f->first)
-		(void)send(fd, f->first, f->first_len, MSG_NOSIGNAL);
+	if (f->first_datagram)
+		(void)send(fd, f->first_datagram, f->first_len, MSG_NOSIGNAL);
 	close_udp_flow(f);
 	udp_relay_adopt_flow(w, &id, fd);
 }
@@ -124,14 +124,14 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 	 * After the IPv4 fallback there is nothing left to try: the next datagram starts a new
 	 * flow.
 	 */
-	if (n < 0 && errno == ECONNREFUSED && f->flow.id.fallback)
+	if (n < 0 && errno == ECONNREFUSED && f->flow.id.ipv4_fallback)
 		close_udp_flow(f);
 	else if (n < 0 && errno == ECONNREFUSED)
 		retry_udp_flow_over_ipv4(f);
 	if (n < 0 || !revalidate_udp_flow(f))
 		return;
-	free(f->first);
-	f->first = NULL;
+	free(f->first_datagram);
+	f->first_datagram = NULL;
 	flow_lru_touch(&w->udp, &f->flow);
 	send_udp_reply_to_client(f, (size_t)n);
 }
@@ -143,16 +143,16 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 static struct in_addr find_reply_source_address(const struct flow_id *id)
 {
 	const struct ip_addr original_dst = ip_from_sockaddr(&id->original_dst, NULL);
-	union address own = { .ip4 = { 0 } };
+	union address local = { .ip4 = { 0 } };
 	AUTO_FD int fd = -1;
 
 	if (original_dst.family != AF_INET || ip_is_loopback(&original_dst))
 		return id->original_dst.ip4.sin_addr;
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (connect(fd, &id->client.any, address_size(&id->client)) == 0)
-		(void)getsockname(fd, &own.any, &(socklen_t){ sizeof(own) });
+		(void)getsockname(fd, &local.any, &(socklen_t){ sizeof(local) });
 
-	return own.ip4.sin_addr;
+	return local.ip4.sin_addr;
 }
 
 static struct udp_flow *add_udp_flow(struct worker *w, const struct flow_id *id, int fd,
@@ -181,7 +181,7 @@ void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int contai
 static struct udp_flow *open_udp_flow(struct worker *w, struct flow_id *id, size_t len)
 {
 	const unsigned int generation = w->generations->ruleset;
-	const int fd = worker_request_from_keeper(w, MESSAGE_CONNECT, id);
+	const int fd = worker_request_from_parent(w, MESSAGE_CONNECT, id);
 	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp, id);
 	struct udp_flow *f;
 
@@ -190,8 +190,8 @@ static struct udp_flow *open_udp_flow(struct worker *w, struct flow_id *id, size
 	if (excess)
 		close_udp_flow((struct udp_flow *)excess);
 	f = add_udp_flow(w, id, fd, generation);
-	if (id->to.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
-		f->first = xmemdup(w->buffer, len);
+	if (id->container.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
+		f->first_datagram = xmemdup(w->buffer, len);
 		f->first_len = len;
 	}
 
@@ -211,10 +211,10 @@ static void parse_cmsgs(struct msghdr *msg, struct flow_id *id)
 			       v4 ? sizeof(id->original_dst.ip4) : sizeof(id->original_dst.ip6));
 		} else if (v4 && c->cmsg_type == IP_PKTINFO) {
 			memcpy(&info4, CMSG_DATA(c), sizeof(info4));
-			id->index = info4.ipi_ifindex;
+			id->ifindex = info4.ipi_ifindex;
 		} else if (!v4 && c->cmsg_type == IPV6_PKTINFO) {
 			memcpy(&info6, CMSG_DATA(c), sizeof(info6));
-			id->index = (int32_t)info6.ipi6_ifindex;
+			id->ifindex = (int32_t)info6.ipi6_ifindex;
 		}
 	}
 }
@@ -224,7 +224,7 @@ static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id
 	for (struct flow *f = TAILQ_FIRST(&w->udp.list); f; f = TAILQ_NEXT(f, list))
 		if (is_same_address(&f->id.client, &id->client) &&
 		    is_same_address(&f->id.original_dst, &id->original_dst) &&
-		    f->id.outside == id->outside && f->id.index == id->index)
+		    f->id.from_outside == id->from_outside && f->id.ifindex == id->ifindex)
 			return (struct udp_flow *)f;
 
 	return NULL;
@@ -232,7 +232,7 @@ static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id
 
 void udp_relay_forward_datagram(struct worker *w, int listener, bool outside)
 {
-	struct flow_id id = { .proto = IPPROTO_UDP, .outside = outside };
+	struct flow_id id = { .proto = IPPROTO_UDP, .from_outside = outside };
 	_Alignas(struct cmsghdr) char control[256];
 	struct iovec iov = { w->buffer, sizeof(w->buffer) };
 	struct msghdr msg = { &id.client, sizeof(id.client), &iov, 1, control, sizeof(control) };
@@ -267,7 +267,7 @@ void udp_relay_hand_over_flows(struct worker *w)
 void udp_relay_expire_flows(struct worker *w)
 {
 	for (struct flow *f = TAILQ_LAST(&w->udp.list, flow_list), *newer;
-	     f && ev_now(w->loop) - f->last > TIMEOUT_S; f = newer) {
+	     f && ev_now(w->loop) - f->last_active > TIMEOUT_S; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
 		close_udp_flow((struct udp_flow *)f);
 	}

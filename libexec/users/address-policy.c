@@ -51,7 +51,7 @@ static int append_recent_address(uid_t uid, const char *what, struct err *e)
 	if (fclose(new) != 0)
 		return err_sys(e, errno, "write %s", path);
 	r = file_replace(AT_FDCWD, &(struct file_new){ .name = path,
-						       .temp = temp,
+						       .temp_name = temp,
 						       .bytes = text,
 						       .len = len,
 						       .mode = 0600 });
@@ -69,10 +69,10 @@ static char *list_recent_addresses(uid_t uid)
 	FILE *f = xcheck_alloc(open_memstream(&text, &len));
 
 	while ((line = strsep(&rest, "\n"))) {
-		const char *had = recent_addresses_parse_line(line);
+		const char *record = recent_addresses_parse_line(line);
 
-		if (had)
-			fprintf(f, "%s\n", had);
+		if (record)
+			fprintf(f, "%s\n", record);
 	}
 
 	return xcheck_alloc(fclose(f) == 0 ? text : NULL);
@@ -102,7 +102,7 @@ static char *format_recent_address(const char *network, const char *container,
 
 static bool may_request_address(const struct address_rules *rules, const struct ip_addr *ip)
 {
-	AUTO_FREE char *had = format_recent_address(rules->net->name, rules->container, ip);
+	AUTO_FREE char *record = format_recent_address(rules->net->name, rules->container, ip);
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
 	char *rest = all, *line;
 
@@ -110,7 +110,7 @@ static bool may_request_address(const struct address_rules *rules, const struct 
 		if (ip_net_contains(&rules->grant->addresses[i], ip))
 			return true;
 	while ((line = strsep(&rest, "\n")))
-		if (strcmp(line, had) == 0)
+		if (strcmp(line, record) == 0)
 			return true;
 
 	return false;
@@ -152,12 +152,12 @@ void parse_cached_result(const struct cache_entry *entry, struct cni_result *ret
 	(void)cni_result_from_json(&root, v, ret, NULL);
 }
 
-static bool is_address_in_use(const struct cache *of, const struct ip_addr *ip)
+static bool is_address_in_use(const struct cache *cache, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < of->n; i++) {
+	for (size_t i = 0; i < cache->count; i++) {
 		AUTO(cni_result_clear) struct cni_result res = { 0 };
 
-		parse_cached_result(&of->entries[i], &res);
+		parse_cached_result(&cache->entries[i], &res);
 		for (size_t j = 0; j < res.n_ips; j++)
 			if (ip_equal(&res.ips[j].address.addr, ip))
 				return true;
@@ -171,7 +171,7 @@ bool address_reuse_recent(const struct host_paths *env, const struct address_rul
 {
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
 	AUTO(cache_clear) struct cache cache = { 0 };
-	bool own[2] = { false, false };
+	bool has_own_address[2] = { false, false };
 	char *rest = all, *line;
 
 	if (!*all || cache_load_attachments(env, rules->net->name, NULL, &cache, NULL) < 0)
@@ -185,10 +185,11 @@ bool address_reuse_recent(const struct host_paths *env, const struct address_rul
 		struct ip_addr ip;
 
 		if (!at || strcmp(network, rules->net->name) != 0 || ip_parse(at, &ip) < 0 ||
-		    (own[ip.family == AF_INET6] && !is_own) || is_address_in_use(&cache, &ip))
+		    (has_own_address[ip.family == AF_INET6] && !is_own) ||
+		    is_address_in_use(&cache, &ip))
 			continue;
 		*(ip.family == AF_INET ? &spec->ip4 : &spec->ip6) = ip;
-		own[ip.family == AF_INET6] = is_own;
+		has_own_address[ip.family == AF_INET6] = is_own;
 	}
 
 	return ip_is_set(&spec->ip4) || ip_is_set(&spec->ip6);
@@ -202,7 +203,7 @@ int address_check_unused(const struct host_paths *env, const char *container,
 
 	if (ip_is_set(&spec->ip4) || ip_is_set(&spec->ip6))
 		r = cache_load_attachments(env, spec->network, NULL, &cache, e);
-	for (size_t i = 0; r == 0 && i < cache.n; i++) {
+	for (size_t i = 0; r == 0 && i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
 		AUTO(cni_result_clear) struct cni_result res = { 0 };
 

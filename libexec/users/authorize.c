@@ -16,7 +16,7 @@ int authorize_user_for_network(const struct caller *c, const struct store *store
 			       struct users_acl_grant *grant, struct network **ret, struct err *e)
 {
 	const struct users_acl_user who = {
-		.name = c->name, .uid = c->uid, .is_in = caller_is_in_group, .data = c
+		.name = c->name, .uid = c->uid, .is_in_group = caller_is_in_group, .data = c
 	};
 	AUTO_FREE char *text = NULL;
 	int r = users_acl_load(USERS_ACL_FILE, &text, e);
@@ -40,7 +40,7 @@ int authorize_user_for_any_network(const struct caller *c, const struct store *s
 	struct users_acl_grant grant;
 	struct network *net;
 
-	for (size_t i = 0; i < store->n; i++)
+	for (size_t i = 0; i < store->n_networks; i++)
 		if (authorize_user_for_network(c, store, store->networks[i].name, &grant, &net,
 					       NULL) == 0)
 			return 0;

@@ -17,12 +17,12 @@
 
 struct listener_search {
 	struct listened_port *ports;
-	uint32_t first[UINT16_MAX + 1]; /* by port number: index + 1; 0: none */
+	uint32_t first_by_port[UINT16_MAX + 1]; /* by port number: index + 1; 0: none */
 	uint8_t proto;
 };
 
 struct listener {
-	struct ip_addr at;
+	struct ip_addr address;
 	uid_t uid;
 	const struct nlmsghdr *nlh;
 	bool on_device; /* bound with SO_BINDTODEVICE */
@@ -32,16 +32,17 @@ struct listener {
 static void match_listener_to_port(struct listened_port *p, const struct listener *l)
 {
 	const struct ip_addr *published = &p->port->host_ip;
-	const bool wildcard = ip_is_unspecified(&l->at);
+	const bool wildcard = ip_is_unspecified(&l->address);
 
-	if (l->at.family != published->family
-		    ? !wildcard || l->at.family == AF_INET || sock_diag_is_v6_only(l->nlh)
-		    : !wildcard && !ip_is_unspecified(published) && !ip_equal(&l->at, published))
+	if (l->address.family != published->family
+		    ? !wildcard || l->address.family == AF_INET || sock_diag_is_v6_only(l->nlh)
+		    : !wildcard && !ip_is_unspecified(published) &&
+			      !ip_equal(&l->address, published))
 		return;
 	if (l->uid != p->uid)
-		p->other = true;
-	else if (!l->on_device && (wildcard || ip_equal(&l->at, published)))
-		p->own = true;
+		p->has_foreign_listener = true;
+	else if (!l->on_device && (wildcard || ip_equal(&l->address, published)))
+		p->has_own_listener = true;
 }
 
 static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
@@ -54,8 +55,9 @@ static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
 		return 0;
 	l.uid = msg->idiag_uid;
 	l.on_device = msg->id.idiag_if != 0;
-	l.at = sock_diag_parse_ip(msg, msg->id.idiag_src);
-	for (uint32_t i = s->first[ntohs(msg->id.idiag_sport)]; i > 0; i = s->ports[i - 1].next)
+	l.address = sock_diag_parse_ip(msg, msg->id.idiag_src);
+	for (uint32_t i = s->first_by_port[ntohs(msg->id.idiag_sport)]; i > 0;
+	     i = s->ports[i - 1].next)
 		if (s->ports[i - 1].port->proto == s->proto)
 			match_listener_to_port(&s->ports[i - 1], &l);
 
@@ -71,9 +73,10 @@ int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err 
 
 	s->ports = ports;
 	for (size_t i = 0; i < n; i++) {
-		uint32_t *first = &s->first[ports[i].port->host_port];
+		uint32_t *first = &s->first_by_port[ports[i].port->host_port];
 
-		ports[i].own = ports[i].other = ports[i].is_duplicate = false;
+		ports[i].has_own_listener = ports[i].has_foreign_listener = ports[i].is_duplicate =
+			false;
 		for (uint32_t k = *first; k > 0; k = ports[k - 1].next)
 			ports[i].is_duplicate |= ports[k - 1].uid == ports[i].uid &&
 						 portmappings_compare_host_side(ports[k - 1].port,

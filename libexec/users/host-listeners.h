@@ -21,10 +21,10 @@ struct err;
 struct listened_port {
 	const struct publish_port *port; /* borrowed */
 	uid_t uid;
-	bool own;	   /* a socket of this user covers the whole mapping */
-	bool other;	   /* another user's socket overlaps it */
-	bool is_duplicate; /* duplicates an earlier entry of this user */
-	uint32_t next;	   /* private: next entry with this port number */
+	bool has_own_listener;	   /* a socket of this user covers the whole mapping */
+	bool has_foreign_listener; /* another user's socket overlaps it */
+	bool is_duplicate;	   /* duplicates an earlier entry of this user */
+	uint32_t next;		   /* private: next entry with this port number */
 };
 
 /**

@@ -41,7 +41,7 @@ static int wake_fd = -1;
 /* ---- containers with ports ------------------------------------------------- */
 
 struct forward {
-	struct publish p; /* borrows from the members below */
+	struct publish publish; /* borrows from the members below */
 	struct owner owner;
 	char gateway_ifname[IFNAMSIZ];
 	uid_t uid;
@@ -49,33 +49,34 @@ struct forward {
 };
 
 struct forward_list {
-	struct forward **v;
-	size_t n, capacity;
+	struct forward **items;
+	size_t count, capacity;
 };
 
 static void port_forward_list_clear(struct forward_list *all)
 {
-	for (size_t i = 0; i < all->n; i++)
-		free(all->v[i]);
-	free(all->v);
+	for (size_t i = 0; i < all->count; i++)
+		free(all->items[i]);
+	free(all->items);
 	*all = (struct forward_list){ 0 };
 }
 
-/* Append a copy of @of with capacity for @n_ports and no ports yet. Return: owned by @all. */
-static struct forward *port_forward_list_add(struct forward_list *all, const struct forward *of,
+/* Append a copy of @source with capacity for @n_ports and no ports yet. Return: owned by @all. */
+static struct forward *port_forward_list_add(struct forward_list *all, const struct forward *source,
 					     size_t n_ports)
 {
-	struct forward *l = xcalloc(1, sizeof(*l) + n_ports * sizeof(l->ports[0]));
+	struct forward *forward =
+		xcalloc(1, sizeof(*forward) + n_ports * sizeof(forward->ports[0]));
 
-	*l = *of;
-	l->p.owner = &l->owner;
-	l->p.ifname = l->gateway_ifname;
-	l->p.ports = l->ports;
-	l->p.n_ports = 0;
-	all->v = array_grow(all->v, all->n, &all->capacity, sizeof(struct forward *));
-	all->v[all->n++] = l;
+	*forward = *source;
+	forward->publish.owner = &forward->owner;
+	forward->publish.ifname = forward->gateway_ifname;
+	forward->publish.ports = forward->ports;
+	forward->publish.n_ports = 0;
+	all->items = array_grow(all->items, all->count, &all->capacity, sizeof(struct forward *));
+	all->items[all->count++] = forward;
 
-	return l;
+	return forward;
 }
 
 static void read_container_addresses(const struct cache_entry *entry, struct forward *ret)
@@ -86,8 +87,9 @@ static void read_container_addresses(const struct cache_entry *entry, struct for
 	snprintf(ret->gateway_ifname, sizeof(ret->gateway_ifname), "%s",
 		 attachment_host_ifname(&res));
 	for (size_t i = res.n_ips; i-- > 0;)
-		*(res.ips[i].address.addr.family == AF_INET ? &ret->p.ip4 : &ret->p.ip6) =
-			res.ips[i].address.addr;
+		*(res.ips[i].address.addr.family == AF_INET
+			  ? &ret->publish.ip4
+			  : &ret->publish.ip6) = res.ips[i].address.addr;
 }
 
 static int load_requested_port_forwards(const struct host_paths *env, struct forward_list *ret,
@@ -99,25 +101,25 @@ static int load_requested_port_forwards(const struct host_paths *env, struct for
 	if (r < 0)
 		return r;
 	port_forward_list_clear(ret);
-	for (size_t i = 0; i < cache.n; i++) {
+	for (size_t i = 0; i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
-		const struct jnode ports = jn_root(json_object_get(entry->heddle, "ports"));
-		const struct ip_addr every = { 0 };
-		struct forward l = { .uid = cache_entry_owner_uid(entry) }, *added;
+		const struct jnode ports = jn_root(json_object_get(entry->metadata, "ports"));
+		const struct ip_addr any_address = { 0 };
+		struct forward forward = { .uid = cache_entry_owner_uid(entry) }, *added;
 		AUTO_FREE struct publish_port *list = NULL;
 		size_t n;
 
-		if (l.uid == 0)
+		if (forward.uid == 0)
 			continue;
 		if (json_array_size(ports.json) == 0 ||
-		    portmappings_parse(&ports, &every, &list, &n, NULL) < 0)
+		    portmappings_parse(&ports, &any_address, &list, &n, NULL) < 0)
 			n = 0;
-		cache_entry_init_owner(entry, &l.owner);
-		read_container_addresses(entry, &l);
-		added = port_forward_list_add(ret, &l, n);
+		cache_entry_init_owner(entry, &forward.owner);
+		read_container_addresses(entry, &forward);
+		added = port_forward_list_add(ret, &forward, n);
 		if (n > 0)
 			memcpy(added->ports, list, n * sizeof(*list));
-		added->p.n_ports = n;
+		added->publish.n_ports = n;
 	}
 	/* An open descriptor would keep a namespace alive after its container exits. */
 	netns_path_close_all();
@@ -135,25 +137,27 @@ static int select_ports_with_listener(const struct forward_list *all, struct for
 	size_t n = 0;
 	int r;
 
-	for (size_t i = 0; i < all->n; i++)
-		n += all->v[i]->p.n_ports;
+	for (size_t i = 0; i < all->count; i++)
+		n += all->items[i]->publish.n_ports;
 	ports = xcalloc(n + 1, sizeof(*ports));
 	n = 0;
-	for (size_t i = 0; i < all->n; i++)
-		for (size_t k = 0; k < all->v[i]->p.n_ports; k++)
-			ports[n++] = (struct listened_port){ .port = &all->v[i]->ports[k],
-							     .uid = all->v[i]->uid };
+	for (size_t i = 0; i < all->count; i++)
+		for (size_t k = 0; k < all->items[i]->publish.n_ports; k++)
+			ports[n++] = (struct listened_port){ .port = &all->items[i]->ports[k],
+							     .uid = all->items[i]->uid };
 	r = n > 0 ? mark_ports_with_listeners(ports, n, e) : 0;
 	n = 0;
-	for (size_t i = 0; r == 0 && i < all->n; i++) {
-		struct forward *l = NULL;
+	for (size_t i = 0; r == 0 && i < all->count; i++) {
+		struct forward *forward = NULL;
 
-		for (size_t k = 0; k < all->v[i]->p.n_ports; k++, n++) {
-			if (!ports[n].own || ports[n].other || ports[n].is_duplicate)
+		for (size_t k = 0; k < all->items[i]->publish.n_ports; k++, n++) {
+			if (!ports[n].has_own_listener || ports[n].has_foreign_listener ||
+			    ports[n].is_duplicate)
 				continue;
-			if (!l)
-				l = port_forward_list_add(ret, all->v[i], all->v[i]->p.n_ports);
-			l->ports[l->p.n_ports++] = *ports[n].port;
+			if (!forward)
+				forward = port_forward_list_add(ret, all->items[i],
+								all->items[i]->publish.n_ports);
+			forward->ports[forward->publish.n_ports++] = *ports[n].port;
 		}
 	}
 
@@ -162,21 +166,24 @@ static int select_ports_with_listener(const struct forward_list *all, struct for
 
 /* ---- nftables -------------------------------------------------------------- */
 
-static bool port_forward_list_contains(const struct forward *l, const struct forward_list *all)
+static bool port_forward_list_contains(const struct forward *forward,
+				       const struct forward_list *all)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		const struct forward *other = all->v[i];
+	for (size_t i = 0; i < all->count; i++) {
+		const struct forward *other = all->items[i];
 		size_t same = 0;
 
-		if (strcmp(l->owner.tag, other->owner.tag) != 0 ||
-		    !ip_equal(&l->p.ip4, &other->p.ip4) || !ip_equal(&l->p.ip6, &other->p.ip6) ||
-		    l->p.n_ports != other->p.n_ports)
+		if (strcmp(forward->owner.tag, other->owner.tag) != 0 ||
+		    !ip_equal(&forward->publish.ip4, &other->publish.ip4) ||
+		    !ip_equal(&forward->publish.ip6, &other->publish.ip6) ||
+		    forward->publish.n_ports != other->publish.n_ports)
 			continue;
-		while (same < l->p.n_ports &&
-		       portmappings_compare_host_side(&l->ports[same], &other->ports[same]) == 0 &&
-		       l->ports[same].port == other->ports[same].port)
+		while (same < forward->publish.n_ports &&
+		       portmappings_compare_host_side(&forward->ports[same], &other->ports[same]) ==
+			       0 &&
+		       forward->ports[same].container_port == other->ports[same].container_port)
 			same++;
-		return same == l->p.n_ports;
+		return same == forward->publish.n_ports;
 	}
 
 	return false;
@@ -186,10 +193,10 @@ static bool port_forward_lists_equal(const struct forward_list *a, const struct 
 {
 	size_t i = 0;
 
-	while (i < a->n && port_forward_list_contains(a->v[i], b))
+	while (i < a->count && port_forward_list_contains(a->items[i], b))
 		i++;
 
-	return i == a->n && a->n == b->n;
+	return i == a->count && a->count == b->count;
 }
 
 struct forward_state {
@@ -199,64 +206,68 @@ struct forward_state {
 };
 
 /* Without this, an ongoing UDP flow would keep its old NAT destination. */
-static void flush_changed_conntrack(struct forward_state *t, const struct forward_list *now)
+static void flush_changed_conntrack(struct forward_state *state, const struct forward_list *wanted)
 {
-	for (size_t i = 0; i < t->written.n; i++)
-		if (!port_forward_list_contains(t->written.v[i], now))
-			(void)conntrack_flush_container(t->nl, &t->written.v[i]->p, NULL);
-	for (size_t i = 0; i < now->n; i++)
-		if (!port_forward_list_contains(now->v[i], &t->written)) {
-			(void)conntrack_flush_stale_ports(t->nl, &now->v[i]->p, NULL);
-			(void)reply_routing_ensure(t->nl, now->v[i]->gateway_ifname, NULL);
+	for (size_t i = 0; i < state->written.count; i++)
+		if (!port_forward_list_contains(state->written.items[i], wanted))
+			(void)conntrack_flush_container(state->nl,
+							&state->written.items[i]->publish, NULL);
+	for (size_t i = 0; i < wanted->count; i++)
+		if (!port_forward_list_contains(wanted->items[i], &state->written)) {
+			(void)conntrack_flush_stale_ports(state->nl, &wanted->items[i]->publish,
+							  NULL);
+			(void)reply_routing_ensure(state->nl, wanted->items[i]->gateway_ifname,
+						   NULL);
 		}
 }
 
-static int write_l2_filter(struct forward_state *t, const struct forward_list *all, struct err *e)
+static int write_l2_filter(struct forward_state *state, const struct forward_list *all,
+			   struct err *e)
 {
-	AUTO_FREE char(*names)[IFNAMSIZ] = xcalloc(all->n + 1, sizeof(*names));
+	AUTO_FREE char(*names)[IFNAMSIZ] = xcalloc(all->count + 1, sizeof(*names));
 	int r;
 
-	for (size_t i = 0; i < all->n; i++)
-		memcpy(names[i], all->v[i]->owner.host_ifname, IFNAMSIZ);
-	r = rootless_l2_filter_write(t->nl, names, all->n, e);
-	t->l2_filter_written = r == 0;
+	for (size_t i = 0; i < all->count; i++)
+		memcpy(names[i], all->items[i]->owner.host_ifname, IFNAMSIZ);
+	r = rootless_l2_filter_write(state->nl, names, all->count, e);
+	state->l2_filter_written = r == 0;
 
-	return nft_explain_missing_feature(t->nl, FEATURE_TABLE_OWNER, r, e);
+	return nft_explain_missing_feature(state->nl, FEATURE_TABLE_OWNER, r, e);
 }
 
-static int write_dnat_ports(struct forward_state *t, struct forward_list *now, struct err *e)
+static int write_dnat_ports(struct forward_state *state, struct forward_list *wanted, struct err *e)
 {
-	AUTO_FREE struct publish *list = xcalloc(now->n + 1, sizeof(*list));
+	AUTO_FREE struct publish *list = xcalloc(wanted->count + 1, sizeof(*list));
 	int r;
 
-	for (size_t i = 0; i < now->n; i++)
-		list[i] = now->v[i]->p;
-	r = rootless_ports_write(t->nl, list, now->n, e);
+	for (size_t i = 0; i < wanted->count; i++)
+		list[i] = wanted->items[i]->publish;
+	r = rootless_ports_write(state->nl, list, wanted->count, e);
 	if (r < 0)
-		return nft_explain_missing_feature(t->nl, FEATURE_TABLE_OWNER, r, e);
-	flush_changed_conntrack(t, now);
-	port_forward_list_clear(&t->written);
-	t->written = *now;
-	*now = (struct forward_list){ 0 };
+		return nft_explain_missing_feature(state->nl, FEATURE_TABLE_OWNER, r, e);
+	flush_changed_conntrack(state, wanted);
+	port_forward_list_clear(&state->written);
+	state->written = *wanted;
+	*wanted = (struct forward_list){ 0 };
 
 	return 0;
 }
 
 /* On failure, closing the socket removes the tables, and traffic goes to the users' proxies. */
-static int reconcile_port_forwards(struct forward_state *t, const struct forward_list *all,
-				   struct forward_list *now, struct err *e)
+static int reconcile_port_forwards(struct forward_state *state, const struct forward_list *all,
+				   struct forward_list *wanted, struct err *e)
 {
-	int r = t->nl ? 0 : nl_open(NETLINK_NETFILTER, &t->nl, e);
+	int r = state->nl ? 0 : nl_open(NETLINK_NETFILTER, &state->nl, e);
 
-	if (r == 0 && !t->l2_filter_written)
-		r = write_l2_filter(t, all, e);
-	if (r == 0 && !port_forward_lists_equal(now, &t->written))
-		r = write_dnat_ports(t, now, e);
+	if (r == 0 && !state->l2_filter_written)
+		r = write_l2_filter(state, all, e);
+	if (r == 0 && !port_forward_lists_equal(wanted, &state->written))
+		r = write_dnat_ports(state, wanted, e);
 	if (r < 0) {
-		nl_close(t->nl);
-		t->nl = NULL;
-		t->l2_filter_written = false;
-		port_forward_list_clear(&t->written);
+		nl_close(state->nl);
+		state->nl = NULL;
+		state->l2_filter_written = false;
+		port_forward_list_clear(&state->written);
 	}
 
 	return r;
@@ -286,24 +297,24 @@ static time_t monotonic_seconds(void)
 }
 
 /* Return: whether the cache has changed. This also catches attachments by root's commands. */
-static bool poll_cache_dir_mtime(const struct host_paths *env, struct timespec *seen)
+static bool poll_cache_dir_mtime(const struct host_paths *env, struct timespec *mtime)
 {
 	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
-	const struct timespec before = *seen;
+	const struct timespec before = *mtime;
 	struct stat st = { 0 };
 
 	(void)stat(path, &st);
-	*seen = st.st_mtim;
+	*mtime = st.st_mtim;
 
-	return before.tv_sec != seen->tv_sec || before.tv_nsec != seen->tv_nsec;
+	return before.tv_sec != mtime->tv_sec || before.tv_nsec != mtime->tv_nsec;
 }
 
 static size_t count_containers_with_ports(const struct forward_list *all)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < all->n; i++)
-		n += all->v[i]->p.n_ports > 0;
+	for (size_t i = 0; i < all->count; i++)
+		n += all->items[i]->publish.n_ports > 0;
 
 	return n;
 }
@@ -311,43 +322,43 @@ static size_t count_containers_with_ports(const struct forward_list *all)
 void port_forward_run_reconciler(const struct host_paths *env)
 {
 	struct pollfd event = { .fd = wake_fd, .events = POLLIN };
-	struct forward_state table = { 0 };
+	struct forward_state state = { 0 };
 	struct forward_list all = { 0 };
-	struct timespec seen = { 0 };
-	time_t woken = monotonic_seconds();
+	struct timespec mtime = { 0 };
+	time_t woken_at = monotonic_seconds();
 	bool loaded = false;
-	int failed = 0;
+	int n_failures = 0;
 	eventfd_t count;
 
 	for (;;) {
-		AUTO(port_forward_list_clear) struct forward_list now = { 0 };
+		AUTO(port_forward_list_clear) struct forward_list wanted = { 0 };
 		struct err e = { 0 };
-		bool soon;
+		bool polls_fast;
 		int r = 0;
 
-		if (poll_cache_dir_mtime(env, &seen) || !loaded) {
-			table.l2_filter_written = false;
+		if (poll_cache_dir_mtime(env, &mtime) || !loaded) {
+			state.l2_filter_written = false;
 			r = load_requested_port_forwards(env, &all, &e);
 			loaded = r == 0;
 		}
 		if (r == 0)
-			r = select_ports_with_listener(&all, &now, &e);
-		soon = now.n < count_containers_with_ports(&all);
+			r = select_ports_with_listener(&all, &wanted, &e);
+		polls_fast = wanted.count < count_containers_with_ports(&all);
 		if (r == 0)
-			r = reconcile_port_forwards(&table, &all, &now, &e);
+			r = reconcile_port_forwards(&state, &all, &wanted, &e);
 		/* During a restart, the previous process still owns the tables. */
-		soon = (soon || r < 0) && monotonic_seconds() - woken < FAST_POLL_S;
-		failed = r < 0 ? failed + 1 : 0;
-		if (failed == 2)
+		polls_fast = (polls_fast || r < 0) && monotonic_seconds() - woken_at < FAST_POLL_S;
+		n_failures = r < 0 ? n_failures + 1 : 0;
+		if (n_failures == 2)
 			fprintf(stderr, "heddle-users: cannot forward published ports: %s\n",
 				e.msg);
 		if (poll(&event, 1,
-			 r == 0 && all.n == 0 ? -1
-			 : soon		      ? FAST_POLL_MS
-					      : SLOW_POLL_MS) <= 0)
+			 r == 0 && all.count == 0 ? -1
+			 : polls_fast		  ? FAST_POLL_MS
+						  : SLOW_POLL_MS) <= 0)
 			continue;
 		(void)eventfd_read(wake_fd, &count);
-		woken = monotonic_seconds();
+		woken_at = monotonic_seconds();
 		loaded = false;
 	}
 }

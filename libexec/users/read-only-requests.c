@@ -73,7 +73,7 @@ int show_permitted_networks(const struct host_paths *env, const struct caller *c
 
 	if (r < 0 || (r = authorize_user_for_any_network(c, &store, e)) < 0)
 		return r;
-	for (size_t i = 0; i < store.n; i++) {
+	for (size_t i = 0; i < store.n_networks; i++) {
 		struct users_acl_grant grant;
 		struct network *net;
 
@@ -92,15 +92,15 @@ int show_permitted_networks(const struct host_paths *env, const struct caller *c
 struct user_containers {
 	struct attachment_inventory all; /* all attachments on the host */
 	struct attachment_inventory own; /* the caller's; only the array is owned */
-	char id[16];			 /* prefix of their IDs */
+	char id_prefix[16];		 /* prefix of their IDs */
 	char *domain;			 /* suffix of their names, with the leading dot */
 };
 
-static void user_containers_clear(struct user_containers *s)
+static void user_containers_clear(struct user_containers *containers)
 {
-	free(s->own.v);
-	free(s->domain);
-	inventory_clear_attachments(&s->all);
+	free(containers->own.endpoints);
+	free(containers->domain);
+	inventory_clear_attachments(&containers->all);
 }
 
 static int load_user_containers(const struct host_paths *env, const struct store *store,
@@ -113,34 +113,35 @@ static int load_user_containers(const struct host_paths *env, const struct store
 	if (r < 0)
 		return r;
 	caller_get_dns_label(c, user);
-	snprintf(ret->id, sizeof(ret->id), CNI_USER_ID, c->uid);
+	snprintf(ret->id_prefix, sizeof(ret->id_prefix), CNI_USER_ID, c->uid);
 	ret->domain = xasprintf(".%s." ATTACH_DOMAIN, user);
-	ret->own.v = xcalloc(ret->all.n + 1, sizeof(struct inventory_endpoint *));
-	for (size_t i = 0; i < ret->all.n; i++) {
-		struct inventory_endpoint *ep = ret->all.v[i];
+	ret->own.endpoints = xcalloc(ret->all.n_endpoints + 1, sizeof(struct inventory_endpoint *));
+	for (size_t i = 0; i < ret->all.n_endpoints; i++) {
+		struct inventory_endpoint *endpoint = ret->all.endpoints[i];
 
-		if (ep->entry && cache_entry_owner_uid(ep->entry) == c->uid)
-			ret->own.v[ret->own.n++] = ep;
+		if (endpoint->entry && cache_entry_owner_uid(endpoint->entry) == c->uid)
+			ret->own.endpoints[ret->own.n_endpoints++] = endpoint;
 	}
 
 	return 0;
 }
 
 /* Return: the ID as the user gave it, without the UID prefix. */
-static const char *unprefixed_container_id(const struct user_containers *s,
-					   const struct inventory_endpoint *ep)
+static const char *unprefixed_container_id(const struct user_containers *containers,
+					   const struct inventory_endpoint *endpoint)
 {
-	const size_t len = strlen(s->id);
+	const size_t len = strlen(containers->id_prefix);
 
-	return strncmp(ep->container_id, s->id, len) == 0 ? ep->container_id + len
-							  : ep->container_id;
+	return strncmp(endpoint->container_id, containers->id_prefix, len) == 0
+		       ? endpoint->container_id + len
+		       : endpoint->container_id;
 }
 
 int show_user_containers(const struct host_paths *env, const struct caller *c,
 			 const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO(user_containers_clear) struct user_containers s = { 0 };
+	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_JSON json_t *rows = json_array();
 	AUTO(nl_closep) struct nl *route = NULL;
 	struct users_acl_grant grant;
@@ -148,20 +149,22 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	int r;
 
 	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = load_user_containers(env, &store, c, *rq->network ? rq->network : NULL, &s, e)) <
-		    0)
+	    (r = load_user_containers(env, &store, c, *rq->network ? rq->network : NULL,
+				      &containers, e)) < 0)
 		return r;
-	if (s.own.n == 0)
+	if (containers.own.n_endpoints == 0)
 		r = *rq->network
 			    ? authorize_user_for_network(c, &store, rq->network, &grant, &net, e)
 			    : authorize_user_for_any_network(c, &store, e);
 	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
 		return r;
-	for (size_t i = 0; i < s.own.n; i++) {
-		json_t *row = ps_format_attachment_row(route, s.own.v[i]);
+	for (size_t i = 0; i < containers.own.n_endpoints; i++) {
+		json_t *row = ps_format_attachment_row(route, containers.own.endpoints[i]);
 
 		json_object_set_new(row, "ID",
-				    json_string(unprefixed_container_id(&s, s.own.v[i])));
+				    json_string(
+					    unprefixed_container_id(&containers,
+								    containers.own.endpoints[i])));
 		json_object_set_new(row, "NetNS",
 				    json_string("")); /* the path is a descriptor of ours */
 		json_array_append_new(rows, row);
@@ -174,40 +177,44 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 /* ---- why ----------------------------------------------------------------- */
 
 /* Matches the full name (db.alice.users), the short name (db) and the ID. */
-static bool container_has_name(const struct user_containers *s, const struct inventory_endpoint *ep,
-			       const char *word)
+static bool container_has_name(const struct user_containers *containers,
+			       const struct inventory_endpoint *endpoint, const char *name)
 {
-	const size_t len = strlen(word);
+	const size_t len = strlen(name);
 
-	return strcmp(ep->name, word) == 0 || strcmp(unprefixed_container_id(s, ep), word) == 0 ||
-	       (strncmp(ep->name, word, len) == 0 && strcmp(ep->name + len, s->domain) == 0);
+	return strcmp(endpoint->name, name) == 0 ||
+	       strcmp(unprefixed_container_id(containers, endpoint), name) == 0 ||
+	       (strncmp(endpoint->name, name, len) == 0 &&
+		strcmp(endpoint->name + len, containers->domain) == 0);
 }
 
 /* Find a running container. @beside: if not NULL, prefer a network that this container is on. */
-static const struct inventory_endpoint *find_user_container(const struct user_containers *s,
-							    const char *word,
-							    const struct inventory_endpoint *beside)
+static const struct inventory_endpoint *
+find_user_container(const struct user_containers *containers, const char *name,
+		    const struct inventory_endpoint *beside)
 {
 	const struct inventory_endpoint *found = NULL;
 
-	for (size_t i = 0; i < s->own.n; i++) {
-		const struct inventory_endpoint *ep = s->own.v[i];
+	for (size_t i = 0; i < containers->own.n_endpoints; i++) {
+		const struct inventory_endpoint *endpoint = containers->own.endpoints[i];
 
-		if (ep->state != INVENTORY_ALIVE || !container_has_name(s, ep, word))
+		if (endpoint->state != INVENTORY_ALIVE ||
+		    !container_has_name(containers, endpoint, name))
 			continue;
 		if (!found)
-			found = ep;
-		for (size_t k = 0; beside && k < s->own.n; k++)
-			if (strcmp(s->own.v[k]->container_id, beside->container_id) == 0 &&
-			    strcmp(s->own.v[k]->network, ep->network) == 0)
-				return ep;
+			found = endpoint;
+		for (size_t k = 0; beside && k < containers->own.n_endpoints; k++)
+			if (strcmp(containers->own.endpoints[k]->container_id,
+				   beside->container_id) == 0 &&
+			    strcmp(containers->own.endpoints[k]->network, endpoint->network) == 0)
+				return endpoint;
 	}
 
 	return found;
 }
 
 /* Resolve @name as heddle-names would for the container @from. */
-static bool resolve_container_name(const struct user_containers *s,
+static bool resolve_container_name(const struct user_containers *containers,
 				   const struct inventory_endpoint *from, const char *name,
 				   struct ip_addr *ret)
 {
@@ -217,15 +224,15 @@ static bool resolve_container_name(const struct user_containers *s,
 	for (; len < REQUEST_TARGET_SIZE && name[len]; len++)
 		lower[len] = (char)tolower((unsigned char)name[len]);
 	lower[len] = '\0';
-	for (size_t i = 0; i < s->own.n; i++) {
+	for (size_t i = 0; i < containers->own.n_endpoints; i++) {
 		AUTO(zone_clear) struct dns_zone net = { 0 };
 		const struct zone_entry *entry;
-		size_t at = 0;
+		size_t cursor = 0;
 
-		if (strcmp(s->own.v[i]->container_id, from->container_id) != 0 ||
-		    zone_read(zone_dir(), s->own.v[i]->network, &net, NULL) < 0)
+		if (strcmp(containers->own.endpoints[i]->container_id, from->container_id) != 0 ||
+		    zone_read(zone_dir(), containers->own.endpoints[i]->network, &net, NULL) < 0)
 			continue;
-		while ((entry = zone_find_entry(&net, NAMES_NAME, lower, &at)))
+		while ((entry = zone_find_entry(&net, NAMES_NAME, lower, &cursor)))
 			if (entry->n_addrs > 0 && !entry->draining) {
 				*ret = entry->addrs[0];
 				return true;
@@ -235,14 +242,14 @@ static bool resolve_container_name(const struct user_containers *s,
 	return false;
 }
 
-static const struct inventory_endpoint *find_user_container_by_ip(const struct user_containers *s,
-								  const struct ip_addr *ip)
+static const struct inventory_endpoint *
+find_user_container_by_ip(const struct user_containers *containers, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < s->own.n; i++)
-		for (size_t k = 0; k < s->own.v[i]->n_ips; k++)
-			if (s->own.v[i]->state == INVENTORY_ALIVE &&
-			    ip_equal(&s->own.v[i]->ips[k].addr, ip))
-				return s->own.v[i];
+	for (size_t i = 0; i < containers->own.n_endpoints; i++)
+		for (size_t k = 0; k < containers->own.endpoints[i]->n_ips; k++)
+			if (containers->own.endpoints[i]->state == INVENTORY_ALIVE &&
+			    ip_equal(&containers->own.endpoints[i]->ips[k].addr, ip))
+				return containers->own.endpoints[i];
 
 	return NULL;
 }
@@ -261,34 +268,35 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 			     const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO(user_containers_clear) struct user_containers s = { 0 };
+	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_FD int lock = lock_user_requests(c->uid, e);
 	const struct inventory_endpoint *from, *to;
-	struct why w = { .env = env, .target = rq->target, .from = rq->id };
+	struct why w = { .env = env, .target_arg = rq->target, .client_arg = rq->id };
 	int r = lock;
 
 	if (r < 0 || (r = why_parse_target(&w, e)) < 0 ||
 	    (r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = load_user_containers(env, &store, c, NULL, &s, e)) < 0)
+	    (r = load_user_containers(env, &store, c, NULL, &containers, e)) < 0)
 		return r;
-	from = find_user_container(&s, rq->id, NULL);
-	if (!from && s.own.n == 0 && (r = authorize_user_for_any_network(c, &store, e)) < 0)
+	from = find_user_container(&containers, rq->id, NULL);
+	if (!from && containers.own.n_endpoints == 0 &&
+	    (r = authorize_user_for_any_network(c, &store, e)) < 0)
 		return r;
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
 			       c->name, rq->id);
-	if (ip_parse(w.host, &w.ip) == 0)
-		to = ip_is_loopback(&w.ip) ? from : find_user_container_by_ip(&s, &w.ip);
-	else if ((to = find_user_container(&s, w.host, from)) && to->n_ips > 0)
+	if (ip_parse(w.target_host, &w.ip) == 0)
+		to = ip_is_loopback(&w.ip) ? from : find_user_container_by_ip(&containers, &w.ip);
+	else if ((to = find_user_container(&containers, w.target_host, from)) && to->n_ips > 0)
 		w.ip = *inventory_get_ip(to);
-	else if (resolve_container_name(&s, from, w.host, &w.ip))
-		to = find_user_container_by_ip(&s, &w.ip);
+	else if (resolve_container_name(&containers, from, w.target_host, &w.ip))
+		to = find_user_container_by_ip(&containers, &w.ip);
 	else
 		return err_msg(e, EINVAL,
 			       "no container on the networks of %s has the name %s: for any other "
 			       "target, give its IP address",
-			       from->name, w.host);
-	r = why_probe_user_connection(env, &store, &s.own, from, to, &w, &w, e);
+			       from->name, w.target_host);
+	r = why_probe_user_connection(env, &store, &containers.own, from, to, &w, &w, e);
 	refer_fix_to_administrator(&w);
 	if (r == 0)
 		*ret = verdict_to_json(&w);

@@ -45,13 +45,13 @@ static int parse_object_strictly(const struct jnode *obj, const struct jn_key *k
 
 /* ---- validation ------------------------------------------------------------ */
 
-static int validate_identifier(const char *word, size_t size, const char *what, struct err *e)
+static int validate_identifier(const char *text, size_t size, const char *what, struct err *e)
 {
-	if (strnlen(word, size) == size)
+	if (strnlen(text, size) == size)
 		return err_cni(e, CNI_E_CONFIG, "%s: too long: more than %zu characters", what,
 			       size - 1);
 
-	return cni_validate_id(word, what, CNI_E_CONFIG, e);
+	return cni_validate_id(text, what, CNI_E_CONFIG, e);
 }
 
 /* An alias may be a wildcard.  Like any other, it gets the user's domain as a suffix. */
@@ -77,7 +77,8 @@ static int validate_request_lists(const struct request *rq, struct err *e)
 	for (size_t i = 0; r == 0 && i < rq->n_ports; i++) {
 		const struct publish_port *port = &rq->ports[i];
 
-		if (!ip_protocol_has_ports(port->proto) || !port->host_port || !port->port ||
+		if (!ip_protocol_has_ports(port->proto) || !port->host_port ||
+		    !port->container_port ||
 		    (port->host_ip.family != AF_INET && port->host_ip.family != AF_INET6))
 			r = err_cni(e, CNI_E_CONFIG, "ports: invalid port mapping");
 	}
@@ -218,10 +219,10 @@ static int parse_request_aliases(const struct jnode *n, void *data, struct err *
 static int parse_request_ports(const struct jnode *n, void *data, struct err *e)
 {
 	AUTO_FREE struct publish_port *ports = NULL;
-	const struct ip_addr every = { 0 };
+	const struct ip_addr any_address = { 0 };
 	struct request *rq = data;
 	size_t count = 0;
-	int r = portmappings_parse(n, &every, &ports, &count, e);
+	int r = portmappings_parse(n, &any_address, &ports, &count, e);
 
 	if (r == 0 && count > REQUEST_PORTS)
 		r = jn_error(n, e, "more than %d ports", REQUEST_PORTS / 2);
@@ -281,8 +282,8 @@ int user_request_parse(const char *text, size_t len, struct request *ret, struct
 /* In memory shared by the parent and the child. */
 struct parse_result {
 	struct request rq;
-	struct err e;
-	int r;
+	struct err error;
+	int status;
 };
 
 static int drop_privileges(struct err *e)
@@ -318,29 +319,30 @@ static int parse_request_unprivileged(int fd, struct request *ret, struct err *e
 
 int user_request_receive(int fd, struct request *ret, struct err *e)
 {
-	struct parse_result *a =
-		mmap(NULL, sizeof(*a), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	struct parse_result *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
+					   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int status = -1, r;
 	pid_t child;
 
-	if (a == MAP_FAILED)
+	if (shared == MAP_FAILED)
 		return err_sys(e, errno, "allocate memory for a request");
 	child = fork();
 	if (child == 0) {
-		a->r = parse_request_unprivileged(fd, &a->rq, &a->e);
+		shared->status = parse_request_unprivileged(fd, &shared->rq, &shared->error);
 		_exit(EXIT_SUCCESS);
 	}
 	if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0) {
 		r = err_msg(e, EINVAL, "cannot parse the request");
-	} else if (a->r < 0) {
-		a->e.msg[sizeof(a->e.msg) - 1] = a->e.details[sizeof(a->e.details) - 1] = '\0';
-		*e = a->e;
-		r = a->r;
+	} else if (shared->status < 0) {
+		shared->error.msg[sizeof(shared->error.msg) - 1] =
+			shared->error.details[sizeof(shared->error.details) - 1] = '\0';
+		*e = shared->error;
+		r = shared->status;
 	} else {
-		*ret = a->rq;
+		*ret = shared->rq;
 		r = user_request_validate(ret, e);
 	}
-	(void)munmap(a, sizeof(*a));
+	(void)munmap(shared, sizeof(*shared));
 
 	return r;
 }

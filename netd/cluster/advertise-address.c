@@ -60,12 +60,13 @@ static bool is_local_address(const struct ip_addr *ip)
 
 static bool is_listen_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	const struct config_addrs *listen = &c->d->config.listen;
+	const struct config_addrs *listen = &c->daemon->config.listen;
 
-	for (size_t i = 0; i < listen->n; i++) {
-		const struct ip_addr *one = &listen->list[i].ip;
+	for (size_t i = 0; i < listen->count; i++) {
+		const struct ip_addr *listen_ip = &listen->list[i].ip;
 
-		if (one->family == ip->family && (ip_is_unspecified(one) || ip_equal(one, ip)))
+		if (listen_ip->family == ip->family &&
+		    (ip_is_unspecified(listen_ip) || ip_equal(listen_ip, ip)))
 			return true;
 	}
 
@@ -75,7 +76,7 @@ static bool is_listen_address(const struct cluster *c, const struct ip_addr *ip)
 /* While the node is up, its address must keep the family that the other nodes use. */
 static bool can_advertise_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	if (c->engine && ip->family != c->addr.ip.family)
+	if (c->gossip && ip->family != c->addr.ip.family)
 		return false;
 	/* While the host's address is changing, the kernel may pick an overlay's address. */
 	if (c->underlay && underlay_is_overlay_address(c->underlay, ip))
@@ -96,7 +97,7 @@ static bool is_lasting_address(const struct cluster *c, const struct ip_addr *ip
 
 static bool has_fixed_address(const struct cluster *c)
 {
-	return c->d->self.tunnel || ip_is_set(&c->d->config.advertise);
+	return c->daemon->self.has_tunnel || ip_is_set(&c->daemon->config.advertise);
 }
 
 static int find_ifindex(const struct cluster *c, const struct ip_addr *ip)
@@ -111,7 +112,8 @@ static bool load_address(const struct cluster *c, const char *key, struct ip_add
 	AUTO_FREE void *value = NULL;
 	size_t len;
 
-	if (store_get(c->d->store, STORE_CLUSTER, key, strlen(key) + 1, &value, &len, NULL) < 0 ||
+	if (store_get(c->daemon->store, STORE_CLUSTER, key, strlen(key) + 1, &value, &len, NULL) <
+		    0 ||
 	    len != sizeof(*ret))
 		return false;
 	memcpy(ret, value, sizeof(*ret));
@@ -129,8 +131,8 @@ static void save_address(struct cluster *c, const char *key, const struct ip_add
 {
 	struct err e = { 0 };
 
-	if (store_put(c->d->store, STORE_CLUSTER, key, strlen(key) + 1, ip, ip ? sizeof(*ip) : 0,
-		      STORE_LAZY, &e) < 0)
+	if (store_put(c->daemon->store, STORE_CLUSTER, key, strlen(key) + 1, ip,
+		      ip ? sizeof(*ip) : 0, STORE_LAZY, &e) < 0)
 		log_warning("cannot save this node's address: %s", e.msg);
 }
 
@@ -140,9 +142,9 @@ void cluster_save_advertise_address(struct cluster *c)
 
 	if (load_address(c, key_moved, &last) || load_address(c, key_address, &last))
 		c->has_changed_address |= !ip_equal(&last, &c->addr.ip);
-	if (!c->copy.moved)
+	if (!c->clone_check.has_moved)
 		save_address(c, key_address, &c->addr.ip);
-	save_address(c, key_moved, c->copy.moved ? &c->addr.ip : NULL);
+	save_address(c, key_moved, c->clone_check.has_moved ? &c->addr.ip : NULL);
 }
 
 bool cluster_has_changed_address(const struct cluster *c)
@@ -180,12 +182,13 @@ static bool find_source_towards(const struct cluster *c, const struct node_addr 
  */
 static bool guess_address(const struct cluster *c, uint8_t family, struct ip_addr *ret)
 {
-	const struct config_addrs *seeds = &c->d->config.seeds, *joined = &c->d->self.join_addrs;
+	const struct config_addrs *seeds = &c->daemon->config.seeds,
+				  *joined = &c->daemon->self.join_addrs;
 	static const uint8_t families[] = { AF_INET, AF_INET6 };
 	struct ip_addr ip;
 
-	if (find_source_towards(c, joined->list, joined->n, 0, family, ret) ||
-	    find_source_towards(c, seeds->list, seeds->n, 0, family, ret))
+	if (find_source_towards(c, joined->list, joined->count, 0, family, ret) ||
+	    find_source_towards(c, seeds->list, seeds->count, 0, family, ret))
 		return true;
 	for (size_t i = 0; c->underlay && i < ARRAY_SIZE(families); i++) {
 		if ((family && families[i] != family) ||
@@ -213,13 +216,13 @@ static bool may_start_without_address(const struct cluster *c, const struct ip_a
 {
 	struct ip_addr stored;
 
-	return !c->engine && is_listen_address(c, ip) &&
+	return !c->gossip && is_listen_address(c, ip) &&
 	       cluster_load_advertise_address(c, &stored) && ip_equal(&stored, ip);
 }
 
 static int select_advertise_address(const struct cluster *c, struct ip_addr *ret, struct err *e)
 {
-	const struct ip_addr *configured = &c->d->config.advertise;
+	const struct ip_addr *configured = &c->daemon->config.advertise;
 	struct ip_addr previous = c->addr.ip;
 	char text[IP_STRLEN];
 
@@ -240,7 +243,7 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 		*ret = *configured;
 		return 0;
 	}
-	if ((c->engine || cluster_load_advertise_address(c, &previous)) &&
+	if ((c->gossip || cluster_load_advertise_address(c, &previous)) &&
 	    can_advertise_address(c, &previous)) {
 		if (!is_expiring_address(c, &previous) || !guess_address(c, previous.family, ret) ||
 		    is_expiring_address(c, ret))
@@ -253,36 +256,36 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 
 static void set_gossip_source(struct cluster *c, const struct ip_addr *ip)
 {
-	c->source = *ip;
+	c->source_ip = *ip;
 	streams_set_source_address(c->streams, ip);
 }
 
 void cluster_close_sockets(struct cluster *c)
 {
-	sockets_free(c->port);
-	c->port = NULL;
+	sockets_free(c->sockets);
+	c->sockets = NULL;
 }
 
 int cluster_pick_address(struct cluster *c, struct err *e)
 {
-	const bool tunnel = c->d->self.tunnel;
-	struct node_addr at = { .port = c->d->config.listen.list[0].port };
+	const bool tunnel = c->daemon->self.has_tunnel;
+	struct node_addr addr = { .port = c->daemon->config.listen.list[0].port };
 	int r;
 
 	if (tunnel) {
-		at.ip = tunnel_address_of_node(&c->d->self.identity.id);
+		addr.ip = tunnel_address_of_node(&c->daemon->self.identity.id);
 		/* This creates the interface before it returns. */
 		r = cluster_tunnel_start(c->tunnel, e);
 		if (r == 0)
-			r = sockets_add_listener(c->port, &at, e);
+			r = sockets_add_listener(c->sockets, &addr, e);
 	} else {
-		r = select_advertise_address(c, &at.ip, e);
+		r = select_advertise_address(c, &addr.ip, e);
 	}
 	if (r < 0)
 		return r;
 	preauth_set_tunnel_flag(c->preauth, tunnel);
-	c->addr = at;
-	set_gossip_source(c, &at.ip);
+	c->addr = addr;
+	set_gossip_source(c, &addr.ip);
 
 	return 0;
 }
@@ -311,16 +314,16 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 {
 	struct ip_addr ip;
 
-	return c->d->self.tunnel && c->underlay &&
+	return c->daemon->self.has_tunnel && c->underlay &&
 			       underlay_default_source_address(c->underlay, 0, &ip)
 		       ? ip
-		       : c->source;
+		       : c->source_ip;
 }
 
 void cluster_update_underlay_members(struct cluster *c)
 {
-	const struct members *t = c->engine && !c->d->self.tunnel ? engine_members(c->engine)
-								  : NULL;
+	const struct members *t =
+		c->gossip && !c->daemon->self.has_tunnel ? gossip_members(c->gossip) : NULL;
 	AUTO_FREE struct underlay_member *members = NULL;
 	const struct ip_addr none = { 0 };
 	size_t n = 0;
@@ -334,7 +337,7 @@ void cluster_update_underlay_members(struct cluster *c)
 		const struct profile *p = m->profile;
 
 		if (p && m->state != MEMBER_LEFT && p->addr.ip.family == c->addr.ip.family &&
-		    !node_id_equal(&p->id, engine_id(c->engine)))
+		    !node_id_equal(&p->id, gossip_node_id(c->gossip)))
 			members[n++] = (struct underlay_member){
 				p->addr.ip, m->state == MEMBER_DEAD ||
 						    rows_was_dead_at_start(c->rows, &p->id) ||
@@ -357,12 +360,12 @@ static void log_address_kept(const struct cluster *c, const char *why)
 /* Publish and store @c->addr, which the caller has changed. */
 static void announce_address(struct cluster *c)
 {
-	const struct node_addr was = engine_self(c->engine)->addr;
-	const struct node_state *self = &c->d->self;
+	const struct node_addr was = gossip_self(c->gossip)->addr;
+	const struct node_state *self = &c->daemon->self;
 	char old[ADDRESS_STRLEN], new[ADDRESS_STRLEN];
 
 	/* Only a name can be refused, and this one is in use. */
-	(void)engine_set_name_and_address(c->engine, self->name, self->admission, &c->addr,
+	(void)gossip_set_name_and_address(c->gossip, self->name, self->certificate, &c->addr,
 					  cluster_now_ms(c), NULL);
 	cluster_save_advertise_address(c);
 	cluster_start_address_search(c);
@@ -407,36 +410,37 @@ static bool leaves_private_address(const struct cluster *c, const struct ip_addr
 /* The same, if the advertised address was on another interface. */
 static bool leaves_private_network(const struct cluster *c, const struct ip_addr *ip)
 {
-	return leaves_private_address(c, ip) && find_ifindex(c, ip) != c->search.ifindex;
+	return leaves_private_address(c, ip) && find_ifindex(c, ip) != c->address_search.ifindex;
 }
 
-void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *here)
+void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *local_ip)
 {
-	if (has_fixed_address(c) || members_alive_count(engine_members(c->engine)) > 1 ||
-	    ip_equal(here, &c->addr.ip) || ip_is_loopback(here) || !can_advertise_address(c, here))
+	if (has_fixed_address(c) || members_alive_count(gossip_members(c->gossip)) > 1 ||
+	    ip_equal(local_ip, &c->addr.ip) || ip_is_loopback(local_ip) ||
+	    !can_advertise_address(c, local_ip))
 		return;
-	if (!c->search.answered || !is_lasting_address(c, &c->addr.ip) ||
-	    !leaves_private_network(c, here))
-		move_to_address(c, here);
+	if (!c->address_search.is_confirmed || !is_lasting_address(c, &c->addr.ip) ||
+	    !leaves_private_network(c, local_ip))
+		move_to_address(c, local_ip);
 }
 
 /* ---- the search for an address at which members answer --------------------- */
 
 static bool is_home_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	const struct address_search *s = &c->search;
+	const struct address_search *s = &c->address_search;
 
 	return ip_equal(ip, &s->home) ||
 	       (s->home_ifindex && find_ifindex(c, ip) == s->home_ifindex);
 }
 
 /* Whether the route to any member has the advertised address as its source. */
-static bool is_source_towards_member(const struct cluster *c, const struct probe_targets *to)
+static bool is_source_towards_member(const struct cluster *c, const struct probe_targets *targets)
 {
 	struct ip_addr ip;
 
-	for (size_t i = 0; i < to->n_members; i++)
-		if (sockets_find_stable_source(&to->list[i], &ip) == 0 &&
+	for (size_t i = 0; i < targets->n_members; i++)
+		if (sockets_find_stable_source(&targets->list[i], &ip) == 0 &&
 		    ip_equal(&ip, &c->addr.ip))
 			return true;
 
@@ -444,32 +448,36 @@ static bool is_source_towards_member(const struct cluster *c, const struct probe
 }
 
 /* Return the address to try in place of the advertised one; unset: none is needed, or none exists. */
-static struct ip_addr find_candidate(const struct cluster *c, const struct probe_targets *to)
+static struct ip_addr find_candidate(const struct cluster *c, const struct probe_targets *targets)
 {
-	const struct address_search *s = &c->search;
+	const struct address_search *s = &c->address_search;
 	const struct ip_addr *own = &c->addr.ip, none = { 0 };
 	struct ip_addr ip;
 
 	if (!can_advertise_address(c, own))
-		return find_source_towards(c, to->list, to->n, s->cursor, own->family, &ip) ||
+		return find_source_towards(c, targets->list, targets->count, s->cursor, own->family,
+					   &ip) ||
 				       guess_address(c, own->family, &ip)
 			       ? ip
 			       : none;
-	if ((s->answered && !ip_is_set(&s->home) && !is_expiring_address(c, own)) ||
-	    !find_source_towards(c, to->list, to->n_members, s->cursor, own->family, &ip) ||
+	if ((s->is_confirmed && !ip_is_set(&s->home) && !is_expiring_address(c, own)) ||
+	    !find_source_towards(c, targets->list, targets->n_members, s->cursor, own->family,
+				 &ip) ||
 	    ip_equal(&ip, own) || is_expiring_address(c, &ip))
 		return none;
 	if (is_expiring_address(c, own))
 		return ip;
 
-	return (!s->answered || is_home_address(c, &ip)) && !is_source_towards_member(c, to) ? ip
-											     : none;
+	return (!s->is_confirmed || is_home_address(c, &ip)) &&
+			       !is_source_towards_member(c, targets)
+		       ? ip
+		       : none;
 }
 
 /* Log that the host has lost the advertised address or has it again, once for each change. */
 static void log_search_state(struct cluster *c, bool present)
 {
-	struct address_search *s = &c->search;
+	struct address_search *s = &c->address_search;
 	const unsigned int was = s->state;
 	char own[IP_STRLEN], other[IP_STRLEN];
 	struct err e = { 0 };
@@ -496,53 +504,53 @@ static void log_search_state(struct cluster *c, bool present)
 }
 
 /* Choose the candidate, send the probes that are needed, and schedule the next round. */
-static void run_probe_round(struct cluster *c, const struct probe_targets *to, ms_t now)
+static void run_probe_round(struct cluster *c, const struct probe_targets *targets, ms_t now)
 {
-	struct address_search *s = &c->search;
+	struct address_search *s = &c->address_search;
 	const bool present = can_advertise_address(c, &c->addr.ip);
 
 	s->ifindex = find_ifindex(c, &c->addr.ip) ?: s->ifindex;
-	s->candidate = find_candidate(c, to);
+	s->candidate = find_candidate(c, targets);
 	set_gossip_source(c, present || !ip_is_set(&s->candidate) ? &c->addr.ip : &s->candidate);
 	log_search_state(c, present);
-	if (present && !s->answered)
-		cluster_send_probes(c, to, &c->addr.ip, now);
+	if (present && !s->is_confirmed)
+		cluster_send_probes(c, targets, &c->addr.ip, now);
 	if (ip_is_set(&s->candidate))
-		cluster_send_probes(c, to, &s->candidate, now);
+		cluster_send_probes(c, targets, &s->candidate, now);
 	if (now - s->candidate_answered_at > 2 * ROUND_MS)
 		s->cursor++;
-	if (!present || !s->answered || ip_is_set(&s->candidate) ||
+	if (!present || !s->is_confirmed || ip_is_set(&s->candidate) ||
 	    (ip_is_set(&s->home) && now - s->changed_at < HOME_WAIT_MS))
-		s->at = now + ROUND_MS;
+		s->next_round_at = now + ROUND_MS;
 }
 
 void cluster_run_address_search(struct cluster *c, ms_t now)
 {
-	struct probe_targets to;
+	struct probe_targets targets;
 
-	if (now < c->search.at)
+	if (now < c->address_search.next_round_at)
 		return;
-	c->search.at = MS_NEVER;
+	c->address_search.next_round_at = MS_NEVER;
 	if (has_fixed_address(c))
 		return;
-	to = cluster_list_probe_targets(c);
-	if (to.n_members > 0)
-		run_probe_round(c, &to, now);
+	targets = cluster_list_probe_targets(c);
+	if (targets.n_members > 0)
+		run_probe_round(c, &targets, now);
 	else
 		reselect_advertise_address(c);
-	free(to.list);
+	free(targets.list);
 }
 
 void cluster_start_address_search(struct cluster *c)
 {
-	c->search = (struct address_search){ .ifindex = find_ifindex(c, &c->addr.ip),
-					     .at = cluster_now_ms(c) };
+	c->address_search = (struct address_search){ .ifindex = find_ifindex(c, &c->addr.ip),
+						     .next_round_at = cluster_now_ms(c) };
 }
 
 void cluster_resume_address_search(struct cluster *c)
 {
-	if (c->search.at == MS_NEVER && !c->search.answered)
-		c->search.at = cluster_now_ms(c);
+	if (c->address_search.next_round_at == MS_NEVER && !c->address_search.is_confirmed)
+		c->address_search.next_round_at = cluster_now_ms(c);
 }
 
 /*
@@ -576,15 +584,15 @@ static bool should_move(struct cluster *c, const struct member_answer *answer, m
 	if (is_home_address(c, &answer->local))
 		return true;
 
-	return !c->search.answered && record_candidate_answer(&c->search, now);
+	return !c->address_search.is_confirmed && record_candidate_answer(&c->address_search, now);
 }
 
 void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now)
 {
-	struct address_search *s = &c->search, was;
+	struct address_search *s = &c->address_search, was;
 
 	if (ip_equal(&answer->local, &c->addr.ip)) {
-		s->answered |= answer->member != NULL;
+		s->is_confirmed |= answer->member != NULL;
 		return;
 	}
 	if (!ip_equal(&answer->local, &s->candidate) || ip_is_loopback(&answer->local) ||
@@ -600,7 +608,7 @@ void cluster_handle_member_answer(struct cluster *c, const struct member_answer 
 	}
 	was = *s;
 	move_to_address(c, &answer->local);
-	s->answered = answer->member != NULL;
+	s->is_confirmed = answer->member != NULL;
 	s->home = was.home;
 	s->home_ifindex = was.home_ifindex;
 }
@@ -613,17 +621,17 @@ static void readvertise_on_underlay_change(void *ctx)
 	const ms_t now = cluster_now_ms(c);
 
 	tunnel_on_underlay_change(c->tunnel);
-	if (!c->engine) {
+	if (!c->gossip) {
 		if (c->retry_at != MS_NEVER)
 			c->retry_at = now;
 	} else if (has_fixed_address(c)) {
 		reselect_advertise_address(c);
 	} else {
-		c->search.cursor = 0;
-		c->search.at = c->search.changed_at = now;
+		c->address_search.cursor = 0;
+		c->address_search.next_round_at = c->address_search.changed_at = now;
 		cluster_run_address_search(c, now);
 	}
-	if (c->engine)
+	if (c->gossip)
 		cluster_check_all_paths(c);
 }
 
@@ -631,7 +639,7 @@ static void check_paths_on_route_change(void *ctx)
 {
 	struct cluster *c = ctx;
 
-	if (c->engine &&
+	if (c->gossip &&
 	    (cluster_refresh_member_paths(c) || underlay_has_unconfirmed_routes(c->underlay)))
 		cluster_check_all_paths(c);
 }

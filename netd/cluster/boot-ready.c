@@ -31,7 +31,7 @@
 
 void boot_ready_start_waiting(struct cluster *c)
 {
-	c->readiness = (struct boot_readiness){ .since = cluster_now_ms(c),
+	c->readiness = (struct boot_readiness){ .started_at = cluster_now_ms(c),
 						.link_reply_at = MS_NEVER,
 						.member_reply_at = MS_NEVER,
 						.check_at = cluster_now_ms(c) };
@@ -41,12 +41,12 @@ static void declare_boot_ready(struct cluster *c)
 {
 	c->readiness.done = true;
 	c->readiness.check_at = MS_NEVER;
-	for (size_t i = 0; c->engine && i < c->n_users; i++)
-		if (c->users[i].boot_ready)
-			c->users[i].boot_ready(c->users[i].ctx);
-	if (c->on_arrival)
-		c->on_arrival();
-	c->on_arrival = NULL;
+	for (size_t i = 0; c->gossip && i < c->n_subscribers; i++)
+		if (c->subscribers[i].boot_ready)
+			c->subscribers[i].boot_ready(c->subscribers[i].ctx);
+	if (c->on_boot_ready)
+		c->on_boot_ready();
+	c->on_boot_ready = NULL;
 }
 
 void boot_ready_on_gossip_start(struct cluster *c, enum blocks_start how)
@@ -75,15 +75,15 @@ static bool has_caught_up_with_members(struct cluster *c, ms_t now)
 /* If no member has responded in time, trust the disk and continue alone.  Return: whether so. */
 static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 {
-	const struct ip_addr here = cluster_underlay_address(c);
+	const struct ip_addr local_ip = cluster_underlay_address(c);
 	struct boot_readiness *readiness = &c->readiness;
 
 	if (blocks_has_recovery_reply(c->blocks))
 		return false;
-	if (readiness->link_reply_at == MS_NEVER && link_has_live_neighbour(&here))
+	if (readiness->link_reply_at == MS_NEVER && link_has_live_neighbour(&local_ip))
 		readiness->link_reply_at = now;
 	if (readiness->link_reply_at != MS_NEVER ? now - readiness->link_reply_at < MEMBER_WAIT_MS
-						 : now - readiness->since < LINK_WAIT_MS)
+						 : now - readiness->started_at < LINK_WAIT_MS)
 		return false;
 	log_warning("no other node answers%s: this node continues alone, with the address ranges "
 		    "that it already owns",
@@ -103,11 +103,12 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 		return;
 	readiness->check_at = now + POLL_MS;
 	/*
-	 * There is no engine without an address, nor on a clone.  The host's other containers must
+	 * There is no gossip core without an address, nor on a clone.  The host's other containers must
 	 * still start.
 	 */
-	if (c->engine ? has_caught_up_with_members(c, now) || continue_alone_after_timeout(c, now)
-		      : cluster_clone_original_address(c) || now - readiness->since >= LINK_WAIT_MS)
+	if (c->gossip ? has_caught_up_with_members(c, now) || continue_alone_after_timeout(c, now)
+		      : cluster_clone_original_address(c) ||
+				now - readiness->started_at >= LINK_WAIT_MS)
 		declare_boot_ready(c);
 }
 
@@ -116,7 +117,7 @@ void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))
 	if (c->readiness.done)
 		fn();
 	else
-		c->on_arrival = fn;
+		c->on_boot_ready = fn;
 }
 
 bool cluster_is_boot_ready(const struct cluster *c)
@@ -130,12 +131,13 @@ bool cluster_is_boot_ready(const struct cluster *c)
 static void list_unresponsive_members(const struct cluster *c, const char *separator, char *buf,
 				      size_t size)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
 	*buf = '\0';
-	for (uint32_t i = 0; i < members_slot_count(t); i++)
-		if (blocks_awaits_reply_from(c->blocks, members_at(t, i)))
-			text_append(buf, size, separator, "%s", members_at(t, i)->profile->name);
+	for (uint32_t i = 0; i < members_slot_count(members); i++)
+		if (blocks_awaits_reply_from(c->blocks, members_at(members, i)))
+			text_append(buf, size, separator, "%s",
+				    members_at(members, i)->profile->name);
 }
 
 const char *cluster_why_cannot_allocate_ips(struct cluster *c)
@@ -145,28 +147,28 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c)
 	if (cluster_is_locked_out(c))
 		return "this node was forgotten, and a key rotation has locked it out of its "
 		       "cluster: run heddle cluster leave --force, and join again with a new token";
-	if (!c->engine || (c->readiness.done && blocks_can_alloc_address(c->blocks)))
+	if (!c->gossip || (c->readiness.done && blocks_can_alloc_address(c->blocks)))
 		return NULL;
 	if (!c->readiness.done && c->readiness.link_reply_at == MS_NEVER &&
 	    !blocks_has_recovery_reply(c->blocks)) {
-		snprintf(c->why, sizeof(c->why),
+		snprintf(c->reason_buf, sizeof(c->reason_buf),
 			 "this host has just booted, and no machine on its link answers: check its "
 			 "cable and switch port (ip neigh); containers start when another node "
 			 "answers, or %d s after netd started",
 			 LINK_WAIT_MS / 1000);
 	} else if (!c->readiness.done) {
-		snprintf(c->why, sizeof(c->why),
+		snprintf(c->reason_buf, sizeof(c->reason_buf),
 			 "this host has just booted, and is catching up with the other nodes: "
 			 "containers start in a moment (heddle node ls)");
 	} else {
 		list_unresponsive_members(c, ", ", names, sizeof(names));
 		list_unresponsive_members(c, " ", forget, sizeof(forget));
-		snprintf(c->why, sizeof(c->why),
+		snprintf(c->reason_buf, sizeof(c->reason_buf),
 			 "the disk of this node is an older copy, which does not record all "
 			 "address ranges that the node gave to others: start %s, or, if "
 			 "permanently lost, run heddle node forget %s",
 			 *names ? names : "the other nodes", *forget ? forget : "NODE");
 	}
 
-	return c->why;
+	return c->reason_buf;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clock-jump-detect - the engine's clock, and detection of suspend or VM cloning by clock jumps */
+/* clock-jump-detect - the gossip core's clock, and detection of suspend or VM cloning by clock jumps */
 #include <stdlib.h>
 #include <time.h>
 
@@ -24,15 +24,15 @@ struct clocks clocks_take_snapshot(void)
 	int64_t boot = clock_read_ms(CLOCK_BOOTTIME);
 
 	return (struct clocks){ .slept_ms = boot - clock_read_ms(CLOCK_MONOTONIC),
-				.set_ms = clock_read_ms(CLOCK_REALTIME) - boot };
+				.realtime_offset_ms = clock_read_ms(CLOCK_REALTIME) - boot };
 }
 
 /*
  * Detect that the machine was suspended, or that its memory was cloned and its clock then set.
  * Merely stepping the clock looks the same, and costs only a few hellos.
  */
-bool clocks_jumped(const struct clocks *was, const struct clocks *now)
+bool clocks_jumped(const struct clocks *before, const struct clocks *after)
 {
-	return llabs(now->slept_ms - was->slept_ms) > 1000 ||
-	       llabs(now->set_ms - was->set_ms) > 5000;
+	return llabs(after->slept_ms - before->slept_ms) > 1000 ||
+	       llabs(after->realtime_offset_ms - before->realtime_offset_ms) > 5000;
 }

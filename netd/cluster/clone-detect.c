@@ -31,57 +31,59 @@ static void on_clone_check_done(void *ctx, int r, const struct join_handshake_re
 				const struct err *e)
 {
 	struct cluster *c = ctx;
-	struct clone_check *check = &c->copy;
+	struct clone_check *check = &c->clone_check;
 	ms_t now = cluster_now_ms(c);
 
-	check->state = r < 0 && e->sys == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
+	check->state = r < 0 && e->errnum == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
 	if (check->state == CLONE_FOUND) {
-		check->first_at = check->first_at ? check->first_at : now;
+		check->first_found_at = check->first_found_at ? check->first_found_at : now;
 		check->found_at = now;
 	}
-	if (!c->engine && c->retry_at != MS_NEVER)
+	if (!c->gossip && c->retry_at != MS_NEVER)
 		c->retry_at = now;
 }
 
-static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *was, struct err *e)
+static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *old_ip,
+				 struct err *e)
 {
-	char at[IP_STRLEN], here[IP_STRLEN];
+	char original_text[IP_STRLEN], own_text[IP_STRLEN];
 
 	return err_msg(e, EAGAIN,
 		       "another host runs with this node's key: the one at %s was there first, and "
 		       "this one, at %s, has a copy of its disk. Join this host as a new node, "
 		       "after removing /var/lib/heddle/netd",
-		       ip_str(was, at), ip_str(&c->source, here));
+		       ip_str(old_ip, original_text), ip_str(&c->source_ip, own_text));
 }
 
-int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
+int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 			 const struct node_addr *members, size_t n, struct err *e)
 {
-	struct clone_check *check = &c->copy;
+	struct clone_check *check = &c->clone_check;
 	ms_t now = cluster_now_ms(c);
-	bool is_held = check->found_at && check->found_at - check->first_at > MOVE_GRACE_MS &&
-		       now - check->found_at < HOLD_DOWN_MS;
+	bool in_hold_down = check->found_at &&
+			    check->found_at - check->first_found_at > MOVE_GRACE_MS &&
+			    now - check->found_at < HOLD_DOWN_MS;
 
-	if (check->state == CLONE_CHECKING && now >= check->until)
+	if (check->state == CLONE_CHECKING && now >= check->deadline)
 		check->state = join_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
 									       : CLONE_NONE;
-	if (check->state == CLONE_NONE && !is_held) {
+	if (check->state == CLONE_NONE && !in_hold_down) {
 		join_handshake_cancel(c->handshaker);
-		*check = (struct clone_check){ .moved = true };
+		*check = (struct clone_check){ .has_moved = true };
 		return 0;
 	}
 	if (check->state != CLONE_CHECKING && check->state != CLONE_UNKNOWN) {
 		check->state = CLONE_UNKNOWN; /* check again on the next retry */
-		return set_cloned_host_error(c, was, e);
+		return set_cloned_host_error(c, old_ip, e);
 	}
 	if (check->state == CLONE_UNKNOWN &&
-	    join_request_gossip_keys(c->handshaker, &c->d->self.ring, members, n, &c->source,
-				     on_clone_check_done, e) == 0) {
+	    join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, members, n,
+				     &c->source_ip, on_clone_check_done, e) == 0) {
 		check->state = CLONE_CHECKING;
-		check->until = now + CHECK_TIMEOUT_MS;
+		check->deadline = now + CHECK_TIMEOUT_MS;
 	}
 
-	return check->found_at ? set_cloned_host_error(c, was, e)
+	return check->found_at ? set_cloned_host_error(c, old_ip, e)
 			       : err_msg(e, EAGAIN,
 					 "this host's address has changed: asking the other nodes "
 					 "whether an earlier host with this node's key still runs");
@@ -89,46 +91,49 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
 
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c)
 {
-	return c->copy.found_at ? &c->copy.old_address : NULL;
+	return c->clone_check.found_at ? &c->clone_check.old_address : NULL;
 }
 
 /* ---- on other members ------------------------------------------------------ */
 
-void cluster_report_clone(struct cluster *c, const char *name, const struct node_addr *first,
-			  const struct node_addr *copy)
+void cluster_report_clone(struct cluster *c, const char *name, const struct node_addr *original,
+			  const struct node_addr *clone)
 {
 	ms_t now = cluster_now_ms(c);
 	struct clone_report *slot = &c->clones[0];
-	char at[IP_STRLEN], other[IP_STRLEN];
+	char original_text[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		struct clone_report *one = &c->clones[i];
+		struct clone_report *report = &c->clones[i];
 
-		if (one->at && ip_equal(&one->copy, &copy->ip)) {
-			slot = one;
+		if (report->reported_at && ip_equal(&report->clone_ip, &clone->ip)) {
+			slot = report;
 			break;
 		}
-		if (one->at < slot->at)
-			slot = one;
+		if (report->reported_at < slot->reported_at)
+			slot = report;
 	}
-	if (!slot->at || !ip_equal(&slot->copy, &copy->ip) || now - slot->at > REPORT_MS)
+	if (!slot->reported_at || !ip_equal(&slot->clone_ip, &clone->ip) ||
+	    now - slot->reported_at > REPORT_MS)
 		log_warning(
 			"another host, at %s, runs with the key of node %s at %s, which was there "
 			"first and stays a member: the other host has a copy of the node's disk, "
 			"unless the node has just moved there",
-			ip_str(&copy->ip, other), name, ip_str(&first->ip, at));
-	*slot = (struct clone_report){ .at = now, .first = first->ip, .copy = copy->ip };
+			ip_str(&clone->ip, other), name, ip_str(&original->ip, original_text));
+	*slot = (struct clone_report){ .reported_at = now,
+				       .original_ip = original->ip,
+				       .clone_ip = clone->ip };
 	snprintf(slot->name, sizeof(slot->name), "%s", name);
 }
 
-bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *at)
+bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
-		if (m->profile && m->state <= MEMBER_SUSPECT && ip_equal(&m->profile->addr.ip, at))
+		if (m->profile && m->state <= MEMBER_SUSPECT && ip_equal(&m->profile->addr.ip, ip))
 			return true;
 	}
 
@@ -138,16 +143,18 @@ bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr
 json_t *cluster_cloned_nodes_json(const struct cluster *c)
 {
 	json_t *list = json_array();
-	char at[IP_STRLEN], other[IP_STRLEN];
+	char original_text[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		const struct clone_report *one = &c->clones[i];
+		const struct clone_report *report = &c->clones[i];
 
-		if (one->at && cluster_now_ms(c) - one->at <= REPORT_MS &&
-		    !cluster_has_member_at_address(c, &one->copy))
-			json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "name", one->name,
-							      "address", ip_str(&one->first, at),
-							      "copy", ip_str(&one->copy, other)));
+		if (report->reported_at && cluster_now_ms(c) - report->reported_at <= REPORT_MS &&
+		    !cluster_has_member_at_address(c, &report->clone_ip))
+			json_array_append_new(list,
+					      json_pack("{s:s, s:s, s:s}", "name", report->name,
+							"address",
+							ip_str(&report->original_ip, original_text),
+							"copy", ip_str(&report->clone_ip, other)));
 	}
 
 	return list;

@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * cluster - this node's cluster membership: connects the gossip engine to sockets, keys and disk
+ * cluster - this node's cluster membership: connects the gossip core to sockets, keys and disk
  *
  * Theory of operation
  *
  * This is the control plane of netd.  A node belongs to no cluster until it founds one (netd init)
  * or joins one (netd join); node-state.h stores the result.  While it is a member it is "up": the
- * engine runs, and other modules get the engine's components from here.  One process may go down
- * and come up again: a node that detects a newer process with its key restarts the engine with a
+ * gossip core runs, and other modules get the gossip core's components from here.  One process may go down
+ * and come up again: a node that detects a newer process with its key restarts the gossip core with a
  * higher generation.  A node that has left or was forgotten stays down.
  *
- * The engine is not reentrant, and reports events in the middle of a call.  Events are therefore
+ * The gossip core is not reentrant, and reports events in the middle of a call.  Events are therefore
  * copied and queued, and dispatched to subscribers before the loop sleeps, when any function may be
  * called.  The one exception is the desired state, which has no side effects and is updated
  * immediately.
  *
- * The engine's modules may also be called at any time outside of events: the cluster asks the
- * engine for its next deadline before the loop sleeps.
+ * The gossip core's modules may also be called at any time outside of events: the cluster asks the
+ * gossip core for its next deadline before the loop sleeps.
  */
 #ifndef NETD_CLUSTER_H
 #define NETD_CLUSTER_H
 
 #include "netd/model/id-format.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/base/event.h"
 #include "overlay/rows/desired-fdb.h"
@@ -45,15 +45,15 @@ enum cluster_phase {
 	CLUSTER_LEAVING, /* still up while it notifies the other nodes */
 };
 
-/* A subscriber to cluster events.  Any callback may be NULL; none is called inside the engine. */
+/* A subscriber to cluster events.  Any callback may be NULL; none is called inside the gossip core. */
 struct cluster_subscriber {
 	/*
-	 * The engine has started: the modules below exist until down().  Rejoin the networks that
+	 * The gossip core has started: the modules below exist until down().  Rejoin the networks that
 	 * are still in use here (rows_join_network()).
 	 */
 	void (*up)(void *ctx);
 	/*
-	 * The engine is about to stop.  @left: this node has left the cluster, so remove all its
+	 * The gossip core is about to stop.  @left: this node has left the cluster, so remove all its
 	 * networks; otherwise keep them.
 	 */
 	void (*down)(void *ctx, bool left);
@@ -95,10 +95,10 @@ struct cluster *cluster_new(struct daemon *d);
 void cluster_free(struct cluster *c); /* accepts NULL */
 
 /* Call before cluster_start().  Callbacks run in subscription order, down() in reverse order. */
-void cluster_subscribe_to_events(struct cluster *c, const struct cluster_subscriber *user);
+void cluster_subscribe_to_events(struct cluster *c, const struct cluster_subscriber *subscriber);
 /*
  * Set the receiver of desired-state changes, before cluster_start().  It is called inside the
- * engine, so it may only record them.
+ * gossip core, so it may only record them.
  */
 void cluster_set_desired_fdb_callback(struct cluster *c, struct desired_fdb_callback changes);
 
@@ -136,8 +136,8 @@ const char *cluster_why_not_up(const struct cluster *c);
 const char *cluster_node_name(const struct cluster *c, const struct node_id *id,
 			      char ret[NODE_ID_TEXT + NODE_NAME_MAX]);
 
-/* Report a misbehaving member in the log, the status and a metric.  @what: a constant, "has …". */
-void cluster_report_misbehaviour(struct cluster *c, const struct node_id *id, const char *what);
+/* Report a misbehaving member in the log, the status and a metric.  @offence: a constant, "has …". */
+void cluster_report_misbehaviour(struct cluster *c, const struct node_id *id, const char *offence);
 
 /* Call @fn once, when containers may start on this host: immediately, except after a reboot. */
 void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void));
@@ -166,23 +166,23 @@ void cluster_check_path(struct cluster *c, const struct node_id *id);
 /* Get the result of the last such probes.  A cluster with a tunnel sends none, and always passes. */
 enum path_check cluster_get_path_check(struct cluster *c, const struct node_id *id);
 
-/* The clock to pass to the engine's modules: CLOCK_BOOTTIME in milliseconds. */
+/* The clock to pass to the gossip core's modules: CLOCK_BOOTTIME in milliseconds. */
 ms_t cluster_now_ms(const struct cluster *c);
 
 /* NULL unless this node is up or leaving. */
-struct gossip_engine *cluster_gossip_engine(const struct cluster *c);
+struct gossip *cluster_gossip(const struct cluster *c);
 
 /* Whether @id is this node. */
 static inline bool cluster_is_local_node(const struct cluster *c, const struct node_id *id)
 {
-	return node_id_equal(id, engine_id(cluster_gossip_engine(c)));
+	return node_id_equal(id, gossip_node_id(cluster_gossip(c)));
 }
 
 /* Look up a member by ID. Return: NULL if it is unknown. */
 static inline const struct member *cluster_find_member(const struct cluster *c,
 						       const struct node_id *id)
 {
-	const struct members *all = engine_members(cluster_gossip_engine(c));
+	const struct members *all = gossip_members(cluster_gossip(c));
 	const uint32_t at = members_find(all, id);
 
 	return at == MEMBER_NONE ? NULL : members_at(all, at);

@@ -52,7 +52,8 @@ static void apply_peer_endpoint_advert(const struct cluster *c, const struct nod
 {
 	struct endpoint_advert advert;
 
-	if (!node_id_equal(owner, engine_id(c->engine)) && parse_endpoint_advert_row(row, &advert))
+	if (!node_id_equal(owner, gossip_node_id(c->gossip)) &&
+	    parse_endpoint_advert_row(row, &advert))
 		tunnel_set_peer(c->tunnel, owner, &advert);
 }
 
@@ -63,11 +64,11 @@ static bool load_admitter_advert(const struct cluster *c, struct node_id *ret_id
 	size_t len;
 
 	/* Adverts written by other releases may have a different length. */
-	if (store_get(c->d->store, STORE_CLUSTER, key_admitter, sizeof(key_admitter),
+	if (store_get(c->daemon->store, STORE_CLUSTER, key_admitter, sizeof(key_admitter),
 		      (void **)&value, &len, NULL) < 0 ||
 	    len < NODE_ID_LEN)
 		return false;
-	memcpy(ret_id->b, value, NODE_ID_LEN);
+	memcpy(ret_id->bytes, value, NODE_ID_LEN);
 
 	return advert_parse(value + NODE_ID_LEN, len - NODE_ID_LEN, ret) == 0;
 }
@@ -79,23 +80,23 @@ void cluster_apply_endpoint_advert(struct cluster *c, const struct node_id *id,
 }
 
 void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
-				  const struct endpoint_advert *advert, const struct ip_addr *at)
+				  const struct endpoint_advert *advert, const struct ip_addr *ip)
 {
-	struct saved_advert met = { .id = { 0 } };
-	struct endpoint_advert all = *advert;
+	struct saved_advert saved = { .id = { 0 } };
+	struct endpoint_advert completed = *advert;
 	struct err e = { 0 };
 
 	/*
 	 * It accepted TCP at that address, but may know neither the address nor that it is
 	 * reachable.
 	 */
-	advert_add_endpoint(&all, &(struct node_addr){ *at, advert->port });
-	all.open = true;
-	cluster_apply_endpoint_advert(c, id, &all);
-	memcpy(met.id, id->b, sizeof(met.id));
-	(void)advert_serialize(&all, met.advert);
-	if (store_put(c->d->store, STORE_CLUSTER, key_admitter, sizeof(key_admitter), &met,
-		      sizeof(met), STORE_DURABLE, &e) < 0)
+	advert_add_endpoint(&completed, &(struct node_addr){ *ip, advert->port });
+	completed.is_public = true;
+	cluster_apply_endpoint_advert(c, id, &completed);
+	memcpy(saved.id, id->bytes, sizeof(saved.id));
+	(void)advert_serialize(&completed, saved.advert);
+	if (store_put(c->daemon->store, STORE_CLUSTER, key_admitter, sizeof(key_admitter), &saved,
+		      sizeof(saved), STORE_DURABLE, &e) < 0)
 		log_warning("cannot save the endpoints of the member that admitted this node: %s",
 			    e.msg);
 }
@@ -103,7 +104,7 @@ void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
 static size_t append_tcp_endpoints(const struct endpoint_advert *advert, uint16_t port,
 				   struct node_addr *list, size_t n, size_t max)
 {
-	for (size_t i = 0; i < advert->n && n < max; i++)
+	for (size_t i = 0; i < advert->n_addrs && n < max; i++)
 		list[n++] = (struct node_addr){ advert->addrs[i].ip, port };
 
 	return n;
@@ -154,7 +155,7 @@ static void republish_own_tunnel_advert(void *ctx)
 {
 	struct cluster *c = ctx;
 
-	if (c->engine && c->d->self.tunnel)
+	if (c->gossip && c->daemon->self.has_tunnel)
 		publish_own_endpoint_advert(c);
 }
 
@@ -166,18 +167,18 @@ static size_t list_node_tcp_endpoints(void *ctx, const struct node_id *id, struc
 				      size_t max)
 {
 	const struct cluster *c = ctx;
-	const struct members *t = c->engine ? engine_members(c->engine) : NULL;
-	const uint32_t slot = t ? members_find(t, id) : MEMBER_NONE;
-	size_t n =
-		slot != MEMBER_NONE && members_at(t, slot)->profile
-			? cluster_append_member_endpoints(c, members_at(t, slot), list, 0, max - 1)
-			: 0;
-	struct node_id met;
+	const struct members *members = c->gossip ? gossip_members(c->gossip) : NULL;
+	const uint32_t slot = members ? members_find(members, id) : MEMBER_NONE;
+	size_t n = slot != MEMBER_NONE && members_at(members, slot)->profile
+			   ? cluster_append_member_endpoints(c, members_at(members, slot), list, 0,
+							     max - 1)
+			   : 0;
+	struct node_id admitter_id;
 	struct endpoint_advert advert;
 
-	if (n > 0 && load_admitter_advert(c, &met, &advert) && node_id_equal(&met, id) &&
-	    advert.n > 0)
-		list[n++] = (struct node_addr){ advert.addrs[advert.n - 1].ip, c->addr.port };
+	if (n > 0 && load_admitter_advert(c, &admitter_id, &advert) &&
+	    node_id_equal(&admitter_id, id) && advert.n_addrs > 0)
+		list[n++] = (struct node_addr){ advert.addrs[advert.n_addrs - 1].ip, c->addr.port };
 
 	return n > 0 ? n : cluster_append_admitter_addrs(c, list, 0, max);
 }
@@ -187,10 +188,11 @@ void split_brain_record_node_reply(struct cluster *c, const struct node_id *id)
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (!node->since || !node_id_equal(&node->id, id))
+		if (!node->forgotten_at_s || !node_id_equal(&node->id, id))
 			continue;
-		node->last_at = cluster_now_ms(c);
-		node->first_at = node->first_at ? node->first_at : node->last_at;
+		node->last_reply_at = cluster_now_ms(c);
+		node->first_reply_at = node->first_reply_at ? node->first_reply_at
+							    : node->last_reply_at;
 	}
 }
 
@@ -203,46 +205,47 @@ static void on_nonmember_reply(void *ctx, const struct node_id *id)
 
 void cluster_create_tunnel(struct cluster *c)
 {
-	const struct tunnel_conf conf = { .self = &c->d->self,
+	const struct tunnel_conf conf = { .self = &c->daemon->self,
 					  .underlay = c->underlay,
-					  .port = c->d->config.wireguard_port,
-					  .advertise = c->d->config.advertise,
-					  .relay = c->d->config.relay,
-					  .ask_router = c->d->config.ask_router,
-					  .tcp = c->d->config.listen.list[0].port,
-					  .changed = republish_own_tunnel_advert,
+					  .port = c->daemon->config.wireguard_port,
+					  .advertise = c->daemon->config.advertise,
+					  .relay = c->daemon->config.relay,
+					  .request_port_mapping =
+						  c->daemon->config.request_port_mapping,
+					  .tcp_port = c->daemon->config.listen.list[0].port,
+					  .advert_changed = republish_own_tunnel_advert,
 					  .list_tcp_endpoints = list_node_tcp_endpoints,
 					  .nonmember_replied = on_nonmember_reply,
 					  .ctx = c };
 
-	c->tunnel = cluster_tunnel_new(c->d->loop, &conf);
+	c->tunnel = cluster_tunnel_new(c->daemon->loop, &conf);
 }
 
 void cluster_start_advert_gossip(struct cluster *c)
 {
-	const struct members *t = engine_members(c->engine);
-	const struct row *own = rows_find(c->rows, &cluster_network, engine_id(c->engine),
+	const struct members *members = gossip_members(c->gossip);
+	const struct row *own = rows_find(c->rows, &cluster_network, gossip_node_id(c->gossip),
 					  ROW_SERVICE, advert_record_key,
 					  sizeof(advert_record_key));
 	AUTO_FREE struct owned_row *rows = NULL;
-	struct node_addr at = { .port = c->addr.port };
+	struct node_addr addr = { .port = c->addr.port };
 	struct node_id id;
 	struct endpoint_advert advert;
-	bool met;
+	bool has_admitter;
 
 	if (own && parse_endpoint_advert_row(own, &advert))
 		tunnel_load_reachability_flags(c->tunnel, &advert);
-	met = load_admitter_advert(c, &id, &advert);
-	if (met)
+	has_admitter = load_admitter_advert(c, &id, &advert);
+	if (has_admitter)
 		tunnel_set_peer(c->tunnel, &id, &advert);
 	rows = rows_list_in_network(c->rows, &cluster_network, ROWS_ALL);
 	for (const struct owned_row *o = rows; o->row; o++)
 		apply_peer_endpoint_advert(c, o->owner, o->row);
 	publish_own_endpoint_advert(c);
-	if (members_count(t) > 1 || !met)
+	if (members_count(members) > 1 || !has_admitter)
 		return;
-	at.ip = tunnel_address_of_node(&id);
-	engine_join_cluster(c->engine, &at, 1, cluster_now_ms(c));
+	addr.ip = tunnel_address_of_node(&id);
+	gossip_join_cluster(c->gossip, &addr, 1, cluster_now_ms(c));
 }
 
 #define NEWCOMER_MS ((ms_t)24 * 3600 * 1000) /* its firewall may be opened only hours later */
@@ -251,14 +254,14 @@ void cluster_start_advert_gossip(struct cluster *c)
 static bool is_member_or_joining(const void *ctx, const struct node_id *id)
 {
 	const struct cluster *c = ctx;
-	bool wanted = members_find(engine_members(c->engine), id) != MEMBER_NONE;
-	struct node_id one;
+	bool wanted = members_find(gossip_members(c->gossip), id) != MEMBER_NONE;
+	struct node_id newcomer_id;
 
-	for (size_t i = 0; !wanted && i < CLUSTER_RECENT; i++) {
-		node_id_of_key(c->recent[i].key, &one);
-		wanted = c->recent[i].until != 0 &&
-			 cluster_now_ms(c) < c->recent[i].until + NEWCOMER_MS &&
-			 node_id_equal(&one, id);
+	for (size_t i = 0; !wanted && i < CLUSTER_NEWCOMERS; i++) {
+		node_id_of_key(c->newcomers[i].key, &newcomer_id);
+		wanted = c->newcomers[i].reserved_until != 0 &&
+			 cluster_now_ms(c) < c->newcomers[i].reserved_until + NEWCOMER_MS &&
+			 node_id_equal(&newcomer_id, id);
 	}
 
 	return wanted;
@@ -267,20 +270,21 @@ static bool is_member_or_joining(const void *ctx, const struct node_id *id)
 void cluster_prune_tunnel_peers(struct cluster *c)
 {
 	/* Keep the admitting member as a peer until it has responded. */
-	if (c->d->self.tunnel && members_count(engine_members(c->engine)) > 1)
+	if (c->daemon->self.has_tunnel && members_count(gossip_members(c->gossip)) > 1)
 		tunnel_prune_peers(c->tunnel, is_member_or_joining, c);
 }
 
 void cluster_sync_tunnel_on_event(struct cluster *c, const struct event *ev)
 {
-	const struct row_event *more = ev->more;
+	const struct row_event *change = ev->payload;
 
-	if (!c->d->self.tunnel || !c->engine || node_id_equal(&ev->node, engine_id(c->engine)))
+	if (!c->daemon->self.has_tunnel || !c->gossip ||
+	    node_id_equal(&ev->node, gossip_node_id(c->gossip)))
 		return;
 	switch (ev->kind) {
 	case EVENT_ROW:
-		if (!more->gone && !network_id_is_set(&more->network))
-			apply_peer_endpoint_advert(c, &ev->node, more->row);
+		if (!change->is_removed && !network_id_is_set(&change->network))
+			apply_peer_endpoint_advert(c, &ev->node, change->row);
 		break;
 	case EVENT_MEMBER_JOINED:
 	case EVENT_MEMBER_SUSPECT:

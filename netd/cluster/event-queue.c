@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * event-queue - the queue of engine events for subscribers
+ * event-queue - the queue of gossip events for subscribers
  *
- * An event's pointers are valid only during the engine's call, so the event and its data are
+ * An event's pointers are valid only during the gossip core's call, so the event and its data are
  * deep-copied into one allocation.
  */
 #define LOG_AREA "cluster"
@@ -19,25 +19,25 @@
 #include "overlay/rows/dataplane-ack.h"
 #include "overlay/rows/row-replication.h"
 
-struct queued {
-	struct queued *next;
-	struct event ev;
+struct queued_event {
+	struct queued_event *next;
+	struct event event;
 	union {
 		uint32_t generation;
 		struct network_id network;
 		struct row_event row;
 		struct definition definition;
 		struct block_event block;
-		struct dataplane_ack_event programmed;
+		struct dataplane_ack_event dataplane_ack;
 		struct endpoint_count_request count;
 		struct trace_report trace_report;
-	} more;
+	} payload;
 	_Alignas(max_align_t) uint8_t copies[]; /* the profile, then the row or the body */
 };
 
 #define ALIGNED(n) (((n) + _Alignof(max_align_t) - 1) & ~(_Alignof(max_align_t) - 1))
 
-/* The size of @ev->more, by the event's kind. */
+/* The size of @ev->payload, by the event's kind. */
 static size_t event_payload_size(const struct event *ev)
 {
 	switch (ev->kind) {
@@ -76,20 +76,20 @@ static bool event_carries_definition(const struct event *ev)
 	return ev->kind >= EVENT_DEFINED && ev->kind <= EVENT_NAME_WON;
 }
 
-/* Return the data that @ev->more itself points to; @ret_len is 0 if there is none. */
+/* Return the data that @ev->payload itself points to; @ret_len is 0 if there is none. */
 static const void *get_event_nested_payload(const struct event *ev, size_t *ret_len)
 {
 	*ret_len = 0;
-	if (!ev->more)
+	if (!ev->payload)
 		return NULL;
 	if (ev->kind == EVENT_ROW) {
-		const struct row *row = ((const struct row_event *)ev->more)->row;
+		const struct row *row = ((const struct row_event *)ev->payload)->row;
 
 		*ret_len = sizeof(*row) + row->key_len + row->value_len;
 		return row;
 	}
 	if (event_carries_definition(ev)) {
-		const struct definition *d = ev->more;
+		const struct definition *d = ev->payload;
 
 		*ret_len = d->body_len;
 		return d->body;
@@ -101,32 +101,32 @@ static const void *get_event_nested_payload(const struct event *ev, size_t *ret_
 void cluster_queue_event(struct cluster *c, const struct event *ev)
 {
 	const size_t profile_len = ev->profile ? sizeof(*ev->profile) + ev->profile->len : 0;
-	const size_t more_len = ev->more ? event_payload_size(ev) : 0;
+	const size_t payload_len = ev->payload ? event_payload_size(ev) : 0;
 	size_t indirect_len;
 	const void *indirect = get_event_nested_payload(ev, &indirect_len);
-	struct queued *q = xmalloc(sizeof(*q) + ALIGNED(profile_len) + indirect_len);
+	struct queued_event *q = xmalloc(sizeof(*q) + ALIGNED(profile_len) + indirect_len);
 	void *copy = q->copies + ALIGNED(profile_len);
 
 	q->next = NULL;
-	q->ev = *ev;
-	q->ev.more = NULL;
+	q->event = *ev;
+	q->event.payload = NULL;
 	if (ev->profile)
-		q->ev.profile = memcpy(q->copies, ev->profile, profile_len);
-	if (more_len > 0)
-		q->ev.more = memcpy(&q->more, ev->more, more_len);
+		q->event.profile = memcpy(q->copies, ev->profile, profile_len);
+	if (payload_len > 0)
+		q->event.payload = memcpy(&q->payload, ev->payload, payload_len);
 	if (indirect_len > 0)
 		memcpy(copy, indirect, indirect_len);
-	if (more_len > 0 && ev->kind == EVENT_ROW)
-		q->more.row.row = copy;
-	else if (more_len > 0 && event_carries_definition(ev))
-		q->more.definition.body = copy;
+	if (payload_len > 0 && ev->kind == EVENT_ROW)
+		q->payload.row.row = copy;
+	else if (payload_len > 0 && event_carries_definition(ev))
+		q->payload.definition.body = copy;
 	*c->events_end = q;
 	c->events_end = &q->next;
 }
 
-static struct queued *dequeue_gossip_event(struct cluster *c)
+static struct queued_event *dequeue_gossip_event(struct cluster *c)
 {
-	struct queued *q = c->events;
+	struct queued_event *q = c->events;
 
 	if (!q)
 		return NULL;
@@ -142,14 +142,14 @@ static void deliver_queued_events(struct cluster *c)
 {
 	size_t remaining = 0;
 
-	for (const struct queued *q = c->events; q; q = q->next)
+	for (const struct queued_event *q = c->events; q; q = q->next)
 		remaining++;
 	for (; remaining > 0 && c->events; remaining--) {
-		struct queued *q = dequeue_gossip_event(c);
+		struct queued_event *q = dequeue_gossip_event(c);
 
-		for (size_t i = 0; i < c->n_users; i++)
-			if (c->users[i].event)
-				c->users[i].event(c->users[i].ctx, &q->ev);
+		for (size_t i = 0; i < c->n_subscribers; i++)
+			if (c->subscribers[i].event)
+				c->subscribers[i].event(c->subscribers[i].ctx, &q->event);
 		free(q);
 	}
 }
@@ -160,9 +160,9 @@ void cluster_dispatch_events(struct cluster *c)
 		deliver_queued_events(c);
 		if (c->events && round < CLUSTER_EVENT_ROUNDS)
 			continue;
-		for (size_t i = 0; i < c->n_users; i++)
-			if (c->users[i].before_sleep)
-				c->users[i].before_sleep(c->users[i].ctx);
+		for (size_t i = 0; i < c->n_subscribers; i++)
+			if (c->subscribers[i].before_sleep)
+				c->subscribers[i].before_sleep(c->subscribers[i].ctx);
 		if (!c->events)
 			return;
 	}
@@ -170,7 +170,7 @@ void cluster_dispatch_events(struct cluster *c)
 
 void cluster_drop_queued_events(struct cluster *c)
 {
-	struct queued *q;
+	struct queued_event *q;
 
 	while ((q = dequeue_gossip_event(c)))
 		free(q);

@@ -42,8 +42,8 @@ static uint32_t find_readmitted_generation(const struct cluster *c, const struct
 	     definitions_next_of_kind(c->definitions, DEFINITION_READMISSION, &at, &d);) {
 		const uint32_t generation = get_le32(d.body + NODE_ID_LEN);
 
-		if (generation > latest && memcmp(d.body, id->b, NODE_ID_LEN) == 0 &&
-		    identity_verify(c->d->self.cluster_key, SIGN_READMISSION, d.body,
+		if (generation > latest && memcmp(d.body, id->bytes, NODE_ID_LEN) == 0 &&
+		    identity_verify(c->daemon->self.cluster_key, SIGN_READMISSION, d.body,
 				    READMISSION_SIGNED_LEN, d.body + READMISSION_SIGNED_LEN))
 			latest = generation;
 	}
@@ -84,10 +84,10 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 			p->name);
 	if (!cluster_node_is_forgotten(c, &p->id))
 		return 0;
-	memcpy(body, p->id.b, NODE_ID_LEN);
+	memcpy(body, p->id.bytes, NODE_ID_LEN);
 	put_le32(body + NODE_ID_LEN, m->generation);
-	identity_sign(&c->d->self.cluster, SIGN_READMISSION, body, READMISSION_SIGNED_LEN,
-		      body + READMISSION_SIGNED_LEN);
+	identity_sign(&c->daemon->self.cluster_identity, SIGN_READMISSION, body,
+		      READMISSION_SIGNED_LEN, body + READMISSION_SIGNED_LEN);
 	r = definitions_add(c->definitions, DEFINITION_READMISSION, NULL, body, sizeof(body), &id,
 			    cluster_now_ms(c), e);
 	if (r < 0)
@@ -102,13 +102,13 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 /* Forgotten nodes do not count: those that lack the same key still reach each other. */
 static bool has_live_full_member(const struct cluster *c)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state == MEMBER_ALIVE &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)) &&
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)) &&
 		    !cluster_node_is_forgotten(c, &m->profile->id))
 			return true;
 	}
@@ -122,18 +122,18 @@ static bool has_live_full_member(const struct cluster *c)
  */
 bool cluster_is_locked_out(const struct cluster *c)
 {
-	const struct keyring *ring = &c->d->self.ring;
+	const struct keyring *ring = &c->daemon->self.keyring;
 	const ms_t now = cluster_now_ms(c);
 	bool lacks_key = false;
 
-	if (!c->engine || c->keys_refused_at == 0 || members_count(engine_members(c->engine)) == 1)
+	if (!c->gossip || c->keys_refused_at == 0 || members_count(gossip_members(c->gossip)) == 1)
 		return false;
 	if (c->received_at <= c->lockout_loaded_at)
 		return true;
-	if (now / 1000 - c->up_s < FIRST_CONTACT_S)
+	if (now / 1000 - c->started_at_s < FIRST_CONTACT_S)
 		return false;
-	for (unsigned int i = 0; i < ring->version.n; i++)
-		lacks_key |= !ring->held[i];
+	for (unsigned int i = 0; i < ring->version.n_keys; i++)
+		lacks_key |= !ring->has_key[i];
 	if (!lacks_key && c->received_at > c->keys_refused_at)
 		return false;
 
@@ -144,7 +144,7 @@ void cluster_load_lockout(struct cluster *c)
 {
 	AUTO_FREE void *value = NULL;
 
-	c->is_lockout_stored = store_get(c->d->store, STORE_CLUSTER, key_locked_out,
+	c->is_lockout_stored = store_get(c->daemon->store, STORE_CLUSTER, key_locked_out,
 					 sizeof(key_locked_out), &value, NULL, NULL) == 0;
 	c->lockout_loaded_at = c->keys_refused_at = c->is_lockout_stored ? c->received_at : 0;
 }
@@ -157,7 +157,7 @@ static void save_lockout_if_changed(struct cluster *c)
 	if (is_locked_out == c->is_lockout_stored)
 		return;
 	c->is_lockout_stored = is_locked_out;
-	if (store_put(c->d->store, STORE_CLUSTER, key_locked_out, sizeof(key_locked_out),
+	if (store_put(c->daemon->store, STORE_CLUSTER, key_locked_out, sizeof(key_locked_out),
 		      is_locked_out ? "" : NULL, is_locked_out, STORE_DURABLE, &e) < 0)
 		log_error("cannot record whether this node is locked out: %s", e.msg);
 	if (is_locked_out)
@@ -174,14 +174,14 @@ static void save_lockout_if_changed(struct cluster *c)
 static void cut_off_dead_forgotten_members(struct cluster *c)
 {
 	static const struct ip_addr no_vtep;
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 		const struct profile *p = m->profile;
 
 		if (p && m->state == MEMBER_DEAD)
-			desired_fdb_update_member(c->wanted, &p->id,
+			desired_fdb_update_member(c->desired_fdb, &p->id,
 						  cluster_node_is_forgotten(c, &p->id)
 							  ? &no_vtep
 							  : &p->addr.ip,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * gossip-io - the engine's environment: storage, signatures, and sending and receiving frames
+ * gossip-io - the gossip core's environment: storage, signatures, and sending and receiving frames
  *
  * Messages to a node whose boot ID is unknown are queued briefly while hellos are exchanged, so
  * that the first ping after a start is not lost.
@@ -36,7 +36,7 @@ static void sign_gossip_message(void *ctx, const uint8_t *msg, size_t len,
 {
 	const struct cluster *c = ctx;
 
-	identity_sign(&c->d->self.identity, SIGN_GOSSIP, msg, len, sig);
+	identity_sign(&c->daemon->self.identity, SIGN_GOSSIP, msg, len, sig);
 }
 
 static bool verify_gossip_signature(void *, const uint8_t key[NODE_KEY_LEN], const uint8_t *msg,
@@ -46,27 +46,27 @@ static bool verify_gossip_signature(void *, const uint8_t key[NODE_KEY_LEN], con
 }
 
 static bool verify_node_certificate(void *ctx, const uint8_t key[NODE_KEY_LEN], const char *name,
-				    const uint8_t admission[NODE_SIG_LEN])
+				    const uint8_t certificate[NODE_SIG_LEN])
 {
 	const struct cluster *c = ctx;
 
-	return certificate_verify_membership(c->d->self.cluster_key, key, name, admission);
+	return certificate_verify_membership(c->daemon->self.cluster_key, key, name, certificate);
 }
 
-static int persist_gossip_record(void *ctx, const struct record *r, enum durability how,
+static int persist_gossip_record(void *ctx, const struct record *record, enum durability how,
 				 struct err *e)
 {
 	const struct cluster *c = ctx;
 
-	return store_put_gossip_record(c->d->store, r, how, e);
+	return store_put_gossip_record(c->daemon->store, record, how, e);
 }
 
 static void queue_gossip_event(void *ctx, const struct event *ev)
 {
 	struct cluster *c = ctx;
 
-	if (c->wanted)
-		desired_fdb_handle_event(c->wanted, ev);
+	if (c->desired_fdb)
+		desired_fdb_handle_event(c->desired_fdb, ev);
 	cluster_queue_event(c, ev);
 }
 
@@ -86,67 +86,67 @@ static const struct ip_addr *select_source_address(const struct cluster *c,
 	if (is_reply_to_current_datagram(c, to))
 		return &c->replying_to.path->local;
 
-	return c->source.family == to->ip.family ? &c->source : &any;
+	return c->source_ip.family == to->ip.family ? &c->source_ip : &any;
 }
 
 static void send_first_hello(struct cluster *c, const struct node_addr *to)
 {
 	uint8_t hello[FRAME_MIN];
-	int r = channel_build_first_hello(&c->wire, hello);
+	int r = channel_build_first_hello(&c->channel, hello);
 
 	if (r > 0)
-		(void)sockets_send_datagram(c->port, to, select_source_address(c, to), hello,
+		(void)sockets_send_datagram(c->sockets, to, select_source_address(c, to), hello,
 					    (size_t)r);
 }
 
 void cluster_probe_nonmember(struct cluster *c, const struct node_id *id,
-			     const struct node_addr *at)
+			     const struct node_addr *addr)
 {
 	/* Only the first hello of a session authenticates the responder, so drop the session. */
 	sessions_remove(&c->sessions, id);
-	send_first_hello(c, at);
+	send_first_hello(c, addr);
 }
 
 static void queue_message_until_hello(struct cluster *c, const struct peer *to,
 				      const uint8_t *plain, size_t len)
 {
-	struct queued_message *one;
+	struct queued_message *message;
 
-	c->counters.held++;
-	if (c->n_held >= CLUSTER_QUEUED) {
-		c->counters.held_lost++;
+	c->counters.queued++;
+	if (c->send_queue_len >= CLUSTER_QUEUED) {
+		c->counters.queued_dropped++;
 		return;
 	}
-	one = xmalloc(sizeof(*one) + len);
-	one->next = NULL;
-	one->to = *to;
-	one->until = cluster_now_ms(c) + CLUSTER_QUEUED_MS;
-	one->len = len;
-	memcpy(one->plain, plain, len);
-	*c->held_end = one;
-	c->held_end = &one->next;
-	c->n_held++;
+	message = xmalloc(sizeof(*message) + len);
+	message->next = NULL;
+	message->to = *to;
+	message->expires_at = cluster_now_ms(c) + CLUSTER_QUEUED_MS;
+	message->len = len;
+	memcpy(message->plain, plain, len);
+	*c->send_queue_end = message;
+	c->send_queue_end = &message->next;
+	c->send_queue_len++;
 }
 
 void cluster_expire_queued_messages(struct cluster *c, ms_t until)
 {
-	while (c->held && c->held->until <= until) {
-		struct queued_message *one = c->held;
+	while (c->send_queue && c->send_queue->expires_at <= until) {
+		struct queued_message *message = c->send_queue;
 
-		c->held = one->next;
-		free(one);
-		c->n_held--;
-		c->counters.held_lost++;
+		c->send_queue = message->next;
+		free(message);
+		c->send_queue_len--;
+		c->counters.queued_dropped++;
 	}
-	if (!c->held)
-		c->held_end = &c->held;
+	if (!c->send_queue)
+		c->send_queue_end = &c->send_queue;
 }
 
 static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t *plain, size_t len)
 {
 	struct cluster *c = ctx;
 	uint8_t frame[DATAGRAM_MAX];
-	int r = channel_encrypt_message(&c->wire, to, plain, len, frame);
+	int r = channel_encrypt_message(&c->channel, to, plain, len, frame);
 
 	if (r == -ENOTCONN) {
 		queue_message_until_hello(c, to, plain, len);
@@ -159,11 +159,11 @@ static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t
 	}
 	if (is_reply_to_current_datagram(c, &to->addr) &&
 	    !channel_charge_reply_allowance(c->replying_to.allowance, (size_t)r)) {
-		c->counters.not_allowed++;
+		c->counters.over_allowance++;
 		return;
 	}
-	(void)sockets_send_datagram(c->port, &to->addr, select_source_address(c, &to->addr), frame,
-				    (size_t)r);
+	(void)sockets_send_datagram(c->sockets, &to->addr, select_source_address(c, &to->addr),
+				    frame, (size_t)r);
 }
 
 static void send_gossip_over_stream(void *ctx, const struct peer *to, const uint8_t *plain,
@@ -177,11 +177,11 @@ static void send_gossip_over_stream(void *ctx, const struct peer *to, const uint
 const struct env_ops cluster_env = {
 	.random = gossip_random_bytes,
 	.send = send_gossip_datagram,
-	.stream = send_gossip_over_stream,
+	.send_stream = send_gossip_over_stream,
 	.store = persist_gossip_record,
 	.sign = sign_gossip_message,
 	.verify = verify_gossip_signature,
-	.admitted = verify_node_certificate,
+	.is_admitted = verify_node_certificate,
 	.event = queue_gossip_event,
 };
 
@@ -191,30 +191,31 @@ const struct env_ops cluster_env = {
 static void flush_queued_messages(struct cluster *c, const struct node_id *id,
 				  const struct node_addr *addr)
 {
-	struct queued_message *list = c->held, *next;
+	struct queued_message *list = c->send_queue, *next;
 
-	c->held = NULL;
-	c->held_end = &c->held;
-	for (struct queued_message *one = list; one; one = next) {
-		bool matches = node_id_is_set(&one->to.id) ? node_id_equal(&one->to.id, id)
-							   : node_addr_equal(&one->to.addr, addr);
+	c->send_queue = NULL;
+	c->send_queue_end = &c->send_queue;
+	for (struct queued_message *message = list; message; message = next) {
+		bool matches = node_id_is_set(&message->to.id)
+				       ? node_id_equal(&message->to.id, id)
+				       : node_addr_equal(&message->to.addr, addr);
 
-		next = one->next;
-		one->next = NULL;
+		next = message->next;
+		message->next = NULL;
 		if (!matches) {
-			*c->held_end = one;
-			c->held_end = &one->next;
+			*c->send_queue_end = message;
+			c->send_queue_end = &message->next;
 			continue;
 		}
-		c->n_held--;
-		send_gossip_datagram(c, &one->to, one->plain, one->len);
-		free(one);
+		c->send_queue_len--;
+		send_gossip_datagram(c, &message->to, message->plain, message->len);
+		free(message);
 	}
 }
 
 static bool is_known_member_id(const struct cluster *c, const struct node_id *id)
 {
-	return members_find(engine_members(c->engine), id) != MEMBER_NONE;
+	return members_find(gossip_members(c->gossip), id) != MEMBER_NONE;
 }
 
 /*
@@ -224,21 +225,21 @@ static bool is_known_member_id(const struct cluster *c, const struct node_id *id
  */
 static void track_nonmember_session(struct cluster *c, const struct node_id *id, ms_t now)
 {
-	struct nonmember_session *place = NULL;
+	struct nonmember_session *free_slot = NULL;
 
 	if (is_known_member_id(c, id))
 		return;
 	for (unsigned int i = 0; i < CLUSTER_NONMEMBERS; i++) {
-		struct nonmember_session *one = &c->nonmembers[i];
+		struct nonmember_session *session = &c->nonmembers[i];
 
-		if (one->until > 0 && node_id_equal(&one->id, id))
+		if (session->expires_at > 0 && node_id_equal(&session->id, id))
 			return;
-		if (one->until == 0 || is_known_member_id(c, &one->id))
-			place = one;
+		if (session->expires_at == 0 || is_known_member_id(c, &session->id))
+			free_slot = session;
 	}
-	if (place)
-		*place = (struct nonmember_session){ .id = *id,
-						     .until = now + NONMEMBER_SESSION_MS };
+	if (free_slot)
+		*free_slot = (struct nonmember_session){ .id = *id,
+							 .expires_at = now + NONMEMBER_SESSION_MS };
 	else
 		sessions_remove(&c->sessions, id);
 }
@@ -246,19 +247,19 @@ static void track_nonmember_session(struct cluster *c, const struct node_id *id,
 void cluster_expire_nonmember_sessions(struct cluster *c, ms_t now)
 {
 	for (unsigned int i = 0; i < CLUSTER_NONMEMBERS; i++) {
-		struct nonmember_session *one = &c->nonmembers[i];
+		struct nonmember_session *session = &c->nonmembers[i];
 
-		if (one->until == 0 || one->until > now)
+		if (session->expires_at == 0 || session->expires_at > now)
 			continue;
-		if (!is_known_member_id(c, &one->id))
-			sessions_remove(&c->sessions, &one->id);
-		one->until = 0;
+		if (!is_known_member_id(c, &session->id))
+			sessions_remove(&c->sessions, &session->id);
+		session->expires_at = 0;
 	}
 }
 
 static bool addr_list_contains(const struct config_addrs *list, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		if (ip_equal(&list->list[i].ip, ip))
 			return true;
 
@@ -270,24 +271,24 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 					const struct packet_addrs *path)
 {
 	static struct log_ratelimit ratelimit;
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 	const struct ip_addr *ip = &path->from.ip;
-	uint32_t slot = members_find(t, id);
+	uint32_t slot = members_find(members, id);
 	char seen[ADDRESS_STRLEN], advertised[ADDRESS_STRLEN];
 	const struct profile *p;
 
 	if (slot == MEMBER_NONE)
 		return;
-	p = members_at(t, slot)->profile;
+	p = members_at(members, slot)->profile;
 	if (ip_equal(&p->addr.ip, ip)) {
 		cluster_check_arrival_path(c, id, path);
 		return;
 	}
 	/* A member contacted at a secondary address replies from it, which is not NAT. */
-	if (p->addr.ip.family != ip->family || addr_list_contains(&c->d->config.seeds, ip) ||
-	    addr_list_contains(&c->d->self.join_addrs, ip))
+	if (p->addr.ip.family != ip->family || addr_list_contains(&c->daemon->config.seeds, ip) ||
+	    addr_list_contains(&c->daemon->self.join_addrs, ip))
 		return;
-	c->counters.translated++;
+	c->counters.wrong_source++;
 	log_ratelimited(
 		&ratelimit, LOG_WARNING, LOG_AREA,
 		"node %s announces the address %s but sends from %s: its address has just "
@@ -301,7 +302,7 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 					 struct channel_input *in, bool stream, ms_t now)
 {
 	const struct origin o = { .from = { .id = in->from, .addr = path->from },
-				  .stream = stream };
+				  .is_stream = stream };
 
 	cluster_track_unknown_key_frames(c, in->verdict, now);
 	if (in->verdict == WIRE_KNOWN) {
@@ -317,7 +318,7 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 	if (!stream)
 		c->replying_to =
 			(struct reply_context){ .path = path, .allowance = &in->allowance };
-	engine_receive_gossip(c->engine, &o, in->plain, in->len, now);
+	gossip_receive(c->gossip, &o, in->plain, in->len, now);
 	c->replying_to.path = NULL;
 	c->received_at = now;
 }
@@ -330,14 +331,14 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 	struct member_answer answer;
 	struct channel_input in;
 
-	if (!c->engine) {
+	if (!c->gossip) {
 		c->counters.not_up++;
 		return;
 	}
-	channel_decrypt_message(&c->wire, &path->from, data, len, now, c->plain, &in);
+	channel_decrypt_message(&c->channel, &path->from, data, len, now, c->plain, &in);
 	/* Do not reply: that would move this node's session to an address that it only tries. */
-	if (channel_is_probe_answer(&c->wire, &in, &path->local, &path->from, now)) {
-		cluster_note_path_answer(c, &in.claimed, path, now);
+	if (channel_is_probe_answer(&c->channel, &in, &path->local, &path->from, now)) {
+		cluster_note_path_answer(c, &in.claimed_id, path, now);
 		if (cluster_read_member_answer(c, &in, path, &answer)) {
 			cluster_handle_member_answer(c, &answer, now);
 			cluster_admit_member_path(c, &answer, now);
@@ -348,7 +349,7 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 		return;
 	}
 	if (in.hello_len > 0)
-		(void)sockets_send_datagram(c->port, &path->from, &path->local, in.hello,
+		(void)sockets_send_datagram(c->sockets, &path->from, &path->local, in.hello,
 					    in.hello_len);
 	handle_received_gossip_frame(c, path, &in, false, now);
 }
@@ -366,11 +367,11 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 		.datagram = on_gossip_datagram,
 		.accepted = on_gossip_tcp_accepted,
 	};
-	const struct config_addrs *all = &c->d->config.listen;
+	const struct config_addrs *all = &c->daemon->config.listen;
 	int r = 0;
 
-	if (!c->port)
-		r = sockets_listen(c->d->loop, all->list, all->n, &ops, c, &c->port, e);
+	if (!c->sockets)
+		r = sockets_listen(c->daemon->loop, all->list, all->count, &ops, c, &c->sockets, e);
 
 	return r < 0 ? r : cluster_pick_address(c, e);
 }
@@ -382,14 +383,14 @@ static int encrypt_stream_frame(void *ctx, const struct peer *to, const uint8_t 
 {
 	struct cluster *c = ctx;
 
-	return channel_encrypt_message(&c->wire, to, plain, len, out);
+	return channel_encrypt_message(&c->channel, to, plain, len, out);
 }
 
 static int build_stream_hello_frame(void *ctx, uint8_t out[FRAME_MIN])
 {
 	struct cluster *c = ctx;
 
-	return channel_build_first_hello(&c->wire, out);
+	return channel_build_first_hello(&c->channel, out);
 }
 
 static bool is_authentic_frame(enum channel_verdict verdict)
@@ -407,9 +408,9 @@ static void on_gossip_stream_frame(void *ctx, struct stream *s, const struct nod
 	ms_t now = cluster_now_ms(c);
 	struct channel_input in;
 
-	if (!c->engine)
+	if (!c->gossip)
 		return;
-	channel_decrypt_message(&c->wire, from, frame, len, now, large ? large : c->plain, &in);
+	channel_decrypt_message(&c->channel, from, frame, len, now, large ? large : c->plain, &in);
 	if (in.hello_len > 0)
 		stream_send_reply(s, in.hello, in.hello_len);
 	if (is_authentic_frame(in.verdict))
@@ -434,7 +435,8 @@ void cluster_renew_boot_id(struct cluster *c)
 	sessions_clear(&c->sessions);
 	memset(c->nonmembers, 0, sizeof(c->nonmembers));
 	sessions_init(&c->sessions, CLUSTER_SESSIONS, CLUSTER_WINDOWS, key);
-	channel_init(&c->wire, &c->d->self.identity.id, seed, &c->d->self.ring, &c->sessions);
+	channel_init(&c->channel, &c->daemon->self.identity.id, seed, &c->daemon->self.keyring,
+		     &c->sessions);
 	sodium_memzero(seed, sizeof(seed));
 	tunnel_renew_boot_id(c->tunnel);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* gossip-lifecycle - the engine's lifecycle: restore it from disk, start, stop and restart it */
+/* gossip-lifecycle - the gossip core's lifecycle: restore it from disk, start, stop and restart it */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
@@ -32,7 +32,7 @@
 /* Records are copied first: the store is not reentrant, and restoring a record may write to it. */
 struct record_copy {
 	struct record_copy *next;
-	struct record r;
+	struct record record;
 	uint8_t bytes[];
 };
 
@@ -40,30 +40,30 @@ struct record_list {
 	struct record_copy *first, **end;
 };
 
-static void copy_stored_gossip_record(void *ctx, const struct record *r)
+static void copy_stored_gossip_record(void *ctx, const struct record *record)
 {
 	struct record_list *list = ctx;
-	struct record_copy *k = xmalloc(sizeof(*k) + r->key_len + r->len);
+	struct record_copy *copy = xmalloc(sizeof(*copy) + record->key_len + record->len);
 
-	k->next = NULL;
-	k->r = *r;
-	k->r.key = memcpy(k->bytes, r->key, r->key_len);
-	k->r.value = memcpy(k->bytes + r->key_len, r->value, r->len);
-	*list->end = k;
-	list->end = &k->next;
+	copy->next = NULL;
+	copy->record = *record;
+	copy->record.key = memcpy(copy->bytes, record->key, record->key_len);
+	copy->record.value = memcpy(copy->bytes + record->key_len, record->value, record->len);
+	*list->end = copy;
+	list->end = &copy->next;
 }
 
 static int restore_gossip_state_from_store(struct cluster *c, struct err *e)
 {
 	struct record_list list = { .end = &list.first };
-	int r = store_each_record(c->d->store, copy_stored_gossip_record, &list, e);
+	int r = store_each_record(c->daemon->store, copy_stored_gossip_record, &list, e);
 	struct record_copy *next;
 
-	for (struct record_copy *k = list.first; k; k = next) {
-		next = k->next;
+	for (struct record_copy *copy = list.first; copy; copy = next) {
+		next = copy->next;
 		if (r == 0)
-			engine_restore_record(c->engine, &k->r);
-		free(k);
+			gossip_restore_record(c->gossip, &copy->record);
+		free(copy);
 	}
 
 	return r;
@@ -71,36 +71,36 @@ static int restore_gossip_state_from_store(struct cluster *c, struct err *e)
 
 /* ---- starting -------------------------------------------------------------- */
 
-static void free_gossip_engine(struct cluster *c)
+static void free_gossip(struct cluster *c)
 {
-	desired_fdb_free(c->wanted);
+	desired_fdb_free(c->desired_fdb);
 	remote_trace_free(c->remote_trace);
-	endpoint_counts_free(c->counts);
-	dataplane_ack_free(c->programmed);
+	endpoint_counts_free(c->endpoint_counts);
+	dataplane_ack_free(c->dataplane_acks);
 	definitions_free(c->definitions);
 	blocks_free(c->blocks);
 	rows_free(c->rows);
-	engine_free_gossip(c->engine);
-	c->wanted = NULL;
-	c->programmed = NULL;
-	c->counts = NULL;
+	gossip_free(c->gossip);
+	c->desired_fdb = NULL;
+	c->dataplane_acks = NULL;
+	c->endpoint_counts = NULL;
 	c->remote_trace = NULL;
 	c->definitions = NULL;
 	c->blocks = NULL;
 	c->rows = NULL;
-	c->engine = NULL;
+	c->gossip = NULL;
 }
 
 /* Join through the configured seeds; with @with_admitter also through the addresses of the join. */
 static void join_through_seeds(struct cluster *c, bool with_admitter)
 {
-	const struct config_addrs *seeds = &c->d->config.seeds;
-	const struct config_addrs *asked = &c->d->self.join_addrs;
+	const struct config_addrs *seeds = &c->daemon->config.seeds;
+	const struct config_addrs *join_addrs = &c->daemon->self.join_addrs;
 	struct node_addr all[2 * CONFIG_SEEDS_MAX];
 
-	memcpy(all, seeds->list, seeds->n * sizeof(*all));
-	memcpy(all + seeds->n, asked->list, asked->n * sizeof(*all));
-	engine_join_cluster(c->engine, all, seeds->n + (with_admitter ? asked->n : 0),
+	memcpy(all, seeds->list, seeds->count * sizeof(*all));
+	memcpy(all + seeds->count, join_addrs->list, join_addrs->count * sizeof(*all));
+	gossip_join_cluster(c->gossip, all, seeds->count + (with_admitter ? join_addrs->count : 0),
 			    cluster_now_ms(c));
 }
 
@@ -108,131 +108,132 @@ void cluster_contact_seeds(struct cluster *c)
 {
 	if (c->phase != CLUSTER_UP)
 		return;
-	if (c->d->self.tunnel)
+	if (c->daemon->self.has_tunnel)
 		cluster_rekey_from_seeds(c);
 	else
-		join_through_seeds(c, members_count(engine_members(c->engine)) == 1);
+		join_through_seeds(c, members_count(gossip_members(c->gossip)) == 1);
 }
 
-static void start_gossip_engine(struct cluster *c, enum blocks_start how)
+static void start_gossip(struct cluster *c, enum blocks_start how)
 {
 	ms_t now = cluster_now_ms(c);
 
-	engine_start_gossip(c->engine, now);
+	gossip_start(c->gossip, now);
 	rows_start_replication(c->rows, now);
 	blocks_start_module(c->blocks, how, now);
 	c->phase = CLUSTER_UP;
 	c->retry_error.msg[0] = '\0';
 	c->clocks = clocks_take_snapshot();
 	c->maintenance_at = now;
-	c->up_s = now / 1000;
+	c->started_at_s = now / 1000;
 	c->received_at = now;
-	c->unknown_since = MS_NEVER;
+	c->unknown_keys_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
 	cluster_start_address_search(c);
 	cluster_update_underlay_members(c);
-	for (size_t i = 0; i < c->n_users; i++)
-		if (c->users[i].up)
-			c->users[i].up(c->users[i].ctx);
+	for (size_t i = 0; i < c->n_subscribers; i++)
+		if (c->subscribers[i].up)
+			c->subscribers[i].up(c->subscribers[i].ctx);
 	if (blocks_recovery_is_done(c->blocks))
 		cluster_write_ready_marker(c);
 	boot_ready_on_gossip_start(c, how);
 	/* With a tunnel, peers are found by their adverts rather than by seed addresses. */
-	if (c->d->self.tunnel)
+	if (c->daemon->self.has_tunnel)
 		cluster_start_advert_gossip(c);
 	else
 		join_through_seeds(c, true);
 }
 
-/* Create and restore the engine: all steps that can fail, before anything is sent. */
-static int create_gossip_engine(struct cluster *c, struct err *e)
+/* Create and restore the gossip core: all steps that can fail, before anything is sent. */
+static int create_gossip(struct cluster *c, struct err *e)
 {
-	const struct node_state *self = &c->d->self;
+	const struct node_state *self = &c->daemon->self;
 	struct env env = { .ops = &cluster_env, .ctx = c };
-	struct engine_self of = { .addr = c->addr,
-				  .generation = self->generation,
-				  .software = version_parse(heddle_version),
-				  .features = cluster_local_features(),
-				  .drained = c->draining,
-				  .admitter = self->admitter };
+	struct gossip_self own = { .addr = c->addr,
+				   .generation = self->generation,
+				   .software = version_parse(heddle_version),
+				   .features = cluster_local_features(),
+				   .is_drained = c->draining,
+				   .is_admitter = self->is_admitter };
 	int r;
 
 	cluster_renew_boot_id(c);
-	memcpy(of.key, self->identity.key, sizeof(of.key));
-	memcpy(of.name, self->name, sizeof(of.name));
-	memcpy(of.admission, self->admission, sizeof(of.admission));
-	c->engine = engine_new_gossip(&env, NULL, &of);
-	c->rows = rows_new(c->engine);
-	c->blocks = blocks_new(c->engine);
-	c->definitions = definitions_new(c->engine);
-	c->programmed = dataplane_ack_new(c->engine, c->rows);
-	c->counts = endpoint_counts_new(c->engine);
-	c->remote_trace = remote_trace_new(c->engine);
-	c->wanted = desired_fdb_new(&self->identity.id, c->desired_fdb_callback);
+	memcpy(own.key, self->identity.key, sizeof(own.key));
+	memcpy(own.name, self->name, sizeof(own.name));
+	memcpy(own.certificate, self->certificate, sizeof(own.certificate));
+	c->gossip = gossip_new(&env, NULL, &own);
+	c->rows = rows_new(c->gossip);
+	c->blocks = blocks_new(c->gossip);
+	c->definitions = definitions_new(c->gossip);
+	c->dataplane_acks = dataplane_ack_new(c->gossip, c->rows);
+	c->endpoint_counts = endpoint_counts_new(c->gossip);
+	c->remote_trace = remote_trace_new(c->gossip);
+	c->desired_fdb = desired_fdb_new(&self->identity.id, c->desired_fdb_callback);
 	blocks_set_space_lister(c->blocks,
 				(struct blocks_space_lister){ cluster_list_used_spaces, c });
 	definitions_set_cluster_key(c->definitions, self->cluster_key);
-	if ((r = engine_attach_module(c->engine, &rows_ops, c->rows, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &blocks_ops, c->blocks, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &definitions_ops, c->definitions, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &dataplane_ack_ops, c->programmed, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &endpoint_counts_ops, c->counts, e)) < 0 ||
-	    (r = engine_attach_module(c->engine, &remote_trace_ops, c->remote_trace, e)) < 0)
+	if ((r = gossip_attach_module(c->gossip, &rows_ops, c->rows, e)) < 0 ||
+	    (r = gossip_attach_module(c->gossip, &blocks_ops, c->blocks, e)) < 0 ||
+	    (r = gossip_attach_module(c->gossip, &definitions_ops, c->definitions, e)) < 0 ||
+	    (r = gossip_attach_module(c->gossip, &dataplane_ack_ops, c->dataplane_acks, e)) < 0 ||
+	    (r = gossip_attach_module(c->gossip, &endpoint_counts_ops, c->endpoint_counts, e)) <
+		    0 ||
+	    (r = gossip_attach_module(c->gossip, &remote_trace_ops, c->remote_trace, e)) < 0)
 		return r;
 
 	return restore_gossip_state_from_store(c, e);
 }
 
 /*
- * Decide on the address of a node that would not pick its stored one, @was, if it were alone.  If
- * the host has another address, run clone detection against @was first, then against the stored
+ * Decide on the address of a node that would not pick its stored one, @old_ip, if it were alone.  If
+ * the host has another address, run clone detection against @old_ip first, then against the stored
  * members.  @last: the stored generation.
  */
-static int handle_changed_address(struct cluster *c, const struct ip_addr *was, uint32_t last,
+static int handle_changed_address(struct cluster *c, const struct ip_addr *old_ip, uint32_t last,
 				  struct err *e)
 {
-	struct node_addr list[ADMIT_ADDRS_MAX] = { { .ip = *was, .port = c->addr.port } };
+	struct node_addr list[ADMIT_ADDRS_MAX] = { { .ip = *old_ip, .port = c->addr.port } };
 	size_t n = 1;
-	int r = create_gossip_engine(c, e);
+	int r = create_gossip(c, e);
 
 	if (r == 0) {
-		const struct members *t = engine_members(c->engine);
+		const struct members *members = gossip_members(c->gossip);
 
-		for (uint32_t i = 0; i < members_slot_count(t) && n < ARRAY_SIZE(list); i++) {
-			const struct member *m = members_at(t, i);
+		for (uint32_t i = 0; i < members_slot_count(members) && n < ARRAY_SIZE(list); i++) {
+			const struct member *m = members_at(members, i);
 
 			if (m->profile && m->state != MEMBER_LEFT &&
-			    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+			    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 				list[n++] = m->profile->addr;
 		}
 	}
-	free_gossip_engine(c);
+	free_gossip(c);
 	cluster_drop_queued_events(c);
 	if (r == 0)
-		r = cluster_keep_advertised_address(c, was, list + 1, n - 1, e);
-	if (r < 0 || ip_equal(was, &c->source) ||
-	    !(c->copy.moved || cluster_disk_may_be_cloned(c, last)))
+		r = cluster_keep_advertised_address(c, old_ip, list + 1, n - 1, e);
+	if (r < 0 || ip_equal(old_ip, &c->source_ip) ||
+	    !(c->clone_check.has_moved || cluster_disk_may_be_cloned(c, last)))
 		return r;
-	c->copy.old_address = *was;
+	c->clone_check.old_address = *old_ip;
 
-	return cluster_detect_clone(c, was, list, n, e);
+	return cluster_detect_clone(c, old_ip, list, n, e);
 }
 
 int cluster_start_gossip(struct cluster *c, struct err *e)
 {
-	struct node_state *self = &c->d->self;
+	struct node_state *self = &c->daemon->self;
 	const time_t wall = time(NULL);
 	const uint32_t last = self->generation;
 	uint32_t next = wall > GENERATION_EPOCH ? (uint32_t)(wall - GENERATION_EPOCH) : 0;
 	char text[ADDRESS_STRLEN];
 	int r = cluster_listen_and_pick_address(c, e);
 	enum blocks_start how;
-	struct ip_addr was;
+	struct ip_addr old_ip;
 
 	if (r < 0)
 		return r;
-	if (cluster_load_advertise_address(c, &was) && !ip_equal(&was, &c->addr.ip) &&
-	    (r = handle_changed_address(c, &was, last, e)) < 0)
+	if (cluster_load_advertise_address(c, &old_ip) && !ip_equal(&old_ip, &c->addr.ip) &&
+	    (r = handle_changed_address(c, &old_ip, last, e)) < 0)
 		return r;
 	cluster_save_advertise_address(c);
 	/*
@@ -240,11 +241,11 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	 * a backup, so derive it from the wall clock.
 	 */
 	next = c->duplicate_generation >= next ? c->duplicate_generation + 1 : next;
-	r = node_state_bump_generation(c->d->store, self, next, e);
+	r = node_state_bump_generation(c->daemon->store, self, next, e);
 	if (r == 0)
-		r = create_gossip_engine(c, e);
+		r = create_gossip(c, e);
 	if (r < 0) {
-		free_gossip_engine(c);
+		free_gossip(c);
 		cluster_drop_queued_events(c);
 		return r;
 	}
@@ -253,7 +254,7 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	how = cluster_choose_start_mode(c, last);
 	/* After a restore, the marker may name the generation that begins now. */
 	cluster_clear_ready_marker(c);
-	start_gossip_engine(c, how);
+	start_gossip(c, how);
 
 	return 0;
 }
@@ -262,33 +263,33 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 
 void cluster_stop_gossip(struct cluster *c, bool left)
 {
-	if (!c->engine)
+	if (!c->gossip)
 		return;
-	for (size_t i = c->n_users; i-- > 0;)
-		if (c->users[i].down)
-			c->users[i].down(c->users[i].ctx, left);
+	for (size_t i = c->n_subscribers; i-- > 0;)
+		if (c->subscribers[i].down)
+			c->subscribers[i].down(c->subscribers[i].ctx, left);
 	cluster_fail_forget_calls(c);
 	preauth_close_all_conns(c->preauth);
 	streams_close_all(c->streams);
 	if (!left)
 		rows_flush_to_disk(c->rows);
-	free_gossip_engine(c);
+	free_gossip(c);
 	cluster_drop_queued_events(c);
 	cluster_expire_queued_messages(c, MS_NEVER);
 	cluster_clear_paths(c);
 	c->phase = CLUSTER_NONE;
-	c->maintenance_at = c->rekey_at = c->unknown_since = MS_NEVER;
-	c->fresh = false;
+	c->maintenance_at = c->rekey_at = c->unknown_keys_since = MS_NEVER;
+	c->is_new_identity = false;
 }
 
 /* Reset what describes the old cluster, so that it does not carry over into the next one. */
 static void clear_membership_state(struct cluster *c)
 {
 	memset(c->forgotten_nodes, 0, sizeof(c->forgotten_nodes));
-	memset(c->recent, 0, sizeof(c->recent));
+	memset(c->newcomers, 0, sizeof(c->newcomers));
 	memset(c->clones, 0, sizeof(c->clones));
 	memset(c->misbehaving, 0, sizeof(c->misbehaving));
-	c->copy = (struct clone_check){ .state = CLONE_UNKNOWN };
+	c->clone_check = (struct clone_check){ .state = CLONE_UNKNOWN };
 	c->key_in_use_retries = 0;
 	c->draining = false;
 }
@@ -296,12 +297,12 @@ static void clear_membership_state(struct cluster *c)
 void cluster_erase_membership(struct cluster *c)
 {
 	struct err e = { 0 };
-	const int r = node_state_erase_from_store(c->d->store, &c->d->self, &e);
+	const int r = node_state_erase_from_store(c->daemon->store, &c->daemon->self, &e);
 
 	if (r < 0) {
 		(void)err_wrap(&e, r,
 			       "this node has left, but a restart would make it a member again: %s",
-			       store_is_damaged(c->d->store)
+			       store_is_damaged(c->daemon->store)
 				       ? "stop netd, and delete its damaged store"
 				       : "free some disk space, and netd removes its records of "
 					 "the cluster");

@@ -60,7 +60,7 @@ struct initiator {
 	struct join_handshake_result result;
 	int missing_keys; /* keys that the received keyring lacks */
 	int error;	  /* the most informative negative errno so far, with @err */
-	bool answered;	  /* @error came from a node */
+	bool is_refusal;  /* @error came from a node */
 	struct err err;
 };
 
@@ -80,10 +80,11 @@ static struct handshake_self join_responder_identity(const struct node_state *se
 {
 	return (struct handshake_self){ .identity = &self->identity,
 					.name = self->name,
-					.admission = self->admission,
+					.certificate = self->certificate,
 					.cluster_key = self->cluster_key,
-					.cluster = self->admitter ? &self->cluster : NULL,
-					.tunnel = self->tunnel };
+					.cluster_identity =
+						self->is_admitter ? &self->cluster_identity : NULL,
+					.has_tunnel = self->has_tunnel };
 }
 
 static void join_responder_free(struct responder *responder)
@@ -143,7 +144,7 @@ static void join_responder_verify_and_admit(struct responder *responder, const u
 		return;
 	}
 
-	handshake_send_credentials(&responder->handshake, &self, &handshaker->self->ring, out);
+	handshake_send_credentials(&responder->handshake, &self, &handshaker->self->keyring, out);
 	conn_send(responder->conn, out, sizeof(out));
 	sodium_memzero(out, sizeof(out));
 	if (is_join)
@@ -239,7 +240,7 @@ static const struct conn_ops responder_ops = {
 
 static const struct conn_role responder_role = {
 	.kind = CONN_HANDSHAKE,
-	.limit = HANDSHAKE_MAX,
+	.max_message_len = HANDSHAKE_MAX,
 	.idle_s = MESSAGE_TIMEOUT_S,
 	.ops = &responder_ops,
 };
@@ -262,10 +263,10 @@ static struct handshake_self join_initiator_identity(const struct join_handshake
 	return (struct handshake_self){
 		.identity = &handshaker->self->identity,
 		.name = request->name,
-		.admission = request->with_token ? NULL : handshaker->self->admission,
+		.certificate = request->with_token ? NULL : handshaker->self->certificate,
 		.cluster_key = request->with_token ? request->token.cluster_key
 						   : handshaker->self->cluster_key,
-		.tunnel = request->result.tunnel,
+		.has_tunnel = request->result.has_tunnel,
 	};
 }
 
@@ -303,10 +304,10 @@ static void join_initiator_fail_address(struct join_handshaker *handshaker, int 
 	char text[ADDRESS_STRLEN];
 
 	err_wrap(e, r, "%s", format_ip_and_port(&request->addrs[request->next_addr - 1], text));
-	if (request->error == 0 || (answered && !request->answered)) {
+	if (request->error == 0 || (answered && !request->is_refusal)) {
 		request->error = r;
 		request->err = *e;
-		request->answered = answered;
+		request->is_refusal = answered;
 	}
 	request->name_taken |= request->handshake.refusal == REFUSED_NAME;
 	request->result.forgotten |= request->handshake.refusal == REFUSED_FORGOTTEN;
@@ -344,9 +345,9 @@ static void join_initiator_on_connected(void *ctx, struct conn *conn)
 	struct err e = { 0 };
 	int r = refuse_join_through_nat(conn, &e);
 
-	request->result.tunnel = conn_peer_cluster_has_tunnel(conn);
+	request->result.has_tunnel = conn_peer_cluster_has_tunnel(conn);
 	/* Check for WireGuard before the member admits this node. */
-	if (r == 0 && request->with_token && request->result.tunnel)
+	if (r == 0 && request->with_token && request->result.has_tunnel)
 		r = tunnel_check_wireguard_support(&e);
 	self = join_initiator_identity(handshaker);
 	if (r < 0) {
@@ -383,8 +384,8 @@ static int join_initiator_handle_credentials(struct join_handshaker *handshaker,
 	memcpy(result->cluster_key, self.cluster_key, NODE_KEY_LEN);
 	result->member_addr = *conn_peer_address(conn);
 	result->local = conn_local_address(conn);
-	r = handshake_finish(&request->handshake, &self, msg, len, result->admission, &result->ring,
-			     e);
+	r = handshake_finish(&request->handshake, &self, msg, len, result->certificate,
+			     &result->keyring, e);
 	if (r < 0)
 		return r;
 	request->missing_keys = r;
@@ -469,7 +470,7 @@ static const struct conn_ops initiator_ops = {
 
 static const struct conn_role initiator_role = {
 	.kind = CONN_HANDSHAKE,
-	.limit = HANDSHAKE_MAX,
+	.max_message_len = HANDSHAKE_MAX,
 	.idle_s = MESSAGE_TIMEOUT_S,
 	.ops = &initiator_ops,
 };
@@ -560,7 +561,7 @@ int join_request_gossip_keys(struct join_handshaker *handshaker, const struct ke
 			     const struct node_addr *addrs, size_t n, const struct ip_addr *from,
 			     join_handshake_done *done, struct err *e)
 {
-	struct initiator request = { .result.ring = *ring, .from = *from, .done = done };
+	struct initiator request = { .result.keyring = *ring, .from = *from, .done = done };
 	int r;
 
 	assert(n > 0);
@@ -574,8 +575,8 @@ int join_request_gossip_keys(struct join_handshaker *handshaker, const struct ke
 
 int join_refusal_errno(const struct join_handshaker *handshaker)
 {
-	return handshaker->request.active && handshaker->request.answered
-		       ? handshaker->request.err.sys
+	return handshaker->request.active && handshaker->request.is_refusal
+		       ? handshaker->request.err.errnum
 		       : 0;
 }
 

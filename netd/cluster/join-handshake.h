@@ -34,11 +34,11 @@ struct node_state;
 /* The result of a successful request. */
 struct join_handshake_result {
 	uint8_t cluster_key[NODE_KEY_LEN];
-	uint8_t admission[NODE_SIG_LEN];
-	struct keyring ring;
+	uint8_t certificate[NODE_SIG_LEN];
+	struct keyring keyring;
 	struct node_addr member_addr; /* the member that responded */
 	struct ip_addr local;	      /* the local address of that connection */
-	bool tunnel;		      /* the cluster has a tunnel; only then are the next two set */
+	bool has_tunnel;	      /* the cluster has a tunnel; only then are the next two set */
 	struct node_id member_id;
 	struct endpoint_advert advert; /* of that member */
 	bool forgotten; /* also set on failure: a member refused this node as forgotten */
@@ -50,10 +50,10 @@ struct join_handshake_ops {
 	 * handshake_refusal.
 	 */
 	int (*check_policy)(void *ctx, const struct handshake *handshake,
-			    const struct node_addr *at);
-	/* This node has admitted another one, which connected to the local address @here. */
-	void (*admitted)(void *ctx, const struct handshake *handshake, const struct node_addr *at,
-			 const struct ip_addr *here);
+			    const struct node_addr *addr);
+	/* This node has admitted another one, which connected to the local address @local_ip. */
+	void (*admitted)(void *ctx, const struct handshake *handshake, const struct node_addr *addr,
+			 const struct ip_addr *local_ip);
 	/* Get this node's advert; receive the advert of a node that was admitted or rekeyed. */
 	void (*get_own_advert)(void *ctx, struct endpoint_advert *ret);
 	void (*advert_received)(void *ctx, const struct node_id *id,

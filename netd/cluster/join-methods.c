@@ -36,7 +36,7 @@ static bool refuse_if_joining(const struct cluster *c, struct control_call *call
 static void handle_cluster_init(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
-	const char *name = c->d->config.name;
+	const char *name = c->daemon->config.name;
 	uint8_t key[CLUSTER_KEY_LEN];
 	bool given = false, tunnel = false;
 	struct err e = { 0 };
@@ -52,8 +52,8 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 	if (r == 0 && tunnel)
 		r = tunnel_check_wireguard_support(&e);
 	if (r == 0)
-		r = node_state_create_cluster(c->d->store, &c->d->self, name, given ? key : NULL,
-					      tunnel, &e);
+		r = node_state_create_cluster(c->daemon->store, &c->daemon->self, name,
+					      given ? key : NULL, tunnel, &e);
 	sodium_memzero(key, sizeof(key));
 	if (r < 0) {
 		control_reply_error(call, &e);
@@ -73,7 +73,7 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 
 static int parse_join_addresses(const struct jnode *params, struct config_addrs *ret, struct err *e)
 {
-	struct jnode list, one;
+	struct jnode list, item;
 	const char *text;
 	int r;
 
@@ -83,13 +83,13 @@ static int parse_join_addresses(const struct jnode *params, struct config_addrs 
 			       "holds the cluster's key)");
 	if (jn_count(&list) > CONFIG_SEEDS_MAX)
 		return jn_error(&list, e, "more than %d addresses", CONFIG_SEEDS_MAX);
-	for (ret->n = 0; ret->n < jn_count(&list); ret->n++) {
-		one = jn_item(&list, ret->n);
-		r = jn_str(&one, &text, e);
+	for (ret->count = 0; ret->count < jn_count(&list); ret->count++) {
+		item = jn_item(&list, ret->count);
+		r = jn_str(&item, &text, e);
 		if (r < 0)
 			return r;
-		if (config_parse_addr(text, &ret->list[ret->n]) < 0)
-			return jn_error(&one, e, "\"%.64s\" is not an address, or address:port",
+		if (config_parse_addr(text, &ret->list[ret->count]) < 0)
+			return jn_error(&item, e, "\"%.64s\" is not an address, or address:port",
 					text);
 	}
 
@@ -110,7 +110,8 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 	    jn_get_str(params, "name", &name, &e) < 0 ||
 	    parse_join_addresses(params, &addrs, &e) < 0 ||
 	    token_parse(text, (uint64_t)time(NULL), &token, &e) < 0 ||
-	    node_state_save_pending_join(c->d->store, &c->d->self, text, &addrs, name, &e) < 0) {
+	    node_state_save_pending_join(c->daemon->store, &c->daemon->self, text, &addrs, name,
+					 &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -125,26 +126,26 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 /* Whether this node is the only live admitter, so that no node could join without it. */
 static bool is_last_live_admitter(const struct cluster *c)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
-		if (m->profile && m->profile->admitter && m->state == MEMBER_ALIVE &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+		if (m->profile && m->profile->is_admitter && m->state == MEMBER_ALIVE &&
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 			return false;
 	}
 
-	return c->d->self.admitter && members_alive_count(t) > 1;
+	return c->daemon->self.is_admitter && members_alive_count(members) > 1;
 }
 
 static int check_can_leave_cluster(const struct cluster *c, bool force, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; !force && r == 0 && i < c->n_users; i++)
-		if (c->users[i].may_leave)
-			r = c->users[i].may_leave(c->users[i].ctx, e);
+	for (size_t i = 0; !force && r == 0 && i < c->n_subscribers; i++)
+		if (c->subscribers[i].may_leave)
+			r = c->subscribers[i].may_leave(c->subscribers[i].ctx, e);
 	if (r < 0)
 		return r;
 	if (force || !is_last_live_admitter(c))
@@ -160,9 +161,9 @@ static int check_can_leave_cluster(const struct cluster *c, bool force, struct e
 /* The store must take the grants of this node's ranges, and the end of its membership. */
 static int check_store_allows_leave(const struct cluster *c, struct err *e)
 {
-	const int r = store_test_write(c->d->store, e);
+	const int r = store_test_write(c->daemon->store, e);
 
-	if (r < 0 && store_is_damaged(c->d->store))
+	if (r < 0 && store_is_damaged(c->daemon->store))
 		return err_wrap(e, r,
 				"this node is still a member: stop netd, and run heddle node "
 				"forget on another host");
@@ -176,13 +177,13 @@ static int check_store_allows_leave(const struct cluster *c, struct err *e)
 
 static bool has_other_member(const struct cluster *c)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state != MEMBER_LEFT &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 			return true;
 	}
 
@@ -194,14 +195,14 @@ static const char *explain_kept_ranges(const struct cluster *c)
 	if (!blocks_recovery_is_done(c->blocks))
 		return "the other members have not confirmed them since netd started";
 
-	return members_alive_count(engine_members(c->engine)) == 1 ? "no other member is alive"
+	return members_alive_count(gossip_members(c->gossip)) == 1 ? "no other member is alive"
 								   : "the store cannot be written";
 }
 
 /* Return: a new warning that names where this node still owns ranges; NULL if nobody misses any. */
 static char *describe_kept_ranges(const struct cluster *c)
 {
-	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, engine_id(c->engine));
+	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, gossip_node_id(c->gossip));
 	AUTO_JSON json_t *seen = json_object();
 	char list[KEPT_SHOWN * (DEFINITION_NAME_MAX + 16) + 32] = "", id[NODE_ID_TEXT];
 	const json_t *range;
@@ -224,7 +225,7 @@ static char *describe_kept_ranges(const struct cluster *c)
 
 	return xasprintf("this node leaves without handing over its address ranges of %s, because "
 			 "%s. To free them, run on another host: heddle node forget %s",
-			 list, explain_kept_ranges(c), node_id_text(engine_id(c->engine), id));
+			 list, explain_kept_ranges(c), node_id_text(gossip_node_id(c->gossip), id));
 }
 
 static void handle_cluster_leave(void *ctx, struct control_call *call, const struct jnode *params)
@@ -232,22 +233,22 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 	struct cluster *c = ctx;
 	struct err e = { 0 };
 	bool force = false;
-	int runs;
+	int n_donated;
 
 	if (cluster_require_up(c, &e) < 0 || jn_get_bool(params, "force", &force, &e) < 0 ||
 	    check_can_leave_cluster(c, force, &e) < 0 || check_store_allows_leave(c, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	for (size_t i = 0; i < c->n_users; i++)
-		if (c->users[i].leaving)
-			c->users[i].leaving(c->users[i].ctx);
-	runs = blocks_donate_all_ranges(c->blocks, cluster_now_ms(c));
-	log_info("leaving: %d ranges of addresses passed to other nodes", runs);
+	for (size_t i = 0; i < c->n_subscribers; i++)
+		if (c->subscribers[i].leaving)
+			c->subscribers[i].leaving(c->subscribers[i].ctx);
+	n_donated = blocks_donate_all_ranges(c->blocks, cluster_now_ms(c));
+	log_info("leaving: %d ranges of addresses passed to other nodes", n_donated);
 	c->calls.leave_warning = describe_kept_ranges(c);
 	if (c->calls.leave_warning)
 		log_warning("%s", c->calls.leave_warning);
-	engine_leave_cluster(c->engine, cluster_now_ms(c));
+	gossip_leave_cluster(c->gossip, cluster_now_ms(c));
 	c->phase = CLUSTER_LEAVING;
 	cluster_defer_leave_reply(c, call);
 }

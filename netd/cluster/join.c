@@ -20,7 +20,7 @@
 
 static const char *get_join_name(const struct cluster *c)
 {
-	return *c->d->self.name ? c->d->self.name : c->d->config.name;
+	return *c->daemon->self.name ? c->daemon->self.name : c->daemon->config.name;
 }
 
 static void fail_cluster_join(struct cluster *c, const struct err *e)
@@ -36,7 +36,7 @@ static void fail_cluster_join(struct cluster *c, const struct err *e)
 	 */
 	if (!cluster_complete_join_call(c, e))
 		cluster_schedule_start_retry(c, e);
-	else if (node_state_erase_from_store(c->d->store, &c->d->self, &why) < 0)
+	else if (node_state_erase_from_store(c->daemon->store, &c->daemon->self, &why) < 0)
 		log_error("cannot discard the pending join: %s", why.msg);
 }
 
@@ -44,23 +44,23 @@ static void on_cluster_join_result(void *ctx, int r, const struct join_handshake
 				   const struct err *why)
 {
 	struct cluster *c = ctx;
-	char by[ADDRESS_STRLEN];
+	char admitter_text[ADDRESS_STRLEN];
 	struct err e = *why;
 
 	if (r >= 0)
-		r = node_state_complete_join(c->d->store, &c->d->self, get_join_name(c),
-					     result->cluster_key, result->admission, &result->ring,
-					     result->tunnel, &e);
+		r = node_state_complete_join(c->daemon->store, &c->daemon->self, get_join_name(c),
+					     result->cluster_key, result->certificate,
+					     &result->keyring, result->has_tunnel, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
 	}
-	log_info("admitted as %s by %s", c->d->self.name,
-		 format_ip_and_port(&result->member_addr, by));
-	if (result->tunnel)
+	log_info("admitted as %s by %s", c->daemon->self.name,
+		 format_ip_and_port(&result->member_addr, admitter_text));
+	if (result->has_tunnel)
 		cluster_save_admitter_advert(c, &result->member_id, &result->advert,
 					     &result->member_addr.ip);
-	c->fresh = true;
+	c->is_new_identity = true;
 	r = cluster_start_gossip(c, &e);
 	if (r < 0) {
 		log_error("cannot start this node's cluster membership: %s", e.msg);
@@ -82,7 +82,7 @@ static ms_t get_name_retry_ms(const struct cluster *c)
 
 void cluster_start_join(struct cluster *c)
 {
-	const struct node_state *self = &c->d->self;
+	const struct node_state *self = &c->daemon->self;
 	struct err e = { 0 };
 	struct token token;
 	int r;
@@ -95,8 +95,8 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = join_request_admission(c->handshaker, &token, get_join_name(c),
 					   get_name_retry_ms(c), self->join_addrs.list,
-					   self->join_addrs.n, &c->addr.ip, on_cluster_join_result,
-					   &e);
+					   self->join_addrs.count, &c->addr.ip,
+					   on_cluster_join_result, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
@@ -115,20 +115,21 @@ static bool is_node_name_conflict(const struct handshake *h, const uint8_t key[N
 /* Whether the name belongs to another member, or to a node that was just admitted. */
 static bool is_node_name_taken(const struct cluster *c, const struct handshake *h)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 	ms_t now = cluster_now_ms(c);
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state != MEMBER_LEFT &&
 		    is_node_name_conflict(h, m->profile->key, m->profile->name))
 			return true;
 	}
-	for (unsigned int i = 0; i < CLUSTER_RECENT; i++) {
-		const struct newcomer *one = &c->recent[i];
+	for (unsigned int i = 0; i < CLUSTER_NEWCOMERS; i++) {
+		const struct newcomer *newcomer = &c->newcomers[i];
 
-		if (one->until > now && is_node_name_conflict(h, one->key, one->name))
+		if (newcomer->reserved_until > now &&
+		    is_node_name_conflict(h, newcomer->key, newcomer->name))
 			return true;
 	}
 
@@ -138,16 +139,16 @@ static bool is_node_name_taken(const struct cluster *c, const struct handshake *
 /* Drop the name reservation of a node that has become a member. */
 void cluster_end_name_reservation(struct cluster *c, const struct profile *p)
 {
-	for (unsigned int i = 0; i < CLUSTER_RECENT; i++)
-		if (memcmp(c->recent[i].key, p->key, NODE_KEY_LEN) == 0)
-			c->recent[i].until = 0;
+	for (unsigned int i = 0; i < CLUSTER_NEWCOMERS; i++)
+		if (memcmp(c->newcomers[i].key, p->key, NODE_KEY_LEN) == 0)
+			c->newcomers[i].reserved_until = 0;
 }
 
 static int check_node_admission_policy(void *ctx, const struct handshake *h,
-				       const struct node_addr *at)
+				       const struct node_addr *addr)
 {
 	struct cluster *c = ctx;
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 	const struct member *m;
 	struct node_id id;
 	uint32_t slot;
@@ -155,8 +156,8 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	node_id_of_key(h->peer_key, &id);
 	if (cluster_node_is_forgotten(c, &id))
 		return REFUSED_FORGOTTEN;
-	slot = members_find(t, &id);
-	m = slot == MEMBER_NONE ? NULL : members_at(t, slot);
+	slot = members_find(members, &id);
+	m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
 	/*
 	 * An old copy of a forgotten node's disk still has its certificate, and members that joined
 	 * later have never heard of that node.
@@ -171,9 +172,9 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	 * keys, and the refusal tells it why.  A node whose address has just changed retries.  With
 	 * a tunnel a node's address is fixed, wherever it connects from.
 	 */
-	if (h->mode == HANDSHAKE_REKEY && !c->d->self.tunnel && m->state == MEMBER_ALIVE &&
-	    !ip_equal(&m->profile->addr.ip, &at->ip)) {
-		cluster_report_clone(c, h->peer_name, &m->profile->addr, at);
+	if (h->mode == HANDSHAKE_REKEY && !c->daemon->self.has_tunnel && m->state == MEMBER_ALIVE &&
+	    !ip_equal(&m->profile->addr.ip, &addr->ip)) {
+		cluster_report_clone(c, h->peer_name, &m->profile->addr, addr);
 		return REFUSED_ELSEWHERE;
 	}
 	if (h->mode == HANDSHAKE_JOIN && definitions_token_is_revoked(c->definitions, h->token_id))
@@ -181,30 +182,31 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	if (h->mode == HANDSHAKE_JOIN && is_node_name_taken(c, h))
 		return REFUSED_NAME;
 	/* A joining node connects from the address that it will advertise. */
-	if (h->mode == HANDSHAKE_JOIN && !c->d->self.tunnel && at->ip.family != c->addr.ip.family)
+	if (h->mode == HANDSHAKE_JOIN && !c->daemon->self.has_tunnel &&
+	    addr->ip.family != c->addr.ip.family)
 		return REFUSED_FAMILY;
 
 	return 0;
 }
 
-static void on_node_admitted(void *ctx, const struct handshake *h, const struct node_addr *at,
-			     const struct ip_addr *here)
+static void on_node_admitted(void *ctx, const struct handshake *h, const struct node_addr *addr,
+			     const struct ip_addr *local_ip)
 {
 	struct cluster *c = ctx;
-	struct newcomer *one;
+	struct newcomer *newcomer;
 	char text[ADDRESS_STRLEN];
 
 	if (h->mode == HANDSHAKE_REKEY) {
 		log_info("sent the current keys to node %s at %s", h->peer_name,
-			 format_ip_and_port(at, text));
+			 format_ip_and_port(addr, text));
 		return;
 	}
-	log_info("admitted node %s at %s", h->peer_name, format_ip_and_port(at, text));
-	cluster_adopt_first_join_address(c, here);
-	one = &c->recent[c->next_recent++ % CLUSTER_RECENT];
-	memcpy(one->key, h->peer_key, sizeof(one->key));
-	memcpy(one->name, h->peer_name, sizeof(one->name));
-	one->until = cluster_now_ms(c) + NAME_RESERVATION_MS;
+	log_info("admitted node %s at %s", h->peer_name, format_ip_and_port(addr, text));
+	cluster_adopt_first_join_address(c, local_ip);
+	newcomer = &c->newcomers[c->next_newcomer++ % CLUSTER_NEWCOMERS];
+	memcpy(newcomer->key, h->peer_key, sizeof(newcomer->key));
+	memcpy(newcomer->name, h->peer_name, sizeof(newcomer->name));
+	newcomer->reserved_until = cluster_now_ms(c) + NAME_RESERVATION_MS;
 }
 
 static void get_own_endpoint_advert(void *ctx, struct endpoint_advert *ret)

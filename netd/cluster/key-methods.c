@@ -46,22 +46,22 @@ static void handle_key_rotate(void *ctx, struct control_call *call, const struct
 		control_reply_error(call, &e);
 	else
 		control_reply(call, json_pack("{s:I}", "order",
-					      (json_int_t)c->d->self.ring.version.number));
+					      (json_int_t)c->daemon->self.keyring.version.number));
 }
 
 /* A name means the forgotten node, whose replacement often has the same name. */
 static int find_node_to_readmit(const struct cluster *c, const struct jnode *params,
 				const struct member **ret, struct err *e)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 	const char *name = "";
 	unsigned int n = 0;
 	const int r = jn_get_str(params, "node", &name, e);
 
 	if (r < 0)
 		return r;
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (!m->profile || m->state == MEMBER_LEFT || strcmp(m->profile->name, name) != 0 ||
 		    !cluster_node_is_forgotten(c, &m->profile->id))
@@ -135,7 +135,7 @@ static void handle_export_sealed_cluster_key(void *ctx, struct control_call *cal
 		return;
 	}
 	randombytes_buf(random, sizeof(random));
-	crypto_sign_ed25519_sk_to_seed(seed, c->d->self.cluster.secret);
+	crypto_sign_ed25519_sk_to_seed(seed, c->daemon->self.cluster_identity.secret);
 	if (identity_encrypt_secret(to, random, seed, sizeof(seed), sealed) < 0)
 		control_reply_error_msg(
 			call, CNI_E_CONFIG,
@@ -154,7 +154,7 @@ static bool seed_matches_cluster_key(const struct cluster *c, const uint8_t seed
 	bool ours;
 
 	identity_init(&cluster, seed);
-	ours = memcmp(cluster.key, c->d->self.cluster_key, NODE_KEY_LEN) == 0;
+	ours = memcmp(cluster.key, c->daemon->self.cluster_key, NODE_KEY_LEN) == 0;
 	identity_wipe(&cluster);
 
 	return ours;
@@ -164,7 +164,7 @@ static bool seed_matches_cluster_key(const struct cluster *c, const uint8_t seed
 static int parse_cluster_key(const struct cluster *c, const struct jnode *params,
 			     uint8_t ret[IDENTITY_SEED_LEN], struct err *e)
 {
-	const struct node_state *self = &c->d->self;
+	const struct node_state *self = &c->daemon->self;
 	uint8_t sealed[SEALED_LEN];
 	const char *text = "";
 	size_t len = 0;
@@ -199,7 +199,7 @@ static void handle_import_cluster_key(void *ctx, struct control_call *call,
 		control_reply_error(call, &e);
 		return;
 	}
-	if (node_state_save_cluster_key(c->d->store, &c->d->self, seed, &e) < 0) {
+	if (node_state_save_cluster_key(c->daemon->store, &c->daemon->self, seed, &e) < 0) {
 		control_reply_error(call, &e);
 	} else {
 		log_info("this node has the cluster key, and can admit nodes");
@@ -213,7 +213,7 @@ const struct control_method cluster_key_methods[] = {
 	{ "key.rotate", handle_key_rotate },
 	{ "node.readmit", handle_node_readmit },
 	/* The key gives full control of the cluster, and cannot be revoked. */
-	{ "admitter.seal", handle_export_sealed_cluster_key, .root = true },
+	{ "admitter.seal", handle_export_sealed_cluster_key, .root_only = true },
 	{ "admitter.open", handle_import_cluster_key },
 	{ 0 },
 };

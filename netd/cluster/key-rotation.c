@@ -30,8 +30,8 @@ static unsigned int count_missing_keyring_keys(const struct keyring *ring)
 {
 	unsigned int n = 0;
 
-	for (unsigned int i = 0; i < ring->version.n; i++)
-		n += !ring->held[i];
+	for (unsigned int i = 0; i < ring->version.n_keys; i++)
+		n += !ring->has_key[i];
 
 	return n;
 }
@@ -41,9 +41,9 @@ static void install_keyring(struct cluster *c, const struct keyring *ring)
 {
 	struct err e = { 0 };
 
-	if (node_state_save_keyring(c->d->store, &c->d->self, ring, &e) < 0) {
+	if (node_state_save_keyring(c->daemon->store, &c->daemon->self, ring, &e) < 0) {
 		log_error("cannot save the keys: %s", e.msg);
-		c->d->self.ring = *ring;
+		c->daemon->self.keyring = *ring;
 	}
 }
 
@@ -61,13 +61,13 @@ static void apply_keyring_version(struct cluster *c, const struct definition *d)
 	int r;
 
 	if (d->kind != DEFINITION_KEY_ORDER ||
-	    keyring_version_parse(d->body, d->body_len, c->d->self.cluster_key, &version) != 0)
+	    keyring_version_parse(d->body, d->body_len, c->daemon->self.cluster_key, &version) != 0)
 		return;
-	ring = c->d->self.ring;
+	ring = c->daemon->self.keyring;
 	r = keyring_apply_version(&ring, &version);
 	if (r >= 0) {
 		log_info("applying keyring version %llu: %u keys",
-			 (unsigned long long)version.number, version.n);
+			 (unsigned long long)version.number, version.n_keys);
 		install_keyring(c, &ring);
 	}
 	if (r > 0) {
@@ -80,7 +80,7 @@ static void apply_keyring_version(struct cluster *c, const struct definition *d)
 void cluster_update_keyring_on_event(struct cluster *c, const struct event *ev)
 {
 	if (ev->kind == EVENT_DEFINED)
-		apply_keyring_version(c, ev->more);
+		apply_keyring_version(c, ev->payload);
 }
 
 static int publish_keyring_version(struct cluster *c, const struct keyring_version *version,
@@ -103,16 +103,17 @@ static int publish_keyring_version(struct cluster *c, const struct keyring_versi
  */
 void cluster_apply_stored_keyring(struct cluster *c)
 {
-	struct definition order;
+	struct definition def;
 	struct err e = { 0 };
 
 	cluster_load_lockout(c);
 	for (uint32_t at = 0;
-	     definitions_next_of_kind(c->definitions, DEFINITION_KEY_ORDER, &at, &order);)
-		apply_keyring_version(c, &order);
-	if (c->d->self.admitter && publish_keyring_version(c, &c->d->self.ring.version, &e) < 0)
+	     definitions_next_of_kind(c->definitions, DEFINITION_KEY_ORDER, &at, &def);)
+		apply_keyring_version(c, &def);
+	if (c->daemon->self.is_admitter &&
+	    publish_keyring_version(c, &c->daemon->self.keyring.version, &e) < 0)
 		log_error("cannot publish the keyring version: %s", e.msg);
-	if (count_missing_keyring_keys(&c->d->self.ring) > 0)
+	if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 		schedule_rekey(c, REKEY_JITTER_MS);
 }
 
@@ -126,22 +127,23 @@ static size_t append_member_addresses(const struct cluster *c, const struct memb
 		return n;
 	list[n++] = m->profile->addr;
 
-	return c->d->self.tunnel ? cluster_append_member_endpoints(c, m, list, n, ADMIT_ADDRS_MAX)
-				 : n;
+	return c->daemon->self.has_tunnel
+		       ? cluster_append_member_endpoints(c, m, list, n, ADMIT_ADDRS_MAX)
+		       : n;
 }
 
 /* Append the addresses of the other members that are dead, or of those that are not. */
 static size_t append_members_in_state(const struct cluster *c, bool dead, struct node_addr *list,
 				      size_t n)
 {
-	const struct members *t = engine_members(c->engine);
-	const uint32_t slots = members_slot_count(t), first = randombytes_uniform(slots);
+	const struct members *members = gossip_members(c->gossip);
+	const uint32_t slots = members_slot_count(members), first = randombytes_uniform(slots);
 
 	for (uint32_t i = 0; i < slots && n < ADMIT_ADDRS_MAX; i++) {
-		const struct member *m = members_at(t, (first + i) % slots);
+		const struct member *m = members_at(members, (first + i) % slots);
 
 		if (m->profile && (m->state == MEMBER_DEAD) == dead &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 			n = append_member_addresses(c, m, list, n);
 	}
 
@@ -155,19 +157,19 @@ static size_t append_members_in_state(const struct cluster *c, bool dead, struct
  */
 static size_t list_rekey_addresses(const struct cluster *c, struct node_addr list[ADMIT_ADDRS_MAX])
 {
-	const struct config_addrs *seeds = &c->d->config.seeds;
-	const struct members *t = engine_members(c->engine);
-	uint32_t best = members_find(t, &c->rekey_from);
+	const struct config_addrs *seeds = &c->daemon->config.seeds;
+	const struct members *members = gossip_members(c->gossip);
+	uint32_t best = members_find(members, &c->rekey_from);
 	size_t n = 0;
 
 	if (best != MEMBER_NONE && best != 0)
-		n = append_member_addresses(c, members_at(t, best), list, n);
-	if (!c->d->self.tunnel)
+		n = append_member_addresses(c, members_at(members, best), list, n);
+	if (!c->daemon->self.has_tunnel)
 		n = append_members_in_state(c, false, list, n);
-	for (size_t i = 0; i < seeds->n && n < ADMIT_ADDRS_MAX; i++)
+	for (size_t i = 0; i < seeds->count && n < ADMIT_ADDRS_MAX; i++)
 		if (!node_addr_equal(&seeds->list[i], &c->addr))
 			list[n++] = seeds->list[i];
-	if (c->d->self.tunnel) {
+	if (c->daemon->self.has_tunnel) {
 		n = cluster_append_admitter_addrs(c, list, n, ADMIT_ADDRS_MAX);
 		n = append_members_in_state(c, false, list, n);
 	}
@@ -178,11 +180,11 @@ static size_t list_rekey_addresses(const struct cluster *c, struct node_addr lis
 /* A newer version may have arrived during the handshake: keep it, and take the keys it lists. */
 static void merge_keyring(struct cluster *c, const struct keyring *fetched)
 {
-	struct keyring ring = c->d->self.ring;
+	struct keyring ring = c->daemon->self.keyring;
 
 	(void)keyring_apply_version(&ring, &fetched->version);
-	for (unsigned int i = 0; i < fetched->version.n; i++)
-		if (fetched->held[i])
+	for (unsigned int i = 0; i < fetched->version.n_keys; i++)
+		if (fetched->has_key[i])
 			(void)keyring_install_key(&ring, fetched->key[i]);
 	install_keyring(c, &ring);
 	sodium_memzero(&ring, sizeof(ring));
@@ -193,7 +195,7 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 {
 	struct cluster *c = ctx;
 
-	if (!c->engine)
+	if (!c->gossip)
 		return;
 	if (r < 0) {
 		log_warning("cannot fetch the current keys: %s", e->msg);
@@ -203,19 +205,19 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
 		 */
-		c->key_in_use |= e->sys == EADDRINUSE;
-		if (count_missing_keyring_keys(&c->d->self.ring) > 0)
+		c->key_in_use |= e->errnum == EADDRINUSE;
+		if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
 	}
-	if (result->tunnel)
+	if (result->has_tunnel)
 		cluster_apply_endpoint_advert(c, &result->member_id, &result->advert);
 	log_info("fetched the current keys with this node's certificate: keyring version %llu",
-		 (unsigned long long)result->ring.version.number);
-	merge_keyring(c, &result->ring);
+		 (unsigned long long)result->keyring.version.number);
+	merge_keyring(c, &result->keyring);
 	c->keys_refused_at = 0;
-	c->unknown_since = MS_NEVER;
-	if (count_missing_keyring_keys(&c->d->self.ring) > 0)
+	c->unknown_keys_since = MS_NEVER;
+	if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 		schedule_rekey(c, REKEY_AGAIN_MS);
 }
 
@@ -228,27 +230,29 @@ static void request_missing_gossip_keys(struct cluster *c)
 
 	if (n == 0)
 		return;
-	if (join_request_gossip_keys(c->handshaker, &c->d->self.ring, list, n,
-				     c->d->self.tunnel ? &any : &c->source, on_rekey_done, &e) < 0)
+	if (join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, list, n,
+				     c->daemon->self.has_tunnel ? &any : &c->source_ip,
+				     on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
 
 void cluster_rekey_from_seeds(struct cluster *c)
 {
-	const struct config_addrs *seeds = &c->d->config.seeds;
+	const struct config_addrs *seeds = &c->daemon->config.seeds;
 	const struct ip_addr any = { .family = 0 };
 	struct err e = { 0 };
 
-	if (seeds->n > 0 && join_request_gossip_keys(c->handshaker, &c->d->self.ring, seeds->list,
-						     seeds->n, &any, on_rekey_done, &e) < 0)
+	if (seeds->count > 0 &&
+	    join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, seeds->list,
+				     seeds->count, &any, on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
 
 void cluster_rekey_if_isolated(struct cluster *c)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	if (members_count(t) > 1 && members_alive_count(t) == 1 &&
+	if (members_count(members) > 1 && members_alive_count(members) == 1 &&
 	    !join_handshake_is_pending(c->handshaker))
 		request_missing_gossip_keys(c);
 }
@@ -257,14 +261,14 @@ void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict ve
 {
 	switch (verdict) {
 	case WIRE_KEY:
-		if (c->unknown_since == MS_NEVER)
-			c->unknown_since = now;
+		if (c->unknown_keys_since == MS_NEVER)
+			c->unknown_keys_since = now;
 		break;
 	case WIRE_MESSAGE:
 	case WIRE_KNOWN:
 	case WIRE_HELLO:
 	case WIRE_STRANGER:
-		c->unknown_since = MS_NEVER;
+		c->unknown_keys_since = MS_NEVER;
 		break;
 	default:
 		break;
@@ -273,7 +277,8 @@ void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict ve
 
 ms_t cluster_rekey_deadline(const struct cluster *c)
 {
-	ms_t unknown = c->unknown_since == MS_NEVER ? MS_NEVER : c->unknown_since + UNKNOWN_KEYS_MS;
+	ms_t unknown = c->unknown_keys_since == MS_NEVER ? MS_NEVER
+							 : c->unknown_keys_since + UNKNOWN_KEYS_MS;
 
 	return unknown < c->rekey_at ? unknown : c->rekey_at;
 }
@@ -287,8 +292,8 @@ void cluster_rekey_if_due(struct cluster *c, ms_t now)
 			    "this node seems to have missed a rotation",
 			    UNKNOWN_KEYS_MS / 1000);
 	c->rekey_at = MS_NEVER;
-	if (c->unknown_since != MS_NEVER)
-		c->unknown_since = now;
+	if (c->unknown_keys_since != MS_NEVER)
+		c->unknown_keys_since = now;
 	request_missing_gossip_keys(c);
 }
 
@@ -296,7 +301,7 @@ void cluster_rekey_if_due(struct cluster *c, ms_t now)
 
 int cluster_require_admitter(const struct cluster *c, struct err *e)
 {
-	if (c->d->self.admitter)
+	if (c->daemon->self.is_admitter)
 		return 0;
 
 	return err_cni(
@@ -315,13 +320,13 @@ static int issue_keyring_version(struct cluster *c, struct keyring *ring,
 				 const struct keyring_version *version, const uint8_t *key,
 				 struct err *e)
 {
-	struct keyring before = c->d->self.ring;
+	struct keyring before = c->daemon->self.keyring;
 	int r;
 
 	(void)keyring_apply_version(ring, version); /* cannot fail: it follows the current one */
 	if (key)
 		(void)keyring_install_key(ring, key); /* cannot fail: the version lists it */
-	r = node_state_save_keyring(c->d->store, &c->d->self, ring, e);
+	r = node_state_save_keyring(c->daemon->store, &c->daemon->self, ring, e);
 	if (r == 0) {
 		r = publish_keyring_version(c, version, e);
 		if (r < 0)
@@ -337,7 +342,7 @@ static int issue_keyring_version(struct cluster *c, struct keyring *ring,
 
 int cluster_keyring_add_key(struct cluster *c, struct err *e)
 {
-	struct keyring ring = c->d->self.ring;
+	struct keyring ring = c->daemon->self.keyring;
 	uint8_t key[FRAME_KEY_LEN];
 	struct keyring_version version;
 	int r = cluster_require_admitter(c, e);
@@ -346,7 +351,8 @@ int cluster_keyring_add_key(struct cluster *c, struct err *e)
 		return r;
 	do {
 		randombytes_buf(key, sizeof(key));
-		r = keyring_version_add_key(&ring.version, &c->d->self.cluster, key, &version, e);
+		r = keyring_version_add_key(&ring.version, &c->daemon->self.cluster_identity, key,
+					    &version, e);
 	} while (r == -EEXIST);
 	if (r == 0)
 		r = issue_keyring_version(c, &ring, &version, key, e);
@@ -362,10 +368,10 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 					       struct keyring_version *ret, struct err *e),
 				   struct err *e)
 {
-	struct keyring ring = c->d->self.ring;
+	struct keyring ring = c->daemon->self.keyring;
 	struct keyring_version version;
-	int r = step(&ring.version, &c->d->self.cluster, get_le32(ring.version.hash[which]),
-		     &version, e);
+	int r = step(&ring.version, &c->daemon->self.cluster_identity,
+		     get_le32(ring.version.hash[which]), &version, e);
 
 	if (r == 0)
 		r = issue_keyring_version(c, &ring, &version, NULL, e);
@@ -377,27 +383,27 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 /* Make the most recently added key the primary. */
 int cluster_keyring_set_primary(struct cluster *c, struct err *e)
 {
-	const struct keyring_version *version = &c->d->self.ring.version;
+	const struct keyring_version *version = &c->daemon->self.keyring.version;
 	int r = cluster_require_admitter(c, e);
 
 	if (r < 0)
 		return r;
-	if (version->primary == version->n - 1)
+	if (version->primary == version->n_keys - 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the newest key is already in use: add one first (step \"add\")");
 
-	return apply_key_rotation_step(c, version->n - 1U, keyring_version_set_primary, e);
+	return apply_key_rotation_step(c, version->n_keys - 1U, keyring_version_set_primary, e);
 }
 
 /* Remove the oldest key that is not the primary. */
 int cluster_keyring_remove_old_key(struct cluster *c, struct err *e)
 {
-	const struct keyring_version *version = &c->d->self.ring.version;
+	const struct keyring_version *version = &c->daemon->self.keyring.version;
 	int r = cluster_require_admitter(c, e);
 
 	if (r < 0)
 		return r;
-	if (version->n == 1)
+	if (version->n_keys == 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "cannot remove the only key: add another and use it first");
 

@@ -41,6 +41,6 @@ json_t *ledger_limits_json(const struct cluster *c)
 
 	return json_pack("{s:I, s:i, s:I, s:i, s:O*}", "spaces", (json_int_t)l->n_spaces,
 			 "max_spaces", has_old ? SPACES_OLD_RELEASES : SPACES_MAX, "entries",
-			 (json_int_t)l->n, "max_entries", LEDGER_ENTRIES, "limited_by",
+			 (json_int_t)l->n_entries, "max_entries", LEDGER_ENTRIES, "limited_by",
 			 json_array_get(old, 0));
 }

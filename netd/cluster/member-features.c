@@ -24,7 +24,7 @@ uint32_t cluster_local_features(void)
 
 json_t *cluster_list_members_lacking(const struct cluster *c, enum member_feature feature)
 {
-	const struct members *all = engine_members(c->engine);
+	const struct members *all = gossip_members(c->gossip);
 	json_t *names = json_array();
 
 	for (uint32_t i = 0; i < members_slot_count(all); i++) {

@@ -50,13 +50,14 @@
 /*
  * An interface on which a member has answered.  The store has an array of these for each member.
  *
- * Its last element has no name, and holds the pair of addresses in @own and @at.  2.3.0 admits nothing
+ * Its last element has no name, and holds the pair of addresses in @node_ip and @link_ip.  2.3.0 admits nothing
  * for that element, and appends its own after it: the pair is then unknown again.
  */
 struct answered_link {
 	char ifname[IFNAMSIZ];
-	struct ip_addr own; /* this node's address at the time */
-	struct ip_addr at;  /* the interface's address at the time, @own if it had that; or unset */
+	struct ip_addr node_ip; /* this node's address at the time */
+	struct ip_addr
+		link_ip; /* the interface's address at the time, @node_ip if it had that; or unset */
 };
 
 static_assert(sizeof(struct answered_link) == IFNAMSIZ + 2 * 17, "a stored format");
@@ -66,12 +67,12 @@ struct member_links {
 	struct node_addr addr;
 	struct answered_link *links; /* the latest answer last */
 	size_t n_links;
-	struct ip_addr own, remote; /* the pair for which @links are admitted; unset: unknown */
-	struct underlay_hop *hops;  /* the route to @addr */
+	struct ip_addr local, remote; /* the pair for which @links are admitted; unset: unknown */
+	struct underlay_hop *hops;    /* the route to @addr */
 	size_t n_hops;
 	ms_t routed_at; /* when the route's interfaces last changed */
-	ms_t probed_at, probe_at;
-	unsigned int probes; /* since the route changed or was admitted */
+	ms_t probed_at, next_probe_at;
+	unsigned int n_probes; /* since the route changed or was admitted */
 };
 
 /* ---- the store ------------------------------------------------------------- */
@@ -92,7 +93,7 @@ static void load_links(const struct cluster *c, struct member_links *m)
 	AUTO_FREE void *value = NULL;
 	size_t len;
 
-	if (store_get(c->d->store, STORE_CLUSTER, &key, sizeof(key), &value, &len, NULL) < 0 ||
+	if (store_get(c->daemon->store, STORE_CLUSTER, &key, sizeof(key), &value, &len, NULL) < 0 ||
 	    len % sizeof(*m->links) != 0 || len > LINKS_MAX * sizeof(*m->links))
 		return;
 	m->links = MOVE_PTR(value);
@@ -103,8 +104,8 @@ static void load_links(const struct cluster *c, struct member_links *m)
 		if (*link.ifname) {
 			m->links[m->n_links++] = link;
 		} else if (i == n - 1) {
-			m->own = link.own;
-			m->remote = link.at;
+			m->local = link.node_ip;
+			m->remote = link.link_ip;
 		}
 	}
 }
@@ -119,8 +120,8 @@ static void save_links(struct cluster *c, const struct member_links *m)
 	assert(m->n_links < LINKS_MAX);
 	for (size_t i = 0; i < m->n_links; i++)
 		all[i] = m->links[i];
-	all[m->n_links] = (struct answered_link){ .own = m->own, .at = m->remote };
-	if (store_put(c->d->store, STORE_CLUSTER, &key, sizeof(key), m->n_links ? all : NULL,
+	all[m->n_links] = (struct answered_link){ .node_ip = m->local, .link_ip = m->remote };
+	if (store_put(c->daemon->store, STORE_CLUSTER, &key, sizeof(key), m->n_links ? all : NULL,
 		      (m->n_links + 1) * sizeof(*all), STORE_LAZY, &e) < 0)
 		log_warning("cannot save the interfaces on which a member has answered: %s", e.msg);
 }
@@ -139,8 +140,8 @@ static bool is_next_hop(const struct member_links *m, const char *ifname)
 /* Whether the interface of @link is in another subnet, and another has its address: names can swap. */
 static bool has_lost_name(const struct cluster *c, const struct answered_link *link)
 {
-	return underlay_find_ifindex(c->underlay, &link->at) > LOOPBACK_IFINDEX &&
-	       underlay_has_left_subnet(c->underlay, link->ifname, &link->at);
+	return underlay_find_ifindex(c->underlay, &link->link_ip) > LOOPBACK_IFINDEX &&
+	       underlay_has_left_subnet(c->underlay, link->ifname, &link->link_ip);
 }
 
 /*
@@ -154,8 +155,8 @@ static const char *find_link_name(const struct cluster *c, const struct member_l
 	    has_lost_name(c, link))
 		return NULL;
 
-	return !underlay_find_ifindex(c->underlay, &link->own) &&
-			       underlay_has_left_subnet(c->underlay, link->ifname, &link->at)
+	return !underlay_find_ifindex(c->underlay, &link->node_ip) &&
+			       underlay_has_left_subnet(c->underlay, link->ifname, &link->link_ip)
 		       ? NULL
 		       : link->ifname;
 }
@@ -166,9 +167,9 @@ static const char *find_link_name(const struct cluster *c, const struct member_l
  */
 static const char *find_successor_name(const struct cluster *c, const struct answered_link *link)
 {
-	return ip_equal(&link->at, &link->own) || has_lost_name(c, link)
+	return ip_equal(&link->link_ip, &link->node_ip) || has_lost_name(c, link)
 		       ? underlay_get_ifname(c->underlay,
-					     underlay_find_ifindex(c->underlay, &link->at))
+					     underlay_find_ifindex(c->underlay, &link->link_ip))
 		       : NULL;
 }
 
@@ -185,7 +186,7 @@ static bool has_answered_on(const struct cluster *c, const struct member_links *
 
 static bool is_admitted(const struct cluster *c, const struct member_links *m, const char *ifname)
 {
-	const struct config *config = &c->d->config;
+	const struct config *config = &c->daemon->config;
 
 	for (size_t i = 0; i < config->n_trusted_interfaces; i++)
 		if (strcmp(config->trusted_interfaces[i], ifname) == 0)
@@ -208,7 +209,7 @@ static const struct underlay_hop *find_closed_hop(const struct cluster *c,
 /* Whether the member's interfaces are admitted for this node's and its current address. */
 static bool has_current_pair(const struct cluster *c, const struct member_links *m)
 {
-	return m->n_links > 0 && ip_equal(&m->own, &c->addr.ip) &&
+	return m->n_links > 0 && ip_equal(&m->local, &c->addr.ip) &&
 	       ip_equal(&m->remote, &m->addr.ip);
 }
 
@@ -219,13 +220,13 @@ static bool has_current_pair(const struct cluster *c, const struct member_links 
 static bool admit_link(struct cluster *c, struct member_links *m, int ifindex)
 {
 	const char *ifname = underlay_get_ifname(c->underlay, ifindex);
-	struct answered_link link = { .own = c->addr.ip }, *links;
+	struct answered_link link = { .node_ip = c->addr.ip }, *links;
 	size_t n = 0;
 
 	if (!ifname)
 		return false;
 	snprintf(link.ifname, sizeof(link.ifname), "%s", ifname);
-	link.at = underlay_find_link_address(c->underlay, ifindex, &link.own);
+	link.link_ip = underlay_find_link_address(c->underlay, ifindex, &link.node_ip);
 	for (size_t i = 0; i < m->n_links; i++)
 		if (memcmp(&m->links[i], &link, sizeof(link)) == 0)
 			return false;
@@ -264,36 +265,36 @@ static void record_answer(struct cluster *c, struct member_links *m, int ifindex
 	for (struct answered_link *link = m->links; link < m->links + m->n_links; link++)
 		if (has_lost_name(c, link) && (name = find_successor_name(c, link)))
 			memcpy(link->ifname, name, IFNAMSIZ);
-	m->own = c->addr.ip;
+	m->local = c->addr.ip;
 	m->remote = m->addr.ip;
 	save_links(c, m);
-	c->admitted.changed = true;
+	c->admitted_links.changed = true;
 }
 
 struct path_list {
 	struct admitted_path *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static void append_path(struct path_list *l, const struct member_links *m, const char *ifname)
 {
 	if (!ifname)
 		return;
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n] = (struct admitted_path){ .vtep = m->addr.ip };
-	snprintf(l->list[l->n++].ifname, IFNAMSIZ, "%s", ifname);
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(*l->list));
+	l->list[l->count] = (struct admitted_path){ .vtep = m->addr.ip };
+	snprintf(l->list[l->count++].ifname, IFNAMSIZ, "%s", ifname);
 }
 
 void cluster_publish_member_paths(struct cluster *c)
 {
-	const struct config *config = &c->d->config;
+	const struct config *config = &c->daemon->config;
 	struct path_list all = { 0 };
 
-	if (!c->admitted.changed || !c->admitted.publish)
+	if (!c->admitted_links.changed || !c->admitted_links.publish)
 		return;
-	c->admitted.changed = false;
-	for (const struct member_links *m = c->admitted.slots;
-	     m < c->admitted.slots + c->admitted.n; m++) {
+	c->admitted_links.changed = false;
+	for (const struct member_links *m = c->admitted_links.slots;
+	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
 		if (m->n_links > 0)
 			append_path(&all, m, "");
 		for (size_t i = 0; i < m->n_links; i++) {
@@ -303,15 +304,15 @@ void cluster_publish_member_paths(struct cluster *c)
 		for (size_t i = 0; node_id_is_set(&m->id) && i < config->n_trusted_interfaces; i++)
 			append_path(&all, m, config->trusted_interfaces[i]);
 	}
-	c->admitted.publish(c->admitted.ctx, all.list, all.n);
+	c->admitted_links.publish(c->admitted_links.ctx, all.list, all.count);
 	free(all.list);
 }
 
 void cluster_set_member_paths_callback(
 	struct cluster *c, void (*fn)(void *ctx, const struct admitted_path *, size_t n), void *ctx)
 {
-	c->admitted.publish = fn;
-	c->admitted.ctx = ctx;
+	c->admitted_links.publish = fn;
+	c->admitted_links.ctx = ctx;
 }
 
 /* ---- traffic that is held back --------------------------------------------- */
@@ -319,10 +320,11 @@ void cluster_set_member_paths_callback(
 /* Return the entry of the member @id, or NULL. */
 static struct member_links *find_member_links(const struct cluster *c, const struct node_id *id)
 {
-	const uint32_t slot = members_find(engine_members(c->engine), id);
+	const uint32_t slot = members_find(gossip_members(c->gossip), id);
 
-	return slot < c->admitted.n && node_id_equal(&c->admitted.slots[slot].id, id)
-		       ? &c->admitted.slots[slot]
+	return slot < c->admitted_links.count &&
+			       node_id_equal(&c->admitted_links.slots[slot].id, id)
+		       ? &c->admitted_links.slots[slot]
 		       : NULL;
 }
 
@@ -373,8 +375,9 @@ static bool needs_answer(const struct cluster *c, const struct member_links *m)
 /* Have the member probed at @at, unless that is planned sooner. */
 static void schedule_probe(struct cluster *c, struct member_links *m, ms_t at)
 {
-	m->probe_at = at < m->probe_at ? at : m->probe_at;
-	c->admitted.probe_at = at < c->admitted.probe_at ? at : c->admitted.probe_at;
+	m->next_probe_at = at < m->next_probe_at ? at : m->next_probe_at;
+	c->admitted_links.probe_at = at < c->admitted_links.probe_at ? at
+								     : c->admitted_links.probe_at;
 }
 
 /* Look up the route to the member, and probe it at once if it takes new interfaces. */
@@ -392,27 +395,28 @@ static void refresh_route(struct cluster *c, struct member_links *m, ms_t now)
 	m->n_hops = n;
 	if (!same) {
 		m->routed_at = now;
-		m->probes = 0;
+		m->n_probes = 0;
 	}
-	if (!same || (m->probe_at == MS_NEVER && needs_answer(c, m)))
+	if (!same || (m->next_probe_at == MS_NEVER && needs_answer(c, m)))
 		schedule_probe(c, m, now);
 }
 
 static void probe_member(struct cluster *c, struct member_links *m, ms_t now)
 {
-	const struct members *t = engine_members(c->engine);
-	const uint32_t slot = members_find(t, &m->id);
-	const unsigned int most = slot != MEMBER_NONE && members_at(t, slot)->state == MEMBER_DEAD
+	const struct members *members = gossip_members(c->gossip);
+	const uint32_t slot = members_find(members, &m->id);
+	const unsigned int most = slot != MEMBER_NONE &&
+						  members_at(members, slot)->state == MEMBER_DEAD
 					  ? DOUBLINGS_DEAD
 					  : DOUBLINGS;
 
 	cluster_send_probe(c, &m->addr, &c->addr.ip, now);
 	m->probed_at = now;
-	m->probe_at = MS_NEVER;
+	m->next_probe_at = MS_NEVER;
 	if (!needs_answer(c, m))
 		return;
-	m->probe_at = now + (FIRST_RETRY_MS << (m->probes < most ? m->probes : most));
-	m->probes++;
+	m->next_probe_at = now + (FIRST_RETRY_MS << (m->n_probes < most ? m->n_probes : most));
+	m->n_probes++;
 }
 
 void cluster_probe_member_paths(struct cluster *c, ms_t now)
@@ -420,17 +424,17 @@ void cluster_probe_member_paths(struct cluster *c, ms_t now)
 	unsigned int sent = 0;
 	ms_t next = MS_NEVER;
 
-	if (now < c->admitted.probe_at)
+	if (now < c->admitted_links.probe_at)
 		return;
-	for (struct member_links *m = c->admitted.slots; m < c->admitted.slots + c->admitted.n;
-	     m++) {
+	for (struct member_links *m = c->admitted_links.slots;
+	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
 		if (!node_id_is_set(&m->id))
 			continue;
-		if (m->probe_at <= now && sent++ < PROBES_PER_ROUND)
+		if (m->next_probe_at <= now && sent++ < PROBES_PER_ROUND)
 			probe_member(c, m, now);
-		next = m->probe_at < next ? m->probe_at : next;
+		next = m->next_probe_at < next ? m->next_probe_at : next;
 	}
-	c->admitted.probe_at = next > now ? next : now + ROUND_MS;
+	c->admitted_links.probe_at = next > now ? next : now + ROUND_MS;
 }
 
 void cluster_admit_member_path(struct cluster *c, const struct member_answer *answer, ms_t now)
@@ -452,8 +456,8 @@ void cluster_admit_member_path(struct cluster *c, const struct member_answer *an
 	record_answer(c, m, answer->ifindex);
 	if (!has_current_pair(c, m))
 		return;
-	m->probes = 0;
-	m->probe_at = MS_NEVER;
+	m->n_probes = 0;
+	m->next_probe_at = MS_NEVER;
 }
 
 void cluster_check_arrival_path(struct cluster *c, const struct node_id *id,
@@ -480,44 +484,45 @@ static void clear_member_links(struct member_links *m)
 
 void cluster_free_member_paths(struct cluster *c)
 {
-	for (size_t i = 0; i < c->admitted.n; i++)
-		clear_member_links(&c->admitted.slots[i]);
-	free(c->admitted.slots);
-	c->admitted.slots = NULL;
-	c->admitted.n = c->admitted.capacity = 0;
+	for (size_t i = 0; i < c->admitted_links.count; i++)
+		clear_member_links(&c->admitted_links.slots[i]);
+	free(c->admitted_links.slots);
+	c->admitted_links.slots = NULL;
+	c->admitted_links.count = c->admitted_links.capacity = 0;
 }
 
 /* Return the profile of the member in @slot, or NULL if no VXLAN is exchanged with one there. */
 static const struct profile *find_peer_profile(const struct cluster *c, uint32_t slot)
 {
-	const struct members *t = engine_members(c->engine);
-	const struct member *m = slot < members_slot_count(t) ? members_at(t, slot) : NULL;
+	const struct members *members = gossip_members(c->gossip);
+	const struct member *m = slot < members_slot_count(members) ? members_at(members, slot)
+								    : NULL;
 
 	return m && m->profile && m->state != MEMBER_LEFT &&
-			       !node_id_equal(&m->profile->id, engine_id(c->engine))
+			       !node_id_equal(&m->profile->id, gossip_node_id(c->gossip))
 		       ? m->profile
 		       : NULL;
 }
 
-/* Make the entry @slot that of the member in the same slot of the engine's table. */
+/* Make the entry @slot that of the member in the same slot of the gossip core's table. */
 static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
 {
 	const struct profile *p = find_peer_profile(c, slot);
-	struct member_links *m = &c->admitted.slots[slot];
+	struct member_links *m = &c->admitted_links.slots[slot];
 
 	if (node_id_is_set(&m->id) && !(p && node_id_equal(&p->id, &m->id))) {
 		m->n_links = 0;
-		/* A restarted engine may have the member in another slot. */
-		if (!find_peer_profile(c, members_find(engine_members(c->engine), &m->id)))
+		/* A restarted gossip core may have the member in another slot. */
+		if (!find_peer_profile(c, members_find(gossip_members(c->gossip), &m->id)))
 			save_links(c, m);
 		clear_member_links(m);
-		c->admitted.changed = true;
+		c->admitted_links.changed = true;
 	}
 	if (!p)
 		return;
 	if (!node_id_is_set(&m->id)) {
 		m->id = p->id;
-		m->probe_at = MS_NEVER;
+		m->next_probe_at = MS_NEVER;
 		load_links(c, m);
 	}
 	if (node_addr_equal(&m->addr, &p->addr))
@@ -525,23 +530,25 @@ static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
 	m->addr = p->addr;
 	m->n_hops = 0;
 	refresh_route(c, m, now);
-	c->admitted.changed = true;
+	c->admitted_links.changed = true;
 }
 
 void cluster_sync_member_paths(struct cluster *c)
 {
-	if (!c->engine || c->d->self.tunnel) {
+	if (!c->gossip || c->daemon->self.has_tunnel) {
 		cluster_free_member_paths(c);
-		c->admitted.changed = true;
+		c->admitted_links.changed = true;
 	} else {
-		c->admitted.changed |= c->admitted.n == 0;
-		while (c->admitted.n < members_slot_count(engine_members(c->engine))) {
-			c->admitted.slots = array_grow(c->admitted.slots, c->admitted.n,
-						       &c->admitted.capacity,
-						       sizeof(*c->admitted.slots));
-			c->admitted.slots[c->admitted.n++] = (struct member_links){ 0 };
+		c->admitted_links.changed |= c->admitted_links.count == 0;
+		while (c->admitted_links.count < members_slot_count(gossip_members(c->gossip))) {
+			c->admitted_links.slots = array_grow(c->admitted_links.slots,
+							     c->admitted_links.count,
+							     &c->admitted_links.capacity,
+							     sizeof(*c->admitted_links.slots));
+			c->admitted_links.slots[c->admitted_links.count++] =
+				(struct member_links){ 0 };
 		}
-		for (uint32_t i = 0; i < c->admitted.n; i++)
+		for (uint32_t i = 0; i < c->admitted_links.count; i++)
 			sync_slot(c, i, cluster_now_ms(c));
 	}
 	cluster_publish_member_paths(c);
@@ -551,15 +558,15 @@ bool cluster_refresh_member_paths(struct cluster *c)
 {
 	bool is_held_back = false;
 
-	for (struct member_links *m = c->admitted.slots; m < c->admitted.slots + c->admitted.n;
-	     m++) {
+	for (struct member_links *m = c->admitted_links.slots;
+	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
 		if (!node_id_is_set(&m->id))
 			continue;
 		refresh_route(c, m, cluster_now_ms(c));
 		is_held_back |= find_held_back_hop(c, m) != NULL;
 	}
 	/* Interfaces may have other names or addresses now. */
-	c->admitted.changed = true;
+	c->admitted_links.changed = true;
 
 	return is_held_back;
 }

@@ -21,25 +21,27 @@
 
 struct probe_targets cluster_list_probe_targets(const struct cluster *c)
 {
-	const struct config_addrs *seeds = &c->d->config.seeds, *joined = &c->d->self.join_addrs;
-	const struct members *t = engine_members(c->engine);
-	struct probe_targets to = { .list = xcalloc(members_count(t) + seeds->n + joined->n,
-						    sizeof(*to.list)) };
+	const struct config_addrs *seeds = &c->daemon->config.seeds,
+				  *joined = &c->daemon->self.join_addrs;
+	const struct members *members = gossip_members(c->gossip);
+	struct probe_targets targets = { .list = xcalloc(members_count(members) + seeds->count +
+								 joined->count,
+							 sizeof(*targets.list)) };
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state != MEMBER_LEFT &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
-			to.list[to.n++] = m->profile->addr;
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
+			targets.list[targets.count++] = m->profile->addr;
 	}
-	to.n_members = to.n;
-	for (size_t i = 0; i < seeds->n; i++)
-		to.list[to.n++] = seeds->list[i];
-	for (size_t i = 0; i < joined->n; i++)
-		to.list[to.n++] = joined->list[i];
+	targets.n_members = targets.count;
+	for (size_t i = 0; i < seeds->count; i++)
+		targets.list[targets.count++] = seeds->list[i];
+	for (size_t i = 0; i < joined->count; i++)
+		targets.list[targets.count++] = joined->list[i];
 
-	return to;
+	return targets;
 }
 
 void cluster_send_probe(struct cluster *c, const struct node_addr *to, const struct ip_addr *from,
@@ -48,27 +50,27 @@ void cluster_send_probe(struct cluster *c, const struct node_addr *to, const str
 	uint8_t probe[FRAME_MIN];
 
 	if (to->ip.family == from->family &&
-	    channel_build_probe(&c->wire, from, to, now, probe) > 0)
-		(void)sockets_send_datagram(c->port, to, from, probe, sizeof(probe));
+	    channel_build_probe(&c->channel, from, to, now, probe) > 0)
+		(void)sockets_send_datagram(c->sockets, to, from, probe, sizeof(probe));
 }
 
-void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
+void cluster_send_probes(struct cluster *c, const struct probe_targets *targets,
 			 const struct ip_addr *from, ms_t now)
 {
-	const size_t first = randombytes_uniform((uint32_t)to->n_members);
+	const size_t first = randombytes_uniform((uint32_t)targets->n_members);
 
-	for (size_t i = 0; i < to->n_members && i < MEMBERS_PER_ROUND; i++)
-		cluster_send_probe(c, &to->list[(first + i) % to->n_members], from, now);
-	for (size_t i = to->n_members; i < to->n; i++)
-		cluster_send_probe(c, &to->list[i], from, now);
+	for (size_t i = 0; i < targets->n_members && i < MEMBERS_PER_ROUND; i++)
+		cluster_send_probe(c, &targets->list[(first + i) % targets->n_members], from, now);
+	for (size_t i = targets->n_members; i < targets->count; i++)
+		cluster_send_probe(c, &targets->list[i], from, now);
 }
 
 bool cluster_read_member_answer(const struct cluster *c, const struct channel_input *in,
 				const struct packet_addrs *path, struct member_answer *ret)
 {
-	const struct members *t = engine_members(c->engine);
-	const uint32_t slot = members_find(t, &in->claimed);
-	const struct member *m = slot == MEMBER_NONE ? NULL : members_at(t, slot);
+	const struct members *members = gossip_members(c->gossip);
+	const uint32_t slot = members_find(members, &in->claimed_id);
+	const struct member *m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
 
 	if (c->underlay &&
 	    !underlay_is_return_path(c->underlay, &path->local, &path->from.ip, path->ifindex))

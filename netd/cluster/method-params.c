@@ -17,34 +17,34 @@ int cluster_require_up(const struct cluster *c, struct err *e)
 	return why ? err_cni(e, CNI_E_AGAIN, "%s", why) : 0;
 }
 
-static bool member_matches_name_or_id(const struct member *m, const char *what)
+static bool member_matches_name_or_id(const struct member *m, const char *name_or_id)
 {
 	char id[NODE_ID_TEXT];
 
-	return m->profile && (strcmp(m->profile->name, what) == 0 ||
-			      strcmp(node_id_text(&m->profile->id, id), what) == 0);
+	return m->profile && (strcmp(m->profile->name, name_or_id) == 0 ||
+			      strcmp(node_id_text(&m->profile->id, id), name_or_id) == 0);
 }
 
-static bool member_matches_id_prefix(const struct member *m, const char *what)
+static bool member_matches_id_prefix(const struct member *m, const char *name_or_id)
 {
 	char id[NODE_ID_TEXT];
 
-	return m->profile && strlen(what) >= 4 &&
-	       strncmp(node_id_text(&m->profile->id, id), what, strlen(what)) == 0;
+	return m->profile && strlen(name_or_id) >= 4 &&
+	       strncmp(node_id_text(&m->profile->id, id), name_or_id, strlen(name_or_id)) == 0;
 }
 
-/* Count the members in the states @first to @last that match @what, and put one in @ret. */
-static unsigned int count_matching_members(const struct members *t, const char *what,
-					   bool (*is)(const struct member *m, const char *what),
-					   enum member_state first, enum member_state last,
-					   const struct member **ret)
+/* Count the members in the states @first to @last that match @name_or_id, and put one in @ret. */
+static unsigned int
+count_matching_members(const struct members *members, const char *name_or_id,
+		       bool (*matches)(const struct member *m, const char *name_or_id),
+		       enum member_state first, enum member_state last, const struct member **ret)
 {
 	unsigned int n = 0;
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
-		if (m->state < first || m->state > last || !is(m, what))
+		if (m->state < first || m->state > last || !matches(m, name_or_id))
 			continue;
 		*ret = m;
 		n++;
@@ -54,17 +54,17 @@ static unsigned int count_matching_members(const struct members *t, const char *
 }
 
 /* A reinstalled host has the same name as its previous node; their states tell them apart. */
-static unsigned int count_members_by_name(const struct members *t, const char *what, bool lost,
-					  const struct member **ret)
+static unsigned int count_members_by_name(const struct members *members, const char *name_or_id,
+					  bool lost, const struct member **ret)
 {
-	unsigned int all = count_matching_members(t, what, member_matches_name_or_id, MEMBER_ALIVE,
-						  MEMBER_LEFT, ret);
-	const struct member *one;
+	unsigned int all = count_matching_members(members, name_or_id, member_matches_name_or_id,
+						  MEMBER_ALIVE, MEMBER_LEFT, ret);
+	const struct member *match;
 
-	if (all > 1 && count_matching_members(t, what, member_matches_name_or_id,
+	if (all > 1 && count_matching_members(members, name_or_id, member_matches_name_or_id,
 					      lost ? MEMBER_DEAD : MEMBER_ALIVE,
-					      lost ? MEMBER_DEAD : MEMBER_SUSPECT, &one) == 1) {
-		*ret = one;
+					      lost ? MEMBER_DEAD : MEMBER_SUSPECT, &match) == 1) {
+		*ret = match;
 		return 1;
 	}
 
@@ -74,26 +74,26 @@ static unsigned int count_members_by_name(const struct members *t, const char *w
 int cluster_find_node_from_params(const struct cluster *c, const struct jnode *params, bool lost,
 				  const struct member **ret, struct err *e)
 {
-	const struct members *t = engine_members(c->engine);
-	const char *what = NULL;
+	const struct members *members = gossip_members(c->gossip);
+	const char *name_or_id = NULL;
 	unsigned int n;
-	int r = jn_get_str(params, "node", &what, e);
+	int r = jn_get_str(params, "node", &name_or_id, e);
 
 	if (r < 0)
 		return r;
-	if (!what)
+	if (!name_or_id)
 		return err_cni(e, CNI_E_CONFIG, "node: give the name or ID of a node");
-	n = count_members_by_name(t, what, lost, ret);
+	n = count_members_by_name(members, name_or_id, lost, ret);
 	if (n == 0)
-		n = count_matching_members(t, what, member_matches_id_prefix, MEMBER_ALIVE,
-					   MEMBER_LEFT, ret);
+		n = count_matching_members(members, name_or_id, member_matches_id_prefix,
+					   MEMBER_ALIVE, MEMBER_LEFT, ret);
 	if (n == 1)
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG,
 		       n == 0 ? "node \"%.64s\": no such node: heddle node ls lists them"
 			      : "node \"%.64s\": more than one node matches: give the full ID",
-		       what);
+		       name_or_id);
 }
 
 int cluster_parse_key_param(const struct jnode *params, const char *name,

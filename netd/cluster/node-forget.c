@@ -37,9 +37,9 @@
 struct forget_request {
 	struct node_id id;
 	bool force;
-	bool lost;	  /* the caller knows that the host is gone or was reinstalled */
-	bool without_key; /* even if it is the last node with the cluster key */
-	bool only_check;  /* reply with the outcome of the safety checks, and change nothing */
+	bool host_is_gone; /* the caller knows that the host is gone or was reinstalled */
+	bool without_key;  /* even if it is the last node with the cluster key */
+	bool only_check;   /* reply with the outcome of the safety checks, and change nothing */
 };
 
 struct liveness_check;
@@ -52,12 +52,12 @@ struct liveness_probe {
 };
 
 struct liveness_check {
-	struct cluster *c;
+	struct cluster *cluster;
 	struct control_call *call;
 	struct forget_request request;
 	struct ev_timer timer;
 	struct liveness_probe probes[PROBES_MAX];
-	size_t n;
+	size_t n_probes;
 };
 
 /* ---- safety checks --------------------------------------------------------- */
@@ -68,8 +68,8 @@ static bool may_have_endpoint(const struct cluster *c, const struct node_id *id,
 {
 	AUTO_FREE struct owned_row *rows = rows_list_in_network(c->rows, network, ROWS_ALL);
 
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (at->row->kind == ROW_ENDPOINT && node_id_equal(at->owner, id))
+	for (const struct owned_row *entry = rows; entry->row; entry++)
+		if (entry->row->kind == ROW_ENDPOINT && node_id_equal(entry->owner, id))
 			return true;
 
 	return !rows->row || !rows_initial_sync_is_done(c->rows, network);
@@ -82,11 +82,11 @@ static bool may_have_containers(const struct cluster *c, const struct node_id *i
 	AUTO_FREE struct owned_row *rows = rows_list_in_network(c->rows, &cluster_wide, ROWS_ALL);
 	struct network_id network;
 
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (at->row->kind != ROW_PRESENCE || at->row->key_len != NETWORK_ID_LEN ||
-		    !node_id_equal(at->owner, id))
+	for (const struct owned_row *entry = rows; entry->row; entry++) {
+		if (entry->row->kind != ROW_PRESENCE || entry->row->key_len != NETWORK_ID_LEN ||
+		    !node_id_equal(entry->owner, id))
 			continue;
-		memcpy(network.b, at->row->bytes, NETWORK_ID_LEN);
+		memcpy(network.bytes, entry->row->bytes, NETWORK_ID_LEN);
 		if (may_have_endpoint(c, id, &network))
 			return true;
 	}
@@ -112,14 +112,15 @@ static bool node_owns_addresses(const struct cluster *c, const struct node_id *i
 
 static bool is_last_cluster_key_holder(const struct cluster *c, const struct member *subject)
 {
-	const struct members *t = engine_members(c->engine);
+	const struct members *members = gossip_members(c->gossip);
 
-	if (!subject->profile->admitter)
+	if (!subject->profile->is_admitter)
 		return false;
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
-		if (m->profile && m != subject && m->profile->admitter && m->state != MEMBER_LEFT)
+		if (m->profile && m != subject && m->profile->is_admitter &&
+		    m->state != MEMBER_LEFT)
 			return false;
 	}
 
@@ -127,11 +128,12 @@ static bool is_last_cluster_key_holder(const struct cluster *c, const struct mem
 }
 
 /* @responder: describes the probe target that responded; "": none did */
-static int check_node_is_gone(const struct cluster *c, const struct forget_request *w,
+static int check_node_is_gone(const struct cluster *c, const struct forget_request *request,
 			      const struct member *m, const char *responder, struct err *e)
 {
 	const char *name = m->profile->name;
-	int silent_s = (int)(cluster_now_ms(c) / 1000 - (m->since_s ? m->since_s : c->up_s));
+	int silent_s =
+		(int)(cluster_now_ms(c) / 1000 - (m->since_s ? m->since_s : c->started_at_s));
 
 	if (*responder)
 		return err_cni(
@@ -143,7 +145,8 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 			kubernetes_node_has_daemonset()
 				? "heddle's pod there"
 				: "netd there: systemctl start heddle-netd");
-	if (!w->lost && silent_s < MIN_SILENCE_S && node_owns_addresses(c, &w->id))
+	if (!request->host_is_gone && silent_s < MIN_SILENCE_S &&
+	    node_owns_addresses(c, &request->id))
 		return err_cni(e, CNI_E_CONFIG,
 			       "node %s has been silent for only %d s: if its host is partitioned "
 			       "or rebooting, its containers' addresses would be reassigned. Wait "
@@ -153,11 +156,12 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 	return 0;
 }
 
-static int check_cluster_key_survives(const struct cluster *c, const struct forget_request *w,
+static int check_cluster_key_survives(const struct cluster *c, const struct forget_request *request,
 				      const struct member *m, struct err *e)
 {
 	/* The Kubernetes agent, which passes "lost", keeps the key in a Secret. */
-	if (w->without_key || (w->lost && !w->force) || !is_last_cluster_key_holder(c, m))
+	if (request->without_key || (request->host_is_gone && !request->force) ||
+	    !is_last_cluster_key_holder(c, m))
 		return 0;
 
 	return err_cni(
@@ -168,15 +172,15 @@ static int check_cluster_key_survives(const struct cluster *c, const struct forg
 		m->profile->name);
 }
 
-static int check_node_not_alive(const struct cluster *c, const struct forget_request *w,
+static int check_node_not_alive(const struct cluster *c, const struct forget_request *request,
 				const struct member *m, struct err *e)
 {
-	if (node_id_equal(&w->id, engine_id(c->engine)))
+	if (node_id_equal(&request->id, gossip_node_id(c->gossip)))
 		return err_cni(
 			e, CNI_E_CONFIG,
 			"node %s is this one: to remove it, run heddle cluster leave instead",
 			m->profile->name);
-	if (!w->force && (m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT))
+	if (!request->force && (m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT))
 		return err_cni(e, CNI_E_CONFIG,
 			       "node %s is alive: its addresses would be assigned twice. Stop it "
 			       "first, or run heddle cluster leave there",
@@ -188,7 +192,7 @@ static int check_node_not_alive(const struct cluster *c, const struct forget_req
 /* A running holder of the cluster key would rejoin at once, without its containers' addresses. */
 static int check_node_would_leave(const struct member *m, struct err *e)
 {
-	if (!m->profile->admitter || m->state > MEMBER_SUSPECT)
+	if (!m->profile->is_admitter || m->state > MEMBER_SUSPECT)
 		return 0;
 
 	return err_cni(
@@ -214,14 +218,14 @@ static void accept_forget_request(struct cluster *c, struct control_call *call,
 
 /* ---- liveness probes ------------------------------------------------------- */
 
-static void liveness_check_free(struct liveness_check *s)
+static void liveness_check_free(struct liveness_check *check)
 {
-	for (size_t i = 0; i < s->n; i++) {
-		ev_io_stop(s->c->d->loop, &s->probes[i].io);
-		close(s->probes[i].fd);
+	for (size_t i = 0; i < check->n_probes; i++) {
+		ev_io_stop(check->cluster->daemon->loop, &check->probes[i].io);
+		close(check->probes[i].fd);
 	}
-	ev_timer_stop(s->c->d->loop, &s->timer);
-	free(s);
+	ev_timer_stop(check->cluster->daemon->loop, &check->timer);
+	free(check);
 }
 
 static void on_liveness_check_cancelled(void *ctx, struct control_call *)
@@ -230,30 +234,30 @@ static void on_liveness_check_cancelled(void *ctx, struct control_call *)
 }
 
 /* Finish probing.  Repeat the checks, because the cluster may have changed in the meantime. */
-static void finish_node_liveness_check(struct liveness_check *s, const char *responder)
+static void finish_node_liveness_check(struct liveness_check *check, const char *responder)
 {
-	struct cluster *c = s->c;
-	struct control_call *call = s->call;
-	const struct forget_request w = s->request;
+	struct cluster *c = check->cluster;
+	struct control_call *call = check->call;
+	const struct forget_request request = check->request;
 	const struct member *m = NULL;
 	struct err e = { 0 };
 	int r = cluster_require_up(c, &e);
-	uint32_t slot = r == 0 ? members_find(engine_members(c->engine), &w.id) : MEMBER_NONE;
+	uint32_t slot = r == 0 ? members_find(gossip_members(c->gossip), &request.id) : MEMBER_NONE;
 
 	if (slot != MEMBER_NONE)
-		m = members_at(engine_members(c->engine), slot);
+		m = members_at(gossip_members(c->gossip), slot);
 	if (m)
-		r = check_node_not_alive(c, &w, m, &e);
+		r = check_node_not_alive(c, &request, m, &e);
 	if (m && r == 0)
-		r = check_node_is_gone(c, &w, m, responder, &e);
+		r = check_node_is_gone(c, &request, m, responder, &e);
 	if (m && r == 0)
-		r = check_cluster_key_survives(c, &w, m, &e);
+		r = check_cluster_key_survives(c, &request, m, &e);
 	control_set_cancel_callback(call, NULL, NULL);
-	liveness_check_free(s);
+	liveness_check_free(check);
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
-		accept_forget_request(c, call, &w);
+		accept_forget_request(c, call, &request);
 }
 
 static void on_liveness_check_timeout(struct ev_loop *, struct ev_timer *timer, int)
@@ -274,13 +278,14 @@ static void on_liveness_probe_result(struct ev_loop *loop, struct ev_io *io, int
 		ev_io_stop(loop, io);
 }
 
-static void start_tcp_probe(struct liveness_check *s, const struct node_addr *at, const char *name)
+static void start_tcp_probe(struct liveness_check *check, const struct node_addr *addr,
+			    const char *name)
 {
-	struct liveness_probe *p = &s->probes[s->n];
+	struct liveness_probe *p = &check->probes[check->n_probes];
 	struct sockaddr_storage to;
-	socklen_t len = node_addr_to_sockaddr(at, &to);
+	socklen_t len = node_addr_to_sockaddr(addr, &to);
 
-	if (s->n == PROBES_MAX)
+	if (check->n_probes == PROBES_MAX)
 		return;
 	p->fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (p->fd < 0)
@@ -289,59 +294,60 @@ static void start_tcp_probe(struct liveness_check *s, const struct node_addr *at
 		close(p->fd);
 		return;
 	}
-	p->check = s;
+	p->check = check;
 	snprintf(p->name, sizeof(p->name), "%s", name);
 	ev_io_init(&p->io, on_liveness_probe_result, p->fd, EV_WRITE);
 	p->io.data = p;
-	ev_io_start(s->c->d->loop, &p->io);
-	s->n++;
+	ev_io_start(check->cluster->daemon->loop, &p->io);
+	check->n_probes++;
 }
 
-static void probe_node_containers(struct liveness_check *s, const struct network_id *network)
+static void probe_node_containers(struct liveness_check *check, const struct network_id *network)
 {
-	AUTO_FREE struct owned_row *rows = rows_list_in_network(s->c->rows, network, ROWS_ALL);
-	struct node_addr at = { .port = PROBE_PORT };
+	AUTO_FREE struct owned_row *rows =
+		rows_list_in_network(check->cluster->rows, network, ROWS_ALL);
+	struct node_addr addr = { .port = PROBE_PORT };
 	char ip[IP_STRLEN], name[PROBE_NAME_SIZE];
 	struct endpoint_info info;
 
 	for (const struct owned_row *o = rows; o->row; o++) {
-		if (!node_id_equal(o->owner, &s->request.id) ||
+		if (!node_id_equal(o->owner, &check->request.id) ||
 		    !endpoint_decode_row(o->row, &info) || !*info.container || info.n_ips == 0)
 			continue;
-		at.ip = info.ips[0];
+		addr.ip = info.ips[0];
 		snprintf(name, sizeof(name), "its container %.12s at %s", endpoint_get_id(&info),
-			 ip_str(&at.ip, ip));
-		start_tcp_probe(s, &at, name);
+			 ip_str(&addr.ip, ip));
+		start_tcp_probe(check, &addr, name);
 	}
 }
 
 static void probe_node_before_forget(struct cluster *c, struct control_call *call,
-				     const struct forget_request *w, const struct member *m)
+				     const struct forget_request *request, const struct member *m)
 {
-	struct liveness_check *s = xcalloc(1, sizeof(*s));
+	struct liveness_check *check = xcalloc(1, sizeof(*check));
 	const struct node_addr *host = &m->profile->addr;
 	char text[ADDRESS_STRLEN], name[PROBE_NAME_SIZE];
 	struct definition d;
 
-	s->c = c;
-	s->call = call;
-	s->request = *w;
+	check->cluster = c;
+	check->call = call;
+	check->request = *request;
 	/* Its address may now belong to a new node: the same host, reinstalled. */
-	if (!w->lost && !cluster_has_member_at_address(c, &host->ip)) {
+	if (!request->host_is_gone && !cluster_has_member_at_address(c, &host->ip)) {
 		snprintf(name, sizeof(name), "its host at %s", format_ip_and_port(host, text));
-		start_tcp_probe(s, host, name);
+		start_tcp_probe(check, host, name);
 	}
 	for (uint32_t i = 0;
 	     definitions_next_of_kind(c->definitions, DEFINITION_NETWORK, &i, &d);) {
 		const struct network_id network = definition_network(&d.id);
 
-		probe_node_containers(s, &network);
+		probe_node_containers(check, &network);
 	}
-	ev_timer_init(&s->timer, on_liveness_check_timeout, PROBE_TIMEOUT_MS / 1000., 0);
-	s->timer.data = s;
-	ev_now_update(c->d->loop);
-	ev_timer_start(c->d->loop, &s->timer);
-	control_set_cancel_callback(call, on_liveness_check_cancelled, s);
+	ev_timer_init(&check->timer, on_liveness_check_timeout, PROBE_TIMEOUT_MS / 1000., 0);
+	check->timer.data = check;
+	ev_now_update(c->daemon->loop);
+	ev_timer_start(c->daemon->loop, &check->timer);
+	control_set_cancel_callback(call, on_liveness_check_cancelled, check);
 }
 
 /* ---- the method -------------------------------------------------------------------------- */
@@ -349,7 +355,7 @@ static void probe_node_before_forget(struct cluster *c, struct control_call *cal
 void cluster_handle_node_forget(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
-	struct forget_request w = { .force = false };
+	struct forget_request request = { .force = false };
 	const struct member *m;
 	struct err e = { 0 };
 	bool dry_run = false, under_way;
@@ -357,30 +363,31 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	if (cluster_require_up(c, &e) < 0 ||
 	    cluster_find_node_from_params(c, params, true, &m, &e) < 0 ||
 	    jn_get_bool(params, "dry_run", &dry_run, &e) < 0 ||
-	    jn_get_bool(params, "check", &w.only_check, &e) < 0 ||
-	    jn_get_bool(params, "force", &w.force, &e) < 0 ||
-	    jn_get_bool(params, "lost", &w.lost, &e) < 0 ||
-	    jn_get_bool(params, "without_key", &w.without_key, &e) < 0) {
+	    jn_get_bool(params, "check", &request.only_check, &e) < 0 ||
+	    jn_get_bool(params, "force", &request.force, &e) < 0 ||
+	    jn_get_bool(params, "lost", &request.host_is_gone, &e) < 0 ||
+	    jn_get_bool(params, "without_key", &request.without_key, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	if (dry_run && !w.only_check) {
+	if (dry_run && !request.only_check) {
 		json_t *o = cluster_member_detail_json(c, m);
 
 		json_object_set_new(o, "last_key", json_boolean(is_last_cluster_key_holder(c, m)));
 		control_reply(call, o);
 		return;
 	}
-	w.id = m->profile->id;
+	request.id = m->profile->id;
 	/* The command is idempotent: repeating it waits for the other nodes again. */
-	under_way = ledger_is_forgotten(blocks_get_grant_ledger(c->blocks), &w.id, m->generation,
-					false);
-	if (check_node_not_alive(c, &w, m, &e) < 0 ||
-	    (!under_way && check_cluster_key_survives(c, &w, m, &e) < 0) ||
+	under_way = ledger_is_forgotten(blocks_get_grant_ledger(c->blocks), &request.id,
+					m->generation, false);
+	if (check_node_not_alive(c, &request, m, &e) < 0 ||
+	    (!under_way && check_cluster_key_survives(c, &request, m, &e) < 0) ||
 	    check_node_would_leave(m, &e) < 0)
 		control_reply_error(call, &e);
-	else if (!w.force && !under_way && m->state == MEMBER_DEAD && node_owns_addresses(c, &w.id))
-		probe_node_before_forget(c, call, &w, m);
+	else if (!request.force && !under_way && m->state == MEMBER_DEAD &&
+		 node_owns_addresses(c, &request.id))
+		probe_node_before_forget(c, call, &request, m);
 	else
-		accept_forget_request(c, call, &w);
+		accept_forget_request(c, call, &request);
 }

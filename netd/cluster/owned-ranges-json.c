@@ -21,20 +21,20 @@ struct space_info {
 };
 
 struct space_list {
-	struct space_info *v; /* for free() */
-	size_t n, capacity;
+	struct space_info *items; /* for free() */
+	size_t count, capacity;
 	bool is_partial; /* a network's definition is too new to read */
 };
 
 static struct space_info *append_space(struct space_list *l, const struct definition *d,
 				       const uint8_t id[GRANT_ID_LEN])
 {
-	l->v = array_grow(l->v, l->n, &l->capacity, sizeof(*l->v));
-	l->v[l->n] = (struct space_info){ .is_subnet = false };
-	memcpy(l->v[l->n].id.b, id, GRANT_ID_LEN);
-	memcpy(l->v[l->n].name, d->name, sizeof(d->name));
+	l->items = array_grow(l->items, l->count, &l->capacity, sizeof(*l->items));
+	l->items[l->count] = (struct space_info){ .is_subnet = false };
+	memcpy(l->items[l->count].id.bytes, id, GRANT_ID_LEN);
+	memcpy(l->items[l->count].name, d->name, sizeof(d->name));
 
-	return &l->v[l->n++];
+	return &l->items[l->count++];
 }
 
 /* List the spaces that definitions refer to.  The ledger also has those of removed networks. */
@@ -55,10 +55,10 @@ static struct space_list list_defined_spaces(const struct cluster *c)
 		for (size_t i = 0; def.net.scope == NETWORK_SWARM && i < def.net.n_subnets &&
 				   i < NETWORK_DEF_SUBNETS;
 		     i++) {
-			struct space_info *u = append_space(&l, &d, def.spaces[i].b);
+			struct space_info *space = append_space(&l, &d, def.spaces[i].bytes);
 
-			u->is_subnet = true;
-			u->subnet = def.net.subnets[i].subnet;
+			space->is_subnet = true;
+			space->subnet = def.net.subnets[i].subnet;
 		}
 		network_def_clear(&def);
 	}
@@ -70,12 +70,12 @@ ssize_t cluster_list_used_spaces(void *ctx, struct grant_id **ret)
 {
 	const struct space_list l = list_defined_spaces(ctx);
 
-	*ret = xcalloc(l.n + 1, sizeof(**ret));
-	for (size_t i = 0; i < l.n; i++)
-		(*ret)[i] = l.v[i].id;
-	free(l.v);
+	*ret = xcalloc(l.count + 1, sizeof(**ret));
+	for (size_t i = 0; i < l.count; i++)
+		(*ret)[i] = l.items[i].id;
+	free(l.items);
 
-	return l.is_partial ? -1 : (ssize_t)l.n;
+	return l.is_partial ? -1 : (ssize_t)l.count;
 }
 
 static bool has_frozen_range(const struct ledger *l)
@@ -87,16 +87,18 @@ static bool has_frozen_range(const struct ledger *l)
 	return false;
 }
 
-static json_t *owned_range_to_json(const struct space_info *u, const struct owned_range *run)
+static json_t *owned_range_to_json(const struct space_info *space, const struct owned_range *range)
 {
-	json_t *o = json_pack("{s:s, s:I, s:I}", u->is_subnet ? "network" : "space", u->name,
-			      "first", (json_int_t)run->first, "last", (json_int_t)run->last);
-	struct ip_addr first = ip_net_first(&u->subnet), last = first;
+	json_t *o = json_pack("{s:s, s:I, s:I}", space->is_subnet ? "network" : "space",
+			      space->name, "first", (json_int_t)range->first, "last",
+			      (json_int_t)range->last);
+	struct ip_addr first = ip_net_first(&space->subnet), last = first;
 	char a[IP_STRLEN], b[IP_STRLEN];
 
-	if (run->by->body.request == SHARE_REQUEST_ID)
+	if (range->grant->body.request_id == SHARE_REQUEST_ID)
 		json_object_set_new(o, "share", json_true());
-	if (!u->is_subnet || !ip_add_offset(&first, run->first) || !ip_add_offset(&last, run->last))
+	if (!space->is_subnet || !ip_add_offset(&first, range->first) ||
+	    !ip_add_offset(&last, range->last))
 		return o;
 	json_object_set_new(o, "first", json_string(ip_str(&first, a)));
 	json_object_set_new(o, "last", json_string(ip_str(&last, b)));
@@ -107,12 +109,12 @@ static json_t *owned_range_to_json(const struct space_info *u, const struct owne
 const char *cluster_node_name(const struct cluster *c, const struct node_id *id,
 			      char ret[NODE_ID_TEXT + NODE_NAME_MAX])
 {
-	const struct members *t = engine_members(c->engine);
-	uint32_t slot = members_find(t, id);
+	const struct members *members = gossip_members(c->gossip);
+	uint32_t slot = members_find(members, id);
 
 	if (slot == MEMBER_NONE)
 		return node_id_text(id, ret);
-	snprintf(ret, NODE_ID_TEXT + NODE_NAME_MAX, "%s", members_at(t, slot)->profile->name);
+	snprintf(ret, NODE_ID_TEXT + NODE_NAME_MAX, "%s", members_at(members, slot)->profile->name);
 
 	return ret;
 }
@@ -126,28 +128,28 @@ json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id 
 
 	if (owner || has_frozen_range(l))
 		spaces = list_defined_spaces(c);
-	for (size_t i = 0; i < spaces.n; i++) {
-		const struct range_map *map = ledger_get_range_map(l, &spaces.v[i].id);
+	for (size_t i = 0; i < spaces.count; i++) {
+		const struct range_map *map = ledger_get_range_map(l, &spaces.items[i].id);
 
-		for (uint32_t k = 0; map && k < map->n_runs; k++) {
-			const struct owned_range *run = &map->runs[k];
+		for (uint32_t k = 0; map && k < map->n_ranges; k++) {
+			const struct owned_range *range = &map->ranges[k];
 			json_t *o;
 
-			if (owner ? !node_id_equal(range_owner(run), owner) : !run->frozen)
+			if (owner ? !node_id_equal(range_owner(range), owner) : !range->frozen)
 				continue;
-			o = owned_range_to_json(&spaces.v[i], run);
+			o = owned_range_to_json(&spaces.items[i], range);
 			json_array_append_new(list, o);
 			if (owner)
 				continue;
 			json_object_set_new(o, "node",
-					    json_string(
-						    cluster_node_name(c, range_owner(run), node)));
+					    json_string(cluster_node_name(c, range_owner(range),
+									  node)));
 			json_object_set_new(o, "own",
-					    json_boolean(node_id_equal(range_owner(run),
-								       engine_id(c->engine))));
+					    json_boolean(node_id_equal(range_owner(range),
+								       gossip_node_id(c->gossip))));
 		}
 	}
-	free(spaces.v);
+	free(spaces.items);
 
 	return list;
 }

@@ -68,21 +68,21 @@ void cluster_complete_leave_call(struct cluster *c, const struct err *failure)
 
 static void on_forget_call_cancelled(void *ctx, struct control_call *)
 {
-	struct forget_call *one = ctx;
+	struct forget_call *pending = ctx;
 
-	one->call = NULL;
+	pending->call = NULL;
 }
 
 void cluster_defer_forget_reply(struct cluster *c, struct control_call *call,
 				const struct node_id *id)
 {
 	for (unsigned int i = 0; i < CLUSTER_FORGETS; i++) {
-		struct forget_call *one = &c->forgets[i];
+		struct forget_call *pending = &c->forget_calls[i];
 
-		if (one->call)
+		if (pending->call)
 			continue;
-		*one = (struct forget_call){ .call = call, .node = *id };
-		control_set_cancel_callback(call, on_forget_call_cancelled, one);
+		*pending = (struct forget_call){ .call = call, .node = *id };
+		control_set_cancel_callback(call, on_forget_call_cancelled, pending);
 		return;
 	}
 	control_reply_error_msg(
@@ -95,11 +95,11 @@ void cluster_defer_forget_reply(struct cluster *c, struct control_call *call,
 void cluster_complete_forget_calls(struct cluster *c, const struct node_id *id)
 {
 	for (unsigned int i = 0; i < CLUSTER_FORGETS; i++) {
-		struct control_call *call = c->forgets[i].call;
+		struct control_call *call = c->forget_calls[i].call;
 
-		if (!call || !node_id_equal(&c->forgets[i].node, id))
+		if (!call || !node_id_equal(&c->forget_calls[i].node, id))
 			continue;
-		c->forgets[i].call = NULL;
+		c->forget_calls[i].call = NULL;
 		control_reply(call, NULL);
 	}
 }
@@ -107,11 +107,11 @@ void cluster_complete_forget_calls(struct cluster *c, const struct node_id *id)
 void cluster_fail_forget_calls(struct cluster *c)
 {
 	for (unsigned int i = 0; i < CLUSTER_FORGETS; i++) {
-		struct control_call *call = c->forgets[i].call;
+		struct control_call *call = c->forget_calls[i].call;
 
 		if (!call)
 			continue;
-		c->forgets[i].call = NULL;
+		c->forget_calls[i].call = NULL;
 		control_reply_error_msg(
 			call, CNI_E_AGAIN,
 			"this node left the cluster or restarted its membership while the "

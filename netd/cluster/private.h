@@ -12,13 +12,13 @@
  *	tunnel-path-methods.c		path.list
  *	method-params.c		parameter parsing
  *	join.c			joining, admitting others
- *	gossip-lifecycle.c		starting and stopping the engine
+ *	gossip-lifecycle.c		starting and stopping the gossip core
  *	member-features.c		the features that members announce
  *	split-brain.c		split brain detection
  *	boot-ready.c		when containers may start after a reboot
  *	start-mode.c	telling a restart from a reboot
  *	vmgenid.c		the VM generation ID
- *	gossip-io.c		the engine's environment: messages in and out
+ *	gossip-io.c		the gossip core's environment: messages in and out
  *	key-rotation.c			key rotation and rekeying
  *	endpoint-advert-gossip.c		endpoint adverts, in a cluster with a tunnel
  *	advertise-address.c		this node's advertised address
@@ -31,7 +31,7 @@
  *	misbehaving-nodes.c		misbehaving members
  *	owned-ranges-json.c		ranges of addresses, and their owners
  *	clone-detect.c		clone detection
- *	event-queue.c		the engine's events, queued for subscribers
+ *	event-queue.c		the gossip core's events, queued for subscribers
  *	clock-jump-detect.c	the clocks
  *
  * Each file calls only those below it.
@@ -61,7 +61,7 @@ struct member;
 #define CLUSTER_QUEUED	    32	 /* datagrams queued until a hello exchange completes */
 #define CLUSTER_QUEUED_MS   2000 /* how long they stay queued */
 #define CLUSTER_NONMEMBERS  256	 /* nodes that have a session but are not members yet */
-#define CLUSTER_RECENT	    16
+#define CLUSTER_NEWCOMERS   16
 #define CLUSTER_FORGETS	    8
 #define CLUSTER_CLONES	    8
 #define CLUSTER_FORGOTTEN   32
@@ -73,24 +73,24 @@ struct member;
 struct queued_message {
 	struct queued_message *next;
 	struct peer to;
-	ms_t until;
+	ms_t expires_at;
 	size_t len;
 	uint8_t plain[];
 };
 
 struct nonmember_session {
 	struct node_id id;
-	ms_t until; /* 0: free slot */
+	ms_t expires_at; /* 0: free slot */
 };
 
 /* A node that was admitted but is not a member yet.  Its name is reserved. */
 struct newcomer {
 	uint8_t key[NODE_KEY_LEN];
 	char name[NODE_NAME_MAX + 1];
-	ms_t until;
+	ms_t reserved_until;
 };
 
-struct queued; /* event-queue.c */
+struct queued_event; /* event-queue.c */
 
 /* The datagram that is being handled, and the anti-amplification limit for replies to it. */
 struct reply_context {
@@ -100,18 +100,18 @@ struct reply_context {
 
 /* Offsets between clocks.  They are constant unless the machine is suspended or cloned. */
 struct clocks {
-	int64_t slept_ms; /* BOOTTIME minus MONOTONIC */
-	int64_t set_ms;	  /* REALTIME minus BOOTTIME */
+	int64_t slept_ms;	    /* BOOTTIME minus MONOTONIC */
+	int64_t realtime_offset_ms; /* REALTIME minus BOOTTIME */
 };
 
 struct cluster_counters {
-	uint64_t not_up;      /* datagrams received while this node was in no cluster */
-	uint64_t no_key;      /* messages dropped for lack of a key */
-	uint64_t held;	      /* messages queued for a hello exchange */
-	uint64_t held_lost;   /* of those, dropped because no hello arrived */
-	uint64_t not_allowed; /* replies that exceeded the anti-amplification limit */
-	uint64_t translated;  /* members' datagrams from an unadvertised address */
-	uint64_t restarts;    /* engine restarts because another process has this node's key */
+	uint64_t not_up;	 /* datagrams received while this node was in no cluster */
+	uint64_t no_key;	 /* messages dropped for lack of a key */
+	uint64_t queued;	 /* messages queued for a hello exchange */
+	uint64_t queued_dropped; /* of those, dropped because no hello arrived */
+	uint64_t over_allowance; /* replies that exceeded the anti-amplification limit */
+	uint64_t wrong_source;	 /* members' datagrams from an unadvertised address */
+	uint64_t restarts;	 /* gossip restarts because another process has this node's key */
 };
 
 /* Control calls that wait for a join or leave to finish. */
@@ -129,29 +129,29 @@ struct forget_call {
 struct clone_check {
 	enum { CLONE_UNKNOWN, CLONE_CHECKING, CLONE_FOUND, CLONE_NONE } state;
 	struct ip_addr old_address;
-	ms_t until;		 /* timeout of CLONE_CHECKING */
-	ms_t first_at, found_at; /* when the original was first and last detected; 0: never */
-	bool moved;		 /* this process came up at the new address */
+	ms_t deadline;		       /* timeout of CLONE_CHECKING */
+	ms_t first_found_at, found_at; /* when the original was first and last detected; 0: never */
+	bool has_moved;		       /* this process came up at the new address */
 };
 
 /* A clone that requested keys with the identity of a member, or of this node. */
 struct clone_report {
-	ms_t at; /* 0: free slot */
+	ms_t reported_at; /* 0: free slot */
 	char name[NODE_NAME_MAX + 1];
-	struct ip_addr first, copy;
+	struct ip_addr original_ip, clone_ip;
 };
 
 /* A forgotten node, which is probed to detect split brain. */
 struct forgotten_node {
-	int64_t since; /* seconds since 1970; 0: free slot */
+	int64_t forgotten_at_s; /* seconds since 1970; 0: free slot */
 	struct node_id id;
 	char name[NODE_NAME_MAX + 1];
 	struct node_addr addr;
-	bool admitter;
-	struct node_addr outside[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
-	size_t n_outside;
-	ms_t first_at, last_at; /* its first and last reply; 0: none */
-	bool logged;		/* the split brain was logged */
+	bool is_admitter;
+	struct node_addr endpoints[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
+	size_t n_endpoints;
+	ms_t first_reply_at, last_reply_at; /* its first and last reply; 0: none */
+	bool logged;			    /* the split brain was logged */
 };
 
 /* An answer to a probe, on a path that works in both directions; see member-probe.c. */
@@ -168,7 +168,7 @@ struct address_search {
 		ADDRESS_LOST,
 		ADDRESS_LOST_NO_CANDIDATE
 	} state;		  /* as last logged */
-	bool answered;		  /* a member has answered at the advertised address */
+	bool is_confirmed;	  /* a member has answered at the advertised address */
 	int ifindex;		  /* the interface that last had that address; 0: unknown */
 	struct ip_addr candidate; /* the address on trial; unset: none */
 	uint32_t cursor;	  /* selects the peer whose route gives the candidate */
@@ -176,23 +176,23 @@ struct address_search {
 	ms_t move_at;	     /* from when the candidate's answers outweigh a silent address */
 	struct ip_addr home; /* the address on the interface that the node had to leave; or unset */
 	int home_ifindex;
-	ms_t changed_at; /* when the underlay last changed */
-	ms_t at;	 /* the next round of probes; MS_NEVER: none is needed */
+	ms_t changed_at;    /* when the underlay last changed */
+	ms_t next_round_at; /* the next round of probes; MS_NEVER: none is needed */
 };
 
 /* What is known about the paths to the members; see path-fault.c. */
 struct member_paths {
 	struct member_path *list; /* by slot of the member table */
-	size_t n, capacity;
+	size_t count, capacity;
 	uint32_t cursor;	   /* the slot at which the next round starts */
 	char own_ifname[IFNAMSIZ]; /* the interface that last had this node's address */
-	ms_t at;		   /* the next round; MS_NEVER: no path is in doubt */
+	ms_t next_round_at;	   /* the next round; MS_NEVER: no path is in doubt */
 };
 
 /* The interfaces on which members have answered; see member-paths.c. */
 struct admitted_links {
-	struct member_links *slots; /* indexed as the engine's table of members */
-	size_t n, capacity;
+	struct member_links *slots; /* indexed as the gossip core's table of members */
+	size_t count, capacity;
 	ms_t probe_at; /* the next probe; MS_NEVER: none is needed */
 	bool changed;  /* since the last call of @publish */
 	void (*publish)(void *ctx, const struct admitted_path *list, size_t n);
@@ -203,65 +203,65 @@ struct admitted_links {
 
 struct misbehaving_node {
 	struct node_id id;
-	const char *what; /* NULL: free slot */
-	ms_t at;
+	const char *offence; /* NULL: free slot */
+	ms_t reported_at;
 };
 
 struct boot_readiness {
 	bool done;
-	ms_t since;	      /* when the engine, or else netd, started */
+	ms_t started_at;      /* when the gossip core, or else netd, started */
 	ms_t link_reply_at;   /* first reply from any host on the link; MS_NEVER: none yet */
 	ms_t member_reply_at; /* first reply from a member; MS_NEVER: none yet */
 	ms_t check_at;
 };
 
 struct cluster {
-	struct daemon *d;
+	struct daemon *daemon;
 	struct underlay *underlay; /* NULL: address changes are ignored */
 	enum cluster_phase phase;
 	bool started;
 	struct node_addr addr;
 	bool has_changed_address; /* see cluster_has_changed_address() */
 	struct ip_addr
-		source; /* of gossip: that of @addr, or a candidate while the host lacks it */
+		source_ip; /* of gossip: that of @addr, or a candidate while the host lacks it */
 	struct ev_timer timer;
 	struct ev_prepare prepare;
-	ms_t due; /* when @timer fires */
+	ms_t timer_due_at; /* when @timer fires */
 
-	struct sockets *port;
+	struct sockets *sockets;
 	struct streams *streams;
 	struct preauth_pool *preauth;
 	struct join_handshaker *handshaker;
 	struct cluster_tunnel *tunnel; /* idle unless the cluster has a tunnel */
 	struct sessions sessions;
-	struct wire wire;
+	struct wire channel;
 
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct rows *rows;
 	struct blocks *blocks;
 	struct definitions *definitions;
-	struct dataplane_acks *programmed;
-	struct endpoint_counts *counts;
+	struct dataplane_acks *dataplane_acks;
+	struct endpoint_counts *endpoint_counts;
 	struct remote_trace_module *remote_trace;
-	struct desired_fdb *wanted;
+	struct desired_fdb *desired_fdb;
 	struct desired_fdb_callback desired_fdb_callback;
 
-	struct cluster_subscriber users[CLUSTER_SUBSCRIBERS];
-	size_t n_users;
-	struct queued *events, **events_end;
+	struct cluster_subscriber subscribers[CLUSTER_SUBSCRIBERS];
+	size_t n_subscribers;
+	struct queued_event *events, **events_end;
 
-	struct queued_message *held, **held_end;
-	unsigned int n_held;
+	struct queued_message *send_queue, **send_queue_end;
+	unsigned int send_queue_len;
 	struct nonmember_session nonmembers[CLUSTER_NONMEMBERS];
-	struct newcomer recent[CLUSTER_RECENT];
-	unsigned int next_recent;
+	struct newcomer newcomers[CLUSTER_NEWCOMERS];
+	unsigned int next_newcomer;
 	struct reply_context replying_to;
 	struct clocks clocks;
 	struct ev_io uevents;
 
 	ms_t maintenance_at;	   /* MS_NEVER unless up */
 	ms_t rekey_at;		   /* when to request missing keys; MS_NEVER: none are missing */
-	ms_t unknown_since;	   /* since when all frames have had unknown keys; or MS_NEVER */
+	ms_t unknown_keys_since;   /* since when all frames have had unknown keys; or MS_NEVER */
 	ms_t keys_refused_at;	   /* when a member last refused this node as forgotten; 0: never */
 	ms_t lockout_loaded_at;	   /* when gossip started with a stored lockout; 0: it did not */
 	struct node_id rekey_from; /* a node that should have the missing keys; unset: any */
@@ -269,32 +269,33 @@ struct cluster {
 	struct err retry_error;	   /* empty: no error */
 	unsigned int retries;
 	bool is_lockout_stored;
-	uint64_t up_s;	  /* when the engine started, by its clock */
-	ms_t received_at; /* when the last message from another member arrived */
-	ms_t left_at;	  /* when this process last left a cluster or was forgotten; 0: never */
-	bool fresh;	  /* this process created the identity */
+	uint64_t started_at_s; /* when the gossip core started, by its clock */
+	ms_t received_at;      /* when the last message from another member arrived */
+	ms_t left_at;	      /* when this process last left a cluster or was forgotten; 0: never */
+	bool is_new_identity; /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
 	bool forgotten, key_in_use, members_changed, spaces_changed, seeds_are_due;
 	bool must_erase; /* this node has left, but the store still has its membership */
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
 	struct ev_timer split_brain_timer;
-	struct clone_check copy;
+	struct clone_check clone_check;
 	struct clone_report clones[CLUSTER_CLONES];
 	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
-	uint64_t over_limit; /* definitions over quota, as of the last cluster_run_maintenance() */
+	uint64_t
+		definitions_over_quota; /* definitions over quota, as of the last cluster_run_maintenance() */
 	uint32_t duplicate_generation; /* generation of the other process with this node's key */
 	unsigned int key_in_use_retries;
 
-	struct address_search search;
-	struct admitted_links admitted;
+	struct address_search address_search;
+	struct admitted_links admitted_links;
 	struct boot_readiness readiness;
 	struct member_paths paths;
-	void (*on_arrival)(void); /* NULL: none */
-	char why[512];		  /* buffer of cluster_why_cannot_allocate_ips() */
+	void (*on_boot_ready)(void); /* NULL: none */
+	char reason_buf[512];	     /* buffer of cluster_why_cannot_allocate_ips() */
 
 	struct cluster_calls calls;
-	struct forget_call forgets[CLUSTER_FORGETS];
+	struct forget_call forget_calls[CLUSTER_FORGETS];
 	struct cluster_counters counters;
 	uint8_t plain[DATAGRAM_MAX];
 };
@@ -303,7 +304,7 @@ struct cluster {
 
 /* If the machine was suspended or cloned between two readings, it needs a new boot ID. */
 struct clocks clocks_take_snapshot(void);
-bool clocks_jumped(const struct clocks *was, const struct clocks *now);
+bool clocks_jumped(const struct clocks *before, const struct clocks *after);
 
 /* ---- vmgenid.c --------------------------------------------------------------- */
 
@@ -321,7 +322,8 @@ void split_brain_load_forgotten_nodes(struct cluster *c);
 #define SPLIT_BRAIN_CONFIRM_MS 4000
 static inline bool forgotten_node_is_running(const struct forgotten_node *node)
 {
-	return node->since && node->last_at - node->first_at >= SPLIT_BRAIN_CONFIRM_MS;
+	return node->forgotten_at_s &&
+	       node->last_reply_at - node->first_reply_at >= SPLIT_BRAIN_CONFIRM_MS;
 }
 
 /* Start probing forgotten nodes.  The timer stops when none are left. */
@@ -347,7 +349,7 @@ enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t la
 /* ---- gossip-lifecycle.c ------------------------------------------------------------------ */
 
 /*
- * Start the engine.  Return: 0; -EADDRNOTAVAIL: no usable address yet; -EAGAIN: this host is or may
+ * Start the gossip core.  Return: 0; -EADDRNOTAVAIL: no usable address yet; -EAGAIN: this host is or may
  * be a clone; errnos of the store.
  */
 int cluster_start_gossip(struct cluster *c, struct err *e);
@@ -359,7 +361,7 @@ void cluster_end_membership(struct cluster *c);
 void cluster_erase_membership(struct cluster *c);
 
 /*
- * Restart the engine because another process, a clone or the original, has this node's key.  This
+ * Restart the gossip core because another process, a clone or the original, has this node's key.  This
  * one comes up with a higher generation; if both keep running, they back off exponentially.
  */
 void cluster_restart_on_duplicate_key(struct cluster *c);
@@ -371,21 +373,21 @@ void cluster_schedule_start_retry(struct cluster *c, const struct err *why);
 
 /**
  * cluster_detect_clone() - check whether this host is a clone of one that still runs
- * @was:	this node's address when the disk was last in use
+ * @old_ip:	this node's address when the disk was last in use
  * @members:	the nodes to ask; borrowed for the call
  *
  * Return: 0: it is not; -EAGAIN: it is, or that is not known yet, and @e says which.  @c->retry_at
  * is set when the response arrives.
  */
-int cluster_detect_clone(struct cluster *c, const struct ip_addr *was,
+int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 			 const struct node_addr *members, size_t n, struct err *e);
 /* Return the address of the host that this one is a clone of; NULL if it is no clone. */
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c);
-/* Record that the host at @copy used the key of node @name, which is alive at @first. */
-void cluster_report_clone(struct cluster *c, const char *name, const struct node_addr *first,
-			  const struct node_addr *copy);
+/* Record that the host at @clone used the key of node @name, which is alive at @original. */
+void cluster_report_clone(struct cluster *c, const char *name, const struct node_addr *original,
+			  const struct node_addr *clone);
 /* Whether a live member has the address, for example because that host rejoined or moved. */
-bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *at);
+bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *ip);
 /* [{"name": "b", "address": …, "copy": …}]: the clones seen in the last ten minutes. */
 json_t *cluster_cloned_nodes_json(const struct cluster *c);
 
@@ -396,7 +398,7 @@ json_t *cluster_misbehaving_nodes_json(const struct cluster *c);
 
 /* ---- boot-ready.c --------------------------------------------------------------- */
 
-/* Start waiting for boot readiness: without an engine, or after the engine has started. */
+/* Start waiting for boot readiness: without a gossip core, or after the gossip core has started. */
 void boot_ready_start_waiting(struct cluster *c);
 void boot_ready_on_gossip_start(struct cluster *c, enum blocks_start how);
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now);
@@ -411,7 +413,7 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e);
 
 /* Send a hello to a non-member.  A reply updates the times in its struct forgotten_node. */
 void cluster_probe_nonmember(struct cluster *c, const struct node_id *id,
-			     const struct node_addr *at);
+			     const struct node_addr *addr);
 
 void cluster_expire_queued_messages(struct cluster *c, ms_t until);
 void cluster_expire_nonmember_sessions(struct cluster *c, ms_t now);
@@ -461,19 +463,19 @@ bool cluster_load_advertise_address(const struct cluster *c, struct ip_addr *ret
 struct ip_addr cluster_underlay_address(const struct cluster *c);
 /* Tell the underlay this node's and the members' addresses, from whose routes it takes the MTU. */
 void cluster_update_underlay_members(struct cluster *c);
-/* Begin to probe the advertised address, after the engine has started. */
+/* Begin to probe the advertised address, after the gossip core has started. */
 void cluster_start_address_search(struct cluster *c);
 /* Schedule a round of probes if one may be needed, after the members have changed. */
 void cluster_resume_address_search(struct cluster *c);
 void cluster_run_address_search(struct cluster *c, ms_t now);
-/* A joining node connected to @here.  The first one determines this node's address. */
-void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *here);
+/* A joining node connected to @local_ip.  The first one determines this node's address. */
+void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *local_ip);
 /* Confirm the advertised address, or move to the candidate, if @answer allows that. */
 void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now);
 
 /* ---- member-paths.c ------------------------------------------------------------------- */
 
-/* Follow the table of members, and publish the result.  Without an engine, publish an empty list. */
+/* Follow the table of members, and publish the result.  Without a gossip core, publish an empty list. */
 void cluster_sync_member_paths(struct cluster *c);
 /* Look up the routes to members again, and probe new ones.  Return: whether any traffic is held back. */
 bool cluster_refresh_member_paths(struct cluster *c);
@@ -499,16 +501,16 @@ json_t *cluster_held_back_path_json(const struct cluster *c, const struct node_i
 /* Addresses to probe: those of the other members that have not left, then seeds and join addresses. */
 struct probe_targets {
 	struct node_addr *list;
-	size_t n, n_members;
+	size_t count, n_members;
 };
 
-/* List the targets while the engine runs.  The caller frees the list. */
+/* List the targets while the gossip core runs.  The caller frees the list. */
 struct probe_targets cluster_list_probe_targets(const struct cluster *c);
 /* Send one probe from the local address @from, unless the families differ. */
 void cluster_send_probe(struct cluster *c, const struct node_addr *to, const struct ip_addr *from,
 			ms_t now);
 /* Send a probe from the local address @from to some of the members, and to all other targets. */
-void cluster_send_probes(struct cluster *c, const struct probe_targets *to,
+void cluster_send_probes(struct cluster *c, const struct probe_targets *targets,
 			 const struct ip_addr *from, ms_t now);
 /* Fill @ret from a datagram that channel_is_probe_answer() has accepted.  Return: whether it counts. */
 bool cluster_read_member_answer(const struct cluster *c, const struct channel_input *in,
@@ -536,7 +538,7 @@ void cluster_clear_paths(struct cluster *c);
 
 /* Create @c->tunnel. */
 void cluster_create_tunnel(struct cluster *c);
-/* Load and publish the adverts, after the engine has started in a cluster with a tunnel. */
+/* Load and publish the adverts, after the gossip core has started in a cluster with a tunnel. */
 void cluster_start_advert_gossip(struct cluster *c);
 void cluster_sync_tunnel_on_event(struct cluster *c, const struct event *ev);
 /* A node has replied.  If it is a forgotten one, record the time. */
@@ -546,9 +548,9 @@ void cluster_prune_tunnel_peers(struct cluster *c);
 /* Apply the advert that a node sent in a handshake. */
 void cluster_apply_endpoint_advert(struct cluster *c, const struct node_id *id,
 				   const struct endpoint_advert *advert);
-/* Apply and save the advert of the member that admitted this node, reached at @at. */
+/* Apply and save the advert of the member that admitted this node, reached at @ip. */
 void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
-				  const struct endpoint_advert *advert, const struct ip_addr *at);
+				  const struct endpoint_advert *advert, const struct ip_addr *ip);
 /*
  * Append a member's TCP endpoints on the underlay to @list, which has @n entries.  Return: the new
  * count, at most @max.

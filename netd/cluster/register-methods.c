@@ -4,9 +4,9 @@
 
 void cluster_register_rpc_methods(struct cluster *c)
 {
-	control_register_methods(c->d->control, cluster_join_methods, c);
-	control_register_methods(c->d->control, cluster_node_methods, c);
-	control_register_methods(c->d->control, cluster_key_methods, c);
-	control_register_methods(c->d->control, cluster_token_methods, c);
-	control_register_methods(c->d->control, cluster_path_methods, c);
+	control_register_methods(c->daemon->control, cluster_join_methods, c);
+	control_register_methods(c->daemon->control, cluster_node_methods, c);
+	control_register_methods(c->daemon->control, cluster_key_methods, c);
+	control_register_methods(c->daemon->control, cluster_token_methods, c);
+	control_register_methods(c->daemon->control, cluster_path_methods, c);
 }

@@ -35,72 +35,74 @@ static const char key_forgotten[] = "gone";
 
 static void parse_underlay_endpoints(const json_t *list, struct forgotten_node *ret)
 {
-	const json_t *one;
+	const json_t *entry;
 	size_t i;
 
-	json_array_foreach(list, i, one)
-		if (ret->n_outside < ADVERT_ADDRS && json_is_string(one) &&
-		    config_parse_addr(json_string_value(one), &ret->outside[ret->n_outside]) == 0)
-			ret->n_outside++;
+	json_array_foreach(list, i, entry)
+		if (ret->n_endpoints < ADVERT_ADDRS && json_is_string(entry) &&
+		    config_parse_addr(json_string_value(entry),
+				      &ret->endpoints[ret->n_endpoints]) == 0)
+			ret->n_endpoints++;
 }
 
 static void save_forgotten_nodes(const struct cluster *c)
 {
 	AUTO_JSON json_t *list = json_array();
 	AUTO_FREE char *text = NULL;
-	char id[NODE_ID_TEXT], at[ADDRESS_STRLEN];
+	char id[NODE_ID_TEXT], address[ADDRESS_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
 		const struct forgotten_node *node = &c->forgotten_nodes[i];
-		json_t *outside;
+		json_t *endpoints;
 
-		if (!node->since)
+		if (!node->forgotten_at_s)
 			continue;
-		outside = json_array();
-		for (size_t k = 0; k < node->n_outside; k++)
-			json_array_append_new(outside,
-					      json_string(
-						      format_ip_and_port(&node->outside[k], at)));
+		endpoints = json_array();
+		for (size_t k = 0; k < node->n_endpoints; k++)
+			json_array_append_new(endpoints,
+					      json_string(format_ip_and_port(&node->endpoints[k],
+									     address)));
 		json_array_append_new(list,
 				      json_pack("{s:s, s:s, s:s, s:b, s:I, s:o}", "id",
 						node_id_text(&node->id, id), "name", node->name,
-						"address", format_ip_and_port(&node->addr, at),
-						"admitter", node->admitter, "since",
-						(json_int_t)node->since, "outside", outside));
+						"address", format_ip_and_port(&node->addr, address),
+						"admitter", node->is_admitter, "since",
+						(json_int_t)node->forgotten_at_s, "outside",
+						endpoints));
 	}
 	text = json_dumps(list, JSON_COMPACT);
 	if (text)
-		(void)store_put(c->d->store, STORE_CLUSTER, key_forgotten, sizeof(key_forgotten),
-				text, strlen(text), STORE_LAZY, NULL);
+		(void)store_put(c->daemon->store, STORE_CLUSTER, key_forgotten,
+				sizeof(key_forgotten), text, strlen(text), STORE_LAZY, NULL);
 }
 
 void split_brain_load_forgotten_nodes(struct cluster *c)
 {
 	AUTO_FREE void *value = NULL;
 	AUTO_JSON json_t *list = NULL;
-	const json_t *one;
+	const json_t *entry;
 	size_t len, i, id_len;
 
-	if (store_get(c->d->store, STORE_CLUSTER, key_forgotten, sizeof(key_forgotten), &value,
+	if (store_get(c->daemon->store, STORE_CLUSTER, key_forgotten, sizeof(key_forgotten), &value,
 		      &len, NULL) < 0 ||
 	    jn_parse(value, len, &list, NULL) < 0)
 		return;
-	json_array_foreach(list, i, one) {
+	json_array_foreach(list, i, entry) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
-		const char *id = json_string_value(json_object_get(one, "id"));
-		const char *name = json_string_value(json_object_get(one, "name"));
-		const char *at = json_string_value(json_object_get(one, "address"));
+		const char *id = json_string_value(json_object_get(entry, "id"));
+		const char *name = json_string_value(json_object_get(entry, "name"));
+		const char *address = json_string_value(json_object_get(entry, "address"));
 
 		if (i == CLUSTER_FORGOTTEN)
 			return;
-		if (!id || !name || !at || config_parse_addr(at, &node->addr) < 0 ||
-		    sodium_hex2bin(node->id.b, sizeof(node->id.b), id, strlen(id), NULL, &id_len,
-				   NULL) < 0)
+		if (!id || !name || !address || config_parse_addr(address, &node->addr) < 0 ||
+		    sodium_hex2bin(node->id.bytes, sizeof(node->id.bytes), id, strlen(id), NULL,
+				   &id_len, NULL) < 0)
 			continue;
 		snprintf(node->name, sizeof(node->name), "%s", name);
-		node->admitter = json_is_true(json_object_get(one, "admitter"));
-		node->since = json_integer_value(json_object_get(one, "since"));
-		parse_underlay_endpoints(json_object_get(one, "outside"), node);
+		node->is_admitter = json_is_true(json_object_get(entry, "admitter"));
+		node->forgotten_at_s = json_integer_value(json_object_get(entry, "since"));
+		parse_underlay_endpoints(json_object_get(entry, "outside"), node);
 	}
 }
 
@@ -113,62 +115,63 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (node->since && node_id_equal(&node->id, &p->id)) {
+		if (node->forgotten_at_s && node_id_equal(&node->id, &p->id)) {
 			slot = node;
 			break;
 		}
-		if (node->since < slot->since)
+		if (node->forgotten_at_s < slot->forgotten_at_s)
 			slot = node;
 	}
-	new = (struct forgotten_node){
-		.id = p->id, .addr = p->addr, .admitter = p->admitter, .since = (int64_t)time(NULL)
-	};
+	new = (struct forgotten_node){ .id = p->id,
+				       .addr = p->addr,
+				       .is_admitter = p->is_admitter,
+				       .forgotten_at_s = (int64_t)time(NULL) };
 	snprintf(new.name, sizeof(new.name), "%s", p->name);
-	new.n_outside = tunnel_candidate_endpoints(c->tunnel, &p->id, new.outside);
+	new.n_endpoints = tunnel_candidate_endpoints(c->tunnel, &p->id, new.endpoints);
 	/* The event is repeated after a restart, when the node's advert is no longer known. */
-	if (new.n_outside == 0 && node_id_equal(&slot->id, &p->id)) {
-		new.n_outside = slot->n_outside;
-		memcpy(new.outside, slot->outside, sizeof(new.outside));
+	if (new.n_endpoints == 0 && node_id_equal(&slot->id, &p->id)) {
+		new.n_endpoints = slot->n_endpoints;
+		memcpy(new.endpoints, slot->endpoints, sizeof(new.endpoints));
 	}
 	*slot = new;
 	save_forgotten_nodes(c);
 	if (c->started)
-		ev_timer_start(c->d->loop, &c->split_brain_timer);
+		ev_timer_start(c->daemon->loop, &c->split_brain_timer);
 }
 
 static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, int)
 {
 	struct cluster *c = timer->data;
-	char at[ADDRESS_STRLEN];
+	char address[ADDRESS_STRLEN];
 	bool any = false;
 
-	for (size_t i = 0; c->engine && i < CLUSTER_FORGOTTEN; i++) {
+	for (size_t i = 0; c->gossip && i < CLUSTER_FORGOTTEN; i++) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
 
-		if (!node->since)
+		if (!node->forgotten_at_s)
 			continue;
 		if (cluster_has_member_at_address(c, &node->addr.ip) ||
-		    time(NULL) - node->since > KEEP_S) {
-			*node = (struct forgotten_node){ .since = 0 };
+		    time(NULL) - node->forgotten_at_s > KEEP_S) {
+			*node = (struct forgotten_node){ .forgotten_at_s = 0 };
 			save_forgotten_nodes(c);
 			continue;
 		}
-		if (cluster_now_ms(c) - node->last_at > REPLY_TIMEOUT_MS)
-			node->first_at = node->last_at = 0;
+		if (cluster_now_ms(c) - node->last_reply_at > REPLY_TIMEOUT_MS)
+			node->first_reply_at = node->last_reply_at = 0;
 		if (forgotten_node_is_running(node) && !node->logged)
 			log_error("node %s at %s was forgotten, but is still running (split "
 				  "brain): two halves of the cluster assign the same addresses to "
 				  "containers; heddle doctor says which half must yield",
-				  node->name, format_ip_and_port(&node->addr, at));
+				  node->name, format_ip_and_port(&node->addr, address));
 		node->logged |= forgotten_node_is_running(node);
 		any = true;
-		if (c->d->self.tunnel)
-			tunnel_probe_nonmember(c->tunnel, &node->id, node->outside,
-					       node->n_outside);
+		if (c->daemon->self.has_tunnel)
+			tunnel_probe_nonmember(c->tunnel, &node->id, node->endpoints,
+					       node->n_endpoints);
 		else
 			cluster_probe_nonmember(c, &node->id, &node->addr);
 	}
-	if (!any && c->engine)
+	if (!any && c->gossip)
 		ev_timer_stop(loop, timer);
 }
 
@@ -177,5 +180,5 @@ void split_brain_start_probing(struct cluster *c)
 	ev_timer_init(&c->split_brain_timer, probe_forgotten_nodes, PROBE_INTERVAL_S,
 		      PROBE_INTERVAL_S);
 	c->split_brain_timer.data = c;
-	ev_timer_start(c->d->loop, &c->split_brain_timer);
+	ev_timer_start(c->daemon->loop, &c->split_brain_timer);
 }

@@ -27,7 +27,7 @@ static FILE *open_ready_marker_file(const struct cluster *c, const char *how)
 {
 	char path[256];
 
-	if (snprintf(path, sizeof(path), "%s/netd-ready", c->d->config.run_dir) >=
+	if (snprintf(path, sizeof(path), "%s/netd-ready", c->daemon->config.run_dir) >=
 	    (int)sizeof(path))
 		return NULL;
 
@@ -57,7 +57,7 @@ static bool ready_marker_is_valid(const struct cluster *c, uint32_t generation)
 	fclose(f);
 
 	return recent && n == 2 && marker_generation == generation &&
-	       strcmp(marker_id, node_id_text(&c->d->self.identity.id, id)) == 0;
+	       strcmp(marker_id, node_id_text(&c->daemon->self.identity.id, id)) == 0;
 }
 
 /*
@@ -70,7 +70,8 @@ void cluster_write_ready_marker(const struct cluster *c)
 
 	if (!f)
 		return;
-	fprintf(f, "%s %u\n", node_id_text(&c->d->self.identity.id, id), c->d->self.generation);
+	fprintf(f, "%s %u\n", node_id_text(&c->daemon->self.identity.id, id),
+		c->daemon->self.generation);
 	fclose(f);
 }
 
@@ -86,13 +87,13 @@ static bool node_had_peers(const struct cluster *c)
 {
 	AUTO_FREE void *value = NULL;
 
-	return store_get(c->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers), &value, NULL,
-			 NULL) == 0;
+	return store_get(c->daemon->store, STORE_CLUSTER, key_peers, sizeof(key_peers), &value,
+			 NULL, NULL) == 0;
 }
 
 bool cluster_disk_may_be_cloned(const struct cluster *c, uint32_t last_generation)
 {
-	return !c->fresh && !c->d->config.alone && node_had_peers(c) &&
+	return !c->is_new_identity && !c->daemon->config.start_alone && node_had_peers(c) &&
 	       !ready_marker_is_valid(c, last_generation);
 }
 
@@ -102,19 +103,20 @@ void cluster_record_had_peers(struct cluster *c)
 
 	if (node_had_peers(c))
 		return;
-	if (store_put(c->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers), "", 1,
+	if (store_put(c->daemon->store, STORE_CLUSTER, key_peers, sizeof(key_peers), "", 1,
 		      STORE_DURABLE, &e) < 0)
 		log_error("cannot record that this node has peers: %s", e.msg);
 }
 
 enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t last_generation)
 {
-	if (c->fresh || (last_generation > 0 && ready_marker_is_valid(c, last_generation)))
+	if (c->is_new_identity ||
+	    (last_generation > 0 && ready_marker_is_valid(c, last_generation)))
 		return BLOCKS_SAME_BOOT;
 
-	if (c->d->config.alone)
+	if (c->daemon->config.start_alone)
 		log_warning("started with --alone: this node may assign addresses that other nodes "
 			    "already use");
 
-	return node_had_peers(c) && !c->d->config.alone ? BLOCKS_REBOOT : BLOCKS_ALONE;
+	return node_had_peers(c) && !c->daemon->config.start_alone ? BLOCKS_REBOOT : BLOCKS_ALONE;
 }

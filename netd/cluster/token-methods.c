@@ -23,7 +23,7 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 				     const struct jnode *params)
 {
 	const struct cluster *c = ctx;
-	struct stored_token note = { .created = (uint64_t)time(NULL) };
+	struct stored_token stored = { .created = (uint64_t)time(NULL) };
 	uint64_t ttl = TTL_DEFAULT_S;
 	char text[TOKEN_TEXT_LEN + 1], id[TOKENS_ID_TEXT];
 	struct err e = { 0 };
@@ -34,13 +34,13 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 		control_reply_error(call, &e);
 		return;
 	}
-	randombytes_buf(note.id, sizeof(note.id));
-	note.expires = (uint32_t)(note.created + ttl);
-	if (token_store_add(c->d->store, &note, &e) < 0) {
+	randombytes_buf(stored.id, sizeof(stored.id));
+	stored.expires = (uint32_t)(stored.created + ttl);
+	if (token_store_add(c->daemon->store, &stored, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	token_issue_for_join(&c->d->self.cluster, note.id, note.expires, &token);
+	token_issue_for_join(&c->daemon->self.cluster_identity, stored.id, stored.expires, &token);
 	token_format(&token, text);
 	control_reply(call, json_pack("{s:s, s:s, s:I}", "token", text, "id",
 				      token_id_format(token.id, id), "expires",
@@ -57,7 +57,7 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 	const uint64_t now_s = (uint64_t)time(NULL);
 	AUTO_JSON json_t *list = json_array();
 	AUTO_JSON json_t *revoked = json_object();
-	AUTO_FREE struct stored_token *made = NULL;
+	AUTO_FREE struct stored_token *tokens = NULL;
 	char text[TOKENS_ID_TEXT], node[NODE_ID_TEXT + NODE_NAME_MAX];
 	struct definition def;
 	struct err e = { 0 };
@@ -65,7 +65,8 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 	json_t *token;
 	size_t n = 0;
 
-	if (cluster_require_up(c, &e) < 0 || token_store_list(c->d->store, &made, &n, &e) < 0) {
+	if (cluster_require_up(c, &e) < 0 ||
+	    token_store_list(c->daemon->store, &tokens, &n, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -81,12 +82,13 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 						      cluster_node_name(c, &def.author, node)));
 		}
 	for (size_t i = 0; i < n; i++) {
-		if (made[i].expires <= now_s)
+		if (tokens[i].expires <= now_s)
 			continue;
 		token = json_pack("{s:s, s:I, s:I, s:s, s:b}", "id",
-				  token_id_format(made[i].id, text), "made",
-				  (json_int_t)made[i].created, "expires",
-				  (json_int_t)made[i].expires, "by", c->d->self.name, "revoked", 0);
+				  token_id_format(tokens[i].id, text), "made",
+				  (json_int_t)tokens[i].created, "expires",
+				  (json_int_t)tokens[i].expires, "by", c->daemon->self.name,
+				  "revoked", 0);
 		(void)json_object_update(token, json_object_get(revoked, text));
 		(void)json_object_del(revoked, text);
 		(void)json_array_append_new(list, token);
@@ -110,7 +112,7 @@ static int lookup_token_to_revoke(const struct cluster *c, const char *text,
 			       "token.revoke: \"%.32s\" is neither a token nor a token ID of %d "
 			       "digits: see heddle token ls",
 			       text, 2 * TOKEN_ID_LEN);
-	r = token_store_find(c->d->store, ret->id, now_s, ret, e);
+	r = token_store_find(c->daemon->store, ret->id, now_s, ret, e);
 	if (r == -ENOENT)
 		ret->expires = (uint32_t)(now_s + TTL_MAX_S);
 
@@ -122,7 +124,7 @@ static int build_token_revocation(const struct cluster *c, const struct jnode *p
 				  uint8_t ret[DEFINITION_REVOKED_LEN], struct err *e)
 {
 	const char *text = NULL, *id = NULL;
-	struct stored_token note;
+	struct stored_token stored;
 	struct token token;
 	int r;
 
@@ -132,14 +134,14 @@ static int build_token_revocation(const struct cluster *c, const struct jnode *p
 		r = token_parse(text, (uint64_t)time(NULL), &token, e);
 		if (r < 0)
 			return r;
-		memcpy(note.id, token.id, TOKEN_ID_LEN);
-		note.expires = token.expires;
+		memcpy(stored.id, token.id, TOKEN_ID_LEN);
+		stored.expires = token.expires;
 		sodium_memzero(&token, sizeof(token));
-	} else if ((r = lookup_token_to_revoke(c, id ? id : "", &note, e)) < 0) {
+	} else if ((r = lookup_token_to_revoke(c, id ? id : "", &stored, e)) < 0) {
 		return r;
 	}
-	memcpy(ret, note.id, TOKEN_ID_LEN);
-	put_le32(ret + TOKEN_ID_LEN, note.expires);
+	memcpy(ret, stored.id, TOKEN_ID_LEN);
+	put_le32(ret + TOKEN_ID_LEN, stored.expires);
 
 	return 0;
 }

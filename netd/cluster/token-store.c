@@ -19,7 +19,7 @@
 #define PREFIX_LEN (sizeof(PREFIX) - 1)
 #define KEY_LEN	   (PREFIX_LEN + TOKEN_ID_LEN)
 
-#define NOTE_LEN 12 /* made, expires */
+#define VALUE_LEN 12 /* made, expires */
 
 const char *token_id_format(const uint8_t id[TOKEN_ID_LEN], char ret[TOKENS_ID_TEXT])
 {
@@ -51,7 +51,7 @@ static bool parse_stored_token(const void *key, size_t key_len, const void *valu
 {
 	const uint8_t *bytes = value;
 
-	if (key_len != KEY_LEN || memcmp(key, PREFIX, PREFIX_LEN) != 0 || len != NOTE_LEN)
+	if (key_len != KEY_LEN || memcmp(key, PREFIX, PREFIX_LEN) != 0 || len != VALUE_LEN)
 		return false;
 	memcpy(ret->id, (const uint8_t *)key + PREFIX_LEN, TOKEN_ID_LEN);
 	ret->created = get_le64(bytes);
@@ -62,20 +62,20 @@ static bool parse_stored_token(const void *key, size_t key_len, const void *valu
 
 /* ---- listing --------------------------------------------------------------- */
 
-struct token_notes {
-	struct stored_token *v;
-	size_t n;
+struct token_list {
+	struct stored_token *items;
+	size_t count;
 };
 
 static int collect_stored_token(void *ctx, const void *key, size_t key_len, const void *value,
 				size_t len)
 {
-	struct token_notes *all = ctx;
-	struct stored_token note;
+	struct token_list *all = ctx;
+	struct stored_token stored;
 
-	if (parse_stored_token(key, key_len, value, len, &note)) {
-		all->v = xreallocarray(all->v, all->n + 1, sizeof(note));
-		all->v[all->n++] = note;
+	if (parse_stored_token(key, key_len, value, len, &stored)) {
+		all->items = xreallocarray(all->items, all->count + 1, sizeof(stored));
+		all->items[all->count++] = stored;
 	}
 
 	return 0;
@@ -83,39 +83,39 @@ static int collect_stored_token(void *ctx, const void *key, size_t key_len, cons
 
 int token_store_list(struct store *s, struct stored_token **ret, size_t *n, struct err *e)
 {
-	struct token_notes all = { .n = 0 };
+	struct token_list all = { .count = 0 };
 	int r = store_each(s, STORE_CLUSTER, collect_stored_token, &all, e);
 
 	if (r < 0) {
-		free(all.v);
+		free(all.items);
 		return r;
 	}
-	*ret = all.v;
-	*n = all.n;
+	*ret = all.items;
+	*n = all.count;
 
 	return 0;
 }
 
 /* ---- adding and finding ---------------------------------------------------- */
 
-int token_store_add(struct store *s, const struct stored_token *note, struct err *e)
+int token_store_add(struct store *s, const struct stored_token *stored, struct err *e)
 {
 	AUTO_FREE struct stored_token *all = NULL;
-	uint8_t key[KEY_LEN], value[NOTE_LEN];
+	uint8_t key[KEY_LEN], value[VALUE_LEN];
 	size_t n = 0;
 	int r = token_store_list(s, &all, &n, e);
 
 	for (size_t i = 0; r == 0 && i < n; i++) {
-		if (all[i].expires > note->created)
+		if (all[i].expires > stored->created)
 			continue;
 		token_store_build_key(all[i].id, key);
 		r = store_put(s, STORE_CLUSTER, key, sizeof(key), NULL, 0, STORE_LAZY, e);
 	}
 	if (r < 0)
 		return r;
-	token_store_build_key(note->id, key);
-	put_le64(value, note->created);
-	put_le32(value + 8, note->expires);
+	token_store_build_key(stored->id, key);
+	put_le64(value, stored->created);
+	put_le32(value + 8, stored->expires);
 
 	return store_put(s, STORE_CLUSTER, key, sizeof(key), value, sizeof(value), STORE_DURABLE,
 			 e);
@@ -125,7 +125,7 @@ int token_store_find(struct store *s, const uint8_t id[TOKEN_ID_LEN], uint64_t n
 		     struct stored_token *ret, struct err *e)
 {
 	AUTO_FREE void *value = NULL;
-	struct stored_token note;
+	struct stored_token stored;
 	uint8_t key[KEY_LEN];
 	size_t len;
 	int r;
@@ -134,9 +134,9 @@ int token_store_find(struct store *s, const uint8_t id[TOKEN_ID_LEN], uint64_t n
 	r = store_get(s, STORE_CLUSTER, key, sizeof(key), &value, &len, e);
 	if (r < 0)
 		return r;
-	if (!parse_stored_token(key, sizeof(key), value, len, &note) || note.expires <= now_s)
+	if (!parse_stored_token(key, sizeof(key), value, len, &stored) || stored.expires <= now_s)
 		return -ENOENT;
-	*ret = note;
+	*ret = stored;
 
 	return 0;
 }

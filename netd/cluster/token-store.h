@@ -24,7 +24,7 @@ struct stored_token {
 };
 
 /* Store a new token, and remove expired ones.  Return: 0, or an errno of the store. */
-int token_store_add(struct store *s, const struct stored_token *note, struct err *e);
+int token_store_add(struct store *s, const struct stored_token *stored, struct err *e);
 
 /* Find an unexpired token.  Return: 0; -ENOENT, without setting @e; an errno of the store. */
 int token_store_find(struct store *s, const uint8_t id[TOKEN_ID_LEN], uint64_t now_s,

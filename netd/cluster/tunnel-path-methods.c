@@ -22,19 +22,19 @@ static const uint8_t advert_record_key[] = { 'c', 'a', 'r', 'd' };
 /* Local addresses all have WireGuard's port; the others are NAT mappings with their own ports. */
 static json_t *endpoint_advert_to_json(const struct endpoint_advert *advert)
 {
-	json_t *own = json_array(), *seen = json_array();
+	json_t *own = json_array(), *reflexive = json_array();
 	char text[ADDRESS_STRLEN], ip[IP_STRLEN];
 
-	for (size_t i = 0; i < advert->n; i++)
-		if (i < advert->own)
+	for (size_t i = 0; i < advert->n_addrs; i++)
+		if (i < advert->n_local)
 			json_array_append_new(own, json_string(ip_str(&advert->addrs[i].ip, ip)));
 		else
-			json_array_append_new(seen,
+			json_array_append_new(reflexive,
 					      json_string(
 						      format_ip_and_port(&advert->addrs[i], text)));
 
-	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", seen, "port", advert->port,
-			 "public", advert->open);
+	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", reflexive, "port",
+			 advert->port, "public", advert->is_public);
 }
 
 static json_t *tunnel_path_to_json(const struct cluster *c, const struct member *m)
@@ -64,9 +64,9 @@ static bool probe_tunnel_output_filter(const struct cluster *c)
 {
 	struct node_addr nobody = c->addr;
 
-	nobody.ip.b[14] ^= 1; /* in the node's ID */
+	nobody.ip.bytes[14] ^= 1; /* in the node's ID */
 
-	return sockets_send_datagram(c->port, &nobody, &c->addr.ip, NULL, 0) == -EPERM;
+	return sockets_send_datagram(c->sockets, &nobody, &c->addr.ip, NULL, 0) == -EPERM;
 }
 
 /*
@@ -75,40 +75,40 @@ static bool probe_tunnel_output_filter(const struct cluster *c)
  */
 static json_t *unanswered_join_hint(const struct cluster *c)
 {
-	const struct config_addrs *asked = &c->d->self.join_addrs;
-	char at[IP_STRLEN];
+	const struct config_addrs *join_addrs = &c->daemon->self.join_addrs;
+	char address[IP_STRLEN];
 
-	if (asked->n == 0 || members_count(engine_members(c->engine)) > 1)
+	if (join_addrs->count == 0 || members_count(gossip_members(c->gossip)) > 1)
 		return NULL;
-	(void)ip_str(&asked->list[0].ip, at);
-	if (!c->d->self.tunnel)
+	(void)ip_str(&join_addrs->list[0].ip, address);
+	if (!c->daemon->self.has_tunnel)
 		return json_sprintf(
 			"this node was admitted to the cluster at %s, but no node has answered it "
 			"since: open UDP port %u on the machine with that address, and on this one",
-			at, c->addr.port);
+			address, c->addr.port);
 	if (probe_tunnel_output_filter(c))
 		return json_sprintf(
 			"this node was admitted to the cluster at %s, but this host's firewall "
 			"drops its outgoing packets: accept UDP and TCP port %u, and VXLAN, on the "
 			"interface " TUNNEL_ALL " in the chain OUTPUT",
-			at, c->addr.port);
+			address, c->addr.port);
 	if (tunnel_count_paths(c->tunnel).direct + tunnel_count_paths(c->tunnel).tcp > 0)
 		return json_sprintf("this node was admitted to the cluster at %s, but no node has "
 				    "answered it inside the tunnel since: open UDP and TCP port %u "
 				    "on the interface " TUNNEL_ALL " on the machine with that "
 				    "address, and on this one",
-				    at, c->addr.port);
+				    address, c->addr.port);
 
 	return json_sprintf("this node was admitted to the cluster at %s, but no node has answered "
 			    "it since: open UDP port %u and TCP port %u on the machine with that "
 			    "address, and in any firewall in front of it",
-			    at, c->d->config.wireguard_port, asked->list[0].port);
+			    address, c->daemon->config.wireguard_port, join_addrs->list[0].port);
 }
 
 static void handle_peer_path_list(void *ctx, struct control_call *call, const struct jnode *)
 {
 	const struct cluster *c = ctx;
-	const struct ip_addr *advertise = &c->d->config.advertise;
+	const struct ip_addr *advertise = &c->daemon->config.advertise;
 	json_t *nodes, *self;
 	char ip[IP_STRLEN];
 	struct err e = { 0 };
@@ -119,11 +119,11 @@ static void handle_peer_path_list(void *ctx, struct control_call *call, const st
 		return;
 	}
 	nodes = json_array();
-	for (uint32_t i = 0; c->d->self.tunnel && i < members_slot_count(engine_members(c->engine));
-	     i++) {
-		const struct member *m = members_at(engine_members(c->engine), i);
+	for (uint32_t i = 0;
+	     c->daemon->self.has_tunnel && i < members_slot_count(gossip_members(c->gossip)); i++) {
+		const struct member *m = members_at(gossip_members(c->gossip), i);
 
-		if (m->profile && !node_id_equal(&m->profile->id, engine_id(c->engine)))
+		if (m->profile && !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 			json_array_append_new(nodes, tunnel_path_to_json(c, m));
 	}
 	tunnel_build_own_advert(c->tunnel, &advert);

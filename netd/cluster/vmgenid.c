@@ -14,13 +14,13 @@
 
 static void on_vmgenid_uevent(struct ev_loop *, struct ev_io *w, int)
 {
-	static const char word[] =
+	static const char field[] =
 		"NEW_VMGENID=1"; /* matched with its NUL, which ends each field */
 	struct cluster *c = w->data;
 	char text[4096];
 	const ssize_t n = recv(w->fd, text, sizeof(text), MSG_DONTWAIT);
 
-	if (n > 0 && c->engine && memmem(text, (size_t)n, word, sizeof(word))) {
+	if (n > 0 && c->gossip && memmem(text, (size_t)n, field, sizeof(field))) {
 		log_info("this virtual machine was cloned, or rolled back to a snapshot");
 		cluster_renew_boot_id(c);
 	}
@@ -52,13 +52,13 @@ void cluster_watch_vmgenid(struct cluster *c)
 	}
 	ev_io_init(&c->uevents, on_vmgenid_uevent, fd, EV_READ);
 	c->uevents.data = c;
-	ev_io_start(c->d->loop, &c->uevents);
+	ev_io_start(c->daemon->loop, &c->uevents);
 }
 
 void cluster_unwatch_vmgenid(struct cluster *c)
 {
 	if (!ev_is_active(&c->uevents))
 		return;
-	ev_io_stop(c->d->loop, &c->uevents);
+	ev_io_stop(c->daemon->loop, &c->uevents);
 	close(c->uevents.fd);
 }

@@ -86,7 +86,7 @@ static int create_allocation_space(struct cluster *c, const char *name, struct s
 
 	text = json_dumps(doc, JSON_COMPACT);
 	len = strlen(text);
-	memcpy(body, s->id.b, GRANT_ID_LEN);
+	memcpy(body, s->id.bytes, GRANT_ID_LEN);
 	memcpy(body + GRANT_ID_LEN, text, len);
 
 	return definitions_add(defs, DEFINITION_SPACE, name, body, GRANT_ID_LEN + len, &id,
@@ -101,7 +101,7 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 	struct space_def v6 = { .n_pools = 1 };
 	int r;
 
-	if (!d->self.founder)
+	if (!d->self.is_founder)
 		return 0;
 	for (size_t i = 0; i < v4.n_pools; i++)
 		v4.pools[i] =
@@ -192,7 +192,7 @@ static int load_allocation_space(struct cluster *c, const char *name, struct spa
 		return err_cni(e, CNI_E_AGAIN, "the definition of the space \"%s\" is not JSON",
 			       name);
 	root = jn_root(doc);
-	memcpy(s.id.b, def.body, GRANT_ID_LEN);
+	memcpy(s.id.bytes, def.body, GRANT_ID_LEN);
 	if (jn_read_object_keys(&root, keys, &s, e) < 0)
 		return -EAGAIN;
 	*ret = s;
@@ -231,7 +231,7 @@ static int pool_subnet_at_index(const struct space_def *s, uint64_t number, stru
 			unsigned int at = shift + bit;
 
 			if (number >> bit & 1)
-				net.addr.b[ip_size(net.addr.family) - 1 - at / 8] |=
+				net.addr.bytes[ip_size(net.addr.family) - 1 - at / 8] |=
 					(uint8_t)(1U << at % 8);
 		}
 		*ret = net;
@@ -259,7 +259,8 @@ static int64_t pool_index_of_subnet(const struct space_def *s, const struct ip_n
 		     bit++) {
 			unsigned int at = shift + bit;
 
-			number |= (uint64_t)(net->addr.b[ip_size(net->addr.family) - 1 - at / 8] >>
+			number |= (uint64_t)(net->addr.bytes[ip_size(net->addr.family) - 1 -
+							     at / 8] >>
 						     at % 8 &
 					     1)
 				  << bit;
@@ -280,13 +281,13 @@ const struct member *cluster_find_range_owner(const struct cluster *c, const str
 	const struct member *best = NULL;
 	uint64_t most = 0;
 
-	for (uint32_t i = 0; map && i < map->n_runs; i++) {
-		const struct owned_range *run = &map->runs[i];
-		const struct member *m = cluster_find_member(c, range_owner(run));
+	for (uint32_t i = 0; map && i < map->n_ranges; i++) {
+		const struct owned_range *range = &map->ranges[i];
+		const struct member *m = cluster_find_member(c, range_owner(range));
 
-		if (m && m->state == state && (!best || run->last - run->first > most)) {
+		if (m && m->state == state && (!best || range->last - range->first > most)) {
 			best = m;
-			most = run->last - run->first;
+			most = range->last - range->first;
 		}
 	}
 
@@ -306,7 +307,7 @@ static int explain_allocation_error(struct cluster *c, const struct space_def *s
 			       "no live node has answered with free %s, and node %s has left the "
 			       "cluster without handing over its share: run heddle node forget %s",
 			       what, left->profile->name, node_id_text(&left->profile->id, id));
-	if (r == -EAGAIN && members_count(engine_members(cluster_gossip_engine(c))) == 1)
+	if (r == -EAGAIN && members_count(gossip_members(cluster_gossip(c))) == 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "all %s of the cluster's pools are in use, or were a minute ago: "
 			       "remove a network, or specify one for the new network",
@@ -423,16 +424,16 @@ int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
 			    bool (*is_wanted)(void *ctx, const struct ip_net *net), void *ctx)
 {
 	struct blocks *b = cluster_block_allocator(c);
-	uint64_t held, count = 0;
+	uint64_t current, count = 0;
 	struct space_def s;
 
-	if (!lookup_subnet_pool_index(c, net, &s, &held))
+	if (!lookup_subnet_pool_index(c, net, &s, &current))
 		return -ENOSPC;
 	for (size_t i = 0; i < s.n_pools; i++)
 		count += pool_subnet_count(&s.pools[i]);
 	/* The subnets that follow are the likeliest to be this node's. */
 	for (uint64_t i = 1; i < count && i < EXCHANGE_TRIES; i++) {
-		const uint64_t number = (held + i) % count;
+		const uint64_t number = (current + i) % count;
 		struct ip_net other;
 		int r;
 
@@ -441,7 +442,7 @@ int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
 			continue;
 		r = blocks_alloc_exact_address(b, &s.id, number, cluster_now_ms(c), NULL);
 		if (r == 0) {
-			(void)blocks_release_address(b, &s.id, held, cluster_now_ms(c));
+			(void)blocks_release_address(b, &s.id, current, cluster_now_ms(c));
 			*net = other;
 		}
 		if (r == 0 || r == -EAGAIN)

@@ -32,13 +32,13 @@
 #define ACCEPT_BATCH   64    /* connections accepted per loop iteration */
 
 struct buffer {
-	char *b;
-	size_t from, len, capacity; /* the content is b[from..from + len) */
+	char *data;
+	size_t start, len, capacity; /* the content is data[start..start + len) */
 };
 
 struct client {
 	struct control *control;
-	struct client *next, **at;
+	struct client *next, **pprev;
 	ev_io io;
 	int events; /* that @io is watching */
 	struct control_peer peer;
@@ -51,7 +51,7 @@ struct client {
 
 struct control_call {
 	struct client *client;
-	struct control_call *next, **at;
+	struct control_call *next, **pprev;
 	const char *method;
 	json_t *request;
 	struct jnode root, params;
@@ -79,21 +79,21 @@ struct control {
 	struct client *clients;
 	json_t *no_params;
 	struct control_counters counters;
-	struct log_ratelimit slow, refused, unaccepted;
+	struct log_ratelimit slow_client_log, refusal_log, accept_error_log;
 };
 
 /* ---- buffers ------------------------------------------------------------------ */
 
 static void buffer_clear(struct buffer *buf)
 {
-	free(buf->b);
+	free(buf->data);
 	*buf = (struct buffer){ 0 };
 }
 
 static void buffer_consume(struct buffer *buf, size_t n)
 {
 	buf->len -= n;
-	buf->from = buf->len > 0 ? buf->from + n : 0;
+	buf->start = buf->len > 0 ? buf->start + n : 0;
 	if (buf->len == 0 && buf->capacity > BUFFER_KEEP)
 		buffer_clear(buf);
 }
@@ -101,25 +101,25 @@ static void buffer_consume(struct buffer *buf, size_t n)
 /* Make room for @n more bytes. */
 static void buffer_reserve(struct buffer *buf, size_t n)
 {
-	if (buf->from > 0) {
-		memmove(buf->b, buf->b + buf->from, buf->len);
-		buf->from = 0;
+	if (buf->start > 0) {
+		memmove(buf->data, buf->data + buf->start, buf->len);
+		buf->start = 0;
 	}
 	if (buf->capacity - buf->len >= n)
 		return;
 	buf->capacity = buf->capacity ? buf->capacity : READ_MIN;
 	while (buf->capacity - buf->len < n)
 		buf->capacity *= 2;
-	buf->b = xreallocarray(buf->b, buf->capacity, 1);
+	buf->data = xreallocarray(buf->data, buf->capacity, 1);
 }
 
 static int buffer_append(const char *bytes, size_t n, void *data)
 {
 	struct buffer *buf = data;
 
-	if (buf->capacity - buf->from - buf->len < n)
+	if (buf->capacity - buf->start - buf->len < n)
 		buffer_reserve(buf, n);
-	memcpy(buf->b + buf->from + buf->len, bytes, n);
+	memcpy(buf->data + buf->start + buf->len, bytes, n);
 	buf->len += n;
 
 	return 0;
@@ -135,7 +135,7 @@ static void schedule_client_close(struct client *cl)
 
 static void flush_client_output(struct client *cl)
 {
-	ssize_t n = send(cl->io.fd, cl->out.b + cl->out.from, cl->out.len, MSG_NOSIGNAL);
+	ssize_t n = send(cl->io.fd, cl->out.data + cl->out.start, cl->out.len, MSG_NOSIGNAL);
 	int events;
 
 	if (n < 0 && errno != EAGAIN && errno != EINTR) {
@@ -158,7 +158,7 @@ static void control_send_json_line(struct client *cl, json_t *line)
 {
 	if (!cl->broken && cl->out.len > CONTROL_UNREAD_MAX) {
 		cl->control->counters.dropped++;
-		log_ratelimited(&cl->control->slow, LOG_WARNING, LOG_AREA,
+		log_ratelimited(&cl->control->slow_client_log, LOG_WARNING, LOG_AREA,
 				"disconnecting pid %d: it has left %zu bytes of replies unread",
 				cl->peer.pid, cl->out.len);
 		schedule_client_close(cl);
@@ -191,9 +191,9 @@ static void control_send_error(struct client *cl, const json_t *request, const s
 
 static void free_control_call(struct control_call *call)
 {
-	*call->at = call->next;
+	*call->pprev = call->next;
 	if (call->next)
-		call->next->at = call->at;
+		call->next->pprev = call->pprev;
 	call->client->n_calls--;
 	json_decref(call->request);
 	free(call);
@@ -238,20 +238,20 @@ void control_set_cancel_callback(struct control_call *call,
 void control_watch(struct control_call *call, struct control_watch *w)
 {
 	w->next = call->client->watches;
-	w->at = &call->client->watches;
+	w->pprev = &call->client->watches;
 	if (w->next)
-		w->next->at = &w->next;
+		w->next->pprev = &w->next;
 	call->client->watches = w;
 }
 
 void control_unwatch(struct control_watch *w)
 {
-	if (!w->at)
+	if (!w->pprev)
 		return;
-	*w->at = w->next;
+	*w->pprev = w->next;
 	if (w->next)
-		w->next->at = w->at;
-	w->at = NULL;
+		w->next->pprev = w->pprev;
+	w->pprev = NULL;
 }
 
 struct control_peer control_peer(const struct control_call *call)
@@ -331,7 +331,7 @@ static int control_check_request(struct client *cl, json_t *request,
 	if (!*method)
 		return err_cni(e, CNI_E_ENV, "there is no method \"%s\" in netd %s", name,
 			       heddle_version);
-	if ((*method)->root && cl->peer.uid != 0 && cl->peer.uid != geteuid())
+	if ((*method)->root_only && cl->peer.uid != 0 && cl->peer.uid != geteuid())
 		return err_cni(e, CNI_E_CONFIG, "%s: only root may call it, not user %u", name,
 			       cl->peer.uid);
 	if (cl->n_calls >= CONTROL_CALLS_MAX)
@@ -365,12 +365,12 @@ static void dispatch_control_request(struct client *cl, const char *line, size_t
 	call->root = jn_root(request);
 	if (!jn_get(&call->root, "params", &call->params))
 		call->params = jn_root(cl->control->no_params);
-	call->params.up = NULL; /* error paths are relative to "params" */
+	call->params.parent = NULL; /* error paths are relative to "params" */
 	call->params.key = NULL;
 	call->next = cl->calls;
-	call->at = &cl->calls;
+	call->pprev = &cl->calls;
 	if (call->next)
-		call->next->at = &call->next;
+		call->next->pprev = &call->next;
 	cl->calls = call;
 	cl->n_calls++;
 	cl->control->counters.calls++;
@@ -384,7 +384,7 @@ static void read_control_requests(struct client *cl)
 	ssize_t n;
 
 	buffer_reserve(in, READ_MIN);
-	n = recv(cl->io.fd, in->b + in->from + in->len, in->capacity - in->from - in->len, 0);
+	n = recv(cl->io.fd, in->data + in->start + in->len, in->capacity - in->start - in->len, 0);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n <= 0) {
@@ -394,7 +394,7 @@ static void read_control_requests(struct client *cl)
 	in->len += (size_t)n;
 	/* Handle every complete line. */
 	while (!cl->broken && cl->in.len > 0) {
-		char *line = cl->in.b + cl->in.from;
+		char *line = cl->in.data + cl->in.start;
 		char *end = memchr(line, '\n', cl->in.len);
 		size_t len;
 
@@ -439,9 +439,9 @@ static void control_close_client(struct client *cl)
 		w->closed(w);
 	}
 	close(cl->io.fd);
-	*cl->at = cl->next;
+	*cl->pprev = cl->next;
 	if (cl->next)
-		cl->next->at = cl->at;
+		cl->next->pprev = cl->pprev;
 	cl->control->counters.clients--;
 	buffer_clear(&cl->in);
 	buffer_clear(&cl->out);
@@ -473,9 +473,9 @@ static void add_control_client(struct control *c, int fd)
 	ev_io_init(&cl->io, on_control_client_io, fd, EV_READ);
 	cl->io.data = cl;
 	cl->next = c->clients;
-	cl->at = &c->clients;
+	cl->pprev = &c->clients;
 	if (cl->next)
-		cl->next->at = &cl->next;
+		cl->next->pprev = &cl->next;
 	c->clients = cl;
 	c->counters.clients++;
 	c->counters.connections++;
@@ -501,7 +501,7 @@ static bool accept_control_client(struct control *c)
 		 * Out of descriptors or memory.  Back off, or the pending connection would make the
 		 * loop spin.
 		 */
-		log_ratelimited(&c->unaccepted, LOG_ERROR, LOG_AREA,
+		log_ratelimited(&c->accept_error_log, LOG_ERROR, LOG_AREA,
 				"cannot accept a control connection: %s", strerror(errno));
 		ev_io_stop(c->loop, &c->io);
 		ev_timer_set(&c->accept_retry, ACCEPT_RETRY_S, 0);
@@ -516,7 +516,7 @@ static bool accept_control_client(struct control *c)
 					   "\"netd has too many clients\"}}\n";
 
 		c->counters.refused++;
-		log_ratelimited(&c->refused, LOG_WARNING, LOG_AREA,
+		log_ratelimited(&c->refusal_log, LOG_WARNING, LOG_AREA,
 				"the control socket has reached its limit of %d clients: new ones "
 				"are refused",
 				CONTROL_CLIENTS_MAX);

@@ -47,7 +47,7 @@ struct control_method {
 	 * is valid as long as @call.
 	 */
 	void (*fn)(void *ctx, struct control_call *call, const struct jnode *params);
-	bool root; /* only for root and netd's user, who can read the store anyway */
+	bool root_only; /* only for root and netd's user, who can read the store anyway */
 };
 
 /**
@@ -93,7 +93,7 @@ void control_set_cancel_callback(struct control_call *call,
  */
 struct control_watch {
 	void (*closed)(struct control_watch *w); /* called after @w has been unlinked */
-	struct control_watch *next, **at;	 /* private; @at is NULL if not linked */
+	struct control_watch *next, **pprev;	 /* private; @pprev is NULL if not linked */
 };
 
 void control_watch(struct control_call *call, struct control_watch *w);

@@ -38,20 +38,20 @@ struct deferred_op {
 	 * An opaque key for what is awaited, or NULL not to queue.  Operations with the same key
 	 * succeed in FIFO order.
 	 */
-	const void *line;
-	int64_t deadline; /* ms */
+	const void *queue_key;
+	int64_t deadline_ms; /* ms */
 	struct deferred_list *list;
 	struct deferred_op *next;
-	struct deferred_op **at; /* NULL: not linked */
+	struct deferred_op **pprev; /* NULL: not linked */
 };
 
-void deferred_list_init(struct deferred_list *ws, struct ev_loop *loop);
+void deferred_list_init(struct deferred_list *list, struct ev_loop *loop);
 
 /* Complete all operations as if they had timed out. */
-void deferred_list_abort_all(struct deferred_list *ws);
+void deferred_list_abort_all(struct deferred_list *list);
 
 /* Try @op now, or queue it, with a timeout of @ms.  done() may be called before this returns. */
-void deferred_op_start(struct deferred_list *ws, struct deferred_op *op, int ms);
+void deferred_op_start(struct deferred_list *list, struct deferred_op *op, int ms);
 
 /* Reset the timeout to @ms from now.  Call it from step(). */
 void deferred_reset_timeout(struct deferred_op *op, int ms);
@@ -61,18 +61,18 @@ void deferred_op_cancel(struct deferred_op *op);
 
 /* A deferred control call.  It must be the first member of the caller's allocated struct. */
 struct deferred_call {
-	struct deferred_op w; /* the caller sets step() */
+	struct deferred_op op; /* the caller sets step() */
 	struct control_call *call;
 	/* Answers the call with the result of step(). */
 	void (*respond)(struct deferred_call *c, int r, const struct err *e);
-	/* Called after answer(), or on disconnect: releases unused resources and frees @c. */
-	void (*end)(struct deferred_call *c);
+	/* Called after respond(), or on disconnect: releases unused resources and frees @c. */
+	void (*release)(struct deferred_call *c);
 };
 
 /* Like deferred_op_start(), and cancels the operation if the client disconnects. */
-void deferred_call_start(struct deferred_list *ws, struct deferred_call *c, int ms);
+void deferred_call_start(struct deferred_list *list, struct deferred_call *c, int ms);
 
 /* Retry the pending operations after a change. */
-void deferred_retry_all_calls(struct deferred_list *ws);
+void deferred_retry_all_calls(struct deferred_list *list);
 
 #endif

@@ -47,7 +47,7 @@ static enum MHD_Result http_on_request(void *ctx, struct MHD_Connection *connect
 				       const char *, size_t *len, void **state)
 {
 	struct http_server *h = ctx;
-	struct MHD_Response *r;
+	struct MHD_Response *response;
 	enum MHD_Result sent;
 	unsigned int status;
 	char *page = NULL;
@@ -57,15 +57,15 @@ static enum MHD_Result http_on_request(void *ctx, struct MHD_Connection *connect
 		*len = 0;
 		return MHD_YES;
 	}
-	status = h->page(h->ctx, method, url, &page);
-	r = MHD_create_response_from_buffer(strlen(page), page, MHD_RESPMEM_MUST_FREE);
-	if (!r)
+	status = h->handler(h->ctx, method, url, &page);
+	response = MHD_create_response_from_buffer(strlen(page), page, MHD_RESPMEM_MUST_FREE);
+	if (!response)
 		return MHD_NO;
-	MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE,
+	MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
 				"text/plain; version=0.0.4; charset=utf-8");
-	MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
-	sent = MHD_queue_response(connection, status, r);
-	MHD_destroy_response(r);
+	MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+	sent = MHD_queue_response(connection, status, response);
+	MHD_destroy_response(response);
 
 	return sent;
 }
@@ -85,17 +85,17 @@ int http_server_listen(const struct node_addr *addr, int *ret)
 	return 0;
 }
 
-int http_server_start(struct http_server *h, struct ev_loop *loop, int fd, unsigned int readers,
-		      http_handler *page, void *ctx, struct err *e)
+int http_server_start(struct http_server *h, struct ev_loop *loop, int fd,
+		      unsigned int max_connections, http_handler *handler, void *ctx, struct err *e)
 {
 	const union MHD_DaemonInfo *info;
 
 	h->loop = loop;
-	h->page = page;
+	h->handler = handler;
 	h->ctx = ctx;
 	h->daemon = MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, http_on_request, h,
 				     MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_TIMEOUT,
-				     IDLE_S, MHD_OPTION_CONNECTION_LIMIT, readers,
+				     IDLE_S, MHD_OPTION_CONNECTION_LIMIT, max_connections,
 				     MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX,
 				     MHD_OPTION_END);
 	if (!h->daemon) {

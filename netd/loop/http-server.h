@@ -28,7 +28,7 @@ struct http_server {
 	ev_io io;
 	ev_timer timer;
 	ev_prepare prepare; /* arms @timer with the library's next timeout */
-	http_handler *page;
+	http_handler *handler;
 	void *ctx;
 };
 
@@ -39,13 +39,14 @@ int http_server_listen(const struct node_addr *addr, int *ret);
  * http_server_start() - answer requests
  * @loop:	borrowed
  * @fd:		a listening socket; ownership passes even on failure
- * @readers:	maximum concurrent connections; others wait in the backlog
- * @page:	called with @ctx for each request, whose body is dropped
+ * @max_connections:	maximum concurrent connections; others wait in the backlog
+ * @handler:	called with @ctx for each request, whose body is dropped
  *
  * Return: 0; -EIO: it cannot be set up.
  */
-int http_server_start(struct http_server *h, struct ev_loop *loop, int fd, unsigned int readers,
-		      http_handler *page, void *ctx, struct err *e);
+int http_server_start(struct http_server *h, struct ev_loop *loop, int fd,
+		      unsigned int max_connections, http_handler *handler, void *ctx,
+		      struct err *e);
 
 /* Close all connections.  Safe to call before http_server_start(). */
 void http_server_stop(struct http_server *h);

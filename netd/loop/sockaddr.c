@@ -7,13 +7,13 @@
 
 bool node_addr_from_sockaddr(const struct sockaddr_storage *s, struct node_addr *ret)
 {
-	struct node_addr at = { .port = 0 };
+	struct node_addr addr = { .port = 0 };
 
-	at.ip = ip_from_sockaddr(s, &at.port);
-	if (ip_is_set(&at.ip))
-		*ret = at;
+	addr.ip = ip_from_sockaddr(s, &addr.port);
+	if (ip_is_set(&addr.ip))
+		*ret = addr;
 
-	return ip_is_set(&at.ip);
+	return ip_is_set(&addr.ip);
 }
 
 void pktinfo_set_source(struct msghdr *h, const struct ip_addr *from)
@@ -24,8 +24,8 @@ void pktinfo_set_source(struct msghdr *h, const struct ip_addr *from)
 	struct in6_pktinfo six = { 0 };
 	size_t len = v6 ? sizeof(six) : sizeof(v4);
 
-	memcpy(&v4.ipi_spec_dst, from->b, sizeof(v4.ipi_spec_dst));
-	memcpy(&six.ipi6_addr, from->b, sizeof(six.ipi6_addr));
+	memcpy(&v4.ipi_spec_dst, from->bytes, sizeof(v4.ipi_spec_dst));
+	memcpy(&six.ipi6_addr, from->bytes, sizeof(six.ipi6_addr));
 	c->cmsg_level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
 	c->cmsg_type = v6 ? IPV6_PKTINFO : IP_PKTINFO;
 	c->cmsg_len = CMSG_LEN(len);
@@ -40,12 +40,12 @@ bool pktinfo_get_destination(struct cmsghdr *c, struct ip_addr *ret)
 
 	if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
 		*ret = (struct ip_addr){ .family = AF_INET };
-		memcpy(ret->b, &v4->ipi_addr, sizeof(v4->ipi_addr));
+		memcpy(ret->bytes, &v4->ipi_addr, sizeof(v4->ipi_addr));
 		return true;
 	}
 	if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_PKTINFO) {
 		*ret = (struct ip_addr){ .family = AF_INET6 };
-		memcpy(ret->b, &v6->ipi6_addr, sizeof(v6->ipi6_addr));
+		memcpy(ret->bytes, &v6->ipi6_addr, sizeof(v6->ipi6_addr));
 		return true;
 	}
 

@@ -19,8 +19,8 @@ struct section {
 };
 
 struct status {
-	time_t since;
-	const char *(*why)(void *ctx);
+	time_t started_at;
+	const char *(*get_not_ready_reason)(void *ctx);
 	void *ctx;
 	struct section *first, **last;
 };
@@ -28,9 +28,9 @@ struct status {
 static void handle_status_call(void *ctx, struct control_call *call, const struct jnode *)
 {
 	const struct status *s = ctx;
-	const char *why = s->why(s->ctx);
+	const char *why = s->get_not_ready_reason(s->ctx);
 	json_t *doc = json_pack("{s:s, s:i, s:I, s:b}", "version", heddle_version, "pid",
-				(int)getpid(), "since", (json_int_t)s->since, "ready", !why);
+				(int)getpid(), "since", (json_int_t)s->started_at, "ready", !why);
 
 	if (why)
 		json_object_set_new(doc, "why", json_string(why));
@@ -48,8 +48,8 @@ struct status *status_reporter_new(struct control *c, const char *(*why)(void *c
 {
 	struct status *s = xcalloc(1, sizeof(*s));
 
-	s->since = time(NULL);
-	s->why = why;
+	s->started_at = time(NULL);
+	s->get_not_ready_reason = why;
 	s->ctx = ctx;
 	s->last = &s->first;
 	control_register_methods(c, methods, s);

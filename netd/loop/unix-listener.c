@@ -32,7 +32,7 @@ static struct activated {
 		int fd;		/* -1 once claimed or closed */
 		int claimed_fd; /* the claimed descriptor, which its user closes; else -1 */
 	} list[ACTIVATED_MAX];
-	int n;
+	int count;
 } activated;
 
 static void add_activated_socket(int fd)
@@ -49,9 +49,9 @@ static void add_activated_socket(int fd)
 		close(fd);
 		return;
 	}
-	memcpy(activated.list[activated.n].path, addr.sun_path, sizeof(addr.sun_path));
-	activated.list[activated.n].claimed_fd = -1;
-	activated.list[activated.n++].fd = fd;
+	memcpy(activated.list[activated.count].path, addr.sun_path, sizeof(addr.sun_path));
+	activated.list[activated.count].claimed_fd = -1;
+	activated.list[activated.count++].fd = fd;
 }
 
 /* Take the sockets passed by the service manager.  Child processes do not inherit them. */
@@ -59,7 +59,7 @@ static void load_activated_sockets(void)
 {
 	const int n = socket_activation_take_fds(NULL);
 
-	for (int i = 0; i < n && activated.n < ACTIVATED_MAX; i++)
+	for (int i = 0; i < n && activated.count < ACTIVATED_MAX; i++)
 		add_activated_socket(SOCKET_ACTIVATION_FIRST_FD + i);
 }
 
@@ -67,7 +67,7 @@ static void load_activated_sockets(void)
 static int find_activated_socket(const char *path)
 {
 	load_activated_sockets();
-	for (int i = 0; i < activated.n; i++)
+	for (int i = 0; i < activated.count; i++)
 		if (strcmp(activated.list[i].path, path) == 0)
 			return i;
 
@@ -83,7 +83,7 @@ void unix_listener_unlink(const char *path)
 void unix_listener_close_unused(void)
 {
 	load_activated_sockets();
-	for (int i = 0; i < activated.n; i++) {
+	for (int i = 0; i < activated.count; i++) {
 		if (activated.list[i].fd < 0)
 			continue;
 		log_info("socket %s is not used by the configuration: refusing connections",
@@ -120,11 +120,11 @@ static bool unit_uses_socket_activation(void)
 
 void unix_listener_close_on_downgrade(void)
 {
-	if (activated.n == 0 || unit_uses_socket_activation())
+	if (activated.count == 0 || unit_uses_socket_activation())
 		return;
 	log_info("the installed release has no socket activation: refusing connections until it "
 		 "starts");
-	for (int i = 0; i < activated.n; i++)
+	for (int i = 0; i < activated.count; i++)
 		if (activated.list[i].claimed_fd >= 0)
 			(void)shutdown(activated.list[i].claimed_fd, SHUT_RDWR);
 }
@@ -183,15 +183,16 @@ static int grant_group_socket_access(const char *path, gid_t group, struct err *
 int unix_listener_open(const char *path, gid_t group, int *ret, struct err *e)
 {
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
-	int by_manager = find_activated_socket(path), r;
+	int activated_index = find_activated_socket(path), r;
 	AUTO_FD int fd = -1;
 
-	if (by_manager >= 0 && activated.list[by_manager].fd >= 0) {
+	if (activated_index >= 0 && activated.list[activated_index].fd >= 0) {
 		r = grant_group_socket_access(path, group, e);
 		if (r < 0)
 			return r;
-		*ret = activated.list[by_manager].claimed_fd = activated.list[by_manager].fd;
-		activated.list[by_manager].fd = -1;
+		*ret = activated.list[activated_index].claimed_fd =
+			activated.list[activated_index].fd;
+		activated.list[activated_index].fd = -1;
 		return 0;
 	}
 	if (strlen(path) >= sizeof(addr.sun_path))

@@ -34,7 +34,7 @@ static const char *find_oldest_author(json_t *includes, json_int_t *ret_revision
 	return oldest;
 }
 
-void change_set_revision(json_t *body, uint32_t revision, const struct node_id *by)
+void change_set_revision(json_t *body, uint32_t revision, const struct node_id *author)
 {
 	AUTO_JSON json_t *includes = json_incref(json_object_get(body, INCLUDES));
 	char key[2 * INCLUDES_ID + 1];
@@ -44,7 +44,7 @@ void change_set_revision(json_t *body, uint32_t revision, const struct node_id *
 		json_decref(includes);
 		includes = json_object();
 	}
-	sodium_bin2hex(key, sizeof(key), by->b, INCLUDES_ID);
+	sodium_bin2hex(key, sizeof(key), author->bytes, INCLUDES_ID);
 	json_object_set_new(includes, key, json_integer(revision));
 	while (json_object_size(includes) > INCLUDES_MAX)
 		(void)json_object_del(includes, find_oldest_author(includes, &oldest));
@@ -52,7 +52,7 @@ void change_set_revision(json_t *body, uint32_t revision, const struct node_id *
 	json_object_set_new(body, "revision", json_integer(revision));
 }
 
-uint32_t change_get_included_revision(const struct definition *def, const struct node_id *by)
+uint32_t change_get_included_revision(const struct definition *def, const struct node_id *author)
 {
 	AUTO_JSON json_t *doc = NULL;
 	char key[2 * INCLUDES_ID + 1];
@@ -62,7 +62,7 @@ uint32_t change_get_included_revision(const struct definition *def, const struct
 	if (jn_parse((const char *)def->body, def->body_len, &doc, NULL) < 0)
 		return 0;
 	includes = json_object_get(doc, INCLUDES);
-	sodium_bin2hex(key, sizeof(key), by->b, INCLUDES_ID);
+	sodium_bin2hex(key, sizeof(key), author->bytes, INCLUDES_ID);
 	if (json_object_get(includes, key))
 		revision = json_integer_value(json_object_get(includes, key));
 	else if (json_object_size(includes) >= INCLUDES_MAX)
@@ -73,36 +73,37 @@ uint32_t change_get_included_revision(const struct definition *def, const struct
 
 /* ---- three-way merge ------------------------------------------------------- */
 
-bool change_merge(json_t *before, json_t *after, json_t *now)
+bool change_merge(json_t *before, json_t *after, json_t *current)
 {
 	bool changed = false;
 	const char *key;
 	json_t *value;
 
 	json_object_foreach(after, key, value) {
-		json_t *was = json_object_get(before, key), *is = json_object_get(now, key);
+		json_t *old_value = json_object_get(before, key),
+		       *current_value = json_object_get(current, key);
 
-		if (json_equal(value, was) || json_equal(value, is))
+		if (json_equal(value, old_value) || json_equal(value, current_value))
 			continue;
-		if (json_is_object(value) && json_is_object(is))
-			changed |= change_merge(was, value, is);
+		if (json_is_object(value) && json_is_object(current_value))
+			changed |= change_merge(old_value, value, current_value);
 		else
-			changed |= json_object_set(now, key, value) == 0;
+			changed |= json_object_set(current, key, value) == 0;
 	}
 	json_object_foreach(before, key, value)
 		if (!json_object_get(after, key))
-			changed |= json_object_del(now, key) == 0;
+			changed |= json_object_del(current, key) == 0;
 
 	return changed;
 }
 
 /* ---- lost changes ---------------------------------------------------------- */
 
-/* Queue the change @id to be reapplied.  @base: an entry of @h->recent */
+/* Queue the change @id to be reapplied.  @base: an entry of @h->recent_changes */
 static void queue_lost_change(struct change_history *h, const struct definition_id *id,
 			      const json_t *base, json_t *after)
 {
-	struct lost_change *lost = xcalloc(1, sizeof(*lost)), **at = &h->lost;
+	struct lost_change *lost = xcalloc(1, sizeof(*lost)), **at = &h->lost_changes;
 
 	while (*at)
 		at = &(*at)->next;
@@ -114,10 +115,10 @@ static void queue_lost_change(struct change_history *h, const struct definition_
 
 struct lost_change *change_history_dequeue_lost(struct change_history *h)
 {
-	struct lost_change *lost = h->lost;
+	struct lost_change *lost = h->lost_changes;
 
 	if (lost)
-		h->lost = lost->next;
+		h->lost_changes = lost->next;
 
 	return lost;
 }
@@ -134,16 +135,16 @@ void lost_change_free(struct lost_change *lost)
 void change_history_init(struct change_history *h, const struct definition *def)
 {
 	*h = (struct change_history){ .revision = 1,
-				      .updated = def->created,
+				      .updated_at = def->created,
 				      .changed_by = def->author,
-				      .recent = json_array() };
+				      .recent_changes = json_array() };
 }
 
 void change_history_clear(struct change_history *h)
 {
 	struct lost_change *lost;
 
-	json_decref(h->recent);
+	json_decref(h->recent_changes);
 	while ((lost = change_history_dequeue_lost(h)))
 		lost_change_free(lost);
 	*h = (struct change_history){ 0 };
@@ -159,9 +160,10 @@ static bool read_hex(json_t *obj, const char *key, uint8_t *ret, size_t len)
 json_t *change_history_to_json(const struct change_history *h)
 {
 	return json_pack("{s:I, s:I, s:o, s:o, s:O}", "revision", (json_int_t)h->revision,
-			 "updated", (json_int_t)h->updated, "change",
-			 json_hex_string(h->change.b, DEFINITION_ID_LEN), "author",
-			 json_hex_string(h->changed_by.b, NODE_ID_LEN), "recent", h->recent);
+			 "updated", (json_int_t)h->updated_at, "change",
+			 json_hex_string(h->change_id.bytes, DEFINITION_ID_LEN), "author",
+			 json_hex_string(h->changed_by.bytes, NODE_ID_LEN), "recent",
+			 h->recent_changes);
 }
 
 int change_history_from_json(struct change_history *h, json_t *stored)
@@ -169,30 +171,30 @@ int change_history_from_json(struct change_history *h, json_t *stored)
 	const json_int_t revision = json_integer_value(json_object_get(stored, "revision"));
 	struct change_history read = {
 		.revision = (uint32_t)revision,
-		.updated = (uint64_t)json_integer_value(json_object_get(stored, "updated")),
-		.recent = json_object_get(stored, "recent"),
+		.updated_at = (uint64_t)json_integer_value(json_object_get(stored, "updated")),
+		.recent_changes = json_object_get(stored, "recent"),
 	};
 
-	if (revision < 1 || revision > UINT32_MAX || !json_is_array(read.recent) ||
-	    !read_hex(stored, "change", read.change.b, DEFINITION_ID_LEN) ||
-	    !read_hex(stored, "author", read.changed_by.b, NODE_ID_LEN))
+	if (revision < 1 || revision > UINT32_MAX || !json_is_array(read.recent_changes) ||
+	    !read_hex(stored, "change", read.change_id.bytes, DEFINITION_ID_LEN) ||
+	    !read_hex(stored, "author", read.changed_by.bytes, NODE_ID_LEN))
 		return -EINVAL;
-	json_incref(read.recent);
+	json_incref(read.recent_changes);
 	change_history_clear(h);
 	*h = read;
 
 	return 0;
 }
 
-/* Add the current revision to @h->recent. */
+/* Add the current revision to @h->recent_changes. */
 static void record_change(struct change_history *h, bool is_own, json_t *before)
 {
-	json_array_insert_new(h->recent, 0,
+	json_array_insert_new(h->recent_changes, 0,
 			      json_pack("{s:I, s:o, s:b, s:O}", "revision", (json_int_t)h->revision,
-					"author", json_hex_string(h->changed_by.b, NODE_ID_LEN),
+					"author", json_hex_string(h->changed_by.bytes, NODE_ID_LEN),
 					"own", is_own, "before", before));
-	if (json_array_size(h->recent) > RECENT_MAX)
-		json_array_remove(h->recent, RECENT_MAX);
+	if (json_array_size(h->recent_changes) > RECENT_MAX)
+		json_array_remove(h->recent_changes, RECENT_MAX);
 }
 
 void change_history_record_own(struct change_history *h, json_t *before)
@@ -212,23 +214,23 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
 {
 	if (revision != h->revision)
 		return revision > h->revision;
-	if (def->created != h->updated)
-		return def->created < h->updated;
+	if (def->created != h->updated_at)
+		return def->created < h->updated_at;
 
-	return memcmp(def->id.b, h->change.b, DEFINITION_ID_LEN) < 0;
+	return memcmp(def->id.bytes, h->change_id.bytes, DEFINITION_ID_LEN) < 0;
 }
 
-/* Return: how many entries of @h->recent, from the newest one on, the change @def has overwritten. */
+/* Return: how many entries of @h->recent_changes, from the newest one on, the change @def has overwritten. */
 static size_t count_overwritten_changes(const struct change_history *h,
 					const struct definition *def)
 {
-	size_t n = json_array_size(h->recent);
+	size_t n = json_array_size(h->recent_changes);
 	struct node_id author;
 
 	for (; n > 0; n--) {
-		json_t *entry = json_array_get(h->recent, n - 1);
+		json_t *entry = json_array_get(h->recent_changes, n - 1);
 
-		if (read_hex(entry, "author", author.b, NODE_ID_LEN) &&
+		if (read_hex(entry, "author", author.bytes, NODE_ID_LEN) &&
 		    json_integer_value(json_object_get(entry, "revision")) >
 			    change_get_included_revision(def, &author))
 			break;
@@ -245,17 +247,19 @@ bool change_history_advance(struct change_history *h, const struct definition *d
 	const bool must_merge = is_remote && h->revision > 1 &&
 				node_id_equal(&h->changed_by, self) &&
 				change_get_included_revision(def, self) < h->revision;
-	const bool can_merge = n > 0 && is_own_change(json_array_get(h->recent, 0), h->revision);
+	const bool can_merge = n > 0 &&
+			       is_own_change(json_array_get(h->recent_changes, 0), h->revision);
 	/* The oldest overwritten change started from the common ancestor. */
-	AUTO_JSON json_t *base = n > 0 ? json_incref(json_array_get(h->recent, n - 1)) : NULL;
+	AUTO_JSON json_t *base = n > 0 ? json_incref(json_array_get(h->recent_changes, n - 1))
+				       : NULL;
 
 	if (must_merge && can_merge)
-		queue_lost_change(h, &h->change, base, current);
+		queue_lost_change(h, &h->change_id, base, current);
 	for (size_t i = 0; i < n; i++)
-		json_array_remove(h->recent, 0);
+		json_array_remove(h->recent_changes, 0);
 	h->revision = revision;
-	h->updated = def->created;
-	h->change = def->id;
+	h->updated_at = def->created;
+	h->change_id = def->id;
 	h->changed_by = def->author;
 	if (is_remote && change_get_included_revision(def, &def->author) == revision)
 		record_change(h, false, base ? json_object_get(base, "before") : current);
@@ -271,10 +275,10 @@ void change_history_reject(struct change_history *h, const struct definition *de
 	const json_t *entry;
 	size_t i;
 
-	if (definition_id_equal(&def->id, &h->change) ||
+	if (definition_id_equal(&def->id, &h->change_id) ||
 	    change_get_included_revision(def, &def->author) == revision)
 		return;
-	json_array_foreach(h->recent, i, entry) {
+	json_array_foreach(h->recent_changes, i, entry) {
 		if (!is_own_change(entry, revision))
 			continue;
 		queue_lost_change(h, &def->id, entry, after);

@@ -38,22 +38,22 @@ struct lost_change {
 struct change_history {
 	/* The definition or change that set the current settings. */
 	uint32_t revision;
-	uint64_t updated;	     /* seconds since the epoch */
-	struct definition_id change; /* unset: the original definition */
+	uint64_t updated_at;		/* seconds since the epoch */
+	struct definition_id change_id; /* unset: the original definition */
 	struct node_id changed_by;
 	/*
 	 * The latest changes that led to these settings, newest first:
 	 * [{"revision": 2, "author": "<32 hex>", "own": true, "before": the settings that it started from}]
 	 */
-	json_t *recent;
-	struct lost_change *lost; /* oldest first */
+	json_t *recent_changes;
+	struct lost_change *lost_changes; /* oldest first */
 };
 
 /* Start at revision 1, with the original definition @def. */
 void change_history_init(struct change_history *h, const struct definition *def);
 void change_history_clear(struct change_history *h);
 
-/* Return: a new reference to the stored form of @h, which omits @h->lost. */
+/* Return: a new reference to the stored form of @h, which omits @h->lost_changes. */
 json_t *change_history_to_json(const struct change_history *h);
 /* Replace an initialized history.  Return: 0, or -EINVAL with @h unchanged. */
 int change_history_from_json(struct change_history *h, json_t *stored);
@@ -67,16 +67,16 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
  * @self:	this node
  * @current:	the settings that are replaced; ownership is taken
  *
- * Local changes that @def does not include are queued in @h->lost.
+ * Local changes that @def does not include are queued in @h->lost_changes.
  *
- * Return: false if a local change is lost and cannot be reapplied, because @h->recent lacks it, as
+ * Return: false if a local change is lost and cannot be reapplied, because @h->recent_changes lacks it, as
  * after a restart.
  */
 bool change_history_advance(struct change_history *h, const struct definition *def,
 			    uint32_t revision, const struct node_id *self, json_t *current);
 
 /*
- * The change @def has lost against the current settings: queue it in @h->lost if its author will not
+ * The change @def has lost against the current settings: queue it in @h->lost_changes if its author will not
  * reapply it.  @settings: those of @def; ownership is taken
  */
 void change_history_reject(struct change_history *h, const struct definition *def,
@@ -89,20 +89,20 @@ void change_history_record_own(struct change_history *h, json_t *before);
 struct lost_change *change_history_dequeue_lost(struct change_history *h);
 void lost_change_free(struct lost_change *lost);
 
-/* Set "revision" and "includes" in @body, a copy of the previous change's, for a change by @by. */
-void change_set_revision(json_t *body, uint32_t revision, const struct node_id *by);
+/* Set "revision" and "includes" in @body, a copy of the previous change's, for a change by @author. */
+void change_set_revision(json_t *body, uint32_t revision, const struct node_id *author);
 
-/* Return: the revision of the last change by @by that the change @def includes, or 0. */
-uint32_t change_get_included_revision(const struct definition *def, const struct node_id *by);
+/* Return: the revision of the last change by @author that the change @def includes, or 0. */
+uint32_t change_get_included_revision(const struct definition *def, const struct node_id *author);
 
 /**
- * change_merge() - three-way merge: apply the difference between @before and @after to @now
+ * change_merge() - three-way merge: apply the difference between @before and @after to @current
  *
  * Objects are merged key by key, at any depth; any other value is replaced as a whole.  Where both
- * sides have changed a key, @after wins.  @now may share values with @after afterwards.
+ * sides have changed a key, @after wins.  @current may share values with @after afterwards.
  *
- * Return: whether @now changed.
+ * Return: whether @current changed.
  */
-bool change_merge(json_t *before, json_t *after, json_t *now);
+bool change_merge(json_t *before, json_t *after, json_t *current);
 
 #endif

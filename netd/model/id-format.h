@@ -12,12 +12,12 @@
 
 static inline const char *node_id_text(const struct node_id *id, char ret[NODE_ID_TEXT])
 {
-	return sodium_bin2hex(ret, NODE_ID_TEXT, id->b, NODE_ID_LEN);
+	return sodium_bin2hex(ret, NODE_ID_TEXT, id->bytes, NODE_ID_LEN);
 }
 
 static inline const char *network_id_text(const struct network_id *id, char ret[NETWORK_ID_TEXT])
 {
-	return sodium_bin2hex(ret, NETWORK_ID_TEXT, id->b, NETWORK_ID_LEN);
+	return sodium_bin2hex(ret, NETWORK_ID_TEXT, id->bytes, NETWORK_ID_LEN);
 }
 
 #endif

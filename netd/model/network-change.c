@@ -43,10 +43,10 @@ static json_t *parse_body(const struct definition *def)
 
 /* ---- changes --------------------------------------------------------------- */
 
-void network_edit_clear(struct network_edit *c)
+void network_edit_clear(struct network_edit *edit)
 {
-	json_decref(c->settings);
-	*c = (struct network_edit){ 0 };
+	json_decref(edit->settings);
+	*edit = (struct network_edit){ 0 };
 }
 
 int network_edit_parse(const struct definition *def, struct network_edit *ret, struct err *e)
@@ -62,7 +62,7 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 	if (r < 0 || (r = jn_object(&root, e)) < 0 ||
 	    (r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e)) < 0 ||
 	    (r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e)) < 0 ||
-	    (r = network_def_parse_hex_field(&root, "network", network.b, NETWORK_ID_LEN, NULL,
+	    (r = network_def_parse_hex_field(&root, "network", network.bytes, NETWORK_ID_LEN, NULL,
 					     e)) < 0)
 		return err_wrap(e, r, "change of a network");
 	if (version != NETWORK_CHANGE_VERSION || revision == 0)
@@ -75,16 +75,17 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 	return 0;
 }
 
-char *network_edit_serialize(const struct network_edit *c, const struct node_id *by,
+char *network_edit_serialize(const struct network_edit *edit, const struct node_id *author,
 			     const struct definition *before)
 {
 	AUTO_JSON json_t *previous = before ? parse_body(before) : NULL;
 	AUTO_JSON json_t *body = json_pack("{s:i, s:o, s:O*}", "version", NETWORK_CHANGE_VERSION,
-					   "network", json_hex_string(c->network.b, NETWORK_ID_LEN),
+					   "network",
+					   json_hex_string(edit->network.bytes, NETWORK_ID_LEN),
 					   "includes", json_object_get(previous, "includes"));
 
-	change_set_revision(body, c->revision, by);
-	json_object_update_missing(body, c->settings);
+	change_set_revision(body, edit->revision, author);
+	json_object_update_missing(body, edit->settings);
 
 	return json_dumps(body, JSON_COMPACT);
 }
@@ -210,7 +211,8 @@ static struct driver_option_info describe_option(const struct network *net, cons
 {
 	struct driver_option_info option;
 
-	if (driver_option_describe(net, key, &option, NULL) < 0 || option.update == UPDATE_REFUSED)
+	if (driver_option_describe(net, key, &option, NULL) < 0 ||
+	    option.update_class == UPDATE_REFUSED)
 		option = (struct driver_option_info){ .name = key };
 
 	return option;
@@ -239,19 +241,19 @@ static json_t *expand_settings(const struct network *net, json_t *settings)
 
 static json_t *collapse_options(const struct network *net, json_t *expanded)
 {
-	json_t *options = json_object(), *one;
+	json_t *options = json_object(), *item;
 	const char *name;
 
-	json_object_foreach(expanded, name, one) {
-		const char *key = json_text(one, "key");
+	json_object_foreach(expanded, name, item) {
+		const char *key = json_text(item, "key");
 		const struct driver_option_info option = describe_option(net, key);
-		json_t *entries = json_object_get(one, "entries");
-		AUTO_JSON json_t *listed = entries ? split_list(json_text(one, "value"), &option)
+		json_t *entries = json_object_get(item, "entries");
+		AUTO_JSON json_t *listed = entries ? split_list(json_text(item, "value"), &option)
 						   : NULL;
 
 		/* A list that one side has written as it is now keeps that side's order. */
 		if (!entries || json_equal(listed, entries))
-			json_object_set(options, key, json_object_get(one, "value"));
+			json_object_set(options, key, json_object_get(item, "value"));
 		else
 			(void)json_object_set_new(options, key, join_list(entries, &option));
 	}
@@ -259,39 +261,42 @@ static json_t *collapse_options(const struct network *net, json_t *expanded)
 	return options;
 }
 
-/* Append the keys of the object @part that @after and @now have both changed, and differently. */
-static void list_replaced_keys(json_t *before, json_t *after, json_t *now, const char *part,
+/* Append the keys of the object @part that @after and @current have both changed, and differently. */
+static void list_replaced_keys(json_t *before, json_t *after, json_t *current, const char *part,
 			       json_t *ret)
 {
-	json_t *was = json_object_get(before, part), *wanted = json_object_get(after, part);
-	json_t *is = json_object_get(now, part), *unused;
+	json_t *base = json_object_get(before, part), *wanted = json_object_get(after, part);
+	json_t *present = json_object_get(current, part), *unused;
 	AUTO_JSON json_t *all = json_object();
 	const char *key;
 
-	(void)json_object_update(all, was);
+	(void)json_object_update(all, base);
 	(void)json_object_update(all, wanted);
 	json_object_foreach(all, key, unused) {
-		json_t *a = json_object_get(was, key), *b = json_object_get(wanted, key);
-		json_t *c = json_object_get(is, key);
-		const bool are_lists = json_object_get(b, "entries") &&
-				       json_object_get(c, "entries");
+		json_t *base_value = json_object_get(base, key),
+		       *wanted_value = json_object_get(wanted, key);
+		json_t *present_value = json_object_get(present, key);
+		const bool are_lists = json_object_get(wanted_value, "entries") &&
+				       json_object_get(present_value, "entries");
 
-		if (!are_lists && a != c && b != c && !json_equal(a, b) && !json_equal(a, c) &&
-		    !json_equal(b, c))
+		if (!are_lists && base_value != present_value && wanted_value != present_value &&
+		    !json_equal(base_value, wanted_value) &&
+		    !json_equal(base_value, present_value) &&
+		    !json_equal(wanted_value, present_value))
 			(void)json_array_append_new(ret, json_string(key));
 	}
 }
 
 json_t *network_settings_merge(const struct network *net, json_t *before, json_t *after,
-			       json_t *now, json_t *replaced)
+			       json_t *current, json_t *replaced)
 {
-	AUTO_JSON json_t *was = expand_settings(net, before);
+	AUTO_JSON json_t *base = expand_settings(net, before);
 	AUTO_JSON json_t *wanted = expand_settings(net, after);
-	json_t *merged = expand_settings(net, now);
+	json_t *merged = expand_settings(net, current);
 
-	list_replaced_keys(was, wanted, merged, "options", replaced);
-	list_replaced_keys(was, wanted, merged, "labels", replaced);
-	(void)change_merge(was, wanted, merged);
+	list_replaced_keys(base, wanted, merged, "options", replaced);
+	list_replaced_keys(base, wanted, merged, "labels", replaced);
+	(void)change_merge(base, wanted, merged);
 	json_object_set_new(merged, "options",
 			    collapse_options(net, json_object_get(merged, "options")));
 
@@ -306,22 +311,22 @@ int network_def_parse_known_options(const struct definition *def, struct network
 				    struct err *e)
 {
 	AUTO_JSON json_t *body = parse_body(def);
-	AUTO_JSON json_t *given = json_incref(json_object_get(body, "options"));
-	AUTO_JSON json_t *known = json_object();
+	AUTO_JSON json_t *given_options = json_incref(json_object_get(body, "options"));
+	AUTO_JSON json_t *known_options = json_object();
 	size_t tried = 0;
 	const char *key;
 	json_t *value;
 
-	if (json_object_set(body, "options", known) < 0)
+	if (json_object_set(body, "options", known_options) < 0)
 		return network_def_parse(def, ret, e);
-	json_object_foreach(given, key, value) {
+	json_object_foreach(given_options, key, value) {
 		AUTO(network_def_clear) struct network_def d = { 0 };
 
 		if (tried++ == OPTIONS_TRIED)
 			break;
-		json_object_set(known, key, value);
+		json_object_set(known_options, key, value);
 		if (parse_with_body(def, body, &d, NULL) < 0)
-			(void)json_object_del(known, key);
+			(void)json_object_del(known_options, key);
 	}
 
 	return parse_with_body(def, body, ret, e);
@@ -331,8 +336,8 @@ int network_def_parse_known_options(const struct definition *def, struct network
 static const char *find_changed_option(const struct network *old, const struct network *net,
 				       uint32_t features)
 {
-	for (size_t i = 0; i < net->options.n; i++) {
-		const struct network_pair *pair = &net->options.v[i];
+	for (size_t i = 0; i < net->options.count; i++) {
+		const struct network_pair *pair = &net->options.items[i];
 		const char *before = old ? network_pairs_get(&old->options, pair->key) : NULL;
 		const bool is_updated = old && (!before || strcmp(before, pair->value) != 0);
 		struct driver_option_info option;
@@ -350,8 +355,8 @@ static const char *find_changed_option(const struct network *old, const struct n
 static const char *find_removed_option(const struct network *old, const struct network *net,
 				       uint32_t features)
 {
-	for (size_t i = 0; old && i < old->options.n; i++) {
-		const char *key = old->options.v[i].key;
+	for (size_t i = 0; old && i < old->options.count; i++) {
+		const char *key = old->options.items[i].key;
 		struct driver_option_info option;
 
 		if (!network_pairs_get(&net->options, key) &&

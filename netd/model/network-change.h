@@ -24,19 +24,19 @@ struct network_edit {
 	json_t *settings;
 };
 
-void network_edit_clear(struct network_edit *c);
+void network_edit_clear(struct network_edit *edit);
 
 /* Parse a change from any node.  Its settings are not validated.  Return: 0 or -EINVAL. */
 int network_edit_parse(const struct definition *def, struct network_edit *ret, struct err *e);
 
 /**
  * network_edit_serialize() - the body of a change
- * @by:		its author
+ * @author:		its author
  * @before:	the change with the present settings; NULL: none
  *
  * Return: text, the caller's to free.
  */
-char *network_edit_serialize(const struct network_edit *c, const struct node_id *by,
+char *network_edit_serialize(const struct network_edit *edit, const struct node_id *author,
 			     const struct definition *before);
 
 /* Return: new SETTINGS, from the object "heddle" of a conflist, or from a network's definition. */
@@ -59,7 +59,7 @@ int network_settings_apply(const struct definition *def, const struct network_de
  * network_settings_merge() - reapply a change on top of a concurrent one (three-way merge)
  * @net:	the network; only its driver is used
  * @before, @after: the settings that the change began with and produced
- * @now:	the other change's settings
+ * @current:	the other change's settings
  * @replaced:	an array that receives the names of the options and labels to which both changes
  *		gave different values; @after wins.  May be NULL
  *
@@ -69,7 +69,7 @@ int network_settings_apply(const struct definition *def, const struct network_de
  * Return: the merged settings, a new reference; they may be invalid.
  */
 json_t *network_settings_merge(const struct network *net, json_t *before, json_t *after,
-			       json_t *now, json_t *replaced);
+			       json_t *current, json_t *replaced);
 
 /*
  * Like network_def_parse(), but leaves out the options that this release does not understand.  The

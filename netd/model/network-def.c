@@ -76,11 +76,11 @@ uint64_t subnet_offset_of_ip(const struct network_subnet *s, const struct ip_add
 	return ip_distance(&s->subnet.addr, ip);
 }
 
-struct ip_addr subnet_ip_at_offset(const struct network_subnet *s, uint64_t number)
+struct ip_addr subnet_ip_at_offset(const struct network_subnet *s, uint64_t offset)
 {
 	struct ip_addr ip = s->subnet.addr;
 
-	(void)ip_add_offset(&ip, number);
+	(void)ip_add_offset(&ip, offset);
 
 	return ip;
 }
@@ -153,13 +153,13 @@ bool network_def_is_reserved_ip(const struct network_subnet *s, const struct ip_
 
 bool network_def_has_host_ip(const struct network_def *d, const struct ip_addr *ip)
 {
-	const int at = network_def_find_subnet(d, ip);
+	const int index = network_def_find_subnet(d, ip);
 	const struct network_subnet *s;
 
 	/* A valid subnet such as 126.0.0.0/7 may contain loopback or multicast addresses. */
-	if (d->net.scope != NETWORK_SWARM || at < 0 || ip_is_loopback(ip) || ip_is_multicast(ip))
+	if (d->net.scope != NETWORK_SWARM || index < 0 || ip_is_loopback(ip) || ip_is_multicast(ip))
 		return false;
-	s = &d->net.subnets[at];
+	s = &d->net.subnets[index];
 
 	return !ip_equal(&s->gateway, ip) && !ip_net_is_network(&s->subnet, ip) &&
 	       !ip_net_is_broadcast(&s->subnet, ip);
@@ -290,7 +290,7 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 	    (r = parse_network_user_settings(name, params, &d, e)) < 0)
 		return r;
 	d.vni = d.options.vni;
-	d.net.dns_bound = allow_options_can_bind_dns(&d.net);
+	d.net.binds_dns_to_tunnel = allow_options_can_bind_dns(&d.net);
 	*ret = d;
 	d = (struct network_def){ 0 };
 
@@ -311,8 +311,8 @@ static int parse_vni_and_address_spaces(const struct jnode *n, struct network_de
 	for (size_t i = 0; r == 0 && i < d->net.n_subnets; i++) {
 		const struct jnode item = jn_item(&subnets, i);
 
-		r = network_def_parse_hex_field(&item, "space", d->spaces[i].b, GRANT_ID_LEN, NULL,
-						e);
+		r = network_def_parse_hex_field(&item, "space", d->spaces[i].bytes, GRANT_ID_LEN,
+						NULL, e);
 	}
 
 	return r;
@@ -354,7 +354,7 @@ char *network_def_serialize(const struct network_def *d)
 	if (d->net.scope == NETWORK_SWARM) {
 		for (size_t i = 0; i < d->net.n_subnets; i++)
 			json_object_set_new(json_array_get(subnets, i), "space",
-					    json_hex_string(d->spaces[i].b, GRANT_ID_LEN));
+					    json_hex_string(d->spaces[i].bytes, GRANT_ID_LEN));
 		json_object_set_new(body, "vni", json_integer(d->vni));
 	}
 	json_object_del(body, "created");

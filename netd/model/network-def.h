@@ -70,7 +70,7 @@ int network_def_find_subnet(const struct network_def *d, const struct ip_addr *i
 uint64_t subnet_address_count(const struct network_subnet *s);
 /* The offset of @ip, which must be in @s.  Offsets from NETWORK_DEF_ADDRESSES up cannot be used. */
 uint64_t subnet_offset_of_ip(const struct network_subnet *s, const struct ip_addr *ip);
-struct ip_addr subnet_ip_at_offset(const struct network_subnet *s, uint64_t number);
+struct ip_addr subnet_ip_at_offset(const struct network_subnet *s, uint64_t offset);
 
 /* The offsets available for dynamic allocation: --ip-range, or else the whole subnet. */
 struct span subnet_alloc_range(const struct network_subnet *s);

@@ -100,12 +100,13 @@ static int service_port_read_host_ip(const struct jnode *n, void *data, struct e
 	if (r < 0)
 		return r;
 	if (ip_parse(text, &ip) == 0)
-		p->at = ip_host_net(&ip);
-	else if (ip_net_parse(text, &p->at) < 0 || ip_net_has_host_bits(&p->at))
+		p->host_net = ip_host_net(&ip);
+	else if (ip_net_parse(text, &p->host_net) < 0 || ip_net_has_host_bits(&p->host_net))
 		return jn_error(n, e, "\"%.64s\" is neither an address nor a network's CIDR", text);
-	if (ip_is_unspecified(&p->at.addr) && p->at.len == 8 * ip_size(p->at.addr.family))
-		p->at.len = 0;
-	if (p->at.addr.family == AF_INET6 && ip_is_loopback(&p->at.addr))
+	if (ip_is_unspecified(&p->host_net.addr) &&
+	    p->host_net.len == 8 * ip_size(p->host_net.addr.family))
+		p->host_net.len = 0;
+	if (p->host_net.addr.family == AF_INET6 && ip_is_loopback(&p->host_net.addr))
 		return jn_error(n, e, "the kernel cannot forward from ::1: use 127.0.0.1");
 
 	return 0;
@@ -114,15 +115,15 @@ static int service_port_read_host_ip(const struct jnode *n, void *data, struct e
 /* Return: the value of "hostIP"; NULL if the port is not restricted. */
 static json_t *host_ip_json(const struct service_port *p)
 {
-	if (!ip_is_set(&p->at.addr))
+	if (!ip_is_set(&p->host_net.addr))
 		return NULL;
 
-	return p->at.len == 8 * ip_size(p->at.addr.family) ? ip_json(&p->at.addr)
-							   : ip_net_json(&p->at);
+	return p->host_net.len == 8 * ip_size(p->host_net.addr.family) ? ip_json(&p->host_net.addr)
+								       : ip_net_json(&p->host_net);
 }
 
 struct service_port_numbers {
-	struct service_port p; /* must be first: the callbacks above cast to it */
+	struct service_port port; /* must be first: the callbacks above cast to it */
 	uint32_t published, target;
 };
 
@@ -136,17 +137,17 @@ static int service_port_read(const struct jnode *n, struct service_port *ret, st
 		  UINT16_MAX },
 		{ "targetPort", JN_U32, offsetof(struct service_port_numbers, target), 1,
 		  UINT16_MAX },
-		{ "chosen", JN_BOOL, offsetof(struct service_port_numbers, p.chosen) },
+		{ "chosen", JN_BOOL, offsetof(struct service_port_numbers, port.is_auto_assigned) },
 		{ 0 },
 	};
-	struct service_port_numbers numbers = { .p.proto = IPPROTO_TCP };
+	struct service_port_numbers numbers = { .port.proto = IPPROTO_TCP };
 	int r = jn_read_object_keys(n, keys, &numbers, e);
 
 	if (r < 0)
 		return r;
 	if (numbers.target == 0)
 		return jn_error(n, e, "targetPort is missing");
-	*ret = numbers.p;
+	*ret = numbers.port;
 	ret->published = (uint16_t)numbers.published;
 	ret->target = (uint16_t)numbers.target;
 
@@ -172,12 +173,12 @@ static int add_port(struct service_settings *s, const struct service_port *p,
 		if (old->proto != p->proto || old->published != p->published)
 			continue;
 		if (old->target != p->target || old->host_mode != p->host_mode ||
-		    !ip_net_same(&old->at, &p->at))
+		    !ip_net_same(&old->host_net, &p->host_net))
 			return jn_error(item, e,
 					"port %u/%s is published twice, with different target "
 					"ports, modes or addresses",
 					p->published, portmappings_proto_name(p->proto));
-		old->chosen = old->chosen && p->chosen;
+		old->is_auto_assigned = old->is_auto_assigned && p->is_auto_assigned;
 		return 0;
 	}
 	if (s->n_ports == SERVICE_PORTS)
@@ -265,8 +266,8 @@ json_t *service_settings_json(const struct service_settings *s)
 						portmappings_proto_name(p->proto), "publishedPort",
 						p->published, "targetPort", p->target,
 						"publishMode", p->host_mode ? "host" : "ingress",
-						"chosen", p->chosen ? json_true() : NULL, "hostIP",
-						host_ip_json(p)));
+						"chosen", p->is_auto_assigned ? json_true() : NULL,
+						"hostIP", host_ip_json(p)));
 	}
 
 	return json_pack("{s:o, s:o*, s:b, s:o, s:o, s:o*}", "ports", ports, "preferLocal",
@@ -338,7 +339,7 @@ char *service_def_serialize(const struct service_def *d)
 
 	return serialize_with_service_settings(
 		json_pack("{s:o, s:s, s:O}", "network",
-			  json_hex_string(d->network.b, NETWORK_ID_LEN), "mode",
+			  json_hex_string(d->network.bytes, NETWORK_ID_LEN), "mode",
 			  service_endpoint_mode_name(d->dnsrr), "vips", vips),
 		&d->settings);
 }
@@ -360,13 +361,13 @@ static json_t *copy_mutable_service_fields(const struct definition *before)
 	return rest;
 }
 
-char *service_edit_serialize(const struct service_change *c, const struct node_id *by,
+char *service_edit_serialize(const struct service_change *c, const struct node_id *author,
 			     const struct definition *before)
 {
 	AUTO_JSON json_t *body = copy_mutable_service_fields(before);
 
-	change_set_revision(body, c->revision, by);
-	json_object_set_new(body, "service", json_hex_string(c->service.b, DEFINITION_ID_LEN));
+	change_set_revision(body, c->revision, author);
+	json_object_set_new(body, "service", json_hex_string(c->service.bytes, DEFINITION_ID_LEN));
 
 	return serialize_with_service_settings(MOVE_PTR(body), &c->settings);
 }
@@ -415,7 +416,7 @@ static int read_restricted_ports(const struct jnode *root, struct service_settin
 		struct service_port p;
 
 		r = service_port_read(&item, &p, e);
-		if (r == 0 && !ip_is_set(&p.at.addr))
+		if (r == 0 && !ip_is_set(&p.host_net.addr))
 			r = jn_error(&item, e, "hostIP is missing");
 		if (r == 0 && !service_publishes_port(s, p.proto, p.published))
 			s->ports[s->n_ports++] = p;
@@ -462,8 +463,8 @@ int service_def_parse(const struct definition *def, struct service_def *ret, str
 		r = parse_version_and_settings(def, &doc, &d.settings, e);
 	root = jn_root(doc);
 	if (r < 0 || (r = service_read_endpoint_mode(&root, &d.dnsrr, e)) < 0 ||
-	    (r = network_def_parse_hex_field(&root, "network", d.network.b, NETWORK_ID_LEN, NULL,
-					     e)) < 0 ||
+	    (r = network_def_parse_hex_field(&root, "network", d.network.bytes, NETWORK_ID_LEN,
+					     NULL, e)) < 0 ||
 	    (r = service_def_read_vips(&root, &d, e)) < 0)
 		return err_wrap(e, r, "definition of service %s", def->name);
 	if (d.dnsrr != (d.n_vips == 0))
@@ -489,8 +490,8 @@ int service_edit_parse(const struct definition *def, struct service_change *ret,
 	if (r == 0)
 		r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e);
 	if (r == 0)
-		r = network_def_parse_hex_field(&root, "service", c.service.b, DEFINITION_ID_LEN,
-						NULL, e);
+		r = network_def_parse_hex_field(&root, "service", c.service.bytes,
+						DEFINITION_ID_LEN, NULL, e);
 	if (r == 0 && revision == 0)
 		r = err_cni(e, CNI_E_CONFIG, "it has no revision");
 	if (r < 0) {
@@ -540,17 +541,17 @@ static bool unassign_auto_port(json_t *ports, const char *key)
 }
 
 /* Resolve conflicts where both changes publish the same port with different targets. */
-static int resolve_port_conflicts(json_t *before, json_t *after, json_t *now, struct err *e)
+static int resolve_port_conflicts(json_t *before, json_t *after, json_t *current, struct err *e)
 {
 	const char *key;
 	json_t *port;
 	void *next;
 
 	json_object_foreach_safe(after, next, key, port) {
-		json_t *is = json_object_get(now, key);
+		json_t *present = json_object_get(current, key);
 
-		if (!is || json_object_get(before, key) || json_equal(port, is) ||
-		    unassign_auto_port(after, key) || unassign_auto_port(now, key))
+		if (!present || json_object_get(before, key) || json_equal(port, present) ||
+		    unassign_auto_port(after, key) || unassign_auto_port(current, key))
 			continue;
 		return err_msg(e, EINVAL, "port %s is now published with a different target port",
 			       key);
@@ -559,36 +560,36 @@ static int resolve_port_conflicts(json_t *before, json_t *after, json_t *now, st
 	return 0;
 }
 
-static int service_merge_ports(json_t *before, json_t *after, json_t *now, struct err *e)
+static int service_merge_ports(json_t *before, json_t *after, json_t *current, struct err *e)
 {
-	AUTO_JSON json_t *was = index_ports_by_proto_and_number(before);
+	AUTO_JSON json_t *base = index_ports_by_proto_and_number(before);
 	AUTO_JSON json_t *wanted = index_ports_by_proto_and_number(after);
-	AUTO_JSON json_t *is = index_ports_by_proto_and_number(now);
+	AUTO_JSON json_t *present = index_ports_by_proto_and_number(current);
 	AUTO_JSON json_t *list = json_array();
 	const char *key;
 	json_t *port;
-	int r = resolve_port_conflicts(was, wanted, is, e);
+	int r = resolve_port_conflicts(base, wanted, present, e);
 
-	if (r < 0 || !change_merge(was, wanted, is))
+	if (r < 0 || !change_merge(base, wanted, present))
 		return r;
-	json_object_foreach(is, key, port)
+	json_object_foreach(present, key, port)
 		(void)json_array_append(list, port);
-	json_object_set(now, PORTS, list);
+	json_object_set(current, PORTS, list);
 
 	return 1;
 }
 
-int service_merge_settings(json_t *before, json_t *after, json_t *now, struct err *e)
+int service_merge_settings(json_t *before, json_t *after, json_t *current, struct err *e)
 {
-	AUTO_JSON json_t *was = json_copy(before);
+	AUTO_JSON json_t *base = json_copy(before);
 	AUTO_JSON json_t *wanted = json_copy(after);
-	int r = service_merge_ports(before, after, now, e);
+	int r = service_merge_ports(before, after, current, e);
 
 	if (r < 0)
 		return r;
 	/* Ports are an array and were merged by key above. */
-	(void)json_object_del(was, PORTS);
+	(void)json_object_del(base, PORTS);
 	(void)json_object_del(wanted, PORTS);
 
-	return change_merge(was, wanted, now) || r > 0;
+	return change_merge(base, wanted, current) || r > 0;
 }

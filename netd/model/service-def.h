@@ -40,12 +40,12 @@ struct jnode;
 #define SERVICE_VIPS  2	 /* one of each family */
 
 struct service_port {
-	uint8_t proto;	    /* IPPROTO_TCP, _UDP or _SCTP */
-	uint16_t published; /* on the hosts; 0 in a request: netd chooses it */
-	uint16_t target;    /* in the tasks' containers */
-	bool host_mode;	    /* published only on hosts that run a task */
-	bool chosen;	    /* assigned by netd, which may reassign it */
-	struct ip_net at;   /* only at the hosts' addresses in this network; unset: at all */
+	uint8_t proto;		/* IPPROTO_TCP, _UDP or _SCTP */
+	uint16_t published;	/* on the hosts; 0 in a request: netd chooses it */
+	uint16_t target;	/* in the tasks' containers */
+	bool host_mode;		/* published only on hosts that run a task */
+	bool is_auto_assigned;	/* assigned by netd, which may reassign it */
+	struct ip_net host_net; /* only at the hosts' addresses in this network; unset: at all */
 };
 
 /* Whether the engines' health checks count while the service has none of its own. */
@@ -112,16 +112,16 @@ json_t *service_settings_json(const struct service_settings *s);
  * service_merge_settings() - reapply a change of settings on top of a concurrent one (three-way merge)
  * @before:	the settings that the change began with
  * @after:	the settings that it produced
- * @now:	the other change's settings, merged in place; invalid after an error
+ * @current:	the other change's settings, merged in place; invalid after an error
  *
  * Ports, labels and the parts of a health check are compared one by one; whatever the change did
  * not touch is kept.  If both changes published the same port and netd assigned one of them, that
  * one is reset to 0 for reassignment.
  *
- * Return: 1; 0 if @now has the change already; -EINVAL if both published the same
+ * Return: 1; 0 if @current has the change already; -EINVAL if both published the same
  * user-specified port.
  */
-int service_merge_settings(json_t *before, json_t *after, json_t *now, struct err *e);
+int service_merge_settings(json_t *before, json_t *after, json_t *current, struct err *e);
 
 /* "vip" or "dnsrr". */
 const char *service_endpoint_mode_name(bool dnsrr);
@@ -131,12 +131,12 @@ int service_read_endpoint_mode(const struct jnode *n, bool *ret_dnsrr, struct er
 char *service_def_serialize(const struct service_def *d);
 /**
  * service_edit_serialize() - the body of a change
- * @by:		its author
+ * @author:		its author
  * @before:	the definition with the present settings, which may be a later release's; NULL: none
  *
  * Return: text, the caller's to free.
  */
-char *service_edit_serialize(const struct service_change *c, const struct node_id *by,
+char *service_edit_serialize(const struct service_change *c, const struct node_id *author,
 			     const struct definition *before);
 
 /* Parse and validate a definition from any node.  Return: 0, or -EINVAL with the reason in @e. */

@@ -89,18 +89,19 @@ int service_health_read_config(const struct jnode *n, void *health, struct err *
 		{ "port", JN_U32, offsetof(struct service_health, port), 1, UINT16_MAX },
 		{ "path", JN_CALL, .call = service_health_read_path },
 		{ "host", JN_CALL, .call = service_health_read_host },
-		{ "interval", JN_U32, offsetof(struct service_health, interval), HEALTH_MIN_MS,
+		{ "interval", JN_U32, offsetof(struct service_health, interval_ms), HEALTH_MIN_MS,
 		  HEALTH_DAY_MS },
-		{ "timeout", JN_U32, offsetof(struct service_health, timeout), HEALTH_MIN_MS,
+		{ "timeout", JN_U32, offsetof(struct service_health, timeout_ms), HEALTH_MIN_MS,
 		  HEALTH_DAY_MS },
-		{ "startPeriod", JN_U32, offsetof(struct service_health, start), 0, HEALTH_DAY_MS },
+		{ "startPeriod", JN_U32, offsetof(struct service_health, start_period_ms), 0,
+		  HEALTH_DAY_MS },
 		{ "retries", JN_U32, offsetof(struct service_health, retries), 1, HEALTH_RETRIES },
 		{ 0 },
 	};
 	static const struct service_health defaults = { .type = SERVICE_HEALTH_NONE,
 							.path = "/",
-							.interval = 10000,
-							.timeout = 5000,
+							.interval_ms = 10000,
+							.timeout_ms = 5000,
 							.retries = 3 };
 	struct service_health h = service_health_is_enabled(ret) ? *ret : defaults;
 	int r = jn_object(n, e);
@@ -128,39 +129,40 @@ json_t *service_health_config_json(const struct service_health *h)
 
 	return json_pack("{s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I}", "type", health_types[h->type],
 			 "port", (json_int_t)h->port, "path", h->path, "host", h->host, "interval",
-			 (json_int_t)h->interval, "timeout", (json_int_t)h->timeout, "startPeriod",
-			 (json_int_t)h->start, "retries", (json_int_t)h->retries);
+			 (json_int_t)h->interval_ms, "timeout", (json_int_t)h->timeout_ms,
+			 "startPeriod", (json_int_t)h->start_period_ms, "retries",
+			 (json_int_t)h->retries);
 }
 
 /* ---- results ----------------------------------------------------------------- */
 
 enum endpoint_health service_health_next_state(const struct service_health *h,
-					       struct service_health_history *past,
+					       struct service_health_history *history,
 					       enum endpoint_health before, bool passed,
 					       int64_t now)
 {
-	const int64_t startup_timeout = h->start + (int64_t)h->retries * h->interval;
+	const int64_t startup_timeout = h->start_period_ms + (int64_t)h->retries * h->interval_ms;
 
-	past->failures = passed ? 0 : past->failures + 1;
+	history->failures = passed ? 0 : history->failures + 1;
 	if (passed)
 		return ENDPOINT_HEALTHY;
 	if (before == ENDPOINT_STARTING)
-		return now - past->started_at < startup_timeout ? before : ENDPOINT_UNHEALTHY;
+		return now - history->started_at < startup_timeout ? before : ENDPOINT_UNHEALTHY;
 
-	return past->failures < h->retries ? before : ENDPOINT_UNHEALTHY;
+	return history->failures < h->retries ? before : ENDPOINT_UNHEALTHY;
 }
 
 uint32_t service_health_next_check_delay(const struct service_health *h,
-					 const struct service_health_history *past,
+					 const struct service_health_history *history,
 					 enum endpoint_health health, int64_t now)
 {
-	int64_t ms = (now - past->started_at) / 4;
+	int64_t ms = (now - history->started_at) / 4;
 
 	if (health != ENDPOINT_STARTING)
-		return h->interval;
+		return h->interval_ms;
 	ms = ms < STARTUP_PROBE_MIN_MS	 ? STARTUP_PROBE_MIN_MS
 	     : ms > STARTUP_PROBE_MAX_MS ? STARTUP_PROBE_MAX_MS
 					 : ms;
 
-	return ms < h->interval ? (uint32_t)ms : h->interval;
+	return ms < h->interval_ms ? (uint32_t)ms : h->interval_ms;
 }

@@ -46,10 +46,10 @@ struct service_health {
 	char path[SERVICE_HEALTH_PATH];
 	char host[SERVICE_HEALTH_HOST]; /* Host header; "": the container's address */
 	/* Times are in ms. */
-	uint32_t interval; /* between two checks */
-	uint32_t timeout;  /* of a check */
-	uint32_t start;	   /* grace period for a starting container */
-	uint32_t retries;  /* consecutive failures that make a container unhealthy */
+	uint32_t interval_ms;	  /* between two checks */
+	uint32_t timeout_ms;	  /* of a check */
+	uint32_t start_period_ms; /* grace period for a starting container */
+	uint32_t retries;	  /* consecutive failures that make a container unhealthy */
 };
 
 static inline bool service_health_is_enabled(const struct service_health *h)
@@ -83,7 +83,7 @@ struct service_health_history {
  * A single success makes a container healthy.
  */
 enum endpoint_health service_health_next_state(const struct service_health *h,
-					       struct service_health_history *past,
+					       struct service_health_history *history,
 					       enum endpoint_health before, bool passed,
 					       int64_t now);
 
@@ -92,7 +92,7 @@ enum endpoint_health service_health_next_state(const struct service_health *h,
  * its readiness adds at most a quarter to its startup time.
  */
 uint32_t service_health_next_check_delay(const struct service_health *h,
-					 const struct service_health_history *past,
+					 const struct service_health_history *history,
 					 enum endpoint_health health, int64_t now);
 
 #endif

@@ -15,9 +15,9 @@ struct ip_addr tunnel_address_of_node(const struct node_id *id)
 {
 	struct ip_addr ip = { .family = AF_INET6 };
 
-	memcpy(ip.b, prefix, PREFIX_LEN);
-	memcpy(ip.b + PREFIX_LEN, id->b, sizeof(ip.b) - PREFIX_LEN);
-	ip.b[sizeof(ip.b) - 1] &= (uint8_t)~ROLE_MASK;
+	memcpy(ip.bytes, prefix, PREFIX_LEN);
+	memcpy(ip.bytes + PREFIX_LEN, id->bytes, sizeof(ip.bytes) - PREFIX_LEN);
+	ip.bytes[sizeof(ip.bytes) - 1] &= (uint8_t)~ROLE_MASK;
 
 	return ip;
 }
@@ -26,7 +26,7 @@ struct ip_addr tunnel_source_address(const struct node_id *id, unsigned int slot
 {
 	struct ip_addr ip = tunnel_address_of_node(id);
 
-	ip.b[sizeof(ip.b) - 1] |= (uint8_t)(slot + 1);
+	ip.bytes[sizeof(ip.bytes) - 1] |= (uint8_t)(slot + 1);
 
 	return ip;
 }
@@ -35,21 +35,21 @@ struct ip_addr tunnel_destination_address(const struct ip_addr *ip)
 {
 	struct ip_addr ret = *ip;
 
-	ret.b[sizeof(ret.b) - 1] &= (uint8_t)~ROLE_MASK;
+	ret.bytes[sizeof(ret.bytes) - 1] &= (uint8_t)~ROLE_MASK;
 
 	return ret;
 }
 
 bool tunnel_is_destination_address(const struct ip_addr *ip)
 {
-	return !(ip->b[sizeof(ip->b) - 1] & ROLE_MASK);
+	return !(ip->bytes[sizeof(ip->bytes) - 1] & ROLE_MASK);
 }
 
 struct ip_net tunnel_direct_prefix(void)
 {
 	struct ip_net net = { .addr.family = AF_INET6, .len = 8 * PREFIX_LEN };
 
-	memcpy(net.addr.b, prefix, PREFIX_LEN);
+	memcpy(net.addr.bytes, prefix, PREFIX_LEN);
 
 	return net;
 }
@@ -65,9 +65,9 @@ struct ip_addr tunnel_relayed_address(const struct node_id *relay, const struct 
 {
 	struct ip_addr ip = { .family = AF_INET6 };
 
-	memcpy(ip.b, relayed_prefix, PREFIX_LEN);
-	memcpy(ip.b + PREFIX_LEN, relay->b, ID_PREFIX_LEN);
-	memcpy(ip.b + PREFIX_LEN + ID_PREFIX_LEN, id->b, ID_PREFIX_LEN);
+	memcpy(ip.bytes, relayed_prefix, PREFIX_LEN);
+	memcpy(ip.bytes + PREFIX_LEN, relay->bytes, ID_PREFIX_LEN);
+	memcpy(ip.bytes + PREFIX_LEN + ID_PREFIX_LEN, id->bytes, ID_PREFIX_LEN);
 
 	return ip;
 }
@@ -89,7 +89,7 @@ struct ip_net tunnel_relayed_prefix(void)
 
 bool tunnel_contains_address(const struct ip_addr *ip)
 {
-	const struct ip_net nodes = tunnel_direct_prefix(), by = tunnel_relayed_prefix();
+	const struct ip_net direct = tunnel_direct_prefix(), relayed = tunnel_relayed_prefix();
 
-	return ip_net_contains(&nodes, ip) || ip_net_contains(&by, ip);
+	return ip_net_contains(&direct, ip) || ip_net_contains(&relayed, ip);
 }

@@ -33,11 +33,11 @@ struct zone_writer {
 	struct ev_loop *loop;
 	const char *dir;
 	struct zone_writer_owner owner;
-	struct ev_timer cooldown, rewrite;
-	struct file *known; /* written by netd */
+	struct ev_timer cooldown_timer, rewrite_timer;
+	struct file *files; /* written by netd */
 	bool has_scanned;   /* for files of a previous netd process */
-	bool dirty, all;
-	bool busy, failed; /* in the current pass */
+	bool dirty, all_dirty;
+	bool lock_was_busy, failed; /* in the current pass */
 	struct log_ratelimit ratelimit;
 	struct zone_writer_counters counters;
 };
@@ -46,7 +46,7 @@ struct zone_writer {
 
 static struct file *track_zone_file(struct zone_writer *writer, const char *name)
 {
-	struct file *file = writer->known;
+	struct file *file = writer->files;
 	size_t len = strlen(name) + 1;
 
 	while (file && strcmp(file->name, name) != 0)
@@ -57,8 +57,8 @@ static struct file *track_zone_file(struct zone_writer *writer, const char *name
 	memcpy(file->name, name, len);
 	file->ino = 0;
 	file->wanted = false;
-	file->next = writer->known;
-	writer->known = file;
+	file->next = writer->files;
+	writer->files = file;
 
 	return file;
 }
@@ -69,7 +69,7 @@ static bool is_netd_zone_file(const struct zone_writer *writer, const char *name
 
 	if (*name == '.' || zone_read(writer->dir, name, &net, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < net.n; i++)
+	for (size_t i = 0; i < net.n_entries; i++)
 		if (strcmp(net.entries[i].key, "-") == 0)
 			return true;
 
@@ -78,7 +78,7 @@ static bool is_netd_zone_file(const struct zone_writer *writer, const char *name
 
 static void remove_stale_zone_files(struct zone_writer *writer)
 {
-	for (struct file **at = &writer->known; *at;) {
+	for (struct file **at = &writer->files; *at;) {
 		struct file *file = *at;
 
 		if (file->wanted || zone_writer_write_file(writer, file->name, NULL) < 0) {
@@ -100,7 +100,7 @@ void zone_writer_keep_file(struct zone_writer *writer, const char *name)
 static int count_zone_write_result(struct zone_writer *writer, int r, const struct err *e)
 {
 	if (r == -ETIMEDOUT) {
-		writer->busy = true;
+		writer->lock_was_busy = true;
 	} else if (r < 0) {
 		writer->failed = true;
 		writer->counters.failed++;
@@ -146,9 +146,9 @@ static double thread_cpu_seconds(void)
 static void write_pending_zone_files(struct zone_writer *writer)
 {
 	double cpu_start = thread_cpu_seconds(), cooldown;
-	bool all = writer->all;
+	bool all = writer->all_dirty;
 
-	writer->dirty = writer->all = writer->busy = writer->failed = false;
+	writer->dirty = writer->all_dirty = writer->lock_was_busy = writer->failed = false;
 	if (!writer->has_scanned) {
 		DIR *d = opendir(writer->dir);
 		const struct dirent *item;
@@ -160,28 +160,28 @@ static void write_pending_zone_files(struct zone_writer *writer)
 			closedir(d);
 		writer->has_scanned = true;
 	}
-	for (struct file *file = writer->known; file; file = file->next)
+	for (struct file *file = writer->files; file; file = file->next)
 		file->wanted = false;
 	if (writer->owner.write(writer->owner.ctx, all))
 		remove_stale_zone_files(writer);
 	cooldown = PAUSE_FACTOR * (thread_cpu_seconds() - cpu_start);
-	if (writer->busy && cooldown < BUSY_S)
+	if (writer->lock_was_busy && cooldown < BUSY_S)
 		cooldown = BUSY_S;
 	if (writer->failed)
 		cooldown = RETRY_S;
-	writer->dirty |= writer->busy || writer->failed;
-	timer_restart(writer->loop, &writer->cooldown, cooldown);
+	writer->dirty |= writer->lock_was_busy || writer->failed;
+	timer_restart(writer->loop, &writer->cooldown_timer, cooldown);
 }
 
 void zone_writer_mark_dirty(struct zone_writer *writer, bool all)
 {
 	writer->dirty = true;
-	writer->all |= all;
+	writer->all_dirty |= all;
 }
 
 void zone_writer_flush(struct zone_writer *writer)
 {
-	if (writer->dirty && !ev_is_active(&writer->cooldown))
+	if (writer->dirty && !ev_is_active(&writer->cooldown_timer))
 		write_pending_zone_files(writer);
 }
 
@@ -206,10 +206,10 @@ struct zone_writer *zone_writer_new(struct ev_loop *loop, const char *dir,
 	writer->loop = loop;
 	writer->dir = dir;
 	writer->owner = *owner;
-	ev_timer_init(&writer->cooldown, on_zone_write_cooldown_end, 0, 0);
-	ev_timer_init(&writer->rewrite, on_zone_rewrite_timer, REWRITE_S, REWRITE_S);
-	writer->cooldown.data = writer->rewrite.data = writer;
-	ev_timer_start(loop, &writer->rewrite);
+	ev_timer_init(&writer->cooldown_timer, on_zone_write_cooldown_end, 0, 0);
+	ev_timer_init(&writer->rewrite_timer, on_zone_rewrite_timer, REWRITE_S, REWRITE_S);
+	writer->cooldown_timer.data = writer->rewrite_timer.data = writer;
+	ev_timer_start(loop, &writer->rewrite_timer);
 
 	return writer;
 }
@@ -218,12 +218,12 @@ void zone_writer_free(struct zone_writer *writer)
 {
 	if (!writer)
 		return;
-	ev_timer_stop(writer->loop, &writer->cooldown);
-	ev_timer_stop(writer->loop, &writer->rewrite);
-	while (writer->known) {
-		struct file *file = writer->known;
+	ev_timer_stop(writer->loop, &writer->cooldown_timer);
+	ev_timer_stop(writer->loop, &writer->rewrite_timer);
+	while (writer->files) {
+		struct file *file = writer->files;
 
-		writer->known = file->next;
+		writer->files = file->next;
 		free(file);
 	}
 	free(writer);

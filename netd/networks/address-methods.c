@@ -17,13 +17,13 @@
  * is quarantined for a minute, except for an ADD that requests it explicitly.
  */
 struct address_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	const char *network; /* borrowed from the request */
 	struct ip_net subnet;
 	struct ip_addr ip; /* unset: allocate any free one */
 	struct network_id id;
-	bool waits; /* for other members */
+	bool has_logged_wait; /* for other members */
 };
 
 static int parse_ip_request_params(const struct jnode *params, struct address_call *ret,
@@ -89,12 +89,12 @@ static int try_preallocate_address(struct deferred_op *op, struct err *e)
 	if (r != -EBUSY)
 		return r;
 	/* This host has just booted and is still syncing with the other members. */
-	if (!cluster_is_boot_ready(call->nets->c)) {
-		if (!call->waits)
+	if (!cluster_is_boot_ready(call->nets->cluster)) {
+		if (!call->has_logged_wait)
 			log_info("network %s: a request for an address waits for other members, "
 				 "which have not answered since this host booted",
 				 call->network);
-		call->waits = true;
+		call->has_logged_wait = true;
 		deferred_reset_timeout(op, RESERVE_MS);
 	}
 
@@ -128,7 +128,7 @@ static void free_ip_preallocate_call(struct deferred_call *c)
 static void handle_ip_preallocate(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct address_call parsed = { .nets = nets }, *lookup;
+	struct address_call parsed = { .nets = nets }, *pending;
 	const struct cluster_network *n;
 	struct err e = { 0 };
 
@@ -144,12 +144,12 @@ static void handle_ip_preallocate(void *ctx, struct control_call *call, const st
 		control_reply(call, NULL);
 		return;
 	}
-	lookup = xmemdup(&parsed, sizeof(parsed));
-	lookup->c = (struct deferred_call){ { .step = try_preallocate_address },
-					    call,
-					    reply_with_allocated_ip,
-					    free_ip_preallocate_call };
-	deferred_call_start(&nets->deferred, &lookup->c, RESERVE_MS);
+	pending = xmemdup(&parsed, sizeof(parsed));
+	pending->deferred = (struct deferred_call){ { .step = try_preallocate_address },
+						    call,
+						    reply_with_allocated_ip,
+						    free_ip_preallocate_call };
+	deferred_call_start(&nets->deferred, &pending->deferred, RESERVE_MS);
 }
 
 static void handle_preallocated_ip_release(void *ctx, struct control_call *call,
@@ -164,7 +164,7 @@ static void handle_preallocated_ip_release(void *ctx, struct control_call *call,
 		control_reply_error(call, &e);
 		return;
 	}
-	n = nets->up ? networks_find_by_name_or_id(nets, parsed.network) : NULL;
+	n = nets->is_cluster_up ? networks_find_by_name_or_id(nets, parsed.network) : NULL;
 	if (n)
 		network_release_preallocated_ip(n, &parsed.ip);
 	control_reply(call, NULL);
@@ -178,5 +178,5 @@ void address_methods_register(struct networks *nets)
 		{ 0 },
 	};
 
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 }

@@ -14,14 +14,14 @@
 #define DELAY_S 2
 
 /* Each grant is synced to disk on two hosts, and an upgraded cluster may need thousands. */
-#define GRANTS_PER_PASS 4
-#define NEXT_PASS_S	0.1
+#define GRANTS_PER_SCAN 4
+#define NEXT_SCAN_S	0.1
 
-/* One pass over all spaces. */
-struct share_pass {
+/* One scan of all spaces. */
+struct share_scan {
 	struct networks *nets;
 	bool is_for_drain;
-	unsigned int n_given;
+	unsigned int n_grants;
 	bool is_waiting;  /* a space cannot be shared yet */
 	json_t *unshared; /* for a drain: receives {reason: {"network NAME" or a pool: true}} */
 };
@@ -44,30 +44,30 @@ static const char *explain_result(enum share_result result)
 	}
 }
 
-/* @what: the name of the space for users */
-static void record_result(struct share_pass *pass, const char *what, enum share_result result)
+/* @space_name: the name of the space for users */
+static void record_result(struct share_scan *scan, const char *space_name, enum share_result result)
 {
 	const char *reason = explain_result(result);
 
 	if (result == SHARE_GIVEN) {
-		log_debug("gave another node a share of %s", what);
-		pass->n_given++;
+		log_debug("gave another node a share of %s", space_name);
+		scan->n_grants++;
 	}
-	pass->is_waiting |= result == SHARE_NOT_READY;
-	if (!reason || !pass->unshared)
+	scan->is_waiting |= result == SHARE_NOT_READY;
+	if (!reason || !scan->unshared)
 		return;
-	if (!json_object_get(pass->unshared, reason))
-		(void)json_object_set_new(pass->unshared, reason, json_object());
-	(void)json_object_set_new(json_object_get(pass->unshared, reason), what, json_true());
+	if (!json_object_get(scan->unshared, reason))
+		(void)json_object_set_new(scan->unshared, reason, json_object());
+	(void)json_object_set_new(json_object_get(scan->unshared, reason), space_name, json_true());
 }
 
-static void share_space(struct share_pass *pass, const char *what, const struct grant_id *space,
-			struct span within)
+static void share_space(struct share_scan *scan, const char *space_name,
+			const struct grant_id *space, struct span within)
 {
-	const struct share_offer offer = { *space, within, pass->is_for_drain };
-	const struct cluster *cluster = pass->nets->c;
+	const struct share_offer offer = { *space, within, scan->is_for_drain };
+	const struct cluster *cluster = scan->nets->cluster;
 
-	record_result(pass, what,
+	record_result(scan, space_name,
 		      share_give_if_needed(cluster_block_allocator(cluster), &offer,
 					   cluster_now_ms(cluster)));
 }
@@ -75,22 +75,22 @@ static void share_space(struct share_pass *pass, const char *what, const struct 
 /* Whether the allocator knows all of this node's addresses in @n.  An old disk may lack some. */
 static bool has_all_addresses_marked(const struct cluster_network *n)
 {
-	if (n->awaits_ranges || !cluster_is_boot_ready(n->nets->c))
+	if (n->awaits_ranges || !cluster_is_boot_ready(n->nets->cluster))
 		return false;
 
 	return n->n_unknown_ports == 0 ||
-	       rows_own_are_recovered(cluster_gossip_rows(n->nets->c), &n->id);
+	       rows_own_are_recovered(cluster_gossip_rows(n->nets->cluster), &n->id);
 }
 
-static void share_network(struct share_pass *pass, const struct cluster_network *n)
+static void share_network(struct share_scan *scan, const struct cluster_network *n)
 {
-	char what[sizeof("network ") + DEFINITION_NAME_MAX];
+	char space_name[sizeof("network ") + DEFINITION_NAME_MAX];
 
 	if (n->removed || n->def.net.scope != NETWORK_SWARM)
 		return;
-	(void)snprintf(what, sizeof(what), "network %s", n->def.net.name);
+	(void)snprintf(space_name, sizeof(space_name), "network %s", n->def.net.name);
 	if (!has_all_addresses_marked(n)) {
-		record_result(pass, what, SHARE_NOT_READY);
+		record_result(scan, space_name, SHARE_NOT_READY);
 		return;
 	}
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
@@ -98,56 +98,56 @@ static void share_network(struct share_pass *pass, const struct cluster_network 
 		struct span inner = { 0 }; /* in a small subnet it stays so, and no share fits */
 
 		(void)subnet_get_inner_range(subnet, &inner);
-		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->c),
+		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
 						   &n->def.spaces[i], subnet_alloc_range(subnet),
 						   NULL);
-		share_space(pass, what, &n->def.spaces[i], inner);
+		share_space(scan, space_name, &n->def.spaces[i], inner);
 	}
 }
 
-/* Share the spaces that need it, up to about GRANTS_PER_PASS, and schedule the rest. */
-static void run_pass(struct share_pass *pass)
+/* Share the spaces that need it, up to about GRANTS_PER_SCAN, and schedule the rest. */
+static void run_scan(struct share_scan *scan)
 {
-	struct networks *nets = pass->nets;
+	struct networks *nets = scan->nets;
 	struct grant_id pools[CLUSTER_POOL_SPACES];
 	size_t n_pools;
 
-	if (!nets->up || cluster_phase(nets->c) != CLUSTER_UP)
+	if (!nets->is_cluster_up || cluster_phase(nets->cluster) != CLUSTER_UP)
 		return;
-	n_pools = cluster_list_pool_spaces(nets->c, pools);
+	n_pools = cluster_list_pool_spaces(nets->cluster, pools);
 	for (size_t i = 0; i < n_pools; i++)
-		share_space(pass, "the pools of VNIs and subnets", &pools[i],
+		share_space(scan, "the pools of VNIs and subnets", &pools[i],
 			    (struct span){ 0, UINT64_MAX });
-	for (const struct cluster_network *n = nets->networks; n && pass->n_given < GRANTS_PER_PASS;
-	     n = n->next)
-		share_network(pass, n);
-	if (pass->n_given >= GRANTS_PER_PASS)
-		timer_restart(nets->d->loop, &nets->share_timer, NEXT_PASS_S);
-	else if (pass->is_waiting)
+	for (const struct cluster_network *n = nets->networks;
+	     n && scan->n_grants < GRANTS_PER_SCAN; n = n->next)
+		share_network(scan, n);
+	if (scan->n_grants >= GRANTS_PER_SCAN)
+		timer_restart(nets->daemon->loop, &nets->share_timer, NEXT_SCAN_S);
+	else if (scan->is_waiting)
 		address_shares_schedule(nets);
 }
 
 static void on_share_timer(struct ev_loop *, struct ev_timer *timer, int)
 {
-	run_pass(&(struct share_pass){ .nets = timer->data });
+	run_scan(&(struct share_scan){ .nets = timer->data });
 }
 
 void address_shares_schedule(struct networks *nets)
 {
 	if (!ev_is_active(&nets->share_timer))
-		timer_restart(nets->d->loop, &nets->share_timer, DELAY_S);
+		timer_restart(nets->daemon->loop, &nets->share_timer, DELAY_S);
 }
 
 static void handle_node_share(void *ctx, struct control_call *call, const struct jnode *)
 {
-	struct share_pass pass = { .nets = ctx, .is_for_drain = true, .unshared = json_object() };
+	struct share_scan scan = { .nets = ctx, .is_for_drain = true, .unshared = json_object() };
 	bool is_replicated;
 
-	run_pass(&pass);
-	is_replicated = !pass.nets->up ||
-			share_is_replicated(cluster_block_allocator(pass.nets->c));
-	control_reply(call, json_pack("{s:b, s:b, s:o}", "waiting", pass.is_waiting, "replicated",
-				      is_replicated, "unshared", pass.unshared));
+	run_scan(&scan);
+	is_replicated = !scan.nets->is_cluster_up ||
+			share_is_replicated(cluster_block_allocator(scan.nets->cluster));
+	control_reply(call, json_pack("{s:b, s:b, s:o}", "waiting", scan.is_waiting, "replicated",
+				      is_replicated, "unshared", scan.unshared));
 }
 
 void address_shares_init(struct networks *nets)
@@ -159,5 +159,5 @@ void address_shares_init(struct networks *nets)
 
 	ev_init(&nets->share_timer, on_share_timer);
 	nets->share_timer.data = nets;
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 }

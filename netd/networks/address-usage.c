@@ -28,7 +28,7 @@ static void collect_used_addresses(const struct cluster_network *n, const struct
 				   struct pool *used)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
 	const struct ip_addr last = ip_net_last(&s->subnet);
 	struct endpoint_info info;
 
@@ -38,10 +38,10 @@ static void collect_used_addresses(const struct cluster_network *n, const struct
 		add_ip(used, s, &last);
 	for (size_t i = 0; i < s->n_aux; i++)
 		add_ip(used, s, &s->aux[i].addr);
-	for (size_t i = 0; i < n->n_used; i++)
-		add_ip(used, s, &n->used[i]);
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!endpoint_decode_row(at->row, &info))
+	for (size_t i = 0; i < n->n_used_ips; i++)
+		add_ip(used, s, &n->used_ips[i]);
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (!endpoint_decode_row(item->row, &info))
 			continue;
 		for (size_t i = 0; i < info.n_ips; i++)
 			add_ip(used, s, &info.ips[i]);
@@ -51,7 +51,8 @@ static void collect_used_addresses(const struct cluster_network *n, const struct
 /* Return: who owns the addresses of subnet @i; NULL if this node does not know yet. */
 static const struct range_map *get_range_map(const struct cluster_network *n, size_t i)
 {
-	return ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
+	return ledger_get_range_map(blocks_get_grant_ledger(
+					    cluster_block_allocator(n->nets->cluster)),
 				    &n->def.spaces[i]);
 }
 
@@ -64,7 +65,7 @@ static void add_quarantined(struct address_usage *u, uint64_t count, ms_t ms_lef
 
 struct address_usage address_usage_count(const struct cluster_network *n, size_t i)
 {
-	const struct cluster *c = n->nets->c;
+	const struct cluster *c = n->nets->cluster;
 	const struct network_subnet *s = &n->def.net.subnets[i];
 	const struct range_map *map = get_range_map(n, i);
 	const int64_t remote_ms = n->remote_quarantine_until[i] - clock_ms();
@@ -73,30 +74,30 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 	struct address_usage u = { 0 };
 
 	collect_used_addresses(n, s, &used);
-	u.in_use = used.n;
-	for (uint32_t k = 0; map && k < map->n_runs; k++) {
-		const struct owned_range *run = &map->runs[k];
-		const struct member *owner = cluster_find_member(c, range_owner(run));
-		const struct span part = { MAX(run->first, bounds.first),
-					   MIN(run->last, bounds.last) };
-		uint64_t unused, held = 0;
+	u.in_use = used.count;
+	for (uint32_t k = 0; map && k < map->n_ranges; k++) {
+		const struct owned_range *range = &map->ranges[k];
+		const struct member *owner = cluster_find_member(c, range_owner(range));
+		const struct span part = { MAX(range->first, bounds.first),
+					   MIN(range->last, bounds.last) };
+		uint64_t unused, quarantined = 0;
 		ms_t ms_left = (ms_t)MAX(remote_ms, 0);
 
 		/* A VIP is owned by a key that is no member's. */
-		u.in_use += !owner && run->first == run->last;
-		if (!owner || owner->state > MEMBER_SUSPECT || run->frozen ||
+		u.in_use += !owner && range->first == range->last;
+		if (!owner || owner->state > MEMBER_SUSPECT || range->frozen ||
 		    part.first > part.last)
 			continue;
 		unused = part.last - part.first + 1 - pool_count_unavailable(&used, part);
-		if (cluster_is_local_node(c, range_owner(run)))
-			held = blocks_count_quarantined(cluster_block_allocator(c),
-							&n->def.spaces[i], part, cluster_now_ms(c),
-							&ms_left);
+		if (cluster_is_local_node(c, range_owner(range)))
+			quarantined = blocks_count_quarantined(cluster_block_allocator(c),
+							       &n->def.spaces[i], part,
+							       cluster_now_ms(c), &ms_left);
 		else if (remote_ms > 0)
-			held = unused;
-		held = MIN(held, unused);
-		add_quarantined(&u, held, ms_left);
-		u.available += unused - held;
+			quarantined = unused;
+		quarantined = MIN(quarantined, unused);
+		add_quarantined(&u, quarantined, ms_left);
+		u.available += unused - quarantined;
 	}
 
 	return u;
@@ -115,7 +116,7 @@ const struct member *address_usage_find_dead_owner(const struct cluster_network 
 	range = range_map_lookup(map, subnet_offset_of_ip(s, ip));
 	if (!range)
 		return NULL;
-	owner = cluster_find_member(n->nets->c, range_owner(range));
+	owner = cluster_find_member(n->nets->cluster, range_owner(range));
 
 	return owner && owner->state == MEMBER_DEAD ? owner : NULL;
 }
@@ -124,8 +125,8 @@ const struct member *address_usage_find_dead_owner(const struct cluster_network 
 static void add_absent_owners(const struct cluster_network *n, size_t i, json_t *usage)
 {
 	const struct grant_id *space = &n->def.spaces[i];
-	const struct member *left = cluster_find_range_owner(n->nets->c, space, MEMBER_LEFT);
-	const struct member *dead = cluster_find_range_owner(n->nets->c, space, MEMBER_DEAD);
+	const struct member *left = cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
+	const struct member *dead = cluster_find_range_owner(n->nets->cluster, space, MEMBER_DEAD);
 	const struct member *refuser =
 		address_usage_find_dead_owner(n, &n->def.net.subnets[i], &n->refused_ip[i]);
 	char id[NODE_ID_TEXT], ip[IP_STRLEN];
@@ -148,7 +149,7 @@ json_t *address_usage_json(const struct cluster_network *n)
 	json_t *list = json_array();
 
 	if (n->state == NETWORK_KNOWN ||
-	    !rows_initial_sync_is_done(cluster_gossip_rows(n->nets->c), &n->id))
+	    !rows_initial_sync_is_done(cluster_gossip_rows(n->nets->cluster), &n->id))
 		return list;
 	for (size_t i = 0; i < n->def.net.n_subnets && get_range_map(n, i); i++) {
 		const struct address_usage u = address_usage_count(n, i);

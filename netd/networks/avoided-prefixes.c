@@ -41,14 +41,14 @@ struct prefix_key {
 
 struct prefix_scan {
 	struct ip_net pools[CONFIG_POOLS_MAX];
-	struct prefix_key found[PREFIXES_MAX];
-	size_t n_pools, n, n_routes;
+	struct prefix_key prefixes[PREFIXES_MAX];
+	size_t n_pools, n_prefixes, n_routes;
 };
 
 static bool has_key(const struct prefix_scan *s, const void *key)
 {
-	for (size_t i = 0; i < s->n; i++)
-		if (memcmp(&s->found[i], key, sizeof(*s->found)) == 0)
+	for (size_t i = 0; i < s->n_prefixes; i++)
+		if (memcmp(&s->prefixes[i], key, sizeof(*s->prefixes)) == 0)
 			return true;
 
 	return false;
@@ -60,11 +60,11 @@ static void add_prefix(struct prefix_scan *s, struct ip_net net, int index)
 	struct prefix_key key = { KEY_TYPE, net.len };
 	char name[IFNAMSIZ];
 
-	memcpy(key.addr, net.addr.b, sizeof(key.addr));
-	for (size_t i = 0; i < s->n_pools && s->n < PREFIXES_MAX; i++)
+	memcpy(key.addr, net.addr.bytes, sizeof(key.addr));
+	for (size_t i = 0; i < s->n_pools && s->n_prefixes < PREFIXES_MAX; i++)
 		if (ip_net_overlaps(&s->pools[i], &net) && !has_key(s, &key) &&
 		    !(index && if_indextoname((unsigned int)index, name) && is_heddle_ifname(name)))
-			s->found[s->n++] = key;
+			s->prefixes[s->n_prefixes++] = key;
 }
 
 static void add_name_servers(struct prefix_scan *s, const char *path)
@@ -108,7 +108,7 @@ static bool scan_local_prefixes(const struct networks *nets, struct prefix_scan 
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	s->n_pools = cluster_list_subnet_pools(nets->c, s->pools);
+	s->n_pools = cluster_list_subnet_pools(nets->cluster, s->pools);
 	if (s->n_pools == 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	add_name_servers(s, HOST_RESOLV_CONF);
@@ -121,26 +121,26 @@ static bool scan_local_prefixes(const struct networks *nets, struct prefix_scan 
 
 void avoided_prefixes_publish(struct networks *nets)
 {
-	struct rows *all = cluster_gossip_rows(nets->c);
+	struct rows *all = cluster_gossip_rows(nets->cluster);
 	AUTO_FREE struct owned_row *rows = NULL;
 	struct prefix_scan s = { 0 };
 
-	nets->prefixes_at = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
+	nets->prefix_scan_at_ms = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
 	if (!rows_own_are_recovered(all, &cluster_wide) || !scan_local_prefixes(nets, &s))
 		return;
-	nets->prefixes_at = clock_ms() + SCAN_MS;
+	nets->prefix_scan_at_ms = clock_ms() + SCAN_MS;
 	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (is_prefix_row(at->row) && cluster_is_local_node(nets->c, at->owner) &&
-		    !has_key(&s, at->row->bytes))
-			networks_withdraw_own_gossip_row(nets, &cluster_wide, at->row);
-	for (size_t i = 0; i < s.n; i++)
+	for (const struct owned_row *item = rows; item->row; item++)
+		if (is_prefix_row(item->row) && cluster_is_local_node(nets->cluster, item->owner) &&
+		    !has_key(&s, item->row->bytes))
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, item->row);
+	for (size_t i = 0; i < s.n_prefixes; i++)
 		(void)rows_put_own(all, &cluster_wide,
 				   &(struct row_content){ .kind = ROW_SERVICE,
-							  .key = &s.found[i].type,
-							  .key_len = sizeof(*s.found),
+							  .key = &s.prefixes[i].type,
+							  .key_len = sizeof(*s.prefixes),
 							  .value = (const uint8_t *)"" },
-				   cluster_now_ms(nets->c), NULL);
+				   cluster_now_ms(nets->cluster), NULL);
 }
 
 static struct avoided_prefix decode_prefix(const struct prefix_key *key, const struct node_id *node)
@@ -148,7 +148,7 @@ static struct avoided_prefix decode_prefix(const struct prefix_key *key, const s
 	struct avoided_prefix prefix = { .net = { .addr.family = AF_INET, .len = key->len },
 					 .node = *node };
 
-	memcpy(prefix.net.addr.b, key->addr, sizeof(key->addr));
+	memcpy(prefix.net.addr.bytes, key->addr, sizeof(key->addr));
 
 	return prefix;
 }
@@ -156,23 +156,23 @@ static struct avoided_prefix decode_prefix(const struct prefix_key *key, const s
 struct avoided_prefix *avoided_prefixes_list(const struct networks *nets, size_t *ret_n)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster_wide, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_ALL);
 	struct avoided_prefix *list = NULL;
 	struct prefix_scan local = { 0 };
 	size_t n = 0, capacity = 0;
 
 	/* This node cannot publish rows during its first seconds in a cluster. */
 	(void)scan_local_prefixes(nets, &local);
-	for (size_t i = 0; i < local.n; i++) {
+	for (size_t i = 0; i < local.n_prefixes; i++) {
 		list = array_grow(list, n, &capacity, sizeof(*list));
-		list[n++] =
-			decode_prefix(&local.found[i], engine_id(cluster_gossip_engine(nets->c)));
+		list[n++] = decode_prefix(&local.prefixes[i],
+					  gossip_node_id(cluster_gossip(nets->cluster)));
 	}
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!is_prefix_row(at->row) || cluster_is_local_node(nets->c, at->owner))
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (!is_prefix_row(item->row) || cluster_is_local_node(nets->cluster, item->owner))
 			continue;
 		list = array_grow(list, n, &capacity, sizeof(*list));
-		list[n++] = decode_prefix((const struct prefix_key *)at->row->bytes, at->owner);
+		list[n++] = decode_prefix((const struct prefix_key *)item->row->bytes, item->owner);
 	}
 	*ret_n = n;
 

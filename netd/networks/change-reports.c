@@ -36,10 +36,10 @@ struct report_key {
 struct report {
 	struct definition_id change;
 	uint8_t state;
-	char dropped[256]; /* the row has no NUL */
+	char merge_error[256]; /* the row has no NUL */
 };
 
-#define REPORT_MIN_LEN offsetof(struct report, dropped)
+#define REPORT_MIN_LEN offsetof(struct report, merge_error)
 
 static const struct network_id cluster_wide;
 
@@ -52,8 +52,8 @@ static bool find_report(const struct cluster_network *n, const struct node_id *n
 			struct report *ret)
 {
 	const struct report_key key = make_report_key(&n->id);
-	const struct row *row = rows_find(cluster_gossip_rows(n->nets->c), &cluster_wide, node,
-					  ROW_SERVICE, (const uint8_t *)&key, sizeof(key));
+	const struct row *row = rows_find(cluster_gossip_rows(n->nets->cluster), &cluster_wide,
+					  node, ROW_SERVICE, (const uint8_t *)&key, sizeof(key));
 
 	if (!row || row->value_len < REPORT_MIN_LEN || row->value_len >= sizeof(*ret))
 		return false;
@@ -73,43 +73,44 @@ static bool needs_report(const struct cluster_network *n)
 static void publish_report(const struct cluster_network *n)
 {
 	const struct report_key key = make_report_key(&n->id);
-	struct report now = { .change = n->history.change }, was;
-	struct row_content text = { .kind = ROW_SERVICE,
-				    .key = (const uint8_t *)&key,
-				    .key_len = sizeof(key),
-				    .value = (const uint8_t *)&now };
-	struct cluster *c = n->nets->c;
+	struct report report = { .change = n->history.change_id }, published;
+	struct row_content content = { .kind = ROW_SERVICE,
+				       .key = (const uint8_t *)&key,
+				       .key_len = sizeof(key),
+				       .value = (const uint8_t *)&report };
+	struct cluster *c = n->nets->cluster;
 	struct err e = { 0 };
 
-	now.state = !network_is_supported(n) ? REPORT_UNSUPPORTED
-		    : n->awaits_repair	     ? REPORT_UNREPAIRED
-					     : REPORT_APPLIED;
-	snprintf(now.dropped, sizeof(now.dropped), "%s", n->dropped ?: "");
-	text.value_len = (uint16_t)(REPORT_MIN_LEN + strlen(now.dropped));
-	if (find_report(n, engine_id(cluster_gossip_engine(c)), &was) &&
-	    memcmp(&was, &now, sizeof(now)) == 0)
+	report.state = !network_is_supported(n) ? REPORT_UNSUPPORTED
+		       : n->awaits_repair	? REPORT_UNREPAIRED
+						: REPORT_APPLIED;
+	snprintf(report.merge_error, sizeof(report.merge_error), "%s", n->merge_error ?: "");
+	content.value_len = (uint16_t)(REPORT_MIN_LEN + strlen(report.merge_error));
+	if (find_report(n, gossip_node_id(cluster_gossip(c)), &published) &&
+	    memcmp(&published, &report, sizeof(report)) == 0)
 		return;
-	if (rows_put_own(cluster_gossip_rows(c), &cluster_wide, &text, cluster_now_ms(c), &e) < 0)
+	if (rows_put_own(cluster_gossip_rows(c), &cluster_wide, &content, cluster_now_ms(c), &e) <
+	    0)
 		log_warning("network %s: cannot report its revision: %s", n->def.net.name, e.msg);
 }
 
 static void withdraw_stale_reports(struct networks *nets)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster_wide, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_ALL);
 	const struct report_key any = make_report_key(&cluster_wide);
 	const struct cluster_network *n;
 	struct report_key key;
 
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (at->row->kind != ROW_SERVICE || at->row->key_len != sizeof(key) ||
-		    memcmp(at->row->bytes, any.prefix, sizeof(any.prefix)) != 0 ||
-		    !cluster_is_local_node(nets->c, at->owner))
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (item->row->kind != ROW_SERVICE || item->row->key_len != sizeof(key) ||
+		    memcmp(item->row->bytes, any.prefix, sizeof(any.prefix)) != 0 ||
+		    !cluster_is_local_node(nets->cluster, item->owner))
 			continue;
-		memcpy(&key, at->row->bytes, sizeof(key));
+		memcpy(&key, item->row->bytes, sizeof(key));
 		n = networks_find_by_id(nets, &key.network);
 		if (!n || !needs_report(n))
-			networks_withdraw_own_gossip_row(nets, &cluster_wide, at->row);
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, item->row);
 	}
 }
 
@@ -118,7 +119,7 @@ void change_reports_mark_repaired(struct cluster_network *n)
 	if (!n->awaits_repair)
 		return;
 	n->awaits_repair = false;
-	n->nets->reports_due = true;
+	n->nets->reports_dirty = true;
 	network_save_history(n);
 }
 
@@ -130,27 +131,29 @@ static bool may_have_containers(const struct cluster_network *n)
 	if (net->scope == NETWORK_SWARM)
 		return n->n_endpoints > 0;
 
-	return n->wins && (!network_is_bridge(net) || !net->link || if_nametoindex(net->link) != 0);
+	return n->owns_name &&
+	       (!network_is_bridge(net) || !net->link || if_nametoindex(net->link) != 0);
 }
 
 void change_reports_publish(struct networks *nets)
 {
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
 		if (n->awaits_repair && !n->removed &&
-		    (n->def.net.scope == NETWORK_SWARM || nets->reports_due) &&
+		    (n->def.net.scope == NETWORK_SWARM || nets->reports_dirty) &&
 		    !may_have_containers(n))
 			change_reports_mark_repaired(n);
-	if (!nets->up || !nets->reports_due || !conflists_are_synced(nets->conflists) ||
-	    !rows_own_are_recovered(cluster_gossip_rows(nets->c), &cluster_wide))
+	if (!nets->is_cluster_up || !nets->reports_dirty ||
+	    !conflists_are_synced(nets->conflists) ||
+	    !rows_own_are_recovered(cluster_gossip_rows(nets->cluster), &cluster_wide))
 		return;
-	nets->reports_due = false;
-	nets->kick_due = true;
+	nets->reports_dirty = false;
+	nets->call_retry_due = true;
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (!needs_report(n))
 			continue;
 		/* The kernel may lack the settings while the reconciler retries. */
-		if (n->state == NETWORK_SERVED && n->delay > 0 && !n->only_endpoints)
-			nets->reports_due = true;
+		if (n->state == NETWORK_SERVED && n->retry_delay_s > 0 && !n->only_endpoints_failed)
+			nets->reports_dirty = true;
 		else
 			publish_report(n);
 	}
@@ -164,7 +167,7 @@ static const char *why_pending(const struct cluster_network *n, const struct mem
 {
 	struct report report;
 	const bool is_current = find_report(n, &m->profile->id, &report) &&
-				definition_id_equal(&report.change, &n->history.change);
+				definition_id_equal(&report.change, &n->history.change_id);
 	const bool is_changed = n->history.revision > 1;
 
 	if (!(m->profile->features & FEATURE_NETWORK_CHANGES))
@@ -182,20 +185,20 @@ static const char *why_pending(const struct cluster_network *n, const struct mem
 json_t *network_pending_nodes_json(const struct cluster_network *n)
 {
 	json_t *list = json_array();
-	const struct members *all;
+	const struct members *members;
 
-	if (!n->nets->up || n->removed)
+	if (!n->nets->is_cluster_up || n->removed)
 		return list;
-	all = engine_members(cluster_gossip_engine(n->nets->c));
-	for (uint32_t i = 0; i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	members = gossip_members(cluster_gossip(n->nets->cluster));
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 		const char *why = m->profile && m->state != MEMBER_LEFT ? why_pending(n, m) : NULL;
 
 		if (why)
 			json_array_append_new(list,
 					      json_pack("{s:s, s:s, s:b}", "node", m->profile->name,
 							"reason", why, "self",
-							cluster_is_local_node(n->nets->c,
+							cluster_is_local_node(n->nets->cluster,
 									      &m->profile->id)));
 	}
 
@@ -205,19 +208,19 @@ json_t *network_pending_nodes_json(const struct cluster_network *n)
 json_t *network_dropped_changes_json(const struct cluster_network *n)
 {
 	json_t *list = json_array();
-	const struct members *all;
+	const struct members *members;
 	struct report report;
 
-	if (!n->nets->up || n->removed || n->history.revision == 1)
+	if (!n->nets->is_cluster_up || n->removed || n->history.revision == 1)
 		return list;
-	all = engine_members(cluster_gossip_engine(n->nets->c));
-	for (uint32_t i = 0; i < members_slot_count(all); i++) {
-		const struct profile *p = members_at(all, i)->profile;
+	members = gossip_members(cluster_gossip(n->nets->cluster));
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct profile *p = members_at(members, i)->profile;
 
-		if (p && find_report(n, &p->id, &report) && report.dropped[0] &&
-		    definition_id_equal(&report.change, &n->history.change))
+		if (p && find_report(n, &p->id, &report) && report.merge_error[0] &&
+		    definition_id_equal(&report.change, &n->history.change_id))
 			json_array_append_new(list, json_pack("{s:s, s:o}", "node", p->name, "why",
-							      json_string(report.dropped)
+							      json_string(report.merge_error)
 								      ?: json_string("")));
 	}
 

@@ -43,15 +43,15 @@
 
 struct conflists {
 	struct ev_loop *loop;
-	json_t *(*wanted)(void *ctx);
+	json_t *(*list_wanted)(void *ctx);
 	void *ctx;
 	char *dir;
 	struct file_watch files;
 	struct ev_io io;
 	struct ev_timer timer;
-	json_t *known; /* {FILE: conflist}: written by this process, or found correct */
-	json_t *local; /* as conflists_get_local_subnets() */
-	json_t *taken; /* {NAME: true}, as conflists_is_name_taken() */
+	json_t *own_files;     /* {FILE: conflist}: written by this process, or found correct */
+	json_t *local_subnets; /* as conflists_get_local_subnets() */
+	json_t *taken_names;   /* {NAME: true}, as conflists_is_name_taken() */
 	bool local_changed;
 	bool failed;
 	struct log_ratelimit ratelimit;
@@ -83,11 +83,11 @@ static bool is_netd_conflist(const json_t *doc)
 
 /* ---- one network --------------------------------------------------------- */
 
-/* @now: set of up-to-date files, to which @file is added */
+/* @synced: set of up-to-date files, to which @file is added */
 static void write_conflist(struct conflists *c, int dir, const char *file, const json_t *doc,
-			   const json_t *found, json_t *now)
+			   const json_t *found, json_t *synced)
 {
-	const json_t *before = json_object_get(c->known, file);
+	const json_t *before = json_object_get(c->own_files, file);
 	const bool is_restored = before && !json_equal(before, found);
 	/* A symlink to anything but this network's conflist is replaced, and its target left alone. */
 	const bool is_same_network = is_netd_conflist(found) &&
@@ -99,10 +99,10 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 	/* A new file does not replace another program's new file; netd's own is replaced. */
 	r = json_file_save(dir, doc, flags,
 			   (struct file_new){ .name = file,
-					      .temp = TEMP,
+					      .temp_name = TEMP,
 					      .mode = 0644,
 					      .durable = true,
-					      .is_first = !found && !before });
+					      .no_replace = !found && !before });
 	if (r < 0) {
 		c->counters.failed++;
 		c->failed = true;
@@ -116,11 +116,11 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 		log_warning("%s/%s was %s and is written again, because it defines a cluster "
 			    "network: use heddle network rm to remove the network on all nodes",
 			    c->dir, file, found ? "changed" : "removed");
-	json_object_set_new(now, file, json_deep_copy(doc));
+	json_object_set_new(synced, file, json_deep_copy(doc));
 }
 
 static void reconcile_conflist(struct conflists *c, int dir, const char *name, const json_t *doc,
-			       json_t *now)
+			       json_t *synced)
 {
 	char file[NAME_MAX + 1];
 	AUTO_JSON json_t *found = NULL;
@@ -129,19 +129,19 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 	snprintf(file, sizeof(file), NETWORK_FILE_NAME("%s"), name);
 	found = load_conflist(dir, file);
 	if (found && json_equal(found, doc)) {
-		json_object_set(now, file, found);
+		json_object_set(synced, file, found);
 		return;
 	}
-	if (!json_object_get(c->known, file) && !is_netd_conflist(found) &&
+	if (!json_object_get(c->own_files, file) && !is_netd_conflist(found) &&
 	    fstatat(dir, file, &st, AT_SYMLINK_NOFOLLOW) == 0) {
-		json_object_set_new(c->taken, name, json_true());
+		json_object_set_new(c->taken_names, name, json_true());
 		log_ratelimited(&c->ratelimit, LOG_WARNING, LOG_AREA,
 				"%s/%s is a network of this host: the cluster's network %s cannot "
 				"be used here until that file is removed",
 				c->dir, file, name);
 		return;
 	}
-	write_conflist(c, dir, file, doc, found, now);
+	write_conflist(c, dir, file, doc, found, synced);
 }
 
 /* ---- all of them --------------------------------------------------------- */
@@ -160,20 +160,20 @@ static void add_local_subnets(json_t *local, const json_t *doc)
 }
 
 /*
- * Whether @doc, in @file, hides one of netd's files @now: of two with one network name, engines use the
+ * Whether @doc, in @file, hides one of netd's files @synced: of two with one network name, engines use the
  * first.  A config with the overlay plugin, such as the one for pods, leads to the cluster's network.
  */
-static bool hides_cluster_network(const char *file, const json_t *doc, const json_t *now)
+static bool hides_cluster_network(const char *file, const json_t *doc, const json_t *synced)
 {
-	AUTO_FREE char *own = xasprintf(NETWORK_FILE_NAME("%s"), json_text(doc, "name"));
+	AUTO_FREE char *netd_file = xasprintf(NETWORK_FILE_NAME("%s"), json_text(doc, "name"));
 
-	return json_object_get(now, own) && strcmp(file, own) < 0 && !is_netd_conflist(doc) &&
-	       !conflist_find_plugin(doc, "overlay") &&
+	return json_object_get(synced, netd_file) && strcmp(file, netd_file) < 0 &&
+	       !is_netd_conflist(doc) && !conflist_find_plugin(doc, "overlay") &&
 	       strcmp(json_text(doc, "type"), "overlay") != 0;
 }
 
 /* Remove netd's files of removed networks, and read the names and subnets of this host's own networks. */
-static void scan_other_conflists(struct conflists *c, int dir, const json_t *now)
+static void scan_other_conflists(struct conflists *c, int dir, const json_t *synced)
 {
 	AUTO_JSON json_t *local = json_object();
 	int copy = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -185,11 +185,11 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *now
 	while (d && (entry = readdir(d))) {
 		AUTO_JSON json_t *doc = NULL;
 
-		if (!is_cni_config_name(entry->d_name) || json_object_get(now, entry->d_name))
+		if (!is_cni_config_name(entry->d_name) || json_object_get(synced, entry->d_name))
 			continue;
 		doc = load_conflist(dir, entry->d_name);
-		if (hides_cluster_network(entry->d_name, doc, now))
-			json_object_set_new(c->taken, json_text(doc, "name"), json_true());
+		if (hides_cluster_network(entry->d_name, doc, synced))
+			json_object_set_new(c->taken_names, json_text(doc, "name"), json_true());
 		if (fnmatch(NETWORK_FILE_NAME("?*"), entry->d_name, 0) != 0)
 			continue;
 		if (!is_netd_conflist(doc))
@@ -200,9 +200,9 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *now
 	if (!d)
 		return;
 	closedir(d);
-	c->local_changed |= !json_equal(c->local, local);
-	json_decref(c->local);
-	c->local = MOVE_PTR(local);
+	c->local_changed |= !json_equal(c->local_subnets, local);
+	json_decref(c->local_subnets);
+	c->local_subnets = MOVE_PTR(local);
 }
 
 static int open_and_watch_conf_dir(struct conflists *c)
@@ -229,7 +229,7 @@ void conflists_sync_to_disk(struct conflists *c)
 {
 	AUTO_FD int dir = open_and_watch_conf_dir(c);
 	AUTO_JSON json_t *wanted = NULL;
-	AUTO_JSON json_t *now = json_object();
+	AUTO_JSON json_t *synced = json_object();
 	const char *name;
 	json_t *doc;
 
@@ -239,19 +239,19 @@ void conflists_sync_to_disk(struct conflists *c)
 		log_ratelimited(&c->ratelimit, LOG_ERROR, LOG_AREA, "open %s: %s", c->dir,
 				strerror(-dir));
 	} else {
-		json_object_clear(c->taken);
-		wanted = c->wanted(c->ctx);
+		json_object_clear(c->taken_names);
+		wanted = c->list_wanted(c->ctx);
 		json_object_foreach(wanted, name, doc)
-			reconcile_conflist(c, dir, name, doc, now);
-		scan_other_conflists(c, dir, now);
-		c->counters.taken = json_object_size(c->taken);
+			reconcile_conflist(c, dir, name, doc, synced);
+		scan_other_conflists(c, dir, synced);
+		c->counters.names_taken = json_object_size(c->taken_names);
 		/*
 		 * After a failure keep the old entries, so that the retry still counts as a
 		 * restore.
 		 */
 		if (!c->failed)
-			json_object_clear(c->known);
-		json_object_update(c->known, now);
+			json_object_clear(c->own_files);
+		json_object_update(c->own_files, synced);
 	}
 	timer_restart(c->loop, &c->timer, c->failed ? RETRY_S : RESCAN_S);
 }
@@ -282,10 +282,10 @@ int conflist_writer_new(struct ev_loop *loop, const char *dir, json_t *(*wanted)
 		return r;
 	c->dir = xstrdup(dir);
 	c->loop = loop;
-	c->wanted = wanted;
+	c->list_wanted = wanted;
 	c->ctx = ctx;
-	c->known = json_object();
-	c->taken = json_object();
+	c->own_files = json_object();
+	c->taken_names = json_object();
 	ev_init(&c->timer, on_conflist_sync_timer);
 	c->timer.data = c;
 	ev_io_init(&c->io, on_conf_dir_change, c->files.fd, EV_READ);
@@ -303,16 +303,16 @@ void conflist_writer_free(struct conflists *c)
 	ev_io_stop(c->loop, &c->io);
 	ev_timer_stop(c->loop, &c->timer);
 	file_watch_close(&c->files);
-	json_decref(c->known);
-	json_decref(c->taken);
-	json_decref(c->local);
+	json_decref(c->own_files);
+	json_decref(c->taken_names);
+	json_decref(c->local_subnets);
 	free(c->dir);
 	free(c);
 }
 
 json_t *conflists_get_local_subnets(const struct conflists *c)
 {
-	return c->local;
+	return c->local_subnets;
 }
 
 bool conflists_take_local_change(struct conflists *c)
@@ -326,7 +326,7 @@ bool conflists_take_local_change(struct conflists *c)
 
 bool conflists_is_name_taken(const struct conflists *c, const char *name)
 {
-	return c->counters.taken > 0 && json_object_get(c->taken, name);
+	return c->counters.names_taken > 0 && json_object_get(c->taken_names, name);
 }
 
 bool conflists_are_synced(const struct conflists *c)

@@ -4,7 +4,7 @@
  *
  * Received rows are queued. When the data plane reports that the kernel has all entries, their
  * owners get an acknowledgement. The data plane gets rows earlier than this module (inside the
- * engine's call), so a queued row needs another flush.
+ * gossip core's call), so a queued row needs another flush.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -19,11 +19,11 @@ void acks_queue_for_gossip_row(struct networks *nets, const struct network_id *n
 			       const struct node_id *owner, uint64_t version)
 {
 	for (size_t i = 0; i < nets->n_pending_acks; i++) {
-		struct pending_ack *u = &nets->pending_acks[i];
+		struct pending_ack *ack = &nets->pending_acks[i];
 
-		if (!network_id_equal(&u->network, network) || !node_id_equal(&u->owner, owner))
+		if (!network_id_equal(&ack->network, network) || !node_id_equal(&ack->owner, owner))
 			continue;
-		u->version = version > u->version ? version : u->version;
+		ack->version = version > ack->version ? version : ack->version;
 		return;
 	}
 	nets->pending_acks = array_grow(nets->pending_acks, nets->n_pending_acks,
@@ -36,12 +36,12 @@ void acks_send_pending(void *ctx)
 {
 	struct networks *nets = ctx;
 
-	for (size_t i = 0; nets->up && i < nets->n_pending_acks; i++) {
-		const struct pending_ack *u = &nets->pending_acks[i];
+	for (size_t i = 0; nets->is_cluster_up && i < nets->n_pending_acks; i++) {
+		const struct pending_ack *ack = &nets->pending_acks[i];
 
-		dataplane_ack_send(cluster_dataplane_acks(nets->c), &u->network, &u->owner,
-				   u->version, cluster_now_ms(nets->c));
-		nets->counters.programmed_acks++;
+		dataplane_ack_send(cluster_dataplane_acks(nets->cluster), &ack->network,
+				   &ack->owner, ack->version, cluster_now_ms(nets->cluster));
+		nets->counters.acks_sent++;
 	}
 	nets->n_pending_acks = 0;
 }
@@ -51,49 +51,53 @@ void acks_send_pending(void *ctx)
 struct ack_wait acks_begin_dataplane_wait(const struct networks *nets,
 					  const struct network_id *network)
 {
-	return (struct ack_wait){ *network,
-				  rows_own_latest_version(cluster_gossip_rows(nets->c), network),
-				  cluster_now_ms(nets->c) };
+	return (struct ack_wait){
+		*network, rows_own_latest_version(cluster_gossip_rows(nets->cluster), network),
+		cluster_now_ms(nets->cluster)
+	};
 }
 
 /* Large networks do not use acknowledgements. */
 bool acks_are_skipped(const struct networks *nets, const struct ack_wait *w)
 {
-	return rows_member_count(cluster_gossip_rows(nets->c), &w->network) > DATAPLANE_ACK_MEMBERS;
+	return rows_member_count(cluster_gossip_rows(nets->cluster), &w->network) >
+	       DATAPLANE_ACK_MEMBERS;
 }
 
 int acks_timeout_ms(const struct networks *nets, const struct ack_wait *w)
 {
-	return rows_initial_sync_is_done(cluster_gossip_rows(nets->c), &w->network)
+	return rows_initial_sync_is_done(cluster_gossip_rows(nets->cluster), &w->network)
 		       ? DATAPLANE_ACK_MS
 		       : INITIAL_SYNC_MS;
 }
 
 int acks_poll_all_received(const struct networks *nets, const struct ack_wait *w)
 {
-	if (!nets->up)
+	if (!nets->is_cluster_up)
 		return 0;
-	if (!rows_initial_sync_is_done(cluster_gossip_rows(nets->c), &w->network))
+	if (!rows_initial_sync_is_done(cluster_gossip_rows(nets->cluster), &w->network))
 		return -EAGAIN;
 	if (acks_are_skipped(nets, w) ||
-	    dataplane_ack_received_from_all(cluster_dataplane_acks(nets->c), &w->network,
+	    dataplane_ack_received_from_all(cluster_dataplane_acks(nets->cluster), &w->network,
 					    w->version))
 		return 0;
 
-	return cluster_now_ms(nets->c) - w->published_at < DATAPLANE_ACK_MS ? -EAGAIN : -ETIME;
+	return cluster_now_ms(nets->cluster) - w->published_at < DATAPLANE_ACK_MS ? -EAGAIN
+										  : -ETIME;
 }
 
 bool acks_finish_dataplane_wait(struct networks *nets, const struct ack_wait *w, int r)
 {
-	if (!nets->up)
+	if (!nets->is_cluster_up)
 		return false;
-	nets->counters.waited += (double)(cluster_now_ms(nets->c) - w->published_at) / 1000;
+	nets->counters.ack_wait_s +=
+		(double)(cluster_now_ms(nets->cluster) - w->published_at) / 1000;
 	if (r < 0)
-		nets->counters.programmed_late++;
+		nets->counters.ack_timeouts++;
 	else if (acks_are_skipped(nets, w))
-		nets->counters.programmed_many++;
+		nets->counters.acks_skipped++;
 	else
-		nets->counters.programmed++;
+		nets->counters.adds_acked++;
 
 	return r == 0 && !acks_are_skipped(nets, w);
 }

@@ -33,8 +33,8 @@ static bool release_dead_endpoints(struct networks *nets, const struct cluster_n
 			continue;
 		log_info("network %s: container %.12s ended without being detached: its addresses "
 			 "are free again",
-			 ep->network->def.net.name, ep->container);
-		nets->counters.vanished++;
+			 ep->network->def.net.name, ep->container_id);
+		nets->counters.ended_without_del++;
 		endpoints_release(ep);
 		found = true;
 	}
@@ -60,7 +60,7 @@ static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *t
 	struct networks *nets = timer->data;
 	const struct endpoint *ep;
 
-	if (nets->up)
+	if (nets->is_cluster_up)
 		(void)release_dead_endpoints(nets, NULL, VANISHED_MS);
 	for (ep = nets->endpoints; ep && !ep->port_missing; ep = ep->next)
 		;
@@ -70,9 +70,9 @@ static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *t
 
 void endpoints_init_dead_scan_timer(struct networks *nets)
 {
-	ev_timer_init(&nets->vanished, on_dead_endpoint_scan_timer, VANISHED_SCAN_S,
+	ev_timer_init(&nets->reclaim_timer, on_dead_endpoint_scan_timer, VANISHED_SCAN_S,
 		      VANISHED_SCAN_S);
-	nets->vanished.data = nets;
+	nets->reclaim_timer.data = nets;
 }
 
 void endpoints_on_port_change(void *ctx, const struct owner *owner, bool gone)
@@ -82,6 +82,6 @@ void endpoints_on_port_change(void *ctx, const struct owner *owner, bool gone)
 
 	/* A port that merely leaves its bridge is also reported as gone, so verify it. */
 	if (ep && ep->committed && ep->port_missing != gone &&
-	    endpoint_port_is_missing(ep) == gone && nets->up)
+	    endpoint_port_is_missing(ep) == gone && nets->is_cluster_up)
 		endpoint_set_port_missing(ep, gone);
 }

@@ -26,10 +26,10 @@
 #define AT_NODE_SIZE (ENDPOINT_ID_MAX + 1 + NODE_ID_TEXT + NODE_NAME_MAX)
 
 struct zone_output {
-	const struct cluster_network *n;
-	FILE *f;
+	const struct cluster_network *network;
+	FILE *file;
 	char bridge[IFNAMSIZ];
-	bool drains; /* a container that is draining, unhealthy or unreachable was written */
+	bool has_draining; /* a container that is draining, unhealthy or unreachable was written */
 };
 
 /* ---- lines ---------------------------------------------------------------- */
@@ -49,43 +49,43 @@ static void add_unique_dns_name(const char **list, size_t *n, const char *name)
  * Draining needs a separate line, because the dnsname plugin may own the container's main one.
  * @names: names whose responses omit the container if others exist; empty means all
  */
-static void print_draining_dns_record(struct zone_output *text, const struct endpoint_info *info,
+static void print_draining_dns_record(struct zone_output *out, const struct endpoint_info *info,
 				      const char **names)
 {
 	char container[ENDPOINT_ID_MAX + sizeof("@draining")];
 	struct ip_addr ips[ENDPOINT_IPS];
 
-	text->drains = true;
+	out->has_draining = true;
 	memcpy(ips, info->ips, sizeof(ips));
 	snprintf(container, sizeof(container), "%s@draining", info->container);
-	zone_print_entry(text->f, &(struct zone_entry){ .key = "-",
-							.link = text->bridge,
-							.device = "-",
-							.container = container,
-							.addrs = ips,
-							.n_addrs = (uint32_t)info->n_ips,
-							.names = names,
-							.draining = true });
+	zone_print_entry(out->file, &(struct zone_entry){ .key = "-",
+							  .host_ifname = out->bridge,
+							  .query_ifname = "-",
+							  .container_id = container,
+							  .addrs = ips,
+							  .n_addrs = (uint32_t)info->n_ips,
+							  .names = names,
+							  .draining = true });
 }
 
 /*
  * List the services that prefer other tasks to this container, because it is starting, unhealthy or
  * unreachable. Return: their number.
  */
-static size_t list_avoiding_services(const struct zone_output *text,
+static size_t list_avoiding_services(const struct zone_output *out,
 				     const struct endpoint_info *info, bool is_unreachable,
 				     const char *ret[ENDPOINT_NAMES + 1])
 {
-	const struct networks_watcher *w = &text->n->nets->watcher;
+	const struct networks_watcher *w = &out->network->nets->watcher;
 	size_t n = 0;
 
 	for (size_t i = 0; (info->health || is_unreachable) && i < info->n_names; i++) {
 		enum endpoint_health health = endpoint_health(info, info->names[i]);
 
 		if (((health == ENDPOINT_STARTING || health == ENDPOINT_UNHEALTHY) &&
-		     service_has_health_check(text->n, info->names[i])) ||
+		     service_has_health_check(out->network, info->names[i])) ||
 		    (is_unreachable && w->has_service &&
-		     w->has_service(w->ctx, &text->n->id, info->names[i])))
+		     w->has_service(w->ctx, &out->network->id, info->names[i])))
 			add_unique_dns_name(ret, &n, info->names[i]);
 	}
 
@@ -96,7 +96,7 @@ static size_t list_avoiding_services(const struct zone_output *text,
 enum host_reach { HOST_REACHABLE, HOST_UNREACHABLE, HOST_LOST };
 
 /* @entry is complete except for addresses and names. */
-static void print_endpoint_dns_records(struct zone_output *text, const struct endpoint_info *info,
+static void print_endpoint_dns_records(struct zone_output *out, const struct endpoint_info *info,
 				       struct zone_entry entry, enum host_reach reach)
 {
 	const char *list[ENDPOINT_NAMES + 2] = { NULL }, *avoiding[ENDPOINT_NAMES + 1] = { NULL };
@@ -114,13 +114,13 @@ static void print_endpoint_dns_records(struct zone_output *text, const struct en
 	entry.n_addrs = reach == HOST_LOST ? 0 : info->n_ips;
 	entry.draining = reach == HOST_LOST;
 	entry.names = list;
-	zone_print_entry(text->f, &entry);
+	zone_print_entry(out->file, &entry);
 	if (reach == HOST_LOST)
 		return;
 	if (info->draining)
-		print_draining_dns_record(text, info, (const char *[]){ NULL });
-	else if (list_avoiding_services(text, info, reach == HOST_UNREACHABLE, avoiding) > 0)
-		print_draining_dns_record(text, info, avoiding);
+		print_draining_dns_record(out, info, (const char *[]){ NULL });
+	else if (list_avoiding_services(out, info, reach == HOST_UNREACHABLE, avoiding) > 0)
+		print_draining_dns_record(out, info, avoiding);
 }
 
 /* Only the plugin knows such a network's policy; until it has written its line, nothing leaves. */
@@ -134,17 +134,17 @@ static bool has_forward_policy(const struct network *net)
  * Lines with a key were written by the dnsname plugin, which has more details. Docker endpoints
  * that netd attached up to release 2.0.0-3 have no such line.
  */
-static void print_local_endpoint_dns(struct zone_output *text, const struct endpoint *ep)
+static void print_local_endpoint_dns(struct zone_output *out, const struct endpoint *ep)
 {
-	const struct zone_entry entry = {
-		.key = endpoint_is_legacy_docker(ep) ? "-" : ep->owner.tag,
-		.link = ep->owner.host_ifname,
-		.device = text->bridge,
-		.container = endpoints_get_id(ep),
-		.internal = text->n->def.net.internal || has_forward_policy(&text->n->def.net)
-	};
+	const struct zone_entry entry = { .key = endpoint_is_legacy_docker(ep) ? "-"
+									       : ep->owner.tag,
+					  .host_ifname = ep->owner.host_ifname,
+					  .query_ifname = out->bridge,
+					  .container_id = endpoints_get_id(ep),
+					  .internal = out->network->def.net.internal ||
+						      has_forward_policy(&out->network->def.net) };
 
-	print_endpoint_dns_records(text, &ep->info, entry, HOST_REACHABLE);
+	print_endpoint_dns_records(out, &ep->info, entry, HOST_REACHABLE);
 }
 
 /* The user has given up on such a node, so other hosts may have taken over its containers' names. */
@@ -155,38 +155,39 @@ static bool is_node_given_up(const struct cluster *c, const struct node_id *id)
 	return !m || cluster_node_is_forgotten(c, id) || cluster_is_forgetting_member(c, m);
 }
 
-static void print_remote_endpoint_dns(struct zone_output *text, const struct node_id *owner,
+static void print_remote_endpoint_dns(struct zone_output *out, const struct node_id *owner,
 				      const struct row *row)
 {
-	const struct networks *nets = text->n->nets;
+	const struct networks *nets = out->network->nets;
 	char node[NODE_ID_TEXT + NODE_NAME_MAX], container[AT_NODE_SIZE];
-	const struct zone_entry entry = {
-		.key = "-", .link = text->bridge, .device = "-", .container = container
-	};
+	const struct zone_entry entry = { .key = "-",
+					  .host_ifname = out->bridge,
+					  .query_ifname = "-",
+					  .container_id = container };
 	struct endpoint_info info;
 
 	if (row->kind != ROW_ENDPOINT || row->key_len == NETWORKS_OWN_KEY_LEN ||
-	    cluster_is_local_node(nets->c, owner) ||
-	    !networks_decode_remote_endpoint(nets, &text->n->id, owner, row, &info) ||
+	    cluster_is_local_node(nets->cluster, owner) ||
+	    !networks_decode_remote_endpoint(nets, &out->network->id, owner, row, &info) ||
 	    cni_validate_id(endpoint_get_id(&info), "container", CNI_E_CONFIG, NULL) < 0)
 		return;
 	snprintf(container, sizeof(container), "%s@%s", endpoint_get_id(&info),
-		 cluster_node_name(nets->c, owner, node));
-	if (rows_row_is_current(cluster_gossip_rows(nets->c), &text->n->id, owner, row))
-		print_endpoint_dns_records(text, &info, entry,
-					   networks_find_dead_way(nets, owner, &text->n->id,
-								  false) >= 0
+		 cluster_node_name(nets->cluster, owner, node));
+	if (rows_row_is_current(cluster_gossip_rows(nets->cluster), &out->network->id, owner, row))
+		print_endpoint_dns_records(out, &info, entry,
+					   networks_find_dead_tunnel(nets, owner, &out->network->id,
+								     false) >= 0
 						   ? HOST_UNREACHABLE
 						   : HOST_REACHABLE);
-	else if (!is_node_given_up(nets->c, owner))
-		print_endpoint_dns_records(text, &info, entry, HOST_LOST);
+	else if (!is_node_given_up(nets->cluster, owner))
+		print_endpoint_dns_records(out, &info, entry, HOST_LOST);
 }
 
 /* A service's name resolves only to its VIP. */
 static void print_service_dns_record(void *ctx, const char *name, const struct ip_addr *ips,
 				     size_t n)
 {
-	struct zone_output *text = ctx;
+	struct zone_output *out = ctx;
 	const char *names[] = { name, NULL };
 	struct ip_addr addrs[NETWORK_DEF_SUBNETS];
 	char container[DEFINITION_NAME_MAX + sizeof("@service")];
@@ -195,14 +196,14 @@ static void print_service_dns_record(void *ctx, const char *name, const struct i
 		return;
 	memcpy(addrs, ips, n * sizeof(*ips));
 	snprintf(container, sizeof(container), "%s@service", name);
-	zone_print_entry(text->f, &(struct zone_entry){ .key = "-",
-							.link = text->bridge,
-							.device = "-",
-							.container = container,
-							.addrs = addrs,
-							.n_addrs = (uint32_t)n,
-							.names = names,
-							.service = true });
+	zone_print_entry(out->file, &(struct zone_entry){ .key = "-",
+							  .host_ifname = out->bridge,
+							  .query_ifname = "-",
+							  .container_id = container,
+							  .addrs = addrs,
+							  .n_addrs = (uint32_t)n,
+							  .names = names,
+							  .is_service = true });
 }
 
 /* ---- incremental updates --------------------------------------------------- */
@@ -210,7 +211,7 @@ static void print_service_dns_record(void *ctx, const char *name, const struct i
 #define MAX_ZONE_UPDATES 32 /* beyond this, the whole file is rewritten */
 
 struct zone_updates {
-	size_t n;
+	size_t count;
 	struct names_line {
 		char *text; /* owned */
 		bool gone;
@@ -219,7 +220,7 @@ struct zone_updates {
 
 void zones_clear_pending_updates(struct cluster_network *n)
 {
-	for (size_t i = 0; n->zone_updates && i < n->zone_updates->n; i++)
+	for (size_t i = 0; n->zone_updates && i < n->zone_updates->count; i++)
 		free(n->zone_updates->lines[i].text);
 	free(n->zone_updates);
 	n->zone_updates = NULL;
@@ -229,33 +230,33 @@ void zones_clear_pending_updates(struct cluster_network *n)
 static void queue_zone_update(struct cluster_network *n, const struct endpoint *ep,
 			      const struct node_id *owner, const struct row *row, bool gone)
 {
-	struct zone_output text = { .n = n };
+	struct zone_output out = { .network = n };
 	AUTO_FREE char *line = NULL;
-	struct zone_updates *news;
+	struct zone_updates *updates;
 	size_t len;
 
 	/* A container that drains, or is unhealthy, has two lines, or had them. */
-	if (n->names_due || n->names_drain) {
+	if (n->zone_dirty || n->zone_has_draining) {
 		zones_mark_dirty(n);
 		return;
 	}
-	text.f = xcheck_alloc(open_memstream(&line, &len));
-	plane_bridge_name(&n->id, text.bridge);
+	out.file = xcheck_alloc(open_memstream(&line, &len));
+	plane_bridge_name(&n->id, out.bridge);
 	if (ep)
-		print_local_endpoint_dns(&text, ep);
+		print_local_endpoint_dns(&out, ep);
 	else
-		print_remote_endpoint_dns(&text, owner, row);
-	fclose(text.f);
+		print_remote_endpoint_dns(&out, owner, row);
+	fclose(out.file);
 	xcheck_alloc(line);
 	if (!n->zone_updates)
 		n->zone_updates = xcalloc(1, sizeof(*n->zone_updates));
-	news = n->zone_updates;
+	updates = n->zone_updates;
 	/* A row that is ignored has an empty line, but its previous version may be in the file. */
-	if (!text.drains && *line && news->n < MAX_ZONE_UPDATES)
-		news->lines[news->n++] = (struct names_line){ MOVE_PTR(line), gone };
+	if (!out.has_draining && *line && updates->count < MAX_ZONE_UPDATES)
+		updates->lines[updates->count++] = (struct names_line){ MOVE_PTR(line), gone };
 	else
-		n->names_due |= text.drains || *line != '\0' || row;
-	zone_writer_mark_dirty(n->nets->names, false);
+		n->zone_dirty |= out.has_draining || *line != '\0' || row;
+	zone_writer_mark_dirty(n->nets->zone_writer, false);
 }
 
 void zones_update_local_endpoint(const struct endpoint *ep, bool gone)
@@ -270,7 +271,7 @@ void zones_update_remote_endpoint(struct cluster_network *n, const struct node_i
 	if (!n->def.net.dns)
 		return;
 	/* The file may have the container's names without its addresses. */
-	if (!rows_row_is_current(cluster_gossip_rows(n->nets->c), &n->id, owner, NULL))
+	if (!rows_row_is_current(cluster_gossip_rows(n->nets->cluster), &n->id, owner, NULL))
 		zones_mark_dirty(n);
 	else
 		queue_zone_update(n, NULL, owner, row, gone);
@@ -279,16 +280,17 @@ void zones_update_remote_endpoint(struct cluster_network *n, const struct node_i
 /* Return: false if the whole file has to be written. */
 static bool write_zone_updates(struct cluster_network *n, const char *file)
 {
-	struct zone_updates *news = n->zone_updates;
+	struct zone_updates *updates = n->zone_updates;
 	int r = 0;
 
-	while (news && news->n > 0 && r == 0) {
-		r = zone_writer_update_line(n->nets->names, file, news->lines[0].text,
-					    news->lines[0].gone);
+	while (updates && updates->count > 0 && r == 0) {
+		r = zone_writer_update_line(n->nets->zone_writer, file, updates->lines[0].text,
+					    updates->lines[0].gone);
 		if (r < 0)
 			break;
-		free(news->lines[0].text);
-		memmove(news->lines, news->lines + 1, --news->n * sizeof(*news->lines));
+		free(updates->lines[0].text);
+		memmove(updates->lines, updates->lines + 1,
+			--updates->count * sizeof(*updates->lines));
 	}
 
 	return r == 0 || r == -ETIMEDOUT;
@@ -321,7 +323,7 @@ struct name_reservation {
 	char names[ROW_VALUE_MAX + 1];
 };
 
-static const struct network_id names_cluster;
+static const struct network_id cluster_wide;
 
 /* The user suffix of a name, such as ".alice.users"; NULL if it is not a rootless name. */
 static const char *rootless_dns_name_suffix(const char *name)
@@ -354,16 +356,16 @@ static bool parse_dns_name_reservation(const struct row *row, struct name_reserv
 	return true;
 }
 
-static bool parse_own_dns_name_reservation(const struct cluster *c, const struct owned_row *at,
+static bool parse_own_dns_name_reservation(const struct cluster *c, const struct owned_row *item,
 					   struct name_reservation *ret)
 {
-	return cluster_is_local_node(c, at->owner) && parse_dns_name_reservation(at->row, ret);
+	return cluster_is_local_node(c, item->owner) && parse_dns_name_reservation(item->row, ret);
 }
 
 void rootless_dns_names_reserve(const struct endpoint *ep)
 {
 	const struct endpoint_info *info = &ep->info;
-	const struct cluster *c = ep->nets->c;
+	const struct cluster *c = ep->nets->cluster;
 	const char *user = info->n_names > 0 ? rootless_dns_name_suffix(info->names[0]) : NULL,
 		   *other;
 	const int64_t until = time(NULL) + RESERVATION_S;
@@ -371,17 +373,17 @@ void rootless_dns_names_reserve(const struct endpoint *ep)
 	AUTO_FREE struct owned_row *rows = NULL;
 	uint8_t value[ROW_VALUE_MAX];
 	size_t len = sizeof(head), n = 0;
-	struct name_reservation past;
+	struct name_reservation reservation;
 	struct err e = { 0 };
 
 	if (!user || !ep->network->def.net.dns)
 		return;
-	rows = rows_list_in_network(cluster_gossip_rows(c), &names_cluster, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!parse_own_dns_name_reservation(c, at, &past))
+	rows = rows_list_in_network(cluster_gossip_rows(c), &cluster_wide, ROWS_ALL);
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (!parse_own_dns_name_reservation(c, item, &reservation))
 			continue;
-		past.names[strcspn(past.names, " ")] = '\0';
-		other = rootless_dns_name_suffix(past.names);
+		reservation.names[strcspn(reservation.names, " ")] = '\0';
+		other = rootless_dns_name_suffix(reservation.names);
 		n += other && strcasecmp(other, user) == 0;
 	}
 	if (n >= RESERVATIONS_PER_USER)
@@ -389,33 +391,35 @@ void rootless_dns_names_reserve(const struct endpoint *ep)
 	memcpy(head.until, &until, sizeof(until));
 	memcpy(value, &head, sizeof(head));
 	for (size_t i = 0; i < info->n_names; i++) {
-		const size_t more = strlen(info->names[i]);
+		const size_t name_len = strlen(info->names[i]);
 
-		if (!rootless_dns_name_suffix(info->names[i]) || len + more + 1 > sizeof(value))
+		if (!rootless_dns_name_suffix(info->names[i]) || len + name_len + 1 > sizeof(value))
 			continue;
-		memcpy(value + len, info->names[i], more);
-		value[len + more] = ' ';
-		len += more + 1;
+		memcpy(value + len, info->names[i], name_len);
+		value[len + name_len] = ' ';
+		len += name_len + 1;
 	}
-	if (rows_put_own(cluster_gossip_rows(c), &names_cluster,
+	if (rows_put_own(cluster_gossip_rows(c), &cluster_wide,
 			 &(struct row_content){ .kind = ROW_SERVICE,
 						.key = ep->owner.hash,
 						.key_len = RESERVATION_KEY_LEN,
 						.value = value,
 						.value_len = (uint16_t)len },
 			 cluster_now_ms(c), &e) < 0)
-		log_warning("container %.12s: cannot reserve its name: %s", ep->container, e.msg);
+		log_warning("container %.12s: cannot reserve its name: %s", ep->container_id,
+			    e.msg);
 }
 
 static void expire_dns_name_reservations(const struct networks *nets)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &names_cluster, ROWS_ALL);
-	struct name_reservation past;
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_ALL);
+	struct name_reservation reservation;
 
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (parse_own_dns_name_reservation(nets->c, at, &past) && past.until < time(NULL))
-			networks_withdraw_own_gossip_row(nets, &names_cluster, at->row);
+	for (const struct owned_row *item = rows; item->row; item++)
+		if (parse_own_dns_name_reservation(nets->cluster, item, &reservation) &&
+		    reservation.until < time(NULL))
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, item->row);
 }
 
 /* Find @name among @info's names if it is a rootless name; otherwise NULL. */
@@ -436,24 +440,24 @@ static int set_dns_name_taken_error(const struct cluster_network *n, const struc
 	return err_cni(e, CNI_E_CONFIG,
 		       "a container of host %s is called %s, or was in the last %d minutes: choose "
 		       "another name",
-		       cluster_node_name(n->nets->c, owner, node), name, RESERVATION_S / 60);
+		       cluster_node_name(n->nets->cluster, owner, node), name, RESERVATION_S / 60);
 }
 
 int rootless_dns_names_check_free(const struct cluster_network *n, const struct endpoint_info *info,
 				  struct err *e)
 {
-	const struct rows *all = cluster_gossip_rows(n->nets->c);
-	AUTO_FREE struct owned_row *now = NULL;
-	AUTO_FREE struct owned_row *before = NULL;
-	const struct node_id *self = engine_id(cluster_gossip_engine(n->nets->c));
+	const struct rows *all = cluster_gossip_rows(n->nets->cluster);
+	AUTO_FREE struct owned_row *endpoint_rows = NULL;
+	AUTO_FREE struct owned_row *cluster_rows = NULL;
+	const struct node_id *self = gossip_node_id(cluster_gossip(n->nets->cluster));
 	struct endpoint_info other;
 	const char *name;
-	struct name_reservation past;
-	bool users = false;
+	struct name_reservation reservation;
+	bool has_rootless_name = false;
 
 	for (size_t i = 0; i < info->n_names; i++)
-		users |= rootless_dns_name_suffix(info->names[i]) != NULL;
-	if (!users || !n->def.net.dns)
+		has_rootless_name |= rootless_dns_name_suffix(info->names[i]) != NULL;
+	if (!has_rootless_name || !n->def.net.dns)
 		return 0;
 	/* A node that has just joined the network does not know its containers yet. */
 	if (!rows_initial_sync_is_done(all, &n->id))
@@ -461,22 +465,23 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 			e, EAGAIN,
 			"network %s: this node has not received the list of its containers yet",
 			n->def.net.name);
-	now = rows_list_in_network(all, &n->id, ROWS_ALL);
-	for (const struct owned_row *at = now; at->row; at++) {
-		if (node_id_equal(at->owner, self) || !endpoint_decode_row(at->row, &other))
+	endpoint_rows = rows_list_in_network(all, &n->id, ROWS_ALL);
+	for (const struct owned_row *item = endpoint_rows; item->row; item++) {
+		if (node_id_equal(item->owner, self) || !endpoint_decode_row(item->row, &other))
 			continue;
 		for (size_t i = 0; i < other.n_names; i++)
 			if ((name = find_rootless_dns_name(info, other.names[i])))
-				return set_dns_name_taken_error(n, at->owner, name, e);
+				return set_dns_name_taken_error(n, item->owner, name, e);
 	}
-	before = rows_list_in_network(all, &names_cluster, ROWS_ALL);
-	for (const struct owned_row *at = before; at->row; at++) {
-		if (node_id_equal(at->owner, self) || !parse_dns_name_reservation(at->row, &past) ||
-		    !network_id_equal(&past.network, &n->id))
+	cluster_rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
+	for (const struct owned_row *item = cluster_rows; item->row; item++) {
+		if (node_id_equal(item->owner, self) ||
+		    !parse_dns_name_reservation(item->row, &reservation) ||
+		    !network_id_equal(&reservation.network, &n->id))
 			continue;
-		for (char *rest = past.names, *one; (one = strsep(&rest, " "));)
-			if ((name = find_rootless_dns_name(info, one)))
-				return set_dns_name_taken_error(n, at->owner, name, e);
+		for (char *rest = reservation.names, *reserved; (reserved = strsep(&rest, " "));)
+			if ((name = find_rootless_dns_name(info, reserved)))
+				return set_dns_name_taken_error(n, item->owner, name, e);
 	}
 
 	return 0;
@@ -513,26 +518,26 @@ static void format_zone_file_name(const struct cluster_network *n, char ret[NETW
 static int write_zone_file(struct cluster_network *n, const char *file)
 {
 	AUTO_FREE struct owned_row *rows = NULL;
-	struct zone_output text = { .n = n };
-	AUTO_FREE char *all = NULL;
+	struct zone_output out = { .network = n };
+	AUTO_FREE char *content = NULL;
 	size_t len;
 
-	text.f = xcheck_alloc(open_memstream(&all, &len));
-	plane_bridge_name(&n->id, text.bridge);
-	zone_print_header(text.f, NETWORK_DOMAIN);
+	out.file = xcheck_alloc(open_memstream(&content, &len));
+	plane_bridge_name(&n->id, out.bridge);
+	zone_print_header(out.file, NETWORK_DOMAIN);
 	for (const struct endpoint *ep = n->nets->endpoints; ep; ep = ep->next)
-		if (ep->network == n && ep->committed && !ep->lost)
-			print_local_endpoint_dns(&text, ep);
-	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++)
-		print_remote_endpoint_dns(&text, at->owner, at->row);
-	if (n->nets->watcher.names)
-		n->nets->watcher.names(n->nets->watcher.ctx, &n->id, print_service_dns_record,
-				       &text);
-	fclose(text.f);
-	n->names_drain = text.drains;
+		if (ep->network == n && ep->committed && !ep->address_lost)
+			print_local_endpoint_dns(&out, ep);
+	rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
+	for (const struct owned_row *item = rows; item->row; item++)
+		print_remote_endpoint_dns(&out, item->owner, item->row);
+	if (n->nets->watcher.for_each_vip)
+		n->nets->watcher.for_each_vip(n->nets->watcher.ctx, &n->id,
+					      print_service_dns_record, &out);
+	fclose(out.file);
+	n->zone_has_draining = out.has_draining;
 
-	return zone_writer_write_file(n->nets->names, file, xcheck_alloc(all));
+	return zone_writer_write_file(n->nets->zone_writer, file, xcheck_alloc(content));
 }
 
 static bool write_dirty_zones(void *ctx, bool all)
@@ -541,19 +546,19 @@ static bool write_dirty_zones(void *ctx, bool all)
 	char file[NETWORK_NAME_MAX + 16];
 
 	/* Keep the existing zone files while this node rejoins its cluster. */
-	if (!nets->up)
-		return cluster_phase(nets->c) == CLUSTER_NONE;
+	if (!nets->is_cluster_up)
+		return cluster_phase(nets->cluster) == CLUSTER_NONE;
 	if (all)
 		expire_dns_name_reservations(nets);
 	for (struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (!needs_zone_file(n))
 			continue;
 		format_zone_file_name(n, file);
-		zone_writer_keep_file(nets->names, file);
-		if (!all && !n->names_due && write_zone_updates(n, file))
+		zone_writer_keep_file(nets->zone_writer, file);
+		if (!all && !n->zone_dirty && write_zone_updates(n, file))
 			continue;
 		zones_clear_pending_updates(n);
-		n->names_due = write_zone_file(n, file) < 0;
+		n->zone_dirty = write_zone_file(n, file) < 0;
 	}
 
 	return true;
@@ -563,8 +568,8 @@ void zones_mark_dirty(struct cluster_network *n)
 {
 	if (!n->def.net.dns)
 		return;
-	n->names_due = true;
-	zone_writer_mark_dirty(n->nets->names, false);
+	n->zone_dirty = true;
+	zone_writer_mark_dirty(n->nets->zone_writer, false);
 }
 
 void networks_mark_dns_names_dirty(struct networks *nets, const struct network_id *id)
@@ -579,5 +584,5 @@ void zones_create_writer(struct networks *nets)
 {
 	const struct zone_writer_owner owner = { write_dirty_zones, nets };
 
-	nets->names = zone_writer_new(nets->d->loop, zone_dir(), &owner);
+	nets->zone_writer = zone_writer_new(nets->daemon->loop, zone_dir(), &owner);
 }

@@ -77,9 +77,9 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
 				struct endpoint_info *ret, struct err *e)
 {
 	struct endpoint_info all;
-	const char *own = "";
+	const char *own_name = "";
 	struct jnode list;
-	int r = jn_get_str(params, "name", &own, e);
+	int r = jn_get_str(params, "name", &own_name, e);
 
 	if (r == 0 && jn_get(params, "names", &list) && (r = jn_array(&list, e)) == 0)
 		for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
@@ -87,27 +87,27 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
 
 			r = parse_dns_alias(&item, container, ret, e);
 		}
-	if (r < 0 || !*own)
+	if (r < 0 || !*own_name)
 		return r;
 	/* Users do not choose a pod's name for DNS, so a long one does not prevent the ADD. */
-	if (strlen(own) > ENDPOINT_NAME_MAX) {
+	if (strlen(own_name) > ENDPOINT_NAME_MAX) {
 		log_info("container %.12s: its name \"%s\" has more than %d characters, so other "
 			 "nodes cannot resolve it",
-			 container, own, ENDPOINT_NAME_MAX);
+			 container, own_name, ENDPOINT_NAME_MAX);
 		return 0;
 	}
 	all = *ret;
 	all.n_names = 0;
-	snprintf(all.names[all.n_names++], sizeof(all.names[0]), "%s", own);
+	snprintf(all.names[all.n_names++], sizeof(all.names[0]), "%s", own_name);
 	for (size_t i = 0; i < ret->n_names; i++)
-		if (strcasecmp(ret->names[i], own) != 0)
+		if (strcasecmp(ret->names[i], own_name) != 0)
 			memcpy(all.names[all.n_names++], ret->names[i], sizeof(all.names[0]));
 	if (endpoint_fits_in_gossip_row(all, container, NETWORK_DEF_SUBNETS))
 		*ret = all;
 	else
 		log_info("container %.12s: its aliases leave no room for its name \"%s\", so other "
 			 "nodes cannot resolve that name",
-			 container, own);
+			 container, own_name);
 
 	return 0;
 }
@@ -126,18 +126,18 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
  * have to transfer addresses first.
  */
 struct reserve_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	/* Borrowed from the request, which lasts as long as the call. */
-	const char *network, *list, *container, *ifname, *netns, *name;
+	const char *network, *conflist_name, *container, *ifname, *netns, *name;
 	bool anonymous; /* @container is another ID at each start */
 	struct endpoint_info info;
 	bool has_mac;
-	struct ip_addr want[2]; /* IPv4, IPv6; unset: any free one */
+	struct ip_addr requested_ips[2]; /* IPv4, IPv6; unset: any free one */
 
 	struct network_id id;
-	struct ip_addr got[NETWORK_DEF_SUBNETS]; /* by subnet */
-	struct endpoint *ep;
+	struct ip_addr allocated_ips[NETWORK_DEF_SUBNETS]; /* by subnet */
+	struct endpoint *endpoint;
 };
 
 static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
@@ -147,17 +147,17 @@ static int parse_requested_ips(const struct jnode *n, void *data, struct err *e)
 
 	for (size_t i = 0; r == 0 && i < jn_count(n); i++) {
 		const struct jnode item = jn_item(n, i);
-		struct ip_addr ip = { 0 }, *to;
+		struct ip_addr ip = { 0 }, *slot;
 
 		r = jn_ip(&item, &ip, e);
 		if (r < 0)
 			break;
-		to = &call->want[ip.family == AF_INET6];
-		if (ip_is_set(to))
+		slot = &call->requested_ips[ip.family == AF_INET6];
+		if (ip_is_set(slot))
 			r = jn_error(&item, e,
 				     "a container can have only one %s address in a network",
 				     ip_family_name(ip.family));
-		*to = ip;
+		*slot = ip;
 	}
 
 	return r;
@@ -178,7 +178,7 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 {
 	static const struct jn_key keys[] = {
 		{ "network", JN_STR, offsetof(struct reserve_call, network) },
-		{ "owner", JN_STR, offsetof(struct reserve_call, list) },
+		{ "owner", JN_STR, offsetof(struct reserve_call, conflist_name) },
 		{ "container", JN_STR, offsetof(struct reserve_call, container) },
 		{ "ifname", JN_STR, offsetof(struct reserve_call, ifname) },
 		{ "netns", JN_STR, offsetof(struct reserve_call, netns) },
@@ -195,8 +195,8 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 	if (!call->network || !call->container || !call->ifname)
 		return jn_error(params, e,
 				"the parameters network, container and ifname are required");
-	call->list = call->list ? call->list : call->network;
-	if ((r = cni_validate_id(call->list, "owner", CNI_E_CONFIG, e)) < 0 ||
+	call->conflist_name = call->conflist_name ? call->conflist_name : call->network;
+	if ((r = cni_validate_id(call->conflist_name, "owner", CNI_E_CONFIG, e)) < 0 ||
 	    (r = cni_validate_id(call->container, "container", CNI_E_CONFIG, e)) < 0 ||
 	    (r = cni_validate_ifname(call->ifname, "ifname", e)) < 0)
 		return r;
@@ -213,7 +213,7 @@ static int validate_endpoint_reservation(const struct reserve_call *call,
 	struct owner owner;
 	char text[IP_STRLEN];
 
-	owner_init_attachment_tags(&owner, call->list, call->container, call->ifname);
+	owner_init_attachment_tags(&owner, call->conflist_name, call->container, call->ifname);
 	ep = endpoints_find_by_key(call->nets, owner.tag);
 	if (ep && !endpoint_port_is_missing(ep))
 		return err_cni(
@@ -223,26 +223,26 @@ static int validate_endpoint_reservation(const struct reserve_call *call,
 			ip_str(&ep->info.ips[0], text));
 	if (ep)
 		endpoints_release(ep);
-	for (size_t i = 0; i < ARRAY_SIZE(call->want); i++)
-		if (ip_is_set(&call->want[i]) &&
-		    network_def_find_subnet(&n->def, &call->want[i]) < 0)
+	for (size_t i = 0; i < ARRAY_SIZE(call->requested_ips); i++)
+		if (ip_is_set(&call->requested_ips[i]) &&
+		    network_def_find_subnet(&n->def, &call->requested_ips[i]) < 0)
 			return err_cni(e, CNI_E_CONFIG,
 				       "network %s: no configured subnet contains IP address %s",
-				       n->def.net.name, ip_str(&call->want[i], text));
+				       n->def.net.name, ip_str(&call->requested_ips[i], text));
 
 	return 0;
 }
 
 static int set_mac_in_use_error(const struct cluster_network *n, const struct node_id *owner,
-				const struct endpoint_info *by, struct err *e)
+				const struct endpoint_info *holder, struct err *e)
 {
 	char text[MAC_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	return err_cni(e, CNI_E_CONFIG,
 		       "mac %s is in use in network %s by container %.12s on node %s",
-		       mac_str(by->mac, text), n->def.net.name,
-		       by->container[0] ? by->container : "(its own)",
-		       cluster_node_name(n->nets->c, owner, node));
+		       mac_str(holder->mac, text), n->def.net.name,
+		       holder->container[0] ? holder->container : "(its own)",
+		       cluster_node_name(n->nets->cluster, owner, node));
 }
 
 static int endpoint_choose_mac(struct reserve_call *call, const struct cluster_network *n,
@@ -257,19 +257,21 @@ static int endpoint_choose_mac(struct reserve_call *call, const struct cluster_n
 		return err_cni(e, CNI_E_CONFIG, "mac %s is a multicast or zero address",
 			       mac_str(call->info.mac, text));
 	if (ep)
-		return set_mac_in_use_error(n, engine_id(cluster_gossip_engine(n->nets->c)),
+		return set_mac_in_use_error(n, gossip_node_id(cluster_gossip(n->nets->cluster)),
 					    &ep->info, e);
 	if (call->has_mac)
-		rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	for (const struct owned_row *at = rows; at && at->row; at++)
-		if (endpoint_decode_row(at->row, &info) && memcmp(info.mac, call->info.mac, 6) == 0)
-			return set_mac_in_use_error(n, at->owner, &info, e);
+		rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id,
+					    ROWS_ALL);
+	for (const struct owned_row *item = rows; item && item->row; item++)
+		if (endpoint_decode_row(item->row, &info) &&
+		    memcmp(info.mac, call->info.mac, 6) == 0)
+			return set_mac_in_use_error(n, item->owner, &info, e);
 	/* Check the data plane's hash table instead of scanning thousands of rows. */
 	while (!call->has_mac) {
 		randombytes_buf(call->info.mac, 6);
 		call->info.mac[0] = (uint8_t)((call->info.mac[0] & 0xfc) | 2);
 		if (!endpoints_find_by_mac(n, call->info.mac) &&
-		    !plane_has_remote_mac(n->nets->p, &n->id, call->info.mac))
+		    !plane_has_remote_mac(n->nets->plane, &n->id, call->info.mac))
 			break;
 	}
 
@@ -283,9 +285,9 @@ static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster
 
 	for (size_t i = 0; r == 0 && i < n->def.net.n_subnets; i++) {
 		bool v6 = n->def.net.subnets[i].subnet.addr.family == AF_INET6;
-		struct ip_addr ip = call->want[v6];
+		struct ip_addr ip = call->requested_ips[v6];
 
-		if (ip_is_set(&call->got[i]))
+		if (ip_is_set(&call->allocated_ips[i]))
 			continue;
 		if (v6 && network_mtu_too_small_for_ipv6(n)) {
 			r = ip_is_set(&ip) ? network_err_ipv6_mtu(n, e) : 0;
@@ -295,7 +297,7 @@ static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster
 		if (r == -ENOSPC && endpoints_reclaim_dead(n))
 			r = ipam_alloc_address(n, i, &ip, e);
 		if (r == 0)
-			call->got[i] = ip;
+			call->allocated_ips[i] = ip;
 	}
 
 	return r;
@@ -304,11 +306,11 @@ static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster
 static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 {
 	struct reserve_call *call = (struct reserve_call *)op;
-	const struct endpoint_origin of = { call->list, call->container, call->netns };
+	const struct endpoint_origin origin = { call->conflist_name, call->container, call->netns };
 	struct cluster_network *n;
 	int r;
 
-	if (!call->nets->up)
+	if (!call->nets->is_cluster_up)
 		return networks_err_left_cluster(e);
 	n = networks_find_by_name_or_id(call->nets, call->network);
 	if (!n || n->removed)
@@ -322,20 +324,20 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 					    call->name, e)) < 0 ||
 	    (r = networks_check_attach_allowed(n, call->network, e)) < 0 ||
 	    (r = validate_endpoint_reservation(call, n, e)) < 0 ||
-	    (r = network_start_forwarding(n, call->want, e)) < 0 ||
-	    (r = plane_check_host_firewall(call->nets->p, e)) < 0 ||
+	    (r = network_start_forwarding(n, call->requested_ips, e)) < 0 ||
+	    (r = plane_check_host_firewall(call->nets->plane, e)) < 0 ||
 	    (r = rootless_dns_names_check_free(n, &call->info, e)) < 0 ||
 	    (r = allocate_endpoint_addresses(call, n, e)) < 0 ||
 	    (r = endpoint_choose_mac(call, n, e)) < 0)
 		return r == -EBUSY ? -EAGAIN : r;
 	call->info.n_ips = 0;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		if (ip_is_set(&call->got[i]))
-			call->info.ips[call->info.n_ips++] = call->got[i];
-	r = endpoints_add(n, &of, &call->info, &call->ep, e);
+		if (ip_is_set(&call->allocated_ips[i]))
+			call->info.ips[call->info.n_ips++] = call->allocated_ips[i];
+	r = endpoints_add(n, &origin, &call->info, &call->endpoint, e);
 	/* The endpoint owns the addresses from here on. */
 	if (r == 0)
-		memset(call->got, 0, sizeof(call->got));
+		memset(call->allocated_ips, 0, sizeof(call->allocated_ips));
 
 	return r == -EBUSY ? -EAGAIN : r;
 }
@@ -349,15 +351,15 @@ static json_t *endpoint_lease_json(const struct endpoint *ep)
 
 	for (size_t i = 0; i < ep->info.n_ips; i++) {
 		const struct ip_addr *ip = &ep->info.ips[i];
-		int at = network_def_find_subnet(d, ip);
+		int index = network_def_find_subnet(d, ip);
 
 		/* An internal network has no default route. */
 		if (!d->net.internal)
 			json_array_append_new(routes, json_pack("{s:s}", "dst",
 								ip->family == AF_INET ? "0.0.0.0/0"
 										      : "::/0"));
-		if (at >= 0) {
-			const struct network_subnet *s = &d->net.subnets[at];
+		if (index >= 0) {
+			const struct network_subnet *s = &d->net.subnets[index];
 			const struct ip_net address = { *ip, s->subnet.len };
 			json_t *item = json_object();
 
@@ -369,17 +371,18 @@ static json_t *endpoint_lease_json(const struct endpoint *ep)
 	plane_bridge_name(&ep->network->id, bridge);
 
 	return json_pack("{s:s, s:i, s:s, s:o, s:o}", "bridge", bridge, "mtu",
-			 (int)plane_network_mtu(ep->nets->p, &ep->network->id), "mac",
+			 (int)plane_network_mtu(ep->nets->plane, &ep->network->id), "mac",
 			 mac_str(ep->info.mac, mac), "ips", ips, "routes", routes);
 }
 
 static void on_plugin_disconnect(struct control_watch *w)
 {
-	struct endpoint *ep = (struct endpoint *)((char *)w - offsetof(struct endpoint, watch));
+	struct endpoint *ep =
+		(struct endpoint *)((char *)w - offsetof(struct endpoint, plugin_watch));
 
 	log_warning("container %.12s: the plugin disconnected before completing ADD; releasing its "
 		    "addresses",
-		    ep->container);
+		    ep->container_id);
 	ep->nets->counters.abandoned++;
 	endpoints_release(ep);
 }
@@ -394,9 +397,9 @@ static void reply_to_endpoint_reserve(struct deferred_call *c, int r, const stru
 		return;
 	}
 	call->nets->counters.reserved++;
-	call->ep->watch.closed = on_plugin_disconnect;
-	control_watch(c->call, &call->ep->watch);
-	control_reply(c->call, endpoint_lease_json(call->ep));
+	call->endpoint->plugin_watch.closed = on_plugin_disconnect;
+	control_watch(c->call, &call->endpoint->plugin_watch);
+	control_reply(c->call, endpoint_lease_json(call->endpoint));
 }
 
 static void free_endpoint_reserve_call(struct deferred_call *c)
@@ -404,9 +407,9 @@ static void free_endpoint_reserve_call(struct deferred_call *c)
 	struct reserve_call *call = (struct reserve_call *)c;
 	struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 
-	for (size_t i = 0; n && i < ARRAY_SIZE(call->got); i++)
-		if (ip_is_set(&call->got[i]))
-			ipam_release_address(n, &call->got[i]);
+	for (size_t i = 0; n && i < ARRAY_SIZE(call->allocated_ips); i++)
+		if (ip_is_set(&call->allocated_ips[i]))
+			ipam_release_address(n, &call->allocated_ips[i]);
 	if (n)
 		network_start_idle_timer(n);
 	free(call);
@@ -423,10 +426,10 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 	if (!networks_require_writable_store(nets, call))
 		return;
 	reserve = xcalloc(1, sizeof(*reserve));
-	reserve->c = (struct deferred_call){ { .step = try_reserve_endpoint },
-					     call,
-					     reply_to_endpoint_reserve,
-					     free_endpoint_reserve_call };
+	reserve->deferred = (struct deferred_call){ { .step = try_reserve_endpoint },
+						    call,
+						    reply_to_endpoint_reserve,
+						    free_endpoint_reserve_call };
 	reserve->nets = nets;
 	if (parse_endpoint_reserve_params(params, reserve, &e) < 0) {
 		control_reply_error(call, &e);
@@ -435,15 +438,15 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 	}
 	/* Requests for any free address wait for the same range transfer, so they share a queue. */
 	n = networks_find_by_name_or_id(nets, reserve->network);
-	if (n && !ip_is_set(&reserve->want[0]) && !ip_is_set(&reserve->want[1]))
-		reserve->c.w.line = &n->used;
-	deferred_call_start(&nets->deferred, &reserve->c, RESERVE_MS);
+	if (n && !ip_is_set(&reserve->requested_ips[0]) && !ip_is_set(&reserve->requested_ips[1]))
+		reserve->deferred.op.queue_key = &n->used_ips;
+	deferred_call_start(&nets->deferred, &reserve->deferred, RESERVE_MS);
 }
 
 /* ---- identifying an endpoint ----------------------------------------------- */
 
 struct owner_params {
-	const char *list, *container, *ifname;
+	const char *conflist_name, *container, *ifname;
 };
 
 /* Return: false if @call has been failed. */
@@ -451,7 +454,7 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 				    struct owner *ret)
 {
 	static const struct jn_key keys[] = {
-		{ "owner", JN_STR, offsetof(struct owner_params, list) },
+		{ "owner", JN_STR, offsetof(struct owner_params, conflist_name) },
 		{ "container", JN_STR, offsetof(struct owner_params, container) },
 		{ "ifname", JN_STR, offsetof(struct owner_params, ifname) },
 		{ 0 },
@@ -460,12 +463,13 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 	struct err e = { 0 };
 	int r = jn_read_object_keys(params, keys, &parsed, &e);
 
-	if (r == 0 && (!parsed.list || !parsed.container || !parsed.ifname))
+	if (r == 0 && (!parsed.conflist_name || !parsed.container || !parsed.ifname))
 		r = jn_error(params, &e, "the parameters owner, container and ifname are required");
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
-		owner_init_attachment_tags(ret, parsed.list, parsed.container, parsed.ifname);
+		owner_init_attachment_tags(ret, parsed.conflist_name, parsed.container,
+					   parsed.ifname);
 
 	return r == 0;
 }
@@ -473,7 +477,7 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 /* ---- commit -------------------------------------------------------------- */
 
 struct commit_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	struct ack_wait acks;
 };
@@ -492,7 +496,7 @@ static void reply_to_endpoint_commit(struct deferred_call *c, int r, const struc
 
 	control_reply(c->call,
 		      json_pack("{s:b, s:i}", "programmed", programmed, "mtu",
-				(int)plane_network_mtu(call->nets->p, &call->acks.network)));
+				(int)plane_network_mtu(call->nets->plane, &call->acks.network)));
 }
 
 static void free_endpoint_commit_call(struct deferred_call *c)
@@ -518,14 +522,15 @@ static void handle_endpoint_commit(void *ctx, struct control_call *call, const s
 	}
 	commit = xcalloc(1, sizeof(*commit));
 	/* Peers acknowledge rows in version order, so commits queue per network. */
-	*commit =
-		(struct commit_call){ { { .step = poll_endpoint_commit_acks, .line = ep->network },
-					call,
-					reply_to_endpoint_commit,
-					free_endpoint_commit_call },
-				      .nets = nets,
-				      .acks = acks_begin_dataplane_wait(nets, &ep->network->id) };
-	deferred_call_start(&nets->deferred, &commit->c, acks_timeout_ms(nets, &commit->acks));
+	*commit = (struct commit_call){ { { .step = poll_endpoint_commit_acks,
+					    .queue_key = ep->network },
+					  call,
+					  reply_to_endpoint_commit,
+					  free_endpoint_commit_call },
+					.nets = nets,
+					.acks = acks_begin_dataplane_wait(nets, &ep->network->id) };
+	deferred_call_start(&nets->deferred, &commit->deferred,
+			    acks_timeout_ms(nets, &commit->acks));
 }
 
 /* ---- release, check, gc, status ------------------------------------------- */
@@ -567,7 +572,7 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 		control_reply_error(call, &e);
 		return;
 	}
-	if (ep->lost) {
+	if (ep->address_lost) {
 		control_reply_error_msg(
 			call, CNI_E_CHECK,
 			"the container's address now belongs to another node: restart the "
@@ -590,27 +595,29 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 {
 	struct endpoint_info info = { 0 };
 	enum endpoint_health health = ENDPOINT_UNCHECKED;
-	const char *engine_id = "";
+	const char *engine_container_id = "";
 	struct endpoint *ep;
 	struct err e = { 0 };
 	const int has_health = engine_health_read(params, "health", &health, &e);
 	int r = has_health;
 
 	ep = endpoints_find_by_key(nets, owner->tag);
-	if (r >= 0 && (r = jn_get_str(params, id_key, &engine_id, &e)) == 0)
-		r = cni_validate_id(engine_id, id_key, CNI_E_CONFIG, &e);
+	if (r >= 0 && (r = jn_get_str(params, id_key, &engine_container_id, &e)) == 0)
+		r = cni_validate_id(engine_container_id, id_key, CNI_E_CONFIG, &e);
 	if (ep && !ep->network->def.net.dns)
 		ep = NULL;
 	if (r == 0 && ep) {
 		info = ep->info;
 		info.n_names = 0;
 		memset(info.names, 0, sizeof(info.names));
-		r = parse_endpoint_names(params, ep->container, &info, &e);
+		r = parse_endpoint_names(params, ep->container_id, &info, &e);
 	}
 	if (r == 0 && ep &&
-	    (strcmp(ep->info.engine_id, engine_id) != 0 || info.n_names != ep->info.n_names ||
+	    (strcmp(ep->info.engine_container_id, engine_container_id) != 0 ||
+	     info.n_names != ep->info.n_names ||
 	     memcmp(info.names, ep->info.names, sizeof(info.names)) != 0))
-		r = endpoints_rename(ep, &info, engine_id, has_health ? &health : NULL, &e);
+		r = endpoints_rename(ep, &info, engine_container_id, has_health ? &health : NULL,
+				     &e);
 	else if (r == 0 && ep && has_health)
 		engine_health_publish(ep, health);
 	if (r < 0)
@@ -635,7 +642,7 @@ static bool is_in_valid_attachments(const struct endpoint *ep, const struct jnod
 
 		if (jn_get(&item, "container", &container) && jn_get(&item, "ifname", &ifname) &&
 		    json_is_string(container.json) && json_is_string(ifname.json) &&
-		    strcmp(json_string_value(container.json), ep->container) == 0 &&
+		    strcmp(json_string_value(container.json), ep->container_id) == 0 &&
 		    strcmp(json_string_value(ifname.json), ep->info.ifname) == 0)
 			return true;
 	}
@@ -646,24 +653,24 @@ static bool is_in_valid_attachments(const struct endpoint *ep, const struct jnod
 static void handle_endpoint_gc(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct jnode list, valid;
+	struct jnode owner, valid;
 	const char *name = NULL;
 	struct err e = { 0 };
 	json_int_t n = 0;
 
-	if (!jn_get(params, "owner", &list) || !jn_get(params, "valid", &valid)) {
+	if (!jn_get(params, "owner", &owner) || !jn_get(params, "valid", &valid)) {
 		control_reply_error_msg(call, CNI_E_CONFIG,
 					"the parameters owner and valid are required");
 		return;
 	}
-	if (jn_str(&list, &name, &e) < 0 || jn_array(&valid, &e) < 0) {
+	if (jn_str(&owner, &name, &e) < 0 || jn_array(&valid, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
 	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
 		next = ep->next;
 		/* A plugin is still adding an uncommitted endpoint. */
-		if (!ep->committed || strcmp(ep->list, name) != 0 ||
+		if (!ep->committed || strcmp(ep->conflist_name, name) != 0 ||
 		    is_in_valid_attachments(ep, &valid))
 			continue;
 		endpoints_release(ep);
@@ -683,18 +690,18 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
-	last_error = store_last_error(nets->d->store);
+	last_error = store_last_error(nets->daemon->store);
 	if (last_error)
 		control_reply_error_msg(
 			call, CNI_E_UNAVAILABLE,
 			"netd cannot write to its disk: %s; running containers are not affected",
 			strerror(abs(last_error)));
-	else if (cluster_is_draining(nets->c))
+	else if (cluster_is_draining(nets->cluster))
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "this node is being drained");
-	else if ((why = cluster_why_cannot_allocate_ips(nets->c)))
+	else if ((why = cluster_why_cannot_allocate_ips(nets->cluster)))
 		control_reply_error_msg(call,
-					cluster_is_boot_ready(nets->c) ? CNI_E_UNAVAILABLE
-								       : CNI_E_AGAIN,
+					cluster_is_boot_ready(nets->cluster) ? CNI_E_UNAVAILABLE
+									     : CNI_E_AGAIN,
 					"%s", why);
 	else if (jn_get(params, "network", &name) && jn_str(&name, &text, NULL) == 0 &&
 		 (!(n = networks_find_by_name_or_id(nets, text)) || n->removed))
@@ -711,16 +718,16 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 
 /* The flag is published in the container's rows; the reply waits for the peers' acks. */
 struct drain_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	struct ack_wait acks[DRAIN_MAX];
 	json_t *endpoints;
-	size_t n;
+	size_t n_acks;
 };
 
 static bool endpoint_matches_name_or_id(const struct endpoint *ep, const char *ref)
 {
-	return strcmp(ep->container, ref) == 0 || strcmp(endpoints_get_id(ep), ref) == 0 ||
+	return strcmp(ep->container_id, ref) == 0 || strcmp(endpoints_get_id(ep), ref) == 0 ||
 	       (ep->info.n_names > 0 && strcmp(ep->info.names[0], ref) == 0);
 }
 
@@ -731,13 +738,13 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next)
 		if (ep->committed && endpoint_matches_name_or_id(ep, ref))
-			return ep->container;
+			return ep->container_id;
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
 		const char *id = endpoints_get_id(ep);
 
 		if (!ep->committed || !container_id_has_prefix(id, ref))
 			continue;
-		if (found && strcmp(found->container, ep->container) != 0) {
+		if (found && strcmp(found->container_id, ep->container_id) != 0) {
 			(void)err_cni(e, CNI_E_CONFIG, "container ID prefix %.80s is ambiguous",
 				      ref);
 			return NULL;
@@ -749,7 +756,7 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 			      "no container %.80s on this host is attached to a cluster network",
 			      ref);
 
-	return found ? found->container : NULL;
+	return found ? found->container_id : NULL;
 }
 
 static int drain_container_endpoints(struct drain_call *call, const struct jnode *params,
@@ -768,17 +775,18 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 	if (!id)
 		return -ENOENT;
 	for (struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next) {
-		if (!endpoint_is_published(ep) || call->n == DRAIN_MAX ||
-		    strcmp(ep->container, id) != 0 ||
+		if (!endpoint_is_published(ep) || call->n_acks == DRAIN_MAX ||
+		    strcmp(ep->container_id, id) != 0 ||
 		    (*network && strcmp(ep->network->def.net.name, network) != 0))
 			continue;
 		r = endpoints_drain(ep, on, starting, e);
 		if (r < 0)
 			return r;
 		json_array_append_new(call->endpoints, endpoint_drain_json(ep));
-		call->acks[call->n++] = acks_begin_dataplane_wait(call->nets, &ep->network->id);
+		call->acks[call->n_acks++] =
+			acks_begin_dataplane_wait(call->nets, &ep->network->id);
 	}
-	if (call->n == 0 && *network)
+	if (call->n_acks == 0 && *network)
 		r = err_cni(e, CNI_E_UNKNOWN, "container %.12s is not in network %.80s", ref,
 			    network);
 
@@ -788,28 +796,28 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 static int poll_endpoint_drain_acks(struct deferred_op *op, struct err *)
 {
 	const struct drain_call *call = (struct drain_call *)op;
-	int all = 0;
+	int result = 0;
 
-	for (size_t i = 0; i < call->n; i++) {
+	for (size_t i = 0; i < call->n_acks; i++) {
 		int r = acks_poll_all_received(call->nets, &call->acks[i]);
 
 		if (r == -EAGAIN)
 			return r;
-		all = r < 0 ? r : all;
+		result = r < 0 ? r : result;
 	}
 
-	return all;
+	return result;
 }
 
 static void reply_to_endpoint_drain(struct deferred_call *c, int r, const struct err *)
 {
 	const struct drain_call *call = (struct drain_call *)c;
-	bool all = r == 0;
+	bool all_acked = r == 0;
 
-	for (size_t i = 0; i < call->n; i++)
-		all &= !acks_are_skipped(call->nets, &call->acks[i]);
-	control_reply(c->call,
-		      json_pack("{s:b, s:O}", "programmed", all, "endpoints", call->endpoints));
+	for (size_t i = 0; i < call->n_acks; i++)
+		all_acked &= !acks_are_skipped(call->nets, &call->acks[i]);
+	control_reply(c->call, json_pack("{s:b, s:O}", "programmed", all_acked, "endpoints",
+					 call->endpoints));
 }
 
 static void free_endpoint_drain_call(struct deferred_call *c)
@@ -837,10 +845,10 @@ static void handle_endpoint_drain(void *ctx, struct control_call *call, const st
 	};
 	if (drain_container_endpoints(drain, params, &e) < 0) {
 		control_reply_error(call, &e);
-		free_endpoint_drain_call(&drain->c);
+		free_endpoint_drain_call(&drain->deferred);
 		return;
 	}
-	deferred_call_start(&nets->deferred, &drain->c, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred, &drain->deferred, DATAPLANE_ACK_MS);
 }
 
 void endpoint_methods_register(struct networks *nets)
@@ -857,7 +865,7 @@ void endpoint_methods_register(struct networks *nets)
 		{ 0 },
 	};
 
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 	node_drain_register_methods(nets);
 	engine_health_init(nets);
 }

@@ -30,20 +30,21 @@
 /* Find the attachment's conflist name: the network's name, or the first word in the tag. */
 static bool endpoint_recover_owner_tag(const struct cluster_network *n,
 				       const struct endpoint_info *info, const char *tag,
-				       struct owner *ret, char list[NETWORK_NAME_MAX + 1])
+				       struct owner *ret, char conflist_name[NETWORK_NAME_MAX + 1])
 {
-	const char *words = owner_tag_description(tag);
+	const char *description = owner_tag_description(tag);
 	const struct {
 		const char *name;
 		size_t len;
-	} lists[] = { { n->def.net.name, strlen(n->def.net.name) },
-		      { words, strcspn(words, " ") } };
+	} candidates[] = { { n->def.net.name, strlen(n->def.net.name) },
+			   { description, strcspn(description, " ") } };
 
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-		if (lists[i].len > NETWORK_NAME_MAX)
+	for (size_t i = 0; i < ARRAY_SIZE(candidates); i++) {
+		if (candidates[i].len > NETWORK_NAME_MAX)
 			continue;
-		snprintf(list, NETWORK_NAME_MAX + 1, "%.*s", (int)lists[i].len, lists[i].name);
-		owner_init_attachment_tags(ret, list, info->container, info->ifname);
+		snprintf(conflist_name, NETWORK_NAME_MAX + 1, "%.*s", (int)candidates[i].len,
+			 candidates[i].name);
+		owner_init_attachment_tags(ret, conflist_name, info->container, info->ifname);
 		if (owner_tag_matches(ret, tag, strlen(tag)))
 			return true;
 	}
@@ -63,10 +64,12 @@ static bool find_veth_of_endpoint_row(const struct row *row, struct link *ret)
 	       strncmp(ret->alias, key, OWNER_KEY_LEN) == 0;
 }
 
-static int restore_endpoint(struct cluster_network *n, const char *list, const struct owner *owner,
-			    const struct endpoint_info *info, struct err *e)
+static int restore_endpoint(struct cluster_network *n, const char *conflist_name,
+			    const struct owner *owner, const struct endpoint_info *info,
+			    struct err *e)
 {
-	const struct endpoint_origin of = { .list = list, .container = info->container };
+	const struct endpoint_origin origin = { .conflist_name = conflist_name,
+						.container_id = info->container };
 	struct plane_endpoint p;
 	struct endpoint *ep;
 	int r = network_start_forwarding(n, NULL, e);
@@ -74,11 +77,11 @@ static int restore_endpoint(struct cluster_network *n, const char *list, const s
 	if (r < 0)
 		return r;
 	p = build_dataplane_endpoint(n, owner, info);
-	if (!plane_endpoint_was_attached(n->nets->p, &p))
+	if (!plane_endpoint_was_attached(n->nets->plane, &p))
 		return err_msg(e, ESTALE, "its port is locked to a different MAC or IP address");
 	for (size_t i = 0; r == 0 && i < info->n_ips; i++)
 		r = ipam_mark_address_used(n, &info->ips[i], e);
-	if (r < 0 || (r = endpoints_add(n, &of, info, &ep, e)) < 0)
+	if (r < 0 || (r = endpoints_add(n, &origin, info, &ep, e)) < 0)
 		return r;
 	r = endpoints_attach_and_publish(ep, e);
 	if (r < 0)
@@ -89,7 +92,7 @@ static int restore_endpoint(struct cluster_network *n, const char *list, const s
 
 static bool restore_endpoint_from_row(struct cluster_network *n, const struct row *row)
 {
-	char list[NETWORK_NAME_MAX + 1];
+	char conflist_name[NETWORK_NAME_MAX + 1];
 	struct endpoint_info info;
 	struct owner owner;
 	struct link port;
@@ -97,9 +100,9 @@ static bool restore_endpoint_from_row(struct cluster_network *n, const struct ro
 
 	if (row->key_len != OWNER_KEY_LEN || !endpoint_decode_row(row, &info) ||
 	    !find_veth_of_endpoint_row(row, &port) ||
-	    !endpoint_recover_owner_tag(n, &info, port.alias, &owner, list))
+	    !endpoint_recover_owner_tag(n, &info, port.alias, &owner, conflist_name))
 		return false;
-	if (restore_endpoint(n, list, &owner, &info, &e) < 0) {
+	if (restore_endpoint(n, conflist_name, &owner, &info, &e) < 0) {
 		log_error("network %s: container %.12s is running, but its endpoint cannot be "
 			  "restored: %s",
 			  n->def.net.name, info.container, e.msg);
@@ -152,10 +155,10 @@ static struct row **copy_own_endpoint_rows(const struct owned_row *rows, const s
 		n++;
 	copies = xcalloc(n + 1, sizeof(struct row *));
 	for (n = 0; rows->row; rows++) {
-		const struct row_content text = row_content(rows->row);
+		const struct row_content content = row_content(rows->row);
 
-		if (node_id_equal(rows->owner, self) && text.kind == ROW_ENDPOINT)
-			copies[n++] = row_create(&text, rows->row->version, false);
+		if (node_id_equal(rows->owner, self) && content.kind == ROW_ENDPOINT)
+			copies[n++] = row_create(&content, rows->row->version, false);
 	}
 
 	return copies;
@@ -163,21 +166,21 @@ static struct row **copy_own_endpoint_rows(const struct owned_row *rows, const s
 
 void endpoints_restore_from_peers(struct cluster_network *n, bool wait_for_ranges)
 {
-	const struct node_id *self = engine_id(cluster_gossip_engine(n->nets->c));
+	const struct node_id *self = gossip_node_id(cluster_gossip(n->nets->cluster));
 	AUTO_FREE struct owned_row *rows = NULL;
-	AUTO_FREE struct row **own = NULL;
+	AUTO_FREE struct row **own_rows = NULL;
 
 	network_recover_node_addresses(n);
-	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+	rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
 	n->awaits_ranges = false;
-	for (const struct owned_row *at = rows; wait_for_ranges && at->row; at++)
-		n->awaits_ranges |= node_id_equal(at->owner, self) &&
-				    row_content(at->row).kind == ROW_ENDPOINT &&
-				    row_awaits_address_range(n, at->row);
+	for (const struct owned_row *item = rows; wait_for_ranges && item->row; item++)
+		n->awaits_ranges |= node_id_equal(item->owner, self) &&
+				    row_content(item->row).kind == ROW_ENDPOINT &&
+				    row_awaits_address_range(n, item->row);
 	if (n->awaits_ranges)
 		return;
-	own = copy_own_endpoint_rows(rows, self);
-	for (struct row **at = own; *at; at++) {
+	own_rows = copy_own_endpoint_rows(rows, self);
+	for (struct row **at = own_rows; *at; at++) {
 		AUTO_FREE struct row *row = *at;
 
 		if (own_endpoint_row_is_current(n, row))

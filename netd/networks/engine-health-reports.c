@@ -51,14 +51,14 @@ static const char *find_checked_name(const struct cluster_network *n,
 
 void engine_health_publish(struct endpoint *ep, enum endpoint_health health)
 {
-	struct endpoint_info now = ep->info;
+	struct endpoint_info updated = ep->info;
 	struct err e = { 0 };
 
-	engine_health_set(ep->network, &now, health);
-	if (now.health != ep->info.health) {
+	engine_health_set(ep->network, &updated, health);
+	if (updated.health != ep->info.health) {
 		log_info("container %.12s: the status of its engine's health check is now %s",
 			 endpoints_get_id(ep), status_names[health]);
-		if (endpoints_set_health(ep, now.health, &e) < 0)
+		if (endpoints_set_health(ep, updated.health, &e) < 0)
 			log_warning("container %.12s: %s", endpoints_get_id(ep), e.msg);
 	}
 	engine_health_renew(ep);
@@ -70,7 +70,7 @@ static void on_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 	bool has_results = false;
 
 	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		if (ep->info.health && clock_ms() >= ep->health_expires)
+		if (ep->info.health && clock_ms() >= ep->health_expires_ms)
 			engine_health_publish(ep, ENDPOINT_UNCHECKED);
 		has_results |= ep->info.health != 0;
 	}
@@ -123,7 +123,7 @@ void engine_health_init(struct networks *nets)
 		{ 0 },
 	};
 
-	ev_timer_init(&nets->health_expiry, on_expiry_timer, 0., EXPIRY_SCAN_S);
-	nets->health_expiry.data = nets;
-	control_register_methods(nets->d->control, methods, nets);
+	ev_timer_init(&nets->health_timer, on_expiry_timer, 0., EXPIRY_SCAN_S);
+	nets->health_timer.data = nets;
+	control_register_methods(nets->daemon->control, methods, nets);
 }

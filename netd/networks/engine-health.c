@@ -20,7 +20,7 @@ void engine_health_set(const struct cluster_network *n, struct endpoint_info *in
 
 const char *guess_engine(const struct endpoint_info *info)
 {
-	if (*info->engine_id)
+	if (*info->engine_container_id)
 		return "docker";
 
 	return strspn(info->container, "0123456789abcdef") == PODMAN_ID_LEN ? "podman" : "";
@@ -34,7 +34,7 @@ void engine_health_await_report(const struct cluster_network *n, struct endpoint
 
 void engine_health_renew(struct endpoint *ep)
 {
-	ep->health_expires = clock_ms() + RESULT_LIFETIME_MS;
-	if (ep->info.health && !ev_is_active(&ep->nets->health_expiry))
-		ev_timer_again(ep->nets->d->loop, &ep->nets->health_expiry);
+	ep->health_expires_ms = clock_ms() + RESULT_LIFETIME_MS;
+	if (ep->info.health && !ev_is_active(&ep->nets->health_timer))
+		ev_timer_again(ep->nets->daemon->loop, &ep->nets->health_timer);
 }

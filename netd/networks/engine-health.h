@@ -18,7 +18,7 @@ struct err;
 struct jnode;
 struct networks;
 
-/* Register endpoint.health, and prepare the timer @nets->health_expiry. */
+/* Register endpoint.health, and prepare the timer @nets->health_timer. */
 void engine_health_init(struct networks *nets);
 
 /*

@@ -45,7 +45,8 @@ static const struct owned_range *find_ledger_range_of_ip(const struct cluster_ne
 							 const struct ip_addr *ip)
 {
 	const struct range_map *map =
-		ledger_get_range_map(blocks_get_grant_ledger(cluster_block_allocator(n->nets->c)),
+		ledger_get_range_map(blocks_get_grant_ledger(
+					     cluster_block_allocator(n->nets->cluster)),
 				     subnet_address_space(n, s));
 
 	return map ? range_map_lookup(map, subnet_offset_of_ip(s, ip)) : NULL;
@@ -56,7 +57,7 @@ bool ipam_owns_address(struct cluster_network *n, const struct ip_addr *ip)
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
 	const struct owned_range *range = s ? find_ledger_range_of_ip(n, s, ip) : NULL;
 
-	return range && cluster_is_local_node(n->nets->c, range_owner(range));
+	return range && cluster_is_local_node(n->nets->cluster, range_owner(range));
 }
 
 /* The name of the node that owns the address, or NULL. */
@@ -66,7 +67,7 @@ static const char *get_ip_owner_node_name(const struct cluster_network *n,
 {
 	const struct owned_range *range = find_ledger_range_of_ip(n, s, ip);
 
-	return range ? cluster_node_name(n->nets->c, range_owner(range), ret) : NULL;
+	return range ? cluster_node_name(n->nets->cluster, range_owner(range), ret) : NULL;
 }
 
 /* Set @e for an address that is a VIP, or that its owner refused to transfer. */
@@ -76,9 +77,9 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 	const char *owner = get_ip_owner_node_name(n, s, ip, node);
 	char service[DEFINITION_NAME_MAX + 1];
-	uint32_t at = 0;
+	uint32_t cursor = 0;
 
-	if (network_next_service(n, ip, &at, service)) {
+	if (network_next_service(n, ip, &cursor, service)) {
 		(void)err_cni(e, CNI_E_CONFIG,
 			      "Address already in use: %s in network %s is the virtual address of "
 			      "service %s",
@@ -110,12 +111,12 @@ static void set_container_has_address_error(const struct cluster_network *n,
 					    const struct ip_addr *ip, const struct node_id *owner,
 					    const struct endpoint_info *info, struct err *e)
 {
-	const struct member *m = cluster_find_member(n->nets->c, owner);
+	const struct member *m = cluster_find_member(n->nets->cluster, owner);
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 	AUTO_FREE char *short_id = xstrndup(endpoint_get_id(info), ENDPOINT_SHORT_ID);
 	AUTO_FREE char *advice = NULL;
 
-	(void)cluster_node_name(n->nets->c, owner, node);
+	(void)cluster_node_name(n->nets->cluster, owner, node);
 	if (m && m->state == MEMBER_DEAD)
 		advice = xasprintf(", which does not answer and may still run it: remove the "
 				   "container there when the node is back, or, if the host is lost "
@@ -139,7 +140,7 @@ static int set_node_has_address_error(const struct cluster_network *n, const str
 		      "Address already in use: %s in network %s is the address of node %s: choose "
 		      "another. Hosts take no address outside the network's --ip-range",
 		      ip_str(ip, text), n->def.net.name,
-		      cluster_node_name(n->nets->c, owner, node));
+		      cluster_node_name(n->nets->cluster, owner, node));
 
 	return -EADDRINUSE;
 }
@@ -149,24 +150,24 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 				    struct err *e)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
-	const struct node_id *self = engine_id(cluster_gossip_engine(n->nets->c));
+		rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
+	const struct node_id *self = gossip_node_id(cluster_gossip(n->nets->cluster));
 	const struct endpoint *local = endpoints_find_by_ip(n, ip);
 	struct endpoint_info info;
 
 	/* This node's own rows may not be published yet. */
-	if (ip_equal(ip, &n->own[network_def_find_subnet(&n->def, ip)]))
+	if (ip_equal(ip, &n->node_ips[network_def_find_subnet(&n->def, ip)]))
 		return set_node_has_address_error(n, ip, self, e);
 	if (local) {
 		set_container_has_address_error(n, ip, self, &local->info, e);
 		return -EADDRINUSE;
 	}
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!endpoint_decode_row(at->row, &info) || !endpoint_has_ip(&info, ip))
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (!endpoint_decode_row(item->row, &info) || !endpoint_has_ip(&info, ip))
 			continue;
 		if (!info.container[0])
-			return set_node_has_address_error(n, ip, at->owner, e);
-		set_container_has_address_error(n, ip, at->owner, &info, e);
+			return set_node_has_address_error(n, ip, item->owner, e);
+		set_container_has_address_error(n, ip, item->owner, &info, e);
 		return -EADDRINUSE;
 	}
 
@@ -178,17 +179,17 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 /* distributed-ipam.h tracks them too, but does not distinguish used from quarantined addresses. */
 static struct ip_addr *find_used_address(const struct cluster_network *n, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < n->n_used; i++)
-		if (ip_equal(&n->used[i], ip))
-			return &n->used[i];
+	for (size_t i = 0; i < n->n_used_ips; i++)
+		if (ip_equal(&n->used_ips[i], ip))
+			return &n->used_ips[i];
 
 	return NULL;
 }
 
 static void add_used_address(struct cluster_network *n, const struct ip_addr *ip)
 {
-	n->used = xreallocarray(n->used, n->n_used + 1, sizeof(*n->used));
-	n->used[n->n_used++] = *ip;
+	n->used_ips = xreallocarray(n->used_ips, n->n_used_ips + 1, sizeof(*n->used_ips));
+	n->used_ips[n->n_used_ips++] = *ip;
 }
 
 static void remove_used_address(struct cluster_network *n, const struct ip_addr *ip)
@@ -196,7 +197,7 @@ static void remove_used_address(struct cluster_network *n, const struct ip_addr 
 	struct ip_addr *found = find_used_address(n, ip);
 
 	if (found)
-		*found = n->used[--n->n_used];
+		*found = n->used_ips[--n->n_used_ips];
 }
 
 /* ---- denied requests -------------------------------------------------------- */
@@ -209,11 +210,12 @@ static bool has_gossip_rows_of_ip_owner(const struct cluster_network *n,
 					const struct network_subnet *s, const struct ip_addr *ip)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
 	const struct owned_range *range = find_ledger_range_of_ip(n, s, ip);
 
-	for (const struct owned_row *at = rows; range && at->row; at++)
-		if (at->row->kind == ROW_ENDPOINT && node_id_equal(at->owner, range_owner(range)))
+	for (const struct owned_row *item = rows; range && item->row; item++)
+		if (item->row->kind == ROW_ENDPOINT &&
+		    node_id_equal(item->owner, range_owner(range)))
 			return true;
 
 	return false;
@@ -224,18 +226,19 @@ static bool has_gossip_rows_of_ip_owner(const struct cluster_network *n,
 
 void ipam_record_range_denial(struct cluster_network *n, size_t i, const struct block_event *ev)
 {
-	n->denials[i] = (struct denial){ ev->run, clock_ms() };
+	n->range_denials[i] = (struct denial){ ev->range, clock_ms() };
 }
 
 /* Milliseconds since this range was denied; INT64_MAX if it was not, or too long ago. */
 static int64_t ms_since_range_denial(const struct cluster_network *n,
-				     const struct network_subnet *s, struct span run)
+				     const struct network_subnet *s, struct span range)
 {
-	const struct denial *d = &n->denials[s - n->def.net.subnets];
-	int64_t ago = clock_ms() - d->at;
+	const struct denial *d = &n->range_denials[s - n->def.net.subnets];
+	int64_t age_ms = clock_ms() - d->denied_at_ms;
 
-	return d->at && ago < DENIAL_MS && d->run.first == run.first && d->run.last == run.last
-		       ? ago
+	return d->denied_at_ms && age_ms < DENIAL_MS && d->range.first == range.first &&
+			       d->range.last == range.last
+		       ? age_ms
 		       : INT64_MAX;
 }
 
@@ -259,16 +262,18 @@ static int retry_if_address_space_unknown(int r, struct err *e)
 static int set_pool_exhausted_error(struct cluster_network *n, const struct network_subnet *s,
 				    struct err *e)
 {
-	const bool has_rows = rows_initial_sync_is_done(cluster_gossip_rows(n->nets->c), &n->id);
+	const bool has_rows =
+		rows_initial_sync_is_done(cluster_gossip_rows(n->nets->cluster), &n->id);
 	const struct grant_id *space = subnet_address_space(n, s);
-	const struct member *dead = cluster_find_range_owner(n->nets->c, space, MEMBER_DEAD);
-	const struct member *left = cluster_find_range_owner(n->nets->c, space, MEMBER_LEFT);
+	const struct member *dead = cluster_find_range_owner(n->nets->cluster, space, MEMBER_DEAD);
+	const struct member *left = cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
 	const size_t i = (size_t)(s - n->def.net.subnets);
 	struct address_usage u = { 0 };
 	char why[640] = "", id[NODE_ID_TEXT];
 
 	if (has_rows) {
-		n->remote_quarantine_until[i] = n->denials[i].at + POOL_QUARANTINE_MS;
+		n->remote_quarantine_until[i] =
+			n->range_denials[i].denied_at_ms + POOL_QUARANTINE_MS;
 		u = address_usage_count(n, i);
 	}
 	if (u.quarantined > 0)
@@ -292,38 +297,40 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 		      "no available %s addresses on this network's address pools: %s%s",
 		      ip_family_name(s->subnet.addr.family), n->def.net.name, why);
 	if (dead)
-		cluster_append_path_fault(n->nets->c, e);
+		cluster_append_path_fault(n->nets->cluster, e);
 
-	return !has_rows && clock_ms() - n->denials[i].at < OWNER_ROW_WAIT_MS ? -EAGAIN : -ENOSPC;
+	return !has_rows && clock_ms() - n->range_denials[i].denied_at_ms < OWNER_ROW_WAIT_MS
+		       ? -EAGAIN
+		       : -ENOSPC;
 }
 
 static int allocate_any_address(struct cluster_network *n, const struct network_subnet *s,
 				struct ip_addr *ip, struct err *e)
 {
-	struct blocks *b = cluster_block_allocator(n->nets->c);
+	struct blocks *b = cluster_block_allocator(n->nets->cluster);
 	const struct grant_id *space = subnet_address_space(n, s);
 	const struct span bounds = subnet_alloc_range(s);
-	struct ip_addr got;
-	uint64_t number;
+	struct ip_addr allocated;
+	uint64_t offset;
 	int r = retry_if_address_space_unknown(blocks_set_allocation_bounds(b, space, bounds, e),
 					       e);
 	bool denied = r == 0 && ms_since_range_denial(n, s, bounds) < INT64_MAX;
 
 	/* Skip reserved addresses, and leave them allocated. */
 	while (r == 0) {
-		r = denied ? blocks_alloc_quarantined(b, space, &number, e)
+		r = denied ? blocks_alloc_quarantined(b, space, &offset, e)
 			   : retry_if_address_space_unknown(
-				     blocks_alloc_address(b, space, &number,
-							  cluster_now_ms(n->nets->c), e),
+				     blocks_alloc_address(b, space, &offset,
+							  cluster_now_ms(n->nets->cluster), e),
 				     e);
 		if (r == -EAGAIN)
-			cluster_append_path_fault(n->nets->c, e);
+			cluster_append_path_fault(n->nets->cluster, e);
 		if (r < 0)
 			return r == -ENOSPC ? set_pool_exhausted_error(n, s, e) : r;
-		got = subnet_ip_at_offset(s, number);
-		if (!network_def_is_reserved_ip(s, &got)) {
+		allocated = subnet_ip_at_offset(s, offset);
+		if (!network_def_is_reserved_ip(s, &allocated)) {
 			n->remote_quarantine_until[s - n->def.net.subnets] = 0;
-			*ip = got;
+			*ip = allocated;
 			return 0;
 		}
 	}
@@ -346,11 +353,11 @@ static int set_beyond_limit_error(const struct cluster_network *n, const struct 
 static int allocate_exact_address(struct cluster_network *n, const struct network_subnet *s,
 				  const struct ip_addr *ip, struct err *e)
 {
-	struct blocks *b = cluster_block_allocator(n->nets->c);
+	struct blocks *b = cluster_block_allocator(n->nets->cluster);
 	const struct grant_id *space = subnet_address_space(n, s);
-	uint64_t number = subnet_offset_of_ip(s, ip);
+	uint64_t offset = subnet_offset_of_ip(s, ip);
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
-	int64_t ago;
+	int64_t age_ms;
 	int r;
 
 	if (network_def_is_reserved_ip(s, ip))
@@ -358,23 +365,24 @@ static int allocate_exact_address(struct cluster_network *n, const struct networ
 			       "%s is a gateway, reserved, network or broadcast address of %s and "
 			       "cannot be assigned to a container",
 			       ip_str(ip, text), n->def.net.name);
-	if (number >= NETWORK_DEF_ADDRESSES)
+	if (offset >= NETWORK_DEF_ADDRESSES)
 		return set_beyond_limit_error(n, s, ip, e);
 	if (find_used_address(n, ip))
 		return set_address_in_use_error(n, ip, e);
 
-	ago = ms_since_range_denial(n, s, (struct span){ number, number });
-	if (ago < INT64_MAX) {
+	age_ms = ms_since_range_denial(n, s, (struct span){ offset, offset });
+	if (age_ms < INT64_MAX) {
 		r = set_address_in_use_error(n, ip, e);
 		/* If this node has just joined the network, the owner's row is still to come. */
-		if (ago < OWNER_ROW_WAIT_MS && !has_gossip_rows_of_ip_owner(n, s, ip))
+		if (age_ms < OWNER_ROW_WAIT_MS && !has_gossip_rows_of_ip_owner(n, s, ip))
 			return -EAGAIN;
 		/* Let the next call ask again, because the address may be free by then. */
-		n->denials[s - n->def.net.subnets].at = 0;
+		n->range_denials[s - n->def.net.subnets].denied_at_ms = 0;
 		return r;
 	}
 	r = retry_if_address_space_unknown(
-		blocks_alloc_exact_address(b, space, number, cluster_now_ms(n->nets->c), e), e);
+		blocks_alloc_exact_address(b, space, offset, cluster_now_ms(n->nets->cluster), e),
+		e);
 	if (r == -EADDRNOTAVAIL)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s: two nodes claim this address in network %s: no container gets "
@@ -382,7 +390,7 @@ static int allocate_exact_address(struct cluster_network *n, const struct networ
 			       ip_str(ip, text), n->def.net.name,
 			       get_ip_owner_node_name(n, s, ip, node));
 	/* It is not in use on this node, so it is only quarantined. */
-	if (r == -EADDRINUSE && blocks_mark_address_used(b, space, number, NULL) == 0)
+	if (r == -EADDRINUSE && blocks_mark_address_used(b, space, offset, NULL) == 0)
 		return 0;
 
 	return r == -EADDRINUSE ? set_address_in_use_error(n, ip, e) : r;
@@ -391,16 +399,16 @@ static int allocate_exact_address(struct cluster_network *n, const struct networ
 int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, struct err *e)
 {
 	const struct network_subnet *s = &n->def.net.subnets[i];
-	struct ip_addr got = *ip;
+	struct ip_addr allocated = *ip;
 	int r;
 
 	/* A range that this node requested now would leave the cluster with it. */
-	if (cluster_phase(n->nets->c) == CLUSTER_LEAVING)
+	if (cluster_phase(n->nets->cluster) == CLUSTER_LEAVING)
 		return networks_err_left_cluster(e);
 	/* Containers missing on this node's disk may have any address, until its rows are back. */
 	if (n->awaits_ranges ||
 	    (n->n_unknown_ports > 0 &&
-	     !rows_own_are_recovered(cluster_gossip_rows(n->nets->c), &n->id))) {
+	     !rows_own_are_recovered(cluster_gossip_rows(n->nets->cluster), &n->id))) {
 		(void)err_cni(e, CNI_E_AGAIN,
 			      "network %s: %u running containers are missing on this node's disk: "
 			      "asking other nodes for their addresses",
@@ -408,11 +416,11 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 		return -EAGAIN;
 	}
 	r = ip_is_set(ip) ? allocate_exact_address(n, s, ip, e)
-			  : allocate_any_address(n, s, &got, e);
+			  : allocate_any_address(n, s, &allocated, e);
 	if (r < 0)
 		return r == -EBUSY ? networks_err_cannot_allocate_ip(n->nets, e) : r;
-	add_used_address(n, &got);
-	*ip = got;
+	add_used_address(n, &allocated);
+	*ip = allocated;
 
 	return 0;
 }
@@ -427,8 +435,9 @@ static bool choose_node_address(struct cluster_network *n, const struct network_
 {
 	struct span range;
 
-	if (!blocks_find_free_range(cluster_block_allocator(n->nets->c), subnet_address_space(n, s),
-				    within, cluster_now_ms(n->nets->c), &range))
+	if (!blocks_find_free_range(cluster_block_allocator(n->nets->cluster),
+				    subnet_address_space(n, s), within,
+				    cluster_now_ms(n->nets->cluster), &range))
 		return false;
 	for (uint64_t end = range.last + 1; end > range.first; end--) {
 		const struct ip_addr ip = subnet_ip_at_offset(s, end - 1);
@@ -451,14 +460,14 @@ int ipam_alloc_node_address(struct cluster_network *n, size_t i, const struct ip
 	struct span inner;
 	int r;
 
-	(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->c),
+	(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
 					   subnet_address_space(n, s), bounds, NULL);
 	if (!subnet_get_inner_range(s, &inner) || !choose_node_address(n, s, inner, avoid, &ip))
 		(void)choose_node_address(n, s, bounds, avoid, &ip);
 	/* If this node has no free address, @ip is still unset, and this requests a range. */
 	r = ipam_alloc_address(n, i, &ip, e);
 	if (r == 0)
-		n->own[i] = ip;
+		n->node_ips[i] = ip;
 
 	return r;
 }
@@ -470,20 +479,20 @@ void ipam_release_address(struct cluster_network *n, const struct ip_addr *ip)
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
 
 	remove_used_address(n, ip);
-	if (s && n->nets->up)
-		(void)blocks_release_address(cluster_block_allocator(n->nets->c),
+	if (s && n->nets->is_cluster_up)
+		(void)blocks_release_address(cluster_block_allocator(n->nets->cluster),
 					     subnet_address_space(n, s), subnet_offset_of_ip(s, ip),
-					     cluster_now_ms(n->nets->c));
+					     cluster_now_ms(n->nets->cluster));
 }
 
 /* Whether a network other than @n names @space, which only a faulty member's definition causes. */
 static bool address_space_is_shared(const struct cluster_network *n, const struct grant_id *space)
 {
-	for (const struct cluster_network *at = n->nets->networks; at; at = at->next)
-		for (size_t i = 0;
-		     at != n && at->def.net.scope == NETWORK_SWARM && i < at->def.net.n_subnets;
+	for (const struct cluster_network *other = n->nets->networks; other; other = other->next)
+		for (size_t i = 0; other != n && other->def.net.scope == NETWORK_SWARM &&
+				   i < other->def.net.n_subnets;
 		     i++)
-			if (grant_id_equal(&at->def.spaces[i], space))
+			if (grant_id_equal(&other->def.spaces[i], space))
 				return true;
 
 	return false;
@@ -493,7 +502,7 @@ void ipam_release_address_spaces(const struct cluster_network *n)
 {
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++)
 		if (!address_space_is_shared(n, &n->def.spaces[i]))
-			blocks_release_space(cluster_block_allocator(n->nets->c),
+			blocks_release_space(cluster_block_allocator(n->nets->cluster),
 					     &n->def.spaces[i]);
 }
 
@@ -505,7 +514,7 @@ static int mark_ip_used_in_allocator(struct cluster_network *n, const struct ip_
 	if (!s)
 		return err_msg(e, ERANGE, "it is in no subnet of network %s", n->def.net.name);
 
-	return blocks_mark_address_used(cluster_block_allocator(n->nets->c),
+	return blocks_mark_address_used(cluster_block_allocator(n->nets->cluster),
 					subnet_address_space(n, s), subnet_offset_of_ip(s, ip), e);
 }
 
@@ -524,9 +533,9 @@ int ipam_reserve_vip(struct cluster_network *n, const struct ip_addr *ip,
 		     struct err *e)
 {
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
-	int r = blocks_reserve_vip(cluster_block_allocator(n->nets->c), subnet_address_space(n, s),
-				   subnet_offset_of_ip(s, ip), seed, ret,
-				   cluster_now_ms(n->nets->c), e);
+	int r = blocks_reserve_vip(cluster_block_allocator(n->nets->cluster),
+				   subnet_address_space(n, s), subnet_offset_of_ip(s, ip), seed,
+				   ret, cluster_now_ms(n->nets->cluster), e);
 
 	if (r == 0)
 		remove_used_address(n, ip);
@@ -540,7 +549,7 @@ int ipam_recover_vip_reservation(struct cluster_network *n, const struct ip_addr
 {
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
 
-	return s ? blocks_recover_reservation(cluster_block_allocator(n->nets->c),
+	return s ? blocks_recover_reservation(cluster_block_allocator(n->nets->cluster),
 					      subnet_address_space(n, s),
 					      subnet_offset_of_ip(s, ip), seed, ret)
 		 : -ENOENT;

@@ -30,19 +30,19 @@
 #define BRIDGES_MAX 256
 #define ROWS_MAX    512 /* of the 2,048 that a node may have; further subnets are only checked here */
 
-static const struct network_id lans_cluster;
+static const struct network_id cluster_wide;
 
 static bool parse_gossiped_lan_subnet(const struct row *row, struct underlay_lan *ret)
 {
 	const uint8_t family = row->key_len == 1 + ip_size(AF_INET) ? AF_INET : AF_INET6;
 	struct underlay_lan lan = { .net = { .addr.family = family, .len = row->bytes[0] },
-				    .at.family = family };
+				    .ip.family = family };
 
 	if (row->kind != ROW_SERVICE || row->key_len != 1 + ip_size(family) ||
 	    lan.net.len > ip_bits(family) || row->value_len != ip_size(family))
 		return false;
-	memcpy(lan.net.addr.b, row->bytes + 1, ip_size(family));
-	memcpy(lan.at.b, row->bytes + row->key_len, ip_size(family));
+	memcpy(lan.net.addr.bytes, row->bytes + 1, ip_size(family));
+	memcpy(lan.ip.bytes, row->bytes + row->key_len, ip_size(family));
 	*ret = lan;
 
 	return true;
@@ -51,7 +51,7 @@ static bool parse_gossiped_lan_subnet(const struct row *row, struct underlay_lan
 static bool is_local_network(const struct underlay_lan *lan)
 {
 	return lan->net.len + 1u < ip_bits(lan->net.addr.family) &&
-	       ip_equal(&lan->at, &lan->net.addr);
+	       ip_equal(&lan->ip, &lan->net.addr);
 }
 
 /* ---- this host's LANs ------------------------------------------------------ */
@@ -74,21 +74,22 @@ static size_t list_own_lans(const struct networks *nets, struct underlay_lan **r
 	json_t *files = conflists_get_local_subnets(nets->conflists), *name;
 	struct underlay_lan *list =
 		xcalloc(LANS_MAX + BRIDGES_MAX + json_object_size(files), sizeof(*list));
-	size_t n = nets->u ? underlay_list_lan_subnets(nets->u, LANS_MAX, list) : 0;
+	size_t n = nets->underlay ? underlay_list_lan_subnets(nets->underlay, LANS_MAX, list) : 0;
 	struct underlay_lan bridges[BRIDGES_MAX];
 	const size_t n_bridges =
-		nets->u ? underlay_list_bridge_subnets(nets->u, BRIDGES_MAX, bridges) : 0;
+		nets->underlay ? underlay_list_bridge_subnets(nets->underlay, BRIDGES_MAX, bridges)
+			       : 0;
 	struct ip_net subnet;
 	const char *text;
 
 	for (size_t i = 0; i < n_bridges; i++) {
-		bridges[i].at = bridges[i].net.addr;
+		bridges[i].ip = bridges[i].net.addr;
 		if (!has_subnet(list, n, &bridges[i].net))
 			list[n++] = bridges[i];
 	}
 	json_object_foreach(files, text, name)
 		if (ip_net_parse(text, &subnet) == 0 && !has_subnet(list, n, &subnet))
-			list[n++] = (struct underlay_lan){ .net = subnet, .at = subnet.addr };
+			list[n++] = (struct underlay_lan){ .net = subnet, .ip = subnet.addr };
 	*ret = list;
 
 	return n;
@@ -96,37 +97,38 @@ static size_t list_own_lans(const struct networks *nets, struct underlay_lan **r
 
 void lans_publish_local_subnets(struct networks *nets)
 {
-	struct rows *all = cluster_gossip_rows(nets->c);
+	struct rows *all = cluster_gossip_rows(nets->cluster);
 	AUTO_FREE struct owned_row *rows = NULL;
-	AUTO_FREE struct underlay_lan *now = NULL;
+	AUTO_FREE struct underlay_lan *lans = NULL;
 	struct underlay_lan lan;
 	struct err e = { 0 };
 	size_t n;
 
-	if (!nets->u || !rows_own_are_recovered(all, &lans_cluster))
+	if (!nets->underlay || !rows_own_are_recovered(all, &cluster_wide))
 		return;
-	n = list_own_lans(nets, &now);
+	n = list_own_lans(nets, &lans);
 	n = n < ROWS_MAX ? n : ROWS_MAX;
 	for (size_t i = 0; i < n; i++) {
-		const uint8_t len = ip_size(now[i].at.family);
-		uint8_t key[1 + sizeof(now[i].net.addr.b)] = { now[i].net.len };
-		const struct row_content text = { .kind = ROW_SERVICE,
-						  .key = key,
-						  .key_len = (uint8_t)(1 + len),
-						  .value = now[i].at.b,
-						  .value_len = len };
+		const uint8_t len = ip_size(lans[i].ip.family);
+		uint8_t key[1 + sizeof(lans[i].net.addr.bytes)] = { lans[i].net.len };
+		const struct row_content content = { .kind = ROW_SERVICE,
+						     .key = key,
+						     .key_len = (uint8_t)(1 + len),
+						     .value = lans[i].ip.bytes,
+						     .value_len = len };
 
-		memcpy(key + 1, now[i].net.addr.b, len);
-		if (rows_put_own(all, &lans_cluster, &text, cluster_now_ms(nets->c), &e) < 0)
+		memcpy(key + 1, lans[i].net.addr.bytes, len);
+		if (rows_put_own(all, &cluster_wide, &content, cluster_now_ms(nets->cluster), &e) <
+		    0)
 			log_warning("this node's LANs: %s", e.msg);
 	}
-	rows = rows_list_in_network(all, &lans_cluster, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (!cluster_is_local_node(nets->c, at->owner) ||
-		    !parse_gossiped_lan_subnet(at->row, &lan))
+	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (!cluster_is_local_node(nets->cluster, item->owner) ||
+		    !parse_gossiped_lan_subnet(item->row, &lan))
 			continue;
-		if (!has_subnet(now, n, &lan.net))
-			networks_withdraw_own_gossip_row(nets, &lans_cluster, at->row);
+		if (!has_subnet(lans, n, &lan.net))
+			networks_withdraw_own_gossip_row(nets, &cluster_wide, item->row);
 	}
 }
 
@@ -144,14 +146,14 @@ static enum lan_overlap classify_lan_overlap(const struct cluster_network *n,
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
 		const struct ip_net *s = &n->def.net.subnets[i].subnet;
 		const bool cuts_off = is_local_network(lan) ? ip_net_overlaps(s, &lan->net)
-							    : ip_net_contains(s, &lan->at);
-		enum lan_overlap now = cuts_off			       ? LAN_CUT_OFF
-				       : ip_net_overlaps(s, &lan->net) ? LAN_OVERLAPS
-								       : LAN_DISJOINT;
+							    : ip_net_contains(s, &lan->ip);
+		enum lan_overlap overlap = cuts_off			   ? LAN_CUT_OFF
+					   : ip_net_overlaps(s, &lan->net) ? LAN_OVERLAPS
+									   : LAN_DISJOINT;
 
-		if (now <= found)
+		if (overlap <= found)
 			continue;
-		found = now;
+		found = overlap;
 		*subnet = s;
 	}
 
@@ -201,12 +203,12 @@ int lans_check_local_overlap(const struct cluster_network *n, struct err *e)
 json_t *lans_subnets_json(const struct networks *nets)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &lans_cluster, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_ALL);
 	json_t *list = json_array();
 	struct underlay_lan lan;
 
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (parse_gossiped_lan_subnet(at->row, &lan))
+	for (const struct owned_row *item = rows; item->row; item++)
+		if (parse_gossiped_lan_subnet(item->row, &lan))
 			json_array_append_new(list, ip_net_json(&lan.net));
 
 	return list;
@@ -215,11 +217,11 @@ json_t *lans_subnets_json(const struct networks *nets)
 bool lans_overlap_subnet(const struct networks *nets, const struct ip_net *subnet)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &lans_cluster, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_ALL);
 	struct underlay_lan lan;
 
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (parse_gossiped_lan_subnet(at->row, &lan) && ip_net_overlaps(&lan.net, subnet))
+	for (const struct owned_row *item = rows; item->row; item++)
+		if (parse_gossiped_lan_subnet(item->row, &lan) && ip_net_overlaps(&lan.net, subnet))
 			return true;
 
 	return false;
@@ -233,22 +235,23 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 	json_t *list = json_array();
 	struct underlay_lan lan;
 
-	if (!n->nets->up)
+	if (!n->nets->is_cluster_up)
 		return list;
-	rows = rows_list_in_network(cluster_gossip_rows(n->nets->c), &lans_cluster, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++) {
-		const enum lan_overlap how = parse_gossiped_lan_subnet(at->row, &lan)
-						     ? classify_lan_overlap(n, &lan, &subnet)
-						     : LAN_DISJOINT;
-		const struct member *by = cluster_find_member(n->nets->c, at->owner);
+	rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &cluster_wide, ROWS_ALL);
+	for (const struct owned_row *item = rows; item->row; item++) {
+		const enum lan_overlap overlap = parse_gossiped_lan_subnet(item->row, &lan)
+							 ? classify_lan_overlap(n, &lan, &subnet)
+							 : LAN_DISJOINT;
+		const struct member *member = cluster_find_member(n->nets->cluster, item->owner);
 
-		if (how != LAN_DISJOINT && by)
+		if (overlap != LAN_DISJOINT && member)
 			(void)json_array_append_new(
-				list,
-				json_pack("{s:s, s:s, s:s, s:b, s:o*}", "node", by->profile->name,
-					  "lan", ip_net_str(&lan.net, hidden), "subnet",
-					  ip_net_str(subnet, text), "refuses", how == LAN_CUT_OFF,
-					  "local", is_local_network(&lan) ? json_true() : NULL));
+				list, json_pack("{s:s, s:s, s:s, s:b, s:o*}", "node",
+						member->profile->name, "lan",
+						ip_net_str(&lan.net, hidden), "subnet",
+						ip_net_str(subnet, text), "refuses",
+						overlap == LAN_CUT_OFF, "local",
+						is_local_network(&lan) ? json_true() : NULL));
 	}
 
 	return list;
@@ -257,13 +260,13 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 {
 	AUTO_JSON json_t *list = lans_overlaps_json(n);
-	const json_t *lan = json_array_get(list, 0), *one;
+	const json_t *lan = json_array_get(list, 0), *candidate;
 	size_t i;
 
-	json_array_foreach(list, i, one)
-		if (json_is_true(json_object_get(one, "refuses")) &&
+	json_array_foreach(list, i, candidate)
+		if (json_is_true(json_object_get(candidate, "refuses")) &&
 		    !json_is_true(json_object_get(lan, "refuses")))
-			lan = one;
+			lan = candidate;
 	if (!lan)
 		return 0;
 

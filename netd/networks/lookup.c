@@ -52,8 +52,8 @@ static bool parse_network_id(const char *text, struct network_id *ret)
 	size_t len;
 
 	return strlen(text) == 2 * NETWORK_ID_LEN &&
-	       sodium_hex2bin(ret->b, NETWORK_ID_LEN, text, 2 * NETWORK_ID_LEN, NULL, &len, NULL) ==
-		       0 &&
+	       sodium_hex2bin(ret->bytes, NETWORK_ID_LEN, text, 2 * NETWORK_ID_LEN, NULL, &len,
+			      NULL) == 0 &&
 	       len == NETWORK_ID_LEN;
 }
 
@@ -62,7 +62,7 @@ struct cluster_network *networks_find_by_name_or_id(const struct networks *nets,
 	struct cluster_network *n = nets->networks;
 	struct network_id id;
 
-	while (n && !(n->wins && !n->removed && strcmp(n->def.net.name, name) == 0))
+	while (n && !(n->owns_name && !n->removed && strcmp(n->def.net.name, name) == 0))
 		n = n->next;
 
 	return !n && parse_network_id(name, &id) ? networks_find_by_id(nets, &id) : n;
@@ -73,10 +73,10 @@ static int require_cluster_up(const struct networks *nets, struct err *e)
 {
 	const char *why;
 
-	if (nets->up)
+	if (nets->is_cluster_up)
 		return 0;
 
-	why = cluster_why_not_up(nets->c);
+	why = cluster_why_not_up(nets->cluster);
 
 	return err_cni(e, CNI_E_AGAIN, "%s", why ? why : "this node is still joining the cluster");
 }
@@ -129,7 +129,7 @@ int networks_get_summary_by_name(const struct networks *nets, const char *name,
 	const struct cluster_network *n = networks_find_swarm_scoped(nets, name, e);
 
 	if (!n)
-		return nets->up ? -EINVAL : -EAGAIN;
+		return nets->is_cluster_up ? -EINVAL : -EAGAIN;
 	ret->id = n->id;
 	ret->net = &n->def.net;
 	plane_bridge_name(&n->id, ret->bridge);
@@ -145,7 +145,7 @@ int networks_require_features(const struct networks *nets, const struct network 
 		AUTO_FREE char *what = network_find_feature_use(old, net, feature);
 		struct err why = { 0 };
 
-		if (!what || cluster_require_feature(nets->c, feature, what, &why) == 0)
+		if (!what || cluster_require_feature(nets->cluster, feature, what, &why) == 0)
 			continue;
 		if (!old)
 			return err_cni(e, CNI_E_CONFIG, "%s", why.msg);
@@ -179,7 +179,7 @@ bool networks_require_writable_store(struct networks *nets, struct control_call 
 
 	if (!networks_require_cluster_up(nets, call))
 		return false;
-	if (store_check_writable(nets->d->store, &e) == 0)
+	if (store_check_writable(nets->daemon->store, &e) == 0)
 		return true;
 	control_reply_error(call, &e);
 
@@ -188,7 +188,7 @@ bool networks_require_writable_store(struct networks *nets, struct control_call 
 
 int networks_err_cannot_allocate_ip(const struct networks *nets, struct err *e)
 {
-	const char *why = cluster_why_cannot_allocate_ips(nets->c);
+	const char *why = cluster_why_cannot_allocate_ips(nets->cluster);
 
 	(void)err_cni(e, CNI_E_AGAIN, "%s",
 		      why ? why
@@ -204,15 +204,15 @@ int networks_err_left_cluster(struct err *e)
 	return -ESHUTDOWN;
 }
 
-bool network_next_service(const struct cluster_network *n, const struct ip_addr *ip, uint32_t *at,
-			  char ret[DEFINITION_NAME_MAX + 1])
+bool network_next_service(const struct cluster_network *n, const struct ip_addr *ip,
+			  uint32_t *cursor, char ret[DEFINITION_NAME_MAX + 1])
 {
-	const struct definitions *all = cluster_definitions(n->nets->c);
+	const struct definitions *all = cluster_definitions(n->nets->cluster);
 	struct definition def;
 	struct service_def d;
 	bool found = false;
 
-	while (!found && definitions_next_of_kind(all, DEFINITION_SERVICE, at, &def)) {
+	while (!found && definitions_next_of_kind(all, DEFINITION_SERVICE, cursor, &def)) {
 		if (service_def_parse(&def, &d, NULL) < 0)
 			continue;
 		found = !ip;
@@ -229,49 +229,52 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 
 /* ---- members and containers ---------------------------------------------------------- */
 
-int networks_find_dead_way(const struct networks *nets, const struct node_id *node,
-			   const struct network_id *network, bool by_port)
+int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
+			      const struct network_id *network, bool by_port)
 {
-	const uint8_t dead = unreachable_get_ways(&nets->unreachable, node);
+	const uint8_t dead = unreachable_get_dead_types(&nets->unreachable, node);
 	const struct cluster_network *n = dead ? networks_find_by_id(nets, network) : NULL;
-	enum tunnel_way way, hop;
+	enum tunnel_type type, hop;
 
 	if (!n)
 		return -1;
-	way = network_get_way(n);
-	if (by_port && way == WAY_ENCRYPTED) {
-		hop = port_encryption_has_switched(nets, node) ? WAY_PORTS : WAY_VXLAN;
+	type = network_get_tunnel_type(n);
+	if (by_port && type == TUNNEL_TYPE_ENCRYPTED) {
+		hop = port_encryption_has_switched(nets, node) ? TUNNEL_TYPE_PORTS
+							       : TUNNEL_TYPE_VXLAN;
 		/* The hop to an earlier release may have no verdict of its own. */
-		if (dead & 1 << hop || member_probes_each_way(cluster_find_member(nets->c, node)))
-			way = hop;
+		if (dead & 1 << hop ||
+		    member_probes_each_type(cluster_find_member(nets->cluster, node)))
+			type = hop;
 	}
 
-	return (dead & 1 << way) ? (int)way : -1;
+	return (dead & 1 << type) ? (int)type : -1;
 }
 
-char *networks_describe_way(const struct networks *nets, const struct node_id *node,
-			    enum tunnel_way way)
+char *networks_describe_tunnel(const struct networks *nets, const struct node_id *node,
+			       enum tunnel_type type)
 {
-	static const char *const names[WAYS] = { "VXLAN", "WireGuard of encrypted networks",
-						 "WireGuard of published ports" };
-	const struct config *config = &nets->d->config;
-	AUTO_FREE char *route = cluster_describe_path_route(nets->c, node);
+	static const char *const names[N_TUNNEL_TYPES] = { "VXLAN",
+							   "WireGuard of encrypted networks",
+							   "WireGuard of published ports" };
+	const struct config *config = &nets->daemon->config;
+	AUTO_FREE char *route = cluster_describe_path_route(nets->cluster, node);
 
-	return xasprintf("%s (UDP port %u%s%s)", names[way],
-			 way == WAY_VXLAN ? config->vxlan_port : config->wireguard_port,
+	return xasprintf("%s (UDP port %u%s%s)", names[type],
+			 type == TUNNEL_TYPE_VXLAN ? config->vxlan_port : config->wireguard_port,
 			 route ? ", " : "", route ?: "");
 }
 
 bool row_marks_node_in_network(const struct cluster_network *n, const struct row *row)
 {
 	return row->kind == ROW_PRESENCE && row->key_len == NETWORK_ID_LEN &&
-	       memcmp(row->bytes, n->id.b, NETWORK_ID_LEN) == 0;
+	       memcmp(row->bytes, n->id.bytes, NETWORK_ID_LEN) == 0;
 }
 
-bool row_marks_peer_in_network(const struct cluster_network *n, const struct owned_row *at)
+bool row_marks_peer_in_network(const struct cluster_network *n, const struct owned_row *item)
 {
-	return row_marks_node_in_network(n, at->row) &&
-	       !cluster_is_local_node(n->nets->c, at->owner);
+	return row_marks_node_in_network(n, item->row) &&
+	       !cluster_is_local_node(n->nets->cluster, item->owner);
 }
 
 void networks_withdraw_own_gossip_row(const struct networks *nets, const struct network_id *network,
@@ -280,8 +283,8 @@ void networks_withdraw_own_gossip_row(const struct networks *nets, const struct 
 	uint8_t key[ROW_KEY_MAX];
 
 	memcpy(key, row->bytes, row->key_len);
-	(void)rows_remove_own(cluster_gossip_rows(nets->c), network, row->kind, key, row->key_len,
-			      cluster_now_ms(nets->c), NULL);
+	(void)rows_remove_own(cluster_gossip_rows(nets->cluster), network, row->kind, key,
+			      row->key_len, cluster_now_ms(nets->cluster), NULL);
 }
 
 bool endpoint_has_name(const struct endpoint_info *info, const char *name)
@@ -304,7 +307,8 @@ bool endpoint_has_ip(const struct endpoint_info *info, const struct ip_addr *ip)
 
 struct endpoint *endpoints_find_by_key(const struct networks *nets, const void *key)
 {
-	struct hash_node *n = hash_table_find(&nets->owners, hash_table_fnv1a(key, OWNER_KEY_LEN));
+	struct hash_node *n =
+		hash_table_find(&nets->endpoints_by_owner, hash_table_fnv1a(key, OWNER_KEY_LEN));
 
 	while (n &&
 	       memcmp(HASH_ENTRY(struct endpoint, by_owner, n)->owner.tag, key, OWNER_KEY_LEN) != 0)
@@ -315,7 +319,8 @@ struct endpoint *endpoints_find_by_key(const struct networks *nets, const void *
 
 struct endpoint *endpoints_find_by_mac(const struct cluster_network *n, const uint8_t mac[6])
 {
-	struct hash_node *node = hash_table_find(&n->nets->macs, hash_table_fnv1a(mac, 6));
+	struct hash_node *node =
+		hash_table_find(&n->nets->endpoints_by_mac, hash_table_fnv1a(mac, 6));
 
 	for (; node; node = hash_table_find_next(node)) {
 		struct endpoint *ep = HASH_ENTRY(struct endpoint, by_mac, node);
@@ -339,7 +344,7 @@ struct endpoint *endpoints_find_by_ip(const struct cluster_network *n, const str
 
 /* ---- containers' ports without an endpoint ------------------------------- */
 
-void endpoints_count_unknown_ports(struct networks *nets, bool tell)
+void endpoints_count_unknown_ports(struct networks *nets, bool log_each)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(link_list_clear) struct link_list ports = { 0 };
@@ -353,7 +358,7 @@ void endpoints_count_unknown_ports(struct networks *nets, bool tell)
 		n->n_unknown_ports = 0;
 	if (nl_open(NETLINK_ROUTE, &nl, &e) < 0 || link_list_all(nl, &ports, &e) < 0)
 		log_warning("cannot scan the bridge ports for unknown containers: %s", e.msg);
-	for (size_t i = 0; i < ports.n; i++) {
+	for (size_t i = 0; i < ports.count; i++) {
 		const struct link *port = &ports.list[i];
 		const char *tag = port->alias;
 
@@ -366,7 +371,7 @@ void endpoints_count_unknown_ports(struct networks *nets, bool tell)
 			continue;
 		n->n_unknown_ports++;
 		nets->n_unknown_ports++;
-		if (tell)
+		if (log_each)
 			log_error("network %s: no node has a record of the container on interface "
 				  "%s (%s), so it cannot reach other nodes: restart it",
 				  n->def.net.name, port->name, owner_tag_description(tag));
@@ -377,9 +382,9 @@ void endpoints_count_unknown_ports(struct networks *nets, bool tell)
 
 void network_mark_dirty(struct cluster_network *n)
 {
-	n->due = n->nets->due = true;
+	n->is_dirty = n->nets->has_dirty_network = true;
 	/* Wake the loop, in case networks_reconcile() has already run in this iteration. */
-	timer_restart(n->nets->d->loop, &n->retry, 0);
+	timer_restart(n->nets->daemon->loop, &n->retry_timer, 0);
 }
 
 void networks_mark_all_served_dirty(void *ctx)
@@ -393,7 +398,7 @@ void networks_mark_all_served_dirty(void *ctx)
 
 void endpoint_mark_dirty(struct endpoint *ep)
 {
-	ep->due = true;
+	ep->is_dirty = true;
 	network_mark_dirty(ep->network);
 }
 
@@ -408,24 +413,24 @@ void notify_watcher_network_changed(const struct cluster_network *n)
 {
 	const struct networks_watcher *w = &n->nets->watcher;
 
-	if (w->local_state)
-		w->local_state(w->ctx, &n->id);
+	if (w->on_local_state)
+		w->on_local_state(w->ctx, &n->id);
 }
 
 void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
 {
 	const struct networks_watcher *w = &ep->nets->watcher;
 
-	if (w->endpoint)
-		w->endpoint(w->ctx, &ep->network->id, (const uint8_t *)ep->owner.tag, &ep->info,
-			    gone);
+	if (w->on_endpoint)
+		w->on_endpoint(w->ctx, &ep->network->id, (const uint8_t *)ep->owner.tag, &ep->info,
+			       gone);
 }
 
 enum service_check service_get_health_check(const struct cluster_network *n, const char *name)
 {
 	const struct networks_watcher *w = &n->nets->watcher;
 
-	return w->checks ? w->checks(w->ctx, &n->id, name) : SERVICE_CHECK_NONE;
+	return w->get_health_check ? w->get_health_check(w->ctx, &n->id, name) : SERVICE_CHECK_NONE;
 }
 
 void endpoint_mark_health_starting(const struct cluster_network *n, struct endpoint_info *info)

@@ -10,7 +10,7 @@
 #define LOG_AREA "networks"
 #include "netd/loop/log.h"
 
-const char *conflict_kind_name(enum conflict what)
+const char *conflict_kind_name(enum conflict kind)
 {
 	static const char *const names[CONFLICTS] = {
 		[CONFLICT_NAME] = "name",
@@ -18,20 +18,20 @@ const char *conflict_kind_name(enum conflict what)
 		[CONFLICT_SUBNET] = "subnet",
 	};
 
-	return names[what];
+	return names[kind];
 }
 
-bool conflict_between_networks(enum conflict what, const struct network_def *a,
+bool conflict_between_networks(enum conflict kind, const struct network_def *a,
 			       const struct network_def *b, char ret[CONFLICT_TEXT])
 {
 	char text[IP_NET_STRLEN];
 
-	if (what == CONFLICT_NAME) {
+	if (kind == CONFLICT_NAME) {
 		snprintf(ret, CONFLICT_TEXT, "its name");
 		return strcmp(a->net.name, b->net.name) == 0;
 	}
 	/* Networks of global scope have no VNI. */
-	if (what == CONFLICT_VNI) {
+	if (kind == CONFLICT_VNI) {
 		snprintf(ret, CONFLICT_TEXT, "the VNI %u", a->vni);
 		return a->vni && a->vni == b->vni;
 	}
@@ -53,83 +53,85 @@ bool conflict_older_wins(const struct conflict_age *a, const struct conflict_age
 	if (a->created != b->created)
 		return a->created < b->created;
 
-	return memcmp(a->id.b, b->id.b, NETWORK_ID_LEN) < 0;
+	return memcmp(a->id.bytes, b->id.bytes, NETWORK_ID_LEN) < 0;
 }
 
 /* ---- lost names, VNIs and subnets -------------------------------------------- */
 
 static bool network_is_older(const struct cluster_network *a, const struct cluster_network *b)
 {
-	return conflict_older_wins(&(struct conflict_age){ a->created, a->id },
-				   &(struct conflict_age){ b->created, b->id });
+	return conflict_older_wins(&(struct conflict_age){ a->created_at, a->id },
+				   &(struct conflict_age){ b->created_at, b->id });
 }
 
 /* If several older networks conflict with @n, the oldest is the winner. */
-static void update_network_conflict(struct cluster_network *n, enum conflict what)
+static void update_network_conflict(struct cluster_network *n, enum conflict kind)
 {
-	struct cluster_network *was = n->lost_to[what], *to = NULL;
+	struct cluster_network *old_winner = n->conflict_winner[kind], *winner = NULL;
 	char text[CONFLICT_TEXT], id[NETWORK_ID_TEXT], other[NETWORK_ID_TEXT];
 
-	for (struct cluster_network *m = n->nets->networks; !n->removed && m; m = m->next)
-		if (m != n && !m->removed && network_is_older(m, n) &&
-		    (!to || network_is_older(m, to)) &&
-		    conflict_between_networks(what, &n->def, &m->def, text))
-			to = m;
-	n->lost_to[what] = to;
-	n->nets->conflicts[what] += (to != NULL) - (was != NULL);
-	if (was && !to && !n->removed)
+	for (struct cluster_network *rival = n->nets->networks; !n->removed && rival;
+	     rival = rival->next)
+		if (rival != n && !rival->removed && network_is_older(rival, n) &&
+		    (!winner || network_is_older(rival, winner)) &&
+		    conflict_between_networks(kind, &n->def, &rival->def, text))
+			winner = rival;
+	n->conflict_winner[kind] = winner;
+	n->nets->conflicts[kind] += (winner != NULL) - (old_winner != NULL);
+	if (old_winner && !winner && !n->removed)
 		log_info("network %s: its %s is unique again", n->def.net.name,
-			 conflict_kind_name(what));
-	if (was || !to)
+			 conflict_kind_name(kind));
+	if (old_winner || !winner)
 		return;
-	(void)conflict_between_networks(what, &n->def, &to->def, text);
+	(void)conflict_between_networks(kind, &n->def, &winner->def, text);
 	network_id_text(&n->id, id);
 	log_warning("network %s (%s) has lost %s to the older network %s (%s): its %u containers "
 		    "here keep running, new ones are refused; run heddle network rm %s after they "
 		    "have ended",
-		    n->def.net.name, id, text, to->def.net.name, network_id_text(&to->id, other),
-		    n->n_endpoints, id);
+		    n->def.net.name, id, text, winner->def.net.name,
+		    network_id_text(&winner->id, other), n->n_endpoints, id);
 }
 
 void network_conflicts_recompute(struct cluster_network *n)
 {
 	char text[CONFLICT_TEXT];
 
-	for (struct cluster_network *m = n->nets->networks; m; m = m->next)
-		for (int what = 0; what < CONFLICTS; what++)
-			if (m == n || conflict_between_networks(what, &m->def, &n->def, text))
-				update_network_conflict(m, what);
+	for (struct cluster_network *rival = n->nets->networks; rival; rival = rival->next)
+		for (int kind = 0; kind < CONFLICTS; kind++)
+			if (rival == n ||
+			    conflict_between_networks(kind, &rival->def, &n->def, text))
+				update_network_conflict(rival, kind);
 }
 
 /* ---- new networks and endpoints ----------------------------------------------- */
 
-static int set_network_conflict_error(const struct cluster_network *n, enum conflict what,
+static int set_network_conflict_error(const struct cluster_network *n, enum conflict kind,
 				      struct err *e)
 {
-	const struct cluster_network *to = n->lost_to[what];
+	const struct cluster_network *winner = n->conflict_winner[kind];
 	char id[NETWORK_ID_TEXT], other[NETWORK_ID_TEXT], text[CONFLICT_TEXT];
 
-	(void)conflict_between_networks(what, &n->def, &to->def, text);
+	(void)conflict_between_networks(kind, &n->def, &winner->def, text);
 	network_id_text(&n->id, id);
 
 	return err_cni(e, CNI_E_CONFIG,
 		       "network %s (%s) has lost %s to the older network %s (%s) and refuses new "
 		       "containers: run heddle network rm %s after its containers have ended, and "
 		       "recreate it with a different one",
-		       n->def.net.name, id, text, to->def.net.name, network_id_text(&to->id, other),
-		       id);
+		       n->def.net.name, id, text, winner->def.net.name,
+		       network_id_text(&winner->id, other), id);
 }
 
 /* Find another network with @n's name that has local containers, or NULL. */
 static const struct cluster_network *find_same_name_network_in_use(const struct cluster_network *n)
 {
-	const struct cluster_network *m = n->nets->networks;
+	const struct cluster_network *rival = n->nets->networks;
 
-	while (m &&
-	       (m == n || m->n_endpoints == 0 || strcmp(m->def.net.name, n->def.net.name) != 0))
-		m = m->next;
+	while (rival && (rival == n || rival->n_endpoints == 0 ||
+			 strcmp(rival->def.net.name, n->def.net.name) != 0))
+		rival = rival->next;
 
-	return m;
+	return rival;
 }
 
 int network_check_supported(const struct cluster_network *n, struct err *e)
@@ -140,7 +142,7 @@ int network_check_supported(const struct cluster_network *n, struct err *e)
 	return err_cni(e, CNI_E_CONFIG,
 		       "network %s has settings of a newer release, and takes no new containers on "
 		       "this node (%s): upgrade heddle here, and restart netd",
-		       n->def.net.name, n->unsupported.msg);
+		       n->def.net.name, n->unsupported_error.msg);
 }
 
 int network_check_conflicts(const struct cluster_network *n, const char *ref, struct err *e)
@@ -148,9 +150,9 @@ int network_check_conflicts(const struct cluster_network *n, const char *ref, st
 	const struct cluster_network *other = find_same_name_network_in_use(n);
 	char id[NETWORK_ID_TEXT], lost[NETWORK_ID_TEXT];
 
-	for (int what = 0; what < CONFLICTS; what++)
-		if (n->lost_to[what])
-			return set_network_conflict_error(n, what, e);
+	for (int kind = 0; kind < CONFLICTS; kind++)
+		if (n->conflict_winner[kind])
+			return set_network_conflict_error(n, kind, e);
 	if (other && strcmp(ref, n->def.net.name) == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "network %s: name conflict: the name belongs to %s, but this node "
@@ -169,16 +171,16 @@ json_t *network_conflicts_json(const struct cluster_network *n)
 	char text[CONFLICT_TEXT], id[NETWORK_ID_TEXT];
 	json_t *list = json_array();
 
-	for (int what = 0; what < CONFLICTS; what++) {
-		const struct cluster_network *to = n->lost_to[what];
+	for (int kind = 0; kind < CONFLICTS; kind++) {
+		const struct cluster_network *winner = n->conflict_winner[kind];
 
-		if (!to)
+		if (!winner)
 			continue;
-		(void)conflict_between_networks(what, &n->def, &to->def, text);
+		(void)conflict_between_networks(kind, &n->def, &winner->def, text);
 		json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "what",
-						      conflict_kind_name(what), "text", text,
-						      "network", to->def.net.name, "id",
-						      network_id_text(&to->id, id)));
+						      conflict_kind_name(kind), "text", text,
+						      "network", winner->def.net.name, "id",
+						      network_id_text(&winner->id, id)));
 	}
 
 	return list;
@@ -197,5 +199,5 @@ void conflicts_register_metrics(struct networks *nets)
 		{ 0 },
 	};
 
-	metrics_register(nets->d->metrics, table, nets);
+	metrics_register(nets->daemon->metrics, table, nets);
 }

@@ -37,7 +37,7 @@ struct history_key {
 
 static const struct node_id *local_node_id(const struct networks *nets)
 {
-	return engine_id(cluster_gossip_engine(nets->c));
+	return gossip_node_id(cluster_gossip(nets->cluster));
 }
 
 int network_build_changed_def(const struct cluster_network *n, json_t *settings,
@@ -46,8 +46,8 @@ int network_build_changed_def(const struct cluster_network *n, json_t *settings,
 	struct definition_id id;
 	struct definition def;
 
-	memcpy(id.b, n->id.b, DEFINITION_ID_LEN);
-	if (!definitions_find_by_id(cluster_definitions(n->nets->c), &id, &def))
+	memcpy(id.bytes, n->id.bytes, DEFINITION_ID_LEN);
+	if (!definitions_find_by_id(cluster_definitions(n->nets->cluster), &id, &def))
 		return err_cni(e, CNI_E_UNKNOWN, "network %s was removed", n->def.net.name);
 
 	return network_settings_apply(&def, &n->def, settings, ret, e);
@@ -65,8 +65,8 @@ static int replace_network_def(struct cluster_network *n, json_t *settings, stru
 	network_def_clear(&n->def);
 	n->def = def;
 	json_incref(settings);
-	json_decref(n->applied);
-	n->applied = settings;
+	json_decref(n->applied_settings);
+	n->applied_settings = settings;
 
 	return 0;
 }
@@ -77,12 +77,12 @@ static void apply_settings(struct cluster_network *n, json_t *settings)
 	json_incref(settings);
 	json_decref(n->settings);
 	n->settings = settings;
-	n->unsupported = (struct err){ 0 };
-	if (replace_network_def(n, settings, &n->unsupported) < 0)
+	n->unsupported_error = (struct err){ 0 };
+	if (replace_network_def(n, settings, &n->unsupported_error) < 0)
 		log_warning("network %s keeps its previous settings on this node, and takes no new "
 			    "containers: %s",
-			    n->def.net.name, n->unsupported.msg);
-	n->nets->conflists_due = n->nets->reports_due = true;
+			    n->def.net.name, n->unsupported_error.msg);
+	n->nets->conflists_dirty = n->nets->reports_dirty = true;
 	network_mark_dirty(n);
 	zones_mark_dirty(n);
 	notify_watcher_network_changed(n);
@@ -95,10 +95,10 @@ void network_save_history(const struct cluster_network *n)
 	const struct history_key key = { KEY_PREFIX, n->id };
 	AUTO_JSON json_t *doc = json_pack("{s:o, s:O, s:O*, s:s*, s:b}", "history",
 					  change_history_to_json(&n->history), "settings",
-					  n->settings, "applied", n->applied, "dropped", n->dropped,
-					  "unrepaired", n->awaits_repair);
+					  n->settings, "applied", n->applied_settings, "dropped",
+					  n->merge_error, "unrepaired", n->awaits_repair);
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
-	struct store *store = n->nets->d->store;
+	struct store *store = n->nets->daemon->store;
 
 	/* A full disk gets it later. */
 	if (text && store_put(store, STORE_CLUSTER, &key, sizeof(key), text, strlen(text),
@@ -114,7 +114,8 @@ static void load_history(struct cluster_network *n)
 	AUTO_FREE void *text = NULL;
 	size_t len;
 
-	if (store_get(n->nets->d->store, STORE_CLUSTER, &key, sizeof(key), &text, &len, NULL) < 0 ||
+	if (store_get(n->nets->daemon->store, STORE_CLUSTER, &key, sizeof(key), &text, &len, NULL) <
+		    0 ||
 	    jn_parse(text, len, &doc, NULL) < 0 ||
 	    !json_is_object(json_object_get(doc, "settings")) ||
 	    change_history_from_json(&n->history, json_object_get(doc, "history")) < 0)
@@ -124,7 +125,7 @@ static void load_history(struct cluster_network *n)
 	apply_settings(n, json_object_get(doc, "settings"));
 	n->awaits_repair = json_is_true(json_object_get(doc, "unrepaired"));
 	dropped = json_string_value(json_object_get(doc, "dropped"));
-	n->dropped = dropped ? xstrdup(dropped) : NULL;
+	n->merge_error = dropped ? xstrdup(dropped) : NULL;
 }
 
 /* ---- changes of any node --------------------------------------------------- */
@@ -134,47 +135,48 @@ static void record_dropped_change(struct cluster_network *n, const char *why)
 	log_warning("network %s was changed on two nodes at the same moment, and one change is "
 		    "lost (%s): check the result with `heddle network inspect %s`",
 		    n->def.net.name, why, n->def.net.name);
-	free(n->dropped);
-	n->dropped = xstrdup(why);
-	n->nets->reports_due = true;
+	free(n->merge_error);
+	n->merge_error = xstrdup(why);
+	n->nets->reports_dirty = true;
 }
 
 static void accept_change(struct cluster_network *n, const struct definition *def,
-			  const struct network_edit *c)
+			  const struct network_edit *edit)
 {
 	char author[NODE_ID_TEXT + NODE_NAME_MAX];
 
-	free(MOVE_PTR(n->dropped));
-	if (!change_history_advance(&n->history, def, c->revision, local_node_id(n->nets),
+	free(MOVE_PTR(n->merge_error));
+	if (!change_history_advance(&n->history, def, edit->revision, local_node_id(n->nets),
 				    json_incref(n->settings)))
 		record_dropped_change(n, "netd had no record of it after a restart");
-	apply_settings(n, c->settings);
+	apply_settings(n, edit->settings);
 	n->awaits_repair = true;
-	log_info("network %s has revision %u, by node %s", n->def.net.name, c->revision,
-		 cluster_node_name(n->nets->c, &def->author, author));
+	log_info("network %s has revision %u, by node %s", n->def.net.name, edit->revision,
+		 cluster_node_name(n->nets->cluster, &def->author, author));
 }
 
 /* @only: NULL, or the one network whose changes are wanted */
 static void receive_change(struct networks *nets, const struct definition *def,
 			   const struct network_id *only)
 {
-	AUTO(network_edit_clear) struct network_edit c = { 0 };
+	AUTO(network_edit_clear) struct network_edit edit = { 0 };
 	struct cluster_network *n;
 	struct err e = { 0 };
 
-	if (network_edit_parse(def, &c, &e) < 0) {
+	if (network_edit_parse(def, &edit, &e) < 0) {
 		if (!only)
 			log_warning("ignoring an invalid %s", e.msg);
 		return;
 	}
-	n = only && !network_id_equal(only, &c.network) ? NULL
-							: networks_find_by_id(nets, &c.network);
-	if (!n || n->removed || !change_history_is_superseded_by(&n->history, def, c.revision))
+	n = only && !network_id_equal(only, &edit.network)
+		    ? NULL
+		    : networks_find_by_id(nets, &edit.network);
+	if (!n || n->removed || !change_history_is_superseded_by(&n->history, def, edit.revision))
 		return;
-	accept_change(n, def, &c);
+	accept_change(n, def, &edit);
 	/* Until the merge is done, the stored history is the one from which a restart redoes it. */
-	if (n->history.lost)
-		nets->merges_due = true;
+	if (n->history.lost_changes)
+		nets->has_pending_merges = true;
 	else
 		network_save_history(n);
 }
@@ -187,9 +189,10 @@ void network_changes_on_definition(struct networks *nets, const struct definitio
 	if (def->kind == DEFINITION_NETWORK_CHANGE)
 		receive_change(nets, def, NULL);
 	/* The changes of a network may arrive before it. */
-	for (uint32_t at = 0; def->kind == DEFINITION_NETWORK &&
-			      definitions_next_of_kind(cluster_definitions(nets->c),
-						       DEFINITION_NETWORK_CHANGE, &at, &change);)
+	for (uint32_t cursor = 0;
+	     def->kind == DEFINITION_NETWORK &&
+	     definitions_next_of_kind(cluster_definitions(nets->cluster), DEFINITION_NETWORK_CHANGE,
+				      &cursor, &change);)
 		receive_change(nets, &change, &id);
 }
 
@@ -199,53 +202,57 @@ void network_changes_load(struct networks *nets)
 
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
 		load_history(n);
-	for (uint32_t at = 0; definitions_next_of_kind(cluster_definitions(nets->c),
-						       DEFINITION_NETWORK_CHANGE, &at, &def);)
+	for (uint32_t cursor = 0;
+	     definitions_next_of_kind(cluster_definitions(nets->cluster), DEFINITION_NETWORK_CHANGE,
+				      &cursor, &def);)
 		receive_change(nets, &def, NULL);
 }
 
 void network_changes_remove(struct networks *nets, const struct network_id *id, bool of_all_nodes)
 {
 	const struct history_key key = { KEY_PREFIX, *id };
-	struct definitions *defs = cluster_definitions(nets->c);
+	struct definitions *defs = cluster_definitions(nets->cluster);
 	struct definition def;
 
-	for (uint32_t at = 0;
-	     definitions_next_of_kind(defs, DEFINITION_NETWORK_CHANGE, &at, &def);) {
-		AUTO(network_edit_clear) struct network_edit c = { 0 };
+	for (uint32_t cursor = 0;
+	     definitions_next_of_kind(defs, DEFINITION_NETWORK_CHANGE, &cursor, &def);) {
+		AUTO(network_edit_clear) struct network_edit edit = { 0 };
 
-		if ((of_all_nodes || cluster_is_local_node(nets->c, &def.author)) &&
-		    network_edit_parse(&def, &c, NULL) == 0 && network_id_equal(&c.network, id))
-			(void)definitions_remove(defs, &def.id, cluster_now_ms(nets->c), NULL);
+		if ((of_all_nodes || cluster_is_local_node(nets->cluster, &def.author)) &&
+		    network_edit_parse(&def, &edit, NULL) == 0 &&
+		    network_id_equal(&edit.network, id))
+			(void)definitions_remove(defs, &def.id, cluster_now_ms(nets->cluster),
+						 NULL);
 	}
-	(void)store_put(nets->d->store, STORE_CLUSTER, &key, sizeof(key), NULL, 0, STORE_LAZY,
+	(void)store_put(nets->daemon->store, STORE_CLUSTER, &key, sizeof(key), NULL, 0, STORE_LAZY,
 			NULL);
-	nets->reports_due = true;
+	nets->reports_dirty = true;
 }
 
 /* ---- changes of this node -------------------------------------------------- */
 
 int network_publish_change(struct cluster_network *n, json_t *settings, bool dry_run, struct err *e)
 {
-	const struct network_edit c = { n->id, n->history.revision + 1, settings };
-	struct definitions *defs = cluster_definitions(n->nets->c);
-	const struct definition_id previous = n->history.change;
-	const ms_t now = cluster_now_ms(n->nets->c);
+	const struct network_edit edit = { n->id, n->history.revision + 1, settings };
+	struct definitions *defs = cluster_definitions(n->nets->cluster);
+	const struct definition_id previous = n->history.change_id;
+	const ms_t now = cluster_now_ms(n->nets->cluster);
 	AUTO(network_def_clear) struct network_def def = { 0 };
 	AUTO_JSON json_t *before = json_incref(n->settings);
 	AUTO_FREE char *body = NULL;
 	struct definition_id id;
-	struct definition of;
+	struct definition change;
 	int r = network_build_changed_def(n, settings, &def, e);
 
 	if (r < 0)
 		return r;
-	if (c.revision == 0)
+	if (edit.revision == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "network %s has reached its last revision: create a new network",
 			       n->def.net.name);
-	body = network_edit_serialize(&c, local_node_id(n->nets),
-				      definitions_find_by_id(defs, &previous, &of) ? &of : NULL);
+	body = network_edit_serialize(&edit, local_node_id(n->nets),
+				      definitions_find_by_id(defs, &previous, &change) ? &change
+										       : NULL);
 	if (strlen(body) > DEFINITION_BODY_MAX)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the options and labels of network %s would take %zu bytes, and a "
@@ -255,13 +262,13 @@ int network_publish_change(struct cluster_network *n, json_t *settings, bool dry
 		return 0;
 	r = definitions_add(defs, DEFINITION_NETWORK_CHANGE, NULL, (const uint8_t *)body,
 			    strlen(body), &id, now, e);
-	if (r < 0 || !definitions_find_by_id(defs, &id, &of))
+	if (r < 0 || !definitions_find_by_id(defs, &id, &change))
 		return r;
-	accept_change(n, &of, &c);
+	accept_change(n, &change, &edit);
 	change_history_record_own(&n->history, MOVE_PTR(before));
 	network_save_history(n);
 	/* If this fails, the previous change stays stored until the network is removed. */
-	if (c.revision > 2)
+	if (edit.revision > 2)
 		(void)definitions_remove(defs, &previous, now, NULL);
 
 	return 0;
@@ -287,17 +294,17 @@ static void reapply_lost_change(struct cluster_network *n, const struct lost_cha
 				    n->def.net.name, json_string_value(key));
 	}
 	network_save_history(n);
-	(void)definitions_remove(cluster_definitions(n->nets->c), &lost->id,
-				 cluster_now_ms(n->nets->c), NULL);
+	(void)definitions_remove(cluster_definitions(n->nets->cluster), &lost->id,
+				 cluster_now_ms(n->nets->cluster), NULL);
 }
 
 void network_changes_merge_lost(struct networks *nets)
 {
 	struct lost_change *lost;
 
-	if (!nets->up || !nets->merges_due)
+	if (!nets->is_cluster_up || !nets->has_pending_merges)
 		return;
-	nets->merges_due = false;
+	nets->has_pending_merges = false;
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
 		while ((lost = change_history_dequeue_lost(&n->history))) {
 			if (!n->removed)

@@ -30,12 +30,14 @@ static uint32_t get_underlay_mtu(const struct cluster_network *n)
 {
 	const struct networks *nets = n->nets;
 
-	return nets->u ? underlay_mtu(nets->u, &cluster_advertised_addr(nets->c)->ip) : 0;
+	return nets->underlay
+		       ? underlay_mtu(nets->underlay, &cluster_advertised_addr(nets->cluster)->ip)
+		       : 0;
 }
 
 static uint32_t network_encap_overhead(const struct cluster_network *n)
 {
-	return plane_encap_overhead(cluster_advertised_addr(n->nets->c)->ip.family,
+	return plane_encap_overhead(cluster_advertised_addr(n->nets->cluster)->ip.family,
 				    network_has_wireguard(n));
 }
 
@@ -66,8 +68,8 @@ int network_err_ipv6_mtu(const struct cluster_network *n, struct err *e)
 	const char *rest = network_count_subnets(&n->def.net, AF_INET)
 				   ? ", and containers here get only IPv4"
 				   : "";
-	uint32_t under = get_underlay_mtu(n), overhead = network_encap_overhead(n);
-	char at[IP_STRLEN];
+	uint32_t link_mtu = get_underlay_mtu(n), overhead = network_encap_overhead(n);
+	char address[IP_STRLEN];
 
 	if (n->def.options.mtu > 0 && n->def.options.mtu < IPV6_MIN_MTU)
 		return err_cni(e, CNI_E_CONFIG,
@@ -79,9 +81,9 @@ int network_err_ipv6_mtu(const struct cluster_network *n, struct err *e)
 		e, CNI_E_CONFIG,
 		"network %s: IPv6 needs an MTU of %d, but the MTU %u of this host's interface with "
 		"address %s leaves %u%s: raise the interface's MTU to %u on all hosts, or use IPv4",
-		n->def.net.name, IPV6_MIN_MTU, under,
-		ip_str(&cluster_advertised_addr(n->nets->c)->ip, at), under - overhead, rest,
-		IPV6_MIN_MTU + overhead);
+		n->def.net.name, IPV6_MIN_MTU, link_mtu,
+		ip_str(&cluster_advertised_addr(n->nets->cluster)->ip, address),
+		link_mtu - overhead, rest, IPV6_MIN_MTU + overhead);
 }
 
 int network_check_ipv6_only_mtu(const struct cluster_network *n, struct err *e)
@@ -124,27 +126,27 @@ uint32_t network_mtu(const struct cluster_network *n)
 void network_update_peer_min_mtu(struct cluster_network *n)
 {
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(n->nets->c), &n->id, ROWS_ALL);
+		rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
 	const uint32_t before = compute_mtu(n, 0);
 	struct endpoint_info info;
 
 	n->peer_min_mtu = n->peer_max_mtu = 0;
-	for (const struct owned_row *at = rows; at->row; at++)
-		if (at->row->kind == ROW_ENDPOINT && at->row->key_len == NETWORKS_OWN_KEY_LEN &&
-		    !cluster_is_local_node(n->nets->c, at->owner) &&
-		    endpoint_decode_row(at->row, &info)) {
+	for (const struct owned_row *item = rows; item->row; item++)
+		if (item->row->kind == ROW_ENDPOINT && item->row->key_len == NETWORKS_OWN_KEY_LEN &&
+		    !cluster_is_local_node(n->nets->cluster, item->owner) &&
+		    endpoint_decode_row(item->row, &info)) {
 			n->peer_min_mtu = min_nonzero(n->peer_min_mtu, info.mtu);
 			n->peer_max_mtu = info.mtu > n->peer_max_mtu ? info.mtu : n->peer_max_mtu;
 		}
 	if (compute_mtu(n, 0) != before)
 		notify_watcher_network_changed(n);
-	n->nets->peers_due = true;
+	n->nets->wg_peers_dirty = true;
 	network_mark_dirty(n);
 }
 
 enum fastpath_mode network_fastpath_mode(const struct cluster_network *n)
 {
-	const enum fastpath_mode host = n->nets->d->config.fastpath;
+	const enum fastpath_mode host = n->nets->daemon->config.fastpath;
 
 	if (!n->def.options.fastpath)
 		return host;
@@ -161,7 +163,7 @@ static void on_network_retry_timer(struct ev_loop *, struct ev_timer *t, int)
 {
 	struct cluster_network *n = t->data;
 
-	n->due = n->nets->due = true;
+	n->is_dirty = n->nets->has_dirty_network = true;
 }
 
 void network_free_state(struct cluster_network *n)
@@ -173,14 +175,14 @@ void network_free_state(struct cluster_network *n)
 			continue;
 		*at = n->next;
 		nets->n_networks--;
-		ev_timer_stop(nets->d->loop, &n->idle);
-		ev_timer_stop(nets->d->loop, &n->retry);
+		ev_timer_stop(nets->daemon->loop, &n->idle_timer);
+		ev_timer_stop(nets->daemon->loop, &n->retry_timer);
 		network_def_clear(&n->def);
 		change_history_clear(&n->history);
 		json_decref(n->settings);
-		json_decref(n->applied);
-		free(n->dropped);
-		free(n->used);
+		json_decref(n->applied_settings);
+		free(n->merge_error);
+		free(n->used_ips);
 		zones_clear_pending_updates(n);
 		free(n);
 		return;
@@ -200,25 +202,25 @@ create_network_from_definition(struct networks *nets, const struct definition *d
 	AUTO_FREE char *new_option = NULL;
 
 	/* A network with a later release's options still has its name, subnets and VNI. */
-	if (network_def_parse(def, &n->def, &n->unsupported) < 0 &&
+	if (network_def_parse(def, &n->def, &n->unsupported_error) < 0 &&
 	    network_def_parse_known_options(def, &n->def, e) < 0) {
 		free(n);
 		return NULL;
 	}
 	change_history_init(&n->history, def);
 	n->settings = network_settings_from_definition(def);
-	n->applied = network_is_supported(n) ? json_incref(n->settings) : NULL;
+	n->applied_settings = network_is_supported(n) ? json_incref(n->settings) : NULL;
 	new_option = network_find_feature_use(NULL, &n->def.net, UINT32_MAX);
-	n->has_new_option = !n->applied || new_option;
+	n->has_new_option = !n->applied_settings || new_option;
 	n->nets = nets;
 	n->id = definition_network(&def->id);
 	n->author = def->author;
-	n->created = def->created;
-	n->wins = def->wins;
-	n->always_in = config_stays_in_network(&nets->d->config, n->def.net.name);
-	ev_timer_init(&n->idle, on_network_idle_timer, IDLE_S, 0);
-	ev_timer_init(&n->retry, on_network_retry_timer, 0, 0);
-	n->idle.data = n->retry.data = n;
+	n->created_at = def->created;
+	n->owns_name = def->holds_name;
+	n->stays_joined = config_stays_in_network(&nets->daemon->config, n->def.net.name);
+	ev_timer_init(&n->idle_timer, on_network_idle_timer, IDLE_S, 0);
+	ev_timer_init(&n->retry_timer, on_network_retry_timer, 0, 0);
+	n->idle_timer.data = n->retry_timer.data = n;
 	n->next = nets->networks;
 	nets->networks = n;
 	nets->n_networks++;
@@ -233,12 +235,12 @@ void networks_on_name_owner_change(struct networks *nets, const struct definitio
 	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 
-	if (!n || n->wins == def->wins)
+	if (!n || n->owns_name == def->holds_name)
 		return;
-	n->wins = def->wins;
-	nets->conflists_due = true;
-	zone_writer_mark_dirty(nets->names, true);
-	if (n->always_in)
+	n->owns_name = def->holds_name;
+	nets->conflists_dirty = true;
+	zone_writer_mark_dirty(nets->zone_writer, true);
+	if (n->stays_joined)
 		network_start_idle_timer(n);
 	network_mark_dirty(n);
 }
@@ -261,17 +263,17 @@ void networks_add_definition(struct networks *nets, const struct definition *def
 	log_info("network %s is defined, with VNI %u", n->def.net.name, n->def.vni);
 	if (network_check_supported(n, &e) < 0) {
 		log_warning("%s", e.msg);
-		nets->reports_due = true;
+		nets->reports_dirty = true;
 	}
 	network_conflicts_recompute(n);
 
 	/* Mark the subnets and VNI as used; an earlier process may have allocated them. */
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		cluster_mark_subnet_used(nets->c, &n->def.net.subnets[i].subnet);
+		cluster_mark_subnet_used(nets->cluster, &n->def.net.subnets[i].subnet);
 	if (n->def.vni > 0)
-		cluster_mark_vni_used(nets->c, n->def.vni);
+		cluster_mark_vni_used(nets->cluster, n->def.vni);
 	ipam_mark_reserved_ips_used(n);
-	nets->conflists_due = true;
+	nets->conflists_dirty = true;
 	network_mark_dirty(n);
 }
 
@@ -283,13 +285,13 @@ void networks_remove_definition(struct networks *nets, const struct definition *
 	if (!n || n->removed)
 		return;
 	n->removed = true;
-	nets->conflists_due = true;
-	zone_writer_mark_dirty(nets->names, true);
+	nets->conflists_dirty = true;
+	zone_writer_mark_dirty(nets->zone_writer, true);
 	network_conflicts_recompute(n);
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		cluster_release_subnet(nets->c, &n->def.net.subnets[i].subnet);
+		cluster_release_subnet(nets->cluster, &n->def.net.subnets[i].subnet);
 	if (n->def.vni > 0)
-		cluster_release_vni(nets->c, n->def.vni);
+		cluster_release_vni(nets->cluster, n->def.vni);
 	notify_watcher_network_changed(n);
 	if (n->n_endpoints > 0)
 		log_warning("network %s was removed, but stays on this node until its %u "
@@ -304,8 +306,8 @@ void networks_load_definitions(struct networks *nets)
 {
 	struct definition def;
 
-	for (uint32_t at = 0;
-	     definitions_next_of_kind(cluster_definitions(nets->c), DEFINITION_NETWORK, &at, &def);)
+	for (uint32_t cursor = 0; definitions_next_of_kind(cluster_definitions(nets->cluster),
+							   DEFINITION_NETWORK, &cursor, &def);)
 		networks_add_definition(nets, &def);
 }
 
@@ -317,8 +319,8 @@ int networks_join_network_gossip(struct cluster_network *n, struct err *e)
 
 	if (n->state != NETWORK_KNOWN)
 		return 0;
-	r = rows_join_network(cluster_gossip_rows(n->nets->c), &n->id, cluster_now_ms(n->nets->c),
-			      e);
+	r = rows_join_network(cluster_gossip_rows(n->nets->cluster), &n->id,
+			      cluster_now_ms(n->nets->cluster), e);
 	if (r < 0)
 		return err_wrap(e, r, "network %s", n->def.net.name);
 	n->state = NETWORK_JOINED;
@@ -337,8 +339,8 @@ static json_t *load_stored_addresses(const struct cluster_network *n)
 	json_t *doc = NULL;
 	size_t len;
 
-	if (store_get(n->nets->d->store, STORE_NETWORKS, n->id.b, NETWORK_ID_LEN, &text, &len,
-		      NULL) == 0)
+	if (store_get(n->nets->daemon->store, STORE_NETWORKS, n->id.bytes, NETWORK_ID_LEN, &text,
+		      &len, NULL) == 0)
 		(void)jn_parse(text, len, &doc, NULL);
 	doc = doc ?: json_array();
 	while (json_array_size(doc) < n->def.net.n_subnets)
@@ -348,12 +350,12 @@ static json_t *load_stored_addresses(const struct cluster_network *n)
 }
 
 static int store_network_addresses(const struct cluster_network *n, const json_t *doc,
-				   enum durability how, struct err *e)
+				   enum durability durability, struct err *e)
 {
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 
-	return store_put(n->nets->d->store, STORE_NETWORKS, n->id.b, NETWORK_ID_LEN, text,
-			 strlen(text), how, e);
+	return store_put(n->nets->daemon->store, STORE_NETWORKS, n->id.bytes, NETWORK_ID_LEN, text,
+			 strlen(text), durability, e);
 }
 
 /* Store this node's own addresses in the network for the next start. */
@@ -365,8 +367,9 @@ static int persist_node_addresses(struct cluster_network *n, struct err *e)
 
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
 		json_array_set_new(doc, i,
-				   json_string(ip_is_set(&n->own[i]) ? ip_str(&n->own[i], text)
-								     : ""));
+				   json_string(ip_is_set(&n->node_ips[i])
+						       ? ip_str(&n->node_ips[i], text)
+						       : ""));
 	r = store_network_addresses(n, doc, STORE_DURABLE, e);
 	/* The addresses stay allocated and no caller comes back, so let the store retry. */
 	if (r < 0)
@@ -390,11 +393,11 @@ static bool next_preallocated_address(const struct cluster_network *n, const jso
 static size_t find_preallocated_address(const struct cluster_network *n, const json_t *doc,
 					const struct ip_addr *ip)
 {
-	struct ip_addr kept;
+	struct ip_addr preallocated;
 	size_t at = 0;
 
-	while (next_preallocated_address(n, doc, &at, &kept))
-		if (ip_equal(&kept, ip))
+	while (next_preallocated_address(n, doc, &at, &preallocated))
+		if (ip_equal(&preallocated, ip))
 			return at;
 
 	return 0;
@@ -428,7 +431,7 @@ void network_release_preallocated_ip(struct cluster_network *n, const struct ip_
 	(void)json_array_remove(doc, at);
 	/* The engine does not repeat the release, so flush now; a full disk gets it later. */
 	(void)store_network_addresses(n, doc, STORE_LAZY, NULL);
-	(void)store_flush(n->nets->d->store, NULL);
+	(void)store_flush(n->nets->daemon->store, NULL);
 	if (!endpoints_find_by_ip(n, ip))
 		ipam_release_address(n, ip);
 	network_start_idle_timer(n);
@@ -439,19 +442,19 @@ void network_release_preallocated_ip(struct cluster_network *n, const struct ip_
 int network_alloc_node_addresses(struct cluster_network *n, const struct ip_addr *requested,
 				 struct err *e)
 {
-	bool took = false;
+	bool has_allocated = false;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < n->def.net.n_subnets; i++) {
 		const bool is_ipv6 = n->def.net.subnets[i].subnet.addr.family == AF_INET6;
 
-		if (ip_is_set(&n->own[i]))
+		if (ip_is_set(&n->node_ips[i]))
 			continue;
 		r = ipam_alloc_node_address(n, i, requested ? &requested[is_ipv6] : NULL, e);
-		took |= r == 0;
+		has_allocated |= r == 0;
 	}
 
-	return r == 0 && took ? persist_node_addresses(n, e) : r;
+	return r == 0 && has_allocated ? persist_node_addresses(n, e) : r;
 }
 
 static bool network_bridge_exists(const struct cluster_network *n)
@@ -465,44 +468,44 @@ static bool network_bridge_exists(const struct cluster_network *n)
 
 bool network_awaits_boot_ready(const struct cluster_network *n)
 {
-	return !cluster_is_boot_ready(n->nets->c) && !network_bridge_exists(n);
+	return !cluster_is_boot_ready(n->nets->cluster) && !network_bridge_exists(n);
 }
 
 void network_replace_lost_address(struct cluster_network *n, size_t i, const struct block_event *ev)
 {
-	const struct ip_addr lost = n->own[i];
+	const struct ip_addr lost = n->node_ips[i];
 	char text[IP_STRLEN];
-	uint64_t number;
+	uint64_t offset;
 
 	/* A node that leaves the cluster has handed its ranges over on purpose. */
-	if (!ip_is_set(&lost) || cluster_phase(n->nets->c) == CLUSTER_LEAVING)
+	if (!ip_is_set(&lost) || cluster_phase(n->nets->cluster) == CLUSTER_LEAVING)
 		return;
-	number = subnet_offset_of_ip(&n->def.net.subnets[i], &lost);
-	if (number < ev->run.first || number > ev->run.last)
+	offset = subnet_offset_of_ip(&n->def.net.subnets[i], &lost);
+	if (offset < ev->range.first || offset > ev->range.last)
 		return;
 	log_warning("network %s: this node's address %s now belongs to another node; allocating a "
 		    "new one",
 		    n->def.net.name, ip_str(&lost, text));
 	ipam_release_address(n, &lost);
-	n->own[i] = (struct ip_addr){ 0 };
+	n->node_ips[i] = (struct ip_addr){ 0 };
 	network_mark_dirty(n);
 }
 
 void network_release_all_addresses(struct cluster_network *n)
 {
 	AUTO_JSON json_t *doc = load_stored_addresses(n);
-	struct ip_addr kept;
+	struct ip_addr preallocated;
 
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
-		if (ip_is_set(&n->own[i]))
-			ipam_release_address(n, &n->own[i]);
-		n->own[i] = (struct ip_addr){ 0 };
+		if (ip_is_set(&n->node_ips[i]))
+			ipam_release_address(n, &n->node_ips[i]);
+		n->node_ips[i] = (struct ip_addr){ 0 };
 	}
-	for (size_t at = 0; next_preallocated_address(n, doc, &at, &kept);)
-		ipam_release_address(n, &kept);
+	for (size_t at = 0; next_preallocated_address(n, doc, &at, &preallocated);)
+		ipam_release_address(n, &preallocated);
 	/* Lazy: if this is lost, the next start joins the network again for a while. */
-	(void)store_put(n->nets->d->store, STORE_NETWORKS, n->id.b, NETWORK_ID_LEN, NULL, 0,
-			STORE_LAZY, NULL);
+	(void)store_put(n->nets->daemon->store, STORE_NETWORKS, n->id.bytes, NETWORK_ID_LEN, NULL,
+			0, STORE_LAZY, NULL);
 }
 
 /* ---- the idle timer -------------------------------------------------------- */
@@ -530,7 +533,7 @@ static void on_network_idle_timer(struct ev_loop *, struct ev_timer *t, int)
 void network_stop_idle_timer(struct cluster_network *n)
 {
 	n->is_idle = false;
-	ev_timer_stop(n->nets->d->loop, &n->idle);
+	ev_timer_stop(n->nets->daemon->loop, &n->idle_timer);
 }
 
 void network_start_idle_timer(struct cluster_network *n)
@@ -538,7 +541,7 @@ void network_start_idle_timer(struct cluster_network *n)
 	if (n->n_endpoints + n->n_subscriptions > 0)
 		return;
 	n->is_idle = false;
-	timer_restart(n->nets->d->loop, &n->idle, IDLE_S);
+	timer_restart(n->nets->daemon->loop, &n->idle_timer, IDLE_S);
 	if (n->removed)
 		network_mark_dirty(n);
 }
@@ -548,8 +551,8 @@ void network_start_idle_timer(struct cluster_network *n)
 /* A restored disk may lack this node's own address, which the network needs. */
 void network_recover_node_addresses(struct cluster_network *n)
 {
-	const struct row *row = rows_find(cluster_gossip_rows(n->nets->c), &n->id,
-					  engine_id(cluster_gossip_engine(n->nets->c)),
+	const struct row *row = rows_find(cluster_gossip_rows(n->nets->cluster), &n->id,
+					  gossip_node_id(cluster_gossip(n->nets->cluster)),
 					  ROW_ENDPOINT, (const uint8_t *)NETWORKS_OWN_KEY,
 					  NETWORKS_OWN_KEY_LEN);
 	struct endpoint_info info;
@@ -558,11 +561,11 @@ void network_recover_node_addresses(struct cluster_network *n)
 	if (n->state == NETWORK_SERVED || !row || !endpoint_decode_row(row, &info))
 		return;
 	for (size_t i = 0; i < info.n_ips; i++) {
-		int at = network_def_find_subnet(&n->def, &info.ips[i]);
+		int index = network_def_find_subnet(&n->def, &info.ips[i]);
 
-		if (at >= 0 && !ip_is_set(&n->own[at]) &&
+		if (index >= 0 && !ip_is_set(&n->node_ips[index]) &&
 		    ipam_mark_address_used(n, &info.ips[i], &e) == 0)
-			n->own[at] = info.ips[i];
+			n->node_ips[index] = info.ips[i];
 	}
 	if (persist_node_addresses(n, &e) < 0)
 		log_warning("network %s: this node's own address: %s", n->def.net.name, e.msg);
@@ -571,20 +574,20 @@ void network_recover_node_addresses(struct cluster_network *n)
 static int load_stored_network(void *ctx, const void *key, size_t key_len, const void *value,
 			       size_t len)
 {
-	AUTO_JSON json_t *own = NULL;
+	AUTO_JSON json_t *stored = NULL;
 	struct cluster_network *n;
 	struct network_id id;
 
 	if (key_len != NETWORK_ID_LEN)
 		return -EBADMSG;
-	memcpy(id.b, key, NETWORK_ID_LEN);
+	memcpy(id.bytes, key, NETWORK_ID_LEN);
 	n = networks_find_by_id(ctx, &id);
 	if (!n || n->state == NETWORK_SERVED || network_awaits_boot_ready(n))
 		return 0;
-	if (jn_parse(value, len, &own, NULL) < 0)
+	if (jn_parse(value, len, &stored, NULL) < 0)
 		return -EBADMSG;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		(void)ip_parse(json_string_value(json_array_get(own, i)) ?: "", &n->own[i]);
+		(void)ip_parse(json_string_value(json_array_get(stored, i)) ?: "", &n->node_ips[i]);
 	n->was_served = true;
 
 	return 0;
@@ -595,13 +598,13 @@ static void restore_preallocated_addresses(struct cluster_network *n)
 {
 	AUTO_JSON json_t *doc = load_stored_addresses(n);
 	const size_t first = n->def.net.n_subnets;
-	struct ip_addr kept;
+	struct ip_addr preallocated;
 
 	if (json_array_size(doc) == first)
 		return;
 	if (network_bridge_exists(n)) {
-		for (size_t at = 0; next_preallocated_address(n, doc, &at, &kept);)
-			(void)ipam_mark_address_used(n, &kept, NULL);
+		for (size_t at = 0; next_preallocated_address(n, doc, &at, &preallocated);)
+			(void)ipam_mark_address_used(n, &preallocated, NULL);
 		return;
 	}
 	while (json_array_size(doc) > first)
@@ -616,10 +619,11 @@ static void adopt_network(struct cluster_network *n)
 	n->was_served = true;
 	/* An address that now belongs to another node is replaced. */
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
-		if (!ip_is_set(&n->own[i]) || ipam_mark_address_used(n, &n->own[i], &e) == 0)
+		if (!ip_is_set(&n->node_ips[i]) ||
+		    ipam_mark_address_used(n, &n->node_ips[i], &e) == 0)
 			continue;
 		log_warning("network %s: this node's own address: %s", n->def.net.name, e.msg);
-		n->own[i] = (struct ip_addr){ 0 };
+		n->node_ips[i] = (struct ip_addr){ 0 };
 	}
 	restore_preallocated_addresses(n);
 	network_start_idle_timer(n);
@@ -628,7 +632,7 @@ static void adopt_network(struct cluster_network *n)
 
 int networks_adopt_after_restart(struct networks *nets, struct err *e)
 {
-	int r = store_each(nets->d->store, STORE_NETWORKS, load_stored_network, nets, e);
+	int r = store_each(nets->daemon->store, STORE_NETWORKS, load_stored_network, nets, e);
 
 	if (r < 0)
 		return err_wrap(e, r, "read this node's stored networks");
@@ -648,7 +652,7 @@ void networks_add_remote_definition(struct networks *nets, const struct definiti
 
 	networks_add_definition(nets, def);
 	n = networks_find_by_id(nets, &id);
-	if (nets->up && n && n->state == NETWORK_KNOWN && network_bridge_exists(n)) {
+	if (nets->is_cluster_up && n && n->state == NETWORK_KNOWN && network_bridge_exists(n)) {
 		adopt_network(n);
 		endpoints_count_unknown_ports(nets, false);
 	}
@@ -658,22 +662,22 @@ void networks_leave_stale_subscriptions(struct networks *nets)
 {
 	static const struct network_id cluster;
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->c), &cluster, ROWS_LIVE);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster, ROWS_LIVE);
 	const struct cluster_network *n;
 	struct network_id id;
 
-	for (const struct owned_row *at = rows; at->row; at++) {
-		if (at->row->kind != ROW_PRESENCE || at->row->key_len != NETWORK_ID_LEN ||
-		    !cluster_is_local_node(nets->c, at->owner))
+	for (const struct owned_row *item = rows; item->row; item++) {
+		if (item->row->kind != ROW_PRESENCE || item->row->key_len != NETWORK_ID_LEN ||
+		    !cluster_is_local_node(nets->cluster, item->owner))
 			continue;
-		memcpy(id.b, at->row->bytes, NETWORK_ID_LEN);
+		memcpy(id.bytes, item->row->bytes, NETWORK_ID_LEN);
 		n = networks_find_by_id(nets, &id);
 		/*
 		 * Keep unknown networks: their definition may still arrive, with local containers.
 		 */
 		if (n && n->state == NETWORK_KNOWN)
-			rows_leave_network(cluster_gossip_rows(nets->c), &id,
-					   cluster_now_ms(nets->c));
+			rows_leave_network(cluster_gossip_rows(nets->cluster), &id,
+					   cluster_now_ms(nets->cluster));
 	}
 }
 
@@ -689,14 +693,16 @@ static const char *get_enforced_ingress_list(const struct network *net)
 bool networks_local_state(const struct networks *nets, const struct network_id *id,
 			  struct networks_local_state *ret)
 {
-	const struct cluster_network *n = nets->up ? networks_find_by_id(nets, id) : NULL;
+	const struct cluster_network *n = nets->is_cluster_up ? networks_find_by_id(nets, id)
+							      : NULL;
 
-	if (!n || n->removed || !n->applied)
+	if (!n || n->removed || !n->applied_settings)
 		return false;
 	*ret = (struct networks_local_state){ .name = n->def.net.name,
 					      .internal = n->def.net.internal,
 					      .encrypted = network_has_wireguard(n),
-					      .clients = get_enforced_ingress_list(&n->def.net) };
+					      .allow_ingress =
+						      get_enforced_ingress_list(&n->def.net) };
 	if (n->state == NETWORK_SERVED)
 		plane_bridge_name(&n->id, ret->bridge);
 	/* The routing mesh's own limit does not allow for WireGuard. */
@@ -704,7 +710,7 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 		const struct ip_net *net = &n->def.net.subnets[i].subnet;
 
-		ret->own[net->addr.family == AF_INET6] = n->own[i];
+		ret->node_ips[net->addr.family == AF_INET6] = n->node_ips[i];
 		ret->subnets[net->addr.family == AF_INET6] = *net;
 	}
 
@@ -713,7 +719,7 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 
 int networks_subscribe_to_gossip(struct networks *nets, const struct network_id *id, struct err *e)
 {
-	struct cluster_network *n = nets->up ? networks_find_by_id(nets, id) : NULL;
+	struct cluster_network *n = nets->is_cluster_up ? networks_find_by_id(nets, id) : NULL;
 	int r;
 
 	if (!n || n->removed)

@@ -77,12 +77,13 @@ bool networks_require_cluster_up(struct networks *nets, struct control_call *cal
 struct networks_local_state {
 	const char *name;      /* the network's; borrowed until the next loop iteration */
 	char bridge[IFNAMSIZ]; /* "": this node does not forward for it */
-	struct ip_addr own[NETWORK_DEF_SUBNETS];    /* this node's addresses: IPv4, IPv6 */
-	struct ip_net subnets[NETWORK_DEF_SUBNETS]; /* likewise */
+	struct ip_addr node_ips[NETWORK_DEF_SUBNETS]; /* this node's addresses: IPv4, IPv6 */
+	struct ip_net subnets[NETWORK_DEF_SUBNETS];   /* likewise */
 	uint32_t mtu; /* on the nodes that forward for it; 0: unknown */
 	bool internal;
-	bool encrypted;	     /* by WireGuard of its own, rather than by the cluster's tunnel */
-	const char *clients; /* its allow-ingress list, if that is enforced; borrowed like @name */
+	bool encrypted; /* by WireGuard of its own, rather than by the cluster's tunnel */
+	const char *
+		allow_ingress; /* its allow-ingress list, if that is enforced; borrowed like @name */
 };
 
 /* Return: false if the cluster has no such network. */
@@ -150,26 +151,26 @@ bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *ke
 /* Whether a local container got no default route, as its network was internal.  @key: its row key */
 bool networks_is_endpoint_routeless(const struct networks *nets, const uint8_t *key);
 
-/* The ways between two nodes that are probed separately.  Their bits are stored. */
-enum tunnel_way {
-	WAY_VXLAN,     /* plain networks; in a cluster with a tunnel, all networks */
-	WAY_ENCRYPTED, /* encrypted networks */
-	WAY_PORTS,     /* the routing mesh inside WireGuard */
-	WAYS
+/* The tunnels between two nodes that are probed separately; JSON and the docs call them ways.  Their bits are stored. */
+enum tunnel_type {
+	TUNNEL_TYPE_VXLAN,     /* plain networks; in a cluster with a tunnel, all networks */
+	TUNNEL_TYPE_ENCRYPTED, /* encrypted networks */
+	TUNNEL_TYPE_PORTS,     /* the routing mesh inside WireGuard */
+	N_TUNNEL_TYPES
 };
 
 /**
- * networks_find_dead_way() - get the way to a member's containers if even small probes fail on it
- * @by_port:	the way of ports that are published on all hosts, instead of that of @network itself
+ * networks_find_dead_tunnel() - get the tunnel to a member's containers if even small probes fail on it
+ * @by_port:	the tunnel of ports that are published on all hosts, instead of that of @network itself
  *
- * The verdict survives a restart of netd.  Return: an enum tunnel_way; -1 if there is none.
+ * The verdict survives a restart of netd.  Return: an enum tunnel_type; -1 if there is none.
  */
-int networks_find_dead_way(const struct networks *nets, const struct node_id *node,
-			   const struct network_id *network, bool by_port);
+int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
+			      const struct network_id *network, bool by_port);
 
-/* Name a way to @node with its UDP port, route and interface, for messages.  The caller frees it. */
-char *networks_describe_way(const struct networks *nets, const struct node_id *node,
-			    enum tunnel_way way);
+/* Name a tunnel to @node with its UDP port, route and interface, for messages.  The caller frees it. */
+char *networks_describe_tunnel(const struct networks *nets, const struct node_id *node,
+			       enum tunnel_type type);
 
 /**
  * networks_set_port_encryption() - set whether published ports need WireGuard sessions with all nodes
@@ -183,26 +184,28 @@ typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr
 
 /* Callbacks for netd/services. They may only record the change. */
 struct networks_watcher {
-	networks_endpoint_fn *endpoint; /* a local endpoint was added, changed or withdrawn */
-	void (*local_state)(void *ctx,
-			    const struct network_id *id); /* networks_local_state() has changed */
-	void (*vtep)(void *ctx); /* this node's address on the underlay is set */
-	/* networks_find_dead_way() has changed. */
-	void (*reachability)(void *ctx, const struct node_id *node);
+	networks_endpoint_fn *on_endpoint; /* a local endpoint was added, changed or withdrawn */
+	void (*on_local_state)(
+		void *ctx, const struct network_id *id); /* networks_local_state() has changed */
+	void (*on_vtep)(void *ctx); /* this node's address on the underlay is set */
+	/* networks_find_dead_tunnel() has changed. */
+	void (*on_reachability)(void *ctx, const struct node_id *node);
 	/* The nodes for lb_set_encrypted_peers() were loaded, or have changed. */
-	void (*encrypted_peers)(void *ctx, const struct node_id *ids, size_t n);
+	void (*on_encrypted_peers)(void *ctx, const struct node_id *ids, size_t n);
 	/* Whether a network has a service with this name. */
 	bool (*has_service)(void *ctx, const struct network_id *id, const char *name);
 	/* Call @fn for each service of a network with a virtual address. */
-	void (*names)(void *ctx, const struct network_id *id, networks_named_fn *fn, void *arg);
+	void (*for_each_vip)(void *ctx, const struct network_id *id, networks_named_fn *fn,
+			     void *arg);
 	/* How the service with this name checks the health of its tasks. */
-	enum service_check (*checks)(void *ctx, const struct network_id *id, const char *name);
+	enum service_check (*get_health_check)(void *ctx, const struct network_id *id,
+					       const char *name);
 	/* End of this iteration's events: apply them before they are acknowledged to peers. */
 	void (*flush)(void *ctx);
 	void *ctx;
 };
 
-/* Report that the result of the watcher's names() has changed. */
+/* Report that the result of the watcher's for_each_vip() has changed. */
 void networks_mark_dns_names_dirty(struct networks *nets, const struct network_id *id);
 
 /* NULL: no watcher. */
@@ -218,14 +221,14 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 				     const char *id_key);
 
 struct vip_allocation {
-	struct network_id network; /* set by the caller */
-	struct ip_addr want[2];	   /* likewise: IPv4, IPv6; unset: any free one */
+	struct network_id network;	 /* set by the caller */
+	struct ip_addr requested_ips[2]; /* likewise: IPv4, IPv6; unset: any free one */
 	/* Result: one address per subnet, reserved so that no container gets it. */
 	struct service_vip vips[SERVICE_VIPS];
 	size_t n_vips;
 
 	/* Private to netd/networks. */
-	struct ip_addr got[NETWORK_DEF_SUBNETS];
+	struct ip_addr allocated_ips[NETWORK_DEF_SUBNETS];
 	bool subscribed;
 };
 

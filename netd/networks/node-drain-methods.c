@@ -13,10 +13,10 @@
 
 /* The reply waits until the peers have acknowledged the changed rows. */
 struct node_drain_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	struct ack_wait *waits; /* one for each network with containers */
-	size_t n;
+	size_t n_waits;
 };
 
 static int poll_acks(struct deferred_op *op, struct err *)
@@ -24,7 +24,7 @@ static int poll_acks(struct deferred_op *op, struct err *)
 	const struct node_drain_call *call = (struct node_drain_call *)op;
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < call->n; i++)
+	for (size_t i = 0; r == 0 && i < call->n_waits; i++)
 		r = acks_poll_all_received(call->nets, &call->waits[i]);
 
 	return r;
@@ -36,14 +36,14 @@ static void reply_to_node_drain(struct deferred_call *c, int r, const struct err
 	json_t *endpoints = json_array();
 	bool programmed = r == 0;
 
-	for (size_t i = 0; programmed && i < call->n; i++)
+	for (size_t i = 0; programmed && i < call->n_waits; i++)
 		programmed = !acks_are_skipped(call->nets, &call->waits[i]);
 	for (const struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next)
 		if (endpoint_is_published(ep))
 			(void)json_array_append_new(endpoints, endpoint_drain_json(ep));
-	control_reply(c->call,
-		      json_pack("{s:b, s:b, s:o}", "draining", cluster_is_draining(call->nets->c),
-				"programmed", programmed, "endpoints", endpoints));
+	control_reply(c->call, json_pack("{s:b, s:b, s:o}", "draining",
+					 cluster_is_draining(call->nets->cluster), "programmed",
+					 programmed, "endpoints", endpoints));
 }
 
 static void free_node_drain_call(struct deferred_call *c)
@@ -59,7 +59,8 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 	struct err e = { 0 };
 	bool on = true;
 
-	if (jn_get_bool(params, "on", &on, &e) < 0 || cluster_set_draining(nets->c, on, &e) < 0) {
+	if (jn_get_bool(params, "on", &on, &e) < 0 ||
+	    cluster_set_draining(nets->cluster, on, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -76,10 +77,11 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (n->n_endpoints == 0)
 			continue;
-		drain->waits = xreallocarray(drain->waits, drain->n + 1, sizeof(*drain->waits));
-		drain->waits[drain->n++] = acks_begin_dataplane_wait(nets, &n->id);
+		drain->waits =
+			xreallocarray(drain->waits, drain->n_waits + 1, sizeof(*drain->waits));
+		drain->waits[drain->n_waits++] = acks_begin_dataplane_wait(nets, &n->id);
 	}
-	deferred_call_start(&nets->deferred, &drain->c, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred, &drain->deferred, DATAPLANE_ACK_MS);
 }
 
 /* ---- endpoint.hold --------------------------------------------------------- */
@@ -100,13 +102,13 @@ static void handle_endpoint_hold(void *ctx, struct control_call *call, const str
 		control_reply_error(call, &e);
 		return;
 	}
-	if (!nets->holds)
-		nets->holds = json_object();
-	(void)json_object_set_new(nets->holds, name,
+	if (!nets->drain_holds)
+		nets->drain_holds = json_object();
+	(void)json_object_set_new(nets->drain_holds, name,
 				  json_integer(clock_ms() + 1000 * (int64_t)seconds));
-	json_object_foreach_safe(nets->holds, next, key, until)
+	json_object_foreach_safe(nets->drain_holds, next, key, until)
 		if (json_integer_value(until) <= clock_ms())
-			(void)json_object_del(nets->holds, key);
+			(void)json_object_del(nets->drain_holds, key);
 	control_reply(call, NULL);
 }
 
@@ -118,5 +120,5 @@ void node_drain_register_methods(struct networks *nets)
 		{ 0 },
 	};
 
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 }

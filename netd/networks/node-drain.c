@@ -31,12 +31,12 @@ struct history_key {
 
 struct history_entry {
 	struct history_key key;
-	int64_t released;
+	int64_t released_at;
 };
 
 struct history {
 	struct history_entry *entries;
-	size_t n;
+	size_t count;
 };
 
 static struct history_key make_history_key(const char *id_or_name)
@@ -55,13 +55,13 @@ static int collect_history_entry(void *ctx, const void *key, size_t key_len, con
 	struct history *h = ctx;
 	struct history_entry entry;
 
-	if (key_len != sizeof(entry.key) || len != sizeof(entry.released) ||
+	if (key_len != sizeof(entry.key) || len != sizeof(entry.released_at) ||
 	    memcmp(key, HISTORY_PREFIX, sizeof(HISTORY_PREFIX)) != 0)
 		return 0;
 	memcpy(&entry.key, key, key_len);
-	memcpy(&entry.released, value, len);
-	h->entries = xreallocarray(h->entries, h->n + 1, sizeof(entry));
-	h->entries[h->n++] = entry;
+	memcpy(&entry.released_at, value, len);
+	h->entries = xreallocarray(h->entries, h->count + 1, sizeof(entry));
+	h->entries[h->count++] = entry;
 
 	return 0;
 }
@@ -70,17 +70,17 @@ static int compare_newest_first(const void *a, const void *b)
 {
 	const struct history_entry *x = a, *y = b;
 
-	return (x->released < y->released) - (x->released > y->released);
+	return (x->released_at < y->released_at) - (x->released_at > y->released_at);
 }
 
 static void prune_history(struct store *store)
 {
-	struct history h = { .n = 0 };
+	struct history h = { .count = 0 };
 
 	(void)store_each(store, STORE_CLUSTER, collect_history_entry, &h, NULL);
-	if (h.n > HISTORY_MAX)
-		qsort(h.entries, h.n, sizeof(*h.entries), compare_newest_first);
-	for (size_t i = HISTORY_MAX; i < h.n; i++)
+	if (h.count > HISTORY_MAX)
+		qsort(h.entries, h.count, sizeof(*h.entries), compare_newest_first);
+	for (size_t i = HISTORY_MAX; i < h.count; i++)
 		(void)store_put(store, STORE_CLUSTER, &h.entries[i].key, sizeof(struct history_key),
 				NULL, 0, STORE_LAZY, NULL);
 	free(h.entries);
@@ -100,14 +100,15 @@ void node_drain_remember_container(const struct endpoint *ep)
 	struct networks *nets = ep->nets;
 
 	/* Docker's endpoint IDs never return. */
-	if (*ep->info.engine_id)
+	if (*ep->info.engine_container_id)
 		return;
 	/* A drained node forgets nothing, however many containers it has had. */
-	if (!cluster_is_draining(nets->c) && nets->n_remembered++ % HISTORY_PRUNE_EVERY == 0)
-		prune_history(nets->d->store);
-	add_to_history(nets->d->store, ep->container);
+	if (!cluster_is_draining(nets->cluster) &&
+	    nets->n_history_writes++ % HISTORY_PRUNE_EVERY == 0)
+		prune_history(nets->daemon->store);
+	add_to_history(nets->daemon->store, ep->container_id);
 	if (ep->info.n_names > 0)
-		add_to_history(nets->d->store, ep->info.names[0]);
+		add_to_history(nets->daemon->store, ep->info.names[0]);
 }
 
 static bool has_run_here(const struct networks *nets, const char *id_or_name)
@@ -116,19 +117,20 @@ static bool has_run_here(const struct networks *nets, const char *id_or_name)
 	AUTO_FREE void *value = NULL;
 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next)
-		if (strcmp(ep->container, id_or_name) == 0 ||
+		if (strcmp(ep->container_id, id_or_name) == 0 ||
 		    (ep->info.n_names > 0 && strcmp(ep->info.names[0], id_or_name) == 0))
 			return true;
 
-	return store_get(nets->d->store, STORE_CLUSTER, &key, sizeof(key), &value, NULL, NULL) == 0;
+	return store_get(nets->daemon->store, STORE_CLUSTER, &key, sizeof(key), &value, NULL,
+			 NULL) == 0;
 }
 
 int node_drain_check_admission(const struct networks *nets, const char *container, const char *name,
 			       struct err *e)
 {
-	if (!cluster_is_draining(nets->c))
+	if (!cluster_is_draining(nets->cluster))
 		return 0;
-	if (cluster_drain_moves_traffic(nets->c) &&
+	if (cluster_drain_moves_traffic(nets->cluster) &&
 	    (!container || has_run_here(nets, container) || (name && has_run_here(nets, name))))
 		return 0;
 	(void)err_cni(e, CNI_E_AGAIN,
@@ -143,5 +145,5 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info)
 {
 	return info->n_names > 0 &&
-	       json_integer_value(json_object_get(nets->holds, info->names[0])) > clock_ms();
+	       json_integer_value(json_object_get(nets->drain_holds, info->names[0])) > clock_ms();
 }

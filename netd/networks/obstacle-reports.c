@@ -55,12 +55,12 @@ static const struct network_id cluster_wide;
 /* Return: the DEFINITION_ID_LEN bytes that identify the newest change, or else the network. */
 static const uint8_t *get_revision_id(const struct cluster_network *n)
 {
-	return n->history.revision > 1 ? n->history.change.b : n->id.b;
+	return n->history.revision > 1 ? n->history.change_id.bytes : n->id.bytes;
 }
 
 static const struct row *find_row(const struct networks *nets, const struct node_id *node)
 {
-	return rows_find(cluster_gossip_rows(nets->c), &cluster_wide, node, ROW_SERVICE,
+	return rows_find(cluster_gossip_rows(nets->cluster), &cluster_wide, node, ROW_SERVICE,
 			 (const uint8_t *)ROW_KEY, ROW_KEY_LEN);
 }
 
@@ -88,14 +88,14 @@ static void refresh_check(struct cluster_network *n)
 	struct networks *nets = n->nets;
 	const bool is_name_taken = conflists_is_name_taken(nets->conflists, n->def.net.name);
 
-	if (memcmp(n->check.revision.b, get_revision_id(n), DEFINITION_ID_LEN) != 0) {
-		n->check = (struct obstacle_check){ .serial = ++nets->last_check_serial,
-						    .started_at = clock_ms() };
-		memcpy(n->check.revision.b, get_revision_id(n), DEFINITION_ID_LEN);
-		nets->obstacles_due = true;
+	if (memcmp(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN) != 0) {
+		n->obstacle_check = (struct obstacle_check){ .serial = ++nets->last_check_serial,
+							     .started_at_ms = clock_ms() };
+		memcpy(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN);
+		nets->obstacles_dirty = true;
 	}
-	nets->obstacles_due |= n->check.is_name_taken != is_name_taken;
-	n->check.is_name_taken = is_name_taken;
+	nets->obstacles_dirty |= n->obstacle_check.is_name_taken != is_name_taken;
+	n->obstacle_check.is_name_taken = is_name_taken;
 }
 
 /*
@@ -108,13 +108,13 @@ static bool get_own_result(const struct cluster_network *n, const bool is_watche
 	const struct check_result *earlier = find_result(published, n);
 
 	memcpy(ret->revision, get_revision_id(n), sizeof(ret->revision));
-	ret->obstacles = n->check.is_name_taken ? 1 << OBSTACLE_LOCAL_NAME : 0;
+	ret->obstacles = n->obstacle_check.is_name_taken ? 1 << OBSTACLE_LOCAL_NAME : 0;
 	/* The watchers see no conflist of this revision. */
-	if (n->check.is_name_taken || !network_is_supported(n))
+	if (n->obstacle_check.is_name_taken || !network_is_supported(n))
 		return true;
 	for (size_t i = 0; i < CHECKED_ENGINES; i++) {
-		if (n->check.engines[i].has_reported)
-			ret->obstacles |= n->check.engines[i].obstacles;
+		if (n->obstacle_check.engines[i].has_reported)
+			ret->obstacles |= n->obstacle_check.engines[i].obstacles;
 		else if (is_watched[i] && earlier)
 			ret->obstacles |= earlier->obstacles & engines[i].obstacles;
 		else if (is_watched[i])
@@ -126,7 +126,7 @@ static bool get_own_result(const struct cluster_network *n, const bool is_watche
 
 static void publish_row(struct networks *nets)
 {
-	const struct row *published = find_row(nets, engine_id(cluster_gossip_engine(nets->c)));
+	const struct row *published = find_row(nets, gossip_node_id(cluster_gossip(nets->cluster)));
 	struct check_result results[RECENT_MAX + OLDER_MAX], result;
 	struct row_content content = { .kind = ROW_SERVICE,
 				       .key = (const uint8_t *)ROW_KEY,
@@ -140,9 +140,10 @@ static void publish_row(struct networks *nets)
 	for (size_t i = 0; i < CHECKED_ENGINES; i++)
 		is_watched[i] = access(LOCK_FILE, F_OK) == 0 && helper_is_running(engines[i].lock);
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
-		if (n->removed || !n->wins || !get_own_result(n, is_watched, published, &result))
+		if (n->removed || !n->owns_name ||
+		    !get_own_result(n, is_watched, published, &result))
 			continue;
-		if (nets->last_check_serial - n->check.serial >= RECENT_MAX) {
+		if (nets->last_check_serial - n->obstacle_check.serial >= RECENT_MAX) {
 			if (result.obstacles == 0 || n_older == OLDER_MAX)
 				continue;
 			n_older++;
@@ -155,22 +156,22 @@ static void publish_row(struct networks *nets)
 	if (published && published->value_len == content.value_len &&
 	    memcmp(published->bytes + published->key_len, results, content.value_len) == 0)
 		return;
-	if (rows_put_own(cluster_gossip_rows(nets->c), &cluster_wide, &content,
-			 cluster_now_ms(nets->c), &e) < 0)
+	if (rows_put_own(cluster_gossip_rows(nets->cluster), &cluster_wide, &content,
+			 cluster_now_ms(nets->cluster), &e) < 0)
 		log_warning("cannot report which networks this node can use: %s", e.msg);
 }
 
 void obstacle_reports_publish(struct networks *nets)
 {
-	if (!nets->up)
+	if (!nets->is_cluster_up)
 		return;
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		if (!n->removed && n->wins)
+		if (!n->removed && n->owns_name)
 			refresh_check(n);
-	if (!nets->obstacles_due || nets->conflists_due ||
-	    !rows_own_are_recovered(cluster_gossip_rows(nets->c), &cluster_wide))
+	if (!nets->obstacles_dirty || nets->conflists_dirty ||
+	    !rows_own_are_recovered(cluster_gossip_rows(nets->cluster), &cluster_wide))
 		return;
-	nets->obstacles_due = false;
+	nets->obstacles_dirty = false;
 	publish_row(nets);
 }
 
@@ -181,12 +182,12 @@ static void record_engine_result(struct cluster_network *n, size_t engine, enum 
 	const uint8_t obstacles = (1 << obstacle) & engines[engine].obstacles;
 
 	refresh_check(n);
-	if (n->check.engines[engine].has_reported &&
-	    n->check.engines[engine].obstacles == obstacles)
+	if (n->obstacle_check.engines[engine].has_reported &&
+	    n->obstacle_check.engines[engine].obstacles == obstacles)
 		return;
-	n->check.engines[engine].has_reported = true;
-	n->check.engines[engine].obstacles = obstacles;
-	n->nets->obstacles_due = true;
+	n->obstacle_check.engines[engine].has_reported = true;
+	n->obstacle_check.engines[engine].obstacles = obstacles;
+	n->nets->obstacles_dirty = true;
 }
 
 int obstacle_reports_record(struct networks *nets, const struct jnode *params, struct err *e)
@@ -222,18 +223,18 @@ int obstacle_reports_record(struct networks *nets, const struct jnode *params, s
 
 bool obstacle_reports_are_complete(const struct cluster_network *n)
 {
-	const struct members *all;
+	const struct members *members;
 
-	if (!n->nets->up || n->removed)
+	if (!n->nets->is_cluster_up || n->removed)
 		return true;
-	all = engine_members(cluster_gossip_engine(n->nets->c));
-	for (uint32_t i = 0; i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	members = gossip_members(cluster_gossip(n->nets->cluster));
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		/* A suspect node is often alive, as just after a restart of its netd. */
 		if (m->profile && m->state <= MEMBER_SUSPECT &&
 		    (m->profile->features & FEATURE_OBSTACLE_REPORTS) &&
-		    !cluster_is_local_node(n->nets->c, &m->profile->id) &&
+		    !cluster_is_local_node(n->nets->cluster, &m->profile->id) &&
 		    !find_result(find_row(n->nets, &m->profile->id), n))
 			return false;
 	}
@@ -245,7 +246,7 @@ static void append_node_obstacles(json_t *list, const struct cluster_network *n,
 				  const struct profile *node)
 {
 	const struct check_result *result = find_result(find_row(n->nets, &node->id), n);
-	const bool is_self = cluster_is_local_node(n->nets->c, &node->id);
+	const bool is_self = cluster_is_local_node(n->nets->cluster, &node->id);
 
 	for (enum obstacle i = OBSTACLE_NONE + 1; result && i < N_OBSTACLES; i++)
 		if (result->obstacles & (1 << i))
@@ -257,13 +258,13 @@ static void append_node_obstacles(json_t *list, const struct cluster_network *n,
 json_t *obstacle_reports_to_json(const struct cluster_network *n)
 {
 	json_t *list = json_array();
-	const struct members *all;
+	const struct members *members;
 
-	if (!n->nets->up || n->removed)
+	if (!n->nets->is_cluster_up || n->removed)
 		return list;
-	all = engine_members(cluster_gossip_engine(n->nets->c));
-	for (uint32_t i = 0; i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	members = gossip_members(cluster_gossip(n->nets->cluster));
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		/* A node that was downgraded no longer updates its row. */
 		if (m->profile && m->state != MEMBER_LEFT &&

@@ -36,8 +36,8 @@ static json_t *load_orphans(const struct networks *nets)
 {
 	struct orphan_scan scan = { nets, json_array() };
 
-	if (nets->up)
-		(void)store_each(nets->d->store, STORE_ENDPOINTS, collect_orphan, &scan, NULL);
+	if (nets->is_cluster_up)
+		(void)store_each(nets->daemon->store, STORE_ENDPOINTS, collect_orphan, &scan, NULL);
 
 	return scan.records;
 }
@@ -54,7 +54,8 @@ static struct owner get_owner(const json_t *record)
 
 void orphaned_endpoints_append_replaced(const struct networks *nets, json_t *lost)
 {
-	AUTO_JSON json_t *records = plane_has_kept_network(nets->p) ? load_orphans(nets) : NULL;
+	AUTO_JSON json_t *records = plane_has_orphaned_network(nets->plane) ? load_orphans(nets)
+									    : NULL;
 	const json_t *record;
 	size_t i;
 
@@ -82,7 +83,7 @@ void orphaned_endpoints_prune(const struct networks *nets)
 		const struct owner owner = get_owner(record);
 
 		if (if_nametoindex(owner.host_ifname) == 0)
-			(void)store_put(nets->d->store, STORE_ENDPOINTS, owner.tag, OWNER_KEY_LEN,
-					NULL, 0, STORE_LAZY, NULL);
+			(void)store_put(nets->daemon->store, STORE_ENDPOINTS, owner.tag,
+					OWNER_KEY_LEN, NULL, 0, STORE_LAZY, NULL);
 	}
 }

@@ -60,29 +60,29 @@ bool port_encryption_is_key_row(const struct row *row)
 
 static const struct row *find_key_row(const struct networks *nets, const struct node_id *id)
 {
-	return rows_find(cluster_gossip_rows(nets->c), &cluster_wide, id, ROW_SERVICE,
+	return rows_find(cluster_gossip_rows(nets->cluster), &cluster_wide, id, ROW_SERVICE,
 			 (const uint8_t *)ROW_KEY, ROW_KEY_LEN);
 }
 
 /* Encode this node's keys or its error.  Return: the length. */
 static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALUE_MAX])
 {
-	const size_t error_len = strnlen(nets->ports.error.msg, ROW_VALUE_MAX - 1);
-	struct published_key *to = (struct published_key *)(ret + 1);
+	const size_t error_len = strnlen(nets->port_encryption.error.msg, ROW_VALUE_MAX - 1);
+	struct published_key *encoded = (struct published_key *)(ret + 1);
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
 	const size_t n = error_len > 0 ? 0 : wireguard_get_public_keys(nets->wireguard, keys);
 	size_t len;
 
 	ret[0] = (uint8_t)n;
-	memcpy(ret + 1, nets->ports.error.msg, error_len);
+	memcpy(ret + 1, nets->port_encryption.error.msg, error_len);
 	for (size_t i = 0; i < n; i++) {
-		to[i] = (struct published_key){ .port = { (uint8_t)(keys[i].port >> 8),
-							  (uint8_t)keys[i].port },
-						.slot = keys[i].slot };
-		memcpy(to[i].key, keys[i].key, WG_KEY_LEN);
+		encoded[i] = (struct published_key){ .port = { (uint8_t)(keys[i].port >> 8),
+							       (uint8_t)keys[i].port },
+						     .slot = keys[i].slot };
+		memcpy(encoded[i].key, keys[i].key, WG_KEY_LEN);
 	}
-	len = 1 + error_len + n * sizeof(*to);
-	if (n > 0 && nets->d->config.encrypt_all)
+	len = 1 + error_len + n * sizeof(*encoded);
+	if (n > 0 && nets->daemon->config.encrypt_all)
 		ret[len++] = ROW_ENCRYPT_ALL;
 
 	return (uint16_t)len;
@@ -90,33 +90,34 @@ static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALU
 
 void port_encryption_publish_keys(struct networks *nets)
 {
-	const struct port_encryption *p = &nets->ports;
+	const struct port_encryption *p = &nets->port_encryption;
 	uint8_t value[ROW_VALUE_MAX];
-	struct row_content text = { .kind = ROW_SERVICE,
-				    .key = (const uint8_t *)ROW_KEY,
-				    .key_len = ROW_KEY_LEN,
-				    .value = value };
-	const struct row *was;
+	struct row_content content = { .kind = ROW_SERVICE,
+				       .key = (const uint8_t *)ROW_KEY,
+				       .key_len = ROW_KEY_LEN,
+				       .value = value };
+	const struct row *published;
 	struct err e = { 0 };
 	struct rows *rows;
 
-	if (!nets->up || !p->is_known || (p->is_wanted && !p->has_device && !*p->error.msg))
+	if (!nets->is_cluster_up || !p->is_configured ||
+	    (p->is_wanted && !p->has_device && !*p->error.msg))
 		return;
-	rows = cluster_gossip_rows(nets->c);
+	rows = cluster_gossip_rows(nets->cluster);
 	if (!rows_own_are_recovered(rows, &cluster_wide))
 		return;
-	was = find_key_row(nets, engine_id(cluster_gossip_engine(nets->c)));
+	published = find_key_row(nets, gossip_node_id(cluster_gossip(nets->cluster)));
 	if (!p->is_wanted) {
-		if (was)
-			(void)rows_remove_own(rows, &cluster_wide, ROW_SERVICE, text.key,
-					      ROW_KEY_LEN, cluster_now_ms(nets->c), NULL);
+		if (published)
+			(void)rows_remove_own(rows, &cluster_wide, ROW_SERVICE, content.key,
+					      ROW_KEY_LEN, cluster_now_ms(nets->cluster), NULL);
 		return;
 	}
-	text.value_len = encode_key_row(nets, value);
-	if (was && was->value_len == text.value_len &&
-	    memcmp(row_content(was).value, value, text.value_len) == 0)
+	content.value_len = encode_key_row(nets, value);
+	if (published && published->value_len == content.value_len &&
+	    memcmp(row_content(published).value, value, content.value_len) == 0)
 		return;
-	if (rows_put_own(rows, &cluster_wide, &text, cluster_now_ms(nets->c), &e) < 0)
+	if (rows_put_own(rows, &cluster_wide, &content, cluster_now_ms(nets->cluster), &e) < 0)
 		log_warning("cannot publish the WireGuard key for published ports: %s", e.msg);
 }
 
@@ -129,21 +130,21 @@ static bool can_encrypt_ports(const struct member *m)
 size_t port_encryption_get_peer_keys(const struct networks *nets, const struct member *m,
 				     struct endpoint_tunnel ret[ENDPOINT_TUNNELS])
 {
-	const struct row *row = nets->ports.has_device && can_encrypt_ports(m)
+	const struct row *row = nets->port_encryption.has_device && can_encrypt_ports(m)
 					? find_key_row(nets, &m->profile->id)
 					: NULL;
 	const size_t n = row && row->value_len > 0 ? row_content(row).value[0] : 0;
-	const struct published_key *from;
+	const struct published_key *encoded;
 
-	if (n == 0 || n > ENDPOINT_TUNNELS || row->value_len < 1 + n * sizeof(*from))
+	if (n == 0 || n > ENDPOINT_TUNNELS || row->value_len < 1 + n * sizeof(*encoded))
 		return 0;
-	from = (const struct published_key *)(row_content(row).value + 1);
+	encoded = (const struct published_key *)(row_content(row).value + 1);
 	for (size_t i = 0; i < n; i++) {
 		ret[i] = (struct endpoint_tunnel){
-			.port = (uint16_t)(from[i].port[0] << 8 | from[i].port[1]),
-			.slot = from[i].slot,
+			.port = (uint16_t)(encoded[i].port[0] << 8 | encoded[i].port[1]),
+			.slot = encoded[i].slot,
 		};
-		memcpy(ret[i].key, from[i].key, WG_KEY_LEN);
+		memcpy(ret[i].key, encoded[i].key, WG_KEY_LEN);
 		if (ret[i].port == 0 || ret[i].slot >= ENDPOINT_TUNNELS)
 			return 0;
 	}
@@ -160,7 +161,7 @@ static bool is_session_enough(const struct networks *nets, const struct member *
 	const uint8_t *value = row_content(row).value;
 	const size_t end = 1 + value[0] * sizeof(struct published_key);
 
-	return nets->d->config.encrypt_all || !member_probes_each_way(m) ||
+	return nets->daemon->config.encrypt_all || !member_probes_each_type(m) ||
 	       (row->value_len > end && value[end] & ROW_ENCRYPT_ALL);
 }
 
@@ -178,41 +179,42 @@ static bool has_session(const struct networks *nets, const struct member *m)
 
 static void notify_watcher_peers_changed(const struct networks *nets)
 {
-	if (nets->watcher.encrypted_peers)
-		nets->watcher.encrypted_peers(nets->watcher.ctx, nets->ports.peers,
-					      nets->ports.n_peers);
-	/* Another way now decides about these nodes' tasks. */
-	for (size_t i = 0; nets->watcher.reachability && i < nets->unreachable.n; i++)
-		nets->watcher.reachability(nets->watcher.ctx, &nets->unreachable.ids[i]);
+	if (nets->watcher.on_encrypted_peers)
+		nets->watcher.on_encrypted_peers(nets->watcher.ctx,
+						 nets->port_encryption.encrypted_peers,
+						 nets->port_encryption.n_peers);
+	/* Another tunnel now decides about these nodes' tasks. */
+	for (size_t i = 0; nets->watcher.on_reachability && i < nets->unreachable.count; i++)
+		nets->watcher.on_reachability(nets->watcher.ctx, &nets->unreachable.ids[i]);
 }
 
 void port_encryption_load(struct networks *nets)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 	void *ids = NULL;
 	size_t len = 0;
 
-	(void)store_get(nets->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers), &ids, &len,
-			NULL);
-	free(p->peers);
-	p->peers = ids;
-	p->n_peers = len / sizeof(*p->peers);
-	p->is_known = p->has_device = false;
+	(void)store_get(nets->daemon->store, STORE_CLUSTER, key_peers, sizeof(key_peers), &ids,
+			&len, NULL);
+	free(p->encrypted_peers);
+	p->encrypted_peers = ids;
+	p->n_peers = len / sizeof(*p->encrypted_peers);
+	p->is_configured = p->has_device = false;
 	notify_watcher_peers_changed(nets);
 }
 
 /* Remove the peers that have left or were downgraded.  Return: whether there was one. */
 static bool remove_stale_peers(struct networks *nets)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 	const size_t before = p->n_peers;
 
 	p->n_peers = 0;
 	for (size_t i = 0; i < before; i++) {
-		const struct member *m = cluster_find_member(nets->c, &p->peers[i]);
+		const struct member *m = cluster_find_member(nets->cluster, &p->encrypted_peers[i]);
 
-		if (m && m->profile ? can_encrypt_ports(m) : !nets->settled)
-			p->peers[p->n_peers++] = p->peers[i];
+		if (m && m->profile ? can_encrypt_ports(m) : !nets->resync_done)
+			p->encrypted_peers[p->n_peers++] = p->encrypted_peers[i];
 		else if (m && m->profile && m->state != MEMBER_LEFT)
 			log_warning(
 				"node %s was downgraded: traffic of published ports to and from "
@@ -225,55 +227,56 @@ static bool remove_stale_peers(struct networks *nets)
 
 void port_encryption_switch_peer(struct networks *nets, const struct node_id *id)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 	char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	if (port_encryption_has_switched(nets, id))
 		return;
-	p->peers = xreallocarray(p->peers, p->n_peers + 1, sizeof(*p->peers));
-	p->peers[p->n_peers++] = *id;
+	p->encrypted_peers =
+		xreallocarray(p->encrypted_peers, p->n_peers + 1, sizeof(*p->encrypted_peers));
+	p->encrypted_peers[p->n_peers++] = *id;
 	p->is_unsaved = true;
 	log_info("published ports of encrypted networks now use WireGuard with node %s",
-		 cluster_node_name(nets->c, id, name));
+		 cluster_node_name(nets->cluster, id, name));
 }
 
 void port_encryption_save_peers(struct networks *nets)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 
 	if (!p->is_unsaved)
 		return;
 	p->is_unsaved = false;
 	/* A full disk must not prevent the switch, and gets the change later. */
-	(void)store_put(nets->d->store, STORE_CLUSTER, key_peers, sizeof(key_peers),
-			p->n_peers > 0 ? p->peers : NULL, p->n_peers * sizeof(*p->peers),
-			STORE_LAZY, NULL);
-	(void)store_flush(nets->d->store, NULL);
+	(void)store_put(nets->daemon->store, STORE_CLUSTER, key_peers, sizeof(key_peers),
+			p->n_peers > 0 ? p->encrypted_peers : NULL,
+			p->n_peers * sizeof(*p->encrypted_peers), STORE_LAZY, NULL);
+	(void)store_flush(nets->daemon->store, NULL);
 	notify_watcher_peers_changed(nets);
 }
 
 void port_encryption_update_peers(void *ctx)
 {
 	struct networks *nets = ctx;
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
-	const struct members *all;
+	const struct members *members;
 
-	if (!nets->up)
+	if (!nets->is_cluster_up)
 		return;
 	p->is_unsaved |= remove_stale_peers(nets);
-	all = engine_members(cluster_gossip_engine(nets->c));
-	for (uint32_t i = 0; p->has_device && i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	members = gossip_members(cluster_gossip(nets->cluster));
+	for (uint32_t i = 0; p->has_device && i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
-		if (!m->profile || cluster_is_local_node(nets->c, &m->profile->id) ||
+		if (!m->profile || cluster_is_local_node(nets->cluster, &m->profile->id) ||
 		    port_encryption_has_switched(nets, &m->profile->id) ||
 		    port_encryption_get_peer_keys(nets, m, keys) == 0)
 			continue;
 		if (is_session_enough(nets, m) && has_session(nets, m))
 			port_encryption_switch_peer(nets, &m->profile->id);
-		else if (m->state <= MEMBER_SUSPECT && !ev_is_active(&p->probe))
-			timer_restart(nets->d->loop, &p->probe, 0);
+		else if (m->state <= MEMBER_SUSPECT && !ev_is_active(&p->probe_timer))
+			timer_restart(nets->daemon->loop, &p->probe_timer, 0);
 	}
 	port_encryption_save_peers(nets);
 	/* A reload may have changed "encrypt". */
@@ -291,7 +294,7 @@ static bool is_vxlan_output_blocked(const struct networks *nets, const struct me
 	const struct ip_addr peer = tunnel_address_of_node(&m->profile->id);
 	AUTO_FD int fd = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	struct sockaddr_storage to;
-	const socklen_t len = ip_to_sockaddr(&peer, (uint16_t)nets->d->config.vxlan_port, &to);
+	const socklen_t len = ip_to_sockaddr(&peer, (uint16_t)nets->daemon->config.vxlan_port, &to);
 
 	return fd >= 0 && sendto(fd, "", 0, 0, (struct sockaddr *)&to, len) < 0 && errno == EPERM;
 }
@@ -302,15 +305,15 @@ static bool is_vxlan_output_blocked(const struct networks *nets, const struct me
 static char *describe_fault(const struct networks *nets, const struct member *m, bool *ret_pending)
 {
 	const struct row *row = find_key_row(nets, &m->profile->id);
-	const unsigned int port = nets->d->config.wireguard_port,
-			   vxlan = nets->d->config.vxlan_port;
+	const unsigned int port = nets->daemon->config.wireguard_port,
+			   vxlan = nets->daemon->config.vxlan_port;
 
 	*ret_pending = false;
 	if (!can_encrypt_ports(m))
 		return xstrdup("that node runs an earlier release: upgrade heddle there, and "
 			       "restart netd");
-	if (*nets->ports.error.msg)
-		return xstrdup(nets->ports.error.msg);
+	if (*nets->port_encryption.error.msg)
+		return xstrdup(nets->port_encryption.error.msg);
 	if (row && row->value_len > 1 && row_content(row).value[0] == 0)
 		return xasprintf("that node reports \"%.*s\"", row->value_len - 1,
 				 row_content(row).value + 1);
@@ -320,13 +323,14 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 			" in its output chain",
 			vxlan);
 	if (has_session(nets, m)) {
-		AUTO_FREE char *way = networks_describe_way(nets, &m->profile->id, WAY_PORTS);
+		AUTO_FREE char *description =
+			networks_describe_tunnel(nets, &m->profile->id, TUNNEL_TYPE_PORTS);
 
 		*ret_pending = !port_encryption_has_switched(nets, &m->profile->id);
 		return xasprintf("probes do not cross %s after its handshake: " ACCEPT_VXLAN
 				 " in both hosts' firewalls, and keep UDP ports %u and %u open. A "
 				 "bridge firewall must accept IPv6 or EtherType 0x88b5",
-				 way, vxlan, port, port + 1);
+				 description, vxlan, port, port + 1);
 	}
 	*ret_pending = true;
 	if (!row)

@@ -16,7 +16,7 @@ static bool accept_ip(const struct cluster_network *n, const struct node_id *fro
 {
 	if (network_def_has_host_ip(&n->def, ip))
 		return true;
-	cluster_report_misbehaviour(n->nets->c, from,
+	cluster_report_misbehaviour(n->nets->cluster, from,
 				    "has announced an IP address that its network cannot assign");
 
 	return false;
@@ -55,7 +55,7 @@ bool network_accept_remote_entry(const struct cluster_network *n, const struct d
 	if (!mac_is_unicast(entry->mac) ||
 	    memcmp(entry->mac, n->gateway_mac, sizeof(entry->mac)) == 0) {
 		cluster_report_misbehaviour(
-			n->nets->c, &entry->node,
+			n->nets->cluster, &entry->node,
 			"has announced a MAC address that no container can have");
 		return false;
 	}

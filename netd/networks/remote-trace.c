@@ -52,7 +52,7 @@ struct packet_trace {
 	struct nl *nl; /* owns the tables */
 	struct mnl_socket *events;
 	char table[TRACE_TABLE];
-	enum trace_stage seen;
+	enum trace_stage stage;
 	struct trace_view view;
 	struct trace_drop drop;
 };
@@ -145,13 +145,13 @@ static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
 {
 	struct packet_trace *trace = data;
 	struct nftnl_trace *t = nftnl_trace_alloc();
-	enum trace_stage seen;
+	enum trace_stage stage;
 	struct trace_drop drop;
 
 	if (t && nftnl_trace_nlmsg_parse(nlh, t) == 0 &&
 	    trace_matches_probe(t, &trace->packet, &trace->view)) {
-		seen = classify_nft_trace_stage(trace, t);
-		trace->seen = seen > trace->seen ? seen : trace->seen;
+		stage = classify_nft_trace_stage(trace, t);
+		trace->stage = stage > trace->stage ? stage : trace->stage;
 		if (trace_parse_drop_event(t, &trace->packet, &trace->view, &drop) &&
 		    !trace->drop.found)
 			trace->drop = drop;
@@ -169,18 +169,18 @@ static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
 static enum trace_stage read_packet_trace_result(struct packet_trace *trace,
 						 struct trace_drop *ret_drop)
 {
-	uint8_t b[TRACE_BUFFER_SIZE];
+	uint8_t buffer[TRACE_BUFFER_SIZE];
 
 	for (unsigned int i = 0; i < TRACE_READS_MAX; i++) {
-		const ssize_t n = mnl_socket_recvfrom(trace->events, b, sizeof(b));
+		const ssize_t n = mnl_socket_recvfrom(trace->events, buffer, sizeof(buffer));
 
 		if (n <= 0)
 			break;
-		(void)mnl_cb_run(b, (size_t)n, 0, 0, handle_nft_trace_event, trace);
+		(void)mnl_cb_run(buffer, (size_t)n, 0, 0, handle_nft_trace_event, trace);
 	}
 	*ret_drop = trace->drop;
 
-	return trace->seen;
+	return trace->stage;
 }
 
 /* ---- trace slots ----------------------------------------------------------- */
@@ -195,15 +195,15 @@ struct trace_slot {
 	struct node_id node;
 	uint32_t trace_id;
 	struct packet_trace *trace; /* NULL: the slot is free */
-	ev_timer end;
+	ev_timer expiry_timer;
 };
 
 /* A call that waits for another node. */
 struct trace_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	struct trace_report request;
-	int64_t sent; /* ms */
+	int64_t sent_at_ms; /* ms */
 };
 
 static struct trace_slot trace_slots[TRACE_SLOTS];
@@ -245,7 +245,7 @@ static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot
 					     .seq = report->seq,
 					     .sport = report->sport,
 					     .dport = report->dport,
-					     .tunnel_port = nets->d->config.vxlan_port };
+					     .tunnel_port = nets->daemon->config.vxlan_port };
 	static struct log_ratelimit ratelimit;
 	struct err e = { 0 };
 
@@ -255,9 +255,9 @@ static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot
 	}
 	slot->node = report->peer.id;
 	slot->trace_id = report->trace_id;
-	ev_timer_init(&slot->end, expire_packet_trace, TRACE_LIFETIME_S, 0.);
-	slot->end.data = slot;
-	ev_timer_start(nets->d->loop, &slot->end);
+	ev_timer_init(&slot->expiry_timer, expire_packet_trace, TRACE_LIFETIME_S, 0.);
+	slot->expiry_timer.data = slot;
+	ev_timer_start(nets->daemon->loop, &slot->expiry_timer);
 
 	return true;
 }
@@ -269,20 +269,20 @@ void remote_trace_on_request(struct networks *nets, const struct trace_report *r
 	struct trace_drop drop;
 
 	/* On failure send no reply: the requester then reports what it knows without this node. */
-	if (!nets->up || !slot ||
+	if (!nets->is_cluster_up || !slot ||
 	    (!slot->trace && !start_packet_trace_for_peer(nets, slot, &report)))
 		return;
-	report.seen = read_packet_trace_result(slot->trace, &drop);
+	report.stage = read_packet_trace_result(slot->trace, &drop);
 	if (drop.found) {
-		report.policy = drop.policy;
+		report.policy = drop.by_policy;
 		report.is_reply = drop.is_reply;
-		report.tunnel = drop.tunnel;
+		report.tunnel = drop.in_tunnel;
 		report.local_origin = drop.local_origin;
 		report.table_family = drop.family;
 		snprintf(report.table, sizeof(report.table), "%s", drop.table);
 		snprintf(report.chain, sizeof(report.chain), "%s", drop.chain);
 	}
-	remote_trace_send_reply(cluster_remote_traces(nets->c), &report);
+	remote_trace_send_reply(cluster_remote_traces(nets->cluster), &report);
 }
 
 /* ---- on the requesting node ------------------------------------------------ */
@@ -305,11 +305,12 @@ static int poll_remote_trace_reply(struct deferred_op *op, struct err *)
 {
 	struct trace_call *call = (struct trace_call *)op;
 
-	if (!call->nets->up || has_remote_trace_reply(call))
+	if (!call->nets->is_cluster_up || has_remote_trace_reply(call))
 		return 0;
-	if (clock_ms() - call->sent >= RETRANSMIT_MS) {
-		call->sent = clock_ms();
-		remote_trace_send_request(cluster_remote_traces(call->nets->c), &call->request);
+	if (clock_ms() - call->sent_at_ms >= RETRANSMIT_MS) {
+		call->sent_at_ms = clock_ms();
+		remote_trace_send_request(cluster_remote_traces(call->nets->cluster),
+					  &call->request);
 	}
 
 	return -EAGAIN;
@@ -317,12 +318,12 @@ static int poll_remote_trace_reply(struct deferred_op *op, struct err *)
 
 static void reply_with_packet_trace(struct deferred_call *c, int, const struct err *)
 {
-	static const char *const seen[] = { "nowhere", "tunnel", "unpacked", "delivered" };
+	static const char *const stage_names[] = { "nowhere", "tunnel", "unpacked", "delivered" };
 	const struct trace_call *call = (struct trace_call *)c;
 	const struct trace_report *report = &call->nets->trace_report;
 	json_t *drop = NULL;
 
-	if (!call->nets->up || !has_remote_trace_reply(call)) {
+	if (!call->nets->is_cluster_up || !has_remote_trace_reply(call)) {
 		control_reply_error_msg(c->call, CNI_E_AGAIN,
 					"the other node did not reply to the trace request");
 		return;
@@ -333,7 +334,8 @@ static void reply_with_packet_trace(struct deferred_call *c, int, const struct e
 				 "chain", report->chain, "policy", report->policy, "answer",
 				 report->is_reply, "tunnel", report->tunnel, "madeHere",
 				 report->local_origin);
-	control_reply(c->call, json_pack("{s:s, s:o*}", "seen", seen[report->seen], "drop", drop));
+	control_reply(c->call,
+		      json_pack("{s:s, s:o*}", "seen", stage_names[report->stage], "drop", drop));
 }
 
 static void free_packet_trace_call(struct deferred_call *c)
@@ -345,10 +347,10 @@ static void free_packet_trace_call(struct deferred_call *c)
 static const struct member *find_live_member_by_ip(const struct networks *nets,
 						   const struct ip_addr *ip)
 {
-	const struct members *t = engine_members(cluster_gossip_engine(nets->c));
+	const struct members *members = gossip_members(cluster_gossip(nets->cluster));
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state <= MEMBER_SUSPECT && ip_equal(&m->profile->addr.ip, ip))
 			return m;
@@ -397,13 +399,13 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 					const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct trace_report what;
+	struct trace_report request;
 	struct err e = { 0 };
 	struct trace_call *trace;
 
 	if (!networks_require_cluster_up(nets, call))
 		return;
-	if (parse_packet_trace_params(nets, params, &what, &e) < 0) {
+	if (parse_packet_trace_params(nets, params, &request, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -415,8 +417,8 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 					reply_with_packet_trace,
 					free_packet_trace_call },
 				      .nets = nets,
-				      .request = what };
-	deferred_call_start(&nets->deferred, &trace->c, REPLY_TIMEOUT_MS);
+				      .request = request };
+	deferred_call_start(&nets->deferred, &trace->deferred, REPLY_TIMEOUT_MS);
 }
 
 void remote_trace_register_method(struct networks *nets)
@@ -425,12 +427,12 @@ void remote_trace_register_method(struct networks *nets)
 		{ "packet.watch", handle_packet_trace_request }, { 0 }
 	};
 
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 }
 
 void remote_trace_stop(struct networks *nets)
 {
 	for (size_t i = 0; i < TRACE_SLOTS; i++)
 		if (trace_slots[i].trace)
-			expire_packet_trace(nets->d->loop, &trace_slots[i].end, 0);
+			expire_packet_trace(nets->daemon->loop, &trace_slots[i].expiry_timer, 0);
 }

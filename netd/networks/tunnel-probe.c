@@ -3,23 +3,23 @@
  * tunnel-probe - tests the tunnels to and from other nodes
  *
  * A live node may still lose VXLAN packets, because of a firewall, or only large ones, and on one
- * enum tunnel_way but not on another.  So this node sends small and large probes
- * (netd/plane/vxlan-probe-frame.h) on each way that it has to a node: through one shared network of
+ * enum tunnel_type but not on another.  So this node sends small and large probes
+ * (netd/plane/vxlan-probe-frame.h) on each tunnel that it has to a node: through one shared network of
  * each kind, and through the routing mesh's device for WireGuard.  That one gets only small probes,
  * because its MTU is not the same on all nodes.
  *
  * A node without FEATURE_WAY_PROBES probes through one network only, and does not tell probes apart.
  * So this node answers through the same network, and knows nothing about the other kind.
  *
- * At most PER_ROUND nodes get a probe on each way in a round: more nodes need more time, not more
+ * At most PER_ROUND nodes get a probe on each tunnel in a round: more nodes need more time, not more
  * traffic.  Large probes are sent each time until they arrive, then only when the peer asks.
  *
- * A node is unreachable on a way while even small probes fail in one direction, and services on that
- * way then avoid its tasks.  Ways without probes are dead if all others are, and netd's own port does
+ * A node is unreachable on a tunnel while even small probes fail in one direction, and services on that
+ * tunnel then avoid its tasks.  Tunnels without probes are dead if all others are, and netd's own port does
  * not answer either.  New results take several periods, so they are stored for the next process:
  *
  *	STORE_CLUSTER, "unreachable-nodes": their IDs, concatenated
- *	STORE_CLUSTER, "unreachable-ways": a byte of dead ways for each; without it, all ways are dead
+ *	STORE_CLUSTER, "unreachable-ways": a byte of dead tunnels for each; without it, all tunnels are dead
  */
 #include <ev.h>
 #include <stdlib.h>
@@ -54,42 +54,42 @@
 /* A hop of that age without a recent probe is also tested as port-hop-echo.h describes. */
 #define ECHO_AFTER_MS 2000
 
-#define ALL_WAYS ((1 << WAYS) - 1)
+#define ALL_TYPES ((1 << N_TUNNEL_TYPES) - 1)
 
-static const char key_unreachable[] = "unreachable-nodes", key_ways[] = "unreachable-ways";
+static const char key_unreachable[] = "unreachable-nodes", key_types[] = "unreachable-ways";
 
 /* The result for one direction, from the best to the worst. */
 enum tunnel_state { TUNNEL_OK, TUNNEL_UNKNOWN, TUNNEL_SMALL, TUNNEL_NONE };
 
 static const char *const state_names[] = { "ok", "unknown", "small", "none" };
-static const char *const way_names[WAYS] = { "vxlan", "encrypted", "ports" };
+static const char *const type_names[N_TUNNEL_TYPES] = { "vxlan", "encrypted", "ports" };
 
-/* The probe state of both directions of one way to one peer. */
+/* The probe state of both directions of one tunnel to one peer. */
 struct peer_tunnel {
 	struct node_id node;
-	enum tunnel_way way;
-	struct network_id network; /* that the probes go through; unset for WAY_PORTS */
+	enum tunnel_type type;
+	struct network_id network; /* that the probes go through; unset for TUNNEL_TYPE_PORTS */
 	uint8_t mac[6];		   /* the peer's in @network */
 	uint32_t generation;	   /* of the peer's netd */
-	int64_t since;		   /* ms; all times are of clock_ms() */
+	int64_t started_at;	   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
 	int64_t plain_echo_at;	   /* see port-hop-echo.h */
 	int64_t frame_received_at; /* the last probe that was not such an echo */
-	int64_t both_kinds_at; /* since when an earlier release could probe on either way; 0: it cannot */
+	int64_t ambiguous_since; /* since when an earlier release could probe on either tunnel; 0: it cannot */
 	uint8_t peer_flags;   /* of the node's last probe */
 	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
 	uint16_t period_s;
-	uint32_t sent;
-	enum tunnel_state to, from;
-	bool is_old;	 /* the peer lacks FEATURE_WAY_PROBES */
-	bool is_waiting; /* a hop of published ports that has not switched, so it carries no traffic */
-	bool seen;	 /* by refresh_tunnel_list() */
+	uint32_t n_rounds;
+	enum tunnel_state outbound, inbound;
+	bool is_legacy_peer; /* the peer lacks FEATURE_WAY_PROBES */
+	bool awaits_switch; /* a hop of published ports that has not switched, so it carries no traffic */
+	bool is_still_listed; /* by refresh_tunnel_list() */
 };
 
 struct tunnel_list {
-	struct peer_tunnel *v; /* in the order of members, and for each in the order of ways */
-	size_t n, capacity;
-	size_t n_by_way[WAYS];
+	struct peer_tunnel *items; /* in the order of members, and for each in the order of types */
+	size_t count, capacity;
+	size_t n_by_type[N_TUNNEL_TYPES];
 };
 
 struct tunnels {
@@ -97,24 +97,24 @@ struct tunnels {
 	int fd, echo_fd;
 	ev_io io, echo_io;
 	ev_timer timer;
-	struct tunnel_list all;
+	struct tunnel_list list;
 	size_t rounds;
-	uint32_t total, broken; /* nodes */
+	uint32_t n_peers, n_broken; /* nodes */
 };
 
 /* ---- results ------------------------------------------------------------------- */
 
-static uint16_t local_tunnel_probe_period(const struct tunnels *t, enum tunnel_way way)
+static uint16_t local_tunnel_probe_period(const struct tunnels *t, enum tunnel_type type)
 {
-	return (uint16_t)(ROUND_S * ((t->all.n_by_way[way] + PER_ROUND - 1) / PER_ROUND));
+	return (uint16_t)(ROUND_S * ((t->list.n_by_type[type] + PER_ROUND - 1) / PER_ROUND));
 }
 
 /* The longer one of both ends' periods. */
 static int64_t tunnel_probe_period_ms(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	const uint16_t own = local_tunnel_probe_period(t, tunnel->way);
+	const uint16_t local_period = local_tunnel_probe_period(t, tunnel->type);
 
-	return (int64_t)1000 * (tunnel->period_s > own ? tunnel->period_s : own);
+	return (int64_t)1000 * (tunnel->period_s > local_period ? tunnel->period_s : local_period);
 }
 
 /* Milliseconds without a probe after which the direction counts as broken. */
@@ -138,17 +138,18 @@ static uint8_t received_probe_flags(const struct tunnels *t, const struct peer_t
 			: 0);
 }
 
-static enum tunnel_state tunnel_health_from_probe_flags(uint8_t heard)
+static enum tunnel_state tunnel_health_from_probe_flags(uint8_t flags)
 {
-	if (!(heard & PROBE_RECEIVED_SMALL))
+	if (!(flags & PROBE_RECEIVED_SMALL))
 		return TUNNEL_NONE;
 
-	return heard & PROBE_RECEIVED_LARGE ? TUNNEL_OK : TUNNEL_SMALL;
+	return flags & PROBE_RECEIVED_LARGE ? TUNNEL_OK : TUNNEL_SMALL;
 }
 
 static bool tunnel_is_broken(const struct peer_tunnel *tunnel)
 {
-	return !tunnel->is_waiting && (tunnel->to >= TUNNEL_SMALL || tunnel->from >= TUNNEL_SMALL);
+	return !tunnel->awaits_switch &&
+	       (tunnel->outbound >= TUNNEL_SMALL || tunnel->inbound >= TUNNEL_SMALL);
 }
 
 static const char *describe_tunnel_failure(enum tunnel_state state)
@@ -158,54 +159,58 @@ static const char *describe_tunnel_failure(enum tunnel_state state)
 
 static void log_tunnel_state_change(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	AUTO_FREE char *way = networks_describe_way(t->nets, &tunnel->node, tunnel->way);
+	AUTO_FREE char *description =
+		networks_describe_tunnel(t->nets, &tunnel->node, tunnel->type);
 	char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
-	(void)cluster_node_name(t->nets->c, &tunnel->node, name);
-	if (tunnel->to >= TUNNEL_SMALL)
+	(void)cluster_node_name(t->nets->cluster, &tunnel->node, name);
+	if (tunnel->outbound >= TUNNEL_SMALL)
 		log_warning(
 			"the tunnel to node %s is faulty, %s by %s: traffic to its containers is "
 			"lost; heddle doctor on both hosts looks for the cause",
-			name, describe_tunnel_failure(tunnel->to), way);
-	if (tunnel->from >= TUNNEL_SMALL)
+			name, describe_tunnel_failure(tunnel->outbound), description);
+	if (tunnel->inbound >= TUNNEL_SMALL)
 		log_warning("the tunnel from node %s is faulty, %s by %s: traffic from its "
 			    "containers is "
 			    "lost; heddle doctor on both hosts looks for the cause",
-			    name, describe_tunnel_failure(tunnel->from), way);
-	if (!tunnel_is_broken(tunnel) && tunnel->from == TUNNEL_OK)
-		log_info("the tunnels to and from node %s carry packets again by %s", name, way);
+			    name, describe_tunnel_failure(tunnel->inbound), description);
+	if (!tunnel_is_broken(tunnel) && tunnel->inbound == TUNNEL_OK)
+		log_info("the tunnels to and from node %s carry packets again by %s", name,
+			 description);
 }
 
-/* Whether the peer's silence may have another cause than a fault of this way. */
+/* Whether the peer's silence may have another cause than a fault of this tunnel. */
 static bool is_silence_ambiguous(const struct peer_tunnel *tunnel, int64_t timeout_ms)
 {
-	if (!tunnel->is_old)
+	if (!tunnel->is_legacy_peer)
 		return false;
 	/* The answers by plain VXLAN stop at the same time if the node filters the requests. */
-	if (tunnel->way == WAY_PORTS)
+	if (tunnel->type == TUNNEL_TYPE_PORTS)
 		return !timestamp_is_within_ms(tunnel->plain_echo_at, timeout_ms / 2);
 
 	/* Only a probe shows which kind the peer has chosen, and it may choose a round later. */
-	return tunnel->both_kinds_at &&
-	       tunnel->small_received_at < tunnel->both_kinds_at + (int64_t)1000 * ROUND_S;
+	return tunnel->ambiguous_since &&
+	       tunnel->small_received_at < tunnel->ambiguous_since + (int64_t)1000 * ROUND_S;
 }
 
 /* Report "ok" at once, other results only after enough time for a probe to arrive. */
 static void evaluate_tunnel_health(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
-	const struct peer_tunnel was = *tunnel;
+	const struct peer_tunnel previous = *tunnel;
 	const int64_t timeout = tunnel_probe_timeout_ms(t, tunnel);
 	const bool is_early = is_silence_ambiguous(tunnel, timeout) ||
-			      timestamp_is_within_ms(tunnel->since, timeout);
-	const enum tunnel_state from = tunnel_health_from_probe_flags(
+			      timestamp_is_within_ms(tunnel->started_at, timeout);
+	const enum tunnel_state inbound = tunnel_health_from_probe_flags(
 					received_probe_flags(t, tunnel)),
-				to = tunnel_health_from_probe_flags(tunnel->peer_flags);
+				outbound = tunnel_health_from_probe_flags(tunnel->peer_flags);
 
-	tunnel->from = from != TUNNEL_OK && is_early ? TUNNEL_UNKNOWN : from;
-	/* Only the peer's probes report what it received, so without them @to is unknown. */
-	tunnel->to = from == TUNNEL_NONE || (to != TUNNEL_OK && is_early) ? TUNNEL_UNKNOWN : to;
-	if ((was.to != tunnel->to || was.from != tunnel->from) &&
-	    (tunnel_is_broken(&was) || tunnel_is_broken(tunnel)))
+	tunnel->inbound = inbound != TUNNEL_OK && is_early ? TUNNEL_UNKNOWN : inbound;
+	/* Only the peer's probes report what it received, so without them @outbound is unknown. */
+	tunnel->outbound = inbound == TUNNEL_NONE || (outbound != TUNNEL_OK && is_early)
+				   ? TUNNEL_UNKNOWN
+				   : outbound;
+	if ((previous.outbound != tunnel->outbound || previous.inbound != tunnel->inbound) &&
+	    (tunnel_is_broken(&previous) || tunnel_is_broken(tunnel)))
 		log_tunnel_state_change(t, tunnel);
 }
 
@@ -214,25 +219,27 @@ static size_t count_node_tunnels(const struct tunnel_list *all, size_t first)
 {
 	size_t end = first;
 
-	while (end < all->n && node_id_equal(&all->v[end].node, &all->v[first].node))
+	while (end < all->count && node_id_equal(&all->items[end].node, &all->items[first].node))
 		end++;
 
 	return end - first;
 }
 
 /* Merge a node's @n tunnels: the first one, with the worst results of those that carry traffic. */
-static struct peer_tunnel merge_node_tunnels(const struct peer_tunnel *v, size_t n)
+static struct peer_tunnel merge_node_tunnels(const struct peer_tunnel *tunnels, size_t n)
 {
-	struct peer_tunnel worst = v[0];
+	struct peer_tunnel worst = tunnels[0];
 
-	for (const struct peer_tunnel *one = v + 1; one < v + n; one++) {
+	for (const struct peer_tunnel *tunnel = tunnels + 1; tunnel < tunnels + n; tunnel++) {
 		/* The hop to an earlier release may stay unknown. */
-		if (one->way == WAY_PORTS && !tunnel_is_broken(one))
+		if (tunnel->type == TUNNEL_TYPE_PORTS && !tunnel_is_broken(tunnel))
 			continue;
-		if (!tunnel_is_broken(&worst) && tunnel_is_broken(one) && one->way != WAY_PORTS)
-			worst.network = one->network;
-		worst.to = one->to > worst.to ? one->to : worst.to;
-		worst.from = one->from > worst.from ? one->from : worst.from;
+		if (!tunnel_is_broken(&worst) && tunnel_is_broken(tunnel) &&
+		    tunnel->type != TUNNEL_TYPE_PORTS)
+			worst.network = tunnel->network;
+		worst.outbound = tunnel->outbound > worst.outbound ? tunnel->outbound
+								   : worst.outbound;
+		worst.inbound = tunnel->inbound > worst.inbound ? tunnel->inbound : worst.inbound;
 	}
 
 	return worst;
@@ -240,24 +247,24 @@ static struct peer_tunnel merge_node_tunnels(const struct peer_tunnel *v, size_t
 
 static void evaluate_all_tunnels(struct tunnels *t)
 {
-	t->total = t->broken = 0;
-	for (size_t i = 0; i < t->all.n; i++)
-		evaluate_tunnel_health(t, &t->all.v[i]);
-	for (size_t i = 0, n; (n = count_node_tunnels(&t->all, i)) > 0; i += n) {
-		const struct peer_tunnel worst = merge_node_tunnels(&t->all.v[i], n);
+	t->n_peers = t->n_broken = 0;
+	for (size_t i = 0; i < t->list.count; i++)
+		evaluate_tunnel_health(t, &t->list.items[i]);
+	for (size_t i = 0, n; (n = count_node_tunnels(&t->list, i)) > 0; i += n) {
+		const struct peer_tunnel worst = merge_node_tunnels(&t->list.items[i], n);
 
-		t->total += !worst.is_waiting;
-		t->broken += tunnel_is_broken(&worst);
-		cluster_set_path_vxlan_lost(t->nets->c, &worst.node,
-					    !worst.is_waiting && worst.from == TUNNEL_NONE);
+		t->n_peers += !worst.awaits_switch;
+		t->n_broken += tunnel_is_broken(&worst);
+		cluster_set_path_vxlan_lost(t->nets->cluster, &worst.node,
+					    !worst.awaits_switch && worst.inbound == TUNNEL_NONE);
 	}
 }
 
 /* ---- unreachable nodes ------------------------------------------------------------ */
 
-static bool is_way_dead(const struct tunnels *t, const struct peer_tunnel *tunnel)
+static bool is_type_dead(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	return unreachable_get_ways(&t->nets->unreachable, &tunnel->node) & 1 << tunnel->way;
+	return unreachable_get_dead_types(&t->nets->unreachable, &tunnel->node) & 1 << tunnel->type;
 }
 
 static bool has_crossed_both_ways(const struct tunnels *t, const struct peer_tunnel *tunnel)
@@ -268,52 +275,53 @@ static bool has_crossed_both_ways(const struct tunnels *t, const struct peer_tun
 /* While the results are unknown, as after a restart of either netd, the last verdict stands. */
 static bool is_peer_unreachable(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	if (tunnel->is_waiting)
+	if (tunnel->awaits_switch)
 		return false;
-	if (is_way_dead(t, tunnel))
+	if (is_type_dead(t, tunnel))
 		return !has_crossed_both_ways(t, tunnel);
 
-	return tunnel->from == TUNNEL_NONE ||
-	       (tunnel->to == TUNNEL_NONE && tunnel->loss_reports >= LOSS_REPORTS);
+	return tunnel->inbound == TUNNEL_NONE ||
+	       (tunnel->outbound == TUNNEL_NONE && tunnel->loss_reports >= LOSS_REPORTS);
 }
 
-/* Return the bits of a node's dead ways.  @v: its @n tunnels */
-static uint8_t evaluate_node_ways(const struct tunnels *t, const struct peer_tunnel *v, size_t n)
+/* Return the bits of a node's dead tunnels.  @tunnels: its @n tunnels */
+static uint8_t find_dead_types(const struct tunnels *t, const struct peer_tunnel *tunnels, size_t n)
 {
-	const bool was_cut_off = unreachable_get_ways(&t->nets->unreachable, &v->node) == ALL_WAYS;
-	bool has_live_way = false;
+	const bool was_cut_off =
+		unreachable_get_dead_types(&t->nets->unreachable, &tunnels->node) == ALL_TYPES;
+	bool has_live_type = false;
 	enum path_check check;
 	uint8_t dead = 0;
 
-	for (const struct peer_tunnel *one = v; one < v + n; one++) {
-		if (is_peer_unreachable(t, one))
-			dead |= (uint8_t)(1 << one->way);
-		else if (!one->is_waiting)
-			has_live_way = true;
+	for (const struct peer_tunnel *tunnel = tunnels; tunnel < tunnels + n; tunnel++) {
+		if (is_peer_unreachable(t, tunnel))
+			dead |= (uint8_t)(1 << tunnel->type);
+		else if (!tunnel->awaits_switch)
+			has_live_type = true;
 	}
-	if (!dead || has_live_way)
+	if (!dead || has_live_type)
 		return dead;
 	/* A firewall may block only WireGuard, which says nothing about plain VXLAN. */
-	check = cluster_get_path_check(t->nets->c, &v->node);
-	cluster_check_path(t->nets->c, &v->node);
+	check = cluster_get_path_check(t->nets->cluster, &tunnels->node);
+	cluster_check_path(t->nets->cluster, &tunnels->node);
 	if (check == PATH_CHECK_FAILED || (check == PATH_CHECK_PENDING && was_cut_off))
-		return ALL_WAYS;
+		return ALL_TYPES;
 
 	return dead;
 }
 
-/* Report the nodes of @some that have other ways in @others.  Return: whether there is one. */
+/* Report the nodes of @some that have other tunnels in @others.  Return: whether there is one. */
 static bool notify_reachability_changes(struct networks *nets, const struct unreachable_nodes *some,
 					const struct unreachable_nodes *others)
 {
 	bool has_changed = false;
 
-	for (size_t i = 0; i < some->n; i++) {
-		if (unreachable_get_ways(others, &some->ids[i]) == some->ways[i])
+	for (size_t i = 0; i < some->count; i++) {
+		if (unreachable_get_dead_types(others, &some->ids[i]) == some->dead_types[i])
 			continue;
 		has_changed = true;
-		if (nets->watcher.reachability)
-			nets->watcher.reachability(nets->watcher.ctx, &some->ids[i]);
+		if (nets->watcher.on_reachability)
+			nets->watcher.on_reachability(nets->watcher.ctx, &some->ids[i]);
 	}
 
 	return has_changed;
@@ -322,50 +330,53 @@ static bool notify_reachability_changes(struct networks *nets, const struct unre
 static void clear_unreachable_nodes(struct unreachable_nodes *all)
 {
 	free(all->ids);
-	free(all->ways);
+	free(all->dead_types);
 }
 
 static void update_unreachable_nodes(struct tunnels *t)
 {
-	AUTO(clear_unreachable_nodes) struct unreachable_nodes was = t->nets->unreachable;
-	struct unreachable_nodes now = { xcalloc(t->all.n + 1, sizeof(*now.ids)),
-					 xcalloc(t->all.n + 1, sizeof(*now.ways)) };
+	AUTO(clear_unreachable_nodes) struct unreachable_nodes previous = t->nets->unreachable;
+	struct unreachable_nodes current = { xcalloc(t->list.count + 1, sizeof(*current.ids)),
+					     xcalloc(t->list.count + 1,
+						     sizeof(*current.dead_types)) };
 	bool has_changed;
 
-	for (size_t i = 0, n; i < t->all.n; i += n) {
-		n = count_node_tunnels(&t->all, i);
-		now.ways[now.n] = evaluate_node_ways(t, &t->all.v[i], n);
-		if (now.ways[now.n])
-			now.ids[now.n++] = t->all.v[i].node;
+	for (size_t i = 0, n; i < t->list.count; i += n) {
+		n = count_node_tunnels(&t->list, i);
+		current.dead_types[current.count] = find_dead_types(t, &t->list.items[i], n);
+		if (current.dead_types[current.count])
+			current.ids[current.count++] = t->list.items[i].node;
 	}
-	t->nets->unreachable = now;
-	has_changed = notify_reachability_changes(t->nets, &now, &was);
-	has_changed |= notify_reachability_changes(t->nets, &was, &now);
+	t->nets->unreachable = current;
+	has_changed = notify_reachability_changes(t->nets, &current, &previous);
+	has_changed |= notify_reachability_changes(t->nets, &previous, &current);
 	if (!has_changed)
 		return;
-	zone_writer_mark_dirty(t->nets->names, true);
-	(void)store_put(t->nets->d->store, STORE_CLUSTER, key_unreachable, sizeof(key_unreachable),
-			now.n > 0 ? now.ids : NULL, now.n * sizeof(*now.ids), STORE_LAZY, NULL);
-	(void)store_put(t->nets->d->store, STORE_CLUSTER, key_ways, sizeof(key_ways),
-			now.n > 0 ? now.ways : NULL, now.n, STORE_LAZY, NULL);
+	zone_writer_mark_dirty(t->nets->zone_writer, true);
+	(void)store_put(t->nets->daemon->store, STORE_CLUSTER, key_unreachable,
+			sizeof(key_unreachable), current.count > 0 ? current.ids : NULL,
+			current.count * sizeof(*current.ids), STORE_LAZY, NULL);
+	(void)store_put(t->nets->daemon->store, STORE_CLUSTER, key_types, sizeof(key_types),
+			current.count > 0 ? current.dead_types : NULL, current.count, STORE_LAZY,
+			NULL);
 }
 
 static void load_unreachable_nodes(struct tunnels *t)
 {
 	struct unreachable_nodes *all = &t->nets->unreachable;
-	void *ids = NULL, *ways = NULL;
+	void *ids = NULL, *types = NULL;
 	size_t len = 0;
 
-	if (store_get(t->nets->d->store, STORE_CLUSTER, key_unreachable, sizeof(key_unreachable),
-		      &ids, &len, NULL) < 0)
+	if (store_get(t->nets->daemon->store, STORE_CLUSTER, key_unreachable,
+		      sizeof(key_unreachable), &ids, &len, NULL) < 0)
 		return;
 	all->ids = ids;
-	all->n = len / sizeof(*all->ids);
-	if (store_get(t->nets->d->store, STORE_CLUSTER, key_ways, sizeof(key_ways), &ways, &len,
-		      NULL) < 0 ||
-	    len != all->n)
-		ways = memset(xreallocarray(ways, all->n + 1, 1), ALL_WAYS, all->n);
-	all->ways = ways;
+	all->count = len / sizeof(*all->ids);
+	if (store_get(t->nets->daemon->store, STORE_CLUSTER, key_types, sizeof(key_types), &types,
+		      &len, NULL) < 0 ||
+	    len != all->count)
+		types = memset(xreallocarray(types, all->count + 1, 1), ALL_TYPES, all->count);
+	all->dead_types = types;
 }
 
 /* ---- list of tunnels -------------------------------------------------------------- */
@@ -374,24 +385,24 @@ static void load_unreachable_nodes(struct tunnels *t)
 static bool peer_sends_tunnel_probes(const struct cluster_network *n, const struct member *m)
 {
 	const struct row *row = n && n->state == NETWORK_SERVED
-					? rows_find(cluster_gossip_rows(n->nets->c), &n->id,
+					? rows_find(cluster_gossip_rows(n->nets->cluster), &n->id,
 						    &m->profile->id, ROW_ENDPOINT,
 						    (const uint8_t *)NETWORKS_OWN_KEY,
 						    NETWORKS_OWN_KEY_LEN)
 					: NULL;
 	struct endpoint_info info;
 
-	return row &&
-	       (member_probes_each_way(m) || (endpoint_decode_row(row, &info) && info.probes));
+	return row && (member_probes_each_type(m) ||
+		       (endpoint_decode_row(row, &info) && info.sends_probes));
 }
 
-/* Return the first network of @way that this node shares with @m, or NULL. */
+/* Return the first network of @type that this node shares with @m, or NULL. */
 static const struct cluster_network *
-find_shared_network(const struct networks *nets, const struct member *m, enum tunnel_way way)
+find_shared_network(const struct networks *nets, const struct member *m, enum tunnel_type type)
 {
 	const struct cluster_network *n = nets->networks;
 
-	while (n && !(network_get_way(n) == way && peer_sends_tunnel_probes(n, m)))
+	while (n && !(network_get_tunnel_type(n) == type && peer_sends_tunnel_probes(n, m)))
 		n = n->next;
 
 	return n;
@@ -401,11 +412,11 @@ find_shared_network(const struct networks *nets, const struct member *m, enum tu
 static size_t find_node_tunnels(const struct tunnel_list *all, const struct node_id *node,
 				size_t hint)
 {
-	for (size_t i = 0; i < all->n; i++)
-		if (node_id_equal(&all->v[(hint + i) % all->n].node, node))
-			return (hint + i) % all->n;
+	for (size_t i = 0; i < all->count; i++)
+		if (node_id_equal(&all->items[(hint + i) % all->count].node, node))
+			return (hint + i) % all->count;
 
-	return all->n;
+	return all->count;
 }
 
 /* Get a node's MAC in @network, or with an unset ID on the hop of published ports. */
@@ -418,33 +429,33 @@ static void derive_probe_mac(const struct network_id *network, const struct node
 		derive_encrypted_mesh_mac(node, ret);
 }
 
-/* Append the tunnel to @m through @n, or with NULL the hop of ports.  @was: the node's earlier ones */
+/* Append the tunnel to @m through @n, or with NULL the hop of ports.  @previous: the node's earlier ones */
 static struct peer_tunnel *append_tunnel(struct tunnel_list *all, const struct member *m,
 					 const struct cluster_network *n,
-					 const struct tunnel_list *was)
+					 const struct tunnel_list *previous)
 {
-	const enum tunnel_way way = n ? network_get_way(n) : WAY_PORTS;
+	const enum tunnel_type type = n ? network_get_tunnel_type(n) : TUNNEL_TYPE_PORTS;
 	struct peer_tunnel *tunnel;
 
-	all->v = array_grow(all->v, all->n, &all->capacity, sizeof(*all->v));
-	tunnel = &all->v[all->n++];
-	all->n_by_way[way]++;
+	all->items = array_grow(all->items, all->count, &all->capacity, sizeof(*all->items));
+	tunnel = &all->items[all->count++];
+	all->n_by_type[type]++;
 	*tunnel = (struct peer_tunnel){ .node = m->profile->id,
-					.way = way,
-					.since = clock_ms(),
-					.to = TUNNEL_UNKNOWN,
-					.from = TUNNEL_UNKNOWN };
-	for (size_t i = 0; i < was->n; i++) {
-		if (was->v[i].way == way)
-			*tunnel = was->v[i];
-		was->v[i].seen = true;
+					.type = type,
+					.started_at = clock_ms(),
+					.outbound = TUNNEL_UNKNOWN,
+					.inbound = TUNNEL_UNKNOWN };
+	for (size_t i = 0; i < previous->count; i++) {
+		if (previous->items[i].type == type)
+			*tunnel = previous->items[i];
+		previous->items[i].is_still_listed = true;
 	}
 	/* A restarted netd sent no probes for a while, and reports that it has received none. */
 	if (tunnel->generation != m->generation && !tunnel_is_broken(tunnel))
-		tunnel->since = clock_ms();
+		tunnel->started_at = clock_ms();
 	tunnel->generation = m->generation;
-	tunnel->is_old = !member_probes_each_way(m);
-	tunnel->seen = false;
+	tunnel->is_legacy_peer = !member_probes_each_type(m);
+	tunnel->is_still_listed = false;
 	if (n && network_id_equal(&tunnel->network, &n->id))
 		return tunnel;
 	if (n)
@@ -455,104 +466,109 @@ static struct peer_tunnel *append_tunnel(struct tunnel_list *all, const struct m
 }
 
 static void append_member_tunnels(const struct networks *nets, struct tunnel_list *all,
-				  const struct member *m, const struct tunnel_list *was)
+				  const struct member *m, const struct tunnel_list *previous)
 {
 	struct endpoint_tunnel keys[ENDPOINT_TUNNELS];
-	const struct cluster_network *plain = find_shared_network(nets, m, WAY_VXLAN),
-				     *encrypted = find_shared_network(nets, m, WAY_ENCRYPTED);
+	const struct cluster_network *plain = find_shared_network(nets, m, TUNNEL_TYPE_VXLAN),
+				     *encrypted =
+					     find_shared_network(nets, m, TUNNEL_TYPE_ENCRYPTED);
 
-	if (plain && encrypted && !member_probes_each_way(m)) {
+	if (plain && encrypted && !member_probes_each_type(m)) {
 		const struct cluster_network *n =
-			was->n > 0 ? networks_find_by_id(nets, &was->v[0].network) : NULL;
+			previous->count > 0 ? networks_find_by_id(nets, &previous->items[0].network)
+					    : NULL;
 		struct peer_tunnel *tunnel;
 
-		/* After a restart, a stored verdict shows which way the peer has chosen. */
+		/* After a restart, a stored verdict shows which tunnel the peer has chosen. */
 		if (!peer_sends_tunnel_probes(n, m))
-			n = networks_find_dead_way(nets, &m->profile->id, &encrypted->id, false) < 0
+			n = networks_find_dead_tunnel(nets, &m->profile->id, &encrypted->id,
+						      false) < 0
 				    ? plain
 				    : encrypted;
-		tunnel = append_tunnel(all, m, n, was);
-		tunnel->both_kinds_at = tunnel->both_kinds_at ?: clock_ms();
+		tunnel = append_tunnel(all, m, n, previous);
+		tunnel->ambiguous_since = tunnel->ambiguous_since ?: clock_ms();
 	} else {
 		if (plain)
-			append_tunnel(all, m, plain, was)->both_kinds_at = 0;
+			append_tunnel(all, m, plain, previous)->ambiguous_since = 0;
 		if (encrypted)
-			append_tunnel(all, m, encrypted, was)->both_kinds_at = 0;
+			append_tunnel(all, m, encrypted, previous)->ambiguous_since = 0;
 	}
 	if (port_encryption_get_peer_keys(nets, m, keys) > 0)
-		append_tunnel(all, m, NULL, was)->is_waiting =
+		append_tunnel(all, m, NULL, previous)->awaits_switch =
 			!port_encryption_has_switched(nets, &m->profile->id);
 }
 
 static bool is_live_peer(const struct networks *nets, const struct member *m)
 {
 	return m->profile && m->state <= MEMBER_SUSPECT &&
-	       !cluster_is_local_node(nets->c, &m->profile->id);
+	       !cluster_is_local_node(nets->cluster, &m->profile->id);
 }
 
-/* Keep only the ways that this node has to live peers. */
+/* Keep only the tunnels that this node has to live peers. */
 static void refresh_tunnel_list(struct tunnels *t)
 {
 	const struct members *members =
-		t->nets->up ? engine_members(cluster_gossip_engine(t->nets->c)) : NULL;
-	struct tunnel_list now = { 0 };
+		t->nets->is_cluster_up ? gossip_members(cluster_gossip(t->nets->cluster)) : NULL;
+	struct tunnel_list current = { 0 };
 	size_t next = 0;
 
 	for (uint32_t i = 0; members && i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
-		struct tunnel_list was = { 0 };
+		struct tunnel_list previous = { 0 };
 		size_t first;
 
 		if (!is_live_peer(t->nets, m))
 			continue;
-		first = find_node_tunnels(&t->all, &m->profile->id, next);
-		if (first < t->all.n) {
-			was = (struct tunnel_list){ &t->all.v[first],
-						    count_node_tunnels(&t->all, first) };
-			next = first + was.n;
+		first = find_node_tunnels(&t->list, &m->profile->id, next);
+		if (first < t->list.count) {
+			previous = (struct tunnel_list){ &t->list.items[first],
+							 count_node_tunnels(&t->list, first) };
+			next = first + previous.count;
 		}
-		append_member_tunnels(t->nets, &now, m, &was);
+		append_member_tunnels(t->nets, &current, m, &previous);
 	}
-	for (size_t i = 0; members && i < t->all.n; i++)
-		if (!t->all.v[i].seen)
-			cluster_set_path_vxlan_lost(t->nets->c, &t->all.v[i].node, false);
-	free(t->all.v);
-	t->all = now;
+	for (size_t i = 0; members && i < t->list.count; i++)
+		if (!t->list.items[i].is_still_listed)
+			cluster_set_path_vxlan_lost(t->nets->cluster, &t->list.items[i].node,
+						    false);
+	free(t->list.items);
+	t->list = current;
 }
 
 /* ---- probes -------------------------------------------------------------------------- */
 
 static bool is_large_probe_due(struct peer_tunnel *tunnel)
 {
-	if (tunnel->way == WAY_PORTS)
+	if (tunnel->type == TUNNEL_TYPE_PORTS)
 		return false;
-	if (tunnel->to != TUNNEL_OK)
+	if (tunnel->outbound != TUNNEL_OK)
 		return true;
 
-	return tunnel->is_old ? tunnel->sent++ % LARGE_EVERY == 0
-			      : tunnel->peer_flags & PROBE_WANTS_LARGE;
+	return tunnel->is_legacy_peer ? tunnel->n_rounds++ % LARGE_EVERY == 0
+				      : tunnel->peer_flags & PROBE_WANTS_LARGE;
 }
 
 /* Whether the peer's probes are missing on a hop of ports.  This host's firewall may drop only them. */
 static bool is_hop_echo_due(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	return tunnel->way == WAY_PORTS && !timestamp_is_within_ms(tunnel->since, ECHO_AFTER_MS) &&
+	return tunnel->type == TUNNEL_TYPE_PORTS &&
+	       !timestamp_is_within_ms(tunnel->started_at, ECHO_AFTER_MS) &&
 	       !timestamp_is_within_ms(tunnel->frame_received_at,
 				       tunnel_probe_timeout_ms(t, tunnel) / 2);
 }
 
 static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
-	const struct node_id *self = engine_id(cluster_gossip_engine(t->nets->c));
-	const int index = plane_get_vxlan_index(t->nets->p, tunnel->way == WAY_PORTS
-								    ? &encrypted_mesh_id
-								    : &tunnel->network);
+	const struct node_id *self = gossip_node_id(cluster_gossip(t->nets->cluster));
+	const int index = plane_get_vxlan_index(t->nets->plane, tunnel->type == TUNNEL_TYPE_PORTS
+									? &encrypted_mesh_id
+									: &tunnel->network);
 	struct probe p = { .flags = received_probe_flags(t, tunnel),
-			   .period_s = local_tunnel_probe_period(t, tunnel->way) };
+			   .period_s = local_tunnel_probe_period(t, tunnel->type) };
 
 	if (!index)
 		return;
-	if (tunnel->way == WAY_PORTS && tunnel->is_old) {
+	if (tunnel->type == TUNNEL_TYPE_PORTS && tunnel->is_legacy_peer) {
 		hop_echo_send_requests(t->echo_fd, self, &tunnel->node);
 		return;
 	}
@@ -561,47 +577,49 @@ static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunn
 	if (!timestamp_is_within_ms(tunnel->large_received_at,
 				    LARGE_WANTED_AFTER * tunnel_probe_period_ms(t, tunnel)))
 		p.flags |= PROBE_WANTS_LARGE;
-	if (tunnel->is_waiting)
+	if (tunnel->awaits_switch)
 		p.flags |= PROBE_WANTS_REPLY;
-	memcpy(p.to, tunnel->mac, sizeof(p.to));
-	derive_probe_mac(&tunnel->network, self, p.from);
+	memcpy(p.dst_mac, tunnel->mac, sizeof(p.dst_mac));
+	derive_probe_mac(&tunnel->network, self, p.src_mac);
 	(void)tunnel_probe_send_frame(t->fd, index, &p, 0);
 	if (!is_large_probe_due(tunnel))
 		return;
 	p.flags |= PROBE_IS_LARGE;
 	(void)tunnel_probe_send_frame(t->fd, index, &p,
-				      plane_network_mtu(t->nets->p, &tunnel->network));
+				      plane_network_mtu(t->nets->plane, &tunnel->network));
 }
 
 /* Find the tunnel of a probe's sender, which may probe through another network than this node does. */
 static struct peer_tunnel *find_tunnel_probe_sender(struct tunnels *t, const struct probe *p)
 {
-	const struct network_id *id = plane_find_network_by_bridge(t->nets->p, p->index);
+	const struct network_id *id = plane_find_network_by_bridge(t->nets->plane, p->ifindex);
 	const struct cluster_network *n = id ? networks_find_by_id(t->nets, id) : NULL;
-	const enum tunnel_way way = n ? network_get_way(n) : WAY_PORTS;
+	const enum tunnel_type type = n ? network_get_tunnel_type(n) : TUNNEL_TYPE_PORTS;
 
 	if (!n && !(id && network_id_equal(id, &mesh_id)))
 		return NULL;
-	for (struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++) {
-		const bool follows = n && one->is_old && one->way != WAY_PORTS;
+	for (struct peer_tunnel *tunnel = t->list.items; tunnel < t->list.items + t->list.count;
+	     tunnel++) {
+		const bool follows = n && tunnel->is_legacy_peer &&
+				     tunnel->type != TUNNEL_TYPE_PORTS;
 		uint8_t mac[6];
 
-		if (one->way != way && !follows)
+		if (tunnel->type != type && !follows)
 			continue;
-		if (n && !network_id_equal(&one->network, id))
-			networks_node_mac(id, &one->node, mac);
+		if (n && !network_id_equal(&tunnel->network, id))
+			networks_node_mac(id, &tunnel->node, mac);
 		else
-			memcpy(mac, one->mac, sizeof(mac));
-		if (memcmp(mac, p->from, sizeof(mac)) != 0)
+			memcpy(mac, tunnel->mac, sizeof(mac));
+		if (memcmp(mac, p->src_mac, sizeof(mac)) != 0)
 			continue;
 		if (follows) {
-			t->all.n_by_way[one->way]--;
-			t->all.n_by_way[way]++;
-			one->way = way;
-			one->network = *id;
-			memcpy(one->mac, mac, sizeof(mac));
+			t->list.n_by_type[tunnel->type]--;
+			t->list.n_by_type[type]++;
+			tunnel->type = type;
+			tunnel->network = *id;
+			memcpy(tunnel->mac, mac, sizeof(mac));
 		}
-		return one;
+		return tunnel;
 	}
 
 	return NULL;
@@ -609,8 +627,8 @@ static struct peer_tunnel *find_tunnel_probe_sender(struct tunnels *t, const str
 
 static void record_tunnel_probe(struct peer_tunnel *tunnel, const struct probe *p)
 {
-	const bool is_hop = tunnel->way ==
-			    WAY_PORTS; /* where a small probe stands for both sizes */
+	const bool is_hop = tunnel->type ==
+			    TUNNEL_TYPE_PORTS; /* where a small probe stands for both sizes */
 
 	if (p->flags & PROBE_IS_LARGE || is_hop)
 		tunnel->large_received_at = clock_ms();
@@ -627,11 +645,11 @@ static void record_tunnel_probe(struct peer_tunnel *tunnel, const struct probe *
 /* Switch a waiting hop to WireGuard if it works in both directions.  Return: whether it has switched now. */
 static bool switch_working_hop(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
-	if (!tunnel->is_waiting || !has_crossed_both_ways(t, tunnel))
+	if (!tunnel->awaits_switch || !has_crossed_both_ways(t, tunnel))
 		return false;
 	port_encryption_switch_peer(t->nets, &tunnel->node);
-	tunnel->is_waiting = false;
-	tunnel->to = tunnel->from = TUNNEL_OK;
+	tunnel->awaits_switch = false;
+	tunnel->outbound = tunnel->inbound = TUNNEL_OK;
 
 	return true;
 }
@@ -643,8 +661,8 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 	int r;
 
 	while ((r = tunnel_probe_receive_frame(t->fd, &p)) >= 0) {
-		struct peer_tunnel *tunnel = r > 0 && t->nets->up ? find_tunnel_probe_sender(t, &p)
-								  : NULL;
+		struct peer_tunnel *tunnel =
+			r > 0 && t->nets->is_cluster_up ? find_tunnel_probe_sender(t, &p) : NULL;
 
 		if (!tunnel)
 			continue;
@@ -652,7 +670,7 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 		tunnel->frame_received_at = clock_ms();
 		(void)switch_working_hop(t, tunnel);
 		/* The reply makes the peer switch, so it asks for no further one. */
-		if (tunnel->way == WAY_PORTS && p.flags & PROBE_WANTS_REPLY)
+		if (tunnel->type == TUNNEL_TYPE_PORTS && p.flags & PROBE_WANTS_REPLY)
 			send_tunnel_probes(t, tunnel);
 	}
 	port_encryption_save_peers(t->nets);
@@ -667,17 +685,19 @@ static void receive_hop_echoes(struct ev_loop *, ev_io *io, int)
 	uint8_t mac[6];
 
 	while (hop_echo_receive(t->echo_fd, &echo))
-		for (struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++) {
-			derive_mesh_mac(&one->node, mac);
-			if (one->way != WAY_PORTS || memcmp(mac, echo.from, sizeof(mac)) != 0)
+		for (struct peer_tunnel *tunnel = t->list.items;
+		     tunnel < t->list.items + t->list.count; tunnel++) {
+			derive_mesh_mac(&tunnel->node, mac);
+			if (tunnel->type != TUNNEL_TYPE_PORTS ||
+			    memcmp(mac, echo.from, sizeof(mac)) != 0)
 				continue;
 			if (echo.is_encrypted)
-				record_tunnel_probe(one, &round_trip);
+				record_tunnel_probe(tunnel, &round_trip);
 			else
-				one->plain_echo_at = clock_ms();
+				tunnel->plain_echo_at = clock_ms();
 			/* The probe reports the round trip, which makes the peer switch too. */
-			if (t->nets->up && switch_working_hop(t, one))
-				send_tunnel_probes(t, one);
+			if (t->nets->is_cluster_up && switch_working_hop(t, tunnel))
+				send_tunnel_probes(t, tunnel);
 		}
 	port_encryption_save_peers(t->nets);
 }
@@ -688,21 +708,22 @@ static void update_tunnel_results(struct tunnels *t)
 	/* If this process was stalled, the probes of that time are still queued. */
 	receive_tunnel_probes(NULL, &t->io, 0);
 	evaluate_all_tunnels(t);
-	if (t->nets->up)
+	if (t->nets->is_cluster_up)
 		update_unreachable_nodes(t);
 }
 
 static void run_tunnel_probe_round(struct ev_loop *, ev_timer *timer, int)
 {
 	struct tunnels *t = timer->data;
-	size_t place[WAYS] = { 0 };
+	size_t position[N_TUNNEL_TYPES] = { 0 };
 
 	update_tunnel_results(t);
-	for (struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++) {
-		const size_t rounds = local_tunnel_probe_period(t, one->way) / ROUND_S;
+	for (struct peer_tunnel *tunnel = t->list.items; tunnel < t->list.items + t->list.count;
+	     tunnel++) {
+		const size_t rounds = local_tunnel_probe_period(t, tunnel->type) / ROUND_S;
 
-		if (place[one->way]++ / PER_ROUND == t->rounds % rounds)
-			send_tunnel_probes(t, one);
+		if (position[tunnel->type]++ / PER_ROUND == t->rounds % rounds)
+			send_tunnel_probes(t, tunnel);
 	}
 	t->rounds++;
 }
@@ -713,11 +734,12 @@ static void probe_new_port_hops(struct ev_loop *loop, ev_timer *timer, int)
 	struct tunnels *t = timer->data;
 
 	refresh_tunnel_list(t);
-	for (struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++) {
-		if (!one->is_waiting || one->is_old ||
-		    !timestamp_is_within_ms(one->since, NEW_HOP_MS))
+	for (struct peer_tunnel *tunnel = t->list.items; tunnel < t->list.items + t->list.count;
+	     tunnel++) {
+		if (!tunnel->awaits_switch || tunnel->is_legacy_peer ||
+		    !timestamp_is_within_ms(tunnel->started_at, NEW_HOP_MS))
 			continue;
-		send_tunnel_probes(t, one);
+		send_tunnel_probes(t, tunnel);
 		timer_restart(loop, timer, NEW_HOP_RETRY_S);
 	}
 }
@@ -730,51 +752,53 @@ static json_t *tunnel_result_json(const struct tunnels *t, const struct peer_tun
 	const struct cluster_network *n = networks_find_by_id(t->nets, &tunnel->network);
 
 	return json_pack("{s:s, s:i, s:s, s:s, s:b}", "network", n ? n->def.net.name : "", "bytes",
-			 (int)plane_network_mtu(t->nets->p, &tunnel->network), "to",
-			 state_names[tunnel->to], "from", state_names[tunnel->from], "unreachable",
-			 is_unreachable);
+			 (int)plane_network_mtu(t->nets->plane, &tunnel->network), "to",
+			 state_names[tunnel->outbound], "from", state_names[tunnel->inbound],
+			 "unreachable", is_unreachable);
 }
 
-static json_t *way_health_json(const struct tunnels *t, const struct peer_tunnel *tunnel)
+static json_t *tunnel_health_json(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	AUTO_FREE char *path = tunnel_is_broken(tunnel)
-				       ? networks_describe_way(t->nets, &tunnel->node, tunnel->way)
-				       : NULL;
-	json_t *o = json_pack("{s:s, s:s*}", "way", way_names[tunnel->way], "path", path);
+	AUTO_FREE char *path =
+		tunnel_is_broken(tunnel)
+			? networks_describe_tunnel(t->nets, &tunnel->node, tunnel->type)
+			: NULL;
+	json_t *json = json_pack("{s:s, s:s*}", "way", type_names[tunnel->type], "path", path);
 
-	(void)json_object_update_new(o, tunnel_result_json(t, tunnel, is_way_dead(t, tunnel)));
+	(void)json_object_update_new(json, tunnel_result_json(t, tunnel, is_type_dead(t, tunnel)));
 
-	return o;
+	return json;
 }
 
-/* @v: the @n tunnels to one node */
-static json_t *node_health_json(const struct tunnels *t, const struct peer_tunnel *v, size_t n)
+/* @tunnels: the @n tunnels to one node */
+static json_t *node_health_json(const struct tunnels *t, const struct peer_tunnel *tunnels,
+				size_t n)
 {
-	const struct peer_tunnel worst = merge_node_tunnels(v, n);
+	const struct peer_tunnel worst = merge_node_tunnels(tunnels, n);
 	char id[NODE_ID_TEXT], name[NODE_ID_TEXT + NODE_NAME_MAX];
-	const int64_t age = wireguard_handshake_age(t->nets->wireguard, &v->node);
-	json_t *ways = json_array(), *o;
+	const int64_t age = wireguard_handshake_age(t->nets->wireguard, &tunnels->node);
+	json_t *types = json_array(), *json;
 
 	for (size_t i = 0; i < n; i++)
-		if (!v[i].is_waiting)
-			(void)json_array_append_new(ways, way_health_json(t, &v[i]));
-	o = json_pack("{s:s, s:s, s:o*, s:o*, s:o}", "id", node_id_text(&v->node, id), "name",
-		      cluster_node_name(t->nets->c, &v->node, name), "handshake_s",
-		      age >= -1 ? json_integer(age) : NULL, "session",
-		      age >= -1 ? json_boolean(age >= 0 && age <= WG_SESSION_S) : NULL, "ways",
-		      ways);
-	(void)json_object_update_new(o,
-				     tunnel_result_json(t, &worst,
-							unreachable_get_ways(&t->nets->unreachable,
-									     &v->node)));
+		if (!tunnels[i].awaits_switch)
+			(void)json_array_append_new(types, tunnel_health_json(t, &tunnels[i]));
+	json = json_pack("{s:s, s:s, s:o*, s:o*, s:o}", "id", node_id_text(&tunnels->node, id),
+			 "name", cluster_node_name(t->nets->cluster, &tunnels->node, name),
+			 "handshake_s", age >= -1 ? json_integer(age) : NULL, "session",
+			 age >= -1 ? json_boolean(age >= 0 && age <= WG_SESSION_S) : NULL, "ways",
+			 types);
+	(void)json_object_update_new(
+		json, tunnel_result_json(t, &worst,
+					 unreachable_get_dead_types(&t->nets->unreachable,
+								    &tunnels->node)));
 
-	return o;
+	return json;
 }
 
 static json_t *port_faults_json(const struct tunnels *t)
 {
-	const struct members *members = engine_members(cluster_gossip_engine(t->nets->c));
-	json_t *list = t->nets->ports.is_wanted ? json_array() : NULL;
+	const struct members *members = gossip_members(cluster_gossip(t->nets->cluster));
+	json_t *list = t->nets->port_encryption.is_wanted ? json_array() : NULL;
 
 	for (uint32_t i = 0; list && i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
@@ -783,9 +807,10 @@ static json_t *port_faults_json(const struct tunnels *t)
 
 		if (!is_live_peer(t->nets, m))
 			continue;
-		for (const struct peer_tunnel *one = t->all.v; one < t->all.v + t->all.n; one++)
-			is_lost |= one->way == WAY_PORTS && tunnel_is_broken(one) &&
-				   node_id_equal(&one->node, &m->profile->id);
+		for (const struct peer_tunnel *tunnel = t->list.items;
+		     tunnel < t->list.items + t->list.count; tunnel++)
+			is_lost |= tunnel->type == TUNNEL_TYPE_PORTS && tunnel_is_broken(tunnel) &&
+				   node_id_equal(&tunnel->node, &m->profile->id);
 		fault = port_encryption_fault_json(t->nets, m, is_lost);
 		if (fault)
 			(void)json_array_append_new(list, fault);
@@ -805,9 +830,10 @@ static void handle_tunnel_list(void *ctx, struct control_call *call, const struc
 	wireguard_reconcile(nets->wireguard);
 	update_tunnel_results(t);
 	list = json_array();
-	for (size_t i = 0, n; (n = count_node_tunnels(&t->all, i)) > 0; i += n)
-		if (!t->all.v[i].is_waiting)
-			(void)json_array_append_new(list, node_health_json(t, &t->all.v[i], n));
+	for (size_t i = 0, n; (n = count_node_tunnels(&t->list, i)) > 0; i += n)
+		if (!t->list.items[i].awaits_switch)
+			(void)json_array_append_new(list,
+						    node_health_json(t, &t->list.items[i], n));
 	control_reply(call, json_pack("{s:o, s:o*, s:o*}", "tunnels", list, "encryption",
 				      encrypted_wireguard_status_json(nets), "portFaults",
 				      port_faults_json(t)));
@@ -819,10 +845,10 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 							 { 0 } };
 	static const struct metric gauges[] = {
 		GAUGE_ROW("heddle_netd_tunnels", "Nodes that probes are sent to", struct tunnels,
-			  total),
+			  n_peers),
 		GAUGE_ROW("heddle_netd_tunnels_broken",
 			  "Nodes with tunnel probe loss in either direction", struct tunnels,
-			  broken),
+			  n_broken),
 		{ 0 },
 	};
 	struct tunnels *t = xcalloc(1, sizeof(*t));
@@ -837,13 +863,13 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 	ev_io_init(&t->echo_io, receive_hop_echoes, t->echo_fd, EV_READ);
 	ev_io_init(&t->io, receive_tunnel_probes, t->fd, EV_READ);
 	ev_timer_init(&t->timer, run_tunnel_probe_round, 1., ROUND_S);
-	ev_timer_init(&nets->ports.probe, probe_new_port_hops, 0., 0.);
-	t->io.data = t->echo_io.data = t->timer.data = nets->ports.probe.data = t;
-	ev_io_start(nets->d->loop, &t->echo_io);
-	ev_io_start(nets->d->loop, &t->io);
-	ev_timer_start(nets->d->loop, &t->timer);
-	control_register_methods(nets->d->control, methods, nets);
-	metrics_register(nets->d->metrics, gauges, t);
+	ev_timer_init(&nets->port_encryption.probe_timer, probe_new_port_hops, 0., 0.);
+	t->io.data = t->echo_io.data = t->timer.data = nets->port_encryption.probe_timer.data = t;
+	ev_io_start(nets->daemon->loop, &t->echo_io);
+	ev_io_start(nets->daemon->loop, &t->io);
+	ev_timer_start(nets->daemon->loop, &t->timer);
+	control_register_methods(nets->daemon->control, methods, nets);
+	metrics_register(nets->daemon->metrics, gauges, t);
 
 	return 0;
 }
@@ -854,15 +880,15 @@ void tunnel_probes_free(struct networks *nets)
 
 	if (!t)
 		return;
-	ev_io_stop(nets->d->loop, &t->io);
-	ev_io_stop(nets->d->loop, &t->echo_io);
-	ev_timer_stop(nets->d->loop, &t->timer);
-	ev_timer_stop(nets->d->loop, &nets->ports.probe);
+	ev_io_stop(nets->daemon->loop, &t->io);
+	ev_io_stop(nets->daemon->loop, &t->echo_io);
+	ev_timer_stop(nets->daemon->loop, &t->timer);
+	ev_timer_stop(nets->daemon->loop, &nets->port_encryption.probe_timer);
 	if (t->fd >= 0)
 		close(t->fd);
 	if (t->echo_fd >= 0)
 		close(t->echo_fd);
-	free(t->all.v);
+	free(t->list.items);
 	clear_unreachable_nodes(&nets->unreachable);
 	free(t);
 	nets->tunnels = NULL;

@@ -96,7 +96,7 @@ static void handle_network_update(void *ctx, struct control_call *call, const st
 	}
 	revision = n->history.revision;
 	networks_reconcile(nets);
-	zone_writer_flush(nets->names);
+	zone_writer_flush(nets->zone_writer);
 	conflists_sync_to_disk(nets->conflists);
 	control_reply(call, json_pack("{s:I}", "revision", (json_int_t)revision));
 }
@@ -104,7 +104,7 @@ static void handle_network_update(void *ctx, struct control_call *call, const st
 /* ---- network.wait ---------------------------------------------------------- */
 
 struct wait_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct networks *nets;
 	struct network_id id;
 };
@@ -123,7 +123,8 @@ static int poll_pending_nodes(struct deferred_op *op, struct err *)
 		     !json_is_true(json_object_get(node, "self"))))
 			return -EAGAIN;
 	/* Nodes confirm only recent revisions as free of obstacles. */
-	if (n && clock_ms() < n->check.started_at + WAIT_MS && !obstacle_reports_are_complete(n))
+	if (n && clock_ms() < n->obstacle_check.started_at_ms + WAIT_MS &&
+	    !obstacle_reports_are_complete(n))
 		return -EAGAIN;
 
 	return 0;
@@ -162,7 +163,7 @@ static void handle_network_wait(void *ctx, struct control_call *call, const stru
 				      free_network_wait_call },
 				    .nets = nets,
 				    .id = n->id };
-	deferred_call_start(&nets->deferred, &wait->c, WAIT_MS);
+	deferred_call_start(&nets->deferred, &wait->deferred, WAIT_MS);
 }
 
 /* ---- network.repaired ------------------------------------------------------ */
@@ -176,12 +177,12 @@ static void handle_network_repaired(void *ctx, struct control_call *call,
 
 	if (!n)
 		return;
-	if (network_def_parse_hex_field(params, "change", change.b, DEFINITION_ID_LEN, NULL, &e) <
-	    0) {
+	if (network_def_parse_hex_field(params, "change", change.bytes, DEFINITION_ID_LEN, NULL,
+					&e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	if (definition_id_equal(&change, &n->history.change) && !n->removed)
+	if (definition_id_equal(&change, &n->history.change_id) && !n->removed)
 		change_reports_mark_repaired(n);
 	control_reply(call, NULL);
 }
@@ -208,5 +209,5 @@ void update_methods_register(struct networks *nets)
 		{ 0 },
 	};
 
-	control_register_methods(nets->d->control, methods, nets);
+	control_register_methods(nets->daemon->control, methods, nets);
 }

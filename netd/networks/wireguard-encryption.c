@@ -49,54 +49,55 @@ static const struct desired_entry *translate_vtep_to_wireguard(const struct desi
  * A member's address change is reported as one peer added and one removed. Inside WireGuard both
  * have the same address, so the removal must be ignored, also if another member takes its place.
  */
-static bool member_address_changed(const struct networks *nets, const struct desired_entry *was)
+static bool member_address_changed(const struct networks *nets, const struct desired_entry *before)
 {
-	const struct member *m = cluster_find_member(nets->c, &was->node);
+	const struct member *m = cluster_find_member(nets->cluster, &before->node);
 
-	return m && m->profile && !ip_equal(&m->profile->addr.ip, &was->vtep);
+	return m && m->profile && !ip_equal(&m->profile->addr.ip, &before->vtep);
 }
 
 /* A peer needs filter entries for its source addresses, and a flood entry for its destination. */
-void encrypted_apply_desired_fdb(const struct networks *nets, const struct desired_entry *was,
-				 const struct desired_entry *now)
+void encrypted_apply_desired_fdb(const struct networks *nets, const struct desired_entry *before,
+				 const struct desired_entry *after)
 {
-	const struct desired_entry *any = now ? now : was;
-	unsigned int roles = any->kind == DESIRED_PEER ? 1 + TUNNEL_SLOTS : 1;
-	const struct cluster_network *n = networks_find_by_id(nets, &any->network);
-	struct desired_entry a, b;
+	const struct desired_entry *entry = after ? after : before;
+	unsigned int roles = entry->kind == DESIRED_PEER ? 1 + TUNNEL_SLOTS : 1;
+	const struct cluster_network *n = networks_find_by_id(nets, &entry->network);
+	struct desired_entry wg_before, wg_after;
 
 	if (!n || !network_has_wireguard(n)) {
-		plane_update_desired_fdb(nets->p, was, now);
+		plane_update_desired_fdb(nets->plane, before, after);
 		return;
 	}
-	if (was && was->kind == DESIRED_PEER && member_address_changed(nets, was))
-		was = NULL;
-	for (unsigned int role = 0; (was || now) && role < roles; role++)
-		plane_update_desired_fdb(nets->p, translate_vtep_to_wireguard(was, role, &a),
-					 translate_vtep_to_wireguard(now, role, &b));
+	if (before && before->kind == DESIRED_PEER && member_address_changed(nets, before))
+		before = NULL;
+	for (unsigned int role = 0; (before || after) && role < roles; role++)
+		plane_update_desired_fdb(nets->plane,
+					 translate_vtep_to_wireguard(before, role, &wg_before),
+					 translate_vtep_to_wireguard(after, role, &wg_after));
 }
 
 /* ---- the local WireGuard interface ----------------------------------------- */
 
 static int start_wireguard(struct networks *nets, struct err *e)
 {
-	const struct ip_addr *at = &cluster_advertised_addr(nets->c)->ip;
-	uint32_t mtu = nets->u ? underlay_mtu(nets->u, at) : 0;
+	const struct ip_addr *address = &cluster_advertised_addr(nets->cluster)->ip;
+	uint32_t mtu = nets->underlay ? underlay_mtu(nets->underlay, address) : 0;
 	/* WireGuard's overhead. */
-	uint32_t more =
-		plane_encap_overhead(at->family, true) - plane_encap_overhead(AF_INET6, false);
-	uint32_t inside = (mtu ? mtu : UNDERLAY_MTU) - more;
-	const struct keyring_version *version = &nets->d->self.ring.version;
+	uint32_t overhead =
+		plane_encap_overhead(address->family, true) - plane_encap_overhead(AF_INET6, false);
+	uint32_t inner_mtu = (mtu ? mtu : UNDERLAY_MTU) - overhead;
+	const struct keyring_version *version = &nets->daemon->self.keyring.version;
 
 	/* The interface's IPv6 addresses need this minimum. Containers have their own lower MTU. */
-	if (inside < IPV6_MIN_MTU)
-		inside = IPV6_MIN_MTU;
+	if (inner_mtu < IPV6_MIN_MTU)
+		inner_mtu = IPV6_MIN_MTU;
 
 	/*
 	 * Tie it to the primary gossip key, so that `heddle key rotate` also rotates WireGuard's.
 	 */
-	return wireguard_start(nets->wireguard, engine_id(cluster_gossip_engine(nets->c)), inside,
-			       get_le32(version->hash[version->primary]), e);
+	return wireguard_start(nets->wireguard, gossip_node_id(cluster_gossip(nets->cluster)),
+			       inner_mtu, get_le32(version->hash[version->primary]), e);
 }
 
 int encrypted_start_wireguard(const struct cluster_network *n, struct err *e)
@@ -117,14 +118,14 @@ static bool needs_wireguard(const struct networks *nets)
 	while (n && !network_is_served_with_wireguard(n))
 		n = n->next;
 
-	return n || nets->ports.is_wanted || !nets->ports.is_known ||
-	       plane_has_kept_encrypted_network(nets->p);
+	return n || nets->port_encryption.is_wanted || !nets->port_encryption.is_configured ||
+	       plane_has_encrypted_orphan(nets->plane);
 }
 
 void encrypted_stop_wg_if_unused(struct networks *nets)
 {
-	nets->peers_due = true;
-	if (nets->up && !needs_wireguard(nets) && wireguard_is_started(nets->wireguard))
+	nets->wg_peers_dirty = true;
+	if (nets->is_cluster_up && !needs_wireguard(nets) && wireguard_is_started(nets->wireguard))
 		wireguard_teardown(nets->wireguard);
 }
 
@@ -132,7 +133,7 @@ void encrypted_reconfigure_wireguard(struct networks *nets)
 {
 	struct err e;
 
-	if (!nets->up || !wireguard_is_started(nets->wireguard))
+	if (!nets->is_cluster_up || !wireguard_is_started(nets->wireguard))
 		return;
 	if (start_wireguard(nets, &e) < 0)
 		log_error("encrypted networks: %s", e.msg);
@@ -156,8 +157,8 @@ static size_t get_network_peer_keys(const struct networks *nets, const struct me
 
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		const struct row *row = network_is_served_with_wireguard(n)
-						? rows_find(cluster_gossip_rows(nets->c), &n->id,
-							    &m->profile->id, ROW_ENDPOINT,
+						? rows_find(cluster_gossip_rows(nets->cluster),
+							    &n->id, &m->profile->id, ROW_ENDPOINT,
 							    (const uint8_t *)NETWORKS_OWN_KEY,
 							    NETWORKS_OWN_KEY_LEN)
 						: NULL;
@@ -173,31 +174,32 @@ static size_t get_network_peer_keys(const struct networks *nets, const struct me
 
 static void set_wireguard_peers(struct networks *nets)
 {
-	const struct members *all = engine_members(cluster_gossip_engine(nets->c));
-	struct wg_node *nodes = xcalloc(members_slot_count(all), sizeof(*nodes));
+	const struct members *members = gossip_members(cluster_gossip(nets->cluster));
+	struct wg_node *nodes = xcalloc(members_slot_count(members), sizeof(*nodes));
 	size_t n = 0;
 
-	for (uint32_t i = 0; i < members_slot_count(all); i++) {
-		const struct member *m = members_at(all, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 		struct wg_node *node = &nodes[n];
 
-		if (!m->profile || cluster_is_local_node(nets->c, &m->profile->id))
+		if (!m->profile || cluster_is_local_node(nets->cluster, &m->profile->id))
 			continue;
-		*node = (struct wg_node){ .id = m->profile->id, .at = m->profile->addr.ip };
+		*node = (struct wg_node){ .id = m->profile->id,
+					  .underlay_ip = m->profile->addr.ip };
 		/* After a reboot, a node publishes its new key for ports before it joins networks. */
 		node->n_tunnels = port_encryption_get_peer_keys(nets, m, node->tunnels)
 					  ?: get_network_peer_keys(nets, m, node->tunnels);
 		n += node->n_tunnels > 0;
 	}
 	/* This takes ownership of the list. */
-	wireguard_set_peer_nodes(nets->wireguard, nodes, n, nets->settled);
+	wireguard_set_peer_nodes(nets->wireguard, nodes, n, nets->resync_done);
 }
 
 void encrypted_update_wireguard_peers(struct networks *nets)
 {
-	if (!nets->peers_due || !nets->up)
+	if (!nets->wg_peers_dirty || !nets->is_cluster_up)
 		return;
-	nets->peers_due = false;
+	nets->wg_peers_dirty = false;
 	if (wireguard_is_started(nets->wireguard))
 		set_wireguard_peers(nets);
 	else
@@ -210,19 +212,19 @@ void encrypted_update_wireguard_peers(struct networks *nets)
 /* Start WireGuard for published ports.  A failure is kept for the other nodes, and retried. */
 static void start_wireguard_for_ports(struct networks *nets)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 	struct err e = { 0 };
 
-	if (!nets->up || !p->is_wanted || !p->has_device)
+	if (!nets->is_cluster_up || !p->is_wanted || !p->has_device)
 		return;
 	if (start_wireguard(nets, &e) >= 0)
 		e = (struct err){ 0 };
 	else
-		timer_restart(nets->d->loop, &p->retry, START_RETRY_S);
+		timer_restart(nets->daemon->loop, &p->retry_timer, START_RETRY_S);
 	if (*e.msg && strcmp(e.msg, p->error.msg) != 0)
 		log_warning("cannot encrypt published ports: %s", e.msg);
 	p->error = e;
-	nets->peers_due = true;
+	nets->wg_peers_dirty = true;
 }
 
 static void on_wireguard_retry_timer(struct ev_loop *, struct ev_timer *t, int)
@@ -232,13 +234,13 @@ static void on_wireguard_retry_timer(struct ev_loop *, struct ev_timer *t, int)
 
 void networks_set_port_encryption(struct networks *nets, bool wanted, const char *error)
 {
-	struct port_encryption *p = &nets->ports;
+	struct port_encryption *p = &nets->port_encryption;
 
 	error = wanted ? error : "";
-	if (p->is_known && p->is_wanted == wanted && p->has_device == !error &&
+	if (p->is_configured && p->is_wanted == wanted && p->has_device == !error &&
 	    (!error || strcmp(error, p->error.msg) == 0))
 		return;
-	p->is_known = nets->peers_due = true;
+	p->is_configured = nets->wg_peers_dirty = true;
 	p->is_wanted = wanted;
 	p->has_device = !error;
 	(void)err_msg(&p->error, ENODEV, "%s", error ?: "");
@@ -253,7 +255,7 @@ void networks_set_port_encryption(struct networks *nets, bool wanted, const char
 
 json_t *encrypted_wireguard_status_json(const struct networks *nets)
 {
-	const struct plane_counters *c = plane_counters(nets->p);
+	const struct plane_counters *c = plane_counters(nets->plane);
 	json_t *obj = wireguard_status_json(nets->wireguard);
 
 	if (obj)
@@ -268,19 +270,19 @@ json_t *encrypted_wireguard_status_json(const struct networks *nets)
 /* ---- setup ----------------------------------------------------------------- */
 
 /* A node that has left or was forgotten is not a member. */
-static bool is_member_tunnel_address(void *ctx, const struct ip_addr *at)
+static bool is_member_tunnel_address(void *ctx, const struct ip_addr *address)
 {
 	const struct networks *nets = ctx;
-	const struct members *t = engine_members(cluster_gossip_engine(nets->c));
+	const struct members *members = gossip_members(cluster_gossip(nets->cluster));
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
-		struct ip_addr its;
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
+		struct ip_addr member_address;
 
 		if (!m->profile || m->state == MEMBER_LEFT)
 			continue;
-		its = tunnel_address_of_node(&m->profile->id);
-		if (ip_equal(&its, at))
+		member_address = tunnel_address_of_node(&m->profile->id);
+		if (ip_equal(&member_address, address))
 			return true;
 	}
 
@@ -291,7 +293,7 @@ static void report_duplicate_wg_key(void *ctx, const struct node_id *id)
 {
 	const struct networks *nets = ctx;
 
-	cluster_report_misbehaviour(nets->c, id,
+	cluster_report_misbehaviour(nets->cluster, id,
 				    "advertises another node's WireGuard key as its own");
 }
 
@@ -303,18 +305,18 @@ static void on_local_keys_changed(void *ctx)
 
 int encrypted_init_wireguard(struct networks *nets, struct err *e)
 {
-	const struct wireguard_conf conf = { .port = nets->d->config.wireguard_port,
-					     .changed = on_local_keys_changed,
-					     .checked = port_encryption_update_peers,
+	const struct wireguard_conf conf = { .port = nets->daemon->config.wireguard_port,
+					     .keys_changed = on_local_keys_changed,
+					     .sessions_read = port_encryption_update_peers,
 					     .is_member = is_member_tunnel_address,
 					     .duplicate_key = report_duplicate_wg_key,
 					     .ctx = nets };
-	int r = wireguard_new(nets->d->loop, &conf, &nets->wireguard, e);
+	int r = wireguard_new(nets->daemon->loop, &conf, &nets->wireguard, e);
 	if (r < 0)
 		return r;
-	ev_timer_init(&nets->ports.retry, on_wireguard_retry_timer, 0., 0.);
-	nets->ports.retry.data = nets;
-	wireguard_register_metrics(nets->wireguard, nets->d->metrics);
+	ev_timer_init(&nets->port_encryption.retry_timer, on_wireguard_retry_timer, 0., 0.);
+	nets->port_encryption.retry_timer.data = nets;
+	wireguard_register_metrics(nets->wireguard, nets->daemon->metrics);
 
 	return 0;
 }

@@ -151,19 +151,19 @@ static bool config_next_list_item(const char **list, const char *separators, cha
 
 static int config_read_addrs(const char *value, size_t max, struct config_addrs *ret, struct err *e)
 {
-	struct config_addrs addrs = { .n = 0 };
+	struct config_addrs addrs = { .count = 0 };
 	char item[VALUE_SIZE];
 
 	while (config_next_list_item(&value, ", \t", item)) {
-		if (addrs.n == max)
+		if (addrs.count == max)
 			return set_invalid_config_value_error(e, "more than %zu addresses", max);
-		if (config_parse_addr(item, &addrs.list[addrs.n]) < 0)
+		if (config_parse_addr(item, &addrs.list[addrs.count]) < 0)
 			return set_invalid_config_value_error(
 				e,
 				"\"%s\" is not an address: 10.0.0.3, 10.0.0.3:%d, fd00::3 "
 				"or [fd00::3]:%d",
 				item, CONFIG_PORT, CONFIG_PORT);
-		addrs.n++;
+		addrs.count++;
 	}
 	*ret = addrs;
 
@@ -177,9 +177,9 @@ static int config_read_listen(struct config *c, void *, const char *value, struc
 
 	if (r < 0)
 		return r;
-	if (addrs.n == 0)
+	if (addrs.count == 0)
 		return set_invalid_config_value_error(e, "at least one address is needed");
-	for (size_t i = 1; i < addrs.n; i++)
+	for (size_t i = 1; i < addrs.count; i++)
 		if (addrs.list[i].port != addrs.list[0].port)
 			return set_invalid_config_value_error(
 				e, "ports %u and %u: a node has one port on all its addresses",
@@ -207,7 +207,7 @@ static int config_read_advertise(struct config *c, void *, const char *value, st
 static int config_read_seeds(struct config *c, void *, const char *value, struct err *e)
 {
 	struct config_name names[CONFIG_NAMES_MAX] = { 0 };
-	struct config_addrs addrs = { .n = 0 };
+	struct config_addrs addrs = { .count = 0 };
 	char item[VALUE_SIZE];
 	size_t n = 0;
 
@@ -215,12 +215,12 @@ static int config_read_seeds(struct config *c, void *, const char *value, struct
 		struct node_addr addr;
 		const bool is_addr = config_parse_addr(item, &addr) == 0;
 
-		if (is_addr ? addrs.n == CONFIG_SEEDS_MAX : n == CONFIG_NAMES_MAX)
+		if (is_addr ? addrs.count == CONFIG_SEEDS_MAX : n == CONFIG_NAMES_MAX)
 			return set_invalid_config_value_error(e,
 							      "more than %d addresses, or %d names",
 							      CONFIG_SEEDS_MAX, CONFIG_NAMES_MAX);
 		if (is_addr)
-			addrs.list[addrs.n++] = addr;
+			addrs.list[addrs.count++] = addr;
 		else if (config_parse_host_and_port(item, &names[n]) == 0)
 			n++;
 		else
@@ -231,7 +231,7 @@ static int config_read_seeds(struct config *c, void *, const char *value, struct
 				item, CONFIG_PORT, CONFIG_PORT);
 	}
 	c->seeds = addrs;
-	c->n_literal_seeds = addrs.n;
+	c->n_literal_seeds = addrs.count;
 	memcpy(c->seed_names, names, n * sizeof(*names));
 	c->n_seed_names = n;
 
@@ -370,14 +370,13 @@ static int config_read_docker_socket(struct config *c, void *member, const char 
 static int config_read_port(struct config *c, void *member, const char *value, struct err *e)
 {
 	/* Key rotation also uses the port after wireguard-port. */
-	const bool two = member == &c->wireguard_port;
-	const int64_t n = decimal_parse(value, 1, UINT16_MAX - two);
+	const bool uses_two_ports = member == &c->wireguard_port;
+	const int64_t n = decimal_parse(value, 1, UINT16_MAX - uses_two_ports);
 
 	if (n < 0)
-		return set_invalid_config_value_error(e, "a port is a number from 1 to %d%s",
-						      UINT16_MAX - two,
-						      two ? "; key rotation also uses the next port"
-							  : "");
+		return set_invalid_config_value_error(
+			e, "a port is a number from 1 to %d%s", UINT16_MAX - uses_two_ports,
+			uses_two_ports ? "; key rotation also uses the next port" : "");
 	*(uint16_t *)member = (uint16_t)n;
 
 	return 0;
@@ -520,12 +519,12 @@ static bool name_list_contains_network(const char *networks, const char *network
 
 bool config_stays_in_network(const struct config *c, const char *network)
 {
-	return name_list_contains_network(c->always_in, network);
+	return name_list_contains_network(c->always_in_networks, network);
 }
 
 bool config_network_is_unguarded(const struct config *c, const char *network)
 {
-	return name_list_contains_network(c->unguarded, network);
+	return name_list_contains_network(c->unguarded_networks, network);
 }
 
 static int config_read_boolean(struct config *, void *member, const char *value, struct err *e)
@@ -620,8 +619,8 @@ static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("run-dir", run_dir, run_dir), HEDDLE_RUN_DIR },
 	{ KEY("control-group", control_group, control_gid), .compute_default = default_control_socket_group },
 	{ KEY("cni-conf-dir", path, cni_conf_dir), DEFAULT_CNI_CONF_DIR },
-	{ KEY("always-in", network_names, always_in), "" },
-	{ KEY("unguarded", network_names, unguarded), "" },
+	{ KEY("always-in", network_names, always_in_networks), "" },
+	{ KEY("unguarded", network_names, unguarded_networks), "" },
 	{ KEY("user", user, uid), "" },
 	{ KEY("log-level", log_level, log_level), "info", .reload = true },
 	{ KEY("log-format", log_format, log_format), "text", .reload = true },
@@ -631,7 +630,7 @@ static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("trusted-interfaces", trusted_interfaces, trusted_interfaces), "" },
 	{ KEY("wireguard-port", port, wireguard_port), "51840" },
 	{ KEY("relay", boolean, relay), "true" },
-	{ KEY("ask-router", boolean, ask_router), "true" },
+	{ KEY("ask-router", boolean, request_port_mapping), "true" },
 	{ KEY("vni-range", vni_range, vni_min), "65536-131071" },
 	{ KEY("default-pools", pools, pools), "10.64.0.0/10 size 24", .reload = true },
 	{ KEY("masquerade", boolean, masquerade), "true", .reload = true },
@@ -677,7 +676,7 @@ static const char *config_find_comment(const char *value)
 }
 
 static int config_read_line(struct config *c, const char *line, size_t len,
-			    const struct file_position *at, struct err *e)
+			    const struct file_position *pos, struct err *e)
 {
 	const char *equals, *value, *comment;
 	size_t key_len, value_len, i;
@@ -690,7 +689,7 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s:%u: \"%.*s\": a line is KEY = VALUE, or a comment "
 			       "that begins with '#'",
-			       at->file, at->line, (int)(len < 80 ? len : 80), line);
+			       pos->file, pos->line, (int)(len < 80 ? len : 80), line);
 	key_len = (size_t)(equals - line);
 	value = equals + 1;
 	value_len = len - key_len - 1;
@@ -701,21 +700,21 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 			break;
 	if (i == CONFIG_KEYS)
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: there is no key \"%.*s\": see netd.conf(5)",
-			       at->file, at->line, (int)(key_len < 80 ? key_len : 80), line);
+			       pos->file, pos->line, (int)(key_len < 80 ? key_len : 80), line);
 
 	if (c->text[i])
-		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: given a second time", at->file,
-			       at->line, keys[i].name);
+		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: given a second time", pos->file,
+			       pos->line, keys[i].name);
 	if (value_len >= FILE_MAX || memchr(value, '\0', value_len))
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: the value contains a NUL byte",
-			       at->file, at->line, keys[i].name);
+			       pos->file, pos->line, keys[i].name);
 	c->text[i] = xstrndup(value, value_len);
-	c->line[i] = at->line;
+	c->line[i] = pos->line;
 	comment = config_find_comment(c->text[i]);
 	if (comment)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s:%u: %s: a comment needs a line of its own: move \"%s\" there",
-			       at->file, at->line, keys[i].name, comment);
+			       pos->file, pos->line, keys[i].name, comment);
 
 	return 0;
 }
@@ -723,7 +722,7 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 static int config_read_lines(struct config *c, const char *file, const char *text, size_t len,
 			     struct err *e)
 {
-	struct file_position at = { .file = file };
+	struct file_position pos = { .file = file };
 	const char *end = text + len;
 
 	while (text < end) {
@@ -731,8 +730,8 @@ static int config_read_lines(struct config *c, const char *file, const char *tex
 		size_t n = (size_t)((newline ? newline : end) - text);
 		int r;
 
-		at.line++;
-		r = config_read_line(c, text, n, &at, e);
+		pos.line++;
+		r = config_read_line(c, text, n, &pos, e);
 		if (r < 0)
 			return r;
 		text += n + 1;
@@ -745,14 +744,14 @@ static int config_read_lines(struct config *c, const char *file, const char *tex
 static int parse_config_key_or_default(struct config *c, size_t i, const char *file, struct err *e)
 {
 	const bool is_given = c->text[i];
-	char made[VALUE_SIZE];
+	char computed[VALUE_SIZE];
 	struct err why = { 0 };
 	int r;
 
 	if (!is_given && keys[i].compute_default)
-		keys[i].compute_default(c, made);
+		keys[i].compute_default(c, computed);
 	if (!is_given)
-		c->text[i] = xstrdup(keys[i].default_value ? keys[i].default_value : made);
+		c->text[i] = xstrdup(keys[i].default_value ? keys[i].default_value : computed);
 	r = keys[i].read(c, (char *)c + keys[i].member, c->text[i], &why);
 	if (r == -EINVAL && is_given)
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: \"%.200s\": %s", file, c->line[i],
@@ -815,18 +814,18 @@ void config_clear(struct config *c)
 	free(c->data_dir);
 	free(c->run_dir);
 	free(c->cni_conf_dir);
-	free(c->always_in);
-	free(c->unguarded);
+	free(c->always_in_networks);
+	free(c->unguarded_networks);
 	free(c->docker_socket);
 	free(c->metrics.path);
 	*c = (struct config){ 0 };
 }
 
-void config_reload(struct config *now, struct config *next, char *ret, size_t len)
+void config_reload(struct config *current, struct config *next, char *ret, size_t len)
 {
 	ret[0] = '\0';
 	for (size_t i = 0; i < CONFIG_KEYS; i++) {
-		char *text = now->text[i];
+		char *text = current->text[i];
 
 		if (strcmp(text, next->text[i]) == 0)
 			continue;
@@ -834,9 +833,9 @@ void config_reload(struct config *now, struct config *next, char *ret, size_t le
 			text_append(ret, len, ", ", "%s", keys[i].name);
 			continue;
 		}
-		(void)keys[i].read(now, (char *)now + keys[i].member, next->text[i],
+		(void)keys[i].read(current, (char *)current + keys[i].member, next->text[i],
 				   NULL); /* already validated */
-		now->text[i] = next->text[i];
+		current->text[i] = next->text[i];
 		next->text[i] = text;
 	}
 }

@@ -42,7 +42,7 @@ struct err;
 
 struct config_addrs {
 	struct node_addr list[CONFIG_SEEDS_MAX];
-	size_t n;
+	size_t count;
 };
 
 /* A seed given by host name. */
@@ -80,8 +80,8 @@ struct config {
 	char *data_dir;				    /* /var/lib/heddle/netd */
 	char *run_dir;				    /* /run/heddle */
 	char *cni_conf_dir;			    /* /etc/cni/net.d */
-	char *always_in;			    /* names of networks; "" */
-	char *unguarded;			    /* names of networks; "" */
+	char *always_in_networks;		    /* names of networks; "" */
+	char *unguarded_networks;		    /* names of networks; "" */
 	char *docker_socket;			    /* extra driver socket; NULL: off */
 	struct config_metrics metrics;		    /* default: metrics.sock in run-dir */
 	struct config_pool pools[CONFIG_POOLS_MAX]; /* IPv4; 10.64.0.0/10 size 24 */
@@ -98,7 +98,7 @@ struct config {
 	bool encrypt_all;	     /* encrypt every cluster network, even if not requested */
 	uint16_t wireguard_port;     /* 51840; key rotation also uses the next port */
 	bool relay;		     /* default true: relay other nodes' tunnel traffic */
-	bool ask_router;	     /* default true: map wireguard-port by PCP or NAT-PMP */
+	bool request_port_mapping;   /* default true: map wireguard-port by PCP or NAT-PMP */
 	uint32_t vni_min, vni_max;   /* 65536 to 131071: above Docker's, which begin at 4096 */
 
 	/* Interfaces by which all members' unencrypted VXLAN passes, without an answer there. */
@@ -109,7 +109,7 @@ struct config {
 	 * Set by --alone, not by the file: the operator confirms that this disk is not an old
 	 * backup and that the missing nodes will not return.
 	 */
-	bool alone;
+	bool start_alone;
 
 	/* Private to config.c: each key's unparsed value and line number (0: not in the file). */
 	char *text[CONFIG_KEYS];
@@ -132,12 +132,12 @@ int config_parse(const char *name, const char *text, size_t len, struct config *
 
 /**
  * config_reload() - apply the settings that may change in a running process
- * @now:	the current configuration; gets log-level, log-format, seeds, default-pools,
+ * @current:	the current configuration; gets log-level, log-format, seeds, default-pools,
  *		masquerade and encrypt from @next
  * @next:	the reloaded configuration; the caller frees it with config_clear()
  * @ret:	changed keys that need a restart, joined by ", "; "" for none
  */
-void config_reload(struct config *now, struct config *next, char *ret, size_t len);
+void config_reload(struct config *current, struct config *next, char *ret, size_t len);
 
 /* Whether this host stays joined to @network even without local containers on it. */
 bool config_stays_in_network(const struct config *c, const char *network);

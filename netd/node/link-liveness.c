@@ -17,8 +17,8 @@
 #define GATEWAYS 8
 
 struct neighbours {
-	const struct ip_addr *own;
-	int index; /* of the interface that has @own; 0: none */
+	const struct ip_addr *own_ip;
+	int index; /* of the interface that has @own_ip; 0: none */
 	bool is_bridge;
 	struct ip_addr gateways[GATEWAYS];
 	uint16_t states[GATEWAYS]; /* NUD_* */
@@ -30,7 +30,7 @@ static int record_ifindex_of_own_address(const struct addr *addr, void *data)
 {
 	struct neighbours *n = data;
 
-	if (ip_equal(&addr->net.addr, n->own))
+	if (ip_equal(&addr->net.addr, n->own_ip))
 		n->index = addr->index;
 
 	return 0;
@@ -83,7 +83,7 @@ static void queue_neighbour_probe(struct nl *nl, int index, const struct ip_addr
 	m->ndm_ifindex = index;
 	m->ndm_state = known ? NUD_PROBE : NUD_NONE;
 	m->ndm_flags = known ? 0 : NTF_USE;
-	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->b);
+	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->bytes);
 }
 
 static int read_neighbours(struct nl *nl, struct neighbours *n)
@@ -108,7 +108,7 @@ static int read_neighbours(struct nl *nl, struct neighbours *n)
 bool link_has_live_neighbour(const struct ip_addr *own)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct neighbours n = { .own = own };
+	struct neighbours n = { .own_ip = own };
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 || read_neighbours(nl, &n) < 0)
 		return false;

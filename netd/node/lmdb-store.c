@@ -51,8 +51,8 @@ static const char probe_key[] = "probe"; /* written to test whether the disk is 
 /* A change of one key. */
 struct store_change {
 	struct key {
-		uint16_t len; /* of b: the table's number and the caller's key */
-		uint8_t b[1 + STORE_KEY_MAX];
+		uint16_t len; /* of @bytes: the table's number and the caller's key */
+		uint8_t bytes[1 + STORE_KEY_MAX];
 	} key;
 	bool removed;
 	uint32_t len;
@@ -135,7 +135,7 @@ static int set_lmdb_error(const struct store *s, int rc, const char *doing, stru
 			mdb_strerror(rc), explain_lmdb_error(rc));
 
 	if (e)
-		e->cni = CNI_E_IO;
+		e->cni_code = CNI_E_IO;
 
 	return r;
 }
@@ -303,8 +303,8 @@ static int preallocate_disk_reserve(struct store *s)
 static void store_make_key(struct key *ret, uint8_t table, const void *key, size_t len)
 {
 	ret->len = (uint16_t)(1 + len);
-	ret->b[0] = table;
-	memcpy(ret->b + 1, key, len);
+	ret->bytes[0] = table;
+	memcpy(ret->bytes + 1, key, len);
 }
 
 static int store_compare_keys(const void *a, const void *b)
@@ -314,7 +314,7 @@ static int store_compare_keys(const void *a, const void *b)
 	if (x->len != y->len)
 		return x->len < y->len ? -1 : 1;
 
-	return memcmp(x->b, y->b, x->len);
+	return memcmp(x->bytes, y->bytes, x->len);
 }
 
 /* The key is a change's first member, so it can be used for the search by itself. */
@@ -374,7 +374,7 @@ static int queue_store_write(struct store *s, const struct store_change *c, stru
 
 static int lmdb_put_or_delete(MDB_txn *txn, MDB_dbi dbi, const struct store_change *c)
 {
-	MDB_val key = { .mv_size = c->key.len, .mv_data = (void *)(uintptr_t)c->key.b };
+	MDB_val key = { .mv_size = c->key.len, .mv_data = (void *)(uintptr_t)c->key.bytes };
 	MDB_val value = { .mv_size = c->len, .mv_data = c->value };
 	int rc;
 
@@ -422,17 +422,17 @@ static int store_try_commit(struct store *s, const struct store_change *last)
 
 static void update_store_write_error(struct store *s, int rc)
 {
-	int now = rc ? lmdb_to_errno(rc) : 0;
+	int error = rc ? lmdb_to_errno(rc) : 0;
 
 	s->is_damaged = is_damage(rc);
-	if (now && now != s->last_error)
+	if (error && error != s->last_error)
 		log_error("%s: %s: nothing new can be stored, but running containers are "
 			  "unaffected; %s",
 			  s->path, mdb_strerror(rc), store_get_write_advice(s));
-	else if (!now && s->last_error)
+	else if (!error && s->last_error)
 		log_info("%s: the disk is writable again", s->path);
-	s->last_error = now;
-	s->counters.last_error = now != 0;
+	s->last_error = error;
+	s->counters.last_error = error != 0;
 }
 
 /* Run the timer while changes are pending, and after an error to detect recovery. */
@@ -588,7 +588,7 @@ static int store_get_value(struct store *s, const struct key *key, void **ret, s
 			   struct err *e)
 {
 	const struct store_change *c = find_pending_store_write(s, key);
-	MDB_val k = { .mv_size = key->len, .mv_data = (void *)(uintptr_t)key->b }, v;
+	MDB_val k = { .mv_size = key->len, .mv_data = (void *)(uintptr_t)key->bytes }, v;
 	MDB_txn *txn;
 	int rc, r = 0;
 
@@ -630,7 +630,7 @@ struct store_walk {
 	uint8_t table;
 	int (*fn)(void *ctx, const void *key, size_t key_len, const void *value, size_t len);
 	void *ctx;
-	int r; /* result of @fn; negative stops the walk */
+	int result; /* result of @fn; negative stops the walk */
 };
 
 static int store_walk_cursor(struct store_walk *w, MDB_cursor *cursor)
@@ -642,13 +642,13 @@ static int store_walk_cursor(struct store_walk *w, MDB_cursor *cursor)
 		const uint8_t *b = k.mv_data;
 		struct key key;
 
-		if (b[0] != w->table || k.mv_size > sizeof(key.b))
+		if (b[0] != w->table || k.mv_size > sizeof(key.bytes))
 			break;
 		store_make_key(&key, b[0], b + 1, k.mv_size - 1);
 		if (find_pending_store_write(w->store, &key))
 			continue;
-		w->r = w->fn(w->ctx, b + 1, k.mv_size - 1, v.mv_data, v.mv_size);
-		if (w->r < 0)
+		w->result = w->fn(w->ctx, b + 1, k.mv_size - 1, v.mv_data, v.mv_size);
+		if (w->result < 0)
 			break;
 	}
 
@@ -681,10 +681,10 @@ static void visit_pending_store_write(const void *node, VISIT visit, void *closu
 	const struct store_change *c = *(struct store_change *const *)node;
 	struct store_walk *w = closure;
 
-	if (w->r < 0 || (visit != postorder && visit != leaf))
+	if (w->result < 0 || (visit != postorder && visit != leaf))
 		return;
-	if (c->key.b[0] == w->table && !c->removed)
-		w->r = w->fn(w->ctx, c->key.b + 1, c->key.len - 1u, c->value, c->len);
+	if (c->key.bytes[0] == w->table && !c->removed)
+		w->result = w->fn(w->ctx, c->key.bytes + 1, c->key.len - 1u, c->value, c->len);
 }
 
 int store_each(struct store *s, enum store_table table,
@@ -703,62 +703,62 @@ int store_each(struct store *s, enum store_table table,
 	if (rc)
 		return set_lmdb_error(s, rc, "read", e);
 
-	return w.r < 0 ? w.r : 0;
+	return w.result < 0 ? w.result : 0;
 }
 
-/* ---- records of the engine ------------------------------------------------- */
+/* ---- records of the gossip core ------------------------------------------------- */
 
 #define KIND_LEN 2 /* a record's key is prefixed with its kind, big-endian */
 
-int store_put_gossip_record(struct store *s, const struct record *r, enum durability how,
+int store_put_gossip_record(struct store *s, const struct record *record, enum durability how,
 			    struct err *e)
 {
 	uint8_t key[STORE_KEY_MAX];
 
-	if (KIND_LEN + r->key_len > (int)sizeof(key))
+	if (KIND_LEN + record->key_len > (int)sizeof(key))
 		return err_msg(e, EINVAL,
 			       "store %s: the key of a record of kind %u is too long (%u bytes)",
-			       s->path, r->kind, r->key_len);
-	key[0] = (uint8_t)(r->kind >> 8);
-	key[1] = (uint8_t)r->kind;
-	memcpy(key + KIND_LEN, r->key, r->key_len);
+			       s->path, record->kind, record->key_len);
+	key[0] = (uint8_t)(record->kind >> 8);
+	key[1] = (uint8_t)record->kind;
+	memcpy(key + KIND_LEN, record->key, record->key_len);
 
-	return store_put(s, STORE_RECORDS, key, KIND_LEN + r->key_len, r->len ? r->value : NULL,
-			 r->len, how, e);
+	return store_put(s, STORE_RECORDS, key, KIND_LEN + record->key_len,
+			 record->len ? record->value : NULL, record->len, how, e);
 }
 
 struct record_callback {
-	void (*fn)(void *ctx, const struct record *r);
+	void (*fn)(void *ctx, const struct record *record);
 	void *ctx;
 };
 
 static int decode_stored_gossip_record(void *ctx, const void *key, size_t key_len,
 				       const void *value, size_t len)
 {
-	const struct record_callback *user = ctx;
+	const struct record_callback *callback = ctx;
 	const uint8_t *b = key;
-	struct record r;
+	struct record record;
 
 	if (key_len < KIND_LEN)
 		return 0;
-	r = (struct record){
+	record = (struct record){
 		.kind = (uint16_t)(b[0] << 8 | b[1]),
 		.key_len = (uint16_t)(key_len - KIND_LEN),
 		.key = b + KIND_LEN,
 		.len = (uint32_t)len,
 		.value = value,
 	};
-	user->fn(user->ctx, &r);
+	callback->fn(callback->ctx, &record);
 
 	return 0;
 }
 
-int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record *r), void *ctx,
-		      struct err *e)
+int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record *record),
+		      void *ctx, struct err *e)
 {
-	struct record_callback user = { .fn = fn, .ctx = ctx };
+	struct record_callback callback = { .fn = fn, .ctx = ctx };
 
-	return store_each(s, STORE_RECORDS, decode_stored_gossip_record, &user, e);
+	return store_each(s, STORE_RECORDS, decode_stored_gossip_record, &callback, e);
 }
 
 /* ---- opening and closing --------------------------------------------------- */

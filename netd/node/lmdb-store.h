@@ -37,7 +37,7 @@ struct store;
 /* These numbers are stored on disk: never reuse that of a removed table. */
 enum store_table {
 	STORE_SELF = 1,		 /* node-state.c: identity, cluster, keys, generation */
-	STORE_RECORDS = 2,	 /* the engine's: store_put_gossip_record() */
+	STORE_RECORDS = 2,	 /* the gossip core's: store_put_gossip_record() */
 	STORE_CLUSTER = 3,	 /* netd/cluster */
 	STORE_NETWORKS = 4,	 /* the networks that this host serves */
 	STORE_ENDPOINTS = 5,	 /* endpoints.c */
@@ -104,13 +104,13 @@ int store_test_write(struct store *s, struct err *e);
 /* Remove all keys of a table, durably.  Return: 0, or as store_put(). */
 int store_clear_table(struct store *s, enum store_table table, struct err *e);
 
-/* Store an engine record.  This implements store() of struct env_ops. */
-int store_put_gossip_record(struct store *s, const struct record *r, enum durability how,
+/* Store a gossip record.  This implements store() of struct env_ops. */
+int store_put_gossip_record(struct store *s, const struct record *record, enum durability how,
 			    struct err *e);
 
-/* Pass every stored engine record to @fn, for engine_restore_record().  @fn must not call the store. */
-int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record *r), void *ctx,
-		      struct err *e);
+/* Pass every stored gossip record to @fn, for gossip_restore_record().  @fn must not call the store. */
+int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record *record),
+		      void *ctx, struct err *e);
 
 /* Return: the positive errno of the last write or preallocation, or 0 if it succeeded. */
 int store_last_error(const struct store *s);

@@ -34,10 +34,10 @@ struct stored_record {
 	uint8_t seed[IDENTITY_SEED_LEN];
 	uint8_t name[NODE_NAME_MAX + 1];
 	uint8_t cluster_key[NODE_KEY_LEN];
-	uint8_t admission[NODE_SIG_LEN];
+	uint8_t certificate[NODE_SIG_LEN];
 	uint8_t cluster_seed[IDENTITY_SEED_LEN];
 	uint8_t keyring_version[KEYRING_VERSION_LEN];
-	uint8_t held[KEYRING_MAX];
+	uint8_t has_key[KEYRING_MAX];
 	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN];
 	uint8_t token[TOKEN_TEXT_LEN + 1];
 	uint8_t n_addrs;
@@ -49,7 +49,7 @@ struct stored_record {
 static void node_state_encode_addr(const struct node_addr *a, uint8_t ret[ADDR_LEN])
 {
 	ret[0] = a->ip.family;
-	memcpy(ret + 1, a->ip.b, sizeof(a->ip.b));
+	memcpy(ret + 1, a->ip.bytes, sizeof(a->ip.bytes));
 	ret[17] = (uint8_t)a->port;
 	ret[18] = (uint8_t)(a->port >> 8);
 }
@@ -57,15 +57,15 @@ static void node_state_encode_addr(const struct node_addr *a, uint8_t ret[ADDR_L
 static void node_state_decode_addr(const uint8_t b[ADDR_LEN], struct node_addr *ret)
 {
 	ret->ip.family = b[0];
-	memcpy(ret->ip.b, b + 1, sizeof(ret->ip.b));
+	memcpy(ret->ip.bytes, b + 1, sizeof(ret->ip.bytes));
 	ret->port = (uint16_t)(b[17] | b[18] << 8);
 }
 
 static void node_state_encode(const struct node_state *self, struct stored_record *ret)
 {
-	const int flags = (self->has_identity ? HAS_IDENTITY : 0) | (self->member ? MEMBER : 0) |
-			  (self->admitter ? ADMITTER : 0) | (self->founder ? FOUNDER : 0) |
-			  (self->join_pending ? JOIN_PENDING : 0) | (self->tunnel ? TUNNEL : 0);
+	const int flags = (self->has_identity ? HAS_IDENTITY : 0) | (self->is_member ? MEMBER : 0) |
+			  (self->is_admitter ? ADMITTER : 0) | (self->is_founder ? FOUNDER : 0) |
+			  (self->join_pending ? JOIN_PENDING : 0) | (self->has_tunnel ? TUNNEL : 0);
 
 	*ret = (struct stored_record){ .format = FORMAT, .flags = (uint8_t)flags };
 	for (unsigned int i = 0; i < sizeof(ret->generation); i++)
@@ -74,21 +74,21 @@ static void node_state_encode(const struct node_state *self, struct stored_recor
 	memcpy(ret->seed, self->identity.secret, sizeof(ret->seed));
 	memcpy(ret->name, self->name, sizeof(ret->name));
 	memcpy(ret->cluster_key, self->cluster_key, sizeof(ret->cluster_key));
-	memcpy(ret->admission, self->admission, sizeof(ret->admission));
-	memcpy(ret->cluster_seed, self->cluster.secret, sizeof(ret->cluster_seed));
-	if (self->member) {
-		const struct keyring *ring = &self->ring;
+	memcpy(ret->certificate, self->certificate, sizeof(ret->certificate));
+	memcpy(ret->cluster_seed, self->cluster_identity.secret, sizeof(ret->cluster_seed));
+	if (self->is_member) {
+		const struct keyring *ring = &self->keyring;
 
 		keyring_version_encode(&ring->version, ret->keyring_version);
-		for (unsigned int i = 0; i < ring->version.n; i++) {
-			ret->held[i] = ring->held[i];
+		for (unsigned int i = 0; i < ring->version.n_keys; i++) {
+			ret->has_key[i] = ring->has_key[i];
 			memcpy(ret->key[i], ring->key[i], FRAME_KEY_LEN);
 		}
 	}
 	if (self->join_pending) {
 		memcpy(ret->token, self->join_token, sizeof(ret->token));
-		ret->n_addrs = (uint8_t)self->join_addrs.n;
-		for (size_t i = 0; i < self->join_addrs.n; i++)
+		ret->n_addrs = (uint8_t)self->join_addrs.count;
+		for (size_t i = 0; i < self->join_addrs.count; i++)
 			node_state_encode_addr(&self->join_addrs.list[i], ret->addr[i]);
 	}
 }
@@ -103,8 +103,8 @@ static int decode_keyring(const struct stored_record *record, struct keyring *re
 		return r;
 	*ret = (struct keyring){ 0 };
 	r = keyring_apply_version(ret, &version);
-	for (unsigned int i = 0; i < version.n && r >= 0; i++)
-		if (record->held[i])
+	for (unsigned int i = 0; i < version.n_keys && r >= 0; i++)
+		if (record->has_key[i])
 			r = keyring_install_key(ret, record->key[i]);
 
 	return r < 0 ? r : 0;
@@ -117,7 +117,7 @@ static int decode_pending_join(const struct stored_record *record, struct node_s
 		return -EIO;
 	memcpy(ret->name, record->name, sizeof(ret->name));
 	memcpy(ret->join_token, record->token, sizeof(ret->join_token));
-	ret->join_addrs.n = record->n_addrs;
+	ret->join_addrs.count = record->n_addrs;
 	for (size_t i = 0; i < record->n_addrs; i++)
 		node_state_decode_addr(record->addr[i], &ret->join_addrs.list[i]);
 
@@ -128,16 +128,16 @@ static int decode_cluster_membership(const struct stored_record *record, struct 
 {
 	memcpy(ret->name, record->name, sizeof(ret->name));
 	memcpy(ret->cluster_key, record->cluster_key, sizeof(ret->cluster_key));
-	memcpy(ret->admission, record->admission, sizeof(ret->admission));
-	ret->admitter = record->flags & ADMITTER;
-	ret->founder = record->flags & FOUNDER;
-	ret->tunnel = record->flags & TUNNEL;
-	if (ret->admitter)
-		identity_init(&ret->cluster, record->cluster_seed);
+	memcpy(ret->certificate, record->certificate, sizeof(ret->certificate));
+	ret->is_admitter = record->flags & ADMITTER;
+	ret->is_founder = record->flags & FOUNDER;
+	ret->has_tunnel = record->flags & TUNNEL;
+	if (ret->is_admitter)
+		identity_init(&ret->cluster_identity, record->cluster_seed);
 	if (ret->name[NODE_NAME_MAX] || !certificate_name_is_valid(ret->name))
 		return -EIO;
 
-	return decode_keyring(record, &ret->ring);
+	return decode_keyring(record, &ret->keyring);
 }
 
 static int node_state_decode(const struct stored_record *record, struct node_state *ret)
@@ -147,11 +147,11 @@ static int node_state_decode(const struct stored_record *record, struct node_sta
 	for (unsigned int i = 0; i < sizeof(record->generation); i++)
 		ret->generation |= (uint32_t)record->generation[i] << (8 * i);
 	ret->has_identity = record->flags & HAS_IDENTITY;
-	ret->member = record->flags & MEMBER;
+	ret->is_member = record->flags & MEMBER;
 	ret->join_pending = record->flags & JOIN_PENDING;
 	if (ret->has_identity)
 		identity_init(&ret->identity, record->seed);
-	if (ret->member)
+	if (ret->is_member)
 		r = decode_cluster_membership(record, ret);
 	if (r == 0 && ret->join_pending)
 		r = decode_pending_join(record, ret);
@@ -257,7 +257,7 @@ static void generate_keyring(const struct identity *cluster, struct keyring *ret
 
 static int check_not_in_cluster(const struct node_state *self, struct err *e)
 {
-	if (!self->member)
+	if (!self->is_member)
 		return 0;
 
 	return err_msg(e, EEXIST,
@@ -294,10 +294,10 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 	if (r < 0 || (r = check_node_name(name, e)) < 0)
 		return r;
 	if (seed)
-		identity_init(&next.cluster, seed);
+		identity_init(&next.cluster_identity, seed);
 	else
-		generate_node_keypair(&next.cluster);
-	if (identity_has_zero_seed(next.cluster.key))
+		generate_node_keypair(&next.cluster_identity);
+	if (identity_has_zero_seed(next.cluster_identity.key))
 		return err_msg(e, EINVAL,
 			       "key: it is all zeros, so anybody could join: give 32 random bytes, "
 			       "or omit the key");
@@ -305,13 +305,14 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 	if (r < 0)
 		return r;
 	ensure_node_keypair(&next);
-	generate_keyring(&next.cluster, &next.ring);
+	generate_keyring(&next.cluster_identity, &next.keyring);
 	memset(next.name, 0, sizeof(next.name));
 	memcpy(next.name, name, strlen(name));
-	memcpy(next.cluster_key, next.cluster.key, sizeof(next.cluster_key));
-	certificate_sign_membership(&next.cluster, next.identity.key, name, next.admission);
-	next.member = next.admitter = next.founder = true;
-	next.tunnel = tunnel;
+	memcpy(next.cluster_key, next.cluster_identity.key, sizeof(next.cluster_key));
+	certificate_sign_membership(&next.cluster_identity, next.identity.key, name,
+				    next.certificate);
+	next.is_member = next.is_admitter = next.is_founder = true;
+	next.has_tunnel = tunnel;
 	next.join_pending = false;
 
 	return persist_node_state(s, self, &next, e);
@@ -341,7 +342,7 @@ int node_state_save_pending_join(struct store *s, struct node_state *self, const
 
 int node_state_complete_join(struct store *s, struct node_state *self, const char *name,
 			     const uint8_t cluster_key[NODE_KEY_LEN],
-			     const uint8_t admission[NODE_SIG_LEN], const struct keyring *ring,
+			     const uint8_t certificate[NODE_SIG_LEN], const struct keyring *ring,
 			     bool tunnel, struct err *e)
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
@@ -352,10 +353,10 @@ int node_state_complete_join(struct store *s, struct node_state *self, const cha
 	memset(next.name, 0, sizeof(next.name));
 	memcpy(next.name, name, strnlen(name, NODE_NAME_MAX));
 	memcpy(next.cluster_key, cluster_key, sizeof(next.cluster_key));
-	memcpy(next.admission, admission, sizeof(next.admission));
-	next.ring = *ring;
-	next.tunnel = tunnel;
-	next.member = true;
+	memcpy(next.certificate, certificate, sizeof(next.certificate));
+	next.keyring = *ring;
+	next.has_tunnel = tunnel;
+	next.is_member = true;
 	next.join_pending = false;
 
 	return persist_node_state(s, self, &next, e);
@@ -366,7 +367,7 @@ int node_state_save_keyring(struct store *s, struct node_state *self, const stru
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	next.ring = *ring;
+	next.keyring = *ring;
 
 	return persist_node_state(s, self, &next, e);
 }
@@ -376,8 +377,8 @@ int node_state_save_cluster_key(struct store *s, struct node_state *self,
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	identity_init(&next.cluster, seed);
-	next.admitter = true;
+	identity_init(&next.cluster_identity, seed);
+	next.is_admitter = true;
 
 	return persist_node_state(s, self, &next, e);
 }
@@ -398,7 +399,7 @@ int node_state_clear_founder_flag(struct store *s, struct node_state *self, stru
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	next.founder = false;
+	next.is_founder = false;
 
 	return persist_node_state(s, self, &next, e);
 }

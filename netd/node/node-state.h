@@ -24,16 +24,16 @@ struct node_state {
 	struct identity identity; /* of this node; zeros: none yet */
 	bool has_identity;
 	uint32_t generation; /* of the last start; 0: never started */
-	bool member;	     /* the next four members are set */
+	bool is_member;	     /* the next four members are set */
 	char name[NODE_NAME_MAX +
 		  1]; /* in its certificate, or for the pending join; may be "" then */
 	uint8_t cluster_key[NODE_KEY_LEN];
-	uint8_t admission[NODE_SIG_LEN];
-	struct keyring ring;
-	bool admitter; /* holds the cluster's private key, in @cluster */
-	struct identity cluster;
-	bool tunnel;	   /* nodes communicate through the cluster tunnel (netd/tunnel) */
-	bool founder;	   /* has yet to create the ID spaces: node_state_clear_founder_flag() */
+	uint8_t certificate[NODE_SIG_LEN];
+	struct keyring keyring;
+	bool is_admitter; /* holds the cluster's private key, in @cluster_identity */
+	struct identity cluster_identity;
+	bool has_tunnel;   /* nodes communicate through the cluster tunnel (netd/tunnel) */
+	bool is_founder;   /* has yet to create the ID spaces: node_state_clear_founder_flag() */
 	bool join_pending; /* a join with the token and addresses below is pending */
 	char join_token[TOKEN_TEXT_LEN + 1];
 	struct config_addrs join_addrs;
@@ -66,7 +66,7 @@ int node_state_save_pending_join(struct store *s, struct node_state *self, const
 /* The join has succeeded: clear @self->join_pending, set @self->member. */
 int node_state_complete_join(struct store *s, struct node_state *self, const char *name,
 			     const uint8_t cluster_key[NODE_KEY_LEN],
-			     const uint8_t admission[NODE_SIG_LEN], const struct keyring *ring,
+			     const uint8_t certificate[NODE_SIG_LEN], const struct keyring *ring,
 			     bool tunnel, struct err *e);
 
 /* Store the keyring after it has applied a new version or installed a key. */
@@ -77,13 +77,13 @@ int node_state_save_keyring(struct store *s, struct node_state *self, const stru
 int node_state_save_cluster_key(struct store *s, struct node_state *self,
 				const uint8_t seed[IDENTITY_SEED_LEN], struct err *e);
 
-/* Call before each engine start.  @at_least: the minimum after EVENT_ID_TAKEN, else 0. */
+/* Call before each gossip start.  @at_least: the minimum after EVENT_ID_TAKEN, else 0. */
 int node_state_bump_generation(struct store *s, struct node_state *self, uint32_t at_least,
 			       struct err *e);
 
 int node_state_clear_founder_flag(struct store *s, struct node_state *self, struct err *e);
 
-/* Delete this node's identity and the engine's records, after it has left or been forgotten. */
+/* Delete this node's identity and the gossip core's records, after it has left or been forgotten. */
 int node_state_erase_from_store(struct store *s, struct node_state *self, struct err *e);
 
 #endif

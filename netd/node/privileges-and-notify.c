@@ -137,12 +137,12 @@ void notify_watchdog_start(struct ev_loop *loop)
 {
 	/* Source: sd_watchdog_enabled(3). */
 	const char *us = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
-	double every = us ? (double)strtoull(us, NULL, 10) / 2e6 : 0;
+	double interval_s = us ? (double)strtoull(us, NULL, 10) / 2e6 : 0;
 
 	ev_init(&watchdog, send_watchdog_ping);
-	if (every <= 0 || (pid && strtol(pid, NULL, 10) != getpid()))
+	if (interval_s <= 0 || (pid && strtol(pid, NULL, 10) != getpid()))
 		return;
-	ev_timer_set(&watchdog, every, every);
+	ev_timer_set(&watchdog, interval_s, interval_s);
 	ev_timer_start(loop, &watchdog);
 	ev_unref(loop); /* the watchdog must not keep the loop running */
 }

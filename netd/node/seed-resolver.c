@@ -17,15 +17,15 @@ static const struct addrinfo lookup_hints = { .ai_socktype = SOCK_STREAM };
 static void append_resolved_addrs(const struct addrinfo *found, uint16_t port,
 				  struct config_addrs *ret)
 {
-	for (; found && ret->n < CONFIG_SEEDS_MAX; found = found->ai_next) {
+	for (; found && ret->count < CONFIG_SEEDS_MAX; found = found->ai_next) {
 		struct sockaddr_storage s = { 0 };
-		struct node_addr at;
+		struct node_addr addr;
 
 		memcpy(&s, found->ai_addr, found->ai_addrlen);
-		if (!node_addr_from_sockaddr(&s, &at))
+		if (!node_addr_from_sockaddr(&s, &addr))
 			continue;
-		at.port = port;
-		ret->list[ret->n++] = at;
+		addr.port = port;
+		ret->list[ret->count++] = addr;
 	}
 }
 
@@ -49,48 +49,49 @@ static void start_seed_dns_queries(struct seed_resolver *resolver)
 	struct gaicb *list[CONFIG_NAMES_MAX];
 
 	resolver->stale = false;
-	resolver->n = resolver->config->n_seed_names;
-	for (size_t i = 0; i < resolver->n; i++) {
+	resolver->n_queries = resolver->config->n_seed_names;
+	for (size_t i = 0; i < resolver->n_queries; i++) {
 		const struct config_name *name = &resolver->config->seed_names[i];
 
 		if (strcmp(name->host, resolver->names[i].host) != 0 ||
 		    name->port != resolver->names[i].port)
-			resolver->found[i].n = 0;
+			resolver->resolved[i].count = 0;
 		resolver->names[i] = *name;
 		resolver->queries[i] = (struct gaicb){ .ar_name = resolver->names[i].host,
 						       .ar_request = &lookup_hints };
 		list[i] = &resolver->queries[i];
 	}
-	if (resolver->n > 0 && getaddrinfo_a(GAI_NOWAIT, list, (int)resolver->n, NULL) != 0)
-		resolver->n = 0;
+	if (resolver->n_queries > 0 &&
+	    getaddrinfo_a(GAI_NOWAIT, list, (int)resolver->n_queries, NULL) != 0)
+		resolver->n_queries = 0;
 }
 
 /* Update the seeds from the finished queries.  A name that has failed keeps its addresses. */
 static void apply_resolved_seeds(struct seed_resolver *resolver)
 {
-	struct config_addrs now = resolver->file, *seeds = &resolver->config->seeds;
+	struct config_addrs updated = resolver->literal_seeds, *seeds = &resolver->config->seeds;
 	bool same;
 
-	for (size_t i = 0; i < resolver->n; i++) {
-		struct config_addrs *found = &resolver->found[i];
+	for (size_t i = 0; i < resolver->n_queries; i++) {
+		struct config_addrs *found = &resolver->resolved[i];
 
 		if (gai_error(&resolver->queries[i]) == 0) {
-			found->n = 0;
+			found->count = 0;
 			append_resolved_addrs(resolver->queries[i].ar_result,
 					      resolver->names[i].port, found);
 		}
 		if (resolver->queries[i].ar_result)
 			freeaddrinfo(resolver->queries[i].ar_result);
-		for (size_t k = 0; k < found->n && now.n < CONFIG_SEEDS_MAX; k++)
-			now.list[now.n++] = found->list[k];
+		for (size_t k = 0; k < found->count && updated.count < CONFIG_SEEDS_MAX; k++)
+			updated.list[updated.count++] = found->list[k];
 	}
-	resolver->n = 0;
-	same = now.n == seeds->n;
-	for (size_t i = 0; same && i < now.n; i++)
-		same = node_addr_equal(&now.list[i], &seeds->list[i]);
+	resolver->n_queries = 0;
+	same = updated.count == seeds->count;
+	for (size_t i = 0; same && i < updated.count; i++)
+		same = node_addr_equal(&updated.list[i], &seeds->list[i]);
 	if (resolver->stale || same)
 		return;
-	*seeds = now;
+	*seeds = updated;
 	resolver->changed(resolver->ctx);
 }
 
@@ -99,20 +100,20 @@ static void poll_seed_dns_queries(struct ev_loop *loop, struct ev_timer *timer, 
 	struct seed_resolver *resolver = timer->data;
 	bool in_progress = false;
 
-	for (size_t i = 0; i < resolver->n; i++)
+	for (size_t i = 0; i < resolver->n_queries; i++)
 		in_progress = in_progress || gai_error(&resolver->queries[i]) == EAI_INPROGRESS;
-	if (resolver->n > 0 && !in_progress)
+	if (resolver->n_queries > 0 && !in_progress)
 		apply_resolved_seeds(resolver);
-	else if (resolver->n == 0)
+	else if (resolver->n_queries == 0)
 		start_seed_dns_queries(resolver);
 	timer_restart(loop, &resolver->timer,
-		      resolver->n > 0 || resolver->stale ? POLL_S : REFRESH_S);
+		      resolver->n_queries > 0 || resolver->stale ? POLL_S : REFRESH_S);
 }
 
 void seed_resolver_reload(struct seed_resolver *resolver, struct ev_loop *loop)
 {
-	resolver->file = resolver->config->seeds;
-	resolver->file.n = resolver->config->n_literal_seeds;
+	resolver->literal_seeds = resolver->config->seeds;
+	resolver->literal_seeds.count = resolver->config->n_literal_seeds;
 	resolver->stale = true;
 	timer_restart(loop, &resolver->timer, 0);
 }

@@ -24,12 +24,12 @@ struct seed_resolver {
 	struct config *config;	    /* borrowed; resolved addresses are appended to its seeds */
 	void (*changed)(void *ctx); /* called when the seeds have changed */
 	void *ctx;
-	size_t n; /* queries in progress */
+	size_t n_queries; /* queries in progress */
 	struct config_name names[CONFIG_NAMES_MAX];
-	struct gaicb queries[CONFIG_NAMES_MAX];	     /* their getaddrinfo_a() requests */
-	struct config_addrs found[CONFIG_NAMES_MAX]; /* their last known addresses */
-	struct config_addrs file;		     /* the seeds given as IP addresses */
-	bool stale;				     /* reloaded since the queries began */
+	struct gaicb queries[CONFIG_NAMES_MAX];		/* their getaddrinfo_a() requests */
+	struct config_addrs resolved[CONFIG_NAMES_MAX]; /* their last known addresses */
+	struct config_addrs literal_seeds;		/* the seeds given as IP addresses */
+	bool stale;					/* reloaded since the queries began */
 };
 
 void seed_resolver_start(struct seed_resolver *resolver, struct ev_loop *loop,

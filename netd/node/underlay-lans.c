@@ -10,23 +10,23 @@
 
 struct underlay_lans_found {
 	struct underlay_lan *list;
-	size_t n, max;
+	size_t count, max;
 };
 
-/* Add @net unless it is covered already.  @at: the address of this host or of a gateway. */
+/* Add @net unless it is covered already.  @ip: the address of this host or of a gateway. */
 static void underlay_add_lan(struct underlay_lans_found *f, const struct ip_net *net,
-			     const struct ip_addr *at, const struct underlay_link *link)
+			     const struct ip_addr *ip, const struct underlay_link *link)
 {
-	struct underlay_lan lan = { .net = { ip_net_first(net), net->len }, .at = *at };
+	struct underlay_lan lan = { .net = { ip_net_first(net), net->len }, .ip = *ip };
 
-	for (size_t i = 0; i < f->n; i++)
+	for (size_t i = 0; i < f->count; i++)
 		if (f->list[i].net.len <= lan.net.len &&
 		    ip_net_contains(&f->list[i].net, &lan.net.addr))
 			return;
-	if (f->n == f->max)
+	if (f->count == f->max)
 		return;
 	memcpy(lan.ifname, link->name, sizeof(lan.ifname));
-	f->list[f->n++] = lan;
+	f->list[f->count++] = lan;
 }
 
 /* Interfaces that are down count too, since they may come up later. */
@@ -34,9 +34,9 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 {
 	struct underlay_lans_found found = { .list = ret, .max = max };
 
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
 		const bool is_wide = addr->net.addr.family == AF_INET &&
 				     addr->net.len < LAN_SHORTEST;
 		const struct ip_net own = ip_host_net(&addr->net.addr);
@@ -45,9 +45,9 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 			underlay_add_lan(&found, is_wide ? &own : &addr->net, &addr->net.addr,
 					 link);
 	}
-	EACH(struct route, route, u->t.routes)
+	EACH(struct route, route, u->cache.routes)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, route->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, route->index);
 		const struct ip_net router = ip_host_net(&route->gw);
 
 		if (route->dst.len == 0 && ip_is_set(&route->gw) && is_underlay_link(link) &&
@@ -55,21 +55,21 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 			underlay_add_lan(&found, &router, &route->gw, link);
 	}
 
-	return found.n;
+	return found.count;
 }
 
 size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct underlay_lan *ret)
 {
 	struct underlay_lans_found found = { .list = ret, .max = max };
 
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
 
 		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
 		    is_heddle_ifname(link->name))
 			underlay_add_lan(&found, &addr->net, &addr->net.addr, link);
 	}
 
-	return found.n;
+	return found.count;
 }

@@ -29,7 +29,7 @@ struct underlay_link {
 /* A growable array. */
 struct list {
 	void *items;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* The results of the last netlink dump. */
@@ -41,7 +41,7 @@ struct tables {
 
 /* The last route to a member that has counted; see underlay_set_members(). */
 struct member_route {
-	struct ip_addr to;
+	struct ip_addr member_ip;
 	uint32_t mtu; /* the smallest of the route and its interfaces; 0: no route */
 	int index;    /* of the first next hop */
 	uint8_t prefix_len;
@@ -52,12 +52,12 @@ struct member_route {
 struct underlay {
 	struct ev_loop *loop;
 	struct nl *nl; /* for dumps */
-	struct tables t;
+	struct tables cache;
 	ev_io io;
 	ev_timer refresh_timer;
-	ev_timer routes_timer; /* for changes that can affect only the routes to members */
-	struct ip_addr own;    /* of underlay_set_members() */
-	struct list members;   /* struct member_route */
+	ev_timer routes_timer;	   /* for changes that can affect only the routes to members */
+	struct ip_addr own_ip;	   /* of underlay_set_members() */
+	struct list member_routes; /* struct member_route */
 	uint32_t own_mtu;
 	bool has_indirect_routes;
 	struct listener listeners[LISTENERS];
@@ -66,7 +66,7 @@ struct underlay {
 };
 
 #define EACH(type, var, list)                                                                      \
-	for (const type *var = (list).items, *end_ = var + (list).n; var < end_; var++)
+	for (const type *var = (list).items, *end_ = var + (list).count; var < end_; var++)
 
 static inline const struct underlay_link *underlay_find_link(const struct tables *t, int index)
 {

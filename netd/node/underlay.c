@@ -31,8 +31,8 @@
 
 static void underlay_cache_append(struct list *l, const void *item, size_t size)
 {
-	l->items = array_grow(l->items, l->n, &l->capacity, size);
-	memcpy((char *)l->items + l->n++ * size, item, size);
+	l->items = array_grow(l->items, l->count, &l->capacity, size);
+	memcpy((char *)l->items + l->count++ * size, item, size);
 }
 
 static void underlay_cache_clear(struct tables *t)
@@ -65,7 +65,7 @@ static bool addr_is_stable(const struct addr *addr)
 static bool first_stable_address_of_link(const struct underlay *u, int index, uint8_t family,
 					 struct ip_addr *ret)
 {
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
 		if (addr->index != index || addr->net.addr.family != family ||
 		    !addr_is_stable(addr))
@@ -79,7 +79,7 @@ static bool first_stable_address_of_link(const struct underlay *u, int index, ui
 
 int underlay_find_ifindex(const struct underlay *u, const struct ip_addr *ip)
 {
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	if (ip_equal(&addr->net.addr, ip))
 		return addr->index;
 
@@ -88,7 +88,7 @@ int underlay_find_ifindex(const struct underlay *u, const struct ip_addr *ip)
 
 bool underlay_is_expiring_address(const struct underlay *u, const struct ip_addr *ip)
 {
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	if (ip->family == AF_INET6 && ip_equal(&addr->net.addr, ip))
 		return addr->flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED);
 
@@ -102,7 +102,7 @@ bool underlay_is_public_address(const struct ip_addr *ip)
 
 static bool link_has_public_address(const struct underlay *u, int index, uint8_t family)
 {
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	if (addr->index == index && addr->net.addr.family == family &&
 	    underlay_is_public_address(&addr->net.addr))
 		return true;
@@ -117,11 +117,11 @@ static const struct route *best_default_route(const struct underlay *u, uint8_t 
 {
 	const struct route *best = NULL;
 
-	EACH(struct route, route, u->t.routes)
+	EACH(struct route, route, u->cache.routes)
 	{
 		if (route->dst.addr.family != family || route->dst.len > 0 ||
 		    route->table != RT_TABLE_MAIN ||
-		    !link_is_usable(underlay_find_link(&u->t, route->index)))
+		    !link_is_usable(underlay_find_link(&u->cache, route->index)))
 			continue;
 		if (!best || route->priority < best->priority)
 			best = route;
@@ -152,7 +152,7 @@ static bool address_from_first_interface(const struct underlay *u, uint8_t famil
 	int best = 0;
 	struct ip_addr ip;
 
-	EACH(struct underlay_link, link, u->t.links)
+	EACH(struct underlay_link, link, u->cache.links)
 	{
 		if (link_is_usable(link) && !link->for_containers &&
 		    (!best || link->index < best) &&
@@ -172,19 +172,20 @@ size_t underlay_list_uplinks(const struct underlay *u, size_t max, struct underl
 
 	/* The first pass adds the best route, the second the others. */
 	for (int others = 0; best && others < 2; others++)
-		EACH(struct route, route, u->t.routes)
+		EACH(struct route, route, u->cache.routes)
 		{
-			struct underlay_uplink line = { .router = route->gw,
-							.index = route->index };
+			struct underlay_uplink uplink = { .router = route->gw,
+							  .index = route->index };
 			bool known = false;
 
 			for (size_t i = 0; i < n; i++)
 				known = known || ret[i].index == route->index;
 			if (n < max && !known && (others || route == best) && route->dst.len == 0 &&
 			    route->table == RT_TABLE_MAIN && route->gw.family == AF_INET &&
-			    link_is_usable(underlay_find_link(&u->t, route->index)) &&
-			    first_stable_address_of_link(u, route->index, AF_INET, &line.at))
-				ret[n++] = line;
+			    link_is_usable(underlay_find_link(&u->cache, route->index)) &&
+			    first_stable_address_of_link(u, route->index, AF_INET,
+							 &uplink.local_ip))
+				ret[n++] = uplink;
 		}
 
 	return n;
@@ -225,9 +226,9 @@ size_t underlay_list_addresses(const struct underlay *u, size_t max, struct ip_a
 		n = append_unique_address(ret, n, max, &ip);
 	if (address_from_default_route(u, AF_INET6, &ip))
 		n = append_unique_address(ret, n, max, &ip);
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
 
 		if (link_is_usable(link) && !link->for_containers && addr_is_stable(addr))
 			n = append_unique_address(ret, n, max, &addr->net.addr);
@@ -238,7 +239,8 @@ size_t underlay_list_addresses(const struct underlay *u, size_t max, struct ip_a
 
 bool underlay_is_overlay_address(const struct underlay *u, const struct ip_addr *ip)
 {
-	const struct underlay_link *link = underlay_find_link(&u->t, underlay_find_ifindex(u, ip));
+	const struct underlay_link *link =
+		underlay_find_link(&u->cache, underlay_find_ifindex(u, ip));
 
 	return link && is_heddle_ifname(link->name);
 }
@@ -265,7 +267,7 @@ static struct list list_next_hops(const struct underlay *u, const struct ip_addr
 bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *local,
 			     const struct ip_addr *remote, int ifindex)
 {
-	const struct underlay_link *in = underlay_find_link(&u->t, ifindex);
+	const struct underlay_link *in_link = underlay_find_link(&u->cache, ifindex);
 	const struct list hops = list_next_hops(u, local, remote);
 	bool is_public = link_has_public_address(u, ifindex, local->family);
 	bool is_hop = false, has_gateway = false;
@@ -278,7 +280,7 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
 	}
 	free(hops.items);
 
-	return in && is_heddle_ifname(in->name) ? has_gateway : is_hop || !is_public;
+	return in_link && is_heddle_ifname(in_link->name) ? has_gateway : is_hop || !is_public;
 }
 
 /* Return the smaller MTU, where 0 stands for none. */
@@ -290,20 +292,21 @@ static uint32_t min_mtu(uint32_t a, uint32_t b)
 /* Return the MTU for packets from @ip whose destination is unknown; 0: no interface has @ip. */
 static uint32_t find_default_mtu(const struct underlay *u, const struct ip_addr *ip)
 {
-	const struct underlay_link *link = underlay_find_link(&u->t, underlay_find_ifindex(u, ip));
-	const struct route *by;
+	const struct underlay_link *link =
+		underlay_find_link(&u->cache, underlay_find_ifindex(u, ip));
+	const struct route *default_route;
 	uint32_t mtu;
 
 	/* Packets from an address on the loopback interface leave by the default route. */
 	if (link && link->flags & IFF_LOOPBACK) {
-		by = best_default_route(u, ip->family);
-		link = by ? underlay_find_link(&u->t, by->index) : NULL;
+		default_route = best_default_route(u, ip->family);
+		link = default_route ? underlay_find_link(&u->cache, default_route->index) : NULL;
 	}
 	if (!link)
 		return 0;
 	mtu = link->mtu;
 	/* All routes into the cluster's tunnel lead to members. */
-	EACH(struct route, route, u->t.routes)
+	EACH(struct route, route, u->cache.routes)
 	if (route->index == link->index &&
 	    ((route->dst.len == 0 && route->dst.addr.family == ip->family) ||
 	     is_heddle_tunnel_ifname(link->name)))
@@ -314,14 +317,14 @@ static uint32_t find_default_mtu(const struct underlay *u, const struct ip_addr 
 
 uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip)
 {
-	return ip_equal(ip, &u->own) ? u->own_mtu : find_default_mtu(u, ip);
+	return ip_equal(ip, &u->own_ip) ? u->own_mtu : find_default_mtu(u, ip);
 }
 
 bool underlay_address_is_on_vpn(const struct underlay *u, const struct ip_addr *ip)
 {
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
 
 		if (ip_equal(&addr->net.addr, ip))
 			return link && link->is_vpn;
@@ -332,23 +335,24 @@ bool underlay_address_is_on_vpn(const struct underlay *u, const struct ip_addr *
 
 /* ---- netlink dumps --------------------------------------------------------- */
 
-static struct underlay_link underlay_link_from_netlink(const struct link *s)
+static struct underlay_link underlay_link_from_netlink(const struct link *kernel_link)
 {
 	static const char *const tunnels[] = { "wireguard", "tun",    "ipip", "sit",  "gre",
 					       "ip6gre",    "ip6tnl", "vti",  "vti6", "xfrm" };
 	struct underlay_link link = {
-		.index = s->index,
-		.flags = s->flags & (IFF_UP | IFF_LOOPBACK),
-		.mtu = s->mtu,
-		.for_containers = strcmp(s->kind, "bridge") == 0 || strcmp(s->kind, "vxlan") == 0 ||
-				  is_heddle_tunnel_ifname(s->name),
-		.is_overlay = strncmp(s->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) ==
-			      0,
+		.index = kernel_link->index,
+		.flags = kernel_link->flags & (IFF_UP | IFF_LOOPBACK),
+		.mtu = kernel_link->mtu,
+		.for_containers = strcmp(kernel_link->kind, "bridge") == 0 ||
+				  strcmp(kernel_link->kind, "vxlan") == 0 ||
+				  is_heddle_tunnel_ifname(kernel_link->name),
+		.is_overlay = strncmp(kernel_link->alias, PLANE_ALIAS_PREFIX,
+				      strlen(PLANE_ALIAS_PREFIX)) == 0,
 	};
 
-	memcpy(link.name, s->name, sizeof(link.name));
+	memcpy(link.name, kernel_link->name, sizeof(link.name));
 	for (size_t i = 0; i < ARRAY_SIZE(tunnels); i++)
-		link.is_vpn = link.is_vpn || strcmp(s->kind, tunnels[i]) == 0;
+		link.is_vpn = link.is_vpn || strcmp(kernel_link->kind, tunnels[i]) == 0;
 
 	return link;
 }
@@ -357,15 +361,15 @@ static struct underlay_link underlay_link_from_netlink(const struct link *s)
 static int cache_link(struct nl *nl, struct tables *t, int index, struct err *e)
 {
 	struct underlay_link link;
-	struct link s;
+	struct link kernel_link;
 	int r;
 
 	if (index == 0 || underlay_find_link(t, index))
 		return 0;
-	r = link_get_by_index(nl, index, &s, e);
+	r = link_get_by_index(nl, index, &kernel_link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
-	link = underlay_link_from_netlink(&s);
+	link = underlay_link_from_netlink(&kernel_link);
 	underlay_cache_append(&t->links, &link, sizeof(link));
 
 	return 0;
@@ -410,8 +414,8 @@ static int refresh_underlay_cache(struct underlay *u, struct err *e)
 		underlay_cache_clear(&t);
 		return r;
 	}
-	underlay_cache_clear(&u->t);
-	u->t = t;
+	underlay_cache_clear(&u->cache);
+	u->cache = t;
 
 	return 0;
 }
@@ -422,8 +426,8 @@ const char *underlay_get_ifname(struct underlay *u, int ifindex)
 {
 	const struct underlay_link *link;
 
-	(void)cache_link(u->nl, &u->t, ifindex, NULL);
-	link = underlay_find_link(&u->t, ifindex);
+	(void)cache_link(u->nl, &u->cache, ifindex, NULL);
+	link = underlay_find_link(&u->cache, ifindex);
 
 	return link ? link->name : NULL;
 }
@@ -441,18 +445,18 @@ struct ip_addr underlay_find_link_address(const struct underlay *u, int ifindex,
 }
 
 bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
-			      const struct ip_addr *was)
+			      const struct ip_addr *old_ip)
 {
 	bool has_other = false;
 
-	EACH(struct addr, addr, u->t.addrs)
+	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->t, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
 
-		if (!link || addr->net.addr.family != was->family ||
+		if (!link || addr->net.addr.family != old_ip->family ||
 		    strcmp(link->name, ifname) != 0)
 			continue;
-		if (ip_net_contains(&addr->net, was))
+		if (ip_net_contains(&addr->net, old_ip))
 			return false;
 		has_other = true;
 	}
@@ -488,26 +492,26 @@ size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
 /* Look up the route from the own address to @to. */
 static struct member_route find_member_route(struct underlay *u, const struct ip_addr *to)
 {
-	const struct list hops = list_next_hops(u, &u->own, to);
-	struct member_route route = { .to = *to };
+	const struct list hops = list_next_hops(u, &u->own_ip, to);
+	struct member_route route = { .member_ip = *to };
 	struct udp_path path;
 
 	EACH(struct route, hop, hops)
 	{
 		const struct underlay_link *link;
 
-		(void)cache_link(u->nl, &u->t, hop->index, NULL);
-		link = underlay_find_link(&u->t, hop->index);
+		(void)cache_link(u->nl, &u->cache, hop->index, NULL);
+		link = underlay_find_link(&u->cache, hop->index);
 		/* An overlay's MTU derives from this result, and would lower it again and again. */
 		if (link && !link->is_overlay)
 			route.mtu = min_mtu(route.mtu, min_mtu(link->mtu, hop->mtu));
 		route.index = route.index ?: hop->index;
 		route.prefix_len = hop->dst.len;
-		route.is_indirect |= hop->index != underlay_find_ifindex(u, &u->own);
+		route.is_indirect |= hop->index != underlay_find_ifindex(u, &u->own_ip);
 	}
 	free(hops.items);
 	route.is_indirect |= udp_path_find(NULL, to, DISCARD_PORT, &path) == 0 &&
-			     !ip_equal(&path.source, &u->own);
+			     !ip_equal(&path.source, &u->own_ip);
 
 	return route;
 }
@@ -515,46 +519,47 @@ static struct member_route find_member_route(struct underlay *u, const struct ip
 /* Adopt the present route to the member if it counts.  @is_up: the member is known to be there */
 static void update_member_route(struct underlay *u, struct member_route *m, bool is_up)
 {
-	const struct member_route now = find_member_route(u, &m->to);
+	const struct member_route current = find_member_route(u, &m->member_ip);
 
-	m->is_unconfirmed = now.mtu > 0;
-	if (now.mtu > 0 && (is_up || (now.index == m->index && now.prefix_len >= m->prefix_len)))
-		*m = now;
+	m->is_unconfirmed = current.mtu > 0;
+	if (current.mtu > 0 &&
+	    (is_up || (current.index == m->index && current.prefix_len >= m->prefix_len)))
+		*m = current;
 }
 
 /* Derive the own address's MTU from the members' routes.  Return: whether it has changed. */
 static bool update_own_mtu(struct underlay *u)
 {
 	const struct underlay_link *link =
-		underlay_find_link(&u->t, underlay_find_ifindex(u, &u->own));
-	const uint32_t was = u->own_mtu;
+		underlay_find_link(&u->cache, underlay_find_ifindex(u, &u->own_ip));
+	const uint32_t old_mtu = u->own_mtu;
 	struct ip_addr other;
 	uint32_t mtu = 0;
 
 	u->has_indirect_routes = false;
-	EACH(struct member_route, member, u->members)
+	EACH(struct member_route, member, u->member_routes)
 	{
 		mtu = min_mtu(mtu, member->mtu);
 		u->has_indirect_routes |= link && member->is_indirect;
 	}
 	/* An outage must not raise the MTU: all containers of the cluster would follow twice. */
-	if (!mtu && u->members.n > 0)
-		mtu = was;
+	if (!mtu && u->member_routes.count > 0)
+		mtu = old_mtu;
 	if (link)
-		u->own_mtu = mtu ? min_mtu(mtu, link->mtu) : find_default_mtu(u, &u->own);
-	else if (!was && ip_is_set(&u->own) &&
-		 underlay_default_source_address(u, u->own.family, &other))
+		u->own_mtu = mtu ? min_mtu(mtu, link->mtu) : find_default_mtu(u, &u->own_ip);
+	else if (!old_mtu && ip_is_set(&u->own_ip) &&
+		 underlay_default_source_address(u, u->own_ip.family, &other))
 		u->own_mtu = find_default_mtu(u, &other);
 
-	return u->own_mtu != was;
+	return u->own_mtu != old_mtu;
 }
 
 /* Look up all routes to members again.  Return: as update_own_mtu(). */
 static bool refresh_member_routes(struct underlay *u)
 {
-	struct member_route *members = u->members.items;
+	struct member_route *members = u->member_routes.items;
 
-	for (size_t i = 0; i < u->members.n; i++)
+	for (size_t i = 0; i < u->member_routes.count; i++)
 		update_member_route(u, &members[i], false);
 
 	return update_own_mtu(u);
@@ -563,38 +568,39 @@ static bool refresh_member_routes(struct underlay *u)
 void underlay_set_members(struct underlay *u, const struct ip_addr *own,
 			  const struct underlay_member *members, size_t n)
 {
-	AUTO_FREE struct member_route *known = u->members.items;
-	const size_t n_known = ip_equal(own, &u->own) ? u->members.n : 0;
-	const uint32_t was = u->own_mtu;
+	AUTO_FREE struct member_route *old_routes = u->member_routes.items;
+	const size_t n_known = ip_equal(own, &u->own_ip) ? u->member_routes.count : 0;
+	const uint32_t old_mtu = u->own_mtu;
 
-	u->own = *own;
-	u->members = (struct list){ 0 };
+	u->own_ip = *own;
+	u->member_routes = (struct list){ 0 };
 	for (size_t i = 0; i < n; i++) {
-		struct member_route one = { .to = members[i].ip };
+		struct member_route route = { .member_ip = members[i].ip };
 		size_t k = 0;
 
 		/* Most members keep their position. */
-		while (k < n_known && !ip_equal(&known[(i + k) % n_known].to, &one.to))
+		while (k < n_known &&
+		       !ip_equal(&old_routes[(i + k) % n_known].member_ip, &route.member_ip))
 			k++;
 		if (k < n_known)
-			one = known[(i + k) % n_known];
+			route = old_routes[(i + k) % n_known];
 		else
-			update_member_route(u, &one, !members[i].may_be_off);
-		underlay_cache_append(&u->members, &one, sizeof(one));
+			update_member_route(u, &route, !members[i].may_be_off);
+		underlay_cache_append(&u->member_routes, &route, sizeof(route));
 	}
 	if (!ip_is_set(own))
 		u->own_mtu = 0;
-	else if (update_own_mtu(u) && was)
+	else if (update_own_mtu(u) && old_mtu)
 		underlay_force_change_callbacks(u);
 }
 
 void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *from,
 				   const struct ip_addr *to)
 {
-	struct member_route *members = u->members.items;
+	struct member_route *members = u->member_routes.items;
 
-	for (size_t i = 0; ip_equal(from, &u->own) && i < u->members.n; i++) {
-		if (!members[i].is_unconfirmed || !ip_equal(&members[i].to, to))
+	for (size_t i = 0; ip_equal(from, &u->own_ip) && i < u->member_routes.count; i++) {
+		if (!members[i].is_unconfirmed || !ip_equal(&members[i].member_ip, to))
 			continue;
 		update_member_route(u, &members[i], true);
 		if (update_own_mtu(u))
@@ -604,7 +610,7 @@ void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *fro
 
 bool underlay_has_unconfirmed_routes(const struct underlay *u)
 {
-	EACH(struct member_route, member, u->members)
+	EACH(struct member_route, member, u->member_routes)
 	if (member->is_unconfirmed)
 		return true;
 
@@ -613,18 +619,18 @@ bool underlay_has_unconfirmed_routes(const struct underlay *u)
 
 bool underlay_has_indirect_routes(const struct underlay *u)
 {
-	return u->members.n > 0 && u->has_indirect_routes;
+	return u->member_routes.count > 0 && u->has_indirect_routes;
 }
 
 uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, uint16_t port)
 {
 	struct udp_path path;
 
-	if (udp_path_find(&u->own, to, port, &path) < 0 || path.mtu >= u->own_mtu)
+	if (udp_path_find(&u->own_ip, to, port, &path) < 0 || path.mtu >= u->own_mtu)
 		return 0;
 	/* Compare with the present route, whose change may still be unread. */
-	EACH(struct member_route, member, u->members)
-	if (ip_equal(&member->to, to) && !member->is_unconfirmed &&
+	EACH(struct member_route, member, u->member_routes)
+	if (ip_equal(&member->member_ip, to) && !member->is_unconfirmed &&
 	    path.mtu < find_member_route(u, to).mtu)
 		return path.mtu;
 
@@ -705,20 +711,20 @@ static bool route_event_is_relevant(const struct nlmsghdr *nlh)
 static bool link_event_is_relevant(const struct underlay *u, const struct nlmsghdr *nlh)
 {
 	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
-	const struct underlay_link *was;
-	struct underlay_link now;
-	struct link s;
+	const struct underlay_link *cached;
+	struct underlay_link current;
+	struct link kernel_link;
 
 	/* Skip AF_BRIDGE events, which are about bridge ports. */
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*ifi) || ifi->ifi_family != AF_UNSPEC)
 		return false;
-	was = underlay_find_link(&u->t, ifi->ifi_index);
-	if (!was || nlh->nlmsg_type == RTM_DELLINK || !link_parse_message(nlh, &s))
-		return was != NULL;
-	now = underlay_link_from_netlink(&s);
+	cached = underlay_find_link(&u->cache, ifi->ifi_index);
+	if (!cached || nlh->nlmsg_type == RTM_DELLINK || !link_parse_message(nlh, &kernel_link))
+		return cached != NULL;
+	current = underlay_link_from_netlink(&kernel_link);
 
-	return was->flags != now.flags || was->mtu != now.mtu ||
-	       was->is_overlay != now.is_overlay || strcmp(was->name, now.name) != 0;
+	return cached->flags != current.flags || cached->mtu != current.mtu ||
+	       cached->is_overlay != current.is_overlay || strcmp(cached->name, current.name) != 0;
 }
 
 static bool netlink_event_is_relevant(const struct underlay *u, const struct nlmsghdr *nlh)
@@ -748,7 +754,7 @@ static bool is_uplink_event(const struct underlay *u, const struct nlmsghdr *nlh
 	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
 
 	return mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifi) &&
-	       is_underlay_link(underlay_find_link(&u->t, ifi->ifi_index));
+	       is_underlay_link(underlay_find_link(&u->cache, ifi->ifi_index));
 }
 
 /* Whether the event is about a policy rule, an uplink, or a route that covers a member. */
@@ -759,19 +765,20 @@ static bool event_affects_member_routes(const struct underlay *u, const struct n
 	struct ip_net dst;
 
 	if (nlh->nlmsg_type == RTM_NEWRULE || nlh->nlmsg_type == RTM_DELRULE)
-		return u->members.n > 0;
+		return u->member_routes.count > 0;
 	if (nlh->nlmsg_type == RTM_NEWLINK)
-		return u->members.n > 0 && is_uplink_event(u, nlh);
+		return u->member_routes.count > 0 && is_uplink_event(u, nlh);
 	if ((nlh->nlmsg_type != RTM_NEWROUTE && nlh->nlmsg_type != RTM_DELROUTE) ||
-	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*rtm) || rtm->rtm_family != u->own.family)
+	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*rtm) || rtm->rtm_family != u->own_ip.family)
 		return false;
 	dst = (struct ip_net){ .addr.family = rtm->rtm_family, .len = rtm->rtm_dst_len };
 	mnl_attr_for_each(attr, nlh, sizeof(*rtm))
 		if (mnl_attr_get_type(attr) == RTA_DST &&
 		    mnl_attr_get_payload_len(attr) == ip_size(dst.addr.family))
-			memcpy(dst.addr.b, mnl_attr_get_payload(attr), ip_size(dst.addr.family));
-	EACH(struct member_route, member, u->members)
-	if (ip_net_contains(&dst, &member->to))
+			memcpy(dst.addr.bytes, mnl_attr_get_payload(attr),
+			       ip_size(dst.addr.family));
+	EACH(struct member_route, member, u->member_routes)
+	if (ip_net_contains(&dst, &member->member_ip))
 		return true;
 
 	return false;
@@ -825,9 +832,9 @@ void underlay_monitor_free(struct underlay *u)
 	}
 	ev_timer_stop(u->loop, &u->refresh_timer);
 	ev_timer_stop(u->loop, &u->routes_timer);
-	free(u->members.items);
+	free(u->member_routes.items);
 	nl_close(u->nl);
-	underlay_cache_clear(&u->t);
+	underlay_cache_clear(&u->cache);
 	free(u);
 }
 

@@ -43,7 +43,7 @@ bool underlay_default_source_address(const struct underlay *u, uint8_t family, s
 
 /* An uplink: an interface with an IPv4 default route. */
 struct underlay_uplink {
-	struct ip_addr at, router; /* this host's address, and the gateway */
+	struct ip_addr local_ip, router; /* this host's address, and the gateway */
 	int index;
 };
 
@@ -90,9 +90,9 @@ const char *underlay_get_ifname(struct underlay *u, int ifindex);
 struct ip_addr underlay_find_link_address(const struct underlay *u, int ifindex,
 					  const struct ip_addr *preferred);
 
-/* Whether the interface has addresses of the family of @was, but none whose subnet contains @was. */
+/* Whether the interface has addresses of the family of @old_ip, but none whose subnet contains @old_ip. */
 bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
-			      const struct ip_addr *was);
+			      const struct ip_addr *old_ip);
 
 /* A next hop of a route. */
 struct underlay_hop {
@@ -152,7 +152,7 @@ uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, ui
 /* A directly connected subnet, or a single address on it. */
 struct underlay_lan {
 	struct ip_net net; /* without host bits */
-	struct ip_addr at; /* this host's address on it, or a gateway's */
+	struct ip_addr ip; /* this host's address on it, or a gateway's */
 	char ifname[IFNAMSIZ];
 };
 

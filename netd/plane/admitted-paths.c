@@ -34,7 +34,7 @@ struct path_element {
 
 struct path_elements {
 	struct path_element *list;
-	size_t n, capacity;
+	size_t count, capacity;
 	uint8_t set; /* of the next element */
 };
 
@@ -42,26 +42,27 @@ static int compare_elements(const void *left, const void *right)
 {
 	const struct path_element *a = left, *b = right;
 
-	return a->set != b->set ? a->set - b->set : memcmp(a->key.b, b->key.b, a->key.len);
+	return a->set != b->set ? a->set - b->set : memcmp(a->key.bytes, b->key.bytes, a->key.len);
 }
 
-static void append_element(struct path_elements *l, const struct nft_value *key)
+static void append_element(struct path_elements *elements, const struct nft_value *key)
 {
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = (struct path_element){ l->set, *key };
+	elements->list = array_grow(elements->list, elements->count, &elements->capacity,
+				    sizeof(*elements->list));
+	elements->list[elements->count++] = (struct path_element){ elements->set, *key };
 }
 
 /* Sort the list and remove duplicates: a member may have the address of a dead one. */
-static void sort_elements(struct path_elements *l)
+static void sort_elements(struct path_elements *elements)
 {
 	size_t n = 0;
 
-	if (l->n > 0)
-		qsort(l->list, l->n, sizeof(*l->list), compare_elements);
-	for (size_t i = 0; i < l->n; i++)
-		if (n == 0 || compare_elements(&l->list[n - 1], &l->list[i]) != 0)
-			l->list[n++] = l->list[i];
-	l->n = n;
+	if (elements->count > 0)
+		qsort(elements->list, elements->count, sizeof(*elements->list), compare_elements);
+	for (size_t i = 0; i < elements->count; i++)
+		if (n == 0 || compare_elements(&elements->list[n - 1], &elements->list[i]) != 0)
+			elements->list[n++] = elements->list[i];
+	elements->count = n;
 }
 
 static int append_dumped_element(const struct nft_elem *elem, void *data)
@@ -77,7 +78,7 @@ static int dump_elements(struct nl *nl, struct path_elements *ret, struct err *e
 	int r = -EINTR;
 
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++) {
-		ret->n = 0;
+		ret->count = 0;
 		r = 0;
 		for (ret->set = 0; r == 0 && ret->set < ADMITTED_PATH_SETS; ret->set++)
 			r = nft_dump_elems(nl, &admitted_path_sets[ret->set], append_dumped_element,
@@ -94,7 +95,7 @@ static struct path_elements list_wanted_elements(const struct plane *p)
 	struct path_elements wanted = { 0 };
 
 	for (size_t i = 0; i < p->n_paths; i++) {
-		const struct admitted_path *path = &p->paths[i];
+		const struct admitted_path *path = &p->admitted_paths[i];
 		struct nft_value key;
 
 		wanted.set = (*path->ifname ? 2 : 0) + (path->vtep.family == AF_INET6);
@@ -114,17 +115,18 @@ static int commit_differences(struct nl *nl, const struct path_elements *wanted,
 	int changes = 0, r;
 
 	nft_begin_batch(&b, nl, 0);
-	for (size_t w = 0, f = 0; w < wanted->n || f < found->n;) {
-		const int order = w == wanted->n ? 1
-				  : f == found->n
+	for (size_t w = 0, f = 0; w < wanted->count || f < found->count;) {
+		const int order = w == wanted->count ? 1
+				  : f == found->count
 					  ? -1
 					  : compare_elements(&wanted->list[w], &found->list[f]);
-		const struct path_element *one = order > 0 ? &found->list[f] : &wanted->list[w];
+		const struct path_element *element = order > 0 ? &found->list[f] : &wanted->list[w];
 
 		if (order < 0)
-			nft_add_elem(&b, &admitted_path_sets[one->set], &one->key, NULL, NULL);
+			nft_add_elem(&b, &admitted_path_sets[element->set], &element->key, NULL,
+				     NULL);
 		else if (order > 0)
-			nft_del_elem(&b, &admitted_path_sets[one->set], &one->key);
+			nft_del_elem(&b, &admitted_path_sets[element->set], &element->key);
 		changes += order != 0;
 		w += order <= 0;
 		f += order >= 0;
@@ -140,7 +142,7 @@ int admitted_paths_reconcile(struct plane *p, struct err *e)
 	const bool was_in_sync = p->paths_in_sync;
 	int r;
 
-	if (!p->paths)
+	if (!p->admitted_paths)
 		return 0;
 	wanted = list_wanted_elements(p);
 	r = dump_elements(p->nft, &found, e);
@@ -157,18 +159,18 @@ void plane_set_admitted_paths(void *ctx, const struct admitted_path *paths, size
 {
 	struct plane *p = ctx;
 
-	if (p->paths && n == p->n_paths &&
-	    (n == 0 || memcmp(paths, p->paths, n * sizeof(*paths)) == 0))
+	if (p->admitted_paths && n == p->n_paths &&
+	    (n == 0 || memcmp(paths, p->admitted_paths, n * sizeof(*paths)) == 0))
 		return;
-	free(p->paths);
-	p->paths = xcalloc(n + 1, sizeof(*paths));
+	free(p->admitted_paths);
+	p->admitted_paths = xcalloc(n + 1, sizeof(*paths));
 	for (size_t i = 0; i < n; i++)
-		p->paths[i] = paths[i];
+		p->admitted_paths[i] = paths[i];
 	p->n_paths = n;
 	p->paths_in_sync = false;
 	if (admitted_paths_reconcile(p, NULL) >= 0)
 		return;
 	/* The reconciliation restores missing sets, and logs its errors. */
-	p->check_filter = true;
+	p->filter_dirty = true;
 	plane_schedule_reconcile(p);
 }

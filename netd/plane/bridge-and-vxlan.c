@@ -60,15 +60,15 @@ uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted)
 
 uint32_t plane_compute_mtu(const struct plane *p, const struct plane_net *net)
 {
-	uint32_t under = p->underlay ? underlay_mtu(p->underlay, &p->vtep) : MTU_DEFAULT;
+	uint32_t link_mtu = p->underlay ? underlay_mtu(p->underlay, &p->vtep) : MTU_DEFAULT;
 	uint32_t overhead = plane_encap_overhead(p->vtep.family, net->conf.encrypted);
-	uint32_t most = under > overhead ? under - overhead : 0;
+	uint32_t max_mtu = link_mtu > overhead ? link_mtu - overhead : 0;
 
 	/* The VTEP address is temporarily on no interface: keep the previous MTU. */
-	if (!most)
-		most = net->mtu ? net->mtu : MTU_DEFAULT - overhead;
+	if (!max_mtu)
+		max_mtu = net->mtu ? net->mtu : MTU_DEFAULT - overhead;
 
-	return net->conf.mtu && net->conf.mtu < most ? net->conf.mtu : most;
+	return net->conf.mtu && net->conf.mtu < max_mtu ? net->conf.mtu : max_mtu;
 }
 
 /* The desired configuration of both devices. */
@@ -82,39 +82,39 @@ struct device_conf {
 
 /* ---- aliases -------------------------------------------------------------------- */
 
-bool plane_is_overlay_device(const struct link *s, struct network_id *ret)
+bool plane_is_overlay_device(const struct link *link, struct network_id *ret)
 {
-	const char *at = s->alias + strlen(PLANE_ALIAS_PREFIX);
+	const char *at = link->alias + strlen(PLANE_ALIAS_PREFIX);
 	struct network_id id;
 
-	if (strncmp(s->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) != 0)
+	if (strncmp(link->alias, PLANE_ALIAS_PREFIX, strlen(PLANE_ALIAS_PREFIX)) != 0)
 		return false;
 	for (size_t i = 0; i < NETWORK_ID_LEN; i++)
-		if (sscanf(at + 2 * i, "%2hhx", &id.b[i]) != 1)
+		if (sscanf(at + 2 * i, "%2hhx", &id.bytes[i]) != 1)
 			return false;
 	*ret = id;
 
 	return true;
 }
 
-static bool link_belongs_to_network(const struct link *s, const struct network_id *id)
+static bool link_belongs_to_network(const struct link *link, const struct network_id *id)
 {
-	struct network_id of;
+	struct network_id link_network;
 
-	return plane_is_overlay_device(s, &of) && network_id_equal(&of, id);
+	return plane_is_overlay_device(link, &link_network) && network_id_equal(&link_network, id);
 }
 
-static int check_link_ownership(const struct link *s, const struct device_conf *c, const char *kind,
-				struct err *e)
+static int check_link_ownership(const struct link *link, const struct device_conf *c,
+				const char *kind, struct err *e)
 {
-	if (link_belongs_to_network(s, &c->net->id) && strcmp(s->kind, kind) == 0)
+	if (link_belongs_to_network(link, &c->net->id) && strcmp(link->kind, kind) == 0)
 		return 0;
 
 	return err_msg(e, EEXIST,
 		       "network %s: cannot create its %s %s because an unrelated interface has "
 		       "that name: rename or delete that interface",
 		       c->net->conf.name, strcmp(kind, "vxlan") == 0 ? "VXLAN device" : "bridge",
-		       s->name);
+		       link->name);
 }
 
 /* ---- messages --------------------------------------------------------------------- */
@@ -131,27 +131,28 @@ static struct nlmsghdr *put_newlink_by_name(struct nl *nl, const char *name, uin
 }
 
 /* By index, so that the request cannot reach another device that has taken the name. */
-static struct nlmsghdr *put_newlink_by_index(struct nl *nl, const struct link *s, const char *what)
+static struct nlmsghdr *put_newlink_by_index(struct nl *nl, const struct link *link,
+					     const char *what)
 {
-	struct nlmsghdr *req = nl_put(nl, RTM_NEWLINK, 0, "%s %s", what, s->name);
+	struct nlmsghdr *req = nl_put(nl, RTM_NEWLINK, 0, "%s %s", what, link->name);
 	struct ifinfomsg *ifi = mnl_nlmsg_put_extra_header(req, sizeof(*ifi));
 
-	ifi->ifi_index = s->index;
+	ifi->ifi_index = link->index;
 
 	return req;
 }
 
-static void put_link_up(struct nl *nl, const struct link *s)
+static void put_link_up(struct nl *nl, const struct link *link)
 {
-	struct ifinfomsg *ifi = mnl_nlmsg_get_payload(put_newlink_by_index(nl, s, "bring up"));
+	struct ifinfomsg *ifi = mnl_nlmsg_get_payload(put_newlink_by_index(nl, link, "bring up"));
 
 	ifi->ifi_flags = ifi->ifi_change = IFF_UP;
 }
 
 /* Suppress the automatic link-local address. Fails harmlessly on a kernel without IPv6. */
-static void disable_link_local(struct nl *nl, const struct link *s)
+static void disable_link_local(struct nl *nl, const struct link *link)
 {
-	link_add_no_link_local(put_newlink_by_index(nl, s, "set the address mode of"));
+	link_add_no_link_local(put_newlink_by_index(nl, link, "set the address mode of"));
 	(void)nl_commit(nl, NULL);
 }
 
@@ -161,7 +162,8 @@ static void put_link_alias(struct nl *nl, const struct device_conf *c, const cha
 	int len = snprintf(alias, sizeof(alias), "%s", PLANE_ALIAS_PREFIX);
 
 	for (size_t i = 0; i < NETWORK_ID_LEN; i++)
-		len += snprintf(alias + len, sizeof(alias) - (size_t)len, "%02x", c->net->id.b[i]);
+		len += snprintf(alias + len, sizeof(alias) - (size_t)len, "%02x",
+				c->net->id.bytes[i]);
 	snprintf(alias + len, sizeof(alias) - (size_t)len, " %s", c->net->conf.name);
 	mnl_attr_put_strz(put_newlink_by_name(nl, name, 0, "set the alias of"), IFLA_IFALIAS,
 			  alias);
@@ -197,7 +199,7 @@ static int create_bridge(struct nl *nl, const struct device_conf *c, struct err 
 {
 	struct nlmsghdr *req = put_newlink_by_name(nl, c->net->bridge, NLM_F_CREATE | NLM_F_EXCL,
 						   "add the bridge");
-	struct link s;
+	struct link link;
 	int r;
 
 	mnl_attr_put(req, IFLA_ADDRESS, sizeof(c->net->conf.gateway_mac), c->net->conf.gateway_mac);
@@ -209,11 +211,11 @@ static int create_bridge(struct nl *nl, const struct device_conf *c, struct err 
 	put_link_alias(nl, c, c->net->bridge);
 	r = nl_commit(nl, e);
 	if (r == 0)
-		r = find_created_link(nl, c, c->net->bridge, "bridge", &s, e);
+		r = find_created_link(nl, c, c->net->bridge, "bridge", &link, e);
 	if (r < 0)
 		return r;
-	disable_link_local(nl, &s);
-	put_link_up(nl, &s);
+	disable_link_local(nl, &link);
+	put_link_up(nl, &link);
 
 	return nl_commit(nl, e);
 }
@@ -226,18 +228,18 @@ static int create_bridge(struct nl *nl, const struct device_conf *c, struct err 
  * Return: the number of settings that differed; their fixes are queued.
  */
 static uint32_t queue_bridge_setting_repairs(struct nl *nl, const struct device_conf *c,
-					     const struct link *s)
+					     const struct link *link)
 {
 	uint32_t n = 0;
 
-	if (memcmp(s->mac, c->net->conf.gateway_mac, sizeof(s->mac)) != 0 && ++n)
-		link_put_mac(nl, s->index, c->net->conf.gateway_mac);
-	if (s->mtu < c->mtu && ++n)
-		link_put_mtu(nl, s->index, c->mtu);
-	if (s->snooping && ++n)
-		put_bridge_linkinfo(put_newlink_by_index(nl, s, "set up the bridge"));
-	if (!(s->flags & IFF_UP) && ++n)
-		put_link_up(nl, s);
+	if (memcmp(link->mac, c->net->conf.gateway_mac, sizeof(link->mac)) != 0 && ++n)
+		link_put_mac(nl, link->index, c->net->conf.gateway_mac);
+	if (link->mtu < c->mtu && ++n)
+		link_put_mtu(nl, link->index, c->mtu);
+	if (link->mcast_snooping && ++n)
+		put_bridge_linkinfo(put_newlink_by_index(nl, link, "set up the bridge"));
+	if (!(link->flags & IFF_UP) && ++n)
+		put_link_up(nl, link);
 
 	return n;
 }
@@ -267,7 +269,7 @@ static void put_vxlan_linkinfo(struct nlmsghdr *req, const struct device_conf *c
 		mnl_attr_put(req, IFLA_VXLAN_PORT_RANGE, sizeof(source), &source);
 	}
 	mnl_attr_put(req, c->local.family == AF_INET ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6,
-		     ip_size(c->local.family), c->local.b);
+		     ip_size(c->local.family), c->local.bytes);
 	mnl_attr_put_u8(req, IFLA_VXLAN_LEARNING, 0);
 	mnl_attr_nest_end(req, data);
 	mnl_attr_nest_end(req, info);
@@ -300,10 +302,10 @@ static int create_vxlan_device(struct nl *nl, const struct device_conf *c, int b
 {
 	struct nlmsghdr *req = put_newlink_by_name(nl, c->net->vxlan, NLM_F_CREATE | NLM_F_EXCL,
 						   "add the VXLAN device");
-	struct link s;
+	struct link link;
 	int r;
 
-	mnl_attr_put(req, IFLA_ADDRESS, sizeof(c->net->conf.own_mac), c->net->conf.own_mac);
+	mnl_attr_put(req, IFLA_ADDRESS, sizeof(c->net->conf.node_mac), c->net->conf.node_mac);
 	mnl_attr_put_u32(req, IFLA_MTU, c->mtu);
 	mnl_attr_put_u32(req, IFLA_MASTER, (uint32_t)bridge);
 	put_vxlan_linkinfo(req, c, true);
@@ -320,63 +322,63 @@ static int create_vxlan_device(struct nl *nl, const struct device_conf *c, int b
 				   LINK_PORT_FORWARDING);
 	r = nl_commit(nl, e);
 	if (r == 0)
-		r = find_created_link(nl, c, c->net->vxlan, "vxlan", &s, e);
+		r = find_created_link(nl, c, c->net->vxlan, "vxlan", &link, e);
 	if (r < 0)
 		return r;
-	disable_link_local(nl, &s);
-	put_link_up(nl, &s);
+	disable_link_local(nl, &link);
+	put_link_up(nl, &link);
 
 	return commit_vxlan_link_up(nl, c, e);
 }
 
 /* The kernel does not report "::". */
-static struct ip_addr vxlan_local_address(const struct link *s)
+static struct ip_addr vxlan_local_address(const struct link *link)
 {
 	static const struct ip_addr any = { .family = AF_INET6 };
 
-	return ip_is_set(&s->vxlan.local) ? s->vxlan.local : any;
+	return ip_is_set(&link->vxlan.local) ? link->vxlan.local : any;
 }
 
 /* Return: the number of settings that differed; their fixes are queued. */
 static uint32_t queue_vxlan_setting_repairs(struct nl *nl, const struct device_conf *c,
-					    const struct link *s, int bridge)
+					    const struct link *link, int bridge)
 {
-	const struct ip_addr local = vxlan_local_address(s);
+	const struct ip_addr local = vxlan_local_address(link);
 	const unsigned int port = vxlan_bridge_port_flags(c);
 	uint32_t n = 0;
 
-	if (memcmp(s->mac, c->net->conf.own_mac, sizeof(s->mac)) != 0 && ++n)
-		link_put_mac(nl, s->index, c->net->conf.own_mac);
-	if (s->mtu < c->mtu && ++n)
-		link_put_mtu(nl, s->index, c->mtu);
-	if ((s->vxlan.learning || !ip_equal(&local, &c->local)) && ++n)
-		put_vxlan_linkinfo(put_newlink_by_index(nl, s, "set up the VXLAN device"), c,
+	if (memcmp(link->mac, c->net->conf.node_mac, sizeof(link->mac)) != 0 && ++n)
+		link_put_mac(nl, link->index, c->net->conf.node_mac);
+	if (link->mtu < c->mtu && ++n)
+		link_put_mtu(nl, link->index, c->mtu);
+	if ((link->vxlan.learning || !ip_equal(&local, &c->local)) && ++n)
+		put_vxlan_linkinfo(put_newlink_by_index(nl, link, "set up the VXLAN device"), c,
 				   false);
-	if (s->master != bridge && ++n)
-		link_put_master(nl, s->index, bridge);
-	if ((s->master != bridge || (s->port & LINK_PORT_FORWARDING) != port) && ++n)
+	if (link->master != bridge && ++n)
+		link_put_master(nl, link->index, bridge);
+	if ((link->master != bridge || (link->port_flags & LINK_PORT_FORWARDING) != port) && ++n)
 		link_put_bridge_port_flags(nl, c->net->vxlan, NULL, port, LINK_PORT_FORWARDING);
-	if (!(s->flags & IFF_UP) && ++n)
-		put_link_up(nl, s);
+	if (!(link->flags & IFF_UP) && ++n)
+		put_link_up(nl, link);
 
 	return n;
 }
 
-static int find_vxlan_or_delete_stale(struct nl *nl, const struct device_conf *c, struct link *s,
+static int find_vxlan_or_delete_stale(struct nl *nl, const struct device_conf *c, struct link *link,
 				      struct err *e)
 {
-	int r = link_find(nl, c->net->vxlan, s, e);
+	int r = link_find(nl, c->net->vxlan, link, e);
 
 	if (r <= 0)
 		return r;
-	r = check_link_ownership(s, c, "vxlan", e);
+	r = check_link_ownership(link, c, "vxlan", e);
 	if (r < 0)
 		return r;
-	if (s->vxlan.vni == c->net->conf.vni && s->vxlan.port == c->net->conf.port &&
-	    vxlan_local_address(s).family == c->local.family)
+	if (link->vxlan.vni == c->net->conf.vni && link->vxlan.port_flags == c->net->conf.port &&
+	    vxlan_local_address(link).family == c->local.family)
 		return 1;
 
-	return link_del_async(nl, s->index, e);
+	return link_del_async(nl, link->index, e);
 }
 
 /* Create or repair a device. @bridge: the VXLAN device's master, or 0 for the bridge itself */
@@ -384,22 +386,23 @@ static int ensure_bridge_or_vxlan_device(struct nl *nl, const struct device_conf
 					 int *ret_index, uint32_t *changed, struct err *e)
 {
 	const char *name = bridge ? c->net->vxlan : c->net->bridge;
-	struct link s;
-	int r = bridge ? find_vxlan_or_delete_stale(nl, c, &s, e) : link_find(nl, name, &s, e);
+	struct link link;
+	int r = bridge ? find_vxlan_or_delete_stale(nl, c, &link, e)
+		       : link_find(nl, name, &link, e);
 
-	if (r > 0 && !bridge && check_link_ownership(&s, c, "bridge", e) < 0)
+	if (r > 0 && !bridge && check_link_ownership(&link, c, "bridge", e) < 0)
 		return -EEXIST;
 	if (r == 0) {
 		++*changed;
 		r = bridge ? create_vxlan_device(nl, c, bridge, e) : create_bridge(nl, c, e);
 		if (r == 0)
-			r = find_created_link(nl, c, name, bridge ? "vxlan" : "bridge", &s, e);
+			r = find_created_link(nl, c, name, bridge ? "vxlan" : "bridge", &link, e);
 	}
 	if (r < 0)
 		return r;
-	*ret_index = s.index;
-	*changed += bridge ? queue_vxlan_setting_repairs(nl, c, &s, bridge)
-			   : queue_bridge_setting_repairs(nl, c, &s);
+	*ret_index = link.index;
+	*changed += bridge ? queue_vxlan_setting_repairs(nl, c, &link, bridge)
+			   : queue_bridge_setting_repairs(nl, c, &link);
 
 	return bridge ? commit_vxlan_link_up(nl, c, e) : nl_commit(nl, e);
 }
@@ -409,13 +412,13 @@ static int ensure_bridge_or_vxlan_device(struct nl *nl, const struct device_conf
 static int delete_owned_link(struct nl *nl, const struct network_id *id, const char *name,
 			     struct err *e)
 {
-	struct link s;
-	int r = link_find(nl, name, &s, e);
+	struct link link;
+	int r = link_find(nl, name, &link, e);
 
-	if (r <= 0 || !link_belongs_to_network(&s, id))
+	if (r <= 0 || !link_belongs_to_network(&link, id))
 		return r < 0 ? r : 0;
 
-	return link_del_async(nl, s.index, e);
+	return link_del_async(nl, link.index, e);
 }
 
 int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, struct err *e)
@@ -425,22 +428,22 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 
 	plane_bridge_name(id, bridge);
 	plane_vxlan_name(id, vxlan);
-	r = delete_owned_link(p->route, id, vxlan, e);
+	r = delete_owned_link(p->rtnl, id, vxlan, e);
 
-	return r < 0 ? r : delete_owned_link(p->route, id, bridge, e);
+	return r < 0 ? r : delete_owned_link(p->rtnl, id, bridge, e);
 }
 
-/* Find the bridge of the network that @net->conf.bridge_of names.  Return: its index, or an errno. */
+/* Find the bridge of the network that @net->conf.bridge_owner names.  Return: its index, or an errno. */
 static int find_shared_bridge(struct plane *p, const struct plane_net *net, struct err *e)
 {
 	char name[IFNAMSIZ];
-	struct link s;
+	struct link link;
 	int r;
 
-	plane_bridge_name(&net->conf.bridge_of, name);
-	r = link_find(p->route, name, &s, e);
-	if (r > 0 && link_belongs_to_network(&s, &net->conf.bridge_of))
-		return s.index;
+	plane_bridge_name(&net->conf.bridge_owner, name);
+	r = link_find(p->rtnl, name, &link, e);
+	if (r > 0 && link_belongs_to_network(&link, &net->conf.bridge_owner))
+		return link.index;
 
 	return r < 0 ? r
 		     : err_msg(e, ENODEV, "network %s: its bridge %s is missing", net->conf.name,
@@ -452,7 +455,7 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 	static const struct ip_addr any6 = { .family = AF_INET6 };
 	/* Encrypted: the route selects the source, which changes with the keys. */
 	struct device_conf conf = { net, net->conf.encrypted ? any6 : p->vtep, net->mtu };
-	const struct overlay_ifindexes before = net->dev;
+	const struct overlay_ifindexes before = net->ifindex;
 	struct err why = { 0 };
 	uint32_t changed = 0;
 	int r;
@@ -462,27 +465,27 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 		if (net->conf.subnets[i].net.addr.family == AF_INET6 && !net->conf.no_ipv6 &&
 		    conf.mtu < IPV6_MIN_MTU)
 			conf.mtu = IPV6_MIN_MTU;
-	if (network_id_is_set(&net->conf.bridge_of)) {
+	if (network_id_is_set(&net->conf.bridge_owner)) {
 		conf.mtu = conf.mtu < IPV6_MIN_MTU ? IPV6_MIN_MTU : conf.mtu;
 		r = find_shared_bridge(p, net, &why);
 	} else {
-		r = ensure_bridge_or_vxlan_device(p->route, &conf, 0, &net->dev.bridge, &changed,
+		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, 0, &net->ifindex.bridge, &changed,
 						  &why);
 	}
 	if (r >= 0)
-		r = ensure_bridge_or_vxlan_device(p->route, &conf, net->dev.bridge ?: r,
-						  &net->dev.vxlan, &changed, &why);
-	net->no_devices = r < 0;
+		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, net->ifindex.bridge ?: r,
+						  &net->ifindex.vxlan, &changed, &why);
+	net->devices_failed = r < 0;
 	if (r < 0) {
 		net->devices_error = why;
-		net->dev = before;
+		net->ifindex = before;
 		return err_keep_first(0, e, r, &why);
 	}
-	if (net->dev.bridge != before.bridge || net->dev.vxlan != before.vxlan || changed) {
-		net->check_entries = true;
+	if (net->ifindex.bridge != before.bridge || net->ifindex.vxlan != before.vxlan || changed) {
+		net->needs_blocking_dump = true;
 		plane_mark_port_checks_due(net);
 	}
-	if (net->settled && changed) {
+	if (net->was_synced && changed) {
 		p->counters.repaired_links += changed;
 		log_warning(
 			"network %s: repaired its bridge or VXLAN device, which had been changed",
@@ -499,7 +502,7 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 
 /* List the subnets whose address family the bridge supports. Return: their number. */
 static size_t list_usable_subnets(const struct plane_net *net,
-				  struct plane_subnet ret[PLANE_SUBNETS], bool has[2])
+				  struct plane_subnet ret[PLANE_SUBNETS], bool has_family[2])
 {
 	size_t n = 0;
 
@@ -509,17 +512,17 @@ static size_t list_usable_subnets(const struct plane_net *net,
 		if (v6 && net->no_ipv6)
 			continue;
 		ret[n++] = net->conf.subnets[i];
-		has[v6] = true;
+		has_family[v6] = true;
 	}
 
 	return n;
 }
 
-static void append_desired_address(struct addr_wanted **at, const struct ip_addr *ip, uint8_t len,
+static void append_desired_address(struct addr_wanted **end, const struct ip_addr *ip, uint8_t len,
 				   bool no_source)
 {
 	if (ip_is_set(ip))
-		*(*at)++ = (struct addr_wanted){ { *ip, len }, .no_source = no_source };
+		*(*end)++ = (struct addr_wanted){ { *ip, len }, .is_anycast = no_source };
 }
 
 static int ensure_bridge_addresses(struct plane *p, const struct plane_net *net,
@@ -527,17 +530,19 @@ static int ensure_bridge_addresses(struct plane *p, const struct plane_net *net,
 				   struct err *e)
 {
 	const struct ip_addr link_local = ip_link_local_from_mac(net->conf.gateway_mac);
-	struct addr_wanted list[2 * PLANE_SUBNETS + 1], *at = list;
+	struct addr_wanted list[2 * PLANE_SUBNETS + 1], *end = list;
 
 	for (size_t i = 0; i < n; i++) {
-		append_desired_address(&at, &subnets[i].gateway, subnets[i].net.len, true);
-		append_desired_address(&at, &subnets[i].own, ip_bits(subnets[i].own.family), false);
+		append_desired_address(&end, &subnets[i].gateway, subnets[i].net.len, true);
+		append_desired_address(&end, &subnets[i].node_ip,
+				       ip_bits(subnets[i].node_ip.family), false);
 	}
 	/* Without a link-local address the host cannot solicit neighbours when forwarding. */
 	if (has_ipv6)
-		append_desired_address(&at, &link_local, 64, false);
+		append_desired_address(&end, &link_local, 64, false);
 
-	return addr_ensure(p->route, net->dev.bridge, list, (size_t)(at - list), PLANE_PROTOCOL, e);
+	return addr_ensure(p->rtnl, net->ifindex.bridge, list, (size_t)(end - list), PLANE_PROTOCOL,
+			   e);
 }
 
 /* ---- routes -------------------------------------------------------------------------- */
@@ -545,26 +550,26 @@ static int ensure_bridge_addresses(struct plane *p, const struct plane_net *net,
 struct device_routes {
 	struct route wanted[PLANE_SUBNETS], stale[STALE_MAX];
 	bool present[PLANE_SUBNETS];
-	size_t n, n_stale;
+	size_t n_wanted, n_stale;
 };
 
 static int mark_route_present_or_stale(const struct route *route, void *data)
 {
-	struct device_routes *s = data;
+	struct device_routes *routes = data;
 
 	if (route->protocol != PLANE_PROTOCOL)
 		return 0;
-	for (size_t i = 0; i < s->n; i++) {
-		const struct route *w = &s->wanted[i];
+	for (size_t i = 0; i < routes->n_wanted; i++) {
+		const struct route *wanted = &routes->wanted[i];
 
-		if (ip_net_same(&route->dst, &w->dst) && ip_equal(&route->src, &w->src) &&
-		    route->mtu == w->mtu) {
-			s->present[i] = true;
+		if (ip_net_same(&route->dst, &wanted->dst) && ip_equal(&route->src, &wanted->src) &&
+		    route->mtu == wanted->mtu) {
+			routes->present[i] = true;
 			return 0;
 		}
 	}
-	if (s->n_stale < STALE_MAX)
-		s->stale[s->n_stale++] = *route;
+	if (routes->n_stale < STALE_MAX)
+		routes->stale[routes->n_stale++] = *route;
 
 	return 0;
 }
@@ -573,32 +578,33 @@ static int mark_route_present_or_stale(const struct route *route, void *data)
 static int ensure_subnet_routes(struct plane *p, const struct plane_net *net,
 				const struct plane_subnet *subnets, size_t n, struct err *e)
 {
-	struct device_routes s = { .n = n };
+	struct device_routes routes = { .n_wanted = n };
 	int r, changed;
 
 	for (size_t i = 0; i < n; i++)
-		s.wanted[i] = (struct route){
+		routes.wanted[i] = (struct route){
 			.dst = { ip_net_first(&subnets[i].net), subnets[i].net.len },
-			.src = subnets[i].own,
-			.index = net->dev.bridge,
+			.src = subnets[i].node_ip,
+			.index = net->ifindex.bridge,
 			.priority = subnets[i].net.addr.family == AF_INET6 ? IPV6_METRIC : 0,
 			.mtu = net->mtu,
 			.scope = -1,
 			.protocol = PLANE_PROTOCOL
 		};
-	r = route_each_on_link(p->route, net->dev.bridge, mark_route_present_or_stale, &s, e);
+	r = route_each_on_link(p->rtnl, net->ifindex.bridge, mark_route_present_or_stale, &routes,
+			       e);
 	if (r < 0)
 		return r;
-	changed = (int)s.n_stale;
-	for (size_t i = 0; i < s.n_stale; i++)
-		route_put_del(p->route, &s.stale[i]);
+	changed = (int)routes.n_stale;
+	for (size_t i = 0; i < routes.n_stale; i++)
+		route_put_del(p->rtnl, &routes.stale[i]);
 	for (size_t i = 0; i < n; i++) {
-		if (s.present[i])
+		if (routes.present[i])
 			continue;
-		route_put_add(p->route, &s.wanted[i]);
+		route_put_add(p->rtnl, &routes.wanted[i]);
 		changed++;
 	}
-	r = nl_commit(p->route, e);
+	r = nl_commit(p->rtnl, e);
 
 	return r < 0 ? r : changed;
 }
@@ -608,7 +614,7 @@ static int ensure_subnet_routes(struct plane *p, const struct plane_net *net,
 /* Whether the host is a router into the network even while it has no container there. */
 static bool host_is_transit_router(const struct plane_net *net)
 {
-	return !net->conf.guarded || !net->conf.masquerade;
+	return !net->conf.blocks_unpublished || !net->conf.masquerade;
 }
 
 /*
@@ -620,7 +626,7 @@ static int ensure_gateway_addrs_and_routes(struct plane *p, struct plane_net *ne
 	const bool no_ipv6 =
 		sysctl_set_required("0", NULL, "net/ipv6/conf/%s/disable_ipv6", net->bridge) < 0;
 	struct plane_subnet subnets[PLANE_SUBNETS];
-	bool has[2] = { false, false };
+	bool has_family[2] = { false, false };
 	int r, addrs, routes;
 	struct err next;
 	size_t n;
@@ -628,10 +634,10 @@ static int ensure_gateway_addrs_and_routes(struct plane *p, struct plane_net *ne
 	/* Ignore router advertisements of containers. */
 	if (!no_ipv6)
 		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_ra", net->bridge);
-	net->check_entries |= no_ipv6 != net->no_ipv6;
+	net->needs_blocking_dump |= no_ipv6 != net->no_ipv6;
 	net->no_ipv6 = no_ipv6;
-	n = list_usable_subnets(net, subnets, has);
-	addrs = ensure_bridge_addresses(p, net, subnets, n, has[1], e);
+	n = list_usable_subnets(net, subnets, has_family);
+	addrs = ensure_bridge_addresses(p, net, subnets, n, has_family[1], e);
 	routes = ensure_subnet_routes(p, net, subnets, n, &next);
 	r = err_keep_first(addrs < 0 ? addrs : 0, e, routes < 0 ? routes : 0, &next);
 	/* Keep the host's source-based policy rules from routing past the containers. */
@@ -640,13 +646,13 @@ static int ensure_gateway_addrs_and_routes(struct plane *p, struct plane_net *ne
 
 		if (ip_is_set(&gateway.addr))
 			r = err_keep_first(r, e,
-					   main_table_rule_ensure(p->route, net->dev.bridge,
+					   main_table_rule_ensure(p->rtnl, net->ifindex.bridge,
 								  &gateway, &next),
 					   &next);
 	}
-	if (net->locals || host_is_transit_router(net))
+	if (net->endpoints || host_is_transit_router(net))
 		r = err_keep_first(r, e, plane_enable_ip_forwarding(net, &next), &next);
-	if (r < 0 || !net->settled || addrs + routes == 0)
+	if (r < 0 || !net->was_synced || addrs + routes == 0)
 		return r;
 	p->counters.repaired_addrs += (uint32_t)(addrs + routes);
 	log_warning("network %s: repaired the addresses or routes of %s, which had been changed",
@@ -659,7 +665,7 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 {
 	int r = ensure_bridge_and_vxlan(p, net, e);
 
-	if (r == 0 && net->dev.bridge)
+	if (r == 0 && net->ifindex.bridge)
 		r = ensure_gateway_addrs_and_routes(p, net, e);
 	if (r < 0)
 		return r;
@@ -667,10 +673,10 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 	 * Check all ports for a new configuration, but not after each notification about the bridge:
 	 * the kernel may send one whenever a port joins or leaves.
 	 */
-	if (!net->settled)
+	if (!net->was_synced)
 		plane_mark_port_checks_due(net);
-	net->settled = true;
-	net->check_devices = false;
+	net->was_synced = true;
+	net->devices_dirty = false;
 
 	return 0;
 }
@@ -696,8 +702,8 @@ void plane_on_underlay_change(void *ctx)
 		if (mtu == n->mtu)
 			continue;
 		n->mtu = mtu;
-		n->settled = false; /* not drift */
-		n->check_devices = changed = true;
+		n->was_synced = false; /* not drift */
+		n->devices_dirty = changed = true;
 	}
 	if (changed)
 		plane_schedule_reconcile(p);
@@ -715,8 +721,8 @@ int plane_set_vtep(struct plane *p, const struct ip_addr *vtep, struct err *e)
 		if (!n->served)
 			continue;
 		n->mtu = plane_compute_mtu(p, n);
-		n->settled = false;
-		n->check_devices = true;
+		n->was_synced = false;
+		n->devices_dirty = true;
 		r = err_keep_first(r, e, plane_ensure_links_and_routes(p, n, &next), &next);
 	}
 	plane_schedule_reconcile(p);

@@ -54,8 +54,8 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 				     struct err *e)
 {
 	const char *name = ep->owner.host_ifname;
-	struct link s;
-	int r = link_find(p->route, name, &s, e), is_local = 0;
+	struct link link;
+	int r = link_find(p->rtnl, name, &link, e), is_local = 0;
 	uint32_t n = 0;
 
 	if (r < 0)
@@ -63,36 +63,38 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 	if (r == 0)
 		return err_msg(e, ENODEV, "network %s: interface %s is missing", net->conf.name,
 			       name);
-	if (s.master && s.master != net->dev.bridge)
+	if (link.master && link.master != net->ifindex.bridge)
 		return err_msg(e, ENODEV, "network %s: %s is attached to a bridge other than %s",
 			       net->conf.name, name, net->bridge);
 	/* The bridge was deleted, which released its ports. */
-	if (!s.master && ++n)
-		link_put_master(p->route, s.index, net->dev.bridge);
-	else if (changed && (is_local = fdb_has_static_entry(p->route, s.index, ep->mac, e)) < 0)
+	if (!link.master && ++n)
+		link_put_master(p->rtnl, link.index, net->ifindex.bridge);
+	else if (changed && (is_local = fdb_has_static_entry(p->rtnl, link.index, ep->mac, e)) < 0)
 		return is_local;
-	if (s.port_unsupported & LINK_PORT_LOCKED)
+	if (link.port_unsupported & LINK_PORT_LOCKED)
 		warn_port_locking_unsupported();
 	/* Unknown unicast is not flooded: the MACs of all containers are known. */
-	if ((s.port & LINK_PORT_FORWARDING) != (LINK_PORT_MANAGED & ~s.port_unsupported) && ++n)
-		link_put_bridge_port_flags(p->route, s.name, NULL, LINK_PORT_MANAGED,
+	if ((link.port_flags & LINK_PORT_FORWARDING) !=
+		    (LINK_PORT_MANAGED & ~link.port_unsupported) &&
+	    ++n)
+		link_put_bridge_port_flags(p->rtnl, link.name, NULL, LINK_PORT_MANAGED,
 					   LINK_PORT_FORWARDING);
 	if (!is_local && ++n)
-		fdb_put_add_static_mac(p->route, s.index, ep->mac);
+		fdb_put_add_static_mac(p->rtnl, link.index, ep->mac);
 	if (changed)
 		*changed += n;
 
-	return nl_commit(p->route, e);
+	return nl_commit(p->rtnl, e);
 }
 
 static void delete_port_fdb_entry(struct plane *p, const struct plane_endpoint *ep)
 {
-	struct link s;
+	struct link link;
 
-	if (link_find(p->route, ep->owner.host_ifname, &s, NULL) <= 0)
+	if (link_find(p->rtnl, ep->owner.host_ifname, &link, NULL) <= 0)
 		return;
-	fdb_put_delete_static_mac(p->route, s.index, ep->mac);
-	(void)nl_commit(p->route, NULL);
+	fdb_put_delete_static_mac(p->rtnl, link.index, ep->mac);
+	(void)nl_commit(p->rtnl, NULL);
 }
 
 /* ---- per-container nftables elements --------------------------------------- */
@@ -128,42 +130,44 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 					const struct plane_endpoint *ep, uint32_t *changed,
 					struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements pins = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements elements = { 0 };
 	struct ip_net nets[PLANE_IPS];
 	const struct masq m = endpoint_masq_config(net, ep, nets);
 	uint32_t n = 0;
 	struct err next;
-	int r = 0, each = 0;
+	int r = 0, result = 0;
 
-	list_antispoof_elements(&pins, ep);
+	list_antispoof_elements(&elements, ep);
 	if (net->conf.antispoof)
-		r = changed ? owned_elements_check(p->nft, &ruleset_antispoof, &pins, &ep->owner, e)
+		r = changed ? owned_elements_check(p->nft, &ruleset_antispoof, &elements,
+						   &ep->owner, e)
 			    : -ESTALE;
 	if (r == -ESTALE && ++n)
-		r = owned_elements_acquire(p->nft, &ruleset_antispoof, &pins, &ep->owner, e);
+		r = owned_elements_acquire(p->nft, &ruleset_antispoof, &elements, &ep->owner, e);
 	if (network_is_masqueraded(net) && (r == 0 || changed))
-		each = changed ? masq_check(p->nft, &m, &next) : -ESTALE;
-	if (each == -ESTALE && ++n)
-		each = masq_add(p->nft, &m, &next);
+		result = changed ? masq_check(p->nft, &m, &next) : -ESTALE;
+	if (result == -ESTALE && ++n)
+		result = masq_add(p->nft, &m, &next);
 	if (changed)
 		*changed += n;
 
-	return err_keep_first(r, e, each, &next);
+	return err_keep_first(r, e, result, &next);
 }
 
 /* Release the elements that the network's settings do not require, or @all of them. */
 static int release_endpoint_nft_elements(struct plane *p, const struct plane_net *net,
 					 const struct plane_endpoint *ep, bool all, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements pins = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements elements = { 0 };
 	struct ip_net nets[PLANE_IPS];
 	const struct masq m = endpoint_masq_config(net, ep, nets);
 	struct err next;
 	int r = 0;
 
-	list_antispoof_elements(&pins, ep);
+	list_antispoof_elements(&elements, ep);
 	if (all || !net->conf.antispoof)
-		r = owned_elements_release(p->nft, &pins, element_filter_by_owner(&ep->owner), e);
+		r = owned_elements_release(p->nft, &elements, element_filter_by_owner(&ep->owner),
+					   e);
 	r = r < 0 ? r : 0;
 
 	return all || !network_is_masqueraded(net)
@@ -175,7 +179,7 @@ bool plane_endpoint_was_attached(struct plane *p, const struct plane_endpoint *e
 {
 	const struct plane_net *net = plane_find_served_network(p, &ep->network);
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	struct link s;
+	struct link link;
 
 	if (net && net->conf.antispoof) {
 		list_antispoof_elements(&owned, ep);
@@ -183,8 +187,8 @@ bool plane_endpoint_was_attached(struct plane *p, const struct plane_endpoint *e
 		       0;
 	}
 
-	return net && link_find(p->route, ep->owner.host_ifname, &s, NULL) > 0 &&
-	       fdb_has_static_entry(p->route, s.index, ep->mac, NULL) > 0;
+	return net && link_find(p->rtnl, ep->owner.host_ifname, &link, NULL) > 0 &&
+	       fdb_has_static_entry(p->rtnl, link.index, ep->mac, NULL) > 0;
 }
 
 /* ---- containers that ended while netd was stopped ---------------------------------------- */
@@ -215,7 +219,7 @@ int plane_gc_nft_elements(struct plane *p, const struct plane_net *net, struct e
 /* Without masquerading, a reply may enter through any host, so no stateful guard is possible. */
 static bool network_has_ingress_guard(const struct plane_net *net)
 {
-	return net->conf.guarded && network_is_masqueraded(net);
+	return net->conf.blocks_unpublished && network_is_masqueraded(net);
 }
 
 static bool network_has_syn_guard(const struct plane_net *net)
@@ -257,25 +261,26 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 				    struct err *e)
 {
 	AUTO(owned_elements_clear)
-	struct owned_elements internal = { 0 }, own = { 0 }, guards = { 0 };
+	struct owned_elements internal = { 0 }, bridge_pair = { 0 }, guards = { 0 };
 	struct owner owner;
 	struct err next;
-	int r = 0, each;
+	int r = 0, result;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
 	owned_elements_append(&internal, &ruleset_internal, net->bridge, net->bridge);
-	owned_elements_append(&own, &ruleset_shut_own, net->bridge, net->bridge);
+	owned_elements_append(&bridge_pair, &ruleset_shut_own, net->bridge, net->bridge);
 	if (!network_has_ingress_guard(net))
 		owned_elements_append(&guards, &ruleset_spanning, net->bridge, net->bridge);
 	if (!network_has_syn_guard(net))
 		owned_elements_append(&guards, &ruleset_spanning_tcp, net->bridge, net->bridge);
 	if (!net->conf.internal)
 		r = owned_elements_release(p->nft, &internal, element_filter_by_owner(&owner), e);
-	if (r > 0 && !net->locals)
-		r = owned_elements_release(p->nft, &own, element_filter_by_owner(&owner), e);
-	each = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner), &next);
+	if (r > 0 && !net->endpoints)
+		r = owned_elements_release(p->nft, &bridge_pair, element_filter_by_owner(&owner),
+					   e);
+	result = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner), &next);
 
-	return err_keep_first(r < 0 ? r : 0, e, each < 0 ? each : 0, &next);
+	return err_keep_first(r < 0 ? r : 0, e, result < 0 ? result : 0, &next);
 }
 
 int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err *e)
@@ -286,8 +291,9 @@ int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err
 	/* route_localnet stays enabled after the published port that needed it is gone. */
 	if (localnet_is_on(net->bridge))
 		r = err_keep_first(r, e, ruleset_ensure(p->nft, &ruleset_localnet, &next), &next);
-	for (struct local_endpoint *l = net->locals; l; l = l->next)
-		r = err_keep_first(r, e, ensure_endpoint_nft_elements(p, net, &l->ep, NULL, &next),
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
+		r = err_keep_first(r, e,
+				   ensure_endpoint_nft_elements(p, net, &l->conf, NULL, &next),
 				   &next);
 
 	return r;
@@ -298,9 +304,9 @@ int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err 
 	int r = plane_release_network_isolation(p, net, e);
 	struct err next;
 
-	for (struct local_endpoint *l = net->locals; l; l = l->next)
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
 		r = err_keep_first(r, e,
-				   release_endpoint_nft_elements(p, net, &l->ep, false, &next),
+				   release_endpoint_nft_elements(p, net, &l->conf, false, &next),
 				   &next);
 
 	return r;
@@ -310,34 +316,34 @@ int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err 
 
 void plane_schedule_endpoint_check(struct plane *p, struct local_endpoint *l)
 {
-	l->noted = true;
+	l->check_scheduled = true;
 	plane_schedule_reconcile(p);
 }
 
 void plane_schedule_network_cleanup(struct plane *p, struct plane_net *net)
 {
-	net->has_leftovers = true;
+	net->needs_cleanup = true;
 	plane_schedule_reconcile(p);
 }
 
 void plane_mark_endpoint_checks_due(struct plane_net *net)
 {
-	for (struct local_endpoint *l = net->locals; l; l = l->next) {
-		l->due |= l->noted;
-		l->noted = false;
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next) {
+		l->check_due |= l->check_scheduled;
+		l->check_scheduled = false;
 	}
 }
 
 void plane_mark_port_checks_due(struct plane_net *net)
 {
-	for (struct local_endpoint *l = net->locals; l; l = l->next)
-		l->check_port = l->due = true;
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
+		l->port_dirty = l->check_due = true;
 }
 
 void plane_mark_nft_checks_due(struct plane_net *net)
 {
-	for (struct local_endpoint *l = net->locals; l; l = l->next)
-		l->check_claims = l->due = true;
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
+		l->nft_dirty = l->check_due = true;
 }
 
 static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
@@ -348,39 +354,39 @@ static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
 	struct err e;
 	int r;
 
-	l->due = false;
-	if (l->check_claims) {
-		r = ensure_endpoint_nft_elements(p, net, &l->ep, &changed, &e);
-		l->check_claims = r < 0;
-		p->counters.repaired_claims += l->claims_settled ? changed : 0;
-		l->claims_settled |= r == 0;
+	l->check_due = false;
+	if (l->nft_dirty) {
+		r = ensure_endpoint_nft_elements(p, net, &l->conf, &changed, &e);
+		l->nft_dirty = r < 0;
+		p->counters.repaired_elements += l->nft_was_synced ? changed : 0;
+		l->nft_was_synced |= r == 0;
 		if (r < 0) {
 			log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
 			p->counters.failures++;
 			plane_schedule_endpoint_check(p, l);
 		}
 	}
-	if (!l->check_port)
+	if (!l->port_dirty)
 		return;
-	l->check_port = false;
+	l->port_dirty = false;
 	changed = 0;
 	/* A missing port is not an error: the container's engine detaches it. */
-	r = ensure_locked_bridge_port(p, net, &l->ep, &changed, NULL);
+	r = ensure_locked_bridge_port(p, net, &l->conf, &changed, NULL);
 	if (r == 0) {
-		p->counters.repaired_ports += l->port_settled ? changed : 0;
-		l->port_settled = true;
+		p->counters.repaired_ports += l->port_was_synced ? changed : 0;
+		l->port_was_synced = true;
 	}
 	/* The link event may have been lost in an overrun. */
-	if (p->events.port && (r == 0 || r == -ENODEV))
-		p->events.port(p->events.ctx, &l->ep.owner, r < 0);
+	if (p->events.on_port && (r == 0 || r == -ENODEV))
+		p->events.on_port(p->events.ctx, &l->conf.owner, r < 0);
 }
 
 bool plane_run_endpoint_checks(struct plane *p, struct plane_net *net, size_t *budget)
 {
 	struct local_endpoint *before = NULL, *last;
 
-	for (struct local_endpoint *l = net->locals; l; before = l, l = l->next) {
-		if (!l->due)
+	for (struct local_endpoint *l = net->endpoints; l; before = l, l = l->next) {
+		if (!l->check_due)
 			continue;
 		if (*budget > 0) {
 			--*budget;
@@ -393,8 +399,8 @@ bool plane_run_endpoint_checks(struct plane *p, struct plane_net *net, size_t *b
 		for (last = l; last->next;)
 			last = last->next;
 		if (before) {
-			last->next = net->locals;
-			net->locals = l;
+			last->next = net->endpoints;
+			net->endpoints = l;
 			before->next = NULL;
 		}
 		return true;
@@ -418,12 +424,12 @@ static bool endpoint_is_in_network(const struct local_endpoint *l, const struct 
 struct local_endpoint *plane_find_endpoint_by_port(const struct plane *p,
 						   const struct plane_net *net, const char *port)
 {
-	struct hash_node *n = hash_table_find(&p->ports, hash_port_name(port));
+	struct hash_node *n = hash_table_find(&p->endpoints_by_port, hash_port_name(port));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct local_endpoint *l = HASH_ENTRY(struct local_endpoint, by_port, n);
 
-		if (endpoint_is_in_network(l, net) && strcmp(l->ep.owner.host_ifname, port) == 0)
+		if (endpoint_is_in_network(l, net) && strcmp(l->conf.owner.host_ifname, port) == 0)
 			return l;
 	}
 
@@ -433,13 +439,13 @@ struct local_endpoint *plane_find_endpoint_by_port(const struct plane *p,
 struct local_endpoint *plane_find_endpoint_by_mac(const struct plane *p,
 						  const struct plane_net *net, const uint8_t mac[6])
 {
-	struct hash_node *n = hash_table_find(&p->macs, hash_table_fnv1a(mac, 6));
+	struct hash_node *n = hash_table_find(&p->endpoints_by_mac, hash_table_fnv1a(mac, 6));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct local_endpoint *l = HASH_ENTRY(struct local_endpoint, by_mac, n);
 
 		if (endpoint_is_in_network(l, net) &&
-		    memcmp(l->ep.mac, mac, sizeof(l->ep.mac)) == 0)
+		    memcmp(l->conf.mac, mac, sizeof(l->conf.mac)) == 0)
 			return l;
 	}
 
@@ -448,10 +454,12 @@ struct local_endpoint *plane_find_endpoint_by_mac(const struct plane *p,
 
 static void insert_local_endpoint(struct plane *p, struct local_endpoint *l)
 {
-	l->next = l->net->locals;
-	l->net->locals = l;
-	hash_table_add(&p->ports, &l->by_port, hash_port_name(l->ep.owner.host_ifname));
-	hash_table_add(&p->macs, &l->by_mac, hash_table_fnv1a(l->ep.mac, sizeof(l->ep.mac)));
+	l->next = l->net->endpoints;
+	l->net->endpoints = l;
+	hash_table_add(&p->endpoints_by_port, &l->by_port,
+		       hash_port_name(l->conf.owner.host_ifname));
+	hash_table_add(&p->endpoints_by_mac, &l->by_mac,
+		       hash_table_fnv1a(l->conf.mac, sizeof(l->conf.mac)));
 	p->counters.endpoints++;
 	p->unflushed = true;
 }
@@ -459,11 +467,12 @@ static void insert_local_endpoint(struct plane *p, struct local_endpoint *l)
 /* Deferred, so that ADD does not wait while the kernel floods each frame to all ports. */
 void plane_send_garps(struct plane *p, struct plane_net *net)
 {
-	for (struct local_endpoint *l = net->locals; l; l = l->next) {
-		for (size_t i = 0; l->unannounced && i < l->ep.n_ips; i++)
-			p->counters.announced += gratuitous_arp_send(p->announce, net->dev.bridge,
-								     &l->ep.ips[i], l->ep.mac) == 0;
-		l->unannounced = false;
+	for (struct local_endpoint *l = net->endpoints; l; l = l->next) {
+		for (size_t i = 0; l->needs_garp && i < l->conf.n_ips; i++)
+			p->counters.garps_sent +=
+				gratuitous_arp_send(p->garp_fd, net->ifindex.bridge,
+						    &l->conf.ips[i], l->conf.mac) == 0;
+		l->needs_garp = false;
 	}
 }
 
@@ -481,7 +490,7 @@ create_local_endpoint(struct plane *p, const struct plane_endpoint *ep, int *r, 
 		return NULL;
 	l = xcalloc(1, sizeof(*l));
 	l->net = net;
-	l->ep = *ep;
+	l->conf = *ep;
 
 	return l;
 }
@@ -496,14 +505,14 @@ int plane_attach_endpoint(struct plane *p, const struct plane_endpoint *ep, stru
 	r = ensure_endpoint_nft_elements(p, l->net, ep, NULL, e);
 	if (r == 0)
 		r = ensure_locked_bridge_port(p, l->net, ep, NULL, e);
-	if (r == 0 && !l->net->locals)
+	if (r == 0 && !l->net->endpoints)
 		r = plane_enable_ip_forwarding(l->net, e);
 	if (r < 0) {
 		(void)release_endpoint_nft_elements(p, l->net, ep, true, NULL);
 		free(l);
 		return r;
 	}
-	l->port_settled = l->claims_settled = l->unannounced = true;
+	l->port_was_synced = l->nft_was_synced = l->needs_garp = true;
 	insert_local_endpoint(p, l);
 
 	return 0;
@@ -516,9 +525,9 @@ int plane_adopt_endpoint(struct plane *p, const struct plane_endpoint *ep, struc
 
 	if (!l)
 		return r;
-	l->net->check_devices |= !l->net->locals; /* the first container enables forwarding */
+	l->net->devices_dirty |= !l->net->endpoints; /* the first container enables forwarding */
 	insert_local_endpoint(p, l);
-	l->check_port = l->check_claims = true;
+	l->port_dirty = l->nft_dirty = true;
 	plane_schedule_endpoint_check(p, l);
 
 	return 0;
@@ -534,19 +543,19 @@ int plane_detach_endpoint(struct plane *p, const struct network_id *network, con
 
 	if (!l)
 		return 0;
-	for (at = &net->locals; *at != l; at = &(*at)->next)
+	for (at = &net->endpoints; *at != l; at = &(*at)->next)
 		;
 	*at = l->next;
-	hash_table_remove(&p->ports, &l->by_port);
-	hash_table_remove(&p->macs, &l->by_mac);
+	hash_table_remove(&p->endpoints_by_port, &l->by_port);
+	hash_table_remove(&p->endpoints_by_mac, &l->by_mac);
 	p->counters.endpoints--;
 	p->unflushed = true;
-	r = release_endpoint_nft_elements(p, net, &l->ep, true, e);
+	r = release_endpoint_nft_elements(p, net, &l->conf, true, e);
 	if (r < 0)
 		plane_schedule_network_cleanup(p, net);
-	delete_port_fdb_entry(p, &l->ep);
+	delete_port_fdb_entry(p, &l->conf);
 	/* A remote container may have this MAC by now: install its deferred FDB entry. */
-	memcpy(fdb.mac, l->ep.mac, sizeof(fdb.mac));
+	memcpy(fdb.mac, l->conf.mac, sizeof(fdb.mac));
 	fdb_state_requeue_entry(&net->entries, &fdb);
 	free(l);
 

@@ -15,7 +15,7 @@ static const uint8_t flood_mac[6]; /* the VXLAN FDB key of flood entries */
 /* ---- requests --------------------------------------------------------------------- */
 
 static struct nlmsghdr *put_fdb_request(struct nl *nl, uint16_t type, uint16_t flags, int index,
-					uint8_t where, const uint8_t mac[6])
+					uint8_t ntf_flags, const uint8_t mac[6])
 {
 	char text[MAC_STRLEN];
 	struct nlmsghdr *req = nl_put(nl, type, flags, "%s the FDB entry of %s",
@@ -24,7 +24,7 @@ static struct nlmsghdr *put_fdb_request(struct nl *nl, uint16_t type, uint16_t f
 
 	ndm->ndm_family = PF_BRIDGE;
 	ndm->ndm_ifindex = index;
-	ndm->ndm_flags = where;
+	ndm->ndm_flags = ntf_flags;
 	mnl_attr_put(req, NDA_LLADDR, 6, mac);
 
 	return req;
@@ -32,7 +32,7 @@ static struct nlmsghdr *put_fdb_request(struct nl *nl, uint16_t type, uint16_t f
 
 static void put_nda_dst(struct nlmsghdr *req, const struct ip_addr *vtep)
 {
-	mnl_attr_put(req, NDA_DST, ip_size(vtep->family), vtep->b);
+	mnl_attr_put(req, NDA_DST, ip_size(vtep->family), vtep->bytes);
 }
 
 static void set_ext_learned_flag(struct nlmsghdr *req, uint16_t state)
@@ -59,40 +59,40 @@ static struct nlmsghdr *put_neighbour_request(struct nl *nl, uint16_t type, uint
 }
 
 void fdb_put_replace_request(struct nl *nl, const struct overlay_ifindexes *dev,
-			     const struct entry_tuple *is)
+			     const struct entry_tuple *tuple)
 {
 	struct nlmsghdr *req;
 
-	if (is->kind == ENTRY_NEIGHBOUR) {
+	if (tuple->kind == ENTRY_NEIGHBOUR) {
 		req = put_neighbour_request(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE,
-					    dev->bridge, &is->ip);
+					    dev->bridge, &tuple->ip);
 		set_ext_learned_flag(req, NUD_PERMANENT);
-		mnl_attr_put(req, NDA_LLADDR, sizeof(is->mac), is->mac);
+		mnl_attr_put(req, NDA_LLADDR, sizeof(tuple->mac), tuple->mac);
 		mnl_attr_put_u8(req, NDA_PROTOCOL, PLANE_PROTOCOL);
 		return;
 	}
-	if (is->kind == ENTRY_FLOOD)
+	if (tuple->kind == ENTRY_FLOOD)
 		req = put_fdb_request(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_APPEND, dev->vxlan,
 				      NTF_SELF, flood_mac);
 	else /* one message for the bridge and the VXLAN device */
 		req = put_fdb_request(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, dev->vxlan,
-				      NTF_MASTER | NTF_SELF, is->mac);
+				      NTF_MASTER | NTF_SELF, tuple->mac);
 	set_ext_learned_flag(req, NUD_REACHABLE);
-	put_nda_dst(req, &is->ip);
+	put_nda_dst(req, &tuple->ip);
 }
 
 /* An FDB entry needs two requests: a combined one would stop at the first missing location. */
 void fdb_put_delete_request(struct nl *nl, const struct overlay_ifindexes *dev,
-			    const struct entry_tuple *is)
+			    const struct entry_tuple *tuple)
 {
-	if (is->kind == ENTRY_FDB) {
-		(void)put_fdb_request(nl, RTM_DELNEIGH, 0, dev->vxlan, NTF_MASTER, is->mac);
-		(void)put_fdb_request(nl, RTM_DELNEIGH, 0, dev->vxlan, NTF_SELF, is->mac);
-	} else if (is->kind == ENTRY_FLOOD) {
+	if (tuple->kind == ENTRY_FDB) {
+		(void)put_fdb_request(nl, RTM_DELNEIGH, 0, dev->vxlan, NTF_MASTER, tuple->mac);
+		(void)put_fdb_request(nl, RTM_DELNEIGH, 0, dev->vxlan, NTF_SELF, tuple->mac);
+	} else if (tuple->kind == ENTRY_FLOOD) {
 		put_nda_dst(put_fdb_request(nl, RTM_DELNEIGH, 0, dev->vxlan, NTF_SELF, flood_mac),
-			    &is->ip);
+			    &tuple->ip);
 	} else {
-		(void)put_neighbour_request(nl, RTM_DELNEIGH, 0, dev->bridge, &is->ip);
+		(void)put_neighbour_request(nl, RTM_DELNEIGH, 0, dev->bridge, &tuple->ip);
 	}
 }
 
@@ -112,7 +112,7 @@ void fdb_put_delete_static_mac(struct nl *nl, int port, const uint8_t mac[6])
 
 /* ---- replies --------------------------------------------------------------- */
 
-static void parse_neigh_attrs(const struct nlmsghdr *nlh, uint8_t family, struct entry_tuple *is,
+static void parse_neigh_attrs(const struct nlmsghdr *nlh, uint8_t family, struct entry_tuple *tuple,
 			      uint32_t *master)
 {
 	const struct nlattr *attr;
@@ -122,16 +122,16 @@ static void parse_neigh_attrs(const struct nlmsghdr *nlh, uint8_t family, struct
 
 		switch (mnl_attr_get_type(attr)) {
 		case NDA_LLADDR:
-			if (len == sizeof(is->mac))
-				memcpy(is->mac, mnl_attr_get_payload(attr), len);
+			if (len == sizeof(tuple->mac))
+				memcpy(tuple->mac, mnl_attr_get_payload(attr), len);
 			break;
 		case NDA_DST:
 			if (family == PF_BRIDGE)
-				is->ip.family = len == 4 ? AF_INET : len == 16 ? AF_INET6 : 0;
+				tuple->ip.family = len == 4 ? AF_INET : len == 16 ? AF_INET6 : 0;
 			else if (len == ip_size(family))
-				is->ip.family = family;
-			if (is->ip.family)
-				memcpy(is->ip.b, mnl_attr_get_payload(attr), len);
+				tuple->ip.family = family;
+			if (tuple->ip.family)
+				memcpy(tuple->ip.bytes, mnl_attr_get_payload(attr), len);
 			break;
 		case NDA_MASTER:
 			if (len == sizeof(*master))
@@ -169,49 +169,50 @@ bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret)
 	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
 	struct neigh_message msg = { .deleted = nlh->nlmsg_type == RTM_DELNEIGH };
 	uint32_t master = 0;
-	bool known;
+	bool is_relevant;
 
 	if ((nlh->nlmsg_type != RTM_NEWNEIGH && !msg.deleted) ||
 	    mnl_nlmsg_get_payload_len(nlh) < sizeof(*ndm))
 		return false;
 	parse_neigh_attrs(nlh, ndm->ndm_family, &msg.tuple, &master);
-	msg.index = ndm->ndm_ifindex;
-	msg.ours = ndm->ndm_flags & NTF_EXT_LEARNED;
+	msg.ifindex = ndm->ndm_ifindex;
+	msg.is_ext_learned = ndm->ndm_flags & NTF_EXT_LEARNED;
 	if (ndm->ndm_family == PF_BRIDGE) {
-		known = classify_fdb_message(ndm, master, &msg);
+		is_relevant = classify_fdb_message(ndm, master, &msg);
 	} else {
 		msg.tuple.kind = ENTRY_NEIGHBOUR;
 		msg.location = ENTRY_IN_VXLAN;
 		msg.usable = ndm->ndm_state & NUD_PERMANENT;
-		known = ip_is_set(&msg.tuple.ip);
+		is_relevant = ip_is_set(&msg.tuple.ip);
 	}
-	if (known)
+	if (is_relevant)
 		*ret = msg;
 
-	return known;
+	return is_relevant;
 }
 
 /* Older kernels ignore the request's filter and dump other interfaces too. */
 int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data)
 {
-	const struct fdb_dump_context *see = data;
+	const struct fdb_dump_context *context = data;
 	struct neigh_message msg;
 
 	if (!neigh_message_parse(nlh, &msg) || !msg.usable ||
-	    msg.index != (msg.tuple.kind == ENTRY_NEIGHBOUR ? see->dev->bridge : see->dev->vxlan))
+	    msg.ifindex != (msg.tuple.kind == ENTRY_NEIGHBOUR ? context->dev->bridge
+							      : context->dev->vxlan))
 		return 0;
-	fdb_state_mark_seen_in_dump(see->t, &msg.tuple, msg.location, msg.ours);
+	fdb_state_mark_seen_in_dump(context->table, &msg.tuple, msg.location, msg.is_ext_learned);
 
 	return 0;
 }
 
-void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, int list)
+void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, int step)
 {
-	const uint8_t family = list == 1 ? AF_INET : AF_INET6;
+	const uint8_t family = step == 1 ? AF_INET : AF_INET6;
 	struct nlmsghdr *req;
 	struct ndmsg *ndm;
 
-	if (list == 0) {
+	if (step == 0) {
 		req = nl_put(nl, RTM_GETNEIGH, NLM_F_DUMP, "list the FDB of ifindex %d",
 			     dev->vxlan);
 		ndm = mnl_nlmsg_put_extra_header(req, sizeof(*ndm));
@@ -234,23 +235,23 @@ struct static_fdb_query {
 static int handle_static_fdb_reply(const struct nlmsghdr *nlh, void *data)
 {
 	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
-	struct static_fdb_query *l = data;
+	struct static_fdb_query *query = data;
 
-	l->found = ndm->ndm_ifindex == l->port && ndm->ndm_state & NUD_NOARP;
+	query->found = ndm->ndm_ifindex == query->port && ndm->ndm_state & NUD_NOARP;
 
 	return 0;
 }
 
 int fdb_has_static_entry(struct nl *nl, int port, const uint8_t mac[6], struct err *e)
 {
-	struct static_fdb_query l = { .port = port };
+	struct static_fdb_query query = { .port = port };
 	struct err ignored;
 	int r;
 
 	(void)put_fdb_request(nl, RTM_GETNEIGH, 0, port, NTF_MASTER, mac);
-	r = nl_query(nl, handle_static_fdb_reply, &l, &ignored);
+	r = nl_query(nl, handle_static_fdb_reply, &query, &ignored);
 	if (r < 0 && r != -ENOENT && e)
 		*e = ignored;
 
-	return r < 0 && r != -ENOENT ? r : l.found;
+	return r < 0 && r != -ENOENT ? r : query.found;
 }

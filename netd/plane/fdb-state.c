@@ -11,11 +11,11 @@
 
 void fdb_state_clear(struct fdb_table *t)
 {
-	for (struct hash_node *n = hash_table_iterate(&t->all, NULL), *next; n; n = next) {
-		next = hash_table_iterate(&t->all, n);
+	for (struct hash_node *n = hash_table_iterate(&t->by_key, NULL), *next; n; n = next) {
+		next = hash_table_iterate(&t->by_key, n);
 		free(HASH_ENTRY(struct fdb_entry, node, n));
 	}
-	hash_table_clear(&t->all);
+	hash_table_clear(&t->by_key);
 	*t = (struct fdb_table){ 0 };
 }
 
@@ -34,143 +34,146 @@ static bool fdb_tuple_same_value(const struct entry_tuple *a, const struct entry
 	return a->kind != ENTRY_NEIGHBOUR || memcmp(a->mac, b->mac, sizeof(a->mac)) == 0;
 }
 
-static uint32_t fdb_tuple_hash(const struct entry_tuple *is)
+static uint32_t fdb_tuple_hash(const struct entry_tuple *tuple)
 {
-	return is->kind + (is->kind == ENTRY_FDB ? hash_table_fnv1a(is->mac, sizeof(is->mac))
-						 : hash_table_fnv1a(is->ip.b, sizeof(is->ip.b)));
+	return tuple->kind + (tuple->kind == ENTRY_FDB
+				      ? hash_table_fnv1a(tuple->mac, sizeof(tuple->mac))
+				      : hash_table_fnv1a(tuple->ip.bytes, sizeof(tuple->ip.bytes)));
 }
 
-struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *is)
+struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	struct hash_node *n = hash_table_find(&t->all, fdb_tuple_hash(is));
+	struct hash_node *n = hash_table_find(&t->by_key, fdb_tuple_hash(tuple));
 
-	while (n && !fdb_tuple_same_key(&HASH_ENTRY(struct fdb_entry, node, n)->tuple, is))
+	while (n && !fdb_tuple_same_key(&HASH_ENTRY(struct fdb_entry, node, n)->tuple, tuple))
 		n = hash_table_find_next(n);
 
 	return n ? HASH_ENTRY(struct fdb_entry, node, n) : NULL;
 }
 
 /* The entry, which is a new one if there is none. */
-static struct fdb_entry *find_or_create_fdb_entry(struct fdb_table *t, const struct entry_tuple *is)
+static struct fdb_entry *find_or_create_fdb_entry(struct fdb_table *t,
+						  const struct entry_tuple *tuple)
 {
-	struct fdb_entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
 
-	if (e)
-		return e;
-	e = xcalloc(1, sizeof(*e));
-	e->tuple = *is;
-	hash_table_add(&t->all, &e->node, fdb_tuple_hash(is));
+	if (entry)
+		return entry;
+	entry = xcalloc(1, sizeof(*entry));
+	entry->tuple = *tuple;
+	hash_table_add(&t->by_key, &entry->node, fdb_tuple_hash(tuple));
 
-	return e;
+	return entry;
 }
 
-static void queue_fdb_entry_for_sync(struct fdb_table *t, struct fdb_entry *e)
+static void queue_fdb_entry_for_sync(struct fdb_table *t, struct fdb_entry *entry)
 {
-	if (e->state & ENTRY_QUEUED)
+	if (entry->state & ENTRY_QUEUED)
 		return;
-	e->state |= ENTRY_QUEUED;
-	e->next_work = NULL;
-	if (!t->work)
-		t->work_end = &t->work;
-	*t->work_end = e;
-	t->work_end = &e->next_work;
+	entry->state |= ENTRY_QUEUED;
+	entry->next_pending = NULL;
+	if (!t->pending)
+		t->pending_tail = &t->pending;
+	*t->pending_tail = entry;
+	t->pending_tail = &entry->next_pending;
 }
 
-static void queue_fdb_entry_deletion(struct fdb_table *t, struct fdb_entry *e)
+static void queue_fdb_entry_deletion(struct fdb_table *t, struct fdb_entry *entry)
 {
-	e->state |= ENTRY_TO_DELETE;
-	queue_fdb_entry_for_sync(t, e);
+	entry->state |= ENTRY_TO_DELETE;
+	queue_fdb_entry_for_sync(t, entry);
 }
 
 /* ---- desired entries ------------------------------------------------------- */
 
-void fdb_state_add_desired(struct fdb_table *t, const struct entry_tuple *is)
+void fdb_state_add_desired(struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	struct fdb_entry *e = find_or_create_fdb_entry(t, is);
+	struct fdb_entry *entry = find_or_create_fdb_entry(t, tuple);
 
 	/* Entries that the previous process has announced are not announced again. */
-	if (!fdb_tuple_same_value(&e->tuple, is) || !(e->state & ENTRY_IN_SYNC)) {
-		e->tuple = *is;
-		e->state &= (uint16_t)~ENTRY_IN_SYNC;
-		e->state |= ENTRY_NEEDS_GARP | ENTRY_FRESH;
+	if (!fdb_tuple_same_value(&entry->tuple, tuple) || !(entry->state & ENTRY_IN_SYNC)) {
+		entry->tuple = *tuple;
+		entry->state &= (uint16_t)~ENTRY_IN_SYNC;
+		entry->state |= ENTRY_NEEDS_GARP | ENTRY_FRESH;
 	}
-	t->wanted[is->kind] += !(e->state & ENTRY_WANTED);
-	e->state |= ENTRY_WANTED;
-	e->state &= (uint16_t)~ENTRY_TO_DELETE;
-	if (!(e->state & ENTRY_IN_SYNC))
-		queue_fdb_entry_for_sync(t, e);
+	t->n_desired[tuple->kind] += !(entry->state & ENTRY_WANTED);
+	entry->state |= ENTRY_WANTED;
+	entry->state &= (uint16_t)~ENTRY_TO_DELETE;
+	if (!(entry->state & ENTRY_IN_SYNC))
+		queue_fdb_entry_for_sync(t, entry);
 }
 
-static void clear_fdb_desired_flag(struct fdb_table *t, struct fdb_entry *e)
+static void clear_fdb_desired_flag(struct fdb_table *t, struct fdb_entry *entry)
 {
-	t->wanted[e->tuple.kind] -= !!(e->state & ENTRY_WANTED);
-	e->state &= (uint16_t)~ENTRY_WANTED;
+	t->n_desired[entry->tuple.kind] -= !!(entry->state & ENTRY_WANTED);
+	entry->state &= (uint16_t)~ENTRY_WANTED;
 }
 
-void fdb_state_remove_desired(struct fdb_table *t, const struct entry_tuple *is)
+void fdb_state_remove_desired(struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	struct fdb_entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
 
-	if (!e)
+	if (!entry)
 		return;
-	clear_fdb_desired_flag(t, e);
-	queue_fdb_entry_deletion(t, e);
+	clear_fdb_desired_flag(t, entry);
+	queue_fdb_entry_deletion(t, entry);
 }
 
-struct fdb_entry *fdb_state_next_entry(const struct fdb_table *t, const struct fdb_entry *e)
+struct fdb_entry *fdb_state_next_entry(const struct fdb_table *t, const struct fdb_entry *entry)
 {
-	struct hash_node *n = hash_table_iterate(&t->all, e ? &e->node : NULL);
+	struct hash_node *n = hash_table_iterate(&t->by_key, entry ? &entry->node : NULL);
 
 	return n ? HASH_ENTRY(struct fdb_entry, node, n) : NULL;
 }
 
 void fdb_state_mark_all_stale(struct fdb_table *t)
 {
-	t->complete = false;
-	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
-		clear_fdb_desired_flag(t, e);
-		if (!(e->state & ENTRY_PRESENT))
-			queue_fdb_entry_for_sync(t, e);
+	t->purges_stale = false;
+	for (struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));) {
+		clear_fdb_desired_flag(t, entry);
+		if (!(entry->state & ENTRY_PRESENT))
+			queue_fdb_entry_for_sync(t, entry);
 	}
 }
 
 void fdb_state_purge_stale(struct fdb_table *t)
 {
-	t->complete = true;
-	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));)
-		if (!(e->state & ENTRY_WANTED))
-			queue_fdb_entry_deletion(t, e);
+	t->purges_stale = true;
+	for (struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));)
+		if (!(entry->state & ENTRY_WANTED))
+			queue_fdb_entry_deletion(t, entry);
 }
 
 /* ---- notifications --------------------------------------------------------- */
 
-void fdb_state_requeue_entry(struct fdb_table *t, const struct entry_tuple *is)
+void fdb_state_requeue_entry(struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	struct fdb_entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
 
-	if (!e)
+	if (!entry)
 		return;
-	e->state &= (uint16_t)~ENTRY_IN_SYNC;
-	e->state |= ENTRY_FRESH;
-	queue_fdb_entry_for_sync(t, e);
+	entry->state &= (uint16_t)~ENTRY_IN_SYNC;
+	entry->state |= ENTRY_FRESH;
+	queue_fdb_entry_for_sync(t, entry);
 }
 
-bool fdb_state_on_kernel_delete(struct fdb_table *t, const struct entry_tuple *is)
+bool fdb_state_on_kernel_delete(struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	const struct fdb_entry *e = fdb_state_find_entry(t, is);
-	const bool was = e && e->state & ENTRY_IN_SYNC;
+	const struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
+	const bool was_in_sync = entry && entry->state & ENTRY_IN_SYNC;
 
-	if (was)
-		fdb_state_requeue_entry(t, is);
+	if (was_in_sync)
+		fdb_state_requeue_entry(t, tuple);
 
-	return was && e->state & ENTRY_WANTED;
+	return was_in_sync && entry->state & ENTRY_WANTED;
 }
 
-bool fdb_state_on_kernel_update(struct fdb_table *t, const struct entry_tuple *is)
+bool fdb_state_on_kernel_update(struct fdb_table *t, const struct entry_tuple *tuple)
 {
-	const struct fdb_entry *e = fdb_state_find_entry(t, is);
+	const struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
 
-	return e && !fdb_tuple_same_value(&e->tuple, is) && fdb_state_on_kernel_delete(t, is);
+	return entry && !fdb_tuple_same_value(&entry->tuple, tuple) &&
+	       fdb_state_on_kernel_delete(t, tuple);
 }
 
 /* ---- comparison with a dump ------------------------------------------------ */
@@ -185,35 +188,35 @@ static unsigned int required_fdb_dump_flags(uint8_t kind)
 
 void fdb_state_begin_dump(struct fdb_table *t, unsigned int kinds)
 {
-	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));)
-		if (kinds & ENTRY_BIT(e->tuple.kind))
-			e->state &= (uint16_t) ~(SEEN_ANYWHERE | ENTRY_MISMATCH | ENTRY_FRESH);
+	for (struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));)
+		if (kinds & ENTRY_BIT(entry->tuple.kind))
+			entry->state &= (uint16_t) ~(SEEN_ANYWHERE | ENTRY_MISMATCH | ENTRY_FRESH);
 }
 
-void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *is,
-				 enum entry_location place, bool ours)
+void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *tuple,
+				 enum entry_location location, bool has_netd_flag)
 {
-	struct fdb_entry *e = fdb_state_find_entry(t, is);
+	struct fdb_entry *entry = fdb_state_find_entry(t, tuple);
 
-	if (!e && !ours)
+	if (!entry && !has_netd_flag)
 		return;
-	e = e ? e : find_or_create_fdb_entry(t, is);
-	if (!(e->state & ENTRY_WANTED) && (is->kind != ENTRY_FDB || ip_is_set(&is->ip)))
-		e->tuple = *is;
-	e->state |= (uint16_t)SEEN_IN(place);
-	if (!fdb_tuple_same_value(&e->tuple, is))
-		e->state |= ENTRY_MISMATCH;
+	entry = entry ? entry : find_or_create_fdb_entry(t, tuple);
+	if (!(entry->state & ENTRY_WANTED) && (tuple->kind != ENTRY_FDB || ip_is_set(&tuple->ip)))
+		entry->tuple = *tuple;
+	entry->state |= (uint16_t)SEEN_IN(location);
+	if (!fdb_tuple_same_value(&entry->tuple, tuple))
+		entry->state |= ENTRY_MISMATCH;
 }
 
 bool fdb_state_dump_found_all(const struct fdb_table *t, unsigned int kinds)
 {
 	const unsigned int correct = ENTRY_WANTED | ENTRY_IN_SYNC;
 
-	for (const struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
-		const unsigned int full = required_fdb_dump_flags(e->tuple.kind);
+	for (const struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));) {
+		const unsigned int required = required_fdb_dump_flags(entry->tuple.kind);
 
-		if (kinds & ENTRY_BIT(e->tuple.kind) && (e->state & full) != full &&
-		    (e->state & (correct | ENTRY_FRESH)) == correct)
+		if (kinds & ENTRY_BIT(entry->tuple.kind) && (entry->state & required) != required &&
+		    (entry->state & (correct | ENTRY_FRESH)) == correct)
 			return false;
 	}
 
@@ -224,23 +227,24 @@ uint32_t fdb_state_end_dump(struct fdb_table *t, unsigned int kinds)
 {
 	uint32_t drifted = 0;
 
-	for (struct fdb_entry *e = NULL; (e = fdb_state_next_entry(t, e));) {
-		const unsigned int full = required_fdb_dump_flags(e->tuple.kind);
-		const bool same = (e->state & (full | ENTRY_MISMATCH)) == full;
-		const bool was = e->state & ENTRY_IN_SYNC;
+	for (struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));) {
+		const unsigned int required = required_fdb_dump_flags(entry->tuple.kind);
+		const bool same = (entry->state & (required | ENTRY_MISMATCH)) == required;
+		const bool was_in_sync = entry->state & ENTRY_IN_SYNC;
 
-		if (!(kinds & ENTRY_BIT(e->tuple.kind)) || e->state & ENTRY_FRESH)
+		if (!(kinds & ENTRY_BIT(entry->tuple.kind)) || entry->state & ENTRY_FRESH)
 			continue;
-		e->state &= (uint16_t) ~(ENTRY_IN_SYNC | ENTRY_PRESENT);
-		if (e->state & SEEN_ANYWHERE)
-			e->state |= ENTRY_PRESENT;
+		entry->state &= (uint16_t) ~(ENTRY_IN_SYNC | ENTRY_PRESENT);
+		if (entry->state & SEEN_ANYWHERE)
+			entry->state |= ENTRY_PRESENT;
 		if (same)
-			e->state |= ENTRY_IN_SYNC;
-		if (!(e->state & ENTRY_WANTED) && (t->complete || !(e->state & ENTRY_PRESENT)))
-			queue_fdb_entry_deletion(t, e);
-		else if (e->state & ENTRY_WANTED && !same)
-			queue_fdb_entry_for_sync(t, e);
-		drifted += e->state & ENTRY_WANTED && was && !same;
+			entry->state |= ENTRY_IN_SYNC;
+		if (!(entry->state & ENTRY_WANTED) &&
+		    (t->purges_stale || !(entry->state & ENTRY_PRESENT)))
+			queue_fdb_entry_deletion(t, entry);
+		else if (entry->state & ENTRY_WANTED && !same)
+			queue_fdb_entry_for_sync(t, entry);
+		drifted += entry->state & ENTRY_WANTED && was_in_sync && !same;
 	}
 
 	return drifted;
@@ -250,28 +254,28 @@ uint32_t fdb_state_end_dump(struct fdb_table *t, unsigned int kinds)
 
 struct fdb_entry *fdb_state_pop_pending(struct fdb_table *t)
 {
-	struct fdb_entry *e = t->work;
+	struct fdb_entry *entry = t->pending;
 
-	if (!e)
+	if (!entry)
 		return NULL;
-	t->work = e->next_work;
-	e->state &= (uint16_t)~ENTRY_QUEUED;
+	t->pending = entry->next_pending;
+	entry->state &= (uint16_t)~ENTRY_QUEUED;
 
-	return e;
+	return entry;
 }
 
-void fdb_state_mark_installed(struct fdb_entry *e)
+void fdb_state_mark_installed(struct fdb_entry *entry)
 {
-	e->state |= ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_FRESH;
-	e->state &= (uint16_t)~ENTRY_NEEDS_GARP;
+	entry->state |= ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_FRESH;
+	entry->state &= (uint16_t)~ENTRY_NEEDS_GARP;
 }
 
-void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *e)
+void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *entry)
 {
-	e->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_TO_DELETE);
-	e->state |= ENTRY_FRESH;
-	if (e->state & (ENTRY_WANTED | ENTRY_QUEUED))
+	entry->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_TO_DELETE);
+	entry->state |= ENTRY_FRESH;
+	if (entry->state & (ENTRY_WANTED | ENTRY_QUEUED))
 		return;
-	hash_table_remove(&t->all, &e->node);
-	free(e);
+	hash_table_remove(&t->by_key, &entry->node);
+	free(entry);
 }

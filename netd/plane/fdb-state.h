@@ -63,44 +63,44 @@ struct entry_tuple {
 
 struct fdb_entry {
 	struct hash_node node;
-	struct fdb_entry *next_work;
+	struct fdb_entry *next_pending;
 	uint16_t state; /* enum entry_state */
 	struct entry_tuple tuple;
 };
 
 /* A zeroed struct is an empty table. */
 struct fdb_table {
-	struct hash_table all;
-	struct fdb_entry *work, **work_end;
-	uint32_t wanted[ENTRY_KINDS];
-	bool complete; /* undesired entries are deleted as soon as they are seen */
+	struct hash_table by_key;
+	struct fdb_entry *pending, **pending_tail;
+	uint32_t n_desired[ENTRY_KINDS];
+	bool purges_stale; /* undesired entries are deleted as soon as they are seen */
 };
 
 void fdb_state_clear(struct fdb_table *t);
 
-void fdb_state_add_desired(struct fdb_table *t, const struct entry_tuple *is);
+void fdb_state_add_desired(struct fdb_table *t, const struct entry_tuple *tuple);
 /* Remove the entry with this key from the desired state, whatever its value. */
-void fdb_state_remove_desired(struct fdb_table *t, const struct entry_tuple *is);
+void fdb_state_remove_desired(struct fdb_table *t, const struct entry_tuple *tuple);
 
 /* Mark all entries as stale but leave them in the kernel; undoes fdb_state_purge_stale(). */
 void fdb_state_mark_all_stale(struct fdb_table *t);
 /* The desired state is complete: delete stale entries, now and whenever they are found. */
 void fdb_state_purge_stale(struct fdb_table *t);
 
-struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *is);
+struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *tuple);
 
 /* Handle the kernel's notification of a deleted entry. Return: whether that is drift. */
-bool fdb_state_on_kernel_delete(struct fdb_table *t, const struct entry_tuple *is);
+bool fdb_state_on_kernel_delete(struct fdb_table *t, const struct entry_tuple *tuple);
 /* Handle the notification of a new value. Return: whether a correct entry became wrong. */
-bool fdb_state_on_kernel_update(struct fdb_table *t, const struct entry_tuple *is);
+bool fdb_state_on_kernel_update(struct fdb_table *t, const struct entry_tuple *tuple);
 /* Queue the entry again, because whatever blocked its installation is gone. */
-void fdb_state_requeue_entry(struct fdb_table *t, const struct entry_tuple *is);
+void fdb_state_requeue_entry(struct fdb_table *t, const struct entry_tuple *tuple);
 
 /* Start comparing with a kernel dump. @kinds: mask of ENTRY_BIT(). */
 void fdb_state_begin_dump(struct fdb_table *t, unsigned int kinds);
-/* Record a dumped entry. @ours: it has netd's flag, so it may be deleted as stale. */
-void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *is,
-				 enum entry_location place, bool ours);
+/* Record a dumped entry. @has_netd_flag: it has netd's flag, so it may be deleted as stale. */
+void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *tuple,
+				 enum entry_location location, bool has_netd_flag);
 /* Whether the dump has found every entry that was believed to be installed. */
 bool fdb_state_dump_found_all(const struct fdb_table *t, unsigned int kinds);
 /* Finish the comparison and queue the differences. Return: the number of drifted entries. */
@@ -108,16 +108,16 @@ uint32_t fdb_state_end_dump(struct fdb_table *t, unsigned int kinds);
 
 /* Dequeue the next pending entry, or NULL. Report the result with one of the functions below. */
 struct fdb_entry *fdb_state_pop_pending(struct fdb_table *t);
-static inline bool fdb_entry_needs_install(const struct fdb_entry *e)
+static inline bool fdb_entry_needs_install(const struct fdb_entry *entry)
 {
-	return (e->state & (ENTRY_WANTED | ENTRY_IN_SYNC)) == ENTRY_WANTED;
+	return (entry->state & (ENTRY_WANTED | ENTRY_IN_SYNC)) == ENTRY_WANTED;
 }
 /* Record that the kernel has accepted the entry. */
-void fdb_state_mark_installed(struct fdb_entry *e);
-/* Record that the kernel has deleted the entry. Frees @e unless it is desired or queued. */
-void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *e);
+void fdb_state_mark_installed(struct fdb_entry *entry);
+/* Record that the kernel has deleted the entry. Frees @entry unless it is desired or queued. */
+void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *entry);
 
 /* Iterate: pass NULL first; NULL ends. Do not add or free entries during the walk. */
-struct fdb_entry *fdb_state_next_entry(const struct fdb_table *t, const struct fdb_entry *e);
+struct fdb_entry *fdb_state_next_entry(const struct fdb_table *t, const struct fdb_entry *entry);
 
 #endif

@@ -88,18 +88,18 @@ static void run_iptables_child(void *)
 static int forward_accept_rules_missing(struct coexist_job *job, struct err *e)
 {
 	uint32_t mark;
-	int r = ruleset_get_mark(job->nl, 0, &mark, e), settled = 1;
+	int r = ruleset_get_mark(job->nl, 0, &mark, e), in_sync = 1;
 
-	for (size_t i = 0; r == 0 && settled > 0 && i < ARRAY_SIZE(coexist_chains); i++)
-		settled = coexist_mark_rule_is_current(&(struct coexist){ job->nl,
+	for (size_t i = 0; r == 0 && in_sync > 0 && i < ARRAY_SIZE(coexist_chains); i++)
+		in_sync = coexist_mark_rule_is_current(&(struct coexist){ job->nl,
 									  coexist_chains[i].family,
 									  coexist_chains[i].name,
 									  mark },
 						       e);
-	for (size_t i = 0; r == 0 && settled > 0 && i < ARRAY_SIZE(families); i++)
-		settled = docker_bridges_are_synced(job->nl, families[i], e);
+	for (size_t i = 0; r == 0 && in_sync > 0 && i < ARRAY_SIZE(families); i++)
+		in_sync = docker_bridges_are_synced(job->nl, families[i], e);
 
-	return r < 0 ? r : settled < 0 ? settled : !settled;
+	return r < 0 ? r : in_sync < 0 ? in_sync : !in_sync;
 }
 
 static void read_iptables_child_error(struct ev_loop *, ev_io *io, int)

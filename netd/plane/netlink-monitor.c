@@ -53,7 +53,8 @@ static const struct nlattr *find_netlink_attr(const struct nlmsghdr *nlh, size_t
 /* Whether the notification is for a change made through one of the owner's sockets. */
 static bool is_own_netlink_notification(const struct monitor_events *ev, const struct nlmsghdr *nlh)
 {
-	return nlh->nlmsg_pid && (nlh->nlmsg_pid == ev->own[0] || nlh->nlmsg_pid == ev->own[1]);
+	return nlh->nlmsg_pid &&
+	       (nlh->nlmsg_pid == ev->own_port_ids[0] || nlh->nlmsg_pid == ev->own_port_ids[1]);
 }
 
 static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
@@ -63,45 +64,45 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	const struct nlattr *attr;
 	struct neigh_message msg;
 	struct ip_net dst;
-	struct link s;
+	struct link link;
 
 	if (is_own_netlink_notification(ev, nlh))
 		return;
-	if (ev->policy_route && route_event_is_in_policy_table(nlh, &dst))
-		ev->policy_route(ev->ctx, &dst);
+	if (ev->on_policy_route && route_event_is_in_policy_table(nlh, &dst))
+		ev->on_policy_route(ev->ctx, &dst);
 	switch (nlh->nlmsg_type) {
 	case RTM_NEWLINK:
 	case RTM_DELLINK:
-		if (link_parse_message(nlh, &s))
-			ev->link(ev->ctx, &s, nlh->nlmsg_type == RTM_DELLINK);
+		if (link_parse_message(nlh, &link))
+			ev->on_link(ev->ctx, &link, nlh->nlmsg_type == RTM_DELLINK);
 		break;
 	case RTM_NEWADDR:
 	case RTM_DELADDR:
 		if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifa))
-			ev->address(ev->ctx, (int)ifa->ifa_index);
+			ev->on_address(ev->ctx, (int)ifa->ifa_index);
 		break;
 	case RTM_DELROUTE:
 		if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct rtmsg))
 			break;
 		attr = find_netlink_attr(nlh, sizeof(struct rtmsg), RTA_OIF);
-		ev->address(ev->ctx, attr && mnl_attr_get_payload_len(attr) >= 4
-					     ? (int)mnl_attr_get_u32(attr)
-					     : 0);
+		ev->on_address(ev->ctx, attr && mnl_attr_get_payload_len(attr) >= 4
+						? (int)mnl_attr_get_u32(attr)
+						: 0);
 		break;
 	case RTM_NEWRULE:
 	case RTM_DELRULE:
-		ev->rule(ev->ctx);
+		ev->on_rule(ev->ctx);
 		break;
 	case RTM_NEWNETCONF:
 		/* A new interface reports all its settings; a sysctl write reports only one. */
 		if (find_netlink_attr(nlh, sizeof(struct netconfmsg), NETCONFA_RP_FILTER) &&
 		    !find_netlink_attr(nlh, sizeof(struct netconfmsg), NETCONFA_FORWARDING))
-			ev->filter(ev->ctx);
+			ev->on_rp_filter(ev->ctx);
 		break;
 	case RTM_NEWNEIGH:
 	case RTM_DELNEIGH:
 		if (neigh_message_parse(nlh, &msg))
-			ev->entry(ev->ctx, &msg);
+			ev->on_neigh(ev->ctx, &msg);
 		break;
 	default:
 		break;
@@ -163,7 +164,7 @@ static int report_deleted_nft_element(const struct nft_elem *elem, void *data)
 {
 	const struct monitor_events *ev = data;
 
-	ev->claim(ev->ctx, elem->comment);
+	ev->on_shared_deletion(ev->ctx, elem->comment);
 
 	return 0;
 }
@@ -177,20 +178,20 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	    NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < sizeof(struct nfgenmsg))
 		return;
-	if (ev->others && is_iptables_forward_change(nlh))
-		ev->others(ev->ctx);
+	if (ev->on_iptables && is_iptables_forward_change(nlh))
+		ev->on_iptables(ev->ctx);
 	if (!is_nft_deletion(nlh->nlmsg_type))
 		return;
 	table = get_nft_string_attr(nlh, NFTA_TABLE_NAME);
 	if (ev->table && strcmp(table, ev->table) == 0)
-		ev->deleted(ev->ctx);
-	else if (!ev->claim || strcmp(table, ruleset_inet.table->name) != 0 ||
+		ev->on_table_deletion(ev->ctx);
+	else if (!ev->on_shared_deletion || strcmp(table, ruleset_inet.table->name) != 0 ||
 		 is_dynamic_nft_element_deletion(nlh))
 		return;
 	else if (NFNL_MSG_TYPE(nlh->nlmsg_type) == NFT_MSG_DELSETELEM)
 		(void)nft_parse_elem_message(nlh, report_deleted_nft_element, ev);
 	else
-		ev->claim(ev->ctx, NULL);
+		ev->on_shared_deletion(ev->ctx, NULL);
 }
 
 /* ---- the timer ---------------------------------------------------------------------------- */
@@ -199,10 +200,10 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 #define AGAIN_S		0.2
 #define AFTER_REFUSAL_S 0.3
 
-void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, double at,
+void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, double last_run,
 				bool refused)
 {
-	const double since = ev_now(loop) - at;
+	const double since = ev_now(loop) - last_run;
 
 	if (ev_is_active(timer))
 		return;
@@ -221,7 +222,7 @@ void monitor_drain_netlink_events(struct watch *w)
 	const int changes = nl_drain_events(w->rtnl.fd, handle_rtnetlink_event, &w->events);
 
 	if (nl_drain_events(w->nft.fd, handle_nftables_event, &w->events) < 0 || changes < 0)
-		w->events.overrun(w->events.ctx);
+		w->events.on_overrun(w->events.ctx);
 }
 
 static void on_netlink_readable(struct ev_loop *, ev_io *io, int)
@@ -275,9 +276,9 @@ int netlink_monitor_new(struct ev_loop *loop, const struct monitor_events *event
 	w->loop = loop;
 	w->events = *events;
 	r = open_netlink_listener(w, &w->rtnl, NETLINK_ROUTE,
-				  RTNL_GROUPS | (events->entry ? RTMGRP_NEIGH : 0) |
-					  (events->rule ? RULE_GROUPS : 0) |
-					  (events->filter ? CONF_GROUP : 0),
+				  RTNL_GROUPS | (events->on_neigh ? RTMGRP_NEIGH : 0) |
+					  (events->on_rule ? RULE_GROUPS : 0) |
+					  (events->on_rp_filter ? CONF_GROUP : 0),
 				  e);
 	if (r == 0)
 		r = open_netlink_listener(w, &w->nft, NETLINK_NETFILTER, NFT_GROUPS, e);

@@ -20,8 +20,8 @@ static void format_device_name(const char *prefix, const struct network_id *id, 
 
 	memcpy(ret, prefix, len);
 	for (size_t i = 0; len + 2 < IFNAMSIZ; i++) {
-		ret[len++] = digits[id->b[i] >> 4];
-		ret[len++] = digits[id->b[i] & 15];
+		ret[len++] = digits[id->bytes[i] >> 4];
+		ret[len++] = digits[id->bytes[i] & 15];
 	}
 	ret[len] = '\0';
 }
@@ -68,19 +68,19 @@ struct plane_net *plane_find_or_create_network(struct plane *p, const struct net
 	return n;
 }
 
-bool plane_has_kept_network(const struct plane *p)
+bool plane_has_orphaned_network(const struct plane *p)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->is_kept)
+		if (n->is_orphaned)
 			return true;
 
 	return false;
 }
 
-bool plane_has_kept_encrypted_network(const struct plane *p)
+bool plane_has_encrypted_orphan(const struct plane *p)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->is_kept && n->conf.encrypted)
+		if (n->is_orphaned && n->conf.encrypted)
 			return true;
 
 	return false;
@@ -88,12 +88,12 @@ bool plane_has_kept_encrypted_network(const struct plane *p)
 
 void plane_free_network(struct plane *p, struct plane_net *n)
 {
-	while (n->locals) {
-		struct local_endpoint *l = n->locals;
+	while (n->endpoints) {
+		struct local_endpoint *l = n->endpoints;
 
-		n->locals = l->next;
-		hash_table_remove(&p->ports, &l->by_port);
-		hash_table_remove(&p->macs, &l->by_mac);
+		n->endpoints = l->next;
+		hash_table_remove(&p->endpoints_by_port, &l->by_port);
+		hash_table_remove(&p->endpoints_by_mac, &l->by_mac);
 		free(l);
 	}
 	fdb_state_clear(&n->entries);
@@ -108,7 +108,8 @@ void plane_free_unused_networks(struct plane *p)
 	while (*at) {
 		struct plane_net *n = *at;
 
-		if (n->served || n->is_kept || n->has_leftovers || n->entries.all.n > 0) {
+		if (n->served || n->is_orphaned || n->needs_cleanup ||
+		    n->entries.by_key.count > 0) {
 			at = &n->next;
 			continue;
 		}
@@ -133,12 +134,13 @@ static void update_vxlan_flood_entry(struct plane_net *net, const struct ip_addr
 /* Collect the VTEPs first, because the table must not grow during a walk. */
 void plane_update_flood_list(struct plane_net *net)
 {
-	AUTO_FREE struct ip_addr *vteps = xcalloc(net->entries.all.n, sizeof(*vteps));
+	AUTO_FREE struct ip_addr *vteps = xcalloc(net->entries.by_key.count, sizeof(*vteps));
 	size_t n = 0;
 
-	for (const struct fdb_entry *e = NULL; (e = fdb_state_next_entry(&net->entries, e));)
-		if (e->tuple.kind == ENTRY_PEER && e->state & ENTRY_WANTED)
-			vteps[n++] = e->tuple.ip;
+	for (const struct fdb_entry *entry = NULL;
+	     (entry = fdb_state_next_entry(&net->entries, entry));)
+		if (entry->tuple.kind == ENTRY_PEER && entry->state & ENTRY_WANTED)
+			vteps[n++] = entry->tuple.ip;
 	for (size_t i = 0; i < n; i++)
 		update_vxlan_flood_entry(net, &vteps[i]);
 }
@@ -147,39 +149,41 @@ void plane_update_flood_list(struct plane_net *net)
 
 static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *entry)
 {
-	struct entry_tuple is = { .kind = entry->kind };
+	struct entry_tuple tuple = { .kind = entry->kind };
 
 	if (entry->kind != DESIRED_PEER)
-		memcpy(is.mac, entry->mac, sizeof(is.mac));
-	is.ip = entry->kind == DESIRED_NEIGHBOUR ? entry->ip : entry->vtep;
+		memcpy(tuple.mac, entry->mac, sizeof(tuple.mac));
+	tuple.ip = entry->kind == DESIRED_NEIGHBOUR ? entry->ip : entry->vtep;
 
-	return is;
+	return tuple;
 }
 
 _Static_assert((int)ENTRY_FDB == DESIRED_FDB && (int)ENTRY_NEIGHBOUR == DESIRED_NEIGHBOUR &&
 		       (int)ENTRY_PEER == DESIRED_PEER,
 	       "the kinds of desired-fdb.h");
 
-void plane_update_desired_fdb(void *p, const struct desired_entry *was,
-			      const struct desired_entry *now)
+void plane_update_desired_fdb(void *p, const struct desired_entry *before,
+			      const struct desired_entry *after)
 {
 	struct plane *plane = p;
-	struct plane_net *net = plane_find_or_create_network(plane, &(now ? now : was)->network);
+	struct plane_net *net =
+		plane_find_or_create_network(plane, &(after ? after : before)->network);
 
-	if (now) {
-		const struct entry_tuple is = fdb_tuple_from_desired(now);
+	if (after) {
+		const struct entry_tuple tuple = fdb_tuple_from_desired(after);
 
-		fdb_state_add_desired(&net->entries, &is);
-		if (is.kind == ENTRY_PEER)
-			update_vxlan_flood_entry(net, &is.ip);
+		fdb_state_add_desired(&net->entries, &tuple);
+		if (tuple.kind == ENTRY_PEER)
+			update_vxlan_flood_entry(net, &tuple.ip);
 	}
 	/* If the key has changed, the old entry must be removed separately. */
-	if (was && (!now || (was->kind == DESIRED_PEER && !ip_equal(&was->vtep, &now->vtep)))) {
-		const struct entry_tuple is = fdb_tuple_from_desired(was);
-		const struct entry_tuple flood = { .kind = ENTRY_FLOOD, .ip = is.ip };
+	if (before &&
+	    (!after || (before->kind == DESIRED_PEER && !ip_equal(&before->vtep, &after->vtep)))) {
+		const struct entry_tuple tuple = fdb_tuple_from_desired(before);
+		const struct entry_tuple flood = { .kind = ENTRY_FLOOD, .ip = tuple.ip };
 
-		fdb_state_remove_desired(&net->entries, &is);
-		if (is.kind == ENTRY_PEER)
+		fdb_state_remove_desired(&net->entries, &tuple);
+		if (tuple.kind == ENTRY_PEER)
 			fdb_state_remove_desired(&net->entries, &flood);
 	}
 	plane->unflushed = true;
@@ -188,11 +192,11 @@ void plane_update_desired_fdb(void *p, const struct desired_entry *was,
 bool plane_has_remote_mac(const struct plane *p, const struct network_id *id, const uint8_t mac[6])
 {
 	const struct plane_net *net = find_network(p, id);
-	struct entry_tuple is = { .kind = ENTRY_FDB };
+	struct entry_tuple tuple = { .kind = ENTRY_FDB };
 
-	memcpy(is.mac, mac, sizeof(is.mac));
+	memcpy(tuple.mac, mac, sizeof(tuple.mac));
 
-	return net && fdb_state_find_entry(&net->entries, &is);
+	return net && fdb_state_find_entry(&net->entries, &tuple);
 }
 
 void plane_begin_fdb_resync(struct plane *p)
@@ -208,7 +212,7 @@ void plane_end_fdb_resync(struct plane *p, const struct network_id *id)
 	if (!net)
 		return;
 	fdb_state_purge_stale(&net->entries);
-	net->check_entries = p->check_filter = true;
+	net->needs_blocking_dump = p->filter_dirty = true;
 	p->unflushed = true;
 }
 
@@ -216,7 +220,7 @@ void plane_end_fdb_resync(struct plane *p, const struct network_id *id)
 
 void plane_schedule_reconcile(struct plane *p)
 {
-	monitor_schedule_reconcile(p->loop, &p->reconcile_timer, p->repaired_at, p->held);
+	monitor_schedule_reconcile(p->loop, &p->reconcile_timer, p->reconciled_at, p->awaits_retry);
 }
 
 /* ---- counters --------------------------------------------------------------------------------- */
@@ -241,18 +245,18 @@ static const struct metric net_metrics[] = {
 	PLANE_LABEL("plane_repaired_total", "what=\"neighbours\"", NULL, repaired_neighbours),
 	PLANE_LABEL("plane_repaired_total", "what=\"ports\"", NULL, repaired_ports),
 	PLANE_LABEL("plane_repaired_total", "what=\"filter\"", NULL, repaired_filter),
-	PLANE_LABEL("plane_repaired_total", "what=\"claims\"", NULL, repaired_claims),
+	PLANE_LABEL("plane_repaired_total", "what=\"claims\"", NULL, repaired_elements),
 	PLANE_LABEL("plane_dropped_total", "hook=\"input\"", "VXLAN packets dropped because they were not from a member", dropped_input),
 	PLANE_LABEL("plane_dropped_total", "hook=\"forward\"", NULL, dropped_forward),
 	PLANE_LABEL("encrypted_dropped_total", "direction=\"out\"",
 		    "VXLAN packets of encrypted networks dropped outside WireGuard", dropped_out),
 	PLANE_LABEL("encrypted_dropped_total", "direction=\"in\"", NULL, dropped_in),
-	PLANE_LABEL("relayed_bytes_total", NULL, "Bytes relayed for other nodes", relayed),
-	PLANE_COUNTER("comparisons", "Full reconciliations with the kernel", comparisons),
+	PLANE_LABEL("relayed_bytes_total", NULL, "Bytes relayed for other nodes", relayed_bytes),
+	PLANE_COUNTER("comparisons", "Full reconciliations with the kernel", full_resyncs),
 	PLANE_COUNTER("overruns", "Times that netlink notifications were lost", overruns),
 	PLANE_COUNTER("failures", "Changes that the kernel refused", failures),
-	PLANE_COUNTER("announced", "Addresses announced to local containers", announced),
-	PLANE_COUNTER("foreign", "Entries with a VTEP of the other address family", foreign),
+	PLANE_COUNTER("announced", "Addresses announced to local containers", garps_sent),
+	PLANE_COUNTER("foreign", "Entries with a VTEP of the other address family", wrong_family),
 	PLANE_GAUGE("networks", "Networks that are served", networks),
 	PLANE_GAUGE("endpoints", "Containers of this node", endpoints),
 	PLANE_GAUGE("entries", "Desired forwarding entries", entries),
@@ -273,13 +277,13 @@ int plane_enable_ip_forwarding(const struct plane_net *net, struct err *e)
 	for (size_t i = 0; !net->conf.internal && i < net->conf.n_subnets; i++) {
 		const uint8_t family = net->conf.subnets[i].net.addr.family;
 		const bool v6 = family == AF_INET6;
-		int one;
+		int result;
 
 		if (net->conf.no_forwarding[v6] || (v6 && net->no_ipv6))
 			continue;
-		one = forwarding_enable(family, net->bridge, &next);
-		if (one != -EROFS || !net->conf.forwarding_optional)
-			r = err_keep_first(r, e, one, &next);
+		result = forwarding_enable(family, net->bridge, &next);
+		if (result != -EROFS || !net->conf.forwarding_optional)
+			r = err_keep_first(r, e, result, &next);
 	}
 
 	return r;

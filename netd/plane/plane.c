@@ -28,20 +28,20 @@
 
 #define VNI_MAX 0xffffffu
 
-static int validate_network_config(const struct plane_network *c, struct err *e)
+static int validate_network_config(const struct plane_network *conf, struct err *e)
 {
-	const char *name = c->name ? c->name : "";
+	const char *name = conf->name ? conf->name : "";
 
-	if (c->vni == 0 || c->vni > VNI_MAX)
+	if (conf->vni == 0 || conf->vni > VNI_MAX)
 		return err_msg(e, EINVAL, "network %s: VNI %u is out of range (1 to %u)", name,
-			       c->vni, VNI_MAX);
-	if (c->port == 0)
+			       conf->vni, VNI_MAX);
+	if (conf->port == 0)
 		return err_msg(e, EINVAL, "network %s: no VXLAN UDP port is set", name);
-	if (c->n_subnets > PLANE_SUBNETS)
+	if (conf->n_subnets > PLANE_SUBNETS)
 		return err_msg(e, EINVAL, "network %s: %zu subnets exceed the limit of %d", name,
-			       c->n_subnets, PLANE_SUBNETS);
-	if (!mac_is_unicast(c->gateway_mac) || !mac_is_unicast(c->own_mac) ||
-	    memcmp(c->gateway_mac, c->own_mac, 6) == 0)
+			       conf->n_subnets, PLANE_SUBNETS);
+	if (!mac_is_unicast(conf->gateway_mac) || !mac_is_unicast(conf->node_mac) ||
+	    memcmp(conf->gateway_mac, conf->node_mac, 6) == 0)
 		return err_msg(e, EINVAL,
 			       "network %s: the gateway and the node need two different unicast "
 			       "MAC addresses",
@@ -57,9 +57,9 @@ static int set_up_network_devices(struct plane *p, struct plane_net *net, bool e
 	struct err why;
 	int r = plane_ensure_links_and_routes(p, net, &why);
 
-	if (r < 0 && existed && !net->no_devices) {
+	if (r < 0 && existed && !net->devices_failed) {
 		log_warning("network %s: %s; retrying", net->conf.name, why.msg);
-		net->check_devices = true;
+		net->devices_dirty = true;
 		plane_schedule_reconcile(p);
 		return 0;
 	}
@@ -81,7 +81,7 @@ static int bring_up_network(struct plane *p, struct plane_net *net, bool existed
 	if (r < 0)
 		return r;
 	plane_update_flood_list(net);
-	net->check_entries = p->check_filter = true;
+	net->needs_blocking_dump = p->filter_dirty = true;
 	if (existed && !net->conf.fastpath) /* it may have been on before the restart */
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
 	plane_open_host_firewall(p);
@@ -92,19 +92,19 @@ static int bring_up_network(struct plane *p, struct plane_net *net, bool existed
 static int start_serving_network(struct plane *p, struct plane_net *net, struct err *e)
 {
 	struct link before;
-	bool existed = link_find(p->route, net->bridge, &before, NULL) > 0;
+	bool existed = link_find(p->rtnl, net->bridge, &before, NULL) > 0;
 	/* plane_gc_stale_networks() has skipped a network that was not served, and containers may have ended. */
-	const bool sweep = net->has_leftovers || (existed && p->swept);
+	const bool needs_cleanup = net->needs_cleanup || (existed && p->stale_gc_done);
 	int r;
 
 	/* On failure, devices that existed before are kept: containers may be using them. */
-	net->has_leftovers = false;
+	net->needs_cleanup = false;
 	net->served = true;
 	r = bring_up_network(p, net, existed, e);
 	if (r == 0) {
-		net->is_kept = false;
+		net->is_orphaned = false;
 		p->counters.networks++;
-		if (sweep)
+		if (needs_cleanup)
 			plane_schedule_network_cleanup(p, net);
 		return 0;
 	}
@@ -119,16 +119,16 @@ static int start_serving_network(struct plane *p, struct plane_net *net, struct 
 }
 
 static int reconfigure_network(struct plane *p, struct plane_net *net,
-			       const struct plane_network *was, struct err *e)
+			       const struct plane_network *old_conf, struct err *e)
 {
 	int r = 0;
 
-	if (was->vni != net->conf.vni || was->port != net->conf.port) {
-		struct plane_network now = net->conf;
+	if (old_conf->vni != net->conf.vni || old_conf->port != net->conf.port) {
+		struct plane_network new_conf = net->conf;
 
-		net->conf = *was;
+		net->conf = *old_conf;
 		r = vxlan_filter_remove_network(p, net, e);
-		net->conf = now;
+		net->conf = new_conf;
 	}
 	if (r == 0)
 		r = bring_up_network(p, net, true, e);
@@ -141,7 +141,7 @@ static int reconfigure_network(struct plane *p, struct plane_net *net,
 int plane_configure_network(struct plane *p, const struct plane_network *net, struct err *e)
 {
 	AUTO_FREE char *name = xstrdup(net->name ? net->name : "");
-	struct plane_network was;
+	struct plane_network old_conf;
 	struct plane_net *n;
 	int r = validate_network_config(net, e);
 
@@ -151,20 +151,20 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 		return err_msg(e, EADDRNOTAVAIL,
 			       "network %s: this node has no address on the underlay yet", name);
 	n = plane_find_or_create_network(p, &net->id);
-	was = n->conf;
+	old_conf = n->conf;
 	n->conf = *net;
 	n->conf.name = MOVE_PTR(name);
 	n->mtu = plane_compute_mtu(p, n);
-	n->settled = false;
-	r = n->served ? reconfigure_network(p, n, &was, e) : start_serving_network(p, n, e);
+	n->was_synced = false;
+	r = n->served ? reconfigure_network(p, n, &old_conf, e) : start_serving_network(p, n, e);
 	p->unflushed = true;
 	if (r == 0) {
-		free((char *)was.name);
+		free((char *)old_conf.name);
 		return 0;
 	}
 	free((char *)n->conf.name);
-	n->conf = was;
-	n->check_devices = n->served;
+	n->conf = old_conf;
+	n->devices_dirty = n->served;
 	p->counters.failures++;
 
 	return r;
@@ -174,7 +174,7 @@ const char *plane_get_device_error(const struct plane *p, const struct network_i
 {
 	const struct plane_net *net = plane_find_served_network(p, id);
 
-	return net && net->no_devices ? net->devices_error.msg : NULL;
+	return net && net->devices_failed ? net->devices_error.msg : NULL;
 }
 
 int plane_remove_network(struct plane *p, const struct network_id *id, struct err *e)
@@ -186,35 +186,36 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	if (!net) {
 		r = plane_remove_bridge_and_vxlan(p, id, e);
 		(void)allow_bridge_prune(p->nft, NULL);
-		plane_find_or_create_network(p, id)->is_kept &= r < 0;
+		plane_find_or_create_network(p, id)->is_orphaned &= r < 0;
 		return r;
 	}
-	while (net->locals) {
+	while (net->endpoints) {
 		r = err_keep_first(r, e,
-				   plane_detach_endpoint(p, id, net->locals->ep.owner.host_ifname,
+				   plane_detach_endpoint(p, id,
+							 net->endpoints->conf.owner.host_ifname,
 							 &next),
 				   &next);
 	}
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
-		(void)main_table_rule_remove(p->route, &net->conf.subnets[i].net, NULL);
+		(void)main_table_rule_remove(p->rtnl, &net->conf.subnets[i].net, NULL);
 	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &next), &next);
 	(void)allow_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
-	net->conf.internal = net->conf.guarded = net->conf.blocks_tcp = false;
+	net->conf.internal = net->conf.blocks_unpublished = net->conf.blocks_tcp = false;
 	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &next), &next);
 	if (net->conf.fastpath)
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
 	net->served = false;
 	p->counters.networks--;
 	p->unflushed = true;
-	net->dev = (struct overlay_ifindexes){ 0 };
+	net->ifindex = (struct overlay_ifindexes){ 0 };
 	plane_abort_fdb_dump(p, net);
 	/* Simulate an empty dump: the kernel has none of the network's entries now. */
 	fdb_state_begin_dump(&net->entries, ~0u);
 	(void)fdb_state_end_dump(&net->entries, ~0u);
 	if (r < 0) {
-		p->check_filter = true;
+		p->filter_dirty = true;
 		plane_schedule_network_cleanup(p, net);
 	}
 
@@ -232,13 +233,13 @@ int plane_get_vxlan_index(const struct plane *p, const struct network_id *id)
 {
 	const struct plane_net *net = plane_find_served_network(p, id);
 
-	return net ? net->dev.vxlan : 0;
+	return net ? net->ifindex.vxlan : 0;
 }
 
 const struct network_id *plane_find_network_by_bridge(const struct plane *p, int index)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && n->dev.bridge == index)
+		if (n->served && n->ifindex.bridge == index)
 			return &n->conf.id;
 
 	return NULL;
@@ -247,7 +248,7 @@ const struct network_id *plane_find_network_by_bridge(const struct plane *p, int
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && n->conf.encrypted && !network_id_is_set(&n->conf.bridge_of) &&
+		if (n->served && n->conf.encrypted && !network_id_is_set(&n->conf.bridge_owner) &&
 		    i-- == 0)
 			return n->bridge;
 
@@ -272,13 +273,13 @@ void plane_free(struct plane *p)
 		p->nets = n->next;
 		plane_free_network(p, n);
 	}
-	free(p->paths);
-	hash_table_clear(&p->ports);
-	hash_table_clear(&p->macs);
-	nl_close(p->route);
+	free(p->admitted_paths);
+	hash_table_clear(&p->endpoints_by_port);
+	hash_table_clear(&p->endpoints_by_mac);
+	nl_close(p->rtnl);
 	nl_close(p->nft);
-	if (p->announce >= 0)
-		close(p->announce);
+	if (p->garp_fd >= 0)
+		close(p->garp_fd);
 	free(p);
 }
 
@@ -294,13 +295,13 @@ int plane_new(struct ev_loop *loop, struct underlay *u, struct plane **ret, stru
 
 	p->loop = loop;
 	p->underlay = u;
-	p->announce = -1;
-	r = nl_open(NETLINK_ROUTE, &p->route, e);
+	p->garp_fd = -1;
+	r = nl_open(NETLINK_ROUTE, &p->rtnl, e);
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &p->nft, e);
 	if (r == 0) {
-		p->announce = gratuitous_arp_open_socket(e);
-		r = p->announce < 0 ? p->announce : 0;
+		p->garp_fd = gratuitous_arp_open_socket(e);
+		r = p->garp_fd < 0 ? p->garp_fd : 0;
 	}
 	/* This replaces the rules of an earlier version and keeps the elements. */
 	if (r == 0)

@@ -50,7 +50,7 @@ struct underlay;
 struct plane_subnet {
 	struct ip_net net;	/* host bits are ignored */
 	struct ip_addr gateway; /* anycast: the same on every node; unset: none */
-	struct ip_addr own;	/* this node's address; unset: not allocated yet */
+	struct ip_addr node_ip; /* this node's address; unset: not allocated yet */
 };
 
 /*
@@ -65,11 +65,11 @@ struct plane_network {
 	uint32_t mtu;		/* upper limit; 0: derive it from the underlay */
 	bool no_ipv6;		/* if false, IPv6 subnets force a device MTU of at least 1280 */
 	uint8_t gateway_mac[6]; /* the bridge's MAC, the same on every node */
-	uint8_t own_mac[6];	/* the VXLAN device's MAC, unique to this node */
+	uint8_t node_mac[6];	/* the VXLAN device's MAC, unique to this node */
 	bool internal;		/* no routing into or out of the network */
 	bool masquerade;	/* outbound packets get the host's address */
-	bool guarded;	 /* with @masquerade: only published ports are reachable from outside */
-	bool blocks_tcp; /* otherwise: at least the unpublished TCP ports are closed */
+	bool blocks_unpublished; /* with @masquerade: only published ports are reachable from outside */
+	bool blocks_tcp;	 /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
 	bool floods_unicast;	     /* the bridge passes unknown unicast to the VXLAN device */
@@ -80,7 +80,7 @@ struct plane_network {
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
 	/* If set, the network is only a VXLAN device, on this network's bridge, without subnets. */
-	struct network_id bridge_of;
+	struct network_id bridge_owner;
 };
 
 /* A local container, which is a port of the network's bridge. */
@@ -135,9 +135,10 @@ struct plane_ports {
 
 /*
  * With a cluster-wide tunnel (netd/tunnel), accept traffic from it only on these ports.
- * @open: all zeros if the cluster has no tunnel. Return: 0 or a kernel errno.
+ * @open_ports: all zeros if the cluster has no tunnel. Return: 0 or a kernel errno.
  */
-int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open, struct err *e);
+int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open_ports,
+			       struct err *e);
 
 /**
  * plane_configure_network() - start forwarding for a network, or change its settings
@@ -151,8 +152,8 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 
 struct link;
 
-/* Whether the alias of @s marks it as a data plane device; if so, @ret is its network. */
-bool plane_is_overlay_device(const struct link *s, struct network_id *ret);
+/* Whether the alias of @link marks it as a data plane device; if so, @ret is its network. */
+bool plane_is_overlay_device(const struct link *link, struct network_id *ret);
 
 /* Why a served network's devices are missing or down (borrowed), or NULL if they work. */
 const char *plane_get_device_error(const struct plane *p, const struct network_id *id);
@@ -176,10 +177,10 @@ int plane_check_host_firewall(const struct plane *p, struct err *e);
  * although their network is not served; or an errno.  Such a network stays in the VXLAN filter.
  */
 int plane_gc_stale_networks(struct plane *p, struct err *e);
-/* Whether one of those networks is still kept: it goes with its last port, unless it is configured first. */
-bool plane_has_kept_network(const struct plane *p);
-/* Whether a kept network is encrypted. */
-bool plane_has_kept_encrypted_network(const struct plane *p);
+/* Whether one of those orphaned networks still exists: it goes with its last port, unless it is configured first. */
+bool plane_has_orphaned_network(const struct plane *p);
+/* Whether an orphaned network is encrypted. */
+bool plane_has_encrypted_orphan(const struct plane *p);
 
 /**
  * plane_update_desired_fdb() - update the desired state; the callback of struct desired_fdb_callback, @p as ctx
@@ -187,11 +188,11 @@ bool plane_has_kept_encrypted_network(const struct plane *p);
  * Only records the change and runs no callbacks. It is idempotent, and may be called before the
  * network is served.
  */
-void plane_update_desired_fdb(void *p, const struct desired_entry *was,
-			      const struct desired_entry *now);
+void plane_update_desired_fdb(void *p, const struct desired_entry *before,
+			      const struct desired_entry *after);
 
 /*
- * The gossip engine is restarting and will report all desired entries again. Existing entries stay
+ * The gossip core is restarting and will report all desired entries again. Existing entries stay
  * in the kernel; plane_end_fdb_resync() removes those that were not reported.
  */
 void plane_begin_fdb_resync(struct plane *p);
@@ -258,7 +259,7 @@ const struct network_id *plane_find_network_by_bridge(const struct plane *p, int
 /**
  * plane_flush_to_kernel() - send pending changes to the kernel now
  *
- * Return: 0 if the kernel has all of them, and the flushed() callback was called; 1 if the event
+ * Return: 0 if the kernel has all of them, and the on_flushed() callback was called; 1 if the event
  * loop will send the rest or check more containers; or a negative errno (it is retried).
  */
 int plane_flush_to_kernel(struct plane *p, struct err *e);
@@ -266,11 +267,11 @@ int plane_flush_to_kernel(struct plane *p, struct err *e);
 /* Callbacks, run from the event loop. Each may be NULL. */
 struct plane_events {
 	/* The kernel has all changes made so far. */
-	void (*flushed)(void *ctx);
+	void (*on_flushed)(void *ctx);
 	/* An attached container's port may have changed or been deleted. Must not attach or detach. */
-	void (*port)(void *ctx, const struct owner *owner, bool gone);
+	void (*on_port)(void *ctx, const struct owner *owner, bool gone);
 	/* Any other interface changed, or its addresses or routes did. */
-	void (*interface)(void *ctx, int index);
+	void (*on_interface)(void *ctx, int index);
 	void *ctx;
 };
 
@@ -285,17 +286,17 @@ struct plane_counters {
 	uint64_t repaired_neighbours; /* entries */
 	uint64_t repaired_ports;      /* container port locks */
 	uint64_t repaired_filter;     /* elements and chains of the filter */
-	uint64_t repaired_claims;     /* anti-spoofing and masquerading elements */
-	uint64_t comparisons;	      /* full reconciliations */
+	uint64_t repaired_elements;   /* anti-spoofing and masquerading elements */
+	uint64_t full_resyncs;	      /* full reconciliations */
 	uint64_t overruns;	      /* netlink buffer overruns */
 	uint64_t failures;	      /* repairs and changes that the kernel refused */
-	uint64_t announced;	      /* gratuitous ARP and neighbour advertisements */
-	uint64_t foreign;	      /* VTEPs skipped for their address family */
+	uint64_t garps_sent;	      /* gratuitous ARP and neighbour advertisements */
+	uint64_t wrong_family;	      /* VTEPs skipped for their address family */
 	uint64_t dropped_input;	      /* VXLAN packets to this host that the filter dropped */
 	uint64_t dropped_forward;     /* forwarded ones; both as of the last reconciliation */
 	/* Encrypted networks' packets outside WireGuard, as of the last reconciliation. */
 	uint64_t dropped_out, dropped_in;
-	uint64_t relayed; /* bytes relayed for other members; likewise */
+	uint64_t relayed_bytes; /* bytes relayed for other members; likewise */
 	/* Gauges. */
 	uint32_t networks, endpoints, entries;
 };

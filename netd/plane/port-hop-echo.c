@@ -60,8 +60,8 @@ static void send_solicitation(int fd, const struct node_id *self, const struct n
 
 	derive_mesh_mac(to, frame);
 	derive_mesh_mac(self, frame + 6);
-	memcpy(&s.ip.ip6_dst, ip_link_local_from_mac(frame).b, sizeof(s.ip.ip6_dst));
-	memcpy(&s.ip.ip6_src, ip_link_local_from_mac(frame + 6).b, sizeof(s.ip.ip6_src));
+	memcpy(&s.ip.ip6_dst, ip_link_local_from_mac(frame).bytes, sizeof(s.ip.ip6_dst));
+	memcpy(&s.ip.ip6_src, ip_link_local_from_mac(frame + 6).bytes, sizeof(s.ip.ip6_src));
 	s.ns.nd_ns_target = s.ip.ip6_dst;
 	if (is_encrypted) {
 		derive_encrypted_mesh_mac(to, frame);
@@ -77,12 +77,12 @@ static void send_solicitation(int fd, const struct node_id *self, const struct n
 
 void hop_echo_send_requests(int fd, const struct node_id *self, const struct node_id *to)
 {
-	struct sockaddr_ll at = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_IPV6) };
+	struct sockaddr_ll addr = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_IPV6) };
 	char bridge[IFNAMSIZ];
 
 	plane_bridge_name(&mesh_id, bridge);
-	at.sll_ifindex = (int)if_nametoindex(bridge);
-	if (!at.sll_ifindex || bind(fd, (struct sockaddr *)&at, sizeof(at)) < 0)
+	addr.sll_ifindex = (int)if_nametoindex(bridge);
+	if (!addr.sll_ifindex || bind(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return;
 	send_solicitation(fd, self, to, true);
 	send_solicitation(fd, self, to, false);

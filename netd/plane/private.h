@@ -58,10 +58,10 @@ struct overlay_ifindexes {
 
 /* Add or replace an entry.  Not for ENTRY_PEER. */
 void fdb_put_replace_request(struct nl *nl, const struct overlay_ifindexes *dev,
-			     const struct entry_tuple *is);
+			     const struct entry_tuple *tuple);
 /* Delete an entry. The commit returns -ENOENT if it is missing in either location. */
 void fdb_put_delete_request(struct nl *nl, const struct overlay_ifindexes *dev,
-			    const struct entry_tuple *is);
+			    const struct entry_tuple *tuple);
 
 /* Add a static FDB entry for a container's MAC, which a locked port needs to accept frames. */
 void fdb_put_add_static_mac(struct nl *nl, int port, const uint8_t mac[6]);
@@ -71,11 +71,11 @@ int fdb_has_static_entry(struct nl *nl, int port, const uint8_t mac[6], struct e
 
 #define FDB_DUMPS 3 /* FDB, IPv4 neighbours, IPv6 neighbours */
 
-/* Queue dump request number @list, from 0 to FDB_DUMPS - 1. */
-void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, int list);
+/* Queue dump request number @step, from 0 to FDB_DUMPS - 1. */
+void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, int step);
 /* Argument of the callback that handles dump replies. */
 struct fdb_dump_context {
-	struct fdb_table *t;
+	struct fdb_table *table;
 	const struct overlay_ifindexes *dev;
 };
 int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data);
@@ -84,10 +84,10 @@ int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data);
 struct neigh_message {
 	struct entry_tuple tuple; /* a bridge FDB entry has no ip */
 	enum entry_location location;
-	int index;    /* ifindex */
-	bool ours;    /* it has NTF_EXT_LEARNED */
-	bool deleted; /* RTM_DELNEIGH */
-	bool usable;  /* a neighbour with a known MAC */
+	int ifindex;	     /* ifindex */
+	bool is_ext_learned; /* it has NTF_EXT_LEARNED */
+	bool deleted;	     /* RTM_DELNEIGH */
+	bool usable;	     /* a neighbour with a known MAC */
 };
 
 /* Return: whether the message is about a kind of entry that netd creates. */
@@ -130,11 +130,12 @@ struct local_endpoint {
 	struct local_endpoint *next; /* in the network's list */
 	struct plane_net *net;
 	struct hash_node by_port, by_mac; /* in the hash tables of struct plane */
-	struct plane_endpoint ep;
-	bool port_settled, claims_settled; /* was correct once: later differences are drift */
-	bool check_port, check_claims;
-	bool noted, due;  /* to be checked: at the next timer; in the next loop iterations */
-	bool unannounced; /* not yet announced to the other local containers */
+	struct plane_endpoint conf;
+	bool port_was_synced, nft_was_synced; /* was correct once: later differences are drift */
+	bool port_dirty, nft_dirty;
+	bool check_scheduled,
+		check_due; /* to be checked: at the next timer; in the next loop iterations */
+	bool needs_garp;   /* not yet announced to the other local containers */
 };
 
 /* A network that is served or has desired entries. */
@@ -144,25 +145,25 @@ struct plane_net {
 	struct fdb_table entries;
 	bool served;
 	/* Not served, but an earlier process has left containers on it.  @conf has the filter's keys. */
-	bool is_kept;
+	bool is_orphaned;
 	/* Valid while it is served: */
 	struct plane_network conf; /* its name is owned */
 	char bridge[IFNAMSIZ], vxlan[IFNAMSIZ];
-	struct overlay_ifindexes dev;
-	struct local_endpoint *locals;
-	bool due; /* some local endpoints still need a check */
+	struct overlay_ifindexes ifindex;
+	struct local_endpoint *endpoints;
+	bool has_due_checks; /* some local endpoints still need a check */
 	uint32_t mtu;
-	bool no_devices;	  /* the last attempt to create or repair them failed */
+	bool devices_failed;	  /* the last attempt to create or repair them failed */
 	struct err devices_error; /* the reason */
 	bool no_ipv6;		  /* IPv6 cannot be enabled on its bridge */
-	bool settled;		  /* the devices were correct once since @conf last changed */
+	bool was_synced;	  /* the devices were correct once since @conf last changed */
 	bool in_filter;		  /* its port, VNI and bridge were added to the filter */
-	bool seen, bridge_seen;	  /* found by the last dump of the filter */
-	bool check_devices;	  /* the devices may have changed */
-	bool check_entries;	  /* dump entries at once, before sending changes */
-	bool list_entries;	  /* dump entries incrementally */
-	bool check_claims;	  /* anti-spoofing, masquerading and isolation */
-	bool has_leftovers;	  /* see plane_schedule_network_cleanup() */
+	bool vni_in_dump, bridge_in_dump; /* found by the last dump of the filter */
+	bool devices_dirty;		  /* the devices may have changed */
+	bool needs_blocking_dump;	  /* dump entries at once, before sending changes */
+	bool needs_async_dump;		  /* dump entries incrementally */
+	bool nft_dirty;			  /* anti-spoofing, masquerading and isolation */
+	bool needs_cleanup;		  /* see plane_schedule_network_cleanup() */
 };
 
 /* An incremental dump of FDB and neighbour entries; see reconcile.c. */
@@ -170,13 +171,13 @@ struct fdb_dump {
 	struct nl *nl; /* NULL: no dump is running */
 	ev_io io;
 	struct plane_net *net; /* the network being dumped */
-	int list;	       /* index below FDB_DUMPS */
+	int step;	       /* index below FDB_DUMPS */
 	bool is_second_pass;   /* this is the second pass */
 };
 
 /* As of plane_set_wireguard_source(). */
 struct wireguard_source {
-	struct ip_addr from; /* unset: not called yet, and an earlier process's chains stay */
+	struct ip_addr address; /* unset: not called yet, and an earlier process's chains stay */
 	uint16_t port;
 	bool is_written, has_failed;
 };
@@ -184,31 +185,31 @@ struct wireguard_source {
 struct plane {
 	struct ev_loop *loop;
 	struct underlay *underlay;
-	struct nl *route, *nft;
-	int announce;
-	struct watch *watch;
+	struct nl *rtnl, *nft;
+	int garp_fd;
+	struct watch *monitor;
 	struct plane_net *nets;
-	struct hash_table ports, macs; /* local endpoints */
+	struct hash_table endpoints_by_port, endpoints_by_mac; /* local endpoints */
 	struct ip_addr vtep;
-	bool swept; /* after plane_gc_stale_networks(): unknown elements of the filter are removed */
-	bool check_filter; /* the filter may have changed */
-	bool check_others; /* third-party chains may have changed and drop packets */
-	bool filter_settled;
-	struct admitted_path *paths; /* NULL before plane_set_admitted_paths() */
+	bool stale_gc_done; /* after plane_gc_stale_networks(): unknown elements of the filter are removed */
+	bool filter_dirty;	  /* the filter may have changed */
+	bool host_firewall_dirty; /* third-party chains may have changed and drop packets */
+	bool filter_was_synced;
+	struct admitted_path *admitted_paths; /* NULL before plane_set_admitted_paths() */
 	size_t n_paths;
-	bool paths_in_sync; /* the kernel had @paths: later differences are drift */
+	bool paths_in_sync; /* the kernel had @admitted_paths: later differences are drift */
 	enum { FASTPATH_UNKNOWN, FASTPATH_OFF, FASTPATH_ON } fastpath; /* last logged state */
 	bool leak_guard_installed; /* this process has installed the WireGuard leak guard */
 	bool leak_guard_failed;	   /* in plane_set_tunnel_udp_ports(): reconciliation retries */
-	struct plane_ports tunnel; /* from plane_set_tunnel_udp_ports() */
+	struct plane_ports tunnel_ports; /* from plane_set_tunnel_udp_ports() */
 	struct wireguard_source wireguard_source;
-	bool unflushed; /* there are changes since the last flush */
-	bool held;	/* the kernel refused a change: wait for the retry timer */
+	bool unflushed;	   /* there are changes since the last flush */
+	bool awaits_retry; /* the kernel refused a change: wait for the retry timer */
 	ev_prepare prepare;
-	ev_idle more; /* runs while changes wait to be sent */
-	ev_timer reconcile_timer, full;
-	struct fdb_dump listing;
-	ev_tstamp repaired_at;
+	ev_idle flush_idle; /* runs while changes wait to be sent */
+	ev_timer reconcile_timer, resync_timer;
+	struct fdb_dump fdb_dump;
+	ev_tstamp reconciled_at;
 	struct plane_events events;
 	struct coexist_job coexist_job;
 	struct {
@@ -287,7 +288,7 @@ void plane_open_host_firewall(struct plane *p);
 /* Recreate the chains and any missing sets, keeping the elements. Return: 0 or an errno. */
 int vxlan_filter_install(struct nl *nl, struct err *e);
 /* @renew: recreate existing chains, which may be from another version or for other ports. */
-int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, bool renew,
+int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports, bool renew,
 				struct err *e);
 int filter_ensure_arp_guard(struct nl *nl, struct err *e);
 /* Create the chains of wireguard-source.c, or delete them if @port is 0.  Return: 0 or an errno. */
@@ -309,7 +310,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 
 #define ADMITTED_PATH_SETS 4
 extern const struct nft_set admitted_path_sets[ADMITTED_PATH_SETS];
-/* Make these sets match @p->paths.  Return: the number of elements that had drifted, or an errno. */
+/* Make these sets match @p->admitted_paths.  Return: the number of elements that had drifted, or an errno. */
 int admitted_paths_reconcile(struct plane *p, struct err *e);
 
 /* Start the reconcile timer, with a longer delay if it has just run. */
@@ -320,7 +321,7 @@ void plane_stop_reconciler(struct plane *p);
 
 /* ---- stale-networks.c ------------------------------------------------------ */
 
-/* Remove the kept networks whose last container is gone.  Return: 0 or an errno. */
-int plane_gc_kept_networks(struct plane *p, struct err *e);
+/* Remove the orphaned networks whose last container is gone.  Return: 0 or an errno. */
+int plane_gc_orphaned_networks(struct plane *p, struct err *e);
 
 #endif

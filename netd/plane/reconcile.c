@@ -49,19 +49,19 @@ static void finish_fdb_dump(struct plane *p, struct plane_net *net)
 
 static int reconcile_fdb_blocking(struct plane *p, struct plane_net *net, struct err *e)
 {
-	struct fdb_dump_context see = { .t = &net->entries, .dev = &net->dev };
+	struct fdb_dump_context context = { .table = &net->entries, .dev = &net->ifindex };
 	int r = 0;
 
 	plane_abort_fdb_dump(p, net);
 	fdb_state_begin_dump(&net->entries, FDB | NEIGHBOURS);
 	for (int i = 0; r == 0 && i < FDB_DUMPS; i++) {
-		fdb_put_dump_request(p->route, &net->dev, i);
-		r = nl_query(p->route, fdb_handle_dump_reply, &see, e);
+		fdb_put_dump_request(p->rtnl, &net->ifindex, i);
+		r = nl_query(p->rtnl, fdb_handle_dump_reply, &context, e);
 	}
 	if (r < 0)
 		return r;
 	finish_fdb_dump(p, net);
-	net->check_entries = net->list_entries = false;
+	net->needs_blocking_dump = net->needs_async_dump = false;
 
 	return 0;
 }
@@ -70,7 +70,7 @@ static int reconcile_fdb_blocking(struct plane *p, struct plane_net *net, struct
 
 void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net)
 {
-	struct fdb_dump *dump = &p->listing;
+	struct fdb_dump *dump = &p->fdb_dump;
 
 	if (!dump->nl || (net && net != dump->net))
 		return;
@@ -80,10 +80,10 @@ void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net)
 	dump->net = NULL;
 }
 
-static int request_fdb_dump(struct fdb_dump *dump, int list, struct err *e)
+static int request_fdb_dump(struct fdb_dump *dump, int step, struct err *e)
 {
-	dump->list = list;
-	fdb_put_dump_request(dump->nl, &dump->net->dev, list);
+	dump->step = step;
+	fdb_put_dump_request(dump->nl, &dump->net->ifindex, step);
 
 	return nl_dump_begin(dump->nl, e);
 }
@@ -91,15 +91,17 @@ static int request_fdb_dump(struct fdb_dump *dump, int list, struct err *e)
 /* Return: 1 if the dump continues; 0 if the comparison is done; or a negative errno. */
 static int read_fdb_dump(struct plane *p, struct err *e)
 {
-	struct fdb_dump *dump = &p->listing;
-	struct fdb_dump_context see = { .t = &dump->net->entries, .dev = &dump->net->dev };
-	int r = nl_dump_next(dump->nl, fdb_handle_dump_reply, &see, e);
+	struct fdb_dump *dump = &p->fdb_dump;
+	struct fdb_dump_context context = { .table = &dump->net->entries,
+					    .dev = &dump->net->ifindex };
+	int r = nl_dump_next(dump->nl, fdb_handle_dump_reply, &context, e);
 
 	if (r != 0)
 		return r;
-	if (dump->list + 1 < FDB_DUMPS) {
-		r = request_fdb_dump(dump, dump->list + 1, e);
-	} else if (!dump->is_second_pass && !fdb_state_dump_found_all(see.t, FDB | NEIGHBOURS)) {
+	if (dump->step + 1 < FDB_DUMPS) {
+		r = request_fdb_dump(dump, dump->step + 1, e);
+	} else if (!dump->is_second_pass &&
+		   !fdb_state_dump_found_all(context.table, FDB | NEIGHBOURS)) {
 		dump->is_second_pass = true;
 		r = request_fdb_dump(dump, 0, e);
 	} else {
@@ -130,11 +132,11 @@ static void on_fdb_dump_readable(struct ev_loop *, ev_io *io, int)
 
 static int start_fdb_dump(struct plane *p, struct plane_net *net, struct err *e)
 {
-	struct fdb_dump *dump = &p->listing;
+	struct fdb_dump *dump = &p->fdb_dump;
 	int r;
 
 	/* Clear the flag first: if it is set again during this dump, another dump is needed. */
-	net->list_entries = false;
+	net->needs_async_dump = false;
 	r = nl_open(NETLINK_ROUTE, &dump->nl, e);
 	if (r < 0)
 		return r;
@@ -152,8 +154,8 @@ static void start_next_fdb_dump(struct plane *p)
 {
 	struct err e;
 
-	for (struct plane_net *n = p->nets; n && !p->listing.nl; n = n->next) {
-		if (!n->served || !n->list_entries || start_fdb_dump(p, n, &e) == 0)
+	for (struct plane_net *n = p->nets; n && !p->fdb_dump.nl; n = n->next) {
+		if (!n->served || !n->needs_async_dump || start_fdb_dump(p, n, &e) == 0)
 			continue;
 		log_warning("%s", e.msg);
 		p->counters.failures++;
@@ -168,74 +170,74 @@ static void start_next_fdb_dump(struct plane *p)
  * announcements to local containers, deletions. An address's old entry thus works until the new one
  * does.
  */
-#define BATCH  256  /* entries per batch: a few milliseconds at most */
-#define TURN   1024 /* entries per loop iteration */
-#define CHECKS 8    /* containers checked per loop iteration */
+#define BATCH		  256  /* entries per batch: a few milliseconds at most */
+#define ENTRIES_PER_FLUSH 1024 /* entries per loop iteration */
+#define CHECKS_PER_FLUSH  8    /* containers checked per loop iteration */
 
 /* Whether the entry can be installed or deleted now. */
 static bool fdb_entry_is_ready_to_send(const struct plane *p, const struct plane_net *net,
-				       struct fdb_entry *e)
+				       struct fdb_entry *entry)
 {
-	if (!fdb_entry_needs_install(e))
-		return !(e->state & ENTRY_WANTED) &&
-		       (e->state & ENTRY_TO_DELETE || !(e->state & ENTRY_PRESENT));
+	if (!fdb_entry_needs_install(entry))
+		return !(entry->state & ENTRY_WANTED) &&
+		       (entry->state & ENTRY_TO_DELETE || !(entry->state & ENTRY_PRESENT));
 	/* Defer a remote entry for a local container's MAC until that container is detached. */
-	if (e->tuple.kind == ENTRY_FDB && plane_find_endpoint_by_mac(p, net, e->tuple.mac))
+	if (entry->tuple.kind == ENTRY_FDB && plane_find_endpoint_by_mac(p, net, entry->tuple.mac))
 		return false;
 
 	/* The kernel rejects IPv6 neighbours on a bridge with IPv6 disabled. */
-	return !(net->no_ipv6 && e->tuple.kind == ENTRY_NEIGHBOUR &&
-		 e->tuple.ip.family == AF_INET6);
+	return !(net->no_ipv6 && entry->tuple.kind == ENTRY_NEIGHBOUR &&
+		 entry->tuple.ip.family == AF_INET6);
 }
 
 /*
- * Send filter elements if @members, otherwise FDB and neighbour entries. An error does not say
+ * Send filter elements if @is_filter, otherwise FDB and neighbour entries. An error does not say
  * which ones were refused, so it schedules a dump.
  */
 static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, struct fdb_entry **list,
-				    size_t n, bool members, struct err *e)
+				    size_t n, bool is_filter, struct err *e)
 {
 	struct nft_batch nft;
 	int r;
 
 	if (n == 0)
 		return 0;
-	if (members)
+	if (is_filter)
 		nft_begin_batch(&nft, p->nft, 0);
 	for (size_t i = 0; i < n; i++) {
-		if (members)
+		if (is_filter)
 			vxlan_filter_put_peer_vtep(&nft, net, &list[i]->tuple.ip,
 						   list[i]->state & ENTRY_WANTED);
 		else if (list[i]->state & ENTRY_WANTED)
-			fdb_put_replace_request(p->route, &net->dev, &list[i]->tuple);
+			fdb_put_replace_request(p->rtnl, &net->ifindex, &list[i]->tuple);
 		else
-			fdb_put_delete_request(p->route, &net->dev, &list[i]->tuple);
+			fdb_put_delete_request(p->rtnl, &net->ifindex, &list[i]->tuple);
 	}
-	r = members ? nft_commit(&nft, e) : nl_commit(p->route, e);
+	r = is_filter ? nft_commit(&nft, e) : nl_commit(p->rtnl, e);
 	/* The entries to be deleted were already gone. */
-	if (!members && r == -ENOENT && !(list[0]->state & ENTRY_WANTED))
+	if (!is_filter && r == -ENOENT && !(list[0]->state & ENTRY_WANTED))
 		r = 0;
-	if (r < 0 && members)
-		p->check_filter = true;
+	if (r < 0 && is_filter)
+		p->filter_dirty = true;
 	else if (r < 0)
-		net->check_entries = net->check_devices = true;
+		net->needs_blocking_dump = net->devices_dirty = true;
 	for (size_t i = 0; i < n; i++) {
-		struct fdb_entry *one = list[i];
+		struct fdb_entry *entry = list[i];
 
-		if (r < 0 && members)
-			fdb_state_requeue_entry(&net->entries, &one->tuple);
+		if (r < 0 && is_filter)
+			fdb_state_requeue_entry(&net->entries, &entry->tuple);
 		if (r < 0)
 			continue;
-		if (!(one->state & ENTRY_WANTED)) {
-			fdb_state_mark_deleted(&net->entries, one);
+		if (!(entry->state & ENTRY_WANTED)) {
+			fdb_state_mark_deleted(&net->entries, entry);
 			continue;
 		}
-		if (one->tuple.kind == ENTRY_NEIGHBOUR && one->state & ENTRY_NEEDS_GARP &&
-		    net->locals)
-			p->counters.announced += gratuitous_arp_send(p->announce, net->dev.bridge,
-								     &one->tuple.ip,
-								     one->tuple.mac) == 0;
-		fdb_state_mark_installed(one);
+		if (entry->tuple.kind == ENTRY_NEIGHBOUR && entry->state & ENTRY_NEEDS_GARP &&
+		    net->endpoints)
+			p->counters.garps_sent +=
+				gratuitous_arp_send(p->garp_fd, net->ifindex.bridge,
+						    &entry->tuple.ip, entry->tuple.mac) == 0;
+		fdb_state_mark_installed(entry);
 	}
 
 	return r;
@@ -248,105 +250,107 @@ struct budget {
 	size_t entries, checks;
 };
 
-static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, size_t *left,
+static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, size_t *budget,
 				     struct err *e)
 {
 	struct err next;
 	int r = 0;
 
-	while (r == 0 && net->entries.work && *left > 0) {
-		struct fdb_entry *members[BATCH], *puts[BATCH], *dels[BATCH], *one;
-		size_t n_members = 0, n_puts = 0, n_dels = 0;
+	while (r == 0 && net->entries.pending && *budget > 0) {
+		struct fdb_entry *peers[BATCH], *puts[BATCH], *dels[BATCH], *entry;
+		size_t n_peers = 0, n_puts = 0, n_dels = 0;
 
-		for (size_t i = 0; i < BATCH && (one = fdb_state_pop_pending(&net->entries)); i++) {
+		for (size_t i = 0; i < BATCH && (entry = fdb_state_pop_pending(&net->entries));
+		     i++) {
 			/* The VXLAN device has one socket, of one address family. */
-			const bool foreign = one->tuple.kind != ENTRY_NEIGHBOUR &&
-					     one->tuple.ip.family != plane_vtep_family(p, net);
-			const bool wanted = one->state & ENTRY_WANTED;
+			const bool wrong_family = entry->tuple.kind != ENTRY_NEIGHBOUR &&
+						  entry->tuple.ip.family !=
+							  plane_vtep_family(p, net);
+			const bool wanted = entry->state & ENTRY_WANTED;
 
-			if (!fdb_entry_is_ready_to_send(p, net, one))
+			if (!fdb_entry_is_ready_to_send(p, net, entry))
 				continue;
-			if (wanted && foreign) {
-				p->counters.foreign++;
-				continue;
-			}
-			if (!wanted && (foreign || !(one->state & ENTRY_PRESENT))) {
-				fdb_state_mark_deleted(&net->entries, one);
+			if (wanted && wrong_family) {
+				p->counters.wrong_family++;
 				continue;
 			}
-			one->state |= ENTRY_PRESENT;
-			if (one->tuple.kind == ENTRY_PEER)
-				members[n_members++] = one;
+			if (!wanted && (wrong_family || !(entry->state & ENTRY_PRESENT))) {
+				fdb_state_mark_deleted(&net->entries, entry);
+				continue;
+			}
+			entry->state |= ENTRY_PRESENT;
+			if (entry->tuple.kind == ENTRY_PEER)
+				peers[n_peers++] = entry;
 			else if (wanted)
-				puts[n_puts++] = one;
+				puts[n_puts++] = entry;
 			else
-				dels[n_dels++] = one;
+				dels[n_dels++] = entry;
 		}
 		/* Try all three steps, even after an error: the batch is not sent again. */
-		r = send_fdb_or_filter_batch(p, net, members, n_members, true, e);
+		r = send_fdb_or_filter_batch(p, net, peers, n_peers, true, e);
 		r = err_keep_first(r, e,
 				   send_fdb_or_filter_batch(p, net, puts, n_puts, false, &next),
 				   &next);
 		r = err_keep_first(r, e,
 				   send_fdb_or_filter_batch(p, net, dels, n_dels, false, &next),
 				   &next);
-		*left -= *left < BATCH ? *left : BATCH;
-		monitor_drain_netlink_events(p->watch);
+		*budget -= *budget < BATCH ? *budget : BATCH;
+		monitor_drain_netlink_events(p->monitor);
 	}
 
 	return r;
 }
 
-static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struct budget *left,
+static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struct budget *budget,
 				   struct err *e)
 {
-	struct fdb_entry *work;
+	struct fdb_entry *entry;
 	struct err next;
 	int r;
 
-	net->due = false;
+	net->has_due_checks = false;
 	/* A network that is not served sends nothing, and frees unwanted entries. */
-	while (!net->served && (work = fdb_state_pop_pending(&net->entries)))
-		if (!(work->state & ENTRY_WANTED))
-			fdb_state_mark_deleted(&net->entries, work);
+	while (!net->served && (entry = fdb_state_pop_pending(&net->entries)))
+		if (!(entry->state & ENTRY_WANTED))
+			fdb_state_mark_deleted(&net->entries, entry);
 	if (!net->served)
 		return 0;
 
 	/*
 	 * Containers can communicate without the gateway, so an error here does not block entries.
 	 */
-	r = net->check_devices ? plane_ensure_links_and_routes(p, net, e) : 0;
-	if (!net->no_devices && net->check_entries)
+	r = net->devices_dirty ? plane_ensure_links_and_routes(p, net, e) : 0;
+	if (!net->devices_failed && net->needs_blocking_dump)
 		r = err_keep_first(r, e, reconcile_fdb_blocking(p, net, &next), &next);
 	plane_send_garps(p, net);
-	if (net->no_devices)
+	if (net->devices_failed)
 		return r;
-	net->due = plane_run_endpoint_checks(p, net, &left->checks);
+	net->has_due_checks = plane_run_endpoint_checks(p, net, &budget->checks);
 
-	return err_keep_first(r, e, flush_pending_fdb_entries(p, net, &left->entries, &next),
+	return err_keep_first(r, e, flush_pending_fdb_entries(p, net, &budget->entries, &next),
 			      &next);
 }
 
 int plane_flush_to_kernel(struct plane *p, struct err *e)
 {
-	struct budget left = { .entries = TURN, .checks = CHECKS };
+	struct budget budget = { .entries = ENTRIES_PER_FLUSH, .checks = CHECKS_PER_FLUSH };
 	bool has_work = false, has_checks = false;
 	struct err next;
-	int r = p->check_filter ? vxlan_filter_reconcile(p, e) : 0;
+	int r = p->filter_dirty ? vxlan_filter_reconcile(p, e) : 0;
 
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		r = err_keep_first(r, e, flush_network_to_kernel(p, n, &left, &next), &next);
+		r = err_keep_first(r, e, flush_network_to_kernel(p, n, &budget, &next), &next);
 	plane_free_unused_networks(p);
 	p->counters.entries = 0;
 	for (const struct plane_net *n = p->nets; n; n = n->next) {
-		has_work |= n->entries.work != NULL;
-		has_checks |= n->served && n->due;
+		has_work |= n->entries.pending != NULL;
+		has_checks |= n->served && n->has_due_checks;
 		for (int kind = 0; kind < ENTRY_KINDS; kind++)
-			p->counters.entries += n->entries.wanted[kind];
+			p->counters.entries += n->entries.n_desired[kind];
 	}
 	if (r < 0) {
 		p->counters.failures++;
-		p->held = true;
+		p->awaits_retry = true;
 		plane_schedule_reconcile(p);
 		return r;
 	}
@@ -357,8 +361,8 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 	 * earlier flush in this iteration has sent it.
 	 */
 	p->unflushed = false;
-	if (p->events.flushed)
-		p->events.flushed(p->events.ctx);
+	if (p->events.on_flushed)
+		p->events.on_flushed(p->events.ctx);
 
 	return has_checks;
 }
@@ -380,11 +384,11 @@ static void reconcile_network_isolation(struct plane *p)
 
 	for (struct plane_net *n = p->nets; n; n = n->next) {
 		plane_mark_endpoint_checks_due(n);
-		if (!n->served || !n->check_claims)
+		if (!n->served || !n->nft_dirty)
 			continue;
 		plane_mark_nft_checks_due(n);
-		n->check_claims = plane_isolate_network(p, n, &e) < 0;
-		if (!n->check_claims)
+		n->nft_dirty = plane_isolate_network(p, n, &e) < 0;
+		if (!n->nft_dirty)
 			continue;
 		log_reconcile_failure(&e);
 		p->counters.failures++;
@@ -413,10 +417,10 @@ static void retry_failed_network_cleanups(struct plane *p)
 	struct err e;
 
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		if (!n->has_leftovers)
+		if (!n->needs_cleanup)
 			continue;
-		n->has_leftovers = remove_network_leftovers(p, n, &e) < 0;
-		if (!n->has_leftovers)
+		n->needs_cleanup = remove_network_leftovers(p, n, &e) < 0;
+		if (!n->needs_cleanup)
 			continue;
 		log_reconcile_failure(&e);
 		p->counters.failures++;
@@ -432,16 +436,16 @@ static void update_flowtable_offload(struct plane *p)
 	struct fastpath_request req = { 0 };
 	struct err e = { 0 };
 	size_t capacity = 0;
-	int r, now;
+	int r, state;
 
 	/* An internal network has no routed connections. */
 	for (const struct plane_net *net = p->nets; net; net = net->next)
 		if (net->served && net->conf.fastpath && !net->conf.internal) {
-			names = array_grow(names, req.n, &capacity, sizeof(*names));
-			names[req.n++] = net->bridge;
+			names = array_grow(names, req.n_bridges, &capacity, sizeof(*names));
+			names[req.n_bridges++] = net->bridge;
 			req.mode = net->conf.fastpath;
 		}
-	if (req.n == 0)
+	if (req.n_bridges == 0)
 		return;
 	req.bridges = names;
 	r = fastpath_reconcile(p->nft, &req, &e);
@@ -449,20 +453,20 @@ static void update_flowtable_offload(struct plane *p)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "fastpath: %s", e.msg);
 		return;
 	}
-	now = r ? FASTPATH_ON : FASTPATH_OFF;
-	if (now == (int)p->fastpath)
+	state = r ? FASTPATH_ON : FASTPATH_OFF;
+	if (state == (int)p->fastpath)
 		return;
 	if (r)
 		log_info("fastpath: established connections now bypass the firewall rules");
 	else
-		log_info("fastpath: the flowtable is off: %s", req.why);
-	p->fastpath = now;
+		log_info("fastpath: the flowtable is off: %s", req.off_reason);
+	p->fastpath = state;
 }
 
 /* Asynchronous: networks work without these rules unless another tool drops packets. */
 void plane_open_host_firewall(struct plane *p)
 {
-	p->check_others = false;
+	p->host_firewall_dirty = false;
 	coexist_ensure_accept_rules(&p->coexist_job);
 	update_flowtable_offload(p);
 }
@@ -477,26 +481,26 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	struct plane *p = timer->data;
 	struct err e;
 
-	p->held = false;
-	p->repaired_at = ev_now(p->loop);
+	p->awaits_retry = false;
+	p->reconciled_at = ev_now(p->loop);
 	reconcile_network_isolation(p);
 	retry_failed_network_cleanups(p);
-	if (plane_has_kept_network(p) && plane_gc_kept_networks(p, &e) < 0)
+	if (plane_has_orphaned_network(p) && plane_gc_orphaned_networks(p, &e) < 0)
 		log_reconcile_failure(&e);
-	if (p->check_others && (p->counters.networks > 0 || p->tunnel.netd))
+	if (p->host_firewall_dirty && (p->counters.networks > 0 || p->tunnel_ports.netd))
 		plane_open_host_firewall(p);
 	/* The rest happens before the loop sleeps. */
-	ev_idle_start(p->loop, &p->more);
+	ev_idle_start(p->loop, &p->flush_idle);
 }
 
 static void schedule_dataplane_resync(struct plane *p)
 {
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		n->check_devices = n->list_entries = n->check_claims = true;
+		n->devices_dirty = n->needs_async_dump = n->nft_dirty = true;
 		plane_mark_port_checks_due(n);
 	}
-	p->check_filter = p->check_others = true;
-	p->counters.comparisons++;
+	p->filter_dirty = p->host_firewall_dirty = true;
+	p->counters.full_resyncs++;
 	plane_schedule_reconcile(p);
 }
 
@@ -513,16 +517,16 @@ static void flush_dataplane_before_poll(struct ev_loop *, ev_prepare *w, int)
 	int r;
 
 	/* Without new changes to send, the checks wait for the timer. */
-	if (p->held || (!p->unflushed && !ev_is_active(&p->more)))
+	if (p->awaits_retry || (!p->unflushed && !ev_is_active(&p->flush_idle)))
 		return;
 	r = plane_flush_to_kernel(p, &e);
 	start_next_fdb_dump(p);
 	if (r < 0)
 		log_reconcile_failure(&e);
 	if (r > 0)
-		ev_idle_start(p->loop, &p->more);
+		ev_idle_start(p->loop, &p->flush_idle);
 	else
-		ev_idle_stop(p->loop, &p->more);
+		ev_idle_stop(p->loop, &p->flush_idle);
 }
 
 static void keep_event_loop_awake(struct ev_loop *, ev_idle *, int)
@@ -534,53 +538,53 @@ static void keep_event_loop_awake(struct ev_loop *, ev_idle *, int)
 static struct plane_net *find_network_by_ifindex(const struct plane *p, int index)
 {
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && (n->dev.bridge == index || n->dev.vxlan == index))
+		if (n->served && (n->ifindex.bridge == index || n->ifindex.vxlan == index))
 			return n;
 
 	return NULL;
 }
 
-static bool is_network_device(const struct plane_net *n, const struct link *s)
+static bool is_network_device(const struct plane_net *n, const struct link *link)
 {
-	return s->index == n->dev.bridge || s->index == n->dev.vxlan ||
-	       strcmp(s->name, n->bridge) == 0 || strcmp(s->name, n->vxlan) == 0;
+	return link->index == n->ifindex.bridge || link->index == n->ifindex.vxlan ||
+	       strcmp(link->name, n->bridge) == 0 || strcmp(link->name, n->vxlan) == 0;
 }
 
 static void schedule_network_device_check(struct plane *p, struct plane_net *n)
 {
-	n->check_devices = true;
+	n->devices_dirty = true;
 	plane_schedule_reconcile(p);
 }
 
 /* Check only the changed port: there may be a thousand others. */
 static void schedule_bridge_port_check(struct plane *p, struct local_endpoint *l)
 {
-	l->check_port = true;
+	l->port_dirty = true;
 	plane_schedule_endpoint_check(p, l);
 }
 
-static void on_link_event(void *ctx, const struct link *s, bool gone)
+static void on_link_event(void *ctx, const struct link *link, bool gone)
 {
 	struct plane *p = ctx;
-	struct local_endpoint *l = plane_find_endpoint_by_port(p, NULL, s->name);
+	struct local_endpoint *l = plane_find_endpoint_by_port(p, NULL, link->name);
 
 	if (l) {
-		if (p->events.port)
-			p->events.port(p->events.ctx, &l->ep.owner, gone);
+		if (p->events.on_port)
+			p->events.on_port(p->events.ctx, &l->conf.owner, gone);
 		schedule_bridge_port_check(p, l);
 		return;
 	}
-	if (gone && plane_has_kept_network(p))
+	if (gone && plane_has_orphaned_network(p))
 		plane_schedule_reconcile(p);
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		if (!n->served || !is_network_device(n, s))
+		if (!n->served || !is_network_device(n, link))
 			continue;
 		/* A recreated or downed device has lost its entries, so dump them at once. */
-		n->check_entries |= gone || !(s->flags & IFF_UP);
+		n->needs_blocking_dump |= gone || !(link->flags & IFF_UP);
 		schedule_network_device_check(p, n);
 	}
-	if (p->events.interface)
-		p->events.interface(p->events.ctx, s->index);
+	if (p->events.on_interface)
+		p->events.on_interface(p->events.ctx, link->index);
 }
 
 static void on_address_event(void *ctx, int index)
@@ -590,8 +594,8 @@ static void on_address_event(void *ctx, int index)
 
 	if (n)
 		schedule_network_device_check(p, n);
-	else if (p->events.interface)
-		p->events.interface(p->events.ctx, index);
+	else if (p->events.on_interface)
+		p->events.on_interface(p->events.ctx, index);
 }
 
 /* A new policy rule may route the host's packets past a network (lib/kernel/route.h). */
@@ -623,23 +627,23 @@ static struct local_endpoint *find_endpoint_with_lost_fdb(const struct plane *p,
 					   ? plane_find_endpoint_by_mac(p, NULL, msg->tuple.mac)
 					   : NULL;
 
-	return l && (msg->deleted || msg->index == l->net->dev.vxlan) ? l : NULL;
+	return l && (msg->deleted || msg->ifindex == l->net->ifindex.vxlan) ? l : NULL;
 }
 
 static void on_neigh_event(void *ctx, const struct neigh_message *msg)
 {
 	struct plane *p = ctx;
-	struct plane_net *of_index = find_network_by_ifindex(p, msg->index);
+	struct plane_net *net = find_network_by_ifindex(p, msg->ifindex);
 	struct local_endpoint *l = find_endpoint_with_lost_fdb(p, msg);
 	bool drift;
 
 	if (l)
 		schedule_bridge_port_check(p, l);
-	if (!of_index)
+	if (!net)
 		return;
 	drift = msg->deleted || !msg->usable
-			? fdb_state_on_kernel_delete(&of_index->entries, &msg->tuple)
-			: fdb_state_on_kernel_update(&of_index->entries, &msg->tuple);
+			? fdb_state_on_kernel_delete(&net->entries, &msg->tuple)
+			: fdb_state_on_kernel_update(&net->entries, &msg->tuple);
 	if (!drift)
 		return;
 	if (msg->tuple.kind == ENTRY_NEIGHBOUR)
@@ -653,7 +657,7 @@ static void on_vxlan_filter_deleted(void *ctx)
 {
 	struct plane *p = ctx;
 
-	p->check_filter = true;
+	p->filter_dirty = true;
 	plane_schedule_reconcile(p);
 }
 
@@ -661,7 +665,7 @@ static void on_iptables_change(void *ctx)
 {
 	struct plane *p = ctx;
 
-	p->check_others = true;
+	p->host_firewall_dirty = true;
 	plane_schedule_reconcile(p);
 }
 
@@ -672,13 +676,13 @@ static void schedule_network_nft_check(struct plane *p, const char *tag)
 		struct owner owner;
 
 		/* Only internal and guarded networks have elements without a container. */
-		if (!n->served ||
-		    (tag && !n->conf.internal && !n->conf.guarded && !n->conf.blocks_tcp))
+		if (!n->served || (tag && !n->conf.internal && !n->conf.blocks_unpublished &&
+				   !n->conf.blocks_tcp))
 			continue;
 		owner_init_attachment_tags(&owner, n->conf.name, "", "");
 		if (tag && !owner_tag_matches(&owner, tag, strlen(tag)))
 			continue;
-		n->check_claims = true;
+		n->nft_dirty = true;
 		plane_schedule_reconcile(p);
 	}
 }
@@ -695,7 +699,7 @@ static void on_nft_element_deleted(void *ctx, const char *tag)
 		schedule_network_nft_check(ctx, tag);
 		return;
 	}
-	l->check_claims = true;
+	l->nft_dirty = true;
 	plane_schedule_endpoint_check(ctx, l);
 }
 
@@ -712,29 +716,29 @@ static void on_netlink_overrun(void *ctx)
 int plane_start_reconciler(struct plane *p, struct err *e)
 {
 	const struct monitor_events events = {
-		.link = on_link_event,
-		.address = on_address_event,
-		.rule = on_routing_rule_event,
-		.policy_route = on_policy_route_event,
-		.entry = on_neigh_event,
+		.on_link = on_link_event,
+		.on_address = on_address_event,
+		.on_rule = on_routing_rule_event,
+		.on_policy_route = on_policy_route_event,
+		.on_neigh = on_neigh_event,
 		.table = FILTER_TABLE,
-		.deleted = on_vxlan_filter_deleted,
-		.others = on_iptables_change,
-		.claim = on_nft_element_deleted,
-		.overrun = on_netlink_overrun,
+		.on_table_deletion = on_vxlan_filter_deleted,
+		.on_iptables = on_iptables_change,
+		.on_shared_deletion = on_nft_element_deleted,
+		.on_overrun = on_netlink_overrun,
 		.ctx = p,
 	};
-	int r = netlink_monitor_new(p->loop, &events, &p->watch, e);
+	int r = netlink_monitor_new(p->loop, &events, &p->monitor, e);
 
 	if (r < 0)
 		return r;
 	coexist_iptables_job_init(&p->coexist_job, p->loop, p->nft, &p->counters.failures);
 	ev_timer_init(&p->reconcile_timer, reconcile_timer, 0., 0.);
-	ev_timer_init(&p->full, on_dataplane_resync_timer, FULL_S, FULL_S);
+	ev_timer_init(&p->resync_timer, on_dataplane_resync_timer, FULL_S, FULL_S);
 	ev_prepare_init(&p->prepare, flush_dataplane_before_poll);
-	ev_idle_init(&p->more, keep_event_loop_awake);
-	p->reconcile_timer.data = p->full.data = p->prepare.data = p->more.data = p;
-	ev_timer_start(p->loop, &p->full);
+	ev_idle_init(&p->flush_idle, keep_event_loop_awake);
+	p->reconcile_timer.data = p->resync_timer.data = p->prepare.data = p->flush_idle.data = p;
+	ev_timer_start(p->loop, &p->resync_timer);
 	ev_prepare_start(p->loop, &p->prepare);
 
 	return 0;
@@ -742,13 +746,13 @@ int plane_start_reconciler(struct plane *p, struct err *e)
 
 void plane_stop_reconciler(struct plane *p)
 {
-	if (!p->watch)
+	if (!p->monitor)
 		return;
 	ev_timer_stop(p->loop, &p->reconcile_timer);
-	ev_timer_stop(p->loop, &p->full);
+	ev_timer_stop(p->loop, &p->resync_timer);
 	ev_prepare_stop(p->loop, &p->prepare);
-	ev_idle_stop(p->loop, &p->more);
+	ev_idle_stop(p->loop, &p->flush_idle);
 	plane_abort_fdb_dump(p, NULL);
-	netlink_monitor_free(p->watch);
+	netlink_monitor_free(p->monitor);
 	coexist_iptables_job_stop(&p->coexist_job);
 }

@@ -18,10 +18,11 @@
 static const struct link *find_network_link(const struct link_list *l, const struct network_id *id,
 					    const char *kind)
 {
-	struct network_id of;
+	struct network_id link_network;
 
-	for (size_t i = 0; i < l->n; i++)
-		if (plane_is_overlay_device(&l->list[i], &of) && network_id_equal(&of, id) &&
+	for (size_t i = 0; i < l->count; i++)
+		if (plane_is_overlay_device(&l->list[i], &link_network) &&
+		    network_id_equal(&link_network, id) &&
 		    (!kind || strcmp(l->list[i].kind, kind) == 0))
 			return &l->list[i];
 
@@ -32,11 +33,11 @@ static const struct link *find_network_link(const struct link_list *l, const str
 static bool has_containers(const struct link_list *links, const struct network_id *id)
 {
 	const struct link *bridge = find_network_link(links, id, "bridge");
-	struct network_id of;
+	struct network_id link_network;
 
-	for (size_t i = 0; bridge && i < links->n; i++)
+	for (size_t i = 0; bridge && i < links->count; i++)
 		if (links->list[i].master == bridge->index &&
-		    !plane_is_overlay_device(&links->list[i], &of))
+		    !plane_is_overlay_device(&links->list[i], &link_network))
 			return true;
 
 	return false;
@@ -79,10 +80,10 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 
 	if (!vxlan)
 		return;
-	net->is_kept = true;
+	net->is_orphaned = true;
 	plane_bridge_name(id, net->bridge);
 	net->conf.vni = vxlan->vxlan.vni;
-	net->conf.port = vxlan->vxlan.port;
+	net->conf.port = vxlan->vxlan.port_flags;
 	/* Only an encrypted network's device leaves its source address to the route. */
 	net->conf.encrypted = !ip_is_set(&vxlan->vxlan.local);
 }
@@ -95,15 +96,15 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int unknown = 0, r = link_list_all(p->route, &links, e);
+	int unknown = 0, r = link_list_all(p->rtnl, &links, e);
 	struct network_id id;
 	char bridge[IFNAMSIZ];
 	struct err next;
 
-	p->swept = r == 0;
-	for (struct plane_net *n = p->nets; p->swept && n; n = n->next)
-		n->is_kept = false;
-	for (size_t i = 0; p->swept && i < links.n; i++) {
+	p->stale_gc_done = r == 0;
+	for (struct plane_net *n = p->nets; p->stale_gc_done && n; n = n->next)
+		n->is_orphaned = false;
+	for (size_t i = 0; p->stale_gc_done && i < links.count; i++) {
 		/* Handle each network once, although it has two devices. */
 		if (!plane_is_overlay_device(&links.list[i], &id) ||
 		    plane_find_served_network(p, &id) ||
@@ -132,22 +133,22 @@ int plane_gc_stale_networks(struct plane *p, struct err *e)
 	for (const struct plane_net *n = p->nets; n; n = n->next)
 		if (n->served)
 			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &next), &next);
-	p->check_filter = p->unflushed = true;
+	p->filter_dirty = p->unflushed = true;
 
 	return r;
 }
 
-int plane_gc_kept_networks(struct plane *p, struct err *e)
+int plane_gc_orphaned_networks(struct plane *p, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int r = link_list_all(p->route, &links, e);
+	int r = link_list_all(p->rtnl, &links, e);
 
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next) {
-		if (!n->is_kept || has_containers(&links, &n->id))
+		if (!n->is_orphaned || has_containers(&links, &n->id))
 			continue;
 		r = remove_stale_network(p, &n->id, e);
-		n->is_kept = r < 0;
-		p->check_filter = p->unflushed = true;
+		n->is_orphaned = r < 0;
+		p->filter_dirty = p->unflushed = true;
 	}
 
 	return r;

@@ -83,7 +83,7 @@ static const struct nft_set *const sets[] = {
 #define FROM_MEMBER6  "ip6 saddr . @th,96,24 @members6 "
 #define ADMITTED4     "ip saddr . iifname @paths4 "
 #define ADMITTED6     "ip6 saddr . iifname @paths6 "
-#define BY	      "iifname " TUNNEL_DEVICE_PREFIX "* "
+#define FROM_TUNNEL   "iifname " TUNNEL_DEVICE_PREFIX "* "
 
 /* clang-format off */
 #define BY_ADMITTED_PATH(verdict) \
@@ -106,7 +106,7 @@ static const struct nft_set *const sets[] = {
 
 static const struct nft_rule received[] = {
 	/* WireGuard has checked the source address. */
-	{ "VXLAN from a member, by the tunnel", BY FROM_MEMBER6 "return" },
+	{ "VXLAN from a member, by the tunnel", FROM_TUNNEL FROM_MEMBER6 "return" },
 	BY_ADMITTED_VRF_PORT,
 	UNANSWERED("fib saddr . iif oif != 0 "),
 	{ "VXLAN from a stranger", "counter drop" },
@@ -161,7 +161,7 @@ static const struct ruleset_chain filter_chains[] = {
 	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
 	[FORWARD] = { { &filter_table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 		      forward,
-		      .marks = true },
+		      .sets_mark = true },
 	[RECEIVED] = { { &filter_table, "received" }, received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, forwarded },
 	[POSTROUTING] = POSTROUTING_CHAIN,
@@ -204,7 +204,7 @@ static const struct ruleset_chain compat_chains[] = {
 	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
 	[FORWARD] = { { &filter_table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 		      forward,
-		      .marks = true },
+		      .sets_mark = true },
 	[RECEIVED] = { { &filter_table, "received" }, compat_received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, compat_forwarded },
 	[POSTROUTING] = POSTROUTING_CHAIN,
@@ -248,7 +248,7 @@ static const struct nft_chain leak_guard_chains[CHAINS] = {
 };
 
 #define ENCRYPTED "udp dport . @th,96,24 @encrypted "
-#define INTO	  "oifname " TUNNEL_DEVICE_PREFIX "* "
+#define TO_TUNNEL "oifname " TUNNEL_DEVICE_PREFIX "* "
 /* The mark makes third-party chains accept these packets too (lib/firewall/coexist/firewall-coexist.h). */
 #define ACCEPT "meta mark set meta mark | $mark accept"
 
@@ -265,22 +265,22 @@ static_assert(RULESET_PORT_CT_MARK == 0x08000000, "MESH_REQUEST");
 /* The largest container packet is 1,440 bytes when encrypted once, 1,400 without IPv6 header. */
 #define DOUBLE_ENCAP_LENGTH "1401-65535"
 
-int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, bool renew,
+int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports, bool renew,
 				struct err *e)
 {
 	static const struct nft_set *const leak_guard_sets[] = { &encrypted, &members6, NULL };
 	static const struct nft_rule inside[] = {
-		{ "from a member, by the tunnel", BY FROM_MEMBER6 ACCEPT },
+		{ "from a member, by the tunnel", FROM_TUNNEL FROM_MEMBER6 ACCEPT },
 		/* Not counted: a new member's first packets can overtake its gossip. */
-		{ "by the tunnel, from a node that is not known as a member", BY "drop" },
+		{ "by the tunnel, from a node that is not known as a member", FROM_TUNNEL "drop" },
 		{ "past the tunnel", "counter drop" },
 		{ 0 },
 	};
-	const struct ip_net by = tunnel_relayed_prefix();
-	char net[IP_NET_STRLEN], twice[128], others[256], ports[4][128];
+	const struct ip_net relayed = tunnel_relayed_prefix();
+	char net[IP_NET_STRLEN], double_encap[128], relay_rule[256], ports[4][128];
 	/* The leading rules of each chain are only for a cluster-wide tunnel or a relay. */
 	const struct nft_rule out[] = {
-		{ "sealed twice", twice },
+		{ "sealed twice", double_encap },
 		{ "past the tunnel", ENCRYPTED "oifname != " TUNNEL_DEVICE_PREFIX "* counter drop" },
 		{ "to a service's task, past the mesh", MESH_REQUEST PAST_BRIDGES },
 		{ "from a service's task, past the mesh",
@@ -290,38 +290,41 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open, b
 		/* First, as nearly all packets are containers'. */
 		{ "VXLAN", ports[2] },
 		/* Conntrack also reassembles fragments before the ports are matched. */
-		{ "answers to this node", BY "ct state established,related accept" },
+		{ "answers to this node", FROM_TUNNEL "ct state established,related accept" },
 		{ "netd", ports[0] },
 		{ "netd", ports[1] },
 		{ "WireGuard by way of a member", ports[3] },
-		{ "ping", BY "meta l4proto icmpv6 " ACCEPT },
+		{ "ping", FROM_TUNNEL "meta l4proto icmpv6 " ACCEPT },
 		{ "VXLAN of an encrypted network", ENCRYPTED "jump encrypted_received" },
-		{ "the tunnel is for nothing else", BY "drop" },
+		{ "the tunnel is for nothing else", FROM_TUNNEL "drop" },
 		{ 0 },
 	}, through[] = {
-		{ "WireGuard of two others", others },
-		{ "forwarded into the tunnel", INTO "drop" },
-		{ "forwarded out of the tunnel", BY "drop" },
+		{ "WireGuard of two others", relay_rule },
+		{ "forwarded into the tunnel", TO_TUNNEL "drop" },
+		{ "forwarded out of the tunnel", FROM_TUNNEL "drop" },
 		{ 0 },
 	};
 	const struct ruleset_chain all[] = {
-		{ leak_guard_chains[OUT], out + (open->netd ? 0 : 1) },
-		{ leak_guard_chains[IN], in + (open->netd ? 0 : 6), .marks = true },
-		{ leak_guard_chains[THROUGH], through + (open->relay ? 0 : 1), .marks = true },
-		{ leak_guard_chains[INSIDE], inside, .marks = true },
+		{ leak_guard_chains[OUT], out + (open_ports->netd ? 0 : 1) },
+		{ leak_guard_chains[IN], in + (open_ports->netd ? 0 : 6), .sets_mark = true },
+		{ leak_guard_chains[THROUGH], through + (open_ports->relay ? 0 : 1),
+		  .sets_mark = true },
+		{ leak_guard_chains[INSIDE], inside, .sets_mark = true },
 	};
 	const struct ruleset rs = { &filter_table, FILTER_TABLE_COMMENT, leak_guard_sets, all,
 				    CHAINS };
 	int r;
 
-	(void)ip_net_str(&by, net);
-	snprintf(twice, sizeof(twice), "ip6 daddr %s ip6 length " DOUBLE_ENCAP_LENGTH " drop", net);
-	snprintf(others, sizeof(others), BY INTO "ip6 daddr %s meta l4proto udp counter " ACCEPT,
-		 net);
-	snprintf(ports[0], sizeof(ports[0]), BY "udp dport %d " ACCEPT, open->netd);
-	snprintf(ports[1], sizeof(ports[1]), BY "tcp dport %d " ACCEPT, open->netd);
-	snprintf(ports[2], sizeof(ports[2]), BY "udp dport %d " ACCEPT, open->vxlan);
-	snprintf(ports[3], sizeof(ports[3]), BY "udp dport %d " ACCEPT, open->wireguard);
+	(void)ip_net_str(&relayed, net);
+	snprintf(double_encap, sizeof(double_encap),
+		 "ip6 daddr %s ip6 length " DOUBLE_ENCAP_LENGTH " drop", net);
+	snprintf(relay_rule, sizeof(relay_rule),
+		 FROM_TUNNEL TO_TUNNEL "ip6 daddr %s meta l4proto udp counter " ACCEPT, net);
+	snprintf(ports[0], sizeof(ports[0]), FROM_TUNNEL "udp dport %d " ACCEPT, open_ports->netd);
+	snprintf(ports[1], sizeof(ports[1]), FROM_TUNNEL "tcp dport %d " ACCEPT, open_ports->netd);
+	snprintf(ports[2], sizeof(ports[2]), FROM_TUNNEL "udp dport %d " ACCEPT, open_ports->vxlan);
+	snprintf(ports[3], sizeof(ports[3]), FROM_TUNNEL "udp dport %d " ACCEPT,
+		 open_ports->wireguard);
 	r = renew ? 0 : ruleset_is_installed(nl, &rs, e);
 	if (r == 0)
 		r = ruleset_rebuild(nl, &rs, e);
@@ -415,21 +418,23 @@ void vxlan_filter_put_peer_vtep(struct nft_batch *b, const struct plane_net *net
 
 /* ---- adding and removing networks ------------------------------------------ */
 
-int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open, struct err *e)
+int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open_ports, struct err *e)
 {
-	const bool same = p->tunnel.netd == open->netd && p->tunnel.vxlan == open->vxlan &&
-			  p->tunnel.wireguard == open->wireguard && p->tunnel.relay == open->relay;
+	const bool same = p->tunnel_ports.netd == open_ports->netd &&
+			  p->tunnel_ports.vxlan == open_ports->vxlan &&
+			  p->tunnel_ports.wireguard == open_ports->wireguard &&
+			  p->tunnel_ports.relay == open_ports->relay;
 	int r;
 
-	if (same && (p->leak_guard_installed || !open->netd))
+	if (same && (p->leak_guard_installed || !open_ports->netd))
 		return 0;
-	p->tunnel = *open;
-	r = filter_ensure_wg_leak_guard(p->nft, open, true, e);
+	p->tunnel_ports = *open_ports;
+	r = filter_ensure_wg_leak_guard(p->nft, open_ports, true, e);
 	p->leak_guard_installed = r == 0;
 	p->leak_guard_failed = r < 0;
-	p->check_filter |= r < 0;
+	p->filter_dirty |= r < 0;
 	/* The tunnel needs the accept rules even before there is a network. */
-	p->check_others = true;
+	p->host_firewall_dirty = true;
 	plane_schedule_reconcile(p);
 
 	return r;
@@ -439,11 +444,11 @@ int vxlan_filter_add_network(struct plane *p, struct plane_net *net, struct err 
 {
 	const struct nft_value keys[] = { make_port_vni_nft_key(net),
 					  make_bridge_pair_nft_key(net) };
-	const struct nft_set *const in[] = { select_port_vni_nft_set(net), &bridges };
+	const struct nft_set *const key_sets[] = { select_port_vni_nft_set(net), &bridges };
 	struct nft_elem elem;
 	struct nft_batch b;
-	int there[2];
-	int r = net->conf.encrypted ? filter_ensure_wg_leak_guard(p->nft, &p->tunnel,
+	int exists[2];
+	int r = net->conf.encrypted ? filter_ensure_wg_leak_guard(p->nft, &p->tunnel_ports,
 								  !p->leak_guard_installed, e)
 				    : 0;
 
@@ -451,12 +456,12 @@ int vxlan_filter_add_network(struct plane *p, struct plane_net *net, struct err 
 		return r;
 	p->leak_guard_installed |= net->conf.encrypted;
 	for (int i = 0; i < 2; i++)
-		if ((there[i] = nft_get_elem(p->nft, in[i], &keys[i], &elem, e)) < 0)
-			return there[i];
+		if ((exists[i] = nft_get_elem(p->nft, key_sets[i], &keys[i], &elem, e)) < 0)
+			return exists[i];
 	nft_begin_batch(&b, p->nft, 0);
 	for (int i = 0; i < 2; i++)
-		if (!there[i])
-			nft_add_elem(&b, in[i], &keys[i], NULL, NULL);
+		if (!exists[i])
+			nft_add_elem(&b, key_sets[i], &keys[i], NULL, NULL);
 	r = nft_commit(&b, e);
 	net->in_filter = r == 0;
 
@@ -468,7 +473,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 {
 	const struct nft_value port = make_port_vni_nft_key(net),
 			       bridge = make_bridge_pair_nft_key(net);
-	struct fdb_entry *m = NULL;
+	struct fdb_entry *peer = NULL;
 	struct nft_batch b;
 	int r;
 
@@ -477,15 +482,15 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 		nft_del_elem(&b, select_port_vni_nft_set(net), &port);
 		nft_del_elem(&b, &bridges, &bridge);
 	}
-	while ((m = fdb_state_next_entry(&net->entries, m))) {
-		if (m->tuple.kind != ENTRY_PEER || !(m->state & ENTRY_PRESENT))
+	while ((peer = fdb_state_next_entry(&net->entries, peer))) {
+		if (peer->tuple.kind != ENTRY_PEER || !(peer->state & ENTRY_PRESENT))
 			continue;
-		vxlan_filter_put_peer_vtep(&b, net, &m->tuple.ip, false);
-		m->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC);
+		vxlan_filter_put_peer_vtep(&b, net, &peer->tuple.ip, false);
+		peer->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC);
 	}
 	r = nft_commit(&b, e);
 	net->in_filter = false;
-	p->check_filter = p->check_filter || r == -ENOENT;
+	p->filter_dirty = p->filter_dirty || r == -ENOENT;
 
 	return r == -ENOENT ? 0 : r;
 }
@@ -495,13 +500,13 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 #define DUMP_TRIES 16 /* a concurrent transaction interrupts a dump */
 
 struct filter_dump {
-	struct plane *p;
+	struct plane *plane;
 	const struct nft_set *set;
 	struct filter_orphan {
 		const struct nft_set *set;
 		struct nft_value key;
 	} * orphans;
-	size_t n, capacity;
+	size_t n_orphans, capacity;
 };
 
 /* Mark the element as present if it belongs to @net. Return: whether it does. */
@@ -510,70 +515,72 @@ static bool match_filter_element_to_network(struct plane_net *net, const struct 
 {
 	const struct nft_value port = make_port_vni_nft_key(net),
 			       bridge = make_bridge_pair_nft_key(net);
-	struct entry_tuple is = { .kind = ENTRY_PEER,
-				  .ip.family = set == &members4 ? AF_INET : AF_INET6 };
+	struct entry_tuple tuple = { .kind = ENTRY_PEER,
+				     .ip.family = set == &members4 ? AF_INET : AF_INET6 };
 	struct nft_value member;
 
 	if (set == &bridges) {
-		net->bridge_seen |= nft_value_equal(key, &bridge);
+		net->bridge_in_dump |= nft_value_equal(key, &bridge);
 		return nft_value_equal(key, &bridge);
 	}
 	if (set == &networks || set == &encrypted) {
-		net->seen |= set == select_port_vni_nft_set(net) && nft_value_equal(key, &port);
+		net->vni_in_dump |= set == select_port_vni_nft_set(net) &&
+				    nft_value_equal(key, &port);
 		return set == select_port_vni_nft_set(net) && nft_value_equal(key, &port);
 	}
-	memcpy(is.ip.b, key->b, ip_size(is.ip.family));
-	member = nft_build_key(set, &is.ip, net->conf.vni);
+	memcpy(tuple.ip.bytes, key->bytes, ip_size(tuple.ip.family));
+	member = nft_build_key(set, &tuple.ip, net->conf.vni);
 	if (!nft_value_equal(key, &member))
 		return false;
 	if (net->served)
-		fdb_state_mark_seen_in_dump(&net->entries, &is, ENTRY_IN_VXLAN, true);
+		fdb_state_mark_seen_in_dump(&net->entries, &tuple, ENTRY_IN_VXLAN, true);
 
 	return true;
 }
 
 static int mark_filter_element_if_stale(const struct nft_elem *elem, void *data)
 {
-	struct filter_dump *look = data;
+	struct filter_dump *dump = data;
 
-	for (struct plane_net *n = look->p->nets; n; n = n->next)
-		if (n->served && match_filter_element_to_network(n, look->set, &elem->key))
+	for (struct plane_net *n = dump->plane->nets; n; n = n->next)
+		if (n->served && match_filter_element_to_network(n, dump->set, &elem->key))
 			return 0;
 	/* Second, because a served network may have the same VNI. */
-	for (struct plane_net *n = look->p->nets; n; n = n->next)
-		if (n->is_kept && match_filter_element_to_network(n, look->set, &elem->key))
+	for (struct plane_net *n = dump->plane->nets; n; n = n->next)
+		if (n->is_orphaned && match_filter_element_to_network(n, dump->set, &elem->key))
 			return 0;
-	look->orphans = array_grow(look->orphans, look->n, &look->capacity, sizeof(*look->orphans));
-	look->orphans[look->n++] = (struct filter_orphan){ look->set, elem->key };
+	dump->orphans =
+		array_grow(dump->orphans, dump->n_orphans, &dump->capacity, sizeof(*dump->orphans));
+	dump->orphans[dump->n_orphans++] = (struct filter_orphan){ dump->set, elem->key };
 
 	return 0;
 }
 
-static int dump_vxlan_filter_sets(struct filter_dump *look, struct err *e)
+static int dump_vxlan_filter_sets(struct filter_dump *dump, struct err *e)
 {
 	int r = -EINTR;
 
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++) {
-		look->n = 0;
-		for (struct plane_net *n = look->p->nets; n; n = n->next) {
+		dump->n_orphans = 0;
+		for (struct plane_net *n = dump->plane->nets; n; n = n->next) {
 			fdb_state_begin_dump(&n->entries, ENTRY_BIT(ENTRY_PEER));
-			n->seen = n->bridge_seen = false;
+			n->vni_in_dump = n->bridge_in_dump = false;
 		}
 		r = 0;
 		for (size_t k = 0; r == 0 && k < FILLED_SETS; k++) {
-			look->set = sets[k];
-			r = nft_dump_elems(look->p->nft, sets[k], mark_filter_element_if_stale,
-					   look, e);
+			dump->set = sets[k];
+			r = nft_dump_elems(dump->plane->nft, sets[k], mark_filter_element_if_stale,
+					   dump, e);
 		}
 	}
 
 	return r == -EINTR ? nft_report_busy(e) : r;
 }
 
-static bool peer_is_missing_from_filter(const struct fdb_entry *e)
+static bool peer_is_missing_from_filter(const struct fdb_entry *entry)
 {
-	return e->tuple.kind == ENTRY_PEER &&
-	       (e->state & (ENTRY_WANTED | ENTRY_PRESENT)) == ENTRY_WANTED;
+	return entry->tuple.kind == ENTRY_PEER &&
+	       (entry->state & (ENTRY_WANTED | ENTRY_PRESENT)) == ENTRY_WANTED;
 }
 
 /*
@@ -581,11 +588,11 @@ static bool peer_is_missing_from_filter(const struct fdb_entry *e)
  * therefore added in the same transaction, so no traffic is lost even if netd exits now. Elements
  * of unknown networks stay until plane_gc_stale_networks().
  */
-static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t *drifted,
+static int repair_vxlan_filter_elements(const struct filter_dump *dump, uint32_t *drifted,
 					struct err *e)
 {
-	struct plane *p = look->p;
-	struct fdb_entry *m = NULL;
+	struct plane *p = dump->plane;
+	struct fdb_entry *peer = NULL;
 	struct nft_batch b;
 	int r;
 
@@ -594,25 +601,27 @@ static int repair_vxlan_filter_elements(const struct filter_dump *look, uint32_t
 		const struct nft_value port = make_port_vni_nft_key(n),
 				       bridge = make_bridge_pair_nft_key(n);
 
-		if (!(n->served || n->is_kept) || (n->seen && n->bridge_seen))
+		if (!(n->served || n->is_orphaned) || (n->vni_in_dump && n->bridge_in_dump))
 			continue;
-		while (n->served && !n->seen && (m = fdb_state_next_entry(&n->entries, m)))
-			if (peer_is_missing_from_filter(m))
-				vxlan_filter_put_peer_vtep(&b, n, &m->tuple.ip, true);
-		if (!n->seen)
+		while (n->served && !n->vni_in_dump &&
+		       (peer = fdb_state_next_entry(&n->entries, peer)))
+			if (peer_is_missing_from_filter(peer))
+				vxlan_filter_put_peer_vtep(&b, n, &peer->tuple.ip, true);
+		if (!n->vni_in_dump)
 			nft_add_elem(&b, select_port_vni_nft_set(n), &port, NULL, NULL);
-		if (!n->bridge_seen)
+		if (!n->bridge_in_dump)
 			nft_add_elem(&b, &bridges, &bridge, NULL, NULL);
 		*drifted += n->in_filter;
 		n->in_filter = n->served;
 	}
-	for (size_t i = 0; p->swept && i < look->n; i++)
-		nft_del_elem(&b, look->orphans[i].set, &look->orphans[i].key);
+	for (size_t i = 0; p->stale_gc_done && i < dump->n_orphans; i++)
+		nft_del_elem(&b, dump->orphans[i].set, &dump->orphans[i].key);
 	r = nft_commit(&b, e);
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
-		while (n->served && !n->seen && (m = fdb_state_next_entry(&n->entries, m)))
-			if (peer_is_missing_from_filter(m))
-				fdb_state_mark_installed(m);
+		while (n->served && !n->vni_in_dump &&
+		       (peer = fdb_state_next_entry(&n->entries, peer)))
+			if (peer_is_missing_from_filter(peer))
+				fdb_state_mark_installed(peer);
 
 	return r;
 }
@@ -648,10 +657,9 @@ static int repair_leak_guard(struct plane *p, struct err *e)
 {
 	int r;
 
-	if (!p->leak_guard_installed && !p->leak_guard_failed &&
-	    !plane_has_kept_encrypted_network(p))
+	if (!p->leak_guard_installed && !p->leak_guard_failed && !plane_has_encrypted_orphan(p))
 		return 0;
-	r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel, p->leak_guard_failed, e);
+	r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel_ports, p->leak_guard_failed, e);
 	p->leak_guard_installed |= r == 0;
 	p->leak_guard_failed &= r < 0;
 
@@ -674,7 +682,7 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 static int repair_vxlan_filter(struct plane *p, struct err *e)
 {
 	static struct log_ratelimit ratelimit;
-	struct filter_dump look = { .p = p };
+	struct filter_dump dump = { .plane = p };
 	uint32_t drifted = 0;
 	struct err why;
 	int r = ensure_vxlan_filter_chains(p, &drifted, e);
@@ -691,18 +699,18 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 		r = admitted_paths_reconcile(p, e);
 	if (r >= 0) {
 		drifted += (uint32_t)r;
-		r = dump_vxlan_filter_sets(&look, e);
+		r = dump_vxlan_filter_sets(&dump, e);
 	}
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
 		if (n->served)
 			drifted += fdb_state_end_dump(&n->entries, ENTRY_BIT(ENTRY_PEER));
 	if (r == 0)
-		r = repair_vxlan_filter_elements(&look, &drifted, e);
-	free(look.orphans);
+		r = repair_vxlan_filter_elements(&dump, &drifted, e);
+	free(dump.orphans);
 	if (r < 0)
 		return r;
-	p->counters.repaired_filter += p->filter_settled ? drifted : 0;
-	p->filter_settled = true;
+	p->counters.repaired_filter += p->filter_was_synced ? drifted : 0;
+	p->filter_was_synced = true;
 	if (drifted)
 		log_warning("repaired the VXLAN filter, which was missing or changed");
 
@@ -717,7 +725,7 @@ int vxlan_filter_reconcile(struct plane *p, struct err *e)
 
 	r = err_keep_first(r, e, repair_vxlan_filter(p, &next), &next);
 	wireguard_source_reconcile(p);
-	p->check_filter = r < 0;
+	p->filter_dirty = r < 0;
 
 	return r;
 }
@@ -725,10 +733,10 @@ int vxlan_filter_reconcile(struct plane *p, struct err *e)
 /* ---- counters --------------------------------------------------------------------------------- */
 
 /* A recreated chain counts from 0 again. */
-static void accumulate_counter_delta(uint64_t *total, uint64_t *before, uint64_t now)
+static void accumulate_counter_delta(uint64_t *total, uint64_t *before, uint64_t current)
 {
-	*total += now >= *before ? now - *before : now;
-	*before = now;
+	*total += current >= *before ? current - *before : current;
+	*before = current;
 }
 
 void plane_read_drop_counters(struct plane *p)
@@ -740,7 +748,7 @@ void plane_read_drop_counters(struct plane *p)
 	} all[] = {
 		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->last_counts.out },
 		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->last_counts.in },
-		{ &leak_guard_chains[THROUGH], &p->counters.relayed, &p->last_counts.relayed,
+		{ &leak_guard_chains[THROUGH], &p->counters.relayed_bytes, &p->last_counts.relayed,
 		  true },
 		{ &filter_chains[RECEIVED].chain, &p->counters.dropped_input,
 		  &p->last_counts.input },
@@ -750,10 +758,10 @@ void plane_read_drop_counters(struct plane *p)
 		  &p->last_counts.spoofed },
 	};
 	const size_t n = ARRAY_SIZE(all) - (active_ruleset == &compat_ruleset ? 0 : 1);
-	struct nft_count now;
+	struct nft_count count;
 
 	for (size_t i = p->leak_guard_installed ? 0 : 3; i < n; i++)
-		if (nft_count(p->nft, all[i].chain, &now, NULL) == 0)
+		if (nft_count(p->nft, all[i].chain, &count, NULL) == 0)
 			accumulate_counter_delta(all[i].total, all[i].before,
-						 all[i].bytes ? now.bytes : now.packets);
+						 all[i].bytes ? count.bytes : count.packets);
 }

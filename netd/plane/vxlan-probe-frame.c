@@ -21,8 +21,8 @@ static const uint8_t probe_magic[] = {
 static void build_tunnel_probe_frame(const struct probe *p, size_t len, uint8_t *ret)
 {
 	memset(ret, 0, len);
-	memcpy(ret, p->to, 6);
-	memcpy(ret + 6, p->from, 6);
+	memcpy(ret, p->dst_mac, 6);
+	memcpy(ret + 6, p->src_mac, 6);
 	ret += 12;
 	memcpy(ret, probe_magic, sizeof(probe_magic));
 	ret[7] = p->flags;
@@ -32,13 +32,14 @@ static void build_tunnel_probe_frame(const struct probe *p, size_t len, uint8_t 
 
 static bool parse_tunnel_probe_frame(const uint8_t *frame, size_t len, struct probe *ret)
 {
-	const uint8_t *b = frame + 12;
+	const uint8_t *header = frame + 12;
 
-	if (len < 12 + HEADER_SIZE || memcmp(b, probe_magic, sizeof(probe_magic)) != 0)
+	if (len < 12 + HEADER_SIZE || memcmp(header, probe_magic, sizeof(probe_magic)) != 0)
 		return false;
-	*ret = (struct probe){ .flags = b[7], .period_s = (uint16_t)(b[8] << 8 | b[9]) };
-	memcpy(ret->to, frame, 6);
-	memcpy(ret->from, frame + 6, 6);
+	*ret = (struct probe){ .flags = header[7],
+			       .period_s = (uint16_t)(header[8] << 8 | header[9]) };
+	memcpy(ret->dst_mac, frame, 6);
+	memcpy(ret->src_mac, frame + 6, 6);
 
 	return true;
 }
@@ -71,7 +72,7 @@ int tunnel_probe_receive_frame(int fd, struct probe *ret)
 		return errno == EINTR ? 0 : -EAGAIN;
 	if (!parse_tunnel_probe_frame(frame, (size_t)n, ret))
 		return 0;
-	ret->index = from.sll_ifindex;
+	ret->ifindex = from.sll_ifindex;
 
 	return 1;
 }

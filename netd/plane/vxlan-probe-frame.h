@@ -37,10 +37,10 @@ enum probe_flags {
 };
 
 struct probe {
-	uint8_t to[6], from[6];
+	uint8_t dst_mac[6], src_mac[6];
 	uint8_t flags;
 	uint16_t period_s;
-	int index; /* ifindex of the bridge that received it */
+	int ifindex; /* ifindex of the bridge that received it */
 };
 
 /* Open a socket on all interfaces. Return: a descriptor, or -EPERM without CAP_NET_RAW. */

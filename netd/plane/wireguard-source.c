@@ -68,9 +68,9 @@ void wireguard_source_reconcile(struct plane *p)
 	struct err e;
 	int r;
 
-	if (!ip_is_set(&s->from) || (s->is_written && !s->port))
+	if (!ip_is_set(&s->address) || (s->is_written && !s->port))
 		return;
-	r = wireguard_source_ensure_chains(p->nft, &s->from, s->port, !s->is_written, &e);
+	r = wireguard_source_ensure_chains(p->nft, &s->address, s->port, !s->is_written, &e);
 	if (r < 0 && !s->has_failed)
 		log_warning("cannot make WireGuard send from this node's address: %s; make that "
 			    "address the preferred source of the routes to the members",
@@ -81,8 +81,8 @@ void wireguard_source_reconcile(struct plane *p)
 
 void plane_set_wireguard_source(struct plane *p, uint16_t port)
 {
-	if (port == p->wireguard_source.port && ip_equal(&p->vtep, &p->wireguard_source.from))
+	if (port == p->wireguard_source.port && ip_equal(&p->vtep, &p->wireguard_source.address))
 		return;
-	p->wireguard_source = (struct wireguard_source){ .from = p->vtep, .port = port };
+	p->wireguard_source = (struct wireguard_source){ .address = p->vtep, .port = port };
 	wireguard_source_reconcile(p);
 }

@@ -2,38 +2,38 @@
 /* backend-rank - see backend-rank.h */
 #include "netd/services/backend-rank.h"
 
-static uint8_t compute_rank(const struct rank_task *t, bool is_way_dead)
+static uint8_t compute_rank(const struct rank_task *t, bool is_tunnel_dead)
 {
 	if (t->starting || t->dead)
 		return LB_RANK_NONE;
 
-	return (uint8_t)(4 * t->failing + 2 * (t->suspect || is_way_dead) + t->draining);
+	return (uint8_t)(4 * t->failing + 2 * (t->suspect || is_tunnel_dead) + t->draining);
 }
 
 void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 {
-	ret->rank = compute_rank(t, t->vip_way_dead);
-	ret->port_rank = compute_rank(t, t->port_way_dead);
+	ret->rank = compute_rank(t, t->vip_tunnel_dead);
+	ret->port_rank = compute_rank(t, t->port_tunnel_dead);
 	if (ret->rank == LB_RANK_NONE || t->failing)
-		ret->keeps = LB_KEEPS_TCP;
-	else if (t->suspect || t->vip_way_dead || t->port_way_dead)
-		ret->keeps = LB_KEEPS_ANSWERED;
+		ret->kept_flows = LB_KEEPS_TCP;
+	else if (t->suspect || t->vip_tunnel_dead || t->port_tunnel_dead)
+		ret->kept_flows = LB_KEEPS_ANSWERED;
 	else
-		ret->keeps = LB_KEEPS_ALL;
+		ret->kept_flows = LB_KEEPS_ALL;
 }
 
 /* ---- hold-down of suspect nodes -------------------------------------------- */
 
 bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected)
 {
-	const bool back = holddown->excluded && !suspected;
+	const bool is_readmitted = holddown->excluded && !suspected;
 
 	holddown->suspected = suspected;
 	holddown->excluded = holddown->excluded && suspected;
-	if (back && holddown->false_alarms < HOLDDOWN_MAX_DOUBLINGS)
+	if (is_readmitted && holddown->false_alarms < HOLDDOWN_MAX_DOUBLINGS)
 		holddown->false_alarms++;
 
-	return back;
+	return is_readmitted;
 }
 
 uint32_t backend_holddown_ms(const struct holddown *holddown)

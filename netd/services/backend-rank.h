@@ -22,8 +22,8 @@
 struct rank_task {
 	bool starting, failing; /* health check state; neither: healthy, or unchecked */
 	bool draining;
-	bool suspect, dead;		  /* state of its node */
-	bool vip_way_dead, port_way_dead; /* probes to its node fail on that way */
+	bool suspect, dead;			/* state of its node */
+	bool vip_tunnel_dead, port_tunnel_dead; /* probes to its node fail on that tunnel */
 };
 
 /* Set the task's ranks, and which of its existing connections it keeps. */

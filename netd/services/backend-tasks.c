@@ -23,7 +23,7 @@ static uint32_t hash_endpoint_row_key(const struct node_id *node, const uint8_t 
 {
 	uint8_t both[NODE_ID_LEN + ROW_KEY_MAX];
 
-	memcpy(both, node->b, NODE_ID_LEN);
+	memcpy(both, node->bytes, NODE_ID_LEN);
 	memcpy(both + NODE_ID_LEN, key, len);
 
 	return hash_table_fnv1a(both, NODE_ID_LEN + len);
@@ -39,25 +39,25 @@ struct endpoint_row {
 	const struct endpoint_info *info;
 };
 
-/* Iterate over a row's tasks, one per service.  @at: NULL on the first call */
-static struct task *next_task_of_endpoint(const struct endpoint_row *r, struct hash_node **at)
+/* Iterate over a row's tasks, one per service.  @cursor: NULL on the first call */
+static struct task *next_task_of_endpoint(const struct endpoint_row *row, struct hash_node **cursor)
 {
 	struct hash_node *n =
-		*at ? hash_table_find_next(*at)
-		    : hash_table_find(&r->svcs->rows,
-				      hash_endpoint_row_key(r->node, r->key, r->key_len));
+		*cursor ? hash_table_find_next(*cursor)
+			: hash_table_find(&row->svcs->tasks_by_row,
+					  hash_endpoint_row_key(row->node, row->key, row->key_len));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct task *t = HASH_ENTRY(struct task, by_row, n);
 
-		if (t->key_len != r->key_len || memcmp(t->key, r->key, r->key_len) != 0 ||
-		    !node_id_equal(&t->node, r->node) ||
-		    !network_id_equal(&t->service->def.network, r->network))
+		if (t->key_len != row->key_len || memcmp(t->key, row->key, row->key_len) != 0 ||
+		    !node_id_equal(&t->node, row->node) ||
+		    !network_id_equal(&t->service->def.network, row->network))
 			continue;
-		*at = n;
+		*cursor = n;
 		return t;
 	}
-	*at = NULL;
+	*cursor = NULL;
 
 	return NULL;
 }
@@ -66,10 +66,10 @@ static void remove_service_task(struct task *t)
 {
 	struct service *s = t->service;
 
-	*t->at = t->next;
+	*t->pprev = t->next;
 	if (t->next)
-		t->next->at = t->at;
-	hash_table_remove(&s->svcs->rows, &t->by_row);
+		t->next->pprev = t->pprev;
+	hash_table_remove(&s->svcs->tasks_by_row, &t->by_row);
 	health_stop_task_checks(t);
 	s->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
 	s->n_tasks--;
@@ -101,55 +101,55 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 }
 
 /* Create or update the service's task for this row. */
-static void upsert_service_task(struct service *s, const struct endpoint_row *r)
+static void upsert_service_task(struct service *s, const struct endpoint_row *row)
 {
-	struct hash_node *at = NULL;
+	struct hash_node *cursor = NULL;
 	struct task *t;
 
-	while ((t = next_task_of_endpoint(r, &at)))
+	while ((t = next_task_of_endpoint(row, &cursor)))
 		if (t->service == s)
 			break;
 	if (!t) {
 		t = xcalloc(1, sizeof(*t));
 		t->service = s;
-		t->node = *r->node;
-		t->key_len = (uint8_t)r->key_len;
-		memcpy(t->key, r->key, r->key_len);
+		t->node = *row->node;
+		t->key_len = (uint8_t)row->key_len;
+		memcpy(t->key, row->key, row->key_len);
 		t->next = s->tasks;
-		t->at = &s->tasks;
+		t->pprev = &s->tasks;
 		if (t->next)
-			t->next->at = &t->next;
+			t->next->pprev = &t->next;
 		s->tasks = t;
-		hash_table_add(&s->svcs->rows, &t->by_row,
-			       hash_endpoint_row_key(r->node, r->key, r->key_len));
+		hash_table_add(&s->svcs->tasks_by_row, &t->by_row,
+			       hash_endpoint_row_key(row->node, row->key, row->key_len));
 		s->n_tasks++;
 		s->svcs->n_tasks++;
 	}
-	update_task_from_endpoint(t, r->info);
+	update_task_from_endpoint(t, row->info);
 }
 
 void tasks_update_from_endpoint(struct services *svcs, const struct network_id *network,
 				const struct node_id *node, const uint8_t *key, size_t key_len,
 				const struct endpoint_info *info)
 {
-	const struct endpoint_row r = { svcs, network, node, key, key_len, info };
-	struct hash_node *at = NULL, *named;
+	const struct endpoint_row row = { svcs, network, node, key, key_len, info };
+	struct hash_node *cursor = NULL, *name_cursor;
 	struct service *s;
 	struct task *t;
 
 	if (key_len > ROW_KEY_MAX)
 		return;
-	for (t = next_task_of_endpoint(&r, &at); t;) {
-		struct task *was = t;
+	for (t = next_task_of_endpoint(&row, &cursor); t;) {
+		struct task *task = t;
 
-		t = next_task_of_endpoint(&r, &at);
-		if (!info || !endpoint_has_name(info, was->service->name))
-			remove_service_task(was);
+		t = next_task_of_endpoint(&row, &cursor);
+		if (!info || !endpoint_has_name(info, task->service->name))
+			remove_service_task(task);
 	}
 	for (size_t i = 0; info && i < info->n_names; i++) {
-		named = NULL;
-		while ((s = service_next_by_name(svcs, network, info->names[i], &named)))
-			upsert_service_task(s, &r);
+		name_cursor = NULL;
+		while ((s = service_next_by_name(svcs, network, info->names[i], &name_cursor)))
+			upsert_service_task(s, &row);
 	}
 }
 
@@ -185,7 +185,7 @@ void services_mark_restricted_dirty(struct services *svcs)
 {
 	for (struct service *s = svcs->services; s; s = s->next)
 		for (size_t i = 0; i < s->settings.n_ports; i++)
-			if (ip_is_set(&s->settings.ports[i].at.addr))
+			if (ip_is_set(&s->settings.ports[i].host_net.addr))
 				service_mark_dirty(s);
 }
 
@@ -197,33 +197,36 @@ void tasks_remove_all_of_service(struct service *s)
 
 void tasks_reload_from_gossip(struct service *s)
 {
-	const struct node_id *self = engine_id(cluster_gossip_engine(s->svcs->c));
+	const struct node_id *self = gossip_node_id(cluster_gossip(s->svcs->cluster));
 	const struct network_id *network = &s->def.network;
 	AUTO_FREE struct owned_row *rows = NULL;
-	const struct endpoint *own = NULL;
+	const struct endpoint *endpoint = NULL;
 	struct endpoint_info info;
 
-	if (!s->reload)
+	if (!s->needs_task_reload)
 		return;
-	s->reload = false;
+	s->needs_task_reload = false;
 	tasks_remove_all_of_service(s);
-	rows = rows_list_in_network(cluster_gossip_rows(s->svcs->c), network, ROWS_ALL);
-	for (const struct owned_row *at = rows; at->row; at++)
+	rows = rows_list_in_network(cluster_gossip_rows(s->svcs->cluster), network, ROWS_ALL);
+	for (const struct owned_row *item = rows; item->row; item++)
 		/* Local containers are added below, as they are known before their rows. */
-		if (!node_id_equal(at->owner, self) &&
-		    networks_decode_remote_endpoint(s->svcs->nets, network, at->owner, at->row,
+		if (!node_id_equal(item->owner, self) &&
+		    networks_decode_remote_endpoint(s->svcs->nets, network, item->owner, item->row,
 						    &info) &&
 		    endpoint_has_name(&info, s->name))
-			upsert_service_task(s, &(struct endpoint_row){ s->svcs, network, at->owner,
-								       at->row->bytes,
-								       at->row->key_len, &info });
-	while ((own = networks_next_endpoint(s->svcs->nets, network, own))) {
-		const struct endpoint_row r = { s->svcs,       network,
-						self,	       networks_get_endpoint_row_key(own),
-						OWNER_KEY_LEN, networks_get_endpoint_info(own) };
+			upsert_service_task(s,
+					    &(struct endpoint_row){ s->svcs, network, item->owner,
+								    item->row->bytes,
+								    item->row->key_len, &info });
+	while ((endpoint = networks_next_endpoint(s->svcs->nets, network, endpoint))) {
+		const struct endpoint_row row = {
+			s->svcs,       network,
+			self,	       networks_get_endpoint_row_key(endpoint),
+			OWNER_KEY_LEN, networks_get_endpoint_info(endpoint)
+		};
 
-		if (endpoint_has_name(r.info, s->name))
-			upsert_service_task(s, &r);
+		if (endpoint_has_name(row.info, s->name))
+			upsert_service_task(s, &row);
 	}
 }
 
@@ -231,14 +234,14 @@ void tasks_reload_from_gossip(struct service *s)
 
 static enum member_state get_member_state(const struct services *svcs, const struct node_id *node)
 {
-	const struct member *m = cluster_find_member(svcs->c, node);
+	const struct member *m = cluster_find_member(svcs->cluster, node);
 
 	return m ? (enum member_state)m->state : MEMBER_LEFT;
 }
 
 bool task_node_is_live(const struct task *t)
 {
-	const struct rows *rows = cluster_gossip_rows(t->service->svcs->c);
+	const struct rows *rows = cluster_gossip_rows(t->service->svcs->cluster);
 	const struct network_id *network = &t->service->def.network;
 
 	return rows_row_is_current(rows, network, &t->node, NULL) ||
@@ -290,7 +293,7 @@ struct suspect_node {
 
 static uint32_t hash_node_id(const struct node_id *node)
 {
-	return hash_table_fnv1a(node->b, sizeof(node->b));
+	return hash_table_fnv1a(node->bytes, sizeof(node->bytes));
 }
 
 static struct suspect_node *find_suspect_node(const struct services *svcs,
@@ -306,7 +309,7 @@ static struct suspect_node *find_suspect_node(const struct services *svcs,
 
 static void free_suspect_node(struct suspect_node *suspect)
 {
-	ev_timer_stop(suspect->svcs->d->loop, &suspect->timer);
+	ev_timer_stop(suspect->svcs->daemon->loop, &suspect->timer);
 	hash_table_remove(&suspect->svcs->holddowns, &suspect->by_node);
 	free(suspect);
 }
@@ -314,7 +317,7 @@ static void free_suspect_node(struct suspect_node *suspect)
 static void on_holddown_timer(struct ev_loop *, ev_timer *timer, int)
 {
 	struct suspect_node *suspect = timer->data;
-	const struct member *m = cluster_find_member(suspect->svcs->c, &suspect->node);
+	const struct member *m = cluster_find_member(suspect->svcs->cluster, &suspect->node);
 
 	if (!backend_holddown_expire(&suspect->holddown)) {
 		free_suspect_node(suspect);
@@ -347,7 +350,7 @@ bool holddowns_update_node(struct services *svcs, const struct node_id *node)
 	if (!suspect || suspect->holddown.suspected == (state == MEMBER_SUSPECT))
 		return false;
 	changed = backend_holddown_set_suspected(&suspect->holddown, state == MEMBER_SUSPECT);
-	timer_restart(svcs->d->loop, &suspect->timer,
+	timer_restart(svcs->daemon->loop, &suspect->timer,
 		      backend_holddown_ms(&suspect->holddown) / 1000.);
 
 	return changed;
@@ -403,36 +406,36 @@ bool service_has_mesh_port(const struct service *s)
 
 bool service_has_encrypted_port(const struct service *s)
 {
-	struct networks_local_state place;
+	struct networks_local_state local;
 
 	return service_has_mesh_port(s) &&
-	       networks_local_state(s->svcs->nets, &s->def.network, &place) && place.encrypted;
+	       networks_local_state(s->svcs->nets, &s->def.network, &local) && local.encrypted;
 }
 
 static void count_encrypting_service(struct service *s, bool encrypts)
 {
-	s->svcs->n_encrypting += (uint32_t)(encrypts - s->encrypts);
-	s->encrypts = encrypts;
+	s->svcs->n_encrypting += (uint32_t)(encrypts - s->needs_wireguard);
+	s->needs_wireguard = encrypts;
 }
 
-int task_find_dead_way(const struct task *t, bool by_port)
+int task_find_dead_tunnel(const struct task *t, bool by_port)
 {
 	const struct service *s = t->service;
 
-	return networks_find_dead_way(s->svcs->nets, &t->node, &s->def.network,
-				      by_port && service_has_mesh_port(s));
+	return networks_find_dead_tunnel(s->svcs->nets, &t->node, &s->def.network,
+					 by_port && service_has_mesh_port(s));
 }
 
 static struct lb_task make_ranked_backend(const struct task *t)
 {
-	const struct cluster *c = t->service->svcs->c;
+	const struct cluster *c = t->service->svcs->cluster;
 	const struct rank_task rank = {
 		.starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
 		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
 		.suspect = is_node_held_down(t->service->svcs, &t->node),
-		.vip_way_dead = task_find_dead_way(t, false) >= 0,
-		.port_way_dead = task_find_dead_way(t, true) >= 0,
+		.vip_tunnel_dead = task_find_dead_tunnel(t, false) >= 0,
+		.port_tunnel_dead = task_find_dead_tunnel(t, true) >= 0,
 		.dead = !task_node_is_live(t),
 	};
 	struct lb_task ret = { .node = t->node };
@@ -440,7 +443,8 @@ static struct lb_task make_ranked_backend(const struct task *t)
 	backend_rank_compute(&rank, &ret);
 	memcpy(ret.ips, t->ips, sizeof(ret.ips));
 	ret.local = cluster_is_local_node(c, &t->node);
-	ret.routeless = ret.local && networks_is_endpoint_routeless(t->service->svcs->nets, t->key);
+	ret.no_default_route = ret.local &&
+			       networks_is_endpoint_routeless(t->service->svcs->nets, t->key);
 	ret.lacks_restricted_ports =
 		!ret.local &&
 		!(cluster_find_member(c, &t->node)->profile->features & FEATURE_SERVICE_OPTIONS);
@@ -454,60 +458,61 @@ static struct lb_task make_ranked_backend(const struct task *t)
  * Unset those of @ips (IPv4, IPv6) that are this node's own addresses in the network.  That is no
  * misbehaviour: a forgotten node may still announce an address that this node has taken over.
  */
-static void clear_own_addresses(struct ip_addr ips[2], const struct networks_local_state *place)
+static void clear_own_addresses(struct ip_addr ips[2], const struct networks_local_state *local)
 {
 	for (int f = 0; f < 2; f++)
-		if (ip_equal(&ips[f], &place->own[f]))
+		if (ip_equal(&ips[f], &local->node_ips[f]))
 			ips[f] = (struct ip_addr){ 0 };
 }
 
 static int send_service_to_load_balancer(struct service *s,
-					 const struct networks_local_state *place, struct err *e)
+					 const struct networks_local_state *local, struct err *e)
 {
 	AUTO_FREE const struct task **sorted = NULL;
 	AUTO_FREE struct lb_task *tasks = NULL;
 	struct lb_port ports[SERVICE_PORTS];
 	struct ip_addr vips[SERVICE_VIPS];
-	struct lb_service to = { .id = s->id,
-				 .name = s->name,
-				 .network = s->def.network,
-				 .mtu = place->mtu,
-				 .internal = place->internal,
-				 .encrypted = place->encrypted,
-				 .clients = place->clients,
-				 .affinity = s->settings.affinity,
-				 .prefer_local = s->settings.prefer_local,
-				 .ports = ports };
+	struct lb_service desired = { .id = s->id,
+				      .name = s->name,
+				      .network = s->def.network,
+				      .mtu = local->mtu,
+				      .internal = local->internal,
+				      .encrypted = local->encrypted,
+				      .allow_ingress = local->allow_ingress,
+				      .affinity = s->settings.affinity,
+				      .prefer_local = s->settings.prefer_local,
+				      .ports = ports };
 
-	sorted = tasks_of_service_sorted(s, &to.n_tasks);
-	tasks = xcalloc(to.n_tasks, sizeof(*tasks));
-	for (size_t i = 0; i < to.n_tasks; i++) {
+	sorted = tasks_of_service_sorted(s, &desired.n_tasks);
+	tasks = xcalloc(desired.n_tasks, sizeof(*tasks));
+	for (size_t i = 0; i < desired.n_tasks; i++) {
 		tasks[i] = make_ranked_backend(sorted[i]);
-		clear_own_addresses(tasks[i].ips, place);
+		clear_own_addresses(tasks[i].ips, local);
 	}
-	to.tasks = tasks;
+	desired.tasks = tasks;
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
 
 		if (service_find_by_published_port(s->svcs, p->proto, p->published) == s)
-			ports[to.n_ports++] = (struct lb_port){ p->published, p->target, p->proto,
-								p->host_mode, p->at };
+			ports[desired.n_ports++] = (struct lb_port){ p->published, p->target,
+								     p->proto, p->host_mode,
+								     p->host_net };
 	}
-	memcpy(to.bridge, place->bridge, sizeof(to.bridge));
-	memcpy(to.subnets, place->subnets, sizeof(to.subnets));
-	memcpy(to.own, place->own, sizeof(to.own));
+	memcpy(desired.bridge, local->bridge, sizeof(desired.bridge));
+	memcpy(desired.subnets, local->subnets, sizeof(desired.subnets));
+	memcpy(desired.node_ips, local->node_ips, sizeof(desired.node_ips));
 	for (size_t i = service_list_accepted_vips(s, vips); i-- > 0;)
-		to.vips[vips[i].family == AF_INET6] = vips[i];
-	clear_own_addresses(to.vips, place);
+		desired.vips[vips[i].family == AF_INET6] = vips[i];
+	clear_own_addresses(desired.vips, local);
 
-	return lb_set_service(s->svcs->to, &to, e);
+	return lb_set_service(s->svcs->lb, &desired, e);
 }
 
 void service_remove_from_lb(struct service *s)
 {
-	if (s->programmed)
-		lb_remove_service(s->svcs->to, &s->id);
-	s->programmed = false;
+	if (s->is_in_lb)
+		lb_remove_service(s->svcs->lb, &s->id);
+	s->is_in_lb = false;
 	set_network_subscription(s, false);
 	count_encrypting_service(s, false);
 }
@@ -516,13 +521,13 @@ void service_remove_from_lb(struct service *s)
 static bool sync_service_to_load_balancer(struct service *s)
 {
 	struct services *svcs = s->svcs;
-	struct networks_local_state place = { .name = NULL };
-	const bool there = networks_local_state(svcs->nets, &s->def.network, &place);
+	struct networks_local_state local = { .name = NULL };
+	const bool has_network = networks_local_state(svcs->nets, &s->def.network, &local);
 	struct err e = { 0 };
 
-	set_network_subscription(s, there && service_has_mesh_port(s));
+	set_network_subscription(s, has_network && service_has_mesh_port(s));
 	count_encrypting_service(s, service_has_encrypted_port(s));
-	if (!s->subscribed && !*place.bridge) {
+	if (!s->subscribed && !*local.bridge) {
 		service_remove_from_lb(s);
 		return true;
 	}
@@ -532,12 +537,12 @@ static bool sync_service_to_load_balancer(struct service *s)
 	 * Programming it now would refuse connections only because its tasks are not known yet.
 	 * After a restart the kernel still has all tasks, and would lose those on other nodes.
 	 */
-	if ((s->n_tasks == 0 || !svcs->complete) &&
-	    !rows_initial_sync_is_done(cluster_gossip_rows(svcs->c), &s->def.network))
+	if ((s->n_tasks == 0 || !svcs->initial_sync_done) &&
+	    !rows_initial_sync_is_done(cluster_gossip_rows(svcs->cluster), &s->def.network))
 		return false;
-	svcs->programmed++;
-	s->programmed = send_service_to_load_balancer(s, &place, &e) == 0;
-	if (!s->programmed)
+	svcs->n_lb_updates++;
+	s->is_in_lb = send_service_to_load_balancer(s, &local, &e) == 0;
+	if (!s->is_in_lb)
 		log_warning("%s", e.msg);
 
 	return true;
@@ -548,8 +553,8 @@ void services_flush_dirty_to_lb(struct services *svcs)
 {
 	struct service *deferred = NULL, *s;
 
-	while ((s = svcs->dirty)) {
-		svcs->dirty = s->next_dirty;
+	while ((s = svcs->dirty_list)) {
+		svcs->dirty_list = s->next_dirty;
 		s->dirty = false;
 		if (sync_service_to_load_balancer(s) || s->dirty)
 			continue;
@@ -558,15 +563,15 @@ void services_flush_dirty_to_lb(struct services *svcs)
 		s->next_dirty = deferred;
 		deferred = s;
 	}
-	svcs->dirty = deferred;
-	if (deferred || svcs->complete)
+	svcs->dirty_list = deferred;
+	if (deferred || svcs->initial_sync_done)
 		return;
-	svcs->complete = true;
-	for (size_t i = 0; i < svcs->n_earlier; i++)
-		if (!service_find_by_id(svcs, &svcs->stale[i]))
-			lb_remove_service(svcs->to, &svcs->stale[i]);
-	free(svcs->stale);
-	svcs->stale = NULL;
-	svcs->n_earlier = 0;
-	lb_end_startup_resync(svcs->to);
+	svcs->initial_sync_done = true;
+	for (size_t i = 0; i < svcs->n_stale_ids; i++)
+		if (!service_find_by_id(svcs, &svcs->stale_ids[i]))
+			lb_remove_service(svcs->lb, &svcs->stale_ids[i]);
+	free(svcs->stale_ids);
+	svcs->stale_ids = NULL;
+	svcs->n_stale_ids = 0;
+	lb_end_startup_resync(svcs->lb);
 }

@@ -23,7 +23,7 @@
 
 static const struct node_id *local_node_id(const struct service *s)
 {
-	return engine_id(cluster_gossip_engine(s->svcs->c));
+	return gossip_node_id(cluster_gossip(s->svcs->cluster));
 }
 
 /* ---- published ports ------------------------------------------------------------ */
@@ -46,7 +46,7 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 		    service_find_by_published_port(svcs, p->proto, port))
 			continue;
 		p->published = port;
-		p->chosen = true;
+		p->is_auto_assigned = true;
 		return 0;
 	}
 
@@ -55,8 +55,8 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 		       portmappings_proto_name(p->proto), PORTS_FIRST, PORTS_LAST);
 }
 
-int service_assign_ports(const struct services *svcs, const struct service *own, const char *name,
-			 struct service_settings *s, struct err *e)
+int service_assign_ports(const struct services *svcs, const struct service *service,
+			 const char *name, struct service_settings *s, struct err *e)
 {
 	char id[DEFINITION_ID_TEXT];
 	int r = 0;
@@ -66,9 +66,9 @@ int service_assign_ports(const struct services *svcs, const struct service *own,
 		const struct service *owner =
 			p->published ? service_find_by_published_port(svcs, p->proto, p->published)
 				     : NULL;
-		const bool taken = owner && owner != own;
+		const bool taken = owner && owner != service;
 
-		if (taken && !p->chosen)
+		if (taken && !p->is_auto_assigned)
 			return err_cni(e, CNI_E_CONFIG,
 				       "port '%u' is already in use by service '%s' (%.12s)",
 				       p->published, owner->name, service_id_str(&owner->id, id));
@@ -96,7 +96,7 @@ static void apply_service_edit(struct services *svcs, const struct definition *d
 		return;
 	}
 	s = service_find_by_id(svcs, &c.service);
-	svcs->has_orphans |= !s;
+	svcs->has_early_changes |= !s;
 	if (s && change_history_is_superseded_by(&s->history, def, c.revision)) {
 		if (!change_history_advance(&s->history, def, c.revision, local_node_id(s),
 					    service_settings_json(&s->settings)))
@@ -118,7 +118,7 @@ static void apply_service_edit(struct services *svcs, const struct definition *d
 		change_history_reject(&s->history, def, c.revision,
 				      service_settings_json(&c.settings));
 	}
-	svcs->unsettled |= s && s->history.lost;
+	svcs->has_conflicts |= s && s->history.lost_changes;
 	service_edit_clear(&c);
 }
 
@@ -129,8 +129,8 @@ static int publish_service_edit(struct service *s, const struct service_settings
 	const struct service_change c = { .service = s->id,
 					  .revision = s->history.revision + 1,
 					  .settings = *settings };
-	struct definitions *defs = cluster_definitions(s->svcs->c);
-	const struct definition_id before = s->history.change;
+	struct definitions *defs = cluster_definitions(s->svcs->cluster);
+	const struct definition_id before = s->history.change_id;
 	AUTO_FREE char *body = NULL;
 	struct definition_id id;
 	struct definition def;
@@ -144,14 +144,14 @@ static int publish_service_edit(struct service *s, const struct service_settings
 			s->name);
 	body = service_edit_serialize(&c, local_node_id(s), found ? &def : NULL);
 	r = definitions_add(defs, DEFINITION_SERVICE_CHANGE, NULL, (const uint8_t *)body,
-			    strlen(body), &id, cluster_now_ms(s->svcs->c), e);
+			    strlen(body), &id, cluster_now_ms(s->svcs->cluster), e);
 	if (r < 0)
 		return r;
 	if (definitions_find_by_id(defs, &id, &def))
 		services_on_definition_added(s->svcs, &def);
 	/* If this fails, the previous change stays stored until the service is removed. */
 	if (c.revision > 2)
-		(void)definitions_remove(defs, &before, cluster_now_ms(s->svcs->c), NULL);
+		(void)definitions_remove(defs, &before, cluster_now_ms(s->svcs->cluster), NULL);
 
 	return 0;
 }
@@ -182,11 +182,11 @@ static int parse_settings_and_assign_ports(const struct service *s, json_t *text
 static void reapply_lost_service_edit(struct service *s, const struct lost_change *lost)
 {
 	AUTO(service_settings_clear) struct service_settings settings = { 0 };
-	AUTO_JSON json_t *now = service_settings_json(&s->settings);
+	AUTO_JSON json_t *current = service_settings_json(&s->settings);
 	struct err e = { 0 };
-	int r = service_merge_settings(lost->before, lost->after, now, &e);
+	int r = service_merge_settings(lost->before, lost->after, current, &e);
 
-	if (r > 0 && (r = parse_settings_and_assign_ports(s, now, &settings, &e)) == 0)
+	if (r > 0 && (r = parse_settings_and_assign_ports(s, current, &settings, &e)) == 0)
 		r = service_update_settings(s, &settings, &e);
 	if (r < 0)
 		log_warning(
@@ -197,28 +197,28 @@ static void reapply_lost_service_edit(struct service *s, const struct lost_chang
 		log_info("service %s was changed on two nodes at the same moment: it has both "
 			 "changes",
 			 s->name);
-	(void)definitions_remove(cluster_definitions(s->svcs->c), &lost->id,
-				 cluster_now_ms(s->svcs->c), NULL);
+	(void)definitions_remove(cluster_definitions(s->svcs->cluster), &lost->id,
+				 cluster_now_ms(s->svcs->cluster), NULL);
 }
 
 /* Only one node replaces lost ports: the author of the current settings. */
 static void reassign_lost_published_ports(struct service *s)
 {
 	AUTO(service_settings_clear) struct service_settings settings = { 0 };
-	AUTO_JSON json_t *now = NULL;
+	AUTO_JSON json_t *current = NULL;
 	struct err e = { 0 };
 	bool lost = false;
 
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
 
-		lost |= p->chosen &&
+		lost |= p->is_auto_assigned &&
 			service_find_by_published_port(s->svcs, p->proto, p->published) != s;
 	}
 	if (!lost || !node_id_equal(&s->history.changed_by, local_node_id(s)))
 		return;
-	now = service_settings_json(&s->settings);
-	if (parse_settings_and_assign_ports(s, now, &settings, &e) < 0 ||
+	current = service_settings_json(&s->settings);
+	if (parse_settings_and_assign_ports(s, current, &settings, &e) < 0 ||
 	    publish_service_edit(s, &settings, &e) < 0)
 		log_warning("service %s has lost a published port to an older service: %s", s->name,
 			    e.msg);
@@ -230,7 +230,7 @@ static void reassign_lost_published_ports(struct service *s)
 
 void services_resolve_conflicts(struct services *svcs)
 {
-	svcs->unsettled = false;
+	svcs->has_conflicts = false;
 	for (struct service *s = svcs->services; s; s = s->next) {
 		struct lost_change *lost;
 
@@ -248,10 +248,11 @@ void services_resolve_conflicts(struct services *svcs)
 
 static void apply_all_service_edits(struct services *svcs)
 {
-	const struct definitions *all = cluster_definitions(svcs->c);
+	const struct definitions *all = cluster_definitions(svcs->cluster);
 	struct definition def;
 
-	for (uint32_t at = 0; definitions_next_of_kind(all, DEFINITION_SERVICE_CHANGE, &at, &def);)
+	for (uint32_t cursor = 0;
+	     definitions_next_of_kind(all, DEFINITION_SERVICE_CHANGE, &cursor, &def);)
 		apply_service_edit(svcs, &def);
 }
 
@@ -276,38 +277,38 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	s->id = def->id;
 	memcpy(s->name, def->name, sizeof(s->name));
 	s->author = def->author;
-	s->created = def->created;
-	s->wins = def->wins;
+	s->created_at = def->created;
+	s->owns_name = def->holds_name;
 	change_history_init(&s->history, def);
-	s->reload = true;
+	s->needs_task_reload = true;
 	s->next = svcs->services;
-	s->at = &svcs->services;
+	s->pprev = &svcs->services;
 	if (s->next)
-		s->next->at = &s->next;
+		s->next->pprev = &s->next;
 	svcs->services = s;
 	svcs->n_services++;
 	service_index_add(s);
 	log_info("service %s is defined", s->name);
 	service_claim_ports(s, s->settings.n_ports);
 	networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
-	if (svcs->has_orphans)
+	if (svcs->has_early_changes)
 		apply_all_service_edits(svcs);
 }
 
 static void free_service(struct service *s)
 {
 	struct services *svcs = s->svcs;
-	struct service **at = &svcs->dirty;
+	struct service **at = &svcs->dirty_list;
 
-	*s->at = s->next;
+	*s->pprev = s->next;
 	if (s->next)
-		s->next->at = s->at;
+		s->next->pprev = s->pprev;
 	svcs->n_services--;
 	service_claim_ports(s, 0);
 	change_history_clear(&s->history);
 	tasks_remove_all_of_service(s);
-	hash_table_remove(&svcs->names, &s->by_name);
-	hash_table_remove(&svcs->ids, &s->by_id);
+	hash_table_remove(&svcs->by_name, &s->by_name);
+	hash_table_remove(&svcs->by_id, &s->by_id);
 	while (*at && *at != s)
 		at = &(*at)->next_dirty;
 	if (*at)
@@ -348,12 +349,12 @@ void services_on_name_conflict(struct services *svcs, const struct definition *d
 							    : NULL;
 	char id[DEFINITION_ID_TEXT];
 
-	if (!s || s->wins == def->wins)
+	if (!s || s->owns_name == def->holds_name)
 		return;
-	if (!def->wins)
+	if (!def->holds_name)
 		log_warning("service %s (%.12s) has lost its name to an older service", s->name,
 			    service_id_str(&s->id, id));
-	s->wins = def->wins;
+	s->owns_name = def->holds_name;
 	service_mark_dirty(s);
 }
 
@@ -361,8 +362,8 @@ void services_load_definitions(struct services *svcs)
 {
 	struct definition def;
 
-	for (uint32_t at = 0;
-	     definitions_next_of_kind(cluster_definitions(svcs->c), DEFINITION_SERVICE, &at, &def);)
+	for (uint32_t cursor = 0; definitions_next_of_kind(cluster_definitions(svcs->cluster),
+							   DEFINITION_SERVICE, &cursor, &def);)
 		add_service_from_definition(svcs, &def);
 	apply_all_service_edits(svcs);
 }
@@ -371,10 +372,10 @@ void services_free_all_services(struct services *svcs)
 {
 	while (svcs->services)
 		free_service(svcs->services);
-	hash_table_clear(&svcs->names);
-	hash_table_clear(&svcs->ids);
-	hash_table_clear(&svcs->rows);
-	hash_table_clear(&svcs->ports);
+	hash_table_clear(&svcs->by_name);
+	hash_table_clear(&svcs->by_id);
+	hash_table_clear(&svcs->tasks_by_row);
+	hash_table_clear(&svcs->claims_by_port);
 	holddowns_clear(svcs);
-	svcs->dirty = NULL;
+	svcs->dirty_list = NULL;
 }

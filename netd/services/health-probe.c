@@ -136,27 +136,27 @@ static void on_health_probe_io(struct ev_loop *, ev_io *io, int events)
 }
 
 int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
-		       const struct service_health *how, const struct ip_addr *ip,
+		       const struct service_health *config, const struct ip_addr *ip,
 		       const char *device)
 {
 	AUTO_FD int fd =
 		socket(ip->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP);
-	const struct node_addr at = { *ip, (uint16_t)how->port };
+	const struct node_addr target = { *ip, (uint16_t)config->port };
 	struct sockaddr_storage to;
 
 	if (fd < 0)
 		return -errno;
 	*probe = (struct health_probe){
-		.done = probe->done, .loop = loop, .config = how, .ip = *ip
+		.done = probe->done, .loop = loop, .config = config, .ip = *ip
 	};
 	/* Without the privilege to bind to a device, the routing table decides. */
 	(void)setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device));
-	if (connect(fd, (struct sockaddr *)&to, node_addr_to_sockaddr(&at, &to)) < 0 &&
+	if (connect(fd, (struct sockaddr *)&to, node_addr_to_sockaddr(&target, &to)) < 0 &&
 	    errno != EINPROGRESS)
 		return -errno;
 	probe->fd = MOVE_FD(fd);
 	ev_io_init(&probe->io, on_health_probe_io, probe->fd, EV_WRITE);
-	ev_timer_init(&probe->timer, on_health_probe_timeout, how->timeout / 1000., 0.);
+	ev_timer_init(&probe->timer, on_health_probe_timeout, config->timeout_ms / 1000., 0.);
 	probe->io.data = probe->timer.data = probe;
 	ev_io_start(loop, &probe->io);
 	ev_timer_start(loop, &probe->timer);

@@ -43,7 +43,7 @@ struct health_probe {
  * is not called.
  */
 int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
-		       const struct service_health *how, const struct ip_addr *ip,
+		       const struct service_health *config, const struct ip_addr *ip,
 		       const char *device);
 
 /* Abort a running probe without calling done(). */

@@ -20,8 +20,8 @@
 #define MAX_RUNNING_PROBES 64
 
 struct health {
-	struct health_probe check;
-	struct task *t;
+	struct health_probe probe;
+	struct task *task;
 	ev_timer timer; /* until the next check */
 	struct service_health_history history;
 	struct health *next; /* in the probe queue */
@@ -30,7 +30,7 @@ struct health {
 
 static const struct service_health *get_health_check_settings(const struct health *h)
 {
-	return &h->t->service->settings.health;
+	return &h->task->service->settings.health;
 }
 
 /* ---- health state ---------------------------------------------------------- */
@@ -76,7 +76,8 @@ static void set_initial_task_health(struct task *t)
 {
 	if (t->health == ENDPOINT_UNCHECKED)
 		publish_task_health(t,
-				    t->service->history.revision == 1 && t->service->svcs->complete
+				    t->service->history.revision == 1 &&
+						    t->service->svcs->initial_sync_done
 					    ? ENDPOINT_STARTING
 					    : ENDPOINT_HEALTHY,
 				    NULL);
@@ -87,21 +88,22 @@ static void set_initial_task_health(struct task *t)
 static void schedule_next_health_check(struct health *h)
 {
 	const uint32_t ms = service_health_next_check_delay(get_health_check_settings(h),
-							    &h->history, h->t->health, clock_ms());
+							    &h->history, h->task->health,
+							    clock_ms());
 
 	ev_timer_set(&h->timer, ms / 1000., 0.);
-	ev_timer_start(h->t->service->svcs->d->loop, &h->timer);
+	ev_timer_start(h->task->service->svcs->daemon->loop, &h->timer);
 }
 
 static void record_health_probe_result(struct health *h, const char *why)
 {
-	struct services *svcs = h->t->service->svcs;
+	struct services *svcs = h->task->service->svcs;
 
 	svcs->checks++;
 	svcs->checks_failed += why != NULL;
-	publish_task_health(h->t,
+	publish_task_health(h->task,
 			    service_health_next_state(get_health_check_settings(h), &h->history,
-						      h->t->health, !why, clock_ms()),
+						      h->task->health, !why, clock_ms()),
 			    why);
 	schedule_next_health_check(h);
 }
@@ -109,16 +111,17 @@ static void record_health_probe_result(struct health *h, const char *why)
 /* Return: whether the probe is running. */
 static bool start_task_health_probe(struct health *h)
 {
-	const struct task *t = h->t;
-	struct networks_local_state place;
+	const struct task *t = h->task;
+	struct networks_local_state local;
 	int r;
 
-	if (!networks_local_state(t->service->svcs->nets, &t->service->def.network, &place)) {
+	if (!networks_local_state(t->service->svcs->nets, &t->service->def.network, &local)) {
 		schedule_next_health_check(h);
 		return false;
 	}
-	r = health_probe_start(&h->check, t->service->svcs->d->loop, get_health_check_settings(h),
-			       &t->ips[!ip_is_set(&t->ips[0])], place.bridge);
+	r = health_probe_start(&h->probe, t->service->svcs->daemon->loop,
+			       get_health_check_settings(h), &t->ips[!ip_is_set(&t->ips[0])],
+			       local.bridge);
 	if (r < 0)
 		record_health_probe_result(h, strerror(-r));
 
@@ -132,7 +135,7 @@ static void start_queued_health_probes(struct services *svcs)
 
 		svcs->probe_queue = h->next;
 		h->is_queued = false;
-		ev_timer_stop(svcs->d->loop, &h->timer); /* see wake_probe_queue() */
+		ev_timer_stop(svcs->daemon->loop, &h->timer); /* see wake_probe_queue() */
 		h->is_running = start_task_health_probe(h);
 		svcs->n_probes += h->is_running;
 	}
@@ -145,15 +148,15 @@ static void wake_probe_queue(struct services *svcs)
 
 	if (!h || svcs->n_probes >= MAX_RUNNING_PROBES)
 		return;
-	ev_timer_stop(svcs->d->loop, &h->timer);
+	ev_timer_stop(svcs->daemon->loop, &h->timer);
 	ev_timer_set(&h->timer, 0., 0.);
-	ev_timer_start(svcs->d->loop, &h->timer);
+	ev_timer_start(svcs->daemon->loop, &h->timer);
 }
 
 static void on_health_probe_done(struct health_probe *probe, const char *why)
 {
 	struct health *h = (struct health *)probe;
-	struct services *svcs = h->t->service->svcs;
+	struct services *svcs = h->task->service->svcs;
 
 	h->is_running = false;
 	svcs->n_probes--;
@@ -163,16 +166,16 @@ static void on_health_probe_done(struct health_probe *probe, const char *why)
 
 static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct health *h = timer->data, **end = &h->t->service->svcs->probe_queue;
+	struct health *h = timer->data, **end = &h->task->service->svcs->probe_queue;
 
 	if (h->is_queued) {
-		start_queued_health_probes(h->t->service->svcs);
+		start_queued_health_probes(h->task->service->svcs);
 		return;
 	}
-	set_initial_task_health(h->t);
+	set_initial_task_health(h->task);
 	/* A rolling update keeps a new task drained until it has passed. */
-	if (h->t->health != ENDPOINT_STARTING &&
-	    networks_is_endpoint_drained(h->t->service->svcs->nets, h->t->key)) {
+	if (h->task->health != ENDPOINT_STARTING &&
+	    networks_is_endpoint_drained(h->task->service->svcs->nets, h->task->key)) {
 		schedule_next_health_check(h);
 		return;
 	}
@@ -181,7 +184,7 @@ static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 	h->next = NULL;
 	h->is_queued = true;
 	*end = h;
-	start_queued_health_probes(h->t->service->svcs);
+	start_queued_health_probes(h->task->service->svcs);
 }
 
 /* ---- starting and stopping checks ------------------------------------------ */
@@ -190,52 +193,52 @@ static void start_task_health_checks(struct task *t)
 {
 	struct health *h = xcalloc(1, sizeof(*h));
 
-	*h = (struct health){ .check.done = on_health_probe_done,
-			      .t = t,
+	*h = (struct health){ .probe.done = on_health_probe_done,
+			      .task = t,
 			      .history.started_at = clock_ms() };
 	ev_timer_init(&h->timer, on_health_check_timer, 0., 0.);
 	h->timer.data = h;
-	ev_timer_start(t->service->svcs->d->loop, &h->timer);
-	t->checked = h;
+	ev_timer_start(t->service->svcs->daemon->loop, &h->timer);
+	t->health_check = h;
 }
 
 void health_stop_task_checks(struct task *t)
 {
 	struct services *svcs = t->service->svcs;
-	struct health *h = t->checked, **at = &svcs->probe_queue;
+	struct health *h = t->health_check, **at = &svcs->probe_queue;
 
 	if (!h)
 		return;
-	t->checked = NULL;
+	t->health_check = NULL;
 	while (h->is_queued && *at != h)
 		at = &(*at)->next;
 	if (h->is_queued)
 		*at = h->next;
 	if (h->is_running) {
-		health_probe_cancel(&h->check);
+		health_probe_cancel(&h->probe);
 		svcs->n_probes--;
 	}
-	ev_timer_stop(svcs->d->loop, &h->timer);
+	ev_timer_stop(svcs->daemon->loop, &h->timer);
 	free(h);
 	wake_probe_queue(svcs);
 }
 
 void health_sync_service_checks(const struct service *s)
 {
-	const struct node_id *self = engine_id(cluster_gossip_engine(s->svcs->c));
+	const struct node_id *self = gossip_node_id(cluster_gossip(s->svcs->cluster));
 	bool is_on = service_health_is_enabled(&s->settings.health);
 
 	for (struct task *t = s->tasks; t; t = t->next) {
 		if (!is_on)
 			health_stop_task_checks(t);
-		else if (!t->checked && node_id_equal(&t->node, self))
+		else if (!t->health_check && node_id_equal(&t->node, self))
 			start_task_health_checks(t);
 	}
 }
 
 void health_reset_service_tasks(const struct service *s)
 {
-	const struct node_id *self = engine_id(cluster_gossip_engine(s->svcs->c));
+	const struct node_id *self = gossip_node_id(cluster_gossip(s->svcs->cluster));
 
 	for (struct task *t = s->tasks; t; t = t->next)
 		if (node_id_equal(&t->node, self))

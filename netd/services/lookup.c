@@ -9,7 +9,7 @@
 
 const char *service_id_str(const struct definition_id *id, char ret[DEFINITION_ID_TEXT])
 {
-	return sodium_bin2hex(ret, DEFINITION_ID_TEXT, id->b, DEFINITION_ID_LEN);
+	return sodium_bin2hex(ret, DEFINITION_ID_TEXT, id->bytes, DEFINITION_ID_LEN);
 }
 
 void service_mark_dirty(struct service *s)
@@ -17,8 +17,8 @@ void service_mark_dirty(struct service *s)
 	if (s->dirty)
 		return;
 	s->dirty = true;
-	s->next_dirty = s->svcs->dirty;
-	s->svcs->dirty = s;
+	s->next_dirty = s->svcs->dirty_list;
+	s->svcs->dirty_list = s;
 }
 
 /* Service names are DNS names, so the hash ignores case. */
@@ -27,7 +27,7 @@ static uint32_t hash_service_name(const struct network_id *network, const char *
 	char key[NETWORK_ID_LEN + ENDPOINT_NAME_MAX];
 	size_t len = strnlen(name, ENDPOINT_NAME_MAX);
 
-	memcpy(key, network->b, NETWORK_ID_LEN);
+	memcpy(key, network->bytes, NETWORK_ID_LEN);
 	for (size_t i = 0; i < len; i++)
 		key[NETWORK_ID_LEN + i] = (char)tolower((unsigned char)name[i]);
 
@@ -35,17 +35,18 @@ static uint32_t hash_service_name(const struct network_id *network, const char *
 }
 
 struct service *service_next_by_name(const struct services *svcs, const struct network_id *network,
-				     const char *name, struct hash_node **at)
+				     const char *name, struct hash_node **cursor)
 {
-	struct hash_node *n = *at ? hash_table_find_next(*at)
-				  : hash_table_find(&svcs->names, hash_service_name(network, name));
+	struct hash_node *n =
+		*cursor ? hash_table_find_next(*cursor)
+			: hash_table_find(&svcs->by_name, hash_service_name(network, name));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct service *s = HASH_ENTRY(struct service, by_name, n);
 
 		if (!network_id_equal(&s->def.network, network) || strcasecmp(s->name, name) != 0)
 			continue;
-		*at = n;
+		*cursor = n;
 		return s;
 	}
 
@@ -55,7 +56,7 @@ struct service *service_next_by_name(const struct services *svcs, const struct n
 struct service *service_find_by_id(const struct services *svcs, const struct definition_id *id)
 {
 	struct hash_node *n =
-		hash_table_find(&svcs->ids, hash_table_fnv1a(id->b, DEFINITION_ID_LEN));
+		hash_table_find(&svcs->by_id, hash_table_fnv1a(id->bytes, DEFINITION_ID_LEN));
 
 	while (n && !definition_id_equal(&HASH_ENTRY(struct service, by_id, n)->id, id))
 		n = hash_table_find_next(n);
@@ -69,7 +70,7 @@ struct service *service_find_by_name_or_id(const struct services *svcs, const ch
 	char id[DEFINITION_ID_TEXT];
 
 	for (struct service *s = svcs->services; s; s = s->next)
-		if (s->wins && strcmp(s->name, ref) == 0)
+		if (s->owns_name && strcmp(s->name, ref) == 0)
 			return s;
 	for (struct service *s = svcs->services; *ref && s; s = s->next) {
 		if (strncmp(service_id_str(&s->id, id), ref, strlen(ref)) != 0)
@@ -96,16 +97,17 @@ size_t service_list_accepted_vips(const struct service *s, struct ip_addr ret[SE
 
 bool service_is_older(const struct service *a, const struct service *b)
 {
-	if (a->created != b->created)
-		return a->created < b->created;
+	if (a->created_at != b->created_at)
+		return a->created_at < b->created_at;
 
-	return memcmp(a->id.b, b->id.b, DEFINITION_ID_LEN) < 0;
+	return memcmp(a->id.bytes, b->id.bytes, DEFINITION_ID_LEN) < 0;
 }
 
 void service_index_add(struct service *s)
 {
-	hash_table_add(&s->svcs->names, &s->by_name, hash_service_name(&s->def.network, s->name));
-	hash_table_add(&s->svcs->ids, &s->by_id, hash_table_fnv1a(s->id.b, DEFINITION_ID_LEN));
+	hash_table_add(&s->svcs->by_name, &s->by_name, hash_service_name(&s->def.network, s->name));
+	hash_table_add(&s->svcs->by_id, &s->by_id,
+		       hash_table_fnv1a(s->id.bytes, DEFINITION_ID_LEN));
 }
 
 /* ---- published ports ------------------------------------------------------------ */
@@ -122,7 +124,7 @@ static struct port_claim *next_published_port_claim(const struct services *svcs,
 						    uint16_t port, const struct port_claim *last)
 {
 	struct hash_node *n = last ? hash_table_find_next(&last->by_port)
-				   : hash_table_find(&svcs->ports, hash_port(proto, port));
+				   : hash_table_find(&svcs->claims_by_port, hash_port(proto, port));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct port_claim *c = HASH_ENTRY(struct port_claim, by_port, n);
@@ -152,7 +154,7 @@ static void mark_port_claimants_dirty(const struct services *svcs, uint8_t proto
 {
 	for (const struct port_claim *c = NULL;
 	     (c = next_published_port_claim(svcs, proto, port, c));) {
-		c->service->ports_dirty = c->service->svcs->unsettled = true;
+		c->service->ports_dirty = c->service->svcs->has_conflicts = true;
 		service_mark_dirty(c->service);
 	}
 }
@@ -160,15 +162,15 @@ static void mark_port_claimants_dirty(const struct services *svcs, uint8_t proto
 void service_claim_ports(struct service *s, size_t n)
 {
 	for (size_t i = 0; i < s->n_claims; i++) {
-		hash_table_remove(&s->svcs->ports, &s->claims[i].by_port);
-		mark_port_claimants_dirty(s->svcs, s->claims[i].proto, s->claims[i].port);
+		hash_table_remove(&s->svcs->claims_by_port, &s->port_claims[i].by_port);
+		mark_port_claimants_dirty(s->svcs, s->port_claims[i].proto, s->port_claims[i].port);
 	}
 	for (s->n_claims = 0; s->n_claims < n; s->n_claims++) {
 		const struct service_port *p = &s->settings.ports[s->n_claims];
-		struct port_claim *c = &s->claims[s->n_claims];
+		struct port_claim *c = &s->port_claims[s->n_claims];
 
 		*c = (struct port_claim){ .service = s, .proto = p->proto, .port = p->published };
-		hash_table_add(&s->svcs->ports, &c->by_port, hash_port(c->proto, c->port));
+		hash_table_add(&s->svcs->claims_by_port, &c->by_port, hash_port(c->proto, c->port));
 		mark_port_claimants_dirty(s->svcs, c->proto, c->port);
 	}
 	service_mark_dirty(s);

@@ -23,34 +23,34 @@
 
 static json_t *service_task_to_json(const struct task *t)
 {
-	const struct cluster *c = t->service->svcs->c;
-	const struct endpoint_info *own = NULL;
+	const struct cluster *c = t->service->svcs->cluster;
+	const struct endpoint_info *local_info = NULL;
 	struct endpoint_info info = { .n_names = 0 };
 	const struct row *row;
-	const int by_port = task_find_dead_way(t, true);
-	const int dead = by_port >= 0 ? by_port : task_find_dead_way(t, false);
+	const int by_port = task_find_dead_tunnel(t, true);
+	const int dead_tunnel = by_port >= 0 ? by_port : task_find_dead_tunnel(t, false);
 	AUTO_FREE char *path = NULL;
 
 	/* A local container has no row yet right after netd has started. */
 	if (cluster_is_local_node(c, &t->node))
-		own = networks_find_local_endpoint(t->service->svcs->nets, t->key);
-	row = own ? NULL
-		  : rows_find(cluster_gossip_rows(c), &t->service->def.network, &t->node,
-			      ROW_ENDPOINT, t->key, t->key_len);
-	if (own)
-		info = *own;
+		local_info = networks_find_local_endpoint(t->service->svcs->nets, t->key);
+	row = local_info ? NULL
+			 : rows_find(cluster_gossip_rows(c), &t->service->def.network, &t->node,
+				     ROW_ENDPOINT, t->key, t->key_len);
+	if (local_info)
+		info = *local_info;
 	else if (row)
 		(void)endpoint_decode_row(row, &info);
-	if (dead >= 0)
-		path = networks_describe_way(t->service->svcs->nets, &t->node,
-					     (enum tunnel_way)dead);
+	if (dead_tunnel >= 0)
+		path = networks_describe_tunnel(t->service->svcs->nets, &t->node,
+						(enum tunnel_type)dead_tunnel);
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b, s:s*}", "container",
 			 endpoint_get_id(&info), "name", info.names[0], "ifname", info.ifname,
 			 "node", cluster_find_member(c, &t->node)->profile->name, "ips",
 			 ip_list_json(t->ips, NETWORK_DEF_SUBNETS), "draining", t->draining,
-			 "health", task_health_status_name(t), "unreachable", dead >= 0, "path",
-			 path);
+			 "health", task_health_status_name(t), "unreachable", dead_tunnel >= 0,
+			 "path", path);
 }
 
 /* Describe the service's name and ports that another service, container or process has. */
@@ -58,7 +58,7 @@ static json_t *service_conflicts_to_json(const struct service *s)
 {
 	json_t *list = json_array();
 
-	if (!s->wins)
+	if (!s->owns_name)
 		json_array_append_new(list,
 				      json_sprintf("an older service has the name %s", s->name));
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
@@ -78,13 +78,13 @@ static json_t *service_conflicts_to_json(const struct service *s)
 /* @with_tasks: include the list of tasks */
 static json_t *service_to_json(const struct service *s, bool with_tasks)
 {
-	const char *limit = service_has_mesh_port(s) ? lb_get_mesh_limit(s->svcs->to) : NULL;
+	const char *limit = service_has_mesh_port(s) ? lb_get_mesh_limit(s->svcs->lb) : NULL;
 	AUTO_JSON json_t *obj = service_settings_json(&s->settings);
 	AUTO_JSON json_t *tasks = json_array(), *lost = json_array();
 	AUTO_FREE const struct task **sorted = NULL;
 	char id[DEFINITION_ID_TEXT], network[NETWORK_ID_TEXT];
-	struct networks_local_state place = { 0 };
-	bool there = networks_local_state(s->svcs->nets, &s->def.network, &place);
+	struct networks_local_state local = { 0 };
+	bool has_network = networks_local_state(s->svcs->nets, &s->def.network, &local);
 	int running = 0, draining = 0, unready = 0;
 	json_t *vips = json_array();
 	size_t n;
@@ -106,7 +106,7 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 	/* With the subnet's prefix length, as Docker shows them. */
 	for (size_t i = 0; i < s->def.n_vips; i++) {
 		const struct ip_addr *ip = &s->def.vips[i].ip;
-		const struct ip_net net = { *ip, place.subnets[ip->family == AF_INET6].len };
+		const struct ip_net net = { *ip, local.subnets[ip->family == AF_INET6].len };
 
 		json_array_append_new(vips, ip_net_json(&net));
 	}
@@ -114,12 +114,12 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 		    obj,
 		    json_pack("{s:s, s:s, s:s*, s:s, s:s, s:o, s:i, s:i, s:i, s:I, s:I, s:I, s:o}",
 			      "id", service_id_str(&s->id, id), "name", s->name, "network",
-			      there ? place.name : NULL, "networkID",
+			      has_network ? local.name : NULL, "networkID",
 			      network_id_text(&s->def.network, network), "mode",
 			      service_endpoint_mode_name(s->def.dnsrr), "vips", vips, "running",
 			      running, "unready", unready, "draining", draining, "revision",
-			      (json_int_t)s->history.revision, "created", (json_int_t)s->created,
-			      "updated", (json_int_t)s->history.updated, "conflicts",
+			      (json_int_t)s->history.revision, "created", (json_int_t)s->created_at,
+			      "updated", (json_int_t)s->history.updated_at, "conflicts",
 			      service_conflicts_to_json(s))) < 0 ||
 	    json_object_set_new(obj, "lost", json_integer((json_int_t)json_array_size(lost))) < 0 ||
 	    json_object_set_new(obj, "encryptedPorts",
@@ -160,9 +160,9 @@ static struct service *find_requested_service(struct services *svcs, struct cont
  * subscribes to the services' networks until their rows have arrived.
  */
 struct query_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct services *svcs;
-	bool one; /* only the service @service_id, not all */
+	bool is_inspect; /* only the service @service_id, not all */
 	struct definition_id service_id;
 	struct network_id subscriptions[ROWS_NETWORKS];
 	size_t n_subscriptions;
@@ -172,8 +172,8 @@ static int poll_service_tasks_synced(struct deferred_op *op, struct err *)
 {
 	const struct query_call *call = (struct query_call *)op;
 
-	for (size_t i = 0; call->svcs->up && i < call->n_subscriptions; i++)
-		if (!rows_initial_sync_is_done(cluster_gossip_rows(call->svcs->c),
+	for (size_t i = 0; call->svcs->is_cluster_up && i < call->n_subscriptions; i++)
+		if (!rows_initial_sync_is_done(cluster_gossip_rows(call->svcs->cluster),
 					       &call->subscriptions[i]))
 			return -EAGAIN;
 
@@ -187,19 +187,19 @@ static void reply_to_service_query(struct deferred_call *c, int, const struct er
 	const struct service *service;
 	json_t *list;
 
-	if (!svcs->up) {
+	if (!svcs->is_cluster_up) {
 		control_reply_error_msg(c->call, CNI_E_AGAIN,
 					"this node left its cluster while the command was running");
 		return;
 	}
 	for (struct service *s = svcs->services; s; s = s->next)
 		tasks_reload_from_gossip(s);
-	service = call->one ? service_find_by_id(svcs, &call->service_id) : NULL;
+	service = call->is_inspect ? service_find_by_id(svcs, &call->service_id) : NULL;
 	if (service) {
 		control_reply(c->call, service_to_json(service, true));
 		return;
 	}
-	if (call->one) {
+	if (call->is_inspect) {
 		control_reply_error_msg(c->call, CNI_E_UNKNOWN,
 					"the service was removed meanwhile");
 		return;
@@ -215,7 +215,7 @@ static void free_service_query_call(struct deferred_call *c)
 {
 	struct query_call *call = (struct query_call *)c;
 
-	for (size_t i = 0; call->svcs->up && i < call->n_subscriptions; i++)
+	for (size_t i = 0; call->svcs->is_cluster_up && i < call->n_subscriptions; i++)
 		networks_unsubscribe_from_gossip(call->svcs->nets, &call->subscriptions[i]);
 	free(call);
 }
@@ -226,12 +226,12 @@ static void start_service_query_call(struct services *svcs, struct control_call 
 {
 	struct query_call *query = xcalloc(1, sizeof(*query));
 
-	*query = (struct query_call){ .c = { { .step = poll_service_tasks_synced },
-					     call,
-					     reply_to_service_query,
-					     free_service_query_call },
+	*query = (struct query_call){ .deferred = { { .step = poll_service_tasks_synced },
+						    call,
+						    reply_to_service_query,
+						    free_service_query_call },
 				      .svcs = svcs,
-				      .one = service };
+				      .is_inspect = service };
 	if (service)
 		query->service_id = service->id;
 	/* If the subscription limit is reached, the tasks on further networks are not shown. */
@@ -246,7 +246,7 @@ static void start_service_query_call(struct services *svcs, struct control_call 
 		    networks_subscribe_to_gossip(svcs->nets, &s->def.network, NULL) == 0)
 			query->subscriptions[query->n_subscriptions++] = s->def.network;
 	}
-	deferred_call_start(&svcs->deferred, &query->c, QUERY_MS);
+	deferred_call_start(&svcs->deferred, &query->deferred, QUERY_MS);
 }
 
 static void handle_service_list(void *ctx, struct control_call *call, const struct jnode *)
@@ -272,9 +272,9 @@ static void handle_service_inspect(void *ctx, struct control_call *call, const s
  * definition is added, and gossiped to all nodes.
  */
 struct create_call {
-	struct deferred_call c;
+	struct deferred_call deferred;
 	struct services *svcs;
-	struct vip_allocation t;
+	struct vip_allocation vip_alloc;
 	char name[DEFINITION_NAME_MAX + 1];
 	struct service_def def;
 	bool stored;
@@ -284,7 +284,7 @@ static int check_service_name_unused(const struct create_call *call, struct err 
 {
 	struct definition def;
 
-	if (definitions_find_by_name(cluster_definitions(call->svcs->c), DEFINITION_SERVICE,
+	if (definitions_find_by_name(cluster_definitions(call->svcs->cluster), DEFINITION_SERVICE,
 				     call->name, &def))
 		return err_cni(e, CNI_E_CONFIG,
 			       "name conflicts with an existing object: service %s already exists",
@@ -297,7 +297,7 @@ static bool has_restricted_port(const struct service_settings *s, const struct s
 {
 	for (size_t i = 0; i < s->n_ports; i++)
 		if (s->ports[i].proto == p->proto && s->ports[i].published == p->published &&
-		    ip_net_same(&s->ports[i].at, &p->at))
+		    ip_net_same(&s->ports[i].host_net, &p->host_net))
 			return true;
 
 	return false;
@@ -308,12 +308,12 @@ static int check_members_support(const struct services *svcs, const struct servi
 				 const struct service_settings *s, struct err *e)
 {
 	if (s->prefer_local && !(before && before->prefer_local))
-		return cluster_require_feature(svcs->c, FEATURE_SERVICE_OPTIONS, "--prefer-local",
-					       e);
+		return cluster_require_feature(svcs->cluster, FEATURE_SERVICE_OPTIONS,
+					       "--prefer-local", e);
 	for (size_t i = 0; i < s->n_ports; i++)
-		if (ip_is_set(&s->ports[i].at.addr) &&
+		if (ip_is_set(&s->ports[i].host_net.addr) &&
 		    !(before && has_restricted_port(before, &s->ports[i])))
-			return cluster_require_feature(svcs->c, FEATURE_SERVICE_OPTIONS,
+			return cluster_require_feature(svcs->cluster, FEATURE_SERVICE_OPTIONS,
 						       "a port at one address or CIDR", e);
 
 	return 0;
@@ -335,10 +335,10 @@ static int read_requested_vips(struct create_call *call, const struct jnode *par
 			break;
 		if (call->def.dnsrr)
 			r = jn_error(&item, e, "a service with the endpoint mode dnsrr has no VIP");
-		else if (ip_is_set(&call->t.want[ip.family == AF_INET6]))
+		else if (ip_is_set(&call->vip_alloc.requested_ips[ip.family == AF_INET6]))
 			r = jn_error(&item, e, "a service has only one %s VIP",
 				     ip_family_name(ip.family));
-		call->t.want[ip.family == AF_INET6] = ip;
+		call->vip_alloc.requested_ips[ip.family == AF_INET6] = ip;
 	}
 
 	return r;
@@ -363,7 +363,7 @@ static int parse_service_create_params(struct create_call *call, const struct jn
 	struct networks_found net;
 	int r;
 
-	if ((r = store_check_writable(call->svcs->d->store, e)) < 0 ||
+	if ((r = store_check_writable(call->svcs->daemon->store, e)) < 0 ||
 	    (r = jn_get_str(params, "name", &name, e)) < 0 ||
 	    (r = service_def_check_name(name, e)) < 0 ||
 	    (r = jn_get_str(params, "network", &network, e)) < 0)
@@ -378,7 +378,7 @@ static int parse_service_create_params(struct create_call *call, const struct jn
 	    (r = check_members_support(call->svcs, NULL, &call->def.settings, e)) < 0 ||
 	    (r = check_service_name_unused(call, e)) < 0)
 		return r;
-	call->def.network = call->t.network = net.id;
+	call->def.network = call->vip_alloc.network = net.id;
 
 	return service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e);
 }
@@ -387,13 +387,13 @@ static int reserve_service_vips(struct deferred_op *op, struct err *e)
 {
 	struct create_call *call = (struct create_call *)op;
 
-	return call->def.dnsrr ? 0 : networks_alloc_vips(call->svcs->nets, &call->t, e);
+	return call->def.dnsrr ? 0 : networks_alloc_vips(call->svcs->nets, &call->vip_alloc, e);
 }
 
 static int add_service_definition(struct create_call *call, struct definition_id *ret,
 				  struct err *e)
 {
-	struct definitions *defs = cluster_definitions(call->svcs->c);
+	struct definitions *defs = cluster_definitions(call->svcs->cluster);
 	AUTO_FREE char *body = NULL;
 	struct definition def;
 	int r;
@@ -402,11 +402,11 @@ static int add_service_definition(struct create_call *call, struct definition_id
 	if ((r = check_service_name_unused(call, e)) < 0 ||
 	    (r = service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e)) < 0)
 		return r;
-	memcpy(call->def.vips, call->t.vips, sizeof(call->t.vips));
-	call->def.n_vips = call->t.n_vips;
+	memcpy(call->def.vips, call->vip_alloc.vips, sizeof(call->vip_alloc.vips));
+	call->def.n_vips = call->vip_alloc.n_vips;
 	body = service_def_serialize(&call->def);
 	r = definitions_add(defs, DEFINITION_SERVICE, call->name, (const uint8_t *)body,
-			    strlen(body), ret, cluster_now_ms(call->svcs->c), e);
+			    strlen(body), ret, cluster_now_ms(call->svcs->cluster), e);
 	if (r == 0 && definitions_find_by_id(defs, ret, &def))
 		services_on_definition_added(call->svcs, &def);
 
@@ -453,7 +453,7 @@ static void free_service_create_call(struct deferred_call *c)
 {
 	struct create_call *call = (struct create_call *)c;
 
-	networks_finish_vip_alloc(call->svcs->nets, &call->t, call->stored);
+	networks_finish_vip_alloc(call->svcs->nets, &call->vip_alloc, call->stored);
 	service_def_clear(&call->def);
 	free(call);
 }
@@ -467,17 +467,17 @@ static void handle_service_create(void *ctx, struct control_call *call, const st
 	if (!networks_require_cluster_up(svcs->nets, call))
 		return;
 	create = xcalloc(1, sizeof(*create));
-	create->c = (struct deferred_call){ { .step = reserve_service_vips },
-					    call,
-					    finish_service_create_call,
-					    free_service_create_call };
+	create->deferred = (struct deferred_call){ { .step = reserve_service_vips },
+						   call,
+						   finish_service_create_call,
+						   free_service_create_call };
 	create->svcs = svcs;
 	if (parse_service_create_params(create, params, &e) < 0) {
 		control_reply_error(call, &e);
-		free_service_create_call(&create->c);
+		free_service_create_call(&create->deferred);
 		return;
 	}
-	deferred_call_start(&svcs->deferred, &create->c, CREATE_MS);
+	deferred_call_start(&svcs->deferred, &create->deferred, CREATE_MS);
 }
 
 /* ---- update ------------------------------------------------------------------------- */
@@ -490,7 +490,7 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 	uint64_t revision = s->history.revision;
 	int r;
 
-	if ((r = store_check_writable(s->svcs->d->store, e)) < 0 ||
+	if ((r = store_check_writable(s->svcs->daemon->store, e)) < 0 ||
 	    (r = jn_get_uint(params, "revision", 1, UINT32_MAX, &revision, e)) < 0)
 		return r;
 	if (revision != s->history.revision)
@@ -525,17 +525,18 @@ static void handle_service_update(void *ctx, struct control_call *call, const st
 
 static void remove_service_edits(struct services *svcs, const struct definition_id *service_id)
 {
-	struct definitions *defs = cluster_definitions(svcs->c);
+	struct definitions *defs = cluster_definitions(svcs->cluster);
 	struct service_change c;
 	struct definition d;
 
-	for (uint32_t at = 0; definitions_next_of_kind(defs, DEFINITION_SERVICE_CHANGE, &at, &d);) {
+	for (uint32_t cursor = 0;
+	     definitions_next_of_kind(defs, DEFINITION_SERVICE_CHANGE, &cursor, &d);) {
 		if (service_edit_parse(&d, &c, NULL) < 0)
 			continue;
 		/* A removal may reorder the table, so restart the iteration. */
 		if (definition_id_equal(&c.service, service_id) &&
-		    definitions_remove(defs, &d.id, cluster_now_ms(svcs->c), NULL) == 0)
-			at = 0;
+		    definitions_remove(defs, &d.id, cluster_now_ms(svcs->cluster), NULL) == 0)
+			cursor = 0;
 		service_edit_clear(&c);
 	}
 }
@@ -552,8 +553,8 @@ static void handle_service_remove(void *ctx, struct control_call *call, const st
 		return;
 	def.id = s->id;
 	memcpy(name, s->name, sizeof(name));
-	if (definitions_remove(cluster_definitions(svcs->c), &def.id, cluster_now_ms(svcs->c), &e) <
-	    0) {
+	if (definitions_remove(cluster_definitions(svcs->cluster), &def.id,
+			       cluster_now_ms(svcs->cluster), &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
@@ -574,5 +575,5 @@ void services_register_rpc_methods(struct services *svcs)
 		{ 0 },
 	};
 
-	control_register_methods(svcs->d->control, methods, svcs);
+	control_register_methods(svcs->daemon->control, methods, svcs);
 }

@@ -49,8 +49,8 @@
 
 /* A container that backs a service. */
 struct task {
-	struct task *next, **at;
-	struct hash_node by_row; /* in services.rows */
+	struct task *next, **pprev;
+	struct hash_node by_row; /* in services.tasks_by_row */
 	struct service *service;
 	struct node_id node;
 	uint8_t key[ROW_KEY_MAX]; /* of its row */
@@ -58,12 +58,13 @@ struct task {
 	struct ip_addr ips[NETWORK_DEF_SUBNETS]; /* IPv4, IPv6 */
 	bool draining;				 /* gets no new connection */
 	enum endpoint_health health;
-	struct health *checked; /* only for a local task of a service with a check; else NULL */
+	struct health
+		*health_check; /* only for a local task of a service with a check; else NULL */
 };
 
 /* A published port of a service. */
 struct port_claim {
-	struct hash_node by_port; /* in services.ports */
+	struct hash_node by_port; /* in services.claims_by_port */
 	struct service *service;
 	uint8_t proto;
 	uint16_t port;
@@ -71,52 +72,53 @@ struct port_claim {
 
 /* A service of the cluster. */
 struct service {
-	struct service *next, **at;
+	struct service *next, **pprev;
 	struct hash_node by_name,
 		by_id; /* in struct services; by_name is keyed by network and name */
 	struct services *svcs;
 	struct definition_id id;
 	char name[DEFINITION_NAME_MAX + 1];
 	struct node_id author;
-	uint64_t created; /* seconds since the epoch */
-	bool wins;	  /* no older service has its name */
+	uint64_t created_at; /* seconds since the epoch */
+	bool owns_name;	     /* no older service has its name */
 	struct service_def def;
 	struct service_settings settings; /* of the latest change */
 	struct change_history history;
 	bool ports_dirty; /* another service may have won a port that netd chose for this one */
-	struct port_claim claims[SERVICE_PORTS];
+	struct port_claim port_claims[SERVICE_PORTS];
 	size_t n_claims;
 	struct task *tasks;
 	size_t n_tasks;
-	bool dirty, reload; /* reload: tasks_reload_from_gossip() must rebuild the tasks */
+	bool dirty,
+		needs_task_reload; /* reload: tasks_reload_from_gossip() must rebuild the tasks */
 	struct service *next_dirty;
-	bool programmed; /* the load balancer has it */
-	bool subscribed; /* subscribed to its network's rows */
-	bool encrypts;	 /* counted in services.n_encrypting */
+	bool is_in_lb;	      /* the load balancer has it */
+	bool subscribed;      /* subscribed to its network's rows */
+	bool needs_wireguard; /* counted in services.n_encrypting */
 };
 
 struct services {
-	struct daemon *d;
-	struct cluster *c;
+	struct daemon *daemon;
+	struct cluster *cluster;
 	struct networks *nets;
-	struct load_balancer *to;
-	bool up;
-	bool complete; /* the load balancer has received all services since the start */
-	struct definition_id *stale; /* programmed when this node lost its cluster */
-	size_t n_earlier;
-	struct service *services, *dirty;
+	struct load_balancer *lb;
+	bool is_cluster_up;
+	bool initial_sync_done; /* the load balancer has received all services since the start */
+	struct definition_id *stale_ids; /* programmed when this node lost its cluster */
+	size_t n_stale_ids;
+	struct service *services, *dirty_list;
 	uint32_t n_services, n_tasks;
 	uint32_t n_encrypting; /* services whose ports need WireGuard */
-	struct hash_table names, ids, rows, ports, holddowns;
-	bool has_orphans; /* a change arrived before its service */
-	bool unsettled;	  /* services_resolve_conflicts() has work */
+	struct hash_table by_name, by_id, tasks_by_row, claims_by_port, holddowns;
+	bool has_early_changes; /* a change arrived before its service */
+	bool has_conflicts;	/* services_resolve_conflicts() has work */
 	struct deferred_list deferred;
 	bool retry_calls;
 	struct ev_timer conflict_timer;
 	struct health *probe_queue; /* tasks that wait for a probe slot */
 	uint32_t n_probes;	    /* running probes */
 	uint32_t n_unhealthy;	    /* tasks, on all nodes */
-	uint64_t programmed;	    /* times a service was sent to the load balancer */
+	uint64_t n_lb_updates;	    /* times a service was sent to the load balancer */
 	uint64_t checks, checks_failed;
 };
 
@@ -130,9 +132,9 @@ void service_index_add(struct service *s);
 struct service *service_find_by_id(const struct services *svcs, const struct definition_id *id);
 /* Return: the service with this name or unique ID prefix, or NULL. */
 struct service *service_find_by_name_or_id(const struct services *svcs, const char *ref);
-/* Iterate over a network's services with a given name.  @at: NULL on the first call */
+/* Iterate over a network's services with a given name.  @cursor: NULL on the first call */
 struct service *service_next_by_name(const struct services *svcs, const struct network_id *network,
-				     const char *name, struct hash_node **at);
+				     const char *name, struct hash_node **cursor);
 /* Write the VIPs that belong to the service's network to @ret.  Return: their number. */
 size_t service_list_accepted_vips(const struct service *s, struct ip_addr ret[SERVICE_VIPS]);
 /* Compare by creation time, then ID: all nodes get the same result. */
@@ -148,13 +150,13 @@ void service_claim_ports(struct service *s, size_t n);
 
 /**
  * service_assign_ports() - choose missing published ports, and refuse those of other services
- * @own: the service; NULL if it is new
+ * @service: the service; NULL if it is new
  * @name: its name, which seeds the choice, so that concurrent creations choose different ports
  *
  * A port that netd chose earlier and that an older service owns is replaced.
  */
-int service_assign_ports(const struct services *svcs, const struct service *own, const char *name,
-			 struct service_settings *s, struct err *e);
+int service_assign_ports(const struct services *svcs, const struct service *service,
+			 const char *name, struct service_settings *s, struct err *e);
 
 /* Change a service's settings, and gossip the change.  Return: 0 or a negative errno. */
 int service_update_settings(struct service *s, const struct service_settings *settings,
@@ -183,7 +185,7 @@ void tasks_remove_by_node(struct services *svcs, const struct network_id *networ
 void tasks_mark_node_services_dirty(struct services *svcs, const struct node_id *node);
 /* Mark the services with a restricted port as dirty, as a node may have been upgraded. */
 void services_mark_restricted_dirty(struct services *svcs);
-/* If @s->reload is set, rebuild the service's tasks from the rows of its network. */
+/* If @s->needs_task_reload is set, rebuild the service's tasks from the rows of its network. */
 void tasks_reload_from_gossip(struct service *s);
 void tasks_remove_all_of_service(struct service *s);
 
@@ -208,8 +210,8 @@ void holddowns_clear(struct services *svcs);
 bool service_has_mesh_port(const struct service *s);
 /* Whether the routing mesh carries a port of the service into a network with WireGuard of its own. */
 bool service_has_encrypted_port(const struct service *s);
-/* As networks_find_dead_way(), for this task. */
-int task_find_dead_way(const struct task *t, bool by_port);
+/* As networks_find_dead_tunnel(), for this task. */
+int task_find_dead_tunnel(const struct task *t, bool by_port);
 /* Send all dirty services to the load balancer. */
 void services_flush_dirty_to_lb(struct services *svcs);
 /* Remove a service from the load balancer, as it was deleted or this node leaves the cluster. */

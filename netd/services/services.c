@@ -23,16 +23,16 @@
  */
 static bool update_node_vtep(struct services *svcs, const struct node_id *id, bool gone)
 {
-	const struct member *m = cluster_find_member(svcs->c, id);
+	const struct member *m = cluster_find_member(svcs->cluster, id);
 	struct ip_addr vtep = { 0 };
 	struct err e = { 0 };
 	int r;
 
-	if (cluster_is_local_node(svcs->c, id))
+	if (cluster_is_local_node(svcs->cluster, id))
 		return false;
 	if (!gone && m && m->state != MEMBER_LEFT)
 		vtep = m->profile->addr.ip;
-	r = lb_set_mesh_peer(svcs->to, id, &vtep, &e);
+	r = lb_set_mesh_peer(svcs->lb, id, &vtep, &e);
 	if (r < 0)
 		log_warning("%s", e.msg);
 
@@ -42,11 +42,12 @@ static bool update_node_vtep(struct services *svcs, const struct node_id *id, bo
 /* A refuted suspicion must not dirty any service, as thousands may have tasks on the node. */
 static void on_cluster_member_event(struct services *svcs, const struct event *ev)
 {
-	const bool moved = ev->kind != EVENT_MEMBER_SUSPECT &&
-			   update_node_vtep(svcs, &ev->node, ev->kind == EVENT_MEMBER_FORGOTTEN);
-	const bool ranked = holddowns_update_node(svcs, &ev->node);
+	const bool vtep_changed =
+		ev->kind != EVENT_MEMBER_SUSPECT &&
+		update_node_vtep(svcs, &ev->node, ev->kind == EVENT_MEMBER_FORGOTTEN);
+	const bool rank_changed = holddowns_update_node(svcs, &ev->node);
 
-	if (moved || ranked ||
+	if (vtep_changed || rank_changed ||
 	    (ev->kind != EVENT_MEMBER_SUSPECT && ev->kind != EVENT_MEMBER_CHANGED))
 		tasks_mark_node_services_dirty(svcs, &ev->node);
 	else if (ev->kind == EVENT_MEMBER_CHANGED)
@@ -57,8 +58,9 @@ static void on_remote_endpoint_changed(struct services *svcs, const struct node_
 				       const struct row_event *ev)
 {
 	struct endpoint_info info;
-	const bool usable = !ev->gone && networks_decode_remote_endpoint(svcs->nets, &ev->network,
-									 node, ev->row, &info);
+	const bool usable =
+		!ev->is_removed &&
+		networks_decode_remote_endpoint(svcs->nets, &ev->network, node, ev->row, &info);
 
 	tasks_update_from_endpoint(svcs, &ev->network, node, ev->row->bytes, ev->row->key_len,
 				   usable ? &info : NULL);
@@ -66,7 +68,7 @@ static void on_remote_endpoint_changed(struct services *svcs, const struct node_
 
 static void services_on_cluster_event(void *ctx, const struct event *ev)
 {
-	const struct row_event *row = ev->more;
+	const struct row_event *row = ev->payload;
 	struct services *svcs = ctx;
 
 	switch (ev->kind) {
@@ -79,25 +81,26 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 		on_cluster_member_event(svcs, ev);
 		break;
 	case EVENT_DEFINED:
-		services_on_definition_added(svcs, ev->more);
+		services_on_definition_added(svcs, ev->payload);
 		break;
 	case EVENT_UNDEFINED:
-		services_on_definition_removed(svcs, ev->more);
+		services_on_definition_removed(svcs, ev->payload);
 		break;
 	case EVENT_NAME_LOST:
 	case EVENT_NAME_WON:
-		services_on_name_conflict(svcs, ev->more);
+		services_on_name_conflict(svcs, ev->payload);
 		break;
 	case EVENT_ROW:
 		/* netd/networks reports local endpoints, even before their rows are sent. */
-		if (row->row->kind == ROW_ENDPOINT && !cluster_is_local_node(svcs->c, &ev->node))
+		if (row->row->kind == ROW_ENDPOINT &&
+		    !cluster_is_local_node(svcs->cluster, &ev->node))
 			on_remote_endpoint_changed(svcs, &ev->node, row);
 		break;
 	case EVENT_ROWS_CONFIRMED:
 		tasks_mark_node_services_dirty(svcs, &ev->node);
 		break;
 	case EVENT_ROWS_REMOVED:
-		tasks_remove_by_node(svcs, ev->more, &ev->node);
+		tasks_remove_by_node(svcs, ev->payload, &ev->node);
 		break;
 	default:
 		break;
@@ -110,9 +113,9 @@ static void on_local_endpoint_changed(void *ctx, const struct network_id *id, co
 {
 	struct services *svcs = ctx;
 
-	if (svcs->up)
-		tasks_update_from_endpoint(svcs, id, engine_id(cluster_gossip_engine(svcs->c)), key,
-					   OWNER_KEY_LEN, gone ? NULL : info);
+	if (svcs->is_cluster_up)
+		tasks_update_from_endpoint(svcs, id, gossip_node_id(cluster_gossip(svcs->cluster)),
+					   key, OWNER_KEY_LEN, gone ? NULL : info);
 }
 
 /* Reload the tasks on a network that this node has joined or left. */
@@ -120,10 +123,10 @@ static void on_network_joined_or_left(void *ctx, const struct network_id *id)
 {
 	struct services *svcs = ctx;
 
-	for (struct service *s = svcs->services; svcs->up && s; s = s->next) {
+	for (struct service *s = svcs->services; svcs->is_cluster_up && s; s = s->next) {
 		if (!network_id_equal(&s->def.network, id))
 			continue;
-		s->reload = true;
+		s->needs_task_reload = true;
 		service_mark_dirty(s);
 	}
 }
@@ -133,8 +136,8 @@ static void on_local_vtep_changed(void *ctx)
 	struct services *svcs = ctx;
 	struct err e = { 0 };
 
-	if (lb_set_local_mesh_node(svcs->to, engine_id(cluster_gossip_engine(svcs->c)),
-				   svcs->d->config.vxlan_port, &e) < 0)
+	if (lb_set_local_mesh_node(svcs->lb, gossip_node_id(cluster_gossip(svcs->cluster)),
+				   svcs->daemon->config.vxlan_port, &e) < 0)
 		log_warning("%s", e.msg);
 }
 
@@ -147,24 +150,24 @@ static void on_encrypted_peers_changed(void *ctx, const struct node_id *ids, siz
 {
 	const struct services *svcs = ctx;
 
-	lb_set_encrypted_peers(svcs->to, ids, n);
+	lb_set_encrypted_peers(svcs->lb, ids, n);
 }
 
 static bool has_named_service(void *ctx, const struct network_id *id, const char *name)
 {
 	const struct services *svcs = ctx;
-	struct hash_node *at = NULL;
+	struct hash_node *cursor = NULL;
 
-	return svcs->up && service_next_by_name(svcs, id, name, &at);
+	return svcs->is_cluster_up && service_next_by_name(svcs, id, name, &cursor);
 }
 
 /* Of two services with the same name on a network, the older one gets the DNS name. */
 static bool service_owns_dns_name(const struct service *s)
 {
-	struct hash_node *at = NULL;
+	struct hash_node *cursor = NULL;
 	const struct service *other;
 
-	while ((other = service_next_by_name(s->svcs, &s->def.network, s->name, &at)))
+	while ((other = service_next_by_name(s->svcs, &s->def.network, s->name, &cursor)))
 		if (other != s && service_is_older(other, s))
 			return false;
 
@@ -178,7 +181,7 @@ static void list_service_dns_names(void *ctx, const struct network_id *id, netwo
 	struct ip_addr ips[SERVICE_VIPS];
 	size_t n;
 
-	for (const struct service *s = svcs->services; svcs->up && s; s = s->next) {
+	for (const struct service *s = svcs->services; svcs->is_cluster_up && s; s = s->next) {
 		if (s->def.dnsrr || !network_id_equal(&s->def.network, id) ||
 		    !service_owns_dns_name(s))
 			continue;
@@ -193,10 +196,10 @@ static enum service_check get_named_service_check(void *ctx, const struct networ
 {
 	enum service_check check = SERVICE_CHECK_NONE;
 	const struct services *svcs = ctx;
-	struct hash_node *at = NULL;
+	struct hash_node *cursor = NULL;
 	const struct service *s;
 
-	while (svcs->up && (s = service_next_by_name(svcs, id, name, &at)))
+	while (svcs->is_cluster_up && (s = service_next_by_name(svcs, id, name, &cursor)))
 		if (service_get_check(&s->settings) > check)
 			check = service_get_check(&s->settings);
 
@@ -211,25 +214,25 @@ static void flush_load_balancer(void *ctx)
 	struct err e = { 0 };
 	bool has_work;
 
-	if (!svcs->up)
+	if (!svcs->is_cluster_up)
 		return;
-	if (svcs->services && lb_update_path_mtus(svcs->to))
+	if (svcs->services && lb_update_path_mtus(svcs->lb))
 		for (struct service *s = svcs->services; s; s = s->next)
 			service_mark_dirty(s);
-	has_work = svcs->dirty || !svcs->complete;
+	has_work = svcs->dirty_list || !svcs->initial_sync_done;
 	services_flush_dirty_to_lb(svcs);
-	lb_set_mesh_encryption(svcs->to, svcs->n_encrypting > 0);
-	if (has_work && lb_flush_to_kernel(svcs->to, &e) < 0)
+	lb_set_mesh_encryption(svcs->lb, svcs->n_encrypting > 0);
+	if (has_work && lb_flush_to_kernel(svcs->lb, &e) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s", e.msg);
 	networks_set_port_encryption(svcs->nets, svcs->n_encrypting > 0,
-				     lb_get_mesh_encryption_error(svcs->to));
+				     lb_get_mesh_encryption_error(svcs->lb));
 }
 
 static void resolve_services_after_events(void *ctx)
 {
 	struct services *svcs = ctx;
 
-	if (svcs->up && svcs->unsettled)
+	if (svcs->is_cluster_up && svcs->has_conflicts)
 		services_resolve_conflicts(svcs);
 	if (!svcs->retry_calls)
 		return;
@@ -242,12 +245,12 @@ static void resolve_services_after_events(void *ctx)
 static void load_services_on_cluster_up(void *ctx)
 {
 	struct services *svcs = ctx;
-	const struct members *all = engine_members(cluster_gossip_engine(svcs->c));
+	const struct members *all = gossip_members(cluster_gossip(svcs->cluster));
 	AUTO_FREE struct node_id *peers = NULL;
-	const size_t n_peers = lb_list_mesh_peers(svcs->to, &peers);
+	const size_t n_peers = lb_list_mesh_peers(svcs->lb, &peers);
 
-	svcs->up = true;
-	svcs->complete = false;
+	svcs->is_cluster_up = true;
+	svcs->initial_sync_done = false;
 	svcs->n_encrypting = 0;
 	/* Remove the members of a previous cluster: every cluster's mesh has the same VNI. */
 	for (size_t i = 0; i < n_peers; i++)
@@ -268,15 +271,15 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 {
 	struct services *svcs = ctx;
 
-	svcs->up = false;
+	svcs->is_cluster_up = false;
 	deferred_retry_all_calls(&svcs->deferred);
-	svcs->stale = xreallocarray(svcs->stale, svcs->n_earlier + svcs->n_services + 1,
-				    sizeof(*svcs->stale));
+	svcs->stale_ids = xreallocarray(svcs->stale_ids, svcs->n_stale_ids + svcs->n_services + 1,
+					sizeof(*svcs->stale_ids));
 	for (struct service *s = svcs->services; s; s = s->next) {
 		if (left)
 			service_remove_from_lb(s);
-		else if (s->programmed)
-			svcs->stale[svcs->n_earlier++] = s->id;
+		else if (s->is_in_lb)
+			svcs->stale_ids[svcs->n_stale_ids++] = s->id;
 	}
 	services_free_all_services(svcs);
 }
@@ -287,20 +290,20 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 static json_t *narrow_paths_json(const struct services *svcs)
 {
 	AUTO_FREE struct node_id *peers = NULL;
-	const size_t n = lb_list_mesh_peers(svcs->to, &peers);
-	const uint32_t needed = lb_find_largest_service_mtu(svcs->to);
+	const size_t n = lb_list_mesh_peers(svcs->lb, &peers);
+	const uint32_t needed = lb_find_largest_service_mtu(svcs->lb);
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < n; i++) {
-		const uint32_t mtu = lb_get_path_mtu(svcs->to, &peers[i]);
+		const uint32_t mtu = lb_get_path_mtu(svcs->lb, &peers[i]);
 		char name[NODE_ID_TEXT + NODE_NAME_MAX];
 
 		if (!mtu || mtu >= needed)
 			continue;
-		(void)json_array_append_new(list,
-					    json_pack("{s:s, s:i}", "node",
-						      cluster_node_name(svcs->c, &peers[i], name),
-						      "mtu", (int)mtu));
+		(void)json_array_append_new(list, json_pack("{s:s, s:i}", "node",
+							    cluster_node_name(svcs->cluster,
+									      &peers[i], name),
+							    "mtu", (int)mtu));
 	}
 
 	return list;
@@ -311,12 +314,12 @@ static json_t *services_status_json(void *ctx)
 	const struct services *svcs = ctx;
 
 	return json_pack("{s:i, s:i, s:s*, s:o}", "known", (int)svcs->n_services, "tasks",
-			 (int)svcs->n_tasks, "trouble", lb_last_error(svcs->to), "narrowPaths",
+			 (int)svcs->n_tasks, "trouble", lb_last_error(svcs->lb), "narrowPaths",
 			 narrow_paths_json(svcs));
 }
 
 struct services *services_manager_new(struct daemon *d, struct cluster *c, struct networks *nets,
-				      struct load_balancer *to)
+				      struct load_balancer *lb)
 {
 	static const struct metric metrics[] = {
 		GAUGE_ROW("heddle_netd_services", "services of the cluster", struct services,
@@ -328,7 +331,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 			  n_unhealthy),
 		COUNTER_ROW("heddle_netd_service_changes_total",
 			    "services that were set up in the kernel, or changed", struct services,
-			    programmed),
+			    n_lb_updates),
 		COUNTER_ROW("heddle_netd_service_checks_total", "checks of this node's tasks",
 			    struct services, checks),
 		COUNTER_ROW("heddle_netd_service_checks_failed_total",
@@ -338,7 +341,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 	};
 	struct services *svcs = xcalloc(1, sizeof(*svcs));
 
-	*svcs = (struct services){ .d = d, .c = c, .nets = nets, .to = to };
+	*svcs = (struct services){ .daemon = d, .cluster = c, .nets = nets, .lb = lb };
 	deferred_list_init(&svcs->deferred, d->loop);
 	metrics_register(d->metrics, metrics, svcs);
 	status_register_section(d->status, "services", services_status_json, svcs);
@@ -350,14 +353,14 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 					       .before_sleep = resolve_services_after_events,
 					       .ctx = svcs });
 	networks_set_watcher(nets, &(struct networks_watcher){
-					   .endpoint = on_local_endpoint_changed,
-					   .local_state = on_network_joined_or_left,
-					   .reachability = on_node_reachability_changed,
-					   .encrypted_peers = on_encrypted_peers_changed,
+					   .on_endpoint = on_local_endpoint_changed,
+					   .on_local_state = on_network_joined_or_left,
+					   .on_reachability = on_node_reachability_changed,
+					   .on_encrypted_peers = on_encrypted_peers_changed,
 					   .has_service = has_named_service,
-					   .names = list_service_dns_names,
-					   .checks = get_named_service_check,
-					   .vtep = on_local_vtep_changed,
+					   .for_each_vip = list_service_dns_names,
+					   .get_health_check = get_named_service_check,
+					   .on_vtep = on_local_vtep_changed,
 					   .flush = flush_load_balancer,
 					   .ctx = svcs });
 	port_conflicts_start_scan(svcs);
@@ -370,9 +373,9 @@ void services_manager_free(struct services *svcs)
 	if (!svcs)
 		return;
 	networks_set_watcher(svcs->nets, NULL);
-	ev_timer_stop(svcs->d->loop, &svcs->conflict_timer);
+	ev_timer_stop(svcs->daemon->loop, &svcs->conflict_timer);
 	deferred_list_abort_all(&svcs->deferred);
 	services_free_all_services(svcs);
-	free(svcs->stale);
+	free(svcs->stale_ids);
 	free(svcs);
 }

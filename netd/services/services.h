@@ -23,12 +23,12 @@ struct networks;
  * services_manager_new() - create the module, and register its methods, metrics, status and cluster
  * callbacks
  * @nets: borrowed; this module is its networks_set_watcher() watcher
- * @to: borrowed; the load balancer that gets the services
+ * @lb: borrowed; the load balancer that gets the services
  *
  * Call it after networks_manager_new() and before cluster_start().
  */
 struct services *services_manager_new(struct daemon *d, struct cluster *c, struct networks *nets,
-				      struct load_balancer *to);
+				      struct load_balancer *lb);
 
 /* Accepts NULL.  The kernel keeps balancing. */
 void services_manager_free(struct services *svcs);

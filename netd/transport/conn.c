@@ -43,16 +43,16 @@ struct conn {
 	const struct conn_role *role;
 	void *ctx;
 	struct node_addr peer;
-	struct node_addr seen_at; /* the client's address, as the server sees it */
+	struct node_addr reflexive_addr; /* the client's address, as the server sees it */
 	struct ip_addr local;
 	struct bytes in, out;
-	uint32_t limit;
+	uint32_t max_message_len;
 	uint16_t port; /* the port that this node listens on */
 	uint8_t kind;  /* requested by the client */
 	bool accepted, connected, open;
-	bool tunnel;	/* the server's cluster has a tunnel */
-	bool finishing; /* close once the send queue is empty */
-	bool in_call, close_pending;
+	bool has_tunnel; /* the server's cluster has a tunnel */
+	bool finishing;	 /* close once the send queue is empty */
+	bool in_callback, close_pending;
 	struct conn **
 		preauth_slot; /* from conn_mark_unauthenticated(); NULL: no authentication is pending */
 	double auth_deadline, received_at;
@@ -74,17 +74,17 @@ static void conn_destroy(struct conn *c)
 
 void conn_close(struct conn *c)
 {
-	if (c->in_call)
+	if (c->in_callback)
 		c->close_pending = true;
 	else
 		conn_destroy(c);
 }
 
-void conn_abort(struct conn *c, int why)
+void conn_abort(struct conn *c, int error)
 {
 	if (!c->finishing)
-		c->role->ops->closed(c->ctx, c, why);
-	c->in_call = false;
+		c->role->ops->closed(c->ctx, c, error);
+	c->in_callback = false;
 	conn_destroy(c);
 }
 
@@ -210,7 +210,7 @@ static int conn_handle_preamble(struct conn *c)
 {
 	const size_t len = c->accepted ? CLIENT_PREAMBLE_LEN : SERVER_PREAMBLE_LEN;
 	const uint8_t *b = c->in.data;
-	uint8_t seen[SERVER_PREAMBLE_LEN] = { 0 };
+	uint8_t reply[SERVER_PREAMBLE_LEN] = { 0 };
 
 	if (c->in.len < len)
 		return -EAGAIN;
@@ -221,17 +221,18 @@ static int conn_handle_preamble(struct conn *c)
 		if (c->peer.port == 0)
 			return -EPROTO;
 		c->kind = b[4];
-		memcpy(seen, magic, sizeof(magic));
-		seen[4] = c->seen_at.ip.family == AF_INET ? 4 : 6;
-		seen[5] = c->role->tunnel;
-		put_le16(seen + 6, c->seen_at.port);
-		memcpy(seen + 8, c->seen_at.ip.b, ip_size(c->seen_at.ip.family));
-		conn_append_output(c, seen, sizeof(seen));
+		memcpy(reply, magic, sizeof(magic));
+		reply[4] = c->reflexive_addr.ip.family == AF_INET ? 4 : 6;
+		reply[5] = c->role->has_tunnel;
+		put_le16(reply + 6, c->reflexive_addr.port);
+		memcpy(reply + 8, c->reflexive_addr.ip.bytes, ip_size(c->reflexive_addr.ip.family));
+		conn_append_output(c, reply, sizeof(reply));
 	} else {
-		c->seen_at = (struct node_addr){ .port = get_le16(b + 6),
-						 .ip.family = b[4] == 4 ? AF_INET : AF_INET6 };
-		memcpy(c->seen_at.ip.b, b + 8, ip_size(c->seen_at.ip.family));
-		c->tunnel = b[5] == 1;
+		c->reflexive_addr =
+			(struct node_addr){ .port = get_le16(b + 6),
+					    .ip.family = b[4] == 4 ? AF_INET : AF_INET6 };
+		memcpy(c->reflexive_addr.ip.bytes, b + 8, ip_size(c->reflexive_addr.ip.family));
+		c->has_tunnel = b[5] == 1;
 	}
 	buffer_consume(&c->in, len);
 	c->open = true;
@@ -251,7 +252,7 @@ static int conn_deliver_message(struct conn *c)
 	if (c->in.len < LENGTH_LEN)
 		return -EAGAIN;
 	len = get_le32(c->in.data);
-	if (len > c->limit)
+	if (len > c->max_message_len)
 		return -EMSGSIZE;
 	if (c->in.len < LENGTH_LEN + len)
 		return -EAGAIN;
@@ -268,7 +269,7 @@ static int conn_deliver_message(struct conn *c)
 static int conn_read_input(struct conn *c)
 {
 	/* Never buffer more than the largest allowed message. */
-	size_t want = LENGTH_LEN + (size_t)c->limit;
+	size_t want = LENGTH_LEN + (size_t)c->max_message_len;
 	ssize_t n;
 	int r = 0;
 
@@ -294,7 +295,7 @@ static int conn_finish_connect(struct conn *c)
 {
 	struct sockaddr_storage s = { 0 };
 	socklen_t len = sizeof(s);
-	struct node_addr here;
+	struct node_addr local_addr;
 	int error = 0;
 	socklen_t error_len = sizeof(error);
 
@@ -303,8 +304,8 @@ static int conn_finish_connect(struct conn *c)
 	if (error)
 		return error;
 	if (getsockname(c->io.fd, (struct sockaddr *)&s, &len) == 0 &&
-	    node_addr_from_sockaddr(&s, &here))
-		c->local = here.ip;
+	    node_addr_from_sockaddr(&s, &local_addr))
+		c->local = local_addr.ip;
 	c->connected = true;
 
 	return 0;
@@ -313,21 +314,21 @@ static int conn_finish_connect(struct conn *c)
 static void conn_on_io(struct ev_loop *, struct ev_io *io, int revents)
 {
 	struct conn *c = io->data;
-	int why = 0;
+	int error = 0;
 
-	c->in_call = true;
+	c->in_callback = true;
 	if (!c->connected)
-		why = conn_finish_connect(c);
+		error = conn_finish_connect(c);
 	else if (revents & EV_READ)
-		why = conn_read_input(c);
-	if (!why && !c->close_pending)
-		why = conn_flush_output(c);
-	c->in_call = false;
+		error = conn_read_input(c);
+	if (!error && !c->close_pending)
+		error = conn_flush_output(c);
+	c->in_callback = false;
 
 	if (c->close_pending || (c->finishing && c->out.len == 0))
 		conn_destroy(c);
-	else if (why)
-		conn_abort(c, why == ECANCELED ? 0 : why);
+	else if (error)
+		conn_abort(c, error == ECANCELED ? 0 : error);
 	else
 		conn_update_io_watcher(c);
 }
@@ -351,7 +352,7 @@ static struct conn *new_conn(struct ev_loop *loop, int fd, const struct conn_rol
 	c->role = role;
 	c->ctx = ctx;
 	c->kind = (uint8_t)role->kind;
-	c->limit = role->limit;
+	c->max_message_len = role->max_message_len;
 	c->received_at = ev_now(loop);
 	ev_io_init(&c->io, conn_on_io, fd, EV_READ);
 	ev_timer_init(&c->timer, conn_on_timeout, OPEN_TIMEOUT_S, 0);
@@ -366,7 +367,7 @@ struct conn *conn_start_connect(struct ev_loop *loop, const struct node_addr *to
 				const struct conn_role *role, void *ctx)
 {
 	AUTO_FD int fd = socket(to->ip.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	const struct node_addr here = { .ip = *from };
+	const struct node_addr local_addr = { .ip = *from };
 	struct sockaddr_storage s;
 	uint8_t preamble[CLIENT_PREAMBLE_LEN] = { 0 };
 	struct conn *c;
@@ -376,7 +377,7 @@ struct conn *conn_start_connect(struct ev_loop *loop, const struct node_addr *to
 		return NULL;
 	if (from->family == to->ip.family) {
 		setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof(one));
-		if (bind(fd, (struct sockaddr *)&s, node_addr_to_sockaddr(&here, &s)) < 0)
+		if (bind(fd, (struct sockaddr *)&s, node_addr_to_sockaddr(&local_addr, &s)) < 0)
 			return NULL;
 	}
 	if (connect(fd, (struct sockaddr *)&s, node_addr_to_sockaddr(to, &s)) < 0 &&
@@ -400,7 +401,7 @@ struct conn *conn_accept(struct ev_loop *loop, int fd, const struct packet_addrs
 	struct conn *c = new_conn(loop, fd, role, ctx);
 
 	c->peer.ip = path->from.ip;
-	c->seen_at = path->from;
+	c->reflexive_addr = path->from;
 	c->local = path->local;
 	c->accepted = c->connected = true;
 	conn_update_io_watcher(c);
@@ -413,7 +414,7 @@ void conn_set_role(struct conn *c, const struct conn_role *role, void *ctx)
 	assert(c->accepted);
 	c->role = role;
 	c->ctx = ctx;
-	c->limit = role->limit;
+	c->max_message_len = role->max_message_len;
 	conn_reset_timeout(c, role->idle_s);
 }
 
@@ -440,7 +441,7 @@ double conn_last_message_time(const struct conn *c)
 
 void conn_set_max_message_size(struct conn *c, uint32_t limit)
 {
-	c->limit = limit;
+	c->max_message_len = limit;
 }
 
 enum conn_kind conn_kind(const struct conn *c)
@@ -460,12 +461,12 @@ const struct node_addr *conn_peer_address(const struct conn *c)
 
 const struct node_addr *conn_reflexive_address(const struct conn *c)
 {
-	return &c->seen_at;
+	return &c->reflexive_addr;
 }
 
 bool conn_peer_cluster_has_tunnel(const struct conn *c)
 {
-	return c->tunnel;
+	return c->has_tunnel;
 }
 
 struct ip_addr conn_local_address(const struct conn *c)

@@ -32,7 +32,7 @@ struct conn;
 
 /* The purpose of a connection. */
 enum conn_kind {
-	CONN_ENGINE = 1,       /* encrypted gossip frames */
+	CONN_GOSSIP = 1,       /* encrypted gossip frames */
 	CONN_HANDSHAKE = 2,    /* handshake.h */
 	CONN_TCP_FALLBACK = 3, /* netd/tunnel/tcp-fallback.h */
 };
@@ -46,18 +46,18 @@ struct conn_ops {
 	/* @msg is borrowed for the call, which may close @c. */
 	void (*message)(void *ctx, struct conn *c, const uint8_t *msg, size_t len);
 	/*
-	 * The connection has ended.  @why is an errno, or 0 if the peer closed it.  @c is freed on
+	 * The connection has ended.  @error is an errno, or 0 if the peer closed it.  @c is freed on
 	 * return.
 	 */
-	void (*closed)(void *ctx, struct conn *c, int why);
+	void (*closed)(void *ctx, struct conn *c, int error);
 };
 
 /* A connection's limits and callbacks.  It is borrowed for the connection's lifetime. */
 struct conn_role {
-	enum conn_kind kind; /* sent by the client */
-	uint32_t limit;	     /* maximum length of a received message */
-	unsigned int idle_s; /* idle timeout once open; partial messages do not reset it */
-	bool tunnel;	     /* server only: this node's cluster has a tunnel */
+	enum conn_kind kind;	  /* sent by the client */
+	uint32_t max_message_len; /* maximum length of a received message */
+	unsigned int idle_s;	  /* idle timeout once open; partial messages do not reset it */
+	bool has_tunnel;	  /* server only: this node's cluster has a tunnel */
 	const struct conn_ops *ops;
 };
 
@@ -115,7 +115,7 @@ int conn_send(struct conn *c, const uint8_t *msg, size_t len);
 /* Close without calling closed().  conn_flush_and_close() flushes the send queue first. */
 void conn_close(struct conn *c);
 void conn_flush_and_close(struct conn *c);
-/* Close, and call closed() with the errno @why.  Must not be called from a callback of @c. */
-void conn_abort(struct conn *c, int why);
+/* Close, and call closed() with the errno @error.  Must not be called from a callback of @c. */
+void conn_abort(struct conn *c, int error);
 
 #endif

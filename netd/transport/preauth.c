@@ -23,7 +23,7 @@ struct preauth_pool {
 	struct ev_loop *loop;
 	const struct preauth_ops *ops;
 	void *ctx;
-	bool tunnel;
+	bool has_tunnel;
 	struct preauth_slot slots[PREAUTH_SLOTS];
 	struct preauth_counters counters;
 };
@@ -35,11 +35,11 @@ static void preauth_on_conn_opened(void *ctx, struct conn *c)
 	p->pool->ops->kind_received(p->pool->ctx, c, conn_kind(c));
 }
 
-static void preauth_on_conn_closed(void *ctx, struct conn *, int why)
+static void preauth_on_conn_closed(void *ctx, struct conn *, int error)
 {
 	const struct preauth_slot *p = ctx;
 
-	p->pool->counters.silent += why != EBUSY;
+	p->pool->counters.silent += error != EBUSY;
 }
 
 static const struct conn_ops preauth_conn_ops = {
@@ -50,7 +50,7 @@ static const struct conn_ops preauth_conn_ops = {
 /* Initial roles.  They need no message callback: the role changes before any message is read. */
 static const struct conn_role preauth_role = { .idle_s = 1, .ops = &preauth_conn_ops };
 static const struct conn_role preauth_tunnel_role = { .idle_s = 1,
-						      .tunnel = true,
+						      .has_tunnel = true,
 						      .ops = &preauth_conn_ops };
 
 /* Return whichever of @p and @best has been idle longer.  @best may be NULL. */
@@ -88,15 +88,15 @@ void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_
 	struct preauth_slot *p = NULL, *idlest = NULL, *idlest_of_source = NULL;
 
 	for (unsigned int i = 0; i < PREAUTH_SLOTS; i++) {
-		struct preauth_slot *one = &pool->slots[i];
+		struct preauth_slot *slot = &pool->slots[i];
 
-		if (!one->conn) {
-			p = one;
+		if (!slot->conn) {
+			p = slot;
 			break;
 		}
-		idlest = pick_longer_idle_conn(one, idlest);
-		if (ip_equal(&one->from, &from))
-			idlest_of_source = pick_longer_idle_conn(one, idlest_of_source);
+		idlest = pick_longer_idle_conn(slot, idlest);
+		if (ip_equal(&slot->from, &from))
+			idlest_of_source = pick_longer_idle_conn(slot, idlest_of_source);
 	}
 	if (!p) {
 		p = idlest_of_source ? idlest_of_source : idlest;
@@ -104,14 +104,15 @@ void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_
 	}
 	p->from = from;
 	conn_mark_unauthenticated(conn_accept(pool->loop, fd, path,
-					      pool->tunnel ? &preauth_tunnel_role : &preauth_role,
+					      pool->has_tunnel ? &preauth_tunnel_role
+							       : &preauth_role,
 					      p),
 				  &p->conn);
 }
 
 void preauth_set_tunnel_flag(struct preauth_pool *pool, bool tunnel)
 {
-	pool->tunnel = tunnel;
+	pool->has_tunnel = tunnel;
 }
 
 struct preauth_pool *preauth_pool_new(struct ev_loop *loop, const struct preauth_ops *ops,

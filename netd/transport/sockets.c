@@ -32,7 +32,7 @@
 #define CONTROL_ROOM (CMSG_SPACE(sizeof(struct in6_pktinfo)) + CMSG_SPACE(sizeof(uint32_t)))
 
 struct pair {
-	struct sockets *port;
+	struct sockets *sockets;
 	struct node_addr addr;
 	struct ev_io udp, tcp;
 	uint32_t rxq_drops; /* the last value of SO_RXQ_OVFL */
@@ -43,7 +43,7 @@ struct sockets {
 	const struct sockets_ops *ops;
 	void *ctx;
 	struct pair pairs[CONFIG_LISTEN_MAX + 1]; /* one extra for sockets_add_listener() */
-	size_t n;
+	size_t n_pairs;
 	struct ev_timer accept_timer; /* resumes accepting after a pause */
 	struct sockets_counters counters;
 	uint8_t data[BATCH][SLOT];
@@ -54,7 +54,7 @@ struct sockets {
 
 static void deliver_datagram(struct pair *pair, struct mmsghdr *m, const uint8_t *data)
 {
-	struct sockets *socks = pair->port;
+	struct sockets *socks = pair->sockets;
 	struct packet_addrs path = { 0 };
 	uint32_t lost;
 
@@ -83,7 +83,7 @@ static void deliver_datagram(struct pair *pair, struct mmsghdr *m, const uint8_t
 /* Return: the number of datagrams. */
 static unsigned int receive_datagram_batch(struct pair *pair)
 {
-	struct sockets *socks = pair->port;
+	struct sockets *socks = pair->sockets;
 	struct sockaddr_storage from[BATCH];
 	struct iovec data[BATCH];
 	struct mmsghdr m[BATCH] = { 0 };
@@ -113,7 +113,7 @@ static void on_udp_readable(struct ev_loop *, struct ev_io *io, int)
 
 void sockets_drain_datagrams(struct sockets *socks)
 {
-	for (size_t i = 0; i < socks->n; i++)
+	for (size_t i = 0; i < socks->n_pairs; i++)
 		for (unsigned int n = 0; n < DRAIN_MAX / BATCH; n++)
 			if (receive_datagram_batch(&socks->pairs[i]) < BATCH)
 				break;
@@ -125,17 +125,17 @@ static void resume_accepting_connections(struct ev_loop *loop, struct ev_timer *
 {
 	struct sockets *socks = t->data;
 
-	for (size_t i = 0; i < socks->n; i++)
+	for (size_t i = 0; i < socks->n_pairs; i++)
 		ev_io_start(loop, &socks->pairs[i].tcp);
 }
 
 static bool accept_one_connection(struct pair *pair)
 {
-	struct sockets *socks = pair->port;
+	struct sockets *socks = pair->sockets;
 	struct sockaddr_storage from = { 0 }, local = { 0 };
 	socklen_t from_len = sizeof(from), local_len = sizeof(local);
 	struct packet_addrs path = { 0 };
-	struct node_addr here;
+	struct node_addr local_addr;
 	AUTO_FD int fd = accept4(pair->tcp.fd, (struct sockaddr *)&from, &from_len,
 				 SOCK_NONBLOCK | SOCK_CLOEXEC);
 
@@ -148,7 +148,7 @@ static bool accept_one_connection(struct pair *pair)
 		 * When descriptors run out, the connection stays queued and the loop would spin, so
 		 * pause accepting.
 		 */
-		for (size_t i = 0; i < socks->n; i++)
+		for (size_t i = 0; i < socks->n_pairs; i++)
 			ev_io_stop(socks->loop, &socks->pairs[i].tcp);
 		timer_restart(socks->loop, &socks->accept_timer, ACCEPT_PAUSE_S);
 		return false;
@@ -156,8 +156,8 @@ static bool accept_one_connection(struct pair *pair)
 	if (!node_addr_from_sockaddr(&from, &path.from))
 		return true;
 	if (getsockname(fd, (struct sockaddr *)&local, &local_len) == 0 &&
-	    node_addr_from_sockaddr(&local, &here))
-		path.local = here.ip;
+	    node_addr_from_sockaddr(&local, &local_addr))
+		path.local = local_addr.ip;
 	socks->counters.accepted++;
 	socks->ops->accepted(socks->ctx, MOVE_FD(fd), &path);
 
@@ -228,7 +228,7 @@ static int open_bound_socket(const struct node_addr *a, int type, struct err *e)
 
 static int open_udp_and_tcp(struct sockets *socks, const struct node_addr *a, struct err *e)
 {
-	struct pair *pair = &socks->pairs[socks->n];
+	struct pair *pair = &socks->pairs[socks->n_pairs];
 	AUTO_FD int udp = -1;
 	int tcp;
 
@@ -239,7 +239,7 @@ static int open_udp_and_tcp(struct sockets *socks, const struct node_addr *a, st
 	if (tcp < 0)
 		return tcp;
 
-	*pair = (struct pair){ .port = socks, .addr = *a };
+	*pair = (struct pair){ .sockets = socks, .addr = *a };
 	ev_io_init(&pair->udp, on_udp_readable, MOVE_FD(udp), EV_READ);
 	ev_io_init(&pair->tcp, on_listener_readable, tcp, EV_READ);
 	pair->udp.data = pair->tcp.data = pair;
@@ -247,7 +247,7 @@ static int open_udp_and_tcp(struct sockets *socks, const struct node_addr *a, st
 	ev_set_priority(&pair->udp, 1);
 	ev_io_start(socks->loop, &pair->udp);
 	ev_io_start(socks->loop, &pair->tcp);
-	socks->n++;
+	socks->n_pairs++;
 
 	return 0;
 }
@@ -277,14 +277,14 @@ int sockets_listen(struct ev_loop *loop, const struct node_addr *addrs, size_t n
 
 int sockets_add_listener(struct sockets *socks, const struct node_addr *addr, struct err *e)
 {
-	for (size_t i = 0; i < socks->n; i++) {
-		const struct ip_addr *one = &socks->pairs[i].addr.ip;
+	for (size_t i = 0; i < socks->n_pairs; i++) {
+		const struct ip_addr *listen_ip = &socks->pairs[i].addr.ip;
 
-		if (one->family == addr->ip.family &&
-		    (ip_is_unspecified(one) || ip_equal(one, &addr->ip)))
+		if (listen_ip->family == addr->ip.family &&
+		    (ip_is_unspecified(listen_ip) || ip_equal(listen_ip, &addr->ip)))
 			return 0;
 	}
-	if (socks->n == ARRAY_SIZE(socks->pairs))
+	if (socks->n_pairs == ARRAY_SIZE(socks->pairs))
 		return err_sys(e, ENOSPC, "listen on one more address");
 
 	return open_udp_and_tcp(socks, addr, e);
@@ -295,7 +295,7 @@ void sockets_free(struct sockets *socks)
 	if (!socks)
 		return;
 	ev_timer_stop(socks->loop, &socks->accept_timer);
-	for (size_t i = 0; i < socks->n; i++) {
+	for (size_t i = 0; i < socks->n_pairs; i++) {
 		ev_io_stop(socks->loop, &socks->pairs[i].udp);
 		ev_io_stop(socks->loop, &socks->pairs[i].tcp);
 		close(socks->pairs[i].udp.fd);
@@ -311,7 +311,7 @@ static int find_source_address(const struct node_addr *to, bool stable, struct i
 	AUTO_FD int fd = socket(to->ip.family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_storage s = { 0 };
 	socklen_t len = sizeof(s);
-	struct node_addr here;
+	struct node_addr local_addr;
 
 	if (fd < 0)
 		return -errno;
@@ -321,9 +321,9 @@ static int find_source_address(const struct node_addr *to, bool stable, struct i
 	if (connect(fd, (struct sockaddr *)&s, node_addr_to_sockaddr(to, &s)) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&s, &len) < 0)
 		return -errno;
-	if (!node_addr_from_sockaddr(&s, &here))
+	if (!node_addr_from_sockaddr(&s, &local_addr))
 		return -EAFNOSUPPORT;
-	*ret = here.ip;
+	*ret = local_addr.ip;
 
 	return 0;
 }
@@ -343,15 +343,15 @@ static const struct pair *select_send_socket(const struct sockets *socks,
 {
 	const struct pair *any = NULL;
 
-	for (size_t i = 0; i < socks->n; i++) {
-		const struct pair *one = &socks->pairs[i];
+	for (size_t i = 0; i < socks->n_pairs; i++) {
+		const struct pair *pair = &socks->pairs[i];
 
-		if (one->addr.ip.family != to->ip.family)
+		if (pair->addr.ip.family != to->ip.family)
 			continue;
-		if (ip_is_set(from) && ip_equal(&one->addr.ip, from))
-			return one;
-		if (!any || ip_is_unspecified(&one->addr.ip))
-			any = one;
+		if (ip_is_set(from) && ip_equal(&pair->addr.ip, from))
+			return pair;
+		if (!any || ip_is_unspecified(&pair->addr.ip))
+			any = pair;
 	}
 
 	return any;

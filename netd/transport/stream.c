@@ -20,16 +20,16 @@ struct stream_message {
 };
 
 struct stream {
-	struct streams *all;
-	struct stream *next, **at;
+	struct streams *pool;
+	struct stream *next, **pprev;
 	struct conn *conn;    /* NULL: about to be freed */
-	struct peer to;	      /* ID unset: not known yet */
+	struct peer peer;     /* ID unset: not known yet */
 	bool unauthenticated; /* inbound and unauthenticated: not counted as open */
 	bool authenticated;   /* an authentic frame has arrived */
 	bool hello_sent;      /* a first hello was sent and has no reply yet */
-	struct stream_message *waiting, **end;
-	size_t waiting_bytes;
-	int64_t used; /* time of the last message, in ms */
+	struct stream_message *queue, **queue_end;
+	size_t queued_bytes;
+	int64_t last_used_ms; /* time of the last message, in ms */
 };
 
 struct streams {
@@ -37,7 +37,7 @@ struct streams {
 	const struct streams_ops *ops;
 	void *ctx;
 	struct stream *list;
-	struct ip_addr from;
+	struct ip_addr source_ip;
 	uint16_t port;
 	struct streams_counters counters;
 };
@@ -46,19 +46,19 @@ struct streams {
 
 static void free_stream(struct stream *s)
 {
-	*s->at = s->next;
+	*s->pprev = s->next;
 	if (s->next)
-		s->next->at = s->at;
-	s->all->counters.open -= !s->unauthenticated;
-	while (s->waiting) {
-		struct stream_message *one = s->waiting;
+		s->next->pprev = s->pprev;
+	s->pool->counters.open -= !s->unauthenticated;
+	while (s->queue) {
+		struct stream_message *message = s->queue;
 
-		s->waiting = one->next;
-		free(one);
-		s->all->counters.dropped++;
+		s->queue = message->next;
+		free(message);
+		s->pool->counters.dropped++;
 	}
-	s->end = &s->waiting;
-	s->waiting_bytes = 0;
+	s->queue_end = &s->queue;
+	s->queued_bytes = 0;
 	free(s);
 }
 
@@ -66,16 +66,17 @@ static void free_stream(struct stream *s)
  * Evict the longest-idle stream if the limit is reached: a node that many others join through talks
  * to each of them once, and those connections linger.  Return: whether there is room.
  */
-static bool evict_idle_stream_if_full(struct streams *all)
+static bool evict_idle_stream_if_full(struct streams *pool)
 {
 	struct stream *idlest = NULL;
 
-	if (all->counters.open < STREAMS_MAX)
+	if (pool->counters.open < STREAMS_MAX)
 		return true;
-	for (struct stream *s = all->list; s; s = s->next)
-		if (!s->unauthenticated && !s->waiting && (!idlest || s->used < idlest->used))
+	for (struct stream *s = pool->list; s; s = s->next)
+		if (!s->unauthenticated && !s->queue &&
+		    (!idlest || s->last_used_ms < idlest->last_used_ms))
 			idlest = s;
-	if (!idlest || clock_ms() - idlest->used < EVICTABLE_MS)
+	if (!idlest || clock_ms() - idlest->last_used_ms < EVICTABLE_MS)
 		return false;
 	conn_close(idlest->conn);
 	free_stream(idlest);
@@ -83,20 +84,20 @@ static bool evict_idle_stream_if_full(struct streams *all)
 	return true;
 }
 
-static struct stream *new_stream(struct streams *all, bool unauthenticated)
+static struct stream *new_stream(struct streams *pool, bool unauthenticated)
 {
 	struct stream *s = xcalloc(1, sizeof(*s));
 
-	s->all = all;
+	s->pool = pool;
 	s->unauthenticated = unauthenticated;
-	s->used = clock_ms();
-	s->end = &s->waiting;
-	s->next = all->list;
+	s->last_used_ms = clock_ms();
+	s->queue_end = &s->queue;
+	s->next = pool->list;
 	if (s->next)
-		s->next->at = &s->next;
-	s->at = &all->list;
-	all->list = s;
-	all->counters.open += !unauthenticated;
+		s->next->pprev = &s->next;
+	s->pprev = &pool->list;
+	pool->list = s;
+	pool->counters.open += !unauthenticated;
 
 	return s;
 }
@@ -108,10 +109,10 @@ static size_t get_stream_queue_limit(const struct stream *s)
 {
 	size_t others = 0;
 
-	for (const struct stream *at = s->all->list; at; at = at->next)
-		if (at != s)
-			others +=
-				at->waiting_bytes + (at->conn ? conn_send_queue_len(at->conn) : 0);
+	for (const struct stream *other = s->pool->list; other; other = other->next)
+		if (other != s)
+			others += other->queued_bytes +
+				  (other->conn ? conn_send_queue_len(other->conn) : 0);
 
 	return STREAM_WAITING_BYTES +
 	       (others < STREAMS_BULK_BYTES ? STREAMS_BULK_BYTES - others : 0);
@@ -120,9 +121,9 @@ static size_t get_stream_queue_limit(const struct stream *s)
 /* Return: 0; -ENOTCONN: keep it queued; another errno: drop it. */
 static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_t len)
 {
-	struct streams *all = s->all;
+	struct streams *pool = s->pool;
 	AUTO_FREE uint8_t *frame = xmalloc(frame_size(len));
-	int r = all->ops->seal(all->ctx, &s->to, plain, len, frame);
+	int r = pool->ops->seal(pool->ctx, &s->peer, plain, len, frame);
 
 	if (r < 0)
 		return r;
@@ -130,8 +131,8 @@ static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_
 	r = conn_send_with_limit(s->conn, frame, len, get_stream_queue_limit(s));
 	if (r < 0)
 		return r;
-	s->used = clock_ms();
-	all->counters.bytes_out += len;
+	s->last_used_ms = clock_ms();
+	pool->counters.bytes_out += len;
 
 	return 0;
 }
@@ -139,7 +140,7 @@ static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_
 static void stream_send_first_hello(struct stream *s)
 {
 	uint8_t hello[FRAME_MIN];
-	int r = s->hello_sent ? 0 : s->all->ops->build_first_hello(s->all->ctx, hello);
+	int r = s->hello_sent ? 0 : s->pool->ops->build_first_hello(s->pool->ctx, hello);
 
 	if (r <= 0)
 		return;
@@ -149,38 +150,38 @@ static void stream_send_first_hello(struct stream *s)
 
 static void stream_flush_send_queue(struct stream *s)
 {
-	while (s->waiting && s->authenticated && conn_is_open(s->conn)) {
-		struct stream_message *one = s->waiting;
-		int r = stream_send_one_message(s, one->plain, one->len);
+	while (s->queue && s->authenticated && conn_is_open(s->conn)) {
+		struct stream_message *message = s->queue;
+		int r = stream_send_one_message(s, message->plain, message->len);
 
 		if (r == -ENOTCONN) {
 			stream_send_first_hello(s);
 			return;
 		}
 		if (r < 0)
-			s->all->counters.dropped++;
+			s->pool->counters.dropped++;
 		s->hello_sent = false;
-		s->waiting = one->next;
-		if (!s->waiting)
-			s->end = &s->waiting;
-		s->waiting_bytes -= one->len;
-		free(one);
+		s->queue = message->next;
+		if (!s->queue)
+			s->queue_end = &s->queue;
+		s->queued_bytes -= message->len;
+		free(message);
 	}
 }
 
 static bool stream_enqueue_message(struct stream *s, const uint8_t *plain, size_t len)
 {
-	struct stream_message *one;
+	struct stream_message *message;
 
-	if (s->waiting_bytes + len > get_stream_queue_limit(s))
+	if (s->queued_bytes + len > get_stream_queue_limit(s))
 		return false;
-	one = xmalloc(sizeof(*one) + len);
-	one->next = NULL;
-	one->len = len;
-	memcpy(one->plain, plain, len);
-	*s->end = one;
-	s->end = &one->next;
-	s->waiting_bytes += len;
+	message = xmalloc(sizeof(*message) + len);
+	message->next = NULL;
+	message->len = len;
+	memcpy(message->plain, plain, len);
+	*s->queue_end = message;
+	s->queue_end = &message->next;
+	s->queued_bytes += len;
 
 	return true;
 }
@@ -192,28 +193,28 @@ static void stream_on_opened(void *ctx, struct conn *)
 {
 	struct stream *s = ctx;
 
-	s->all->counters.connected++;
+	s->pool->counters.connected++;
 	stream_send_first_hello(s);
 }
 
 static void stream_on_message(void *ctx, struct conn *c, const uint8_t *msg, size_t len)
 {
 	struct stream *s = ctx;
-	struct streams *all = s->all;
+	struct streams *pool = s->pool;
 
-	s->used = clock_ms();
-	all->counters.bytes_in += len;
-	all->ops->frame(all->ctx, s, conn_peer_address(c), msg, len);
+	s->last_used_ms = clock_ms();
+	pool->counters.bytes_in += len;
+	pool->ops->frame(pool->ctx, s, conn_peer_address(c), msg, len);
 }
 
-static void stream_on_closed(void *ctx, struct conn *c, int why)
+static void stream_on_closed(void *ctx, struct conn *c, int error)
 {
 	struct stream *s = ctx;
 
 	if (!conn_is_open(c))
-		s->all->counters.connect_failed++;
-	else if (why != 0 && why != ETIMEDOUT && why != EBUSY)
-		s->all->counters.broken++;
+		s->pool->counters.connect_failed++;
+	else if (error != 0 && error != ETIMEDOUT && error != EBUSY)
+		s->pool->counters.broken++;
 	free_stream(s);
 }
 
@@ -224,41 +225,41 @@ static const struct conn_ops stream_ops = {
 };
 
 static const struct conn_role role_connected = {
-	.kind = CONN_ENGINE,
-	.limit = FRAME_MAX,
+	.kind = CONN_GOSSIP,
+	.max_message_len = FRAME_MAX,
 	.idle_s = IDLE_S,
 	.ops = &stream_ops,
 };
 
 static const struct conn_role role_accepted = {
-	.kind = CONN_ENGINE,
-	.limit = PREAUTH_MESSAGE_MAX,
+	.kind = CONN_GOSSIP,
+	.max_message_len = PREAUTH_MESSAGE_MAX,
 	.idle_s = IDLE_S,
 	.ops = &stream_ops,
 };
 
-void streams_send_to_peer(struct streams *all, const struct peer *to, const uint8_t *plain,
+void streams_send_to_peer(struct streams *pool, const struct peer *to, const uint8_t *plain,
 			  size_t len)
 {
-	const bool known = node_id_is_set(&to->id);
-	struct stream *s = all->list;
+	const bool has_id = node_id_is_set(&to->id);
+	struct stream *s = pool->list;
 
-	while (s && !(known ? node_id_equal(&s->to.id, &to->id)
-			    : node_addr_equal(&s->to.addr, &to->addr)))
+	while (s && !(has_id ? node_id_equal(&s->peer.id, &to->id)
+			     : node_addr_equal(&s->peer.addr, &to->addr)))
 		s = s->next;
 	if (!s) {
-		if (!evict_idle_stream_if_full(all)) {
-			all->counters.refused++;
-			all->counters.dropped++;
+		if (!evict_idle_stream_if_full(pool)) {
+			pool->counters.refused++;
+			pool->counters.dropped++;
 			return;
 		}
-		s = new_stream(all, false);
-		s->to = *to;
-		s->conn = conn_start_connect(all->loop, &to->addr, &all->from, all->port,
+		s = new_stream(pool, false);
+		s->peer = *to;
+		s->conn = conn_start_connect(pool->loop, &to->addr, &pool->source_ip, pool->port,
 					     &role_connected, s);
 		if (!s->conn) {
-			all->counters.connect_failed++;
-			all->counters.dropped++;
+			pool->counters.connect_failed++;
+			pool->counters.dropped++;
 			free_stream(s);
 			return;
 		}
@@ -266,36 +267,37 @@ void streams_send_to_peer(struct streams *all, const struct peer *to, const uint
 	if (stream_enqueue_message(s, plain, len))
 		stream_flush_send_queue(s);
 	else
-		all->counters.dropped++;
+		pool->counters.dropped++;
 }
 
-void streams_flush_peer(struct streams *all, const struct node_id *id, const struct node_addr *addr)
+void streams_flush_peer(struct streams *pool, const struct node_id *id,
+			const struct node_addr *addr)
 {
-	for (struct stream *s = all->list; s; s = s->next)
-		if (node_id_is_set(&s->to.id) ? node_id_equal(&s->to.id, id)
-					      : node_addr_equal(&s->to.addr, addr))
+	for (struct stream *s = pool->list; s; s = s->next)
+		if (node_id_is_set(&s->peer.id) ? node_id_equal(&s->peer.id, id)
+						: node_addr_equal(&s->peer.addr, addr))
 			stream_flush_send_queue(s);
 }
 
-void streams_accept_conn(struct streams *all, struct conn *c)
+void streams_accept_conn(struct streams *pool, struct conn *c)
 {
-	struct stream *s = new_stream(all, true);
+	struct stream *s = new_stream(pool, true);
 
-	s->to.addr = *conn_peer_address(c);
+	s->peer.addr = *conn_peer_address(c);
 	s->conn = c;
-	all->counters.accepted++;
+	pool->counters.accepted++;
 	conn_set_role(c, &role_accepted, s);
 }
 
 void stream_mark_authenticated(struct stream *s, const struct node_id *id)
 {
 	if (node_id_is_set(id)) {
-		s->to.id = *id;
+		s->peer.id = *id;
 		conn_set_max_message_size(s->conn, FRAME_MAX);
 		/* At the limit it keeps the deadline of an unauthenticated connection. */
-		if (s->unauthenticated && evict_idle_stream_if_full(s->all)) {
+		if (s->unauthenticated && evict_idle_stream_if_full(s->pool)) {
 			s->unauthenticated = false;
-			s->all->counters.open++;
+			s->pool->counters.open++;
 			conn_mark_authenticated(s->conn);
 		}
 	}
@@ -313,38 +315,38 @@ void stream_send_reply(struct stream *s, const uint8_t *frame, size_t len)
 struct streams *stream_pool_new(struct ev_loop *loop, uint16_t port, const struct streams_ops *ops,
 				void *ctx)
 {
-	struct streams *all = xcalloc(1, sizeof(*all));
+	struct streams *pool = xcalloc(1, sizeof(*pool));
 
-	all->loop = loop;
-	all->ops = ops;
-	all->ctx = ctx;
-	all->port = port;
+	pool->loop = loop;
+	pool->ops = ops;
+	pool->ctx = ctx;
+	pool->port = port;
 
-	return all;
+	return pool;
 }
 
-void streams_close_all(struct streams *all)
+void streams_close_all(struct streams *pool)
 {
-	while (all->list) {
-		conn_close(all->list->conn);
-		free_stream(all->list);
+	while (pool->list) {
+		conn_close(pool->list->conn);
+		free_stream(pool->list);
 	}
 }
 
-void stream_pool_free(struct streams *all)
+void stream_pool_free(struct streams *pool)
 {
-	if (!all)
+	if (!pool)
 		return;
-	streams_close_all(all);
-	free(all);
+	streams_close_all(pool);
+	free(pool);
 }
 
-void streams_set_source_address(struct streams *all, const struct ip_addr *from)
+void streams_set_source_address(struct streams *pool, const struct ip_addr *from)
 {
-	all->from = *from;
+	pool->source_ip = *from;
 }
 
-const struct streams_counters *streams_counters(const struct streams *all)
+const struct streams_counters *streams_counters(const struct streams *pool)
 {
-	return &all->counters;
+	return &pool->counters;
 }

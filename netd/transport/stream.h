@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * stream - TCP transport for engine messages that are too large for a datagram
+ * stream - TCP transport for gossip messages that are too large for a datagram
  *
  * There is one connection per destination node, kept open while it is in use.  Replies reuse the
  * peer's connection once a frame has authenticated it.  The frames are the same as over UDP,
@@ -36,24 +36,24 @@ struct streams_ops {
 /* @ops: borrowed. */
 struct streams *stream_pool_new(struct ev_loop *loop, uint16_t port, const struct streams_ops *ops,
 				void *ctx);
-void stream_pool_free(struct streams *all); /* may be NULL */
+void stream_pool_free(struct streams *pool); /* may be NULL */
 
 /* Close all streams, when this node's identity changes or ends.  Not to be called from frame(). */
-void streams_close_all(struct streams *all);
+void streams_close_all(struct streams *pool);
 
 /* Set the local address for new connections. */
-void streams_set_source_address(struct streams *all, const struct ip_addr *from);
+void streams_set_source_address(struct streams *pool, const struct ip_addr *from);
 
 /* Queue a message for @to, connecting if necessary.  Implements stream() of env.h. */
-void streams_send_to_peer(struct streams *all, const struct peer *to, const uint8_t *plain,
+void streams_send_to_peer(struct streams *pool, const struct peer *to, const uint8_t *plain,
 			  size_t len);
 
 /* Flush the messages queued for a node, now that frames to it can be encrypted. */
-void streams_flush_peer(struct streams *all, const struct node_id *id,
+void streams_flush_peer(struct streams *pool, const struct node_id *id,
 			const struct node_addr *addr);
 
 /* Take over an accepted connection.  Call from its opened() callback. */
-void streams_accept_conn(struct streams *all, struct conn *c);
+void streams_accept_conn(struct streams *pool, struct conn *c);
 
 /*
  * Flush the queue after a frame was authenticated and replied to.  @id: the peer, whose messages
@@ -73,6 +73,6 @@ struct streams_counters {
 	uint64_t broken;  /* oversized message or socket error */
 };
 
-const struct streams_counters *streams_counters(const struct streams *all);
+const struct streams_counters *streams_counters(const struct streams *pool);
 
 #endif

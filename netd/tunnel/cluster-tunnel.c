@@ -42,20 +42,20 @@ enum mtu_limit { LIMIT_UNKNOWN, LIMIT_OFF, LIMIT_ON };
 /* A host route to one of a peer's addresses through an uplink other than the default one. */
 struct uplink_route {
 	struct ip_addr to;
-	struct underlay_uplink line;
+	struct underlay_uplink uplink;
 };
 
 struct tunnel_peer {
 	struct node_id id;
 	struct endpoint_advert advert;
-	struct node_addr full_mtu_at; /* the endpoint that last replied to an MTU probe */
-	ms_t full_mtu_until;	      /* when to verify that endpoint again */
-	unsigned int missed;	      /* MTU probes to it without a reply since then */
-	unsigned int mtu_probes;      /* MTU probes sent while the path has had a low MTU */
+	struct node_addr full_mtu_endpoint; /* the endpoint that last replied to an MTU probe */
+	ms_t full_mtu_until;		    /* when to verify that endpoint again */
+	unsigned int missed_mtu_probes;	    /* MTU probes to it without a reply since then */
+	unsigned int mtu_probes;	    /* MTU probes sent while the path has had a low MTU */
 	struct uplink_route routes[ADVERT_ADDRS];
 	size_t n_routes;
-	ms_t failback_until;  /* no uplink route is added before then */
-	enum mtu_limit limit; /* whether its route has the low MTU */
+	ms_t failback_until;	  /* no uplink route is added before then */
+	enum mtu_limit mtu_limit; /* whether its route has the low MTU */
 };
 
 struct cluster_tunnel {
@@ -65,21 +65,21 @@ struct cluster_tunnel {
 	struct path_probe_socket *socket;
 	struct tcp_fallback *fallback;
 	struct pcp_mapping mapping; /* at the NAT router in front of this host */
-	struct path_prober hello;
+	struct path_prober prober;
 	struct path_table *paths;
-	struct tunnel_peer *v;
-	size_t n, capacity;
+	struct tunnel_peer *peers;
+	size_t n_peers, capacity;
 	struct endpoint_advert advert; /* as last published */
-	struct reflexive_endpoints seen;
-	bool open;		     /* this node accepts unsolicited packets */
-	struct node_id confirmed_by; /* the node that last confirmed @open */
+	struct reflexive_endpoints reflexive;
+	bool is_public;		     /* this node accepts unsolicited packets */
+	struct node_id confirmed_by; /* the node that last confirmed @is_public */
 	bool accepted_tcp;	     /* a node has connected over the underlay */
-	unsigned int tests;	     /* reachability tests since the last confirmation */
-	struct node_id tried;	     /* the target of the last test */
-	ms_t test_at;		     /* when the next test is due */
+	unsigned int n_nat_tests;    /* reachability tests since the last confirmation */
+	struct node_id last_tested;  /* the target of the last test */
+	ms_t next_test_at;	     /* when the next test is due */
 	struct wg_routing routing;
-	struct wg_state state; /* as of @read_at */
-	ms_t read_at, check_at, since;
+	struct wg_state wg_state; /* as of @wg_read_at */
+	ms_t wg_read_at, check_at, started_at;
 	ms_t failing_since; /* since when the interface has been failing; 0: it works */
 	struct ev_timer timer;
 };
@@ -92,9 +92,9 @@ static ms_t monotonic_ms(void)
 static struct tunnel_peer *find_tunnel_peer(const struct cluster_tunnel *t,
 					    const struct node_id *id)
 {
-	for (size_t i = 0; i < t->n; i++)
-		if (node_id_equal(&t->v[i].id, id))
-			return &t->v[i];
+	for (size_t i = 0; i < t->n_peers; i++)
+		if (node_id_equal(&t->peers[i].id, id))
+			return &t->peers[i];
 
 	return NULL;
 }
@@ -112,13 +112,14 @@ static void rearm_tunnel_timer(struct cluster_tunnel *t)
 
 /* ---- WireGuard peers ------------------------------------------------------- */
 
-static void apply_wg_peer_changes(struct cluster_tunnel *t, const struct wg_change *v, size_t n)
+static void apply_wg_peer_changes(struct cluster_tunnel *t, const struct wg_change *changes,
+				  size_t n)
 {
 	static struct log_ratelimit ratelimit;
 	struct err e;
 
-	t->read_at = 0;
-	if (wg_change(TUNNEL_ALL, v, n, &e) < 0)
+	t->wg_read_at = 0;
+	if (wg_change(TUNNEL_ALL, changes, n, &e) < 0)
 		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "%s", e.msg);
 }
 
@@ -129,7 +130,7 @@ static void apply_wg_peer_changes(struct cluster_tunnel *t, const struct wg_chan
 static struct wg_change build_desired_wg_peer(const struct cluster_tunnel *t,
 					      const struct tunnel_peer *peer)
 {
-	struct wg_change c = { .keepalive = -1,
+	struct wg_change c = { .keepalive_s = -1,
 			       .ips = { tunnel_address_of_node(&peer->id),
 					tunnel_relayed_address(&t->conf.self->identity.id,
 							       &peer->id) },
@@ -145,45 +146,46 @@ static void refresh_wg_state(struct cluster_tunnel *t)
 {
 	struct wg_state s = { .n_peers = 0 };
 
-	if (t->read_at && monotonic_ms() - t->read_at < STATE_CACHE_MS)
+	if (t->wg_read_at && monotonic_ms() - t->wg_read_at < STATE_CACHE_MS)
 		return;
 	if (wg_read_device_state(TUNNEL_ALL, &s, NULL) < 0)
 		return;
-	wg_state_clear(&t->state);
-	t->state = s;
-	t->read_at = monotonic_ms();
+	wg_state_clear(&t->wg_state);
+	t->wg_state = s;
+	t->wg_read_at = monotonic_ms();
 }
 
 /* ---- callbacks of path selection ------------------------------------------- */
 
-/* @line: the uplink to send on; NULL: the kernel chooses */
+/* @uplink: the uplink to send on; NULL: the kernel chooses */
 static void send_path_probe(struct cluster_tunnel *t, enum path_probe_form form,
-			    const struct node_id *id, const struct node_addr *at,
-			    const struct underlay_uplink *line)
+			    const struct node_id *id, const struct node_addr *endpoint,
+			    const struct underlay_uplink *uplink)
 {
-	const struct node_addr from = { .ip = line ? line->at : (struct ip_addr){ 0 } };
+	const struct node_addr from = { .ip = uplink ? uplink->local_ip : (struct ip_addr){ 0 } };
 	uint8_t frame[PATH_PROBE_MAX];
-	int r = path_probe_build_request(&t->hello, form, id, at, monotonic_ms(), frame);
+	int r = path_probe_build_request(&t->prober, form, id, endpoint, monotonic_ms(), frame);
 
 	if (r > 0)
-		path_probe_socket_send(t->socket, at, &from, line ? line->index : 0, frame,
-				       (size_t)r);
+		path_probe_socket_send(t->socket, endpoint, &from, uplink ? uplink->index : 0,
+				       frame, (size_t)r);
 }
 
-static void probe_peer_endpoint(void *ctx, const struct node_id *id, const struct node_addr *at)
+static void probe_peer_endpoint(void *ctx, const struct node_id *id,
+				const struct node_addr *endpoint)
 {
 	const struct tunnel_peer *peer = find_tunnel_peer(ctx, id);
-	const bool mimic = peer && peer->advert.tries && !ip_is_loopback(&at->ip);
+	const bool mimic = peer && peer->advert.has_all_probes && !ip_is_loopback(&endpoint->ip);
 
-	send_path_probe(ctx, mimic ? PATH_PROBE_MIMIC : PATH_PROBE_PLAIN, id, at, NULL);
+	send_path_probe(ctx, mimic ? PATH_PROBE_MIMIC : PATH_PROBE_PLAIN, id, endpoint, NULL);
 }
 
 /*
  * Set a peer's endpoint.  A packet must leave immediately, to update the peer and the NATs on the
  * path; WireGuard sends one when a keepalive is switched on.
  */
-static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct node_addr *at,
-			      enum path_action step)
+static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct node_addr *endpoint,
+			      enum path_action action)
 {
 	struct cluster_tunnel *t = ctx;
 	const struct tunnel_peer *peer = find_tunnel_peer(t, id);
@@ -194,17 +196,17 @@ static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct 
 		return;
 	refresh_wg_state(t);
 	/* The peer has just completed a handshake itself. */
-	if (step == PATH_START_HANDSHAKE &&
-	    wg_has_session(wg_find_peer(&t->state, peer->advert.key)))
+	if (action == PATH_START_HANDSHAKE &&
+	    wg_has_session(wg_find_peer(&t->wg_state, peer->advert.key)))
 		return;
 	log_debug("%s a node at %s",
-		  step == PATH_START_HANDSHAKE ? "starting a session with" : "send to",
-		  format_ip_and_port(at, text));
+		  action == PATH_START_HANDSHAKE ? "starting a session with" : "send to",
+		  format_ip_and_port(endpoint, text));
 	c[0] = c[1] = build_desired_wg_peer(t, peer);
-	c[0].at = *at;
-	c[0].renew = step == PATH_START_HANDSHAKE;
-	c[0].keepalive = 0;
-	c[1].keepalive = WG_KEEPALIVE_S;
+	c[0].endpoint = *endpoint;
+	c[0].recreate = action == PATH_START_HANDSHAKE;
+	c[0].keepalive_s = 0;
+	c[1].keepalive_s = WG_KEEPALIVE_S;
 	apply_wg_peer_changes(t, c, ARRAY_SIZE(c));
 }
 
@@ -221,8 +223,8 @@ static void dial_tcp_fallback(void *ctx, const struct node_id *id)
 
 static const struct path_table_ops path_callbacks = {
 	.send_probe = probe_peer_endpoint,
-	.use = set_peer_endpoint,
-	.call = dial_tcp_fallback,
+	.set_endpoint = set_peer_endpoint,
+	.dial_tcp = dial_tcp_fallback,
 };
 
 static void on_tcp_fallback_closed(void *ctx, const struct node_id *id)
@@ -259,17 +261,18 @@ static bool can_act_as_relay(const struct cluster_tunnel *t)
 {
 	bool relays = t->accepted_tcp;
 
-	for (size_t i = 0; !relays && t->conf.underlay && i < t->seen.n; i++)
-		relays = underlay_mtu(t->conf.underlay, &t->seen.at[i].ip) != 0;
+	for (size_t i = 0; !relays && t->conf.underlay && i < t->reflexive.count; i++)
+		relays = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
 
-	return relays && t->open && t->conf.relay;
+	return relays && t->is_public && t->conf.relay;
 }
 
 void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
 {
-	struct endpoint_advert advert = {
-		.port = t->conf.port, .open = t->open, .relays = can_act_as_relay(t), .tries = true
-	};
+	struct endpoint_advert advert = { .port = t->conf.port,
+					  .is_public = t->is_public,
+					  .is_relay = can_act_as_relay(t),
+					  .has_all_probes = true };
 	struct ip_addr own[OWN_ADDRS];
 	uint8_t secret[ADVERT_KEY_LEN];
 	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
@@ -279,49 +282,49 @@ void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_adv
 	sodium_memzero(secret, sizeof(secret));
 	for (size_t i = 0; i < n; i++)
 		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
-	advert.own = advert.n;
+	advert.n_local = advert.n_addrs;
 	if (ip_is_set(&t->conf.advertise))
 		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.advertise, advert.port });
-	if (ip_is_set(&t->mapping.at.ip))
-		advert_add_endpoint(&advert, &t->mapping.at);
-	for (size_t i = 0; i < t->seen.n; i++)
-		advert_add_endpoint(&advert, &t->seen.at[i]);
+	if (ip_is_set(&t->mapping.external.ip))
+		advert_add_endpoint(&advert, &t->mapping.external);
+	for (size_t i = 0; i < t->reflexive.count; i++)
+		advert_add_endpoint(&advert, &t->reflexive.addrs[i]);
 	*ret = advert;
 }
 
 static void publish_advert_if_changed(struct cluster_tunnel *t)
 {
-	struct endpoint_advert now;
+	struct endpoint_advert current;
 
-	tunnel_build_own_advert(t, &now);
-	if (advert_equal(&now, &t->advert))
+	tunnel_build_own_advert(t, &current);
+	if (advert_equal(&current, &t->advert))
 		return;
-	t->advert = now;
-	t->conf.changed(t->conf.ctx);
+	t->advert = current;
+	t->conf.advert_changed(t->conf.ctx);
 }
 
 static void on_nat_port_mapping_changed(void *ctx)
 {
 	struct cluster_tunnel *t = ctx;
-	char at[ADDRESS_STRLEN];
+	char text[ADDRESS_STRLEN];
 
-	if (ip_is_set(&t->mapping.at.ip))
+	if (ip_is_set(&t->mapping.external.ip))
 		log_info("the router forwards %s to this host",
-			 format_ip_and_port(&t->mapping.at, at));
+			 format_ip_and_port(&t->mapping.external, text));
 	else
 		log_warning("the router did not renew its port mapping, which has expired");
-	t->test_at = 0;
+	t->next_test_at = 0;
 	publish_advert_if_changed(t);
 }
 
 void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
 {
-	bool same = advert->own == t->advert.own;
+	bool same = advert->n_local == t->advert.n_local;
 
-	for (size_t i = 0; same && i < advert->own; i++)
+	for (size_t i = 0; same && i < advert->n_local; i++)
 		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
-	t->open = same && advert->open;
-	t->accepted_tcp = same && advert->relays;
+	t->is_public = same && advert->is_public;
+	t->accepted_tcp = same && advert->is_relay;
 	tunnel_build_own_advert(t, &t->advert);
 }
 
@@ -331,12 +334,13 @@ void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpo
  */
 static bool is_behind_same_nat(const struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
-	for (size_t i = 0; i < t->seen.n; i++)
-		for (size_t k = 0; k < peer->advert.n; k++) {
-			const struct ip_addr *a = &t->seen.at[i].ip, *b = &peer->advert.addrs[k].ip;
+	for (size_t i = 0; i < t->reflexive.count; i++)
+		for (size_t k = 0; k < peer->advert.n_addrs; k++) {
+			const struct ip_addr *a = &t->reflexive.addrs[i].ip,
+					     *b = &peer->advert.addrs[k].ip;
 
 			if (a->family == b->family &&
-			    memcmp(a->b, b->b, a->family == AF_INET ? 4 : 8) == 0)
+			    memcmp(a->bytes, b->bytes, a->family == AF_INET ? 4 : 8) == 0)
 				return true;
 		}
 
@@ -345,10 +349,10 @@ static bool is_behind_same_nat(const struct cluster_tunnel *t, const struct tunn
 
 static void set_publicly_reachable(struct cluster_tunnel *t, bool open)
 {
-	t->tests = 0;
-	if (open == t->open)
+	t->n_nat_tests = 0;
+	if (open == t->is_public)
 		return;
-	t->open = open;
+	t->is_public = open;
 	publish_advert_if_changed(t);
 }
 
@@ -367,57 +371,58 @@ static void confirm_public_reachability(struct cluster_tunnel *t, const struct t
 	if (!peer || is_behind_same_nat(t, peer))
 		return;
 	t->confirmed_by = peer->id;
-	t->test_at = monotonic_ms() + TEST_MAX_MS;
+	t->next_test_at = monotonic_ms() + TEST_MAX_MS;
 	set_publicly_reachable(t, true);
 }
 
 static void test_public_reachability(struct cluster_tunnel *t, const struct tunnel_peer *peer,
-				     const struct node_addr *at)
+				     const struct node_addr *endpoint)
 {
-	const ms_t now = monotonic_ms(), pause = (ms_t)TEST_MIN_MS << (t->tests < 6 ? t->tests : 6);
+	const ms_t now = monotonic_ms(),
+		   pause = (ms_t)TEST_MIN_MS << (t->n_nat_tests < 6 ? t->n_nat_tests : 6);
 
-	if (now < t->test_at || is_behind_same_nat(t, peer))
+	if (now < t->next_test_at || is_behind_same_nat(t, peer))
 		return;
 	/* Rotate targets: replies come in a fixed order, and only the first node may be failing. */
-	if (t->tests > 0 && t->n > 1 && node_id_equal(&peer->id, &t->tried) &&
-	    now < t->test_at + PROBE_CYCLE_MS)
+	if (t->n_nat_tests > 0 && t->n_peers > 1 && node_id_equal(&peer->id, &t->last_tested) &&
+	    now < t->next_test_at + PROBE_CYCLE_MS)
 		return;
-	t->tried = peer->id;
-	send_path_probe(t, PATH_PROBE_NAT_TEST, &peer->id, at, NULL);
-	t->test_at = now + (pause < TEST_MAX_MS ? pause : TEST_MAX_MS);
-	if (++t->tests > TEST_FAILURES_MAX && t->open)
+	t->last_tested = peer->id;
+	send_path_probe(t, PATH_PROBE_NAT_TEST, &peer->id, endpoint, NULL);
+	t->next_test_at = now + (pause < TEST_MAX_MS ? pause : TEST_MAX_MS);
+	if (++t->n_nat_tests > TEST_FAILURES_MAX && t->is_public)
 		set_publicly_reachable(t, false);
 }
 
-/* Handle this node's reflexive endpoint @at, as reported by node @peer. */
+/* Handle this node's reflexive endpoint @endpoint, as reported by node @peer. */
 static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tunnel_peer *peer,
-				      const struct node_addr *at)
+				      const struct node_addr *endpoint)
 {
 	const struct tunnel_peer *confirmed_by;
-	struct underlay_uplink line;
+	struct underlay_uplink uplink;
 
-	if (tunnel_contains_address(&at->ip) || ip_is_loopback(&at->ip))
+	if (tunnel_contains_address(&endpoint->ip) || ip_is_loopback(&endpoint->ip))
 		return;
-	if (reflexive_endpoint_record(&t->seen, at, monotonic_ms())) {
+	if (reflexive_endpoint_record(&t->reflexive, endpoint, monotonic_ms())) {
 		confirmed_by = find_tunnel_peer(t, &t->confirmed_by);
-		if (t->open && confirmed_by && is_behind_same_nat(t, confirmed_by)) {
-			t->open = false;
-			t->test_at = 0;
+		if (t->is_public && confirmed_by && is_behind_same_nat(t, confirmed_by)) {
+			t->is_public = false;
+			t->next_test_at = 0;
 		}
 		publish_advert_if_changed(t);
 	}
 	if (!t->conf.underlay)
 		return;
 	/* Releases up to 2.0 have no reachability test; being seen at a local address has to do. */
-	if (underlay_mtu(t->conf.underlay, &at->ip) != 0) {
-		if (peer && !peer->advert.tries)
+	if (underlay_mtu(t->conf.underlay, &endpoint->ip) != 0) {
+		if (peer && !peer->advert.has_all_probes)
 			confirm_public_reachability(t, peer);
-	} else if (t->conf.ask_router && !t->open &&
-		   underlay_list_uplinks(t->conf.underlay, 1, &line) > 0) {
+	} else if (t->conf.request_port_mapping && !t->is_public &&
+		   underlay_list_uplinks(t->conf.underlay, 1, &uplink) > 0) {
 		uint8_t secret[PCP_SECRET_LEN];
 
 		derive_wg_private_key(&t->conf.self->identity, secret);
-		pcp_request_mapping(&t->mapping, &line.router, secret);
+		pcp_request_mapping(&t->mapping, &uplink.router, secret);
 		sodium_memzero(secret, sizeof(secret));
 	}
 }
@@ -426,11 +431,11 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 
 /* Reply to a probe; to a reachability test, from a random port that has no NAT state yet. */
 static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *probe,
-				  const struct node_addr *to, const struct ip_addr *here)
+				  const struct node_addr *to, const struct ip_addr *local_ip)
 {
-	struct node_addr from = { .ip = *here };
+	struct node_addr from = { .ip = *local_ip };
 	uint8_t answer[PATH_PROBE_MAX];
-	int r = path_probe_build_reply(&t->hello, probe, to, answer);
+	int r = path_probe_build_reply(&t->prober, probe, to, answer);
 
 	while (probe->form == PATH_PROBE_NAT_TEST && (from.port == 0 || from.port == t->conf.port))
 		from.port = (uint16_t)(FIRST_DYNAMIC_PORT +
@@ -449,44 +454,47 @@ static void reverify_path_mtu(struct cluster_tunnel *t, struct tunnel_peer *peer
 	if (monotonic_ms() < peer->full_mtu_until)
 		return;
 	peer->full_mtu_until = monotonic_ms() + MTU_PROBE_INTERVAL_MS;
-	if (peer->missed++ < MTU_PROBE_TRIES) {
-		send_path_probe(t, PATH_PROBE_MTU, &peer->id, &peer->full_mtu_at, NULL);
+	if (peer->missed_mtu_probes++ < MTU_PROBE_TRIES) {
+		send_path_probe(t, PATH_PROBE_MTU, &peer->id, &peer->full_mtu_endpoint, NULL);
 		return;
 	}
-	peer->full_mtu_at = (struct node_addr){ 0 };
+	peer->full_mtu_endpoint = (struct node_addr){ 0 };
 	peer->mtu_probes = MTU_PROBE_TRIES;
 }
 
 static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tunnel_peer *peer,
 					    const struct path_probe *probe,
 					    const struct node_addr *from,
-					    const struct ip_addr *here)
+					    const struct ip_addr *local_ip)
 {
-	const bool can_probe_mtu = peer && peer->advert.tries && !ip_is_loopback(&from->ip);
+	const bool can_probe_mtu = peer && peer->advert.has_all_probes &&
+				   !ip_is_loopback(&from->ip);
 
 	if (can_probe_mtu && probe->form == PATH_PROBE_MTU) {
-		peer->full_mtu_at = *from;
+		peer->full_mtu_endpoint = *from;
 		peer->full_mtu_until = monotonic_ms() + MTU_VALID_MS;
-		peer->missed = 0;
+		peer->missed_mtu_probes = 0;
 	}
-	if (can_probe_mtu && node_addr_equal(&peer->full_mtu_at, from))
+	if (can_probe_mtu && node_addr_equal(&peer->full_mtu_endpoint, from))
 		reverify_path_mtu(t, peer);
-	if (can_probe_mtu && !node_addr_equal(&peer->full_mtu_at, from)) {
+	if (can_probe_mtu && !node_addr_equal(&peer->full_mtu_endpoint, from)) {
 		send_path_probe(t, PATH_PROBE_MTU, &peer->id, from, NULL);
 		peer->mtu_probes++;
 		return PATH_LOW_MTU;
 	}
 
-	return t->conf.underlay && underlay_address_is_on_vpn(t->conf.underlay, here) ? PATH_VIA_VPN
-										      : PATH_GOOD;
+	return t->conf.underlay && underlay_address_is_on_vpn(t->conf.underlay, local_ip)
+		       ? PATH_VIA_VPN
+		       : PATH_GOOD;
 }
 
 static void set_peer_mtu_limit(struct cluster_tunnel *t, struct tunnel_peer *peer,
 			       enum mtu_limit limit)
 {
-	if (limit != peer->limit && tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id,
-							  &peer->id, limit == LIMIT_ON, NULL) == 0)
-		peer->limit = limit;
+	if (limit != peer->mtu_limit &&
+	    tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id, &peer->id, limit == LIMIT_ON,
+				  NULL) == 0)
+		peer->mtu_limit = limit;
 }
 
 /* Lower the route MTU to a node whose path drops large packets.  Networks follow that MTU. */
@@ -517,7 +525,7 @@ static struct uplink_route *find_uplink_route(struct tunnel_peer *peer, const st
 static void remove_uplink_route(struct cluster_tunnel *t, struct tunnel_peer *peer,
 				struct uplink_route *route)
 {
-	(void)tunnel_route_via_uplink(t->nl, &route->to, &route->line, false, NULL);
+	(void)tunnel_route_via_uplink(t->nl, &route->to, &route->uplink, false, NULL);
 	*route = peer->routes[--peer->n_routes];
 }
 
@@ -527,20 +535,20 @@ static void remove_all_uplink_routes(struct cluster_tunnel *t, struct tunnel_pee
 		remove_uplink_route(t, peer, &peer->routes[0]);
 }
 
-/* Route a peer through the uplink on which its reply arrived, at the local address @here. */
+/* Route a peer through the uplink on which its reply arrived, at the local address @local_ip. */
 static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer *peer,
-				   const struct ip_addr *from, const struct ip_addr *here)
+				   const struct ip_addr *from, const struct ip_addr *local_ip)
 {
-	struct underlay_uplink lines[UPLINKS_MAX];
+	struct underlay_uplink uplinks[UPLINKS_MAX];
 	struct uplink_route *route = find_uplink_route(peer, from);
 	struct ip_addr source;
 	size_t count = t->conf.underlay && from->family == AF_INET
-			       ? underlay_list_uplinks(t->conf.underlay, UPLINKS_MAX, lines)
+			       ? underlay_list_uplinks(t->conf.underlay, UPLINKS_MAX, uplinks)
 			       : 0;
 
 	if (count < 2 || ip_is_loopback(from))
 		return;
-	if (ip_equal(here, &lines[0].at)) {
+	if (ip_equal(local_ip, &uplinks[0].local_ip)) {
 		if (route) {
 			remove_uplink_route(t, peer, route);
 			peer->failback_until = monotonic_ms() + FAILBACK_HOLD_MS;
@@ -554,11 +562,11 @@ static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer 
 	if (route || peer->n_routes == ARRAY_SIZE(peer->routes))
 		return;
 	for (size_t i = 1; i < count; i++)
-		if (ip_equal(here, &lines[i].at) &&
+		if (ip_equal(local_ip, &uplinks[i].local_ip) &&
 		    source_address_for_destination(&(struct node_addr){ *from, 0 }, &source) == 0 &&
-		    !ip_equal(&source, here) &&
-		    tunnel_route_via_uplink(t->nl, from, &lines[i], true, NULL) == 0) {
-			peer->routes[peer->n_routes++] = (struct uplink_route){ *from, lines[i] };
+		    !ip_equal(&source, local_ip) &&
+		    tunnel_route_via_uplink(t->nl, from, &uplinks[i], true, NULL) == 0) {
+			peer->routes[peer->n_routes++] = (struct uplink_route){ *from, uplinks[i] };
 			return;
 		}
 }
@@ -566,42 +574,44 @@ static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer 
 /* Whether no peer is reachable through the default uplink. */
 static bool is_default_uplink_dead(const struct cluster_tunnel *t)
 {
-	for (size_t i = 0; i < t->n; i++) {
-		const enum path_state state = path_state(t->paths, &t->v[i].id, NULL);
+	for (size_t i = 0; i < t->n_peers; i++) {
+		const enum path_state state = path_state(t->paths, &t->peers[i].id, NULL);
 
-		if (t->v[i].n_routes == 0 && (state == PATH_DIRECT || state == PATH_TCP))
+		if (t->peers[i].n_routes == 0 && (state == PATH_DIRECT || state == PATH_TCP))
 			return false;
 	}
 
-	return t->n > 0;
+	return t->n_peers > 0;
 }
 
 /* Probe the other uplinks if the default one is dead, and the default one while it is bypassed. */
 static void probe_other_uplinks(struct cluster_tunnel *t)
 {
-	struct underlay_uplink lines[UPLINKS_MAX];
-	const size_t count =
-		t->conf.underlay ? underlay_list_uplinks(t->conf.underlay, UPLINKS_MAX, lines) : 0;
+	struct underlay_uplink uplinks[UPLINKS_MAX];
+	const size_t count = t->conf.underlay
+				     ? underlay_list_uplinks(t->conf.underlay, UPLINKS_MAX, uplinks)
+				     : 0;
 	const bool dead = count > 1 && is_default_uplink_dead(t);
 
-	for (size_t i = 0; count > 1 && i < t->n; i++) {
-		struct tunnel_peer *peer = &t->v[i];
+	for (size_t i = 0; count > 1 && i < t->n_peers; i++) {
+		struct tunnel_peer *peer = &t->peers[i];
 
-		for (size_t k = 0; k < peer->advert.n; k++) {
-			const struct node_addr *at = &peer->advert.addrs[k];
+		for (size_t k = 0; k < peer->advert.n_addrs; k++) {
+			const struct node_addr *endpoint = &peer->advert.addrs[k];
 
-			if (find_uplink_route(peer, &at->ip))
-				send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, at, &lines[0]);
-			for (size_t line = 1; dead && line < count; line++)
-				if (at->ip.family == AF_INET && peer->n_routes == 0)
-					send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, at,
-							&lines[line]);
+			if (find_uplink_route(peer, &endpoint->ip))
+				send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, endpoint,
+						&uplinks[0]);
+			for (size_t uplink = 1; dead && uplink < count; uplink++)
+				if (endpoint->ip.family == AF_INET && peer->n_routes == 0)
+					send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, endpoint,
+							&uplinks[uplink]);
 		}
 	}
 }
 
 static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_probe *probe,
-				    const struct node_addr *from, const struct ip_addr *here)
+				    const struct node_addr *from, const struct ip_addr *local_ip)
 {
 	struct tunnel_peer *peer = find_tunnel_peer(t, &probe->from);
 
@@ -617,33 +627,34 @@ static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_
 		confirm_public_reachability(t, peer);
 	}
 	path_table_on_probe_reply(t->paths, &probe->from, from,
-				  probe_path_quality(t, peer, probe, from, here), monotonic_ms());
+				  probe_path_quality(t, peer, probe, from, local_ip),
+				  monotonic_ms());
 	if (peer) {
-		route_via_reply_uplink(t, peer, &from->ip, here);
+		route_via_reply_uplink(t, peer, &from->ip, local_ip);
 		update_peer_route_mtu(t, peer);
 	}
-	handle_reflexive_endpoint(t, peer, &probe->seen);
-	if (peer && peer->advert.tries && !tunnel_contains_address(&from->ip) &&
+	handle_reflexive_endpoint(t, peer, &probe->reflexive);
+	if (peer && peer->advert.has_all_probes && !tunnel_contains_address(&from->ip) &&
 	    !ip_is_loopback(&from->ip))
 		test_public_reachability(t, peer, from);
 }
 
 static void on_path_probe_received(void *ctx, const struct node_addr *from,
-				   const struct ip_addr *here, const uint8_t *frame, size_t len)
+				   const struct ip_addr *local_ip, const uint8_t *frame, size_t len)
 {
 	struct cluster_tunnel *t = ctx;
 	struct path_probe probe;
 
-	if (path_probe_parse(&t->hello, frame, len, from, monotonic_ms(), &probe) < 0)
+	if (path_probe_parse(&t->prober, frame, len, from, monotonic_ms(), &probe) < 0)
 		return;
 	/* Probe first: the peer's reply must arrive before its WireGuard packets do. */
 	if (tcp_fallback_is_unauthenticated(t->fallback, from) && probe.kind == PATH_PROBE_REQUEST)
 		probe_peer_endpoint(t, &probe.from, from);
 	if (probe.kind == PATH_PROBE_REQUEST) {
-		send_path_probe_reply(t, &probe, from, here);
+		send_path_probe_reply(t, &probe, from, local_ip);
 		path_table_on_probe(t->paths, &probe.from, from, monotonic_ms());
 	} else {
-		handle_path_probe_reply(t, &probe, from, here);
+		handle_path_probe_reply(t, &probe, from, local_ip);
 	}
 	rearm_tunnel_timer(t);
 }
@@ -652,27 +663,27 @@ static void on_path_probe_received(void *ctx, const struct node_addr *from,
 
 static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 {
-	struct tunnel_interface want = {
-		.self = t->conf.self->identity.id,
-		.port = t->conf.port,
-		.forwards = can_act_as_relay(t),
-		.relay_off = !t->conf.relay,
-		.in_use = t->socket != NULL,
-		.renew = t->failing_since && monotonic_ms() - t->failing_since > UNRESPONSIVE_MS
-	};
+	struct tunnel_interface want = { .self = t->conf.self->identity.id,
+					 .port = t->conf.port,
+					 .is_relay = can_act_as_relay(t),
+					 .relay_off = !t->conf.relay,
+					 .in_use = t->socket != NULL,
+					 .may_recreate = t->failing_since &&
+							 monotonic_ms() - t->failing_since >
+								 UNRESPONSIVE_MS };
 	static struct log_ratelimit ratelimit;
 	struct err why;
 	int index, r;
 
-	for (size_t i = 0; i < t->n; i++)
-		if (t->v[i].advert.relays)
-			tunnel_interface_add_relay(&want, &t->v[i].id);
+	for (size_t i = 0; i < t->n_peers; i++)
+		if (t->peers[i].advert.is_relay)
+			tunnel_interface_add_relay(&want, &t->peers[i].id);
 
 	derive_wg_private_key(&t->conf.self->identity, want.secret);
 	r = tunnel_interface_ensure(t->nl, &want, &index, e);
 	sodium_memzero(want.secret, sizeof(want.secret));
 	if (r > 0)
-		t->read_at = 0;
+		t->wg_read_at = 0;
 	t->failing_since = r >= 0 ? 0 : t->failing_since ? t->failing_since : monotonic_ms();
 	if (r >= 0 && wg_routing_ensure(&t->routing, t->loop, t->nl, &why) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
@@ -694,37 +705,37 @@ static bool wg_peer_matches_desired(const struct wg_peer *p, const struct wg_cha
 
 static void reconcile_wg_peer(struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
-	const struct wg_peer *p = wg_find_peer(&t->state, peer->advert.key);
-	const bool has = wg_has_session(p);
-	const struct node_addr at = p ? p->at : (struct node_addr){ .port = 0 };
+	const struct wg_peer *p = wg_find_peer(&t->wg_state, peer->advert.key);
+	const bool has_session = wg_has_session(p);
+	const struct node_addr endpoint = p ? p->endpoint : (struct node_addr){ .port = 0 };
 	struct wg_change c = build_desired_wg_peer(t, peer);
-	const bool right = wg_peer_matches_desired(p, &c);
+	const bool matches = wg_peer_matches_desired(p, &c);
 
 	/* The kernel deletes this route when the interface is deleted or goes down. */
-	if (peer->limit == LIMIT_ON)
+	if (peer->mtu_limit == LIMIT_ON)
 		(void)tunnel_limit_peer_mtu(t->nl, &t->conf.self->identity.id, &peer->id, true,
 					    NULL);
-	c.renew = p && !right;
-	c.keepalive = has ? WG_KEEPALIVE_S : -1;
-	if (!p || !right || (has && p->keepalive != WG_KEEPALIVE_S))
+	c.recreate = p && !matches;
+	c.keepalive_s = has_session ? WG_KEEPALIVE_S : -1;
+	if (!p || !matches || (has_session && p->keepalive_s != WG_KEEPALIVE_S))
 		apply_wg_peer_changes(t, &c, 1);
 	/* This must come last: it may reread the peers, which frees @p. */
-	path_table_on_wg_state(t->paths, &peer->id, has, &at, monotonic_ms());
+	path_table_on_wg_state(t->paths, &peer->id, has_session, &endpoint, monotonic_ms());
 }
 
 static void remove_unknown_wg_peers(struct cluster_tunnel *t)
 {
 	struct wg_change c = { .remove = true };
 
-	for (size_t i = 0; i < t->state.n_peers; i++) {
+	for (size_t i = 0; i < t->wg_state.n_peers; i++) {
 		bool known = false;
 
-		for (size_t k = 0; k < t->n; k++)
-			known = known || memcmp(t->v[k].advert.key, t->state.peers[i].key,
+		for (size_t k = 0; k < t->n_peers; k++)
+			known = known || memcmp(t->peers[k].advert.key, t->wg_state.peers[i].key,
 						ADVERT_KEY_LEN) == 0;
 		if (known)
 			continue;
-		memcpy(c.key, t->state.peers[i].key, sizeof(c.key));
+		memcpy(c.key, t->wg_state.peers[i].key, sizeof(c.key));
 		apply_wg_peer_changes(t, &c, 1);
 	}
 }
@@ -744,10 +755,10 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 			log_warning("the interface " TUNNEL_ALL " was deleted: recreated it");
 		if (r >= 0)
 			refresh_wg_state(t);
-		for (size_t i = 0; r >= 0 && i < t->n; i++)
-			reconcile_wg_peer(t, &t->v[i]);
+		for (size_t i = 0; r >= 0 && i < t->n_peers; i++)
+			reconcile_wg_peer(t, &t->peers[i]);
 		probe_other_uplinks(t);
-		if (monotonic_ms() - t->since > UNKNOWN_PEER_GRACE_MS)
+		if (monotonic_ms() - t->started_at > UNKNOWN_PEER_GRACE_MS)
 			remove_unknown_wg_peers(t);
 		t->check_at = monotonic_ms() +
 			      (path_table_awaits_handshake(t->paths) ? FAST_CHECK_MS : CHECK_MS);
@@ -772,8 +783,8 @@ void tunnel_set_peer(struct cluster_tunnel *t, const struct node_id *id,
 		peer = NULL;
 	}
 	if (!peer) {
-		t->v = array_grow(t->v, t->n, &t->capacity, sizeof(*t->v));
-		peer = &t->v[t->n++];
+		t->peers = array_grow(t->peers, t->n_peers, &t->capacity, sizeof(*t->peers));
+		peer = &t->peers[t->n_peers++];
 		*peer = (struct tunnel_peer){ .id = *id };
 	}
 	peer->advert = *advert;
@@ -797,7 +808,7 @@ void tunnel_remove_peer(struct cluster_tunnel *t, const struct node_id *id)
 		remove_all_uplink_routes(t, peer);
 		set_peer_mtu_limit(t, peer, LIMIT_OFF);
 	}
-	*peer = t->v[--t->n];
+	*peer = t->peers[--t->n_peers];
 	if (!t->nl)
 		return;
 	apply_wg_peer_changes(t, &c, 1);
@@ -808,25 +819,25 @@ size_t tunnel_candidate_endpoints(const struct cluster_tunnel *t, const struct n
 				  struct node_addr ret[ADVERT_ADDRS])
 {
 	const struct tunnel_peer *peer = find_tunnel_peer(t, id);
-	struct endpoint_advert all = { .n = 0 };
-	struct node_addr at;
+	struct endpoint_advert all = { .n_addrs = 0 };
+	struct node_addr endpoint;
 
 	/* List the last working endpoint first, because the advert may be older. */
-	if (tunnel_path_state(t, id, &at) != PATH_NONE && !tunnel_contains_address(&at.ip) &&
-	    !ip_is_loopback(&at.ip))
-		advert_add_endpoint(&all, &at);
-	for (size_t i = 0; peer && i < peer->advert.n; i++)
+	if (tunnel_path_state(t, id, &endpoint) != PATH_NONE &&
+	    !tunnel_contains_address(&endpoint.ip) && !ip_is_loopback(&endpoint.ip))
+		advert_add_endpoint(&all, &endpoint);
+	for (size_t i = 0; peer && i < peer->advert.n_addrs; i++)
 		advert_add_endpoint(&all, &peer->advert.addrs[i]);
 	memcpy(ret, all.addrs, sizeof(all.addrs));
 
-	return all.n;
+	return all.n_addrs;
 }
 
 void tunnel_probe_nonmember(struct cluster_tunnel *t, const struct node_id *id,
-			    const struct node_addr *at, size_t n)
+			    const struct node_addr *endpoint, size_t n)
 {
 	for (size_t i = 0; i < n && t->nl; i++)
-		probe_peer_endpoint(t, id, &at[i]);
+		probe_peer_endpoint(t, id, &endpoint[i]);
 }
 
 void tunnel_prune_peers(struct cluster_tunnel *t,
@@ -834,8 +845,8 @@ void tunnel_prune_peers(struct cluster_tunnel *t,
 			const void *ctx)
 {
 	/* Iterate backwards, because removal moves the last entry into the gap. */
-	for (size_t i = t->n; i-- > 0;) {
-		const struct node_id id = t->v[i].id;
+	for (size_t i = t->n_peers; i-- > 0;) {
+		const struct node_id id = t->peers[i].id;
 
 		if (!is_wanted(ctx, &id))
 			tunnel_remove_peer(t, &id);
@@ -852,20 +863,20 @@ void tunnel_reprobe_peer(struct cluster_tunnel *t, const struct node_id *id)
 
 void tunnel_on_underlay_change(struct cluster_tunnel *t)
 {
-	struct endpoint_advert now;
+	struct endpoint_advert current;
 
 	if (!t->nl)
 		return;
-	tunnel_build_own_advert(t, &now);
-	if (advert_equal(&now, &t->advert))
+	tunnel_build_own_advert(t, &current);
+	if (advert_equal(&current, &t->advert))
 		return;
 	pcp_stop(&t->mapping);
-	for (size_t i = 0; i < t->n; i++)
-		remove_all_uplink_routes(t, &t->v[i]);
+	for (size_t i = 0; i < t->n_peers; i++)
+		remove_all_uplink_routes(t, &t->peers[i]);
 	/* The reflexive endpoints and reachability applied to the old addresses. */
-	t->seen.n = 0;
-	t->open = false;
-	t->test_at = t->tests = 0;
+	t->reflexive.count = 0;
+	t->is_public = false;
+	t->next_test_at = t->n_nat_tests = 0;
 	publish_advert_if_changed(t);
 	path_table_restart_discovery(t->paths, NULL, monotonic_ms());
 	rearm_tunnel_timer(t);
@@ -913,8 +924,8 @@ static void close_tunnel_resources(struct cluster_tunnel *t)
 	tcp_fallback_free(t->fallback);
 	path_table_free(t->paths);
 	nl_close(t->nl);
-	wg_state_clear(&t->state);
-	sodium_memzero(&t->hello, sizeof(t->hello));
+	wg_state_clear(&t->wg_state);
+	sodium_memzero(&t->prober, sizeof(t->prober));
 	t->socket = NULL;
 	t->fallback = NULL;
 	t->paths = NULL;
@@ -926,14 +937,14 @@ void cluster_tunnel_free(struct cluster_tunnel *t)
 	if (!t)
 		return;
 	close_tunnel_resources(t);
-	free(t->v);
+	free(t->peers);
 	free(t);
 }
 
 void tunnel_renew_boot_id(struct cluster_tunnel *t)
 {
-	randombytes_buf(&t->hello.boot, sizeof(t->hello.boot));
-	randombytes_buf(t->hello.secret, sizeof(t->hello.secret));
+	randombytes_buf(&t->prober.boot_id, sizeof(t->prober.boot_id));
+	randombytes_buf(t->prober.secret, sizeof(t->prober.secret));
 }
 
 static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
@@ -951,8 +962,9 @@ static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
 	/* Remove the uplink routes of a previous process, whose reasons are unknown. */
 	tunnel_clear_uplink_routes(t->nl);
 	t->paths = path_table_new(self, &path_callbacks, t);
-	t->fallback = tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp, &fallback_callbacks, t);
-	t->hello = (struct path_prober){ .id = *self, .ring = &t->conf.self->ring };
+	t->fallback =
+		tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp_port, &fallback_callbacks, t);
+	t->prober = (struct path_prober){ .id = *self, .keyring = &t->conf.self->keyring };
 	tunnel_renew_boot_id(t);
 	tunnel_build_own_advert(t, &t->advert);
 
@@ -966,14 +978,14 @@ int cluster_tunnel_start(struct cluster_tunnel *t, struct err *e)
 	if (t->nl)
 		return 0;
 	r = open_tunnel_resources(t, e);
-	for (size_t i = 0; r == 0 && i < t->n; i++)
-		path_table_set_peer(t->paths, &t->v[i].id, &t->v[i].advert, monotonic_ms());
+	for (size_t i = 0; r == 0 && i < t->n_peers; i++)
+		path_table_set_peer(t->paths, &t->peers[i].id, &t->peers[i].advert, monotonic_ms());
 	if (r < 0) {
 		close_tunnel_resources(t);
 		return r;
 	}
 	log_info("the tunnel to other nodes is " TUNNEL_ALL ", UDP port %u", t->conf.port);
-	t->since = t->check_at = monotonic_ms();
+	t->started_at = t->check_at = monotonic_ms();
 	rearm_tunnel_timer(t);
 
 	return 0;
@@ -987,8 +999,8 @@ void cluster_tunnel_destroy(struct cluster_tunnel *t)
 		tunnel_clear_uplink_routes(t->nl);
 	}
 	close_tunnel_resources(t);
-	t->n = 0;
-	t->seen.n = 0;
-	t->open = t->accepted_tcp = false;
-	t->test_at = t->tests = 0;
+	t->n_peers = 0;
+	t->reflexive.count = 0;
+	t->is_public = t->accepted_tcp = false;
+	t->next_test_at = t->n_nat_tests = 0;
 }

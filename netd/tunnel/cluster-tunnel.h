@@ -33,12 +33,12 @@ struct tunnel_conf {
 	const struct node_state *self; /* borrowed: identity and frame keys, which may change */
 	struct underlay *underlay;     /* NULL: advertise no local addresses */
 	uint16_t port;		       /* WireGuard's UDP port */
-	uint16_t tcp;		       /* the TCP port that this node listens on */
+	uint16_t tcp_port;	       /* the TCP port that this node listens on */
 	struct ip_addr advertise;      /* an extra address to advertise; may be unset */
 	bool relay;		       /* relay other nodes' traffic, if this host is suitable */
-	bool ask_router;	       /* request a port mapping by PCP or NAT-PMP */
+	bool request_port_mapping;     /* request a port mapping by PCP or NAT-PMP */
 	/* This node's advert has changed: publish it.  Called from the loop. */
-	void (*changed)(void *ctx);
+	void (*advert_changed)(void *ctx);
 	/* List a node's TCP endpoints on the underlay.  Return: their number, at most @max. */
 	size_t (*list_tcp_endpoints)(void *ctx, const struct node_id *id, struct node_addr *list,
 				     size_t max);
@@ -88,7 +88,7 @@ size_t tunnel_candidate_endpoints(const struct cluster_tunnel *t, const struct n
 				  struct node_addr ret[ADVERT_ADDRS]);
 /* Probe a node that is not a peer, without giving it access to the tunnel. */
 void tunnel_probe_nonmember(struct cluster_tunnel *t, const struct node_id *id,
-			    const struct node_addr *at, size_t n);
+			    const struct node_addr *endpoint, size_t n);
 
 /* Record that another node has connected by TCP over the underlay. */
 void tunnel_record_inbound_tcp(struct cluster_tunnel *t);

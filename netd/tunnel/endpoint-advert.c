@@ -26,7 +26,7 @@ void advert_encode_endpoint(const struct node_addr *a, uint8_t ret[ADVERT_ADDR_L
 	memset(ret, 0, ADVERT_ADDR_LEN);
 	ret[0] = a->ip.family == AF_INET ? 4 : 6;
 	put_le16(ret + 1, a->port);
-	memcpy(ret + 3, a->ip.b, ip_size(a->ip.family));
+	memcpy(ret + 3, a->ip.bytes, ip_size(a->ip.family));
 }
 
 bool advert_decode_endpoint(const uint8_t b[ADVERT_ADDR_LEN], struct node_addr *ret)
@@ -34,7 +34,7 @@ bool advert_decode_endpoint(const uint8_t b[ADVERT_ADDR_LEN], struct node_addr *
 	struct node_addr a = { .port = get_le16(b + 1),
 			       .ip.family = b[0] == 4 ? AF_INET : AF_INET6 };
 
-	memcpy(a.ip.b, b + 3, ip_size(a.ip.family));
+	memcpy(a.ip.bytes, b + 3, ip_size(a.ip.family));
 	if ((b[0] != 4 && b[0] != 6) || a.port == 0 || ip_is_unspecified(&a.ip))
 		return false;
 	*ret = a;
@@ -48,14 +48,14 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 
 	memset(ret, 0, ADVERT_MAX);
 	ret[0] = FORMAT;
-	ret[AT_OWN] = (uint8_t)advert->own;
+	ret[AT_OWN] = (uint8_t)advert->n_local;
 	put_le16(ret + AT_PORT, advert->port);
 	memcpy(ret + AT_KEY, advert->key, ADVERT_KEY_LEN);
-	ret[AT_COUNT] = (uint8_t)advert->n;
-	for (size_t i = 0; i < advert->n; i++, to += ADVERT_ADDR_LEN)
+	ret[AT_COUNT] = (uint8_t)advert->n_addrs;
+	for (size_t i = 0; i < advert->n_addrs; i++, to += ADVERT_ADDR_LEN)
 		advert_encode_endpoint(&advert->addrs[i], to);
-	*to++ = advert->relays ? RELAYS : advert->open ? OPEN : 0;
-	*to++ = advert->tries;
+	*to++ = advert->is_relay ? RELAYS : advert->is_public ? OPEN : 0;
+	*to++ = advert->has_all_probes;
 
 	return (size_t)(to - ret);
 }
@@ -71,9 +71,9 @@ static bool is_usable_endpoint(const struct node_addr *a)
 int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 {
 	const uint8_t *const end = bytes + len;
-	struct endpoint_advert advert = { .n = 0 };
+	struct endpoint_advert advert = { .n_addrs = 0 };
 	uint8_t last[2] = { 0 };
-	struct node_addr at;
+	struct node_addr endpoint;
 
 	if (len < AT_ADDRS || bytes[0] != FORMAT || bytes[AT_COUNT] > ADVERT_ADDRS ||
 	    len < AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN)
@@ -83,28 +83,28 @@ int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 	if (advert.port == 0 || sodium_is_zero(advert.key, ADVERT_KEY_LEN))
 		return -EBADMSG;
 	for (size_t i = 0; i < bytes[AT_COUNT]; i++) {
-		if (advert_decode_endpoint(bytes + AT_ADDRS + i * ADVERT_ADDR_LEN, &at) &&
-		    is_usable_endpoint(&at))
-			advert_add_endpoint(&advert, &at);
-		advert.own = i < bytes[AT_OWN] ? advert.n : advert.own;
+		if (advert_decode_endpoint(bytes + AT_ADDRS + i * ADVERT_ADDR_LEN, &endpoint) &&
+		    is_usable_endpoint(&endpoint))
+			advert_add_endpoint(&advert, &endpoint);
+		advert.n_local = i < bytes[AT_OWN] ? advert.n_addrs : advert.n_local;
 	}
 	bytes += AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN;
 	memcpy(last, bytes, end - bytes < 2 ? (size_t)(end - bytes) : 2);
-	advert.relays = last[0] == RELAYS;
-	advert.open = last[0] == RELAYS || last[0] == OPEN;
-	advert.tries = last[1] == 1;
+	advert.is_relay = last[0] == RELAYS;
+	advert.is_public = last[0] == RELAYS || last[0] == OPEN;
+	advert.has_all_probes = last[1] == 1;
 	*ret = advert;
 
 	return 0;
 }
 
-void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *at)
+void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *endpoint)
 {
-	for (size_t i = 0; i < advert->n; i++)
-		if (node_addr_equal(&advert->addrs[i], at))
+	for (size_t i = 0; i < advert->n_addrs; i++)
+		if (node_addr_equal(&advert->addrs[i], endpoint))
 			return;
-	if (advert->n < ADVERT_ADDRS)
-		advert->addrs[advert->n++] = *at;
+	if (advert->n_addrs < ADVERT_ADDRS)
+		advert->addrs[advert->n_addrs++] = *endpoint;
 }
 
 bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert *b)
@@ -119,36 +119,37 @@ bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert 
 
 #define SEEN_MS 60000 /* expiry; every reachable peer reports more often */
 
-bool reflexive_endpoint_record(struct reflexive_endpoints *s, const struct node_addr *at, ms_t now)
+bool reflexive_endpoint_record(struct reflexive_endpoints *set, const struct node_addr *endpoint,
+			       ms_t now)
 {
-	size_t slot = s->n;
+	size_t slot = set->count;
 
-	for (size_t i = 0; i < s->n; i++) {
-		if (node_addr_equal(&s->at[i], at)) {
-			s->when[i] = now;
+	for (size_t i = 0; i < set->count; i++) {
+		if (node_addr_equal(&set->addrs[i], endpoint)) {
+			set->reported_at[i] = now;
 			return false;
 		}
-		if (now - s->when[i] > SEEN_MS)
+		if (now - set->reported_at[i] > SEEN_MS)
 			slot = i;
 	}
 	if (slot == REFLEXIVE_MAX)
 		return false;
-	s->at[slot] = *at;
-	s->when[slot] = now;
-	s->n += slot == s->n;
+	set->addrs[slot] = *endpoint;
+	set->reported_at[slot] = now;
+	set->count += slot == set->count;
 
 	return true;
 }
 
 /* ---- keys --------------------------------------------------------------------------------- */
 
-void derive_wg_private_key(const struct identity *of, uint8_t ret[ADVERT_KEY_LEN])
+void derive_wg_private_key(const struct identity *identity, uint8_t ret[ADVERT_KEY_LEN])
 {
 	static const char purpose[] = "heddle wireguard 1";
 
 	/* libsodium's secret key begins with the seed. */
 	crypto_generichash(ret, ADVERT_KEY_LEN, (const uint8_t *)purpose, sizeof(purpose) - 1,
-			   of->secret, IDENTITY_SEED_LEN);
+			   identity->secret, IDENTITY_SEED_LEN);
 	/* Clamp the key.  Source: RFC 7748, section 5. */
 	ret[0] &= 248;
 	ret[31] = (uint8_t)((ret[31] & 127) | 64);

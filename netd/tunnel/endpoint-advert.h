@@ -44,9 +44,9 @@ struct endpoint_advert {
 	uint8_t key[ADVERT_KEY_LEN]; /* WireGuard public key */
 	uint16_t port;
 	struct node_addr addrs[ADVERT_ADDRS];
-	size_t n, own;	   /* the first @own addresses are local */
-	bool open, relays; /* accepts unsolicited packets; if so, whether it also relays */
-	bool tries;	   /* supports all forms of probes */
+	size_t n_addrs, n_local;  /* the first @n_local addresses are local */
+	bool is_public, is_relay; /* accepts unsolicited packets; if so, whether it also relays */
+	bool has_all_probes;	  /* supports all forms of probes */
 };
 
 /*
@@ -62,7 +62,7 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret);
 
 /* Add an endpoint, unless the advert already has it or is full. */
-void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *at);
+void advert_add_endpoint(struct endpoint_advert *advert, const struct node_addr *endpoint);
 
 bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert *b);
 
@@ -74,19 +74,20 @@ bool advert_equal(const struct endpoint_advert *a, const struct endpoint_advert 
 #define REFLEXIVE_MAX 3
 
 struct reflexive_endpoints {
-	struct node_addr at[REFLEXIVE_MAX];
-	ms_t when[REFLEXIVE_MAX]; /* last reported */
-	size_t n;
+	struct node_addr addrs[REFLEXIVE_MAX];
+	ms_t reported_at[REFLEXIVE_MAX]; /* last reported */
+	size_t count;
 };
 
 /* Record a reflexive endpoint.  Return: whether the set changed. */
-bool reflexive_endpoint_record(struct reflexive_endpoints *s, const struct node_addr *at, ms_t now);
+bool reflexive_endpoint_record(struct reflexive_endpoints *set, const struct node_addr *endpoint,
+			       ms_t now);
 
 /*
  * Derive a node's WireGuard private key from its identity, by a one-way function.  The key is thus
  * stable, and other nodes still know the public key after a reboot, before gossip works.
  */
-void derive_wg_private_key(const struct identity *of, uint8_t ret[ADVERT_KEY_LEN]);
+void derive_wg_private_key(const struct identity *identity, uint8_t ret[ADVERT_KEY_LEN]);
 /* Compute the public key of a WireGuard private key. */
 void derive_wg_public_key(const uint8_t secret[ADVERT_KEY_LEN], uint8_t ret[ADVERT_KEY_LEN]);
 

@@ -60,7 +60,7 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 			       .mtu = ROUTE_MTU,
 			       .scope = -1,
 			       .protocol = PROTOCOL,
-			       .only = true };
+			       .exclusive = true };
 	int r = route_ensure(nl, &route, e);
 
 	route.mtu = 0;
@@ -69,7 +69,7 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 		route.src = tunnel_relayed_address(&want->relays[i], &want->self);
 		r = route_ensure(nl, &route, e);
 	}
-	if (r < 0 || !(want->forwards || want->relay_off))
+	if (r < 0 || !(want->is_relay || want->relay_off))
 		return r;
 	route.dst = tunnel_prefix_via_relay(&want->self);
 	route.src = (struct ip_addr){ 0 };
@@ -113,9 +113,10 @@ static int ensure_tunnel_addrs_and_routes(struct nl *nl, const struct tunnel_int
 	int r;
 
 	for (size_t i = 0; i < want->n_relays; i++) {
-		const struct ip_addr by = tunnel_relayed_address(&want->relays[i], &want->self);
+		const struct ip_addr relayed_ip =
+			tunnel_relayed_address(&want->relays[i], &want->self);
 
-		wanted[1 + i].net = ip_host_net(&by);
+		wanted[1 + i].net = ip_host_net(&relayed_ip);
 	}
 
 	/* Enable IPv6 on this interface even if the host disables it by default. */
@@ -131,10 +132,10 @@ static int ensure_tunnel_addrs_and_routes(struct nl *nl, const struct tunnel_int
 
 static void delete_tunnel_link(struct nl *nl)
 {
-	struct link s;
+	struct link link;
 
-	if (link_find(nl, TUNNEL_ALL, &s, NULL) > 0)
-		(void)link_del_async(nl, s.index, NULL);
+	if (link_find(nl, TUNNEL_ALL, &link, NULL) > 0)
+		(void)link_del_async(nl, link.index, NULL);
 }
 
 void tunnel_interface_add_relay(struct tunnel_interface *want, const struct node_id *id)
@@ -159,14 +160,14 @@ int tunnel_check_wireguard_support(struct err *e)
 int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, int *index,
 			    struct err *e)
 {
-	struct link s;
-	int r = link_find(nl, TUNNEL_ALL, &s, e);
+	struct link link;
+	int r = link_find(nl, TUNNEL_ALL, &link, e);
 	bool created;
 
 	if (r > 0) {
 		r = interface_matches_key_and_port(want, e);
-		if (r == 0 || (r < 0 && want->renew)) {
-			(void)link_del_async(nl, s.index, NULL);
+		if (r == 0 || (r < 0 && want->may_recreate)) {
+			(void)link_del_async(nl, link.index, NULL);
 			r = 0;
 		}
 	}
@@ -176,16 +177,16 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 	set_blackhole_routes(nl, true);
 	r = created ? wg_create_interface(nl, TUNNEL_ALL, e) : 0;
 	if (r == 0 && created)
-		r = link_get(nl, TUNNEL_ALL, &s, e);
+		r = link_get(nl, TUNNEL_ALL, &link, e);
 	if (r == 0 && created)
 		r = wg_set_private_key_and_port(TUNNEL_ALL, want->secret, want->port, e);
-	if (r == 0 && (created || !(s.flags & IFF_UP) || s.mtu != MTU)) {
-		link_put_mtu(nl, s.index, MTU);
-		r = wg_bring_up_interface(nl, s.index, want->port,
+	if (r == 0 && (created || !(link.flags & IFF_UP) || link.mtu != MTU)) {
+		link_put_mtu(nl, link.index, MTU);
+		r = wg_bring_up_interface(nl, link.index, want->port,
 					  "the tunnel of this cluster needs", e);
 	}
 	if (r == 0)
-		r = ensure_tunnel_addrs_and_routes(nl, want, s.index, e);
+		r = ensure_tunnel_addrs_and_routes(nl, want, link.index, e);
 	if (r < 0) {
 		if (created && want->in_use)
 			delete_tunnel_link(nl);
@@ -193,13 +194,13 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 			tunnel_interface_delete(nl);
 		return r;
 	}
-	*index = s.index;
+	*index = link.index;
 
 	return created;
 }
 
 int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struct node_id *id,
-			  bool cut, struct err *e)
+			  bool lower, struct err *e)
 {
 	const struct ip_addr to = tunnel_address_of_node(id);
 	struct route route = { .dst = ip_host_net(&to),
@@ -208,14 +209,14 @@ int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struc
 			       .mtu = LOW_MTU,
 			       .scope = -1,
 			       .protocol = PROTOCOL,
-			       .only = true };
-	struct link s;
-	int r = link_get(nl, TUNNEL_ALL, &s, e);
+			       .exclusive = true };
+	struct link link;
+	int r = link_get(nl, TUNNEL_ALL, &link, e);
 
 	if (r < 0)
 		return r;
-	route.index = s.index;
-	if (cut)
+	route.index = link.index;
+	if (lower)
 		return route_ensure(nl, &route, e);
 	route_put_del(nl, &route);
 	r = nl_commit(nl, e);
@@ -224,15 +225,15 @@ int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struc
 }
 
 int tunnel_route_via_uplink(struct nl *nl, const struct ip_addr *to,
-			    const struct underlay_uplink *line, bool on, struct err *e)
+			    const struct underlay_uplink *uplink, bool on, struct err *e)
 {
 	const struct route route = { .dst = ip_host_net(to),
-				     .gw = line->router,
-				     .index = line->index,
+				     .gw = uplink->router,
+				     .index = uplink->index,
 				     .priority = METRIC_UPLINK,
 				     .scope = -1,
 				     .protocol = PROTOCOL,
-				     .only = true };
+				     .exclusive = true };
 
 	if (on)
 		return route_ensure(nl, &route, e);

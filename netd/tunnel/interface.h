@@ -28,10 +28,10 @@ struct tunnel_interface {
 	struct node_id self;
 	struct node_id relays[TUNNEL_RELAYS];
 	size_t n_relays;
-	bool forwards;	/* this node is a relay, too */
-	bool relay_off; /* relaying is disabled: undo what a previous process set up for it */
-	bool renew;	/* recreate it if its state cannot be read */
-	bool in_use;	/* keep the blackhole routes even if it cannot be recreated */
+	bool is_relay;	   /* this node is a relay, too */
+	bool relay_off;	   /* relaying is disabled: undo what a previous process set up for it */
+	bool may_recreate; /* recreate it if its state cannot be read */
+	bool in_use;	   /* keep the blackhole routes even if it cannot be recreated */
 	uint8_t secret[ADVERT_KEY_LEN];
 	uint16_t port;
 };
@@ -55,11 +55,11 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 			    struct err *e);
 
 /*
- * Add (@cut) or remove a route that lowers the MTU to node @id to a size that fits any path, even a
+ * Add (@lower) or remove a route that lowers the MTU to node @id to a size that fits any path, even a
  * relayed one.  Return: 0 or an errno.
  */
 int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struct node_id *id,
-			  bool cut, struct err *e);
+			  bool lower, struct err *e);
 
 /*
  * Add (@on) or remove a host route that sends traffic for the underlay address @to through an
@@ -67,7 +67,7 @@ int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struc
  * 0 or an errno.
  */
 int tunnel_route_via_uplink(struct nl *nl, const struct ip_addr *to,
-			    const struct underlay_uplink *line, bool on, struct err *e);
+			    const struct underlay_uplink *uplink, bool on, struct err *e);
 void tunnel_clear_uplink_routes(struct nl *nl);
 
 /* Delete the interface, if it exists, and the blackhole routes for the tunnel's prefixes. */

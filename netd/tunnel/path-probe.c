@@ -77,12 +77,12 @@ static bool undo_wireguard_header_mimicry(uint8_t *frame)
 
 /* @period: the time, in units of PATH_PROBE_PERIOD_MS */
 static void compute_probe_nonce(const struct path_prober *self, const struct node_id *to,
-				const struct node_addr *at, uint64_t period, uint8_t ret[8])
+				const struct node_addr *endpoint, uint64_t period, uint8_t ret[8])
 {
 	uint8_t text[NODE_ID_LEN + ADVERT_ADDR_LEN + 8];
 
-	memcpy(text, to->b, NODE_ID_LEN);
-	advert_encode_endpoint(at, text + NODE_ID_LEN);
+	memcpy(text, to->bytes, NODE_ID_LEN);
+	advert_encode_endpoint(endpoint, text + NODE_ID_LEN);
 	put_le64(text + NODE_ID_LEN + ADVERT_ADDR_LEN, period);
 	crypto_shorthash(ret, text, sizeof(text), self->secret);
 }
@@ -91,19 +91,19 @@ static void compute_probe_nonce(const struct path_prober *self, const struct nod
  * The endpoint that a nonce covers.  It omits the port for PATH_PROBE_NAT_TEST, whose reply uses another.
  */
 static struct node_addr endpoint_covered_by_nonce(enum path_probe_form form,
-						  const struct node_addr *at)
+						  const struct node_addr *endpoint)
 {
-	return (struct node_addr){ at->ip, form == PATH_PROBE_NAT_TEST ? 0 : at->port };
+	return (struct node_addr){ endpoint->ip, form == PATH_PROBE_NAT_TEST ? 0 : endpoint->port };
 }
 
 static bool is_reply_nonce_valid(const struct path_prober *self, const struct path_probe *probe,
 				 const struct node_addr *from, ms_t now)
 {
-	const struct node_addr at = endpoint_covered_by_nonce(probe->form, from);
+	const struct node_addr endpoint = endpoint_covered_by_nonce(probe->form, from);
 	uint8_t nonce[8];
 
 	for (unsigned int ago = 0; ago < 2; ago++) {
-		compute_probe_nonce(self, &probe->from, &at, now / PATH_PROBE_PERIOD_MS - ago,
+		compute_probe_nonce(self, &probe->from, &endpoint, now / PATH_PROBE_PERIOD_MS - ago,
 				    nonce);
 		if (sodium_memcmp(nonce, probe->nonce, sizeof(nonce)) == 0)
 			return true;
@@ -120,9 +120,9 @@ static int encrypt_path_probe(struct path_prober *self, enum path_probe_form for
 	const size_t len = path_probe_length(form, kind);
 	struct frame_head head = { .version = FRAME_VERSION,
 				   .kind = mimic ? KIND_MIMIC : kind,
-				   .boot = self->boot };
+				   .boot_id = self->boot_id };
 	const struct frame_end end = { .id = *to };
-	const uint8_t *key = keyring_get_primary_key(self->ring, &head.key_id);
+	const uint8_t *key = keyring_get_primary_key(self->keyring, &head.key_id);
 
 	if (!key)
 		return -ENOKEY;
@@ -138,32 +138,32 @@ static int encrypt_path_probe(struct path_prober *self, enum path_probe_form for
 }
 
 int path_probe_build_request(struct path_prober *self, enum path_probe_form form,
-			     const struct node_id *to, const struct node_addr *at, ms_t now,
+			     const struct node_id *to, const struct node_addr *endpoint, ms_t now,
 			     uint8_t ret[PATH_PROBE_MAX])
 {
-	const struct node_addr place = endpoint_covered_by_nonce(form, at);
+	const struct node_addr covered = endpoint_covered_by_nonce(form, endpoint);
 	uint8_t text[PATH_PROBE_MAX] = { 0 };
 
-	memcpy(text, self->id.b, NODE_ID_LEN);
-	compute_probe_nonce(self, to, &place, now / PATH_PROBE_PERIOD_MS, text + AT_NONCE);
+	memcpy(text, self->id.bytes, NODE_ID_LEN);
+	compute_probe_nonce(self, to, &covered, now / PATH_PROBE_PERIOD_MS, text + AT_NONCE);
 
 	return encrypt_path_probe(self, form, PATH_PROBE_REQUEST, to, text, ret);
 }
 
 int path_probe_build_reply(struct path_prober *self, const struct path_probe *request,
-			   const struct node_addr *at, uint8_t ret[PATH_PROBE_MAX])
+			   const struct node_addr *endpoint, uint8_t ret[PATH_PROBE_MAX])
 {
 	uint8_t text[PATH_PROBE_MAX] = { 0 };
 
-	memcpy(text, self->id.b, NODE_ID_LEN);
+	memcpy(text, self->id.bytes, NODE_ID_LEN);
 	memcpy(text + AT_NONCE, request->nonce, sizeof(request->nonce));
-	advert_encode_endpoint(at, text + AT_SEEN);
+	advert_encode_endpoint(endpoint, text + AT_SEEN);
 
 	return encrypt_path_probe(self, request->form, PATH_PROBE_REPLY, &request->from, text, ret);
 }
 
 int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_t len,
-		     const struct node_addr *at, ms_t now, struct path_probe *ret)
+		     const struct node_addr *endpoint, ms_t now, struct path_probe *ret)
 {
 	const struct frame_end end = { .id = self->id };
 	uint8_t frame[PATH_PROBE_MAX], text[PATH_PROBE_MAX] = { 0 };
@@ -179,22 +179,22 @@ int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_
 	if (frame_parse_header(frame, len, FRAME_VERSION, &head) < 0 ||
 	    (!mimic && head.kind != PATH_PROBE_REQUEST && head.kind != PATH_PROBE_REPLY))
 		return -EBADMSG;
-	key = keyring_find_key_by_id(self->ring, head.key_id);
+	key = keyring_find_key_by_id(self->keyring, head.key_id);
 	if (!key || frame_decrypt(&head, key, &end, frame, len, text) < PATH_PROBE_PLAINTEXT_LEN)
 		return -EBADMSG;
 	probe = (struct path_probe){ .kind = (enum path_probe_kind)head.kind,
 				     .form = (enum path_probe_form)(text[AT_FORM] & ~IS_REPLY) };
 	if (mimic)
 		probe.kind = text[AT_FORM] & IS_REPLY ? PATH_PROBE_REPLY : PATH_PROBE_REQUEST;
-	memcpy(probe.from.b, text, NODE_ID_LEN);
+	memcpy(probe.from.bytes, text, NODE_ID_LEN);
 	memcpy(probe.nonce, text + AT_NONCE, sizeof(probe.nonce));
 	/* The length check prevents amplification: no reply is longer than its request. */
 	if (node_id_equal(&probe.from, &self->id) || probe.form > PATH_PROBE_NAT_TEST ||
 	    len < path_probe_length(probe.form, probe.kind))
 		return -EBADMSG;
 	if (probe.kind == PATH_PROBE_REPLY &&
-	    (!advert_decode_endpoint(text + AT_SEEN, &probe.seen) ||
-	     !is_reply_nonce_valid(self, &probe, at, now)))
+	    (!advert_decode_endpoint(text + AT_SEEN, &probe.reflexive) ||
+	     !is_reply_nonce_valid(self, &probe, endpoint, now)))
 		return -EBADMSG;
 	*ret = probe;
 
@@ -262,20 +262,21 @@ static bool receive_one_path_probe(struct path_probe_socket *s, int fd)
 			    .msg_control = control,
 			    .msg_controllen = sizeof(control) };
 	ssize_t len = recvmsg(fd, &h, MSG_DONTWAIT);
-	struct ip_addr here = { 0 };
-	struct node_addr at;
+	struct ip_addr local_ip = { 0 };
+	struct node_addr endpoint;
 	size_t skip;
 
 	if (len < 0)
 		return errno == EINTR;
 	skip = fd == s->v4.fd && len > 0 ? 4 * (size_t)(data[0] & 15) : 0;
 	if ((fd == s->v4.fd && skip < IP4_MIN_HEADER) || (size_t)len < skip + UDP_LEN ||
-	    h.msg_flags & MSG_TRUNC || !node_addr_from_sockaddr(&from, &at))
+	    h.msg_flags & MSG_TRUNC || !node_addr_from_sockaddr(&from, &endpoint))
 		return true;
-	at.port = (uint16_t)(data[skip] << 8 | data[skip + 1]);
+	endpoint.port = (uint16_t)(data[skip] << 8 | data[skip + 1]);
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&h); c; c = CMSG_NXTHDR(&h, c))
-		(void)pktinfo_get_destination(c, &here);
-	s->received(s->ctx, &at, &here, data + skip + UDP_LEN, (size_t)len - skip - UDP_LEN);
+		(void)pktinfo_get_destination(c, &local_ip);
+	s->received(s->ctx, &endpoint, &local_ip, data + skip + UDP_LEN,
+		    (size_t)len - skip - UDP_LEN);
 
 	return true;
 }
@@ -298,8 +299,8 @@ static uint16_t udp4_checksum(const struct ip_addr *from, const struct ip_addr *
 	uint8_t text[2 * 4 + UDP_LEN + PATH_PROBE_MAX + 1] = { 0 };
 	uint16_t sum;
 
-	memcpy(text, from->b, 4);
-	memcpy(text + 4, to->b, 4);
+	memcpy(text, from->bytes, 4);
+	memcpy(text + 4, to->bytes, 4);
 	memcpy(text + 8, packet, len);
 	sum = ip_checksum(text, (8 + len + 1) & ~(size_t)1, (uint32_t)(IPPROTO_UDP + len));
 
@@ -319,11 +320,11 @@ void path_probe_socket_send(struct path_probe_socket *s, const struct node_addr 
 	struct ip_addr source = from->ip;
 	uint8_t packet[UDP_LEN + PATH_PROBE_MAX];
 	struct iovec part = { packet, UDP_LEN + len };
-	struct sockaddr_storage at;
-	struct msghdr h = { .msg_name = &at, .msg_iov = &part, .msg_iovlen = 1 };
+	struct sockaddr_storage addr;
+	struct msghdr h = { .msg_name = &addr, .msg_iov = &part, .msg_iovlen = 1 };
 
 	/* The destination of a raw socket must not have a port. */
-	h.msg_namelen = node_addr_to_sockaddr(&host, &at);
+	h.msg_namelen = node_addr_to_sockaddr(&host, &addr);
 	if ((v4 ? s->v4.fd : s->v6.fd) < 0 ||
 	    (source.family != to->ip.family && source_address_for_destination(&host, &source) < 0))
 		return;

@@ -49,10 +49,10 @@ struct ev_loop;
 /* This process's probe state.  Only the counter changes. */
 struct path_prober {
 	struct node_id id;
-	const struct keyring *ring;
-	struct boot_id boot; /* random, and used for nothing else */
-	uint64_t counter;    /* of the last frame sent */
-	uint8_t secret[16];  /* random key for nonces */
+	const struct keyring *keyring;
+	struct boot_id boot_id; /* random, and used for nothing else */
+	uint64_t counter;	/* of the last frame sent */
+	uint8_t secret[16];	/* random key for nonces */
 };
 
 enum path_probe_kind { PATH_PROBE_REQUEST = 3, PATH_PROBE_REPLY = 4 }; /* extends enum frame_kind */
@@ -70,37 +70,38 @@ struct path_probe {
 	enum path_probe_form form;
 	struct node_id from;
 	uint8_t nonce[8];
-	struct node_addr seen; /* in a reply: this node's reflexive endpoint */
+	struct node_addr reflexive; /* in a reply: this node's reflexive endpoint */
 };
 
 /**
- * path_probe_build_request() - build a probe request for node @to at @at
+ * path_probe_build_request() - build a probe request for node @to at @endpoint
  *
  * Return: its length, or -ENOKEY: this node has no frame key.
  */
 int path_probe_build_request(struct path_prober *self, enum path_probe_form form,
-			     const struct node_id *to, const struct node_addr *at, ms_t now,
+			     const struct node_id *to, const struct node_addr *endpoint, ms_t now,
 			     uint8_t ret[PATH_PROBE_MAX]);
 
-/* Build the reply to @request, which came from @at.  Return: as path_probe_build_request(). */
+/* Build the reply to @request, which came from @endpoint.  Return: as path_probe_build_request(). */
 int path_probe_build_reply(struct path_prober *self, const struct path_probe *request,
-			   const struct node_addr *at, uint8_t ret[PATH_PROBE_MAX]);
+			   const struct node_addr *endpoint, uint8_t ret[PATH_PROBE_MAX]);
 
 /**
- * path_probe_parse() - decrypt and validate a probe received from @at
+ * path_probe_parse() - decrypt and validate a probe received from @endpoint
  *
  * Return: 0; -EBADMSG: not a probe for this node, or an unsolicited reply.
  */
 int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_t len,
-		     const struct node_addr *at, ms_t now, struct path_probe *ret);
+		     const struct node_addr *endpoint, ms_t now, struct path_probe *ret);
 
 /* ---- sockets -------------------------------------------------------------------------------- */
 
 struct path_probe_socket;
 
-/* Receive callback.  @frame is borrowed.  @here: the local address that it was sent to. */
+/* Receive callback.  @frame is borrowed.  @local_ip: the local address that it was sent to. */
 typedef void path_probe_received_fn(void *ctx, const struct node_addr *from,
-				    const struct ip_addr *here, const uint8_t *frame, size_t len);
+				    const struct ip_addr *local_ip, const uint8_t *frame,
+				    size_t len);
 
 /**
  * path_probe_socket_open() - open the raw sockets and start receiving

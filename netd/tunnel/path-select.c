@@ -42,43 +42,45 @@ struct peer_path {
 	struct endpoint_advert advert;
 	struct node_addr learned[LEARNED_ADDRS]; /* the newest first */
 	size_t n_learned;
-	struct node_addr at;	     /* the current endpoint; unset: none has replied yet */
-	bool confirmed;		     /* @at replies; otherwise discovery is running */
-	enum path_quality fit;	     /* of @at */
-	struct node_addr low_mtu_at; /* another endpoint, which dropped large packets */
-	bool by_tcp;		     /* it has been reached by TCP before */
-	unsigned int rounds;	     /* discovery rounds so far */
-	unsigned int triggered;	     /* probes sent in return for the peer's in this round */
-	ms_t next;		     /* when the next probe is due */
-	ms_t upgrade_at;	     /* when to search for a better path; MS_NEVER: not needed */
-	ms_t unanswered_since; /* since when a reply from @at is outstanding; MS_NEVER: none is */
-	bool session;
-	ms_t handshake_at, backoff; /* next handshake (MS_NEVER: not needed), and its backoff */
+	struct node_addr endpoint;	   /* the current endpoint; unset: none has replied yet */
+	bool confirmed;			   /* @endpoint replies; otherwise discovery is running */
+	enum path_quality quality;	   /* of @endpoint */
+	struct node_addr low_mtu_endpoint; /* another endpoint, which dropped large packets */
+	bool has_used_tcp;		   /* it has been reached by TCP before */
+	unsigned int rounds;		   /* discovery rounds so far */
+	unsigned int triggered_probes;	   /* probes sent in return for the peer's in this round */
+	ms_t next_probe_at;		   /* when the next probe is due */
+	ms_t upgrade_at;       /* when to search for a better path; MS_NEVER: not needed */
+	ms_t unanswered_since; /* since when a reply from @endpoint is outstanding; MS_NEVER: none is */
+	bool has_session;
+	ms_t handshake_at,
+		handshake_backoff; /* next handshake (MS_NEVER: not needed), and its backoff */
 };
 
 struct path_table {
 	struct node_id self;
 	const struct path_table_ops *ops;
 	void *ctx;
-	struct peer_path *v;
-	size_t n, capacity;
+	struct peer_path *peers;
+	size_t n_peers, capacity;
 };
 
 static struct peer_path *find_peer_path(const struct path_table *paths, const struct node_id *id)
 {
-	for (size_t i = 0; i < paths->n; i++)
-		if (node_id_equal(&paths->v[i].id, id))
-			return &paths->v[i];
+	for (size_t i = 0; i < paths->n_peers; i++)
+		if (node_id_equal(&paths->peers[i].id, id))
+			return &paths->peers[i];
 
 	return NULL;
 }
 
 /* ---- ranking endpoints ----------------------------------------------------- */
 
-static bool advert_has_endpoint(const struct endpoint_advert *advert, const struct node_addr *at)
+static bool advert_has_endpoint(const struct endpoint_advert *advert,
+				const struct node_addr *endpoint)
 {
-	for (size_t i = 0; i < advert->n; i++)
-		if (node_addr_equal(&advert->addrs[i], at))
+	for (size_t i = 0; i < advert->n_addrs; i++)
+		if (node_addr_equal(&advert->addrs[i], endpoint))
 			return true;
 
 	return false;
@@ -86,12 +88,12 @@ static bool advert_has_endpoint(const struct endpoint_advert *advert, const stru
 
 static bool path_is_relayed(const struct peer_path *path)
 {
-	return tunnel_contains_address(&path->at.ip);
+	return tunnel_contains_address(&path->endpoint.ip);
 }
 
 static bool path_is_tcp(const struct peer_path *path)
 {
-	return ip_is_loopback(&path->at.ip);
+	return ip_is_loopback(&path->endpoint.ip);
 }
 
 /*
@@ -101,48 +103,52 @@ static bool path_is_tcp(const struct peer_path *path)
  */
 enum { RANK_LOCAL, RANK_REFLEXIVE, RANK_VPN, RANK_TCP, RANK_RELAYED, RANK_LOW_MTU };
 
-static int rank_candidate_endpoint(const struct peer_path *path, const struct node_addr *at)
+static int rank_candidate_endpoint(const struct peer_path *path, const struct node_addr *endpoint)
 {
-	if (ip_is_loopback(&at->ip))
+	if (ip_is_loopback(&endpoint->ip))
 		return RANK_TCP;
-	if (tunnel_contains_address(&at->ip))
+	if (tunnel_contains_address(&endpoint->ip))
 		return RANK_RELAYED;
-	for (size_t i = 0; i < path->advert.own; i++)
-		if (node_addr_equal(&path->advert.addrs[i], at))
+	for (size_t i = 0; i < path->advert.n_local; i++)
+		if (node_addr_equal(&path->advert.addrs[i], endpoint))
 			return RANK_LOCAL;
 
 	return RANK_REFLEXIVE;
 }
 
-static int rank_endpoint_by_path_quality(const struct peer_path *path, const struct node_addr *at,
-					 enum path_quality fit)
+static int rank_endpoint_by_path_quality(const struct peer_path *path,
+					 const struct node_addr *endpoint,
+					 enum path_quality quality)
 {
-	const int rank = rank_candidate_endpoint(path, at);
+	const int rank = rank_candidate_endpoint(path, endpoint);
 
-	return fit == PATH_LOW_MTU ? RANK_LOW_MTU : fit && rank < RANK_VPN ? RANK_VPN : rank;
+	return quality == PATH_LOW_MTU	    ? RANK_LOW_MTU
+	       : quality && rank < RANK_VPN ? RANK_VPN
+					    : rank;
 }
 
 /* The rank of the current path. */
 static int current_path_rank(const struct peer_path *path)
 {
-	return rank_endpoint_by_path_quality(path, &path->at, path->fit);
+	return rank_endpoint_by_path_quality(path, &path->endpoint, path->quality);
 }
 
 /* Whether the peer has no path, or only one that drops large packets. */
 static bool lacks_usable_path(const struct peer_path *path)
 {
-	return !path->confirmed || path->fit == PATH_LOW_MTU;
+	return !path->confirmed || path->quality == PATH_LOW_MTU;
 }
 
-/* Whether @at goes through a relay that is itself reached through a relay. */
+/* Whether @endpoint goes through a relay that is itself reached through a relay. */
 static bool path_is_doubly_relayed(const struct path_table *paths, const struct peer_path *path,
-				   const struct node_addr *at)
+				   const struct node_addr *endpoint)
 {
-	for (size_t i = 0; tunnel_contains_address(&at->ip) && i < paths->n; i++) {
-		const struct ip_addr by = tunnel_relayed_address(&paths->v[i].id, &path->id);
+	for (size_t i = 0; tunnel_contains_address(&endpoint->ip) && i < paths->n_peers; i++) {
+		const struct ip_addr relayed_ip =
+			tunnel_relayed_address(&paths->peers[i].id, &path->id);
 
-		if (ip_equal(&at->ip, &by))
-			return path_is_relayed(&paths->v[i]);
+		if (ip_equal(&endpoint->ip, &relayed_ip))
+			return path_is_relayed(&paths->peers[i]);
 	}
 
 	return false;
@@ -170,16 +176,16 @@ static void restart_path_discovery(struct peer_path *path, ms_t now)
 {
 	path->confirmed = false;
 	path->rounds = 0;
-	path->next = now;
+	path->next_probe_at = now;
 	path->unanswered_since = MS_NEVER;
 }
 
 /* Whether a relay is usable.  One without a session may not have this node's advert yet. */
 static bool has_usable_relay(const struct path_table *paths)
 {
-	for (size_t i = 0; i < paths->n; i++)
-		if (paths->v[i].advert.relays && paths->v[i].session &&
-		    !lacks_usable_path(&paths->v[i]) && !path_is_relayed(&paths->v[i]))
+	for (size_t i = 0; i < paths->n_peers; i++)
+		if (paths->peers[i].advert.is_relay && paths->peers[i].has_session &&
+		    !lacks_usable_path(&paths->peers[i]) && !path_is_relayed(&paths->peers[i]))
 			return true;
 
 	return false;
@@ -187,42 +193,43 @@ static bool has_usable_relay(const struct path_table *paths)
 
 static void probe_all_candidate_endpoints(const struct path_table *paths, struct peer_path *path)
 {
-	const size_t tcp_round = UDP_ROUNDS + (size_t)(path - paths->v) % TCP_STAGGER;
+	const size_t tcp_round = UDP_ROUNDS + (size_t)(path - paths->peers) % TCP_STAGGER;
 
-	for (size_t i = 0; i < path->advert.n; i++)
+	for (size_t i = 0; i < path->advert.n_addrs; i++)
 		paths->ops->send_probe(paths->ctx, &path->id, &path->advert.addrs[i]);
 	for (size_t i = 0; i < path->n_learned; i++)
 		if (!advert_has_endpoint(&path->advert, &path->learned[i]))
 			paths->ops->send_probe(paths->ctx, &path->id, &path->learned[i]);
 	/* The TCP connection may still be open. */
 	if (!path->confirmed && path_is_tcp(path))
-		paths->ops->send_probe(paths->ctx, &path->id, &path->at);
+		paths->ops->send_probe(paths->ctx, &path->id, &path->endpoint);
 	/*
 	 * Use only relays with a direct path, or two nodes that relay for each other would loop
 	 * packets forever.
 	 */
-	for (size_t i = 0; lacks_usable_path(path) && path->rounds >= DIRECT_ROUNDS && i < paths->n;
-	     i++) {
-		const struct peer_path *r = &paths->v[i];
-		const struct node_addr at = { tunnel_relayed_address(&r->id, &path->id),
-					      path->advert.port };
+	for (size_t i = 0;
+	     lacks_usable_path(path) && path->rounds >= DIRECT_ROUNDS && i < paths->n_peers; i++) {
+		const struct peer_path *relay = &paths->peers[i];
+		const struct node_addr endpoint = { tunnel_relayed_address(&relay->id, &path->id),
+						    path->advert.port };
 
-		if (r != path && r->advert.relays && r->confirmed && r->session &&
-		    !path_is_relayed(r))
-			paths->ops->send_probe(paths->ctx, &path->id, &at);
+		if (relay != path && relay->advert.is_relay && relay->confirmed &&
+		    relay->has_session && !path_is_relayed(relay))
+			paths->ops->send_probe(paths->ctx, &path->id, &endpoint);
 	}
 	/*
 	 * A relay that is itself relayed adds a third layer of encapsulation, which exceeds the
 	 * MTU: dial it by TCP.
 	 */
-	for (size_t i = 0; path->confirmed && path->fit == PATH_LOW_MTU && i < paths->n; i++)
-		if (paths->v[i].advert.relays && path_is_relayed(&paths->v[i]))
-			paths->ops->call(paths->ctx, &paths->v[i].id);
-	if (lacks_usable_path(path) && (path->advert.open || path->by_tcp) &&
+	for (size_t i = 0; path->confirmed && path->quality == PATH_LOW_MTU && i < paths->n_peers;
+	     i++)
+		if (paths->peers[i].advert.is_relay && path_is_relayed(&paths->peers[i]))
+			paths->ops->dial_tcp(paths->ctx, &paths->peers[i].id);
+	if (lacks_usable_path(path) && (path->advert.is_public || path->has_used_tcp) &&
 	    path->rounds >= tcp_round && !has_usable_relay(paths))
-		paths->ops->call(paths->ctx, &path->id);
+		paths->ops->dial_tcp(paths->ctx, &path->id);
 	path->rounds++;
-	path->triggered = 0;
+	path->triggered_probes = 0;
 }
 
 /*
@@ -232,7 +239,7 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
 static ms_t path_discovery_interval(const struct path_table *paths, const struct peer_path *path)
 {
 	const bool eager = path->confirmed ? path_is_tcp(path)
-					   : path->advert.open && !has_usable_relay(paths);
+					   : path->advert.is_public && !has_usable_relay(paths);
 
 	for (size_t i = 0; i < ARRAY_SIZE(discovery_backoff); i++)
 		if (path->rounds < discovery_backoff[i].rounds)
@@ -251,8 +258,8 @@ static void send_path_keepalive(const struct path_table *paths, struct peer_path
 	}
 	if (path->unanswered_since == MS_NEVER)
 		path->unanswered_since = now;
-	paths->ops->send_probe(paths->ctx, &path->id, &path->at);
-	path->next = now + RETRY_MS;
+	paths->ops->send_probe(paths->ctx, &path->id, &path->endpoint);
+	path->next_probe_at = now + RETRY_MS;
 }
 
 /* ---- WireGuard handshakes -------------------------------------------------- */
@@ -264,9 +271,11 @@ static bool is_handshake_initiator(const struct path_table *paths, const struct 
 
 static void start_wg_handshake(const struct path_table *paths, struct peer_path *path, ms_t now)
 {
-	paths->ops->use(paths->ctx, &path->id, &path->at, PATH_START_HANDSHAKE);
-	path->handshake_at = now + path->backoff;
-	path->backoff = 2 * path->backoff < HANDSHAKE_MAX_MS ? 2 * path->backoff : HANDSHAKE_MAX_MS;
+	paths->ops->set_endpoint(paths->ctx, &path->id, &path->endpoint, PATH_START_HANDSHAKE);
+	path->handshake_at = now + path->handshake_backoff;
+	path->handshake_backoff = 2 * path->handshake_backoff < HANDSHAKE_MAX_MS
+					  ? 2 * path->handshake_backoff
+					  : HANDSHAKE_MAX_MS;
 }
 
 /* ---- events ---------------------------------------------------------------- */
@@ -280,8 +289,8 @@ void path_table_on_probe(struct path_table *paths, const struct node_id *id,
 		return;
 	remember_source_endpoint(path, from);
 	/* The peer is up, and its NAT has just been opened for a probe from here. */
-	if (!path->confirmed && path->triggered < TRIGGERED_PROBES) {
-		path->triggered++;
+	if (!path->confirmed && path->triggered_probes < TRIGGERED_PROBES) {
+		path->triggered_probes++;
 		paths->ops->send_probe(paths->ctx, id, from);
 	}
 	if (!path->confirmed && path->rounds >= discovery_backoff[0].rounds)
@@ -289,107 +298,110 @@ void path_table_on_probe(struct path_table *paths, const struct node_id *id,
 }
 
 void path_table_on_probe_reply(struct path_table *paths, const struct node_id *id,
-			       const struct node_addr *from, enum path_quality fit, ms_t now)
+			       const struct node_addr *from, enum path_quality quality, ms_t now)
 {
 	struct peer_path *path = find_peer_path(paths, id);
 	const bool was_confirmed = path && path->confirmed;
 	bool same;
-	const ms_t share = paths->n * KEEPALIVE_PER_PEER_MS;
+	const ms_t scaled_ms = paths->n_peers * KEEPALIVE_PER_PEER_MS;
 
 	if (!path)
 		return;
 	/* This reply was in flight when discovery restarted: still probe the better endpoints. */
 	if (!path->confirmed && path->rounds == 0)
 		probe_all_candidate_endpoints(paths, path);
-	if (fit == PATH_LOW_MTU)
-		path->low_mtu_at = *from;
-	else if (node_addr_equal(&path->low_mtu_at, from))
-		path->low_mtu_at = (struct node_addr){ 0 };
+	if (quality == PATH_LOW_MTU)
+		path->low_mtu_endpoint = *from;
+	else if (node_addr_equal(&path->low_mtu_endpoint, from))
+		path->low_mtu_endpoint = (struct node_addr){ 0 };
 	if (path_is_doubly_relayed(paths, path, from) ||
-	    (was_confirmed && !node_addr_equal(&path->at, from) &&
-	     rank_endpoint_by_path_quality(path, from, fit) >= current_path_rank(path)))
+	    (was_confirmed && !node_addr_equal(&path->endpoint, from) &&
+	     rank_endpoint_by_path_quality(path, from, quality) >= current_path_rank(path)))
 		return;
 	path->unanswered_since = MS_NEVER;
-	path->next = now + (share > KEEPALIVE_MS ? share : KEEPALIVE_MS);
+	path->next_probe_at = now + (scaled_ms > KEEPALIVE_MS ? scaled_ms : KEEPALIVE_MS);
 	path->confirmed = true;
-	path->by_tcp = path->by_tcp || ip_is_loopback(&from->ip);
-	same = was_confirmed && node_addr_equal(&path->at, from);
-	if (same && path->fit == fit)
+	path->has_used_tcp = path->has_used_tcp || ip_is_loopback(&from->ip);
+	same = was_confirmed && node_addr_equal(&path->endpoint, from);
+	if (same && path->quality == quality)
 		return;
-	path->at = *from;
-	path->fit = fit;
+	path->endpoint = *from;
+	path->quality = quality;
 	path->upgrade_at = current_path_rank(path) >= RANK_VPN ? now + discovery_backoff[0].backoff
 							       : MS_NEVER;
 	if (same)
 		return;
-	if (path->session) {
-		paths->ops->use(paths->ctx, id, &path->at, PATH_SWITCH_ENDPOINT);
+	if (path->has_session) {
+		paths->ops->set_endpoint(paths->ctx, id, &path->endpoint, PATH_SWITCH_ENDPOINT);
 		return;
 	}
-	path->backoff = is_handshake_initiator(paths, path) ? INITIATOR_TIMEOUT_MS
-							    : RESPONDER_TIMEOUT_MS;
-	path->handshake_at = now + path->backoff;
+	path->handshake_backoff = is_handshake_initiator(paths, path) ? INITIATOR_TIMEOUT_MS
+								      : RESPONDER_TIMEOUT_MS;
+	path->handshake_at = now + path->handshake_backoff;
 	if (is_handshake_initiator(paths, path))
 		start_wg_handshake(paths, path, now);
 }
 
-void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has,
-			    const struct node_addr *at, ms_t now)
+void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has_session,
+			    const struct node_addr *endpoint, ms_t now)
 {
 	struct peer_path *path = find_peer_path(paths, id);
 	int rank;
 
 	if (!path)
 		return;
-	if (has)
+	if (has_session)
 		path->handshake_at = MS_NEVER;
 	else if (path->confirmed && path->handshake_at == MS_NEVER)
-		path->handshake_at = now + (path->backoff = is_handshake_initiator(paths, path)
-								    ? INITIATOR_TIMEOUT_MS
-								    : RESPONDER_TIMEOUT_MS);
-	path->session = has;
+		path->handshake_at =
+			now + (path->handshake_backoff = is_handshake_initiator(paths, path)
+								 ? INITIATOR_TIMEOUT_MS
+								 : RESPONDER_TIMEOUT_MS);
+	path->has_session = has_session;
 	/*
-	 * Past this check, WireGuard has roamed to @at on an authenticated packet, so it is a path.
+	 * Past this check, WireGuard has roamed to @endpoint on an authenticated packet, so it is a path.
 	 */
-	if (!has || !ip_is_set(&at->ip) || node_addr_equal(&path->at, at))
+	if (!has_session || !ip_is_set(&endpoint->ip) || node_addr_equal(&path->endpoint, endpoint))
 		return;
-	rank = node_addr_equal(&path->low_mtu_at, at) ? RANK_LOW_MTU
-						      : rank_candidate_endpoint(path, at);
+	rank = node_addr_equal(&path->low_mtu_endpoint, endpoint)
+		       ? RANK_LOW_MTU
+		       : rank_candidate_endpoint(path, endpoint);
 	/* A late packet on the old path has made WireGuard roam back. */
-	if (path_is_doubly_relayed(paths, path, at) ||
+	if (path_is_doubly_relayed(paths, path, endpoint) ||
 	    (path->confirmed && rank >= RANK_TCP && rank > current_path_rank(path))) {
 		if (path->confirmed)
-			paths->ops->use(paths->ctx, id, &path->at, PATH_SWITCH_ENDPOINT);
+			paths->ops->set_endpoint(paths->ctx, id, &path->endpoint,
+						 PATH_SWITCH_ENDPOINT);
 		return;
 	}
-	remember_source_endpoint(path, at);
-	path->at = *at;
-	path->fit = PATH_GOOD; /* until a probe shows otherwise */
-	path->upgrade_at = rank_candidate_endpoint(path, at) >= RANK_TCP ? now : MS_NEVER;
+	remember_source_endpoint(path, endpoint);
+	path->endpoint = *endpoint;
+	path->quality = PATH_GOOD; /* until a probe shows otherwise */
+	path->upgrade_at = rank_candidate_endpoint(path, endpoint) >= RANK_TCP ? now : MS_NEVER;
 	path->unanswered_since = MS_NEVER;
 	if (path->confirmed)
-		path->next = now;
+		path->next_probe_at = now;
 }
 
 void path_table_restart_discovery(struct path_table *paths, const struct node_id *id, ms_t now)
 {
-	for (size_t i = 0; i < paths->n; i++)
-		if (!id || node_id_equal(&paths->v[i].id, id))
-			restart_path_discovery(&paths->v[i], now);
+	for (size_t i = 0; i < paths->n_peers; i++)
+		if (!id || node_id_equal(&paths->peers[i].id, id))
+			restart_path_discovery(&paths->peers[i], now);
 }
 
 /* ---- timers ---------------------------------------------------------------- */
 
 void path_table_run_timers(struct path_table *paths, ms_t now)
 {
-	for (size_t i = 0; i < paths->n; i++) {
-		struct peer_path *path = &paths->v[i];
+	for (size_t i = 0; i < paths->n_peers; i++) {
+		struct peer_path *path = &paths->peers[i];
 
-		if (path->next <= now && path->confirmed)
+		if (path->next_probe_at <= now && path->confirmed)
 			send_path_keepalive(paths, path, now);
-		if (path->next <= now && !path->confirmed) {
+		if (path->next_probe_at <= now && !path->confirmed) {
 			probe_all_candidate_endpoints(paths, path);
-			path->next = now + path_discovery_interval(paths, path);
+			path->next_probe_at = now + path_discovery_interval(paths, path);
 		}
 		if (path->upgrade_at <= now && path->confirmed) {
 			probe_all_candidate_endpoints(paths, path);
@@ -404,10 +416,10 @@ ms_t path_table_next_deadline(const struct path_table *paths)
 {
 	ms_t at = MS_NEVER;
 
-	for (size_t i = 0; i < paths->n; i++) {
-		const struct peer_path *path = &paths->v[i];
+	for (size_t i = 0; i < paths->n_peers; i++) {
+		const struct peer_path *path = &paths->peers[i];
 
-		at = path->next < at ? path->next : at;
+		at = path->next_probe_at < at ? path->next_probe_at : at;
 		at = path->confirmed && path->handshake_at < at ? path->handshake_at : at;
 		at = path->confirmed && path->upgrade_at < at ? path->upgrade_at : at;
 	}
@@ -430,7 +442,7 @@ struct path_table *path_table_new(const struct node_id *self, const struct path_
 void path_table_free(struct path_table *paths)
 {
 	if (paths)
-		free(paths->v);
+		free(paths->peers);
 	free(paths);
 }
 
@@ -442,8 +454,9 @@ void path_table_set_peer(struct path_table *paths, const struct node_id *id,
 	if (path && advert_equal(&path->advert, advert))
 		return;
 	if (!path) {
-		paths->v = array_grow(paths->v, paths->n, &paths->capacity, sizeof(*paths->v));
-		path = &paths->v[paths->n++];
+		paths->peers = array_grow(paths->peers, paths->n_peers, &paths->capacity,
+					  sizeof(*paths->peers));
+		path = &paths->peers[paths->n_peers++];
 		*path = (struct peer_path){ .id = *id,
 					    .handshake_at = MS_NEVER,
 					    .upgrade_at = MS_NEVER };
@@ -452,7 +465,7 @@ void path_table_set_peer(struct path_table *paths, const struct node_id *id,
 	if (path->confirmed && current_path_rank(path) >= RANK_VPN) {
 		path->upgrade_at = now;
 		path->rounds = 0;
-	} else if (!path->confirmed || !advert_has_endpoint(advert, &path->at)) {
+	} else if (!path->confirmed || !advert_has_endpoint(advert, &path->endpoint)) {
 		restart_path_discovery(path, now);
 	}
 }
@@ -462,7 +475,7 @@ void path_table_remove_peer(struct path_table *paths, const struct node_id *id)
 	struct peer_path *path = find_peer_path(paths, id);
 
 	if (path)
-		*path = paths->v[--paths->n];
+		*path = paths->peers[--paths->n_peers];
 }
 
 enum path_state path_state(const struct path_table *paths, const struct node_id *id,
@@ -470,10 +483,10 @@ enum path_state path_state(const struct path_table *paths, const struct node_id 
 {
 	const struct peer_path *path = find_peer_path(paths, id);
 
-	if (!path || !ip_is_set(&path->at.ip))
+	if (!path || !ip_is_set(&path->endpoint.ip))
 		return PATH_NONE;
 	if (ret)
-		*ret = path->at;
+		*ret = path->endpoint;
 
 	if (!path->confirmed)
 		return PATH_LOST;
@@ -485,8 +498,8 @@ struct path_counts path_counts(const struct path_table *paths)
 {
 	struct path_counts c = { 0 };
 
-	for (size_t i = 0; i < paths->n; i++) {
-		const enum path_state state = path_state(paths, &paths->v[i].id, NULL);
+	for (size_t i = 0; i < paths->n_peers; i++) {
+		const enum path_state state = path_state(paths, &paths->peers[i].id, NULL);
 
 		c.direct += state == PATH_DIRECT;
 		c.relayed += state == PATH_RELAYED;
@@ -500,22 +513,22 @@ bool path_is_relayed_via(const struct path_table *paths, const struct node_id *i
 			 const struct node_id *relay)
 {
 	const struct peer_path *path = find_peer_path(paths, id);
-	const struct ip_addr at = tunnel_relayed_address(relay, id);
+	const struct ip_addr relayed_ip = tunnel_relayed_address(relay, id);
 
-	return path && ip_equal(&path->at.ip, &at);
+	return path && ip_equal(&path->endpoint.ip, &relayed_ip);
 }
 
 bool path_has_low_mtu(const struct path_table *paths, const struct node_id *id)
 {
 	const struct peer_path *path = find_peer_path(paths, id);
 
-	return path && path->confirmed && path->fit == PATH_LOW_MTU;
+	return path && path->confirmed && path->quality == PATH_LOW_MTU;
 }
 
 bool path_table_awaits_handshake(const struct path_table *paths)
 {
-	for (size_t i = 0; i < paths->n; i++)
-		if (paths->v[i].confirmed && !paths->v[i].session)
+	for (size_t i = 0; i < paths->n_peers; i++)
+		if (paths->peers[i].confirmed && !paths->peers[i].has_session)
 			return true;
 
 	return false;

@@ -47,11 +47,11 @@ enum path_action {
 
 struct path_table_ops {
 	/* Send a probe to node @id. */
-	void (*send_probe)(void *ctx, const struct node_id *id, const struct node_addr *at);
-	void (*use)(void *ctx, const struct node_id *id, const struct node_addr *at,
-		    enum path_action step);
+	void (*send_probe)(void *ctx, const struct node_id *id, const struct node_addr *endpoint);
+	void (*set_endpoint)(void *ctx, const struct node_id *id, const struct node_addr *endpoint,
+			     enum path_action action);
 	/* Ensure a TCP connection to a node, and probe through it. */
-	void (*call)(void *ctx, const struct node_id *id);
+	void (*dial_tcp)(void *ctx, const struct node_id *id);
 };
 
 /* @ops: borrowed.  The callbacks must not call this module. */
@@ -76,14 +76,14 @@ enum path_quality {
 
 /* Handle a probe reply that node @id sent from @from. */
 void path_table_on_probe_reply(struct path_table *paths, const struct node_id *id,
-			       const struct node_addr *from, enum path_quality fit, ms_t now);
+			       const struct node_addr *from, enum path_quality quality, ms_t now);
 
 /*
- * Report WireGuard's state of a peer: whether it has a session, and its endpoint @at, which may be
+ * Report WireGuard's state of a peer: whether it has a session, and its endpoint @endpoint, which may be
  * unset.  WireGuard follows a roaming peer automatically, and so does this module.
  */
-void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has,
-			    const struct node_addr *at, ms_t now);
+void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has_session,
+			    const struct node_addr *endpoint, ms_t now);
 
 /* Restart discovery for node @id; if NULL, for all nodes, as after a local address change. */
 void path_table_restart_discovery(struct path_table *paths, const struct node_id *id, ms_t now);

@@ -50,11 +50,11 @@ static const uint8_t v4_mapped_prefix[12] = { [10] = 0xff, 0xff };
 size_t pcp_build_request(const struct pcp_mapping *m, uint8_t ret[PCP_MESSAGE_MAX])
 {
 	memset(ret, 0, PCP_MESSAGE_MAX);
-	if (m->old && !ip_is_set(&m->router)) {
+	if (m->is_natpmp && !ip_is_set(&m->external_ip)) {
 		ret[1] = PMP_ADDRESS;
 		return 2;
 	}
-	if (m->old) {
+	if (m->is_natpmp) {
 		ret[1] = PMP_UDP;
 		write_be16(ret + 4, m->port);
 		write_be16(ret + 6, m->port);
@@ -65,7 +65,7 @@ size_t pcp_build_request(const struct pcp_mapping *m, uint8_t ret[PCP_MESSAGE_MA
 	ret[1] = PCP_MAP;
 	write_be16(ret + 6, LIFETIME_S);
 	memcpy(ret + 8, v4_mapped_prefix, sizeof(v4_mapped_prefix));
-	memcpy(ret + 20, m->host.b, 4);
+	memcpy(ret + 20, m->local_ip.bytes, 4);
 	memcpy(ret + 24, m->nonce, sizeof(m->nonce));
 	ret[36] = IPPROTO_UDP;
 	write_be16(ret + 40, m->port);
@@ -80,7 +80,7 @@ static bool set_mapped_external_endpoint(struct pcp_mapping *m, const struct ip_
 {
 	if (port == 0 || ip_is_unspecified(ip) || !ip_is_set(ip))
 		return false;
-	m->at = (struct node_addr){ *ip, port };
+	m->external = (struct node_addr){ *ip, port };
 
 	return true;
 }
@@ -92,13 +92,13 @@ static bool parse_natpmp_response(struct pcp_mapping *m, const uint8_t *msg, siz
 
 	*ret = 0;
 	/* A NAT-PMP response to a PCP request means "unsupported version". */
-	if (!m->old) {
-		m->old = true;
+	if (!m->is_natpmp) {
+		m->is_natpmp = true;
 		return true;
 	}
 	if (result == 0 && msg[1] == (RESPONSE + PMP_ADDRESS) && len >= 12) {
-		m->router = (struct ip_addr){ .family = AF_INET };
-		memcpy(m->router.b, msg + 8, 4);
+		m->external_ip = (struct ip_addr){ .family = AF_INET };
+		memcpy(m->external_ip.bytes, msg + 8, 4);
 		return true;
 	}
 	if (result != 0 || msg[1] != (RESPONSE + PMP_UDP) || len < 16 ||
@@ -106,10 +106,10 @@ static bool parse_natpmp_response(struct pcp_mapping *m, const uint8_t *msg, siz
 		return false;
 	*ret = read_be32(msg + 12);
 
-	if (*ret == 0 || !set_mapped_external_endpoint(m, &m->router, read_be16(msg + 10)))
+	if (*ret == 0 || !set_mapped_external_endpoint(m, &m->external_ip, read_be16(msg + 10)))
 		return false;
 	/* The ISP may change the external address, so each renewal requests it first. */
-	m->router = (struct ip_addr){ 0 };
+	m->external_ip = (struct ip_addr){ 0 };
 
 	return true;
 }
@@ -126,7 +126,7 @@ bool pcp_parse_response(struct pcp_mapping *m, const uint8_t *msg, size_t len, u
 	    memcmp(msg + 24, m->nonce, sizeof(m->nonce)) != 0 || read_be16(msg + 40) != m->port ||
 	    memcmp(msg + 44, v4_mapped_prefix, 12) != 0)
 		return false;
-	memcpy(outside.b, msg + 56, 4);
+	memcpy(outside.bytes, msg + 56, 4);
 	*ret = read_be32(msg + 4);
 
 	return *ret > 0 && set_mapped_external_endpoint(m, &outside, read_be16(msg + 42));
@@ -139,36 +139,36 @@ static void on_pcp_request_timer(struct ev_loop *, struct ev_timer *timer, int)
 	struct pcp_mapping *m = timer->data;
 	uint8_t msg[PCP_MESSAGE_MAX];
 
-	if (m->unanswered == TRIES) {
-		m->unanswered = 0;
-		m->old = false;
-		m->router = (struct ip_addr){ 0 };
+	if (m->n_unanswered == TRIES) {
+		m->n_unanswered = 0;
+		m->is_natpmp = false;
+		m->external_ip = (struct ip_addr){ 0 };
 		timer_restart(m->loop, &m->timer,
-			      ip_is_set(&m->at.ip) ? RETRY_S : UNSUPPORTED_RETRY_S);
+			      ip_is_set(&m->external.ip) ? RETRY_S : UNSUPPORTED_RETRY_S);
 		return;
 	}
 	(void)send(m->io.fd, msg, pcp_build_request(m, msg), MSG_DONTWAIT | MSG_NOSIGNAL);
-	timer_restart(m->loop, &m->timer, 0.25 * (1 << m->unanswered++));
+	timer_restart(m->loop, &m->timer, 0.25 * (1 << m->n_unanswered++));
 }
 
 static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
 {
 	struct pcp_mapping *m = io->data;
-	const struct node_addr before = m->at;
+	const struct node_addr before = m->external;
 	uint8_t msg[1100]; /* Source: RFC 6887, section 7 */
 	const ssize_t len = recv(io->fd, msg, sizeof(msg), MSG_DONTWAIT);
 	uint32_t seconds;
 
 	if (len <= 0 || !pcp_parse_response(m, msg, (size_t)len, &seconds))
 		return;
-	m->unanswered = 0;
+	m->n_unanswered = 0;
 	if (seconds == 0) { /* NAT-PMP needs another request to get the mapping. */
 		timer_restart(m->loop, &m->timer, 0);
 		return;
 	}
 	timer_restart(m->loop, &m->timer, MIN(MAX(seconds / 2., RENEW_MIN_S), RENEW_MAX_S));
 	timer_restart(m->loop, &m->expiry, seconds);
-	if (!node_addr_equal(&before, &m->at))
+	if (!node_addr_equal(&before, &m->external))
 		m->changed(m->ctx);
 }
 
@@ -176,7 +176,7 @@ static void on_port_mapping_expired(struct ev_loop *, struct ev_timer *timer, in
 {
 	struct pcp_mapping *m = timer->data;
 
-	m->at = (struct node_addr){ 0 };
+	m->external = (struct node_addr){ 0 };
 	m->changed(m->ctx);
 }
 
@@ -201,21 +201,21 @@ static void on_pcp_announcement(struct ev_loop *loop, struct ev_io *io, int)
 	if (!is_pcp_announcement(msg, len) || !node_addr_from_sockaddr(&s, &from) ||
 	    !node_addr_equal(&from, &server) || ev_timer_remaining(loop, &m->timer) <= JITTER_S)
 		return;
-	m->unanswered = 0;
+	m->n_unanswered = 0;
 	timer_restart(loop, &m->timer, JITTER_S * randombytes_uniform(1000) / 1000.);
 }
 
 /* Best effort.  Other clients on this host share the port: RFC 6886, section 3.2.1. */
 static void listen_for_pcp_announcements(struct pcp_mapping *m)
 {
-	const struct sockaddr_in at = { .sin_family = AF_INET,
-					.sin_port = htons(CLIENT_PORT),
-					.sin_addr.s_addr = htonl(INADDR_ALLHOSTS_GROUP) };
+	const struct sockaddr_in addr = { .sin_family = AF_INET,
+					  .sin_port = htons(CLIENT_PORT),
+					  .sin_addr.s_addr = htonl(INADDR_ALLHOSTS_GROUP) };
 	AUTO_FD int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	const int on = 1;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
-	    bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+	    bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return;
 	ev_io_set(&m->announcements, MOVE_FD(fd), EV_READ);
 	ev_io_start(m->loop, &m->announcements);
@@ -226,7 +226,7 @@ static void derive_pcp_nonce(struct pcp_mapping *m, const uint8_t secret[PCP_SEC
 {
 	uint8_t text[] = "....heddle pcp nonce", hash[crypto_generichash_BYTES_MIN];
 
-	memcpy(text, m->server.b, 4);
+	memcpy(text, m->server.bytes, 4);
 	crypto_generichash(hash, sizeof(hash), text, sizeof(text), secret, PCP_SECRET_LEN);
 	memcpy(m->nonce, hash, sizeof(m->nonce));
 }
@@ -257,7 +257,7 @@ void pcp_request_mapping(struct pcp_mapping *m, const struct ip_addr *router,
 	if (fd < 0 || connect(fd, (struct sockaddr *)&s, len) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&s, &len) < 0 || !node_addr_from_sockaddr(&s, &own))
 		return;
-	m->host = own.ip;
+	m->local_ip = own.ip;
 	m->server = *router;
 	derive_pcp_nonce(m, secret);
 	listen_for_pcp_announcements(m);

@@ -22,14 +22,14 @@ struct fallback_conn {
 	struct conn *conn; /* NULL: free slot */
 	struct ev_io udp;  /* fd -1: the connection is not open yet */
 	struct ev_timer timer;
-	struct node_id id;   /* the node that was dialled, or that has replied */
-	struct node_addr at; /* the loopback endpoint */
+	struct node_id id;	   /* the node that was dialled, or that has replied */
+	struct node_addr endpoint; /* the loopback endpoint */
 	bool outbound, authenticated;
 };
 
 struct tcp_fallback {
 	struct ev_loop *loop;
-	uint16_t wireguard, port;
+	uint16_t wireguard_port, tcp_port;
 	const struct tcp_fallback_ops *ops;
 	void *ctx;
 	struct fallback_conn conns[TCP_FALLBACK_CONNS];
@@ -119,15 +119,15 @@ static void forward_wireguard_to_tcp(struct ev_loop *, struct ev_io *io, int)
 static int open_loopback_socket_to_wg(const struct tcp_fallback *fallback, struct node_addr *ret)
 {
 	AUTO_FD int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	struct node_addr at = { .ip = { .family = AF_INET, .b = { 127, 0, 0, 1 } } };
+	struct node_addr endpoint = { .ip = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } } };
 	struct sockaddr_storage s;
-	socklen_t len = node_addr_to_sockaddr(&at, &s);
+	socklen_t len = node_addr_to_sockaddr(&endpoint, &s);
 
 	if (fd < 0 || bind(fd, (struct sockaddr *)&s, len) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&s, &len) < 0 || !node_addr_from_sockaddr(&s, ret))
 		return -1;
-	at.port = fallback->wireguard;
-	len = node_addr_to_sockaddr(&at, &s);
+	endpoint.port = fallback->wireguard_port;
+	len = node_addr_to_sockaddr(&endpoint, &s);
 	if (connect(fd, (struct sockaddr *)&s, len) < 0)
 		return -1;
 
@@ -136,7 +136,7 @@ static int open_loopback_socket_to_wg(const struct tcp_fallback *fallback, struc
 
 static bool start_loopback_udp_forwarding(struct fallback_conn *fc)
 {
-	const int fd = open_loopback_socket_to_wg(fc->fallback, &fc->at);
+	const int fd = open_loopback_socket_to_wg(fc->fallback, &fc->endpoint);
 
 	if (fd < 0)
 		return false;
@@ -159,7 +159,7 @@ static void on_fallback_conn_connected(void *ctx, struct conn *)
 			fallback_conn_close(other);
 	}
 	if (start_loopback_udp_forwarding(fc))
-		fallback->ops->opened(fallback->ctx, &fc->id, &fc->at);
+		fallback->ops->opened(fallback->ctx, &fc->id, &fc->endpoint);
 	else
 		fallback_conn_close(fc);
 }
@@ -172,7 +172,7 @@ static const struct conn_ops fallback_conn_ops = {
 
 static const struct conn_role fallback_role = {
 	.kind = CONN_TCP_FALLBACK,
-	.limit = TCP_FALLBACK_PACKET_MAX,
+	.max_message_len = TCP_FALLBACK_PACKET_MAX,
 	.idle_s = IDLE_S,
 	.ops = &fallback_conn_ops,
 };
@@ -208,7 +208,7 @@ void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *i
 			continue;
 		exists = true;
 		if (fc->udp.fd >= 0)
-			fallback->ops->opened(fallback->ctx, id, &fc->at);
+			fallback->ops->opened(fallback->ctx, id, &fc->endpoint);
 	}
 	for (size_t i = 0; i < n && !exists; i++) {
 		fc = alloc_fallback_conn_slot(fallback);
@@ -216,7 +216,7 @@ void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *i
 			return;
 		fc->id = *id;
 		fc->outbound = true;
-		fc->conn = conn_start_connect(fallback->loop, &addrs[i], &any, fallback->port,
+		fc->conn = conn_start_connect(fallback->loop, &addrs[i], &any, fallback->tcp_port,
 					      &fallback_role, fc);
 		if (fc->conn)
 			ev_timer_start(fallback->loop, &fc->timer);
@@ -238,28 +238,29 @@ void tcp_fallback_accept(struct tcp_fallback *fallback, struct conn *conn)
 /* ---- peer authentication --------------------------------------------------- */
 
 static const struct fallback_conn *
-find_fallback_conn_by_udp_addr(const struct tcp_fallback *fallback, const struct node_addr *at)
+find_fallback_conn_by_udp_addr(const struct tcp_fallback *fallback,
+			       const struct node_addr *endpoint)
 {
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++)
 		if (fallback->conns[i].conn && fallback->conns[i].udp.fd >= 0 &&
-		    node_addr_equal(&fallback->conns[i].at, at))
+		    node_addr_equal(&fallback->conns[i].endpoint, endpoint))
 			return &fallback->conns[i];
 
 	return NULL;
 }
 
 bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *fallback,
-				     const struct node_addr *at)
+				     const struct node_addr *endpoint)
 {
-	const struct fallback_conn *fc = find_fallback_conn_by_udp_addr(fallback, at);
+	const struct fallback_conn *fc = find_fallback_conn_by_udp_addr(fallback, endpoint);
 
 	return fc && !fc->authenticated;
 }
 
-bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *at,
+bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *endpoint,
 			       const struct node_id *id)
 {
-	const struct fallback_conn *found = find_fallback_conn_by_udp_addr(fallback, at);
+	const struct fallback_conn *found = find_fallback_conn_by_udp_addr(fallback, endpoint);
 	struct fallback_conn *fc = found ? &fallback->conns[found - fallback->conns] : NULL;
 
 	if (!fc || ((fc->outbound || fc->authenticated) && !node_id_equal(&fc->id, id)))
@@ -282,8 +283,8 @@ struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard, 
 	struct tcp_fallback *fallback = xcalloc(1, sizeof(*fallback));
 
 	fallback->loop = loop;
-	fallback->wireguard = wireguard;
-	fallback->port = port;
+	fallback->wireguard_port = wireguard;
+	fallback->tcp_port = port;
 	fallback->ops = ops;
 	fallback->ctx = ctx;
 

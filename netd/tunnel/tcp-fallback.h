@@ -26,8 +26,8 @@
 struct tcp_fallback;
 
 struct tcp_fallback_ops {
-	/* A connection that may lead to node @id has the local endpoint @at: probe it. */
-	void (*opened)(void *ctx, const struct node_id *id, const struct node_addr *at);
+	/* A connection that may lead to node @id has the local endpoint @endpoint: probe it. */
+	void (*opened)(void *ctx, const struct node_id *id, const struct node_addr *endpoint);
 	/* The connection to an authenticated node was lost. */
 	void (*closed)(void *ctx, const struct node_id *id);
 };
@@ -49,11 +49,11 @@ void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *i
 /* Take over an accepted CONN_TCP_FALLBACK connection.  Call from its opened() callback. */
 void tcp_fallback_accept(struct tcp_fallback *fallback, struct conn *conn);
 
-/* Whether @at is the local endpoint of a connection whose peer has not replied to a probe yet. */
+/* Whether @endpoint is the local endpoint of a connection whose peer has not replied to a probe yet. */
 bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *fallback,
-				     const struct node_addr *at);
-/* Authenticate the connection at @at as node @id.  Return: whether it is an inbound connection. */
-bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *at,
+				     const struct node_addr *endpoint);
+/* Authenticate the connection at @endpoint as node @id.  Return: whether it is an inbound connection. */
+bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *endpoint,
 			       const struct node_id *id);
 
 /* Classify a message by its first bytes and its length. */

@@ -31,13 +31,13 @@ static int compare_peer_keys(const void *a, const void *b)
 
 const struct wg_peer *wg_find_peer(const struct wg_state *s, const uint8_t key[WG_KEY_LEN])
 {
-	struct wg_peer like = { .n_ips = 0 };
+	struct wg_peer probe = { .n_ips = 0 };
 
 	if (s->n_peers == 0)
 		return NULL;
-	memcpy(like.key, key, WG_KEY_LEN);
+	memcpy(probe.key, key, WG_KEY_LEN);
 
-	return bsearch(&like, s->peers, s->n_peers, sizeof(like), compare_peer_keys);
+	return bsearch(&probe, s->peers, s->n_peers, sizeof(probe), compare_peer_keys);
 }
 
 bool wg_has_session(const struct wg_peer *p)
@@ -63,15 +63,15 @@ static void sort_and_merge_wg_peers(struct wg_state *s)
 			s->peers[++n] = *p;
 			continue;
 		}
-		if (ip_is_set(&p->at.ip))
-			to->at = p->at;
+		if (ip_is_set(&p->endpoint.ip))
+			to->endpoint = p->endpoint;
 		if (p->last_handshake > to->last_handshake)
 			to->last_handshake = p->last_handshake;
-		if (p->received > to->received)
-			to->received = p->received;
-		if (p->sent > to->sent)
-			to->sent = p->sent;
-		to->keepalive |= p->keepalive;
+		if (p->rx_bytes > to->rx_bytes)
+			to->rx_bytes = p->rx_bytes;
+		if (p->tx_bytes > to->tx_bytes)
+			to->tx_bytes = p->tx_bytes;
+		to->keepalive_s |= p->keepalive_s;
 		to->has_more_ips |= p->has_more_ips;
 		for (size_t k = 0; k < p->n_ips; k++)
 			wg_peer_add_allowed_ip(to, &p->ips[k], ip_bits(p->ips[k].family));
@@ -138,7 +138,7 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *w
 int wg_check_support(struct err *e)
 {
 	AUTO(nl_closep) struct nl *route = NULL;
-	struct link s;
+	struct link link;
 	int r = nl_open(NETLINK_ROUTE, &route, e);
 
 	if (r < 0)
@@ -146,8 +146,8 @@ int wg_check_support(struct err *e)
 	r = create_kernel_wg_link(route, TEST_IFNAME, e);
 	if (r == -EOPNOTSUPP)
 		return wg_userspace_check_support(e);
-	if (r == 0 && link_find(route, TEST_IFNAME, &s, NULL) > 0)
-		(void)link_del_async(route, s.index, NULL);
+	if (r == 0 && link_find(route, TEST_IFNAME, &link, NULL) > 0)
+		(void)link_del_async(route, link.index, NULL);
 
 	return r == -EEXIST || r == -EPERM ? 0 : r;
 }
@@ -158,9 +158,9 @@ int wg_set_private_key_and_port(const char *name, const uint8_t secret[WG_KEY_LE
 	return select_wg_backend(name)->set_key(name, secret, port, e);
 }
 
-int wg_change(const char *name, const struct wg_change *v, size_t n, struct err *e)
+int wg_change(const char *name, const struct wg_change *changes, size_t n, struct err *e)
 {
-	return n == 0 ? 0 : select_wg_backend(name)->change(name, v, n, e);
+	return n == 0 ? 0 : select_wg_backend(name)->change(name, changes, n, e);
 }
 
 int wg_read_device_state(const char *name, struct wg_state *ret, struct err *e)
@@ -186,7 +186,7 @@ void wg_set_blackhole_route(struct nl *nl, struct ip_net net, bool on)
 					 .priority = METRIC_BLACKHOLE,
 					 .protocol = PROTOCOL,
 					 .blackhole = true,
-					 .only = true };
+					 .exclusive = true };
 
 	if (on)
 		route_put_add(nl, &blackhole);

@@ -33,10 +33,10 @@ struct nl;
 
 struct wg_peer {
 	uint8_t key[WG_KEY_LEN];
-	struct node_addr at;	 /* its endpoint; unset: unknown */
-	uint16_t keepalive;	 /* seconds; 0: off */
-	int64_t last_handshake;	 /* last handshake: seconds since 1970, 0: none */
-	uint64_t received, sent; /* bytes */
+	struct node_addr endpoint;   /* its endpoint; unset: unknown */
+	uint16_t keepalive_s;	     /* seconds; 0: off */
+	int64_t last_handshake;	     /* last handshake: seconds since 1970, 0: none */
+	uint64_t rx_bytes, tx_bytes; /* bytes */
 	struct ip_addr ips[WG_IPS];
 	size_t n_ips;
 	struct ip_net net; /* one allowed prefix besides @ips; length 0: none */
@@ -55,9 +55,9 @@ struct wg_state {
 struct wg_change {
 	uint8_t key[WG_KEY_LEN];
 	bool remove;		    /* if set, the other fields are ignored */
-	bool renew;		    /* remove the peer first, which drops its session */
-	struct node_addr at;	    /* the endpoint; unset: unchanged */
-	int keepalive;		    /* -1: unchanged */
+	bool recreate;		    /* remove the peer first, which drops its session */
+	struct node_addr endpoint;  /* the endpoint; unset: unchanged */
+	int keepalive_s;	    /* -1: unchanged */
 	struct ip_addr ips[WG_IPS]; /* allowed IPs to add, or to move from another peer */
 	size_t n_ips;
 	struct ip_net net; /* likewise; length 0: none */
@@ -91,7 +91,7 @@ int wg_set_private_key_and_port(const char *name, const uint8_t secret[WG_KEY_LE
 int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *who, struct err *e);
 
 /* Apply @n changes in order.  After a failure, the later ones may not have been applied. */
-int wg_change(const char *name, const struct wg_change *v, size_t n, struct err *e);
+int wg_change(const char *name, const struct wg_change *changes, size_t n, struct err *e);
 
 int wg_read_device_state(const char *name, struct wg_state *ret, struct err *e);
 void wg_state_clear(struct wg_state *s);
@@ -107,7 +107,7 @@ bool wg_peer_allows_ip(const struct wg_peer *p, const struct ip_addr *ip);
 struct wg_backend {
 	int (*set_key)(const char *name, const uint8_t secret[WG_KEY_LEN], uint16_t port,
 		       struct err *e);
-	int (*change)(const char *name, const struct wg_change *v, size_t n, struct err *e);
+	int (*change)(const char *name, const struct wg_change *changes, size_t n, struct err *e);
 	int (*read)(const char *name, struct wg_state *ret, struct err *e);
 };
 

@@ -53,89 +53,89 @@ struct wireguard {
 	struct ev_loop *loop;
 	struct wireguard_conf conf;
 	struct nl *nl;
-	bool on;
+	bool is_started;
 	struct node_id self;
 	uint32_t mtu, epoch; /* of wireguard_start() */
-	struct wg_interface v[TUNNEL_SLOTS];
+	struct wg_interface interfaces[TUNNEL_SLOTS];
 	struct wg_routing routing;
 	struct wg_node *nodes;
 	size_t n_nodes;
-	bool complete;
-	uint64_t old_received; /* bytes received on the old interface */
-	int64_t old_since;     /* when it last received or was needed, by clock_ms() */
+	bool has_all_nodes;
+	uint64_t old_rx_bytes; /* bytes received on the old interface */
+	int64_t old_used_at;   /* when it last received or was needed, by clock_ms() */
 	int64_t nodes_set_at;  /* by clock_ms() */
 	ev_timer timer;
-	uint32_t peers, silent; /* nodes, and those without a session */
+	uint32_t n_peers, n_without_session; /* nodes, and those without a session */
 	uint64_t key_changes, failures;
 	struct err last_error; /* of the last check; empty: it succeeded */
 	uint8_t published_keys[TUNNEL_SLOTS]
-			      [WG_KEY_LEN]; /* public keys, as of the last conf.changed() */
+			      [WG_KEY_LEN]; /* public keys, as of the last conf.keys_changed() */
 };
 
 /* ---- one interface -------------------------------------------------------------------------- */
 
-static void clear_wg_interface_cache(struct wg_interface *i)
+static void clear_wg_interface_cache(struct wg_interface *iface)
 {
-	wg_state_clear(&i->state);
-	i->index = 0;
+	wg_state_clear(&iface->state);
+	iface->index = 0;
 }
 
-static void delete_wg_interface(struct wireguard *w, struct wg_interface *i)
+static void delete_wg_interface(struct wireguard *w, struct wg_interface *iface)
 {
-	if (i->index)
-		(void)link_del_async(w->nl, i->index, NULL);
-	clear_wg_interface_cache(i);
+	if (iface->index)
+		(void)link_del_async(w->nl, iface->index, NULL);
+	clear_wg_interface_cache(iface);
 }
 
 /*
  * Read the interface from the kernel.  Delete it if its setup never finished, or if it has no port
- * because wireguard-go failed to bind.  Return: 0, or an errno with @i unchanged.
+ * because wireguard-go failed to bind.  Return: 0, or an errno with @iface unchanged.
  */
-static int load_wg_interface(struct wireguard *w, struct wg_interface *i, struct err *e)
+static int load_wg_interface(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
 	struct wg_state state = { .n_peers = 0 };
-	struct link s;
-	const int found = link_find(w->nl, i->name, &s, e);
-	const int r = found > 0 ? wg_read_device_state(i->name, &state, e) : found;
+	struct link link;
+	const int found = link_find(w->nl, iface->name, &link, e);
+	const int r = found > 0 ? wg_read_device_state(iface->name, &state, e) : found;
 
 	if (r < 0)
 		return r;
-	clear_wg_interface_cache(i);
+	clear_wg_interface_cache(iface);
 	if (!found)
 		return 0;
-	i->state = state;
-	i->index = s.index;
-	i->mtu = s.mtu;
-	if (sscanf(s.alias, "heddle wireguard %" SCNd64 " %" SCNx32, &i->created_at, &i->epoch) !=
-		    2 ||
-	    !(s.flags & IFF_UP) || !state.port || sodium_is_zero(state.key, sizeof(state.key)))
-		delete_wg_interface(w, i);
+	iface->state = state;
+	iface->index = link.index;
+	iface->mtu = link.mtu;
+	if (sscanf(link.alias, "heddle wireguard %" SCNd64 " %" SCNx32, &iface->created_at,
+		   &iface->epoch) != 2 ||
+	    !(link.flags & IFF_UP) || !state.port || sodium_is_zero(state.key, sizeof(state.key)))
+		delete_wg_interface(w, iface);
 
 	return 0;
 }
 
 /* Restore the interface's addresses and MTU. Return: the number of repairs, or an errno. */
-static int repair_wg_interface(struct wireguard *w, struct wg_interface *i, struct err *e)
+static int repair_wg_interface(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
-	const struct ip_addr source = tunnel_source_address(&w->self, i->slot),
+	const struct ip_addr source = tunnel_source_address(&w->self, iface->slot),
 			     main = tunnel_address_of_node(&w->self);
 	/* The address that other nodes send to must not be chosen as a source. */
 	struct addr_wanted wanted[] = {
 		{ .net = ip_host_net(&source) },
-		{ .net = ip_host_net(&main), .no_source = true },
+		{ .net = ip_host_net(&main), .is_anycast = true },
 	};
-	const bool mtu = i->mtu != w->mtu;
+	const bool mtu = iface->mtu != w->mtu;
 	int r;
 
 	if (mtu)
-		link_put_mtu(w->nl, i->index, w->mtu);
+		link_put_mtu(w->nl, iface->index, w->mtu);
 	r = nl_commit(w->nl, e);
 	if (r < 0)
 		return r;
-	i->mtu = w->mtu;
+	iface->mtu = w->mtu;
 	/* Enable IPv6 on this interface even if the host disables it by default. */
-	(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/disable_ipv6", i->name);
-	r = addr_ensure(w->nl, i->index, wanted, ARRAY_SIZE(wanted), PROTOCOL, e);
+	(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/disable_ipv6", iface->name);
+	r = addr_ensure(w->nl, iface->index, wanted, ARRAY_SIZE(wanted), PROTOCOL, e);
 
 	return r >= 0 ? r + mtu
 		      : err_wrap(e, -EINVAL,
@@ -144,18 +144,18 @@ static int repair_wg_interface(struct wireguard *w, struct wg_interface *i, stru
 }
 
 /* Configure a new interface.  The alias is set last, and marks the setup as complete. */
-static int configure_wg_interface(struct wireguard *w, struct wg_interface *i, struct err *e)
+static int configure_wg_interface(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
-	const uint16_t port = (uint16_t)(w->conf.port + i->slot);
+	const uint16_t port = (uint16_t)(w->conf.port + iface->slot);
 	uint8_t secret[WG_KEY_LEN];
 	char alias[64];
-	struct link s;
-	int r = link_get(w->nl, i->name, &s, e);
+	struct link link;
+	int r = link_get(w->nl, iface->name, &link, e);
 
 	if (r < 0)
 		return r;
-	i->index = s.index;
-	i->mtu = s.mtu;
+	iface->index = link.index;
+	iface->mtu = link.mtu;
 	snprintf(alias, sizeof(alias), "heddle wireguard %" PRId64 " %" PRIx32, (int64_t)time(NULL),
 		 w->epoch);
 
@@ -163,50 +163,51 @@ static int configure_wg_interface(struct wireguard *w, struct wg_interface *i, s
 	/* Clamp the key.  Source: RFC 7748, section 5. */
 	secret[0] &= 248;
 	secret[31] = (uint8_t)((secret[31] & 127) | 64);
-	r = wg_set_private_key_and_port(i->name, secret, port, e);
+	r = wg_set_private_key_and_port(iface->name, secret, port, e);
 	sodium_memzero(secret, sizeof(secret));
 	if (r < 0)
 		return r;
-	r = wg_bring_up_interface(w->nl, i->index, port, "encrypted networks need", e);
-	if (r < 0 || (r = repair_wg_interface(w, i, e)) < 0)
+	r = wg_bring_up_interface(w->nl, iface->index, port, "encrypted networks need", e);
+	if (r < 0 || (r = repair_wg_interface(w, iface, e)) < 0)
 		return r;
-	link_put_alias(w->nl, i->index, alias);
+	link_put_alias(w->nl, iface->index, alias);
 
 	return nl_commit(w->nl, e);
 }
 
 /* Create the interface with a new key, and bring it up.  On error it is deleted. */
-static int create_wg_interface(struct wireguard *w, struct wg_interface *i, struct err *e)
+static int create_wg_interface(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
-	int r = wg_create_interface(w->nl, i->name, e);
+	int r = wg_create_interface(w->nl, iface->name, e);
 
 	if (r < 0)
 		return r;
-	r = configure_wg_interface(w, i, e);
+	r = configure_wg_interface(w, iface, e);
 	if (r == 0)
-		r = load_wg_interface(w, i, e);
+		r = load_wg_interface(w, iface, e);
 	/* After a failed bind wireguard-go has no port, or a random one. */
-	if (r == 0 && (!i->index || i->state.port != (uint16_t)(w->conf.port + i->slot)))
+	if (r == 0 &&
+	    (!iface->index || iface->state.port != (uint16_t)(w->conf.port + iface->slot)))
 		r = err_msg(e, ENODEV, "%s was deleted or lost its UDP port while it was set up",
-			    i->name);
+			    iface->name);
 	if (r < 0)
-		delete_wg_interface(w, i);
+		delete_wg_interface(w, iface);
 
 	return r;
 }
 
 /* ---- routes --------------------------------------------------------------------------------- */
 
-/* Route @nodes through @i: the whole prefix, or one node, whose host route takes precedence. */
-static int route_prefix_via_wg_interface(struct wireguard *w, const struct wg_interface *i,
+/* Route @nodes through @iface: the whole prefix, or one node, whose host route takes precedence. */
+static int route_prefix_via_wg_interface(struct wireguard *w, const struct wg_interface *iface,
 					 struct ip_net nodes, struct err *e)
 {
 	const struct route route = { .dst = nodes,
-				     .index = i->index,
-				     .priority = METRIC + i->slot,
+				     .index = iface->index,
+				     .priority = METRIC + iface->slot,
 				     .scope = -1,
 				     .protocol = PROTOCOL,
-				     .only = true };
+				     .exclusive = true };
 
 	return route_ensure(w->nl, &route, e);
 }
@@ -221,16 +222,16 @@ static int queue_host_route_delete(const struct route *route, void *nl)
 }
 
 /*
- * Delete the per-node routes through @i.  They are dumped on a second socket, because deletions are
+ * Delete the per-node routes through @iface.  They are dumped on a second socket, because deletions are
  * queued meanwhile.
  */
-static int delete_host_routes(struct wireguard *w, const struct wg_interface *i, struct err *e)
+static int delete_host_routes(struct wireguard *w, const struct wg_interface *iface, struct err *e)
 {
 	AUTO(nl_closep) struct nl *list = NULL;
 	int r = nl_open(NETLINK_ROUTE, &list, e);
 
 	if (r == 0)
-		r = route_each_on_link(list, i->index, queue_host_route_delete, w->nl, e);
+		r = route_each_on_link(list, iface->index, queue_host_route_delete, w->nl, e);
 
 	return r < 0 ? r : nl_commit(w->nl, e);
 }
@@ -240,7 +241,7 @@ static int delete_host_routes(struct wireguard *w, const struct wg_interface *i,
 /* Return the interface with the newest key; NULL if there is none. */
 static struct wg_interface *newest_wg_interface(struct wireguard *w)
 {
-	struct wg_interface *a = &w->v[0], *b = &w->v[1];
+	struct wg_interface *a = &w->interfaces[0], *b = &w->interfaces[1];
 
 	if (!a->index || !b->index)
 		return a->index ? a : b->index ? b : NULL;
@@ -252,10 +253,10 @@ static struct wg_interface *newest_wg_interface(struct wireguard *w)
 /* Return the interface that is being rotated out; NULL if no rotation is in progress. */
 static struct wg_interface *retiring_wg_interface(struct wireguard *w)
 {
-	struct wg_interface *n = newest_wg_interface(w);
-	struct wg_interface *other = &w->v[n == &w->v[0]];
+	struct wg_interface *newest = newest_wg_interface(w);
+	struct wg_interface *other = &w->interfaces[newest == &w->interfaces[0]];
 
-	return n && other->index ? other : NULL;
+	return newest && other->index ? other : NULL;
 }
 
 static int load_wg_interfaces(struct wireguard *w, struct err *e)
@@ -263,7 +264,7 @@ static int load_wg_interfaces(struct wireguard *w, struct err *e)
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < TUNNEL_SLOTS; i++)
-		r = load_wg_interface(w, &w->v[i], e);
+		r = load_wg_interface(w, &w->interfaces[i], e);
 
 	return r;
 }
@@ -292,12 +293,12 @@ static int create_first_wg_interface(struct wireguard *w, struct err *e)
 	if (newest_wg_interface(w))
 		return 0;
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), true);
-	r = create_wg_interface(w, &w->v[0], e);
+	r = create_wg_interface(w, &w->interfaces[0], e);
 	if (r < 0)
 		return r;
-	log_info("encrypted networks use %s", w->v[0].name);
+	log_info("encrypted networks use %s", w->interfaces[0].name);
 
-	return route_prefix_via_wg_interface(w, &w->v[0], tunnel_direct_prefix(), e);
+	return route_prefix_via_wg_interface(w, &w->interfaces[0], tunnel_direct_prefix(), e);
 }
 
 /* Repair both interfaces.  Return: the number of repairs, or a negative errno. */
@@ -307,7 +308,8 @@ static int repair_wg_interfaces(struct wireguard *w, struct err *e)
 
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++) {
 		struct err next;
-		int each = w->v[i].index ? repair_wg_interface(w, &w->v[i], &next) : 0;
+		int each = w->interfaces[i].index ? repair_wg_interface(w, &w->interfaces[i], &next)
+						  : 0;
 
 		repairs += each > 0 ? each : 0;
 		r = err_keep_first(r, e, each, &next);
@@ -321,19 +323,19 @@ static int repair_wg_interfaces(struct wireguard *w, struct err *e)
 /* Whether @p belongs to a cluster member, whose network records may not have arrived yet. */
 static bool peer_is_cluster_member(const struct wireguard *w, const struct wg_peer *p)
 {
-	struct ip_addr at;
+	struct ip_addr tunnel_ip;
 
 	if (!p || p->n_ips == 0)
 		return false;
-	at = tunnel_destination_address(&p->ips[0]);
+	tunnel_ip = tunnel_destination_address(&p->ips[0]);
 
-	return w->conf.is_member(w->conf.ctx, &at);
+	return w->conf.is_member(w->conf.ctx, &tunnel_ip);
 }
 
-static int wireguard_set_peers(struct wireguard *w, struct wg_interface *i, struct err *e)
+static int wireguard_set_peers(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
-	struct wg_change *v = NULL;
-	const size_t all = wg_diff_peers(&i->state, w->nodes, w->n_nodes, time(NULL), &v);
+	struct wg_change *changes = NULL;
+	const size_t all = wg_diff_peers(&iface->state, w->nodes, w->n_nodes, time(NULL), &changes);
 	size_t n = 0;
 	int r;
 
@@ -341,79 +343,80 @@ static int wireguard_set_peers(struct wireguard *w, struct wg_interface *i, stru
 		if (w->nodes[k].has_duplicate_key)
 			w->conf.duplicate_key(w->conf.ctx, &w->nodes[k].id);
 	for (size_t k = 0; k < all; k++)
-		if (w->complete || !v[k].remove ||
-		    !peer_is_cluster_member(w, wg_find_peer(&i->state, v[k].key)))
-			v[n++] = v[k];
-	r = wg_change(i->name, v, n, e);
-	free(v);
+		if (w->has_all_nodes || !changes[k].remove ||
+		    !peer_is_cluster_member(w, wg_find_peer(&iface->state, changes[k].key)))
+			changes[n++] = changes[k];
+	r = wg_change(iface->name, changes, n, e);
+	free(changes);
 
-	return r < 0 || n == 0 ? r : load_wg_interface(w, i, e);
+	return r < 0 || n == 0 ? r : load_wg_interface(w, iface, e);
 }
 
 static void wireguard_count_peers(struct wireguard *w)
 {
-	w->peers = (uint32_t)w->n_nodes;
-	w->silent = 0;
+	w->n_peers = (uint32_t)w->n_nodes;
+	w->n_without_session = 0;
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		int64_t age = wireguard_handshake_age(w, &w->nodes[i].id);
 
-		w->silent += age < 0 || age > WG_SESSION_S;
+		w->n_without_session += age < 0 || age > WG_SESSION_S;
 	}
 }
 
 /* ---- key rotation ---------------------------------------------------------- */
 
-static bool is_key_rotation_due(const struct wireguard *w, const struct wg_interface *i)
+static bool is_key_rotation_due(const struct wireguard *w, const struct wg_interface *iface)
 {
-	int64_t age = time(NULL) - i->created_at;
+	int64_t age = time(NULL) - iface->created_at;
 
-	return age >= KEY_LIFETIME_S || age < -KEY_LIFETIME_S || i->epoch != w->epoch;
+	return age >= KEY_LIFETIME_S || age < -KEY_LIFETIME_S || iface->epoch != w->epoch;
 }
 
 /*
- * Whether packets for @n can move from @old to @now.  If both nodes rotate, @old may send to the
+ * Whether packets for @node can move from @old to @newest.  If both nodes rotate, @old may send to the
  * node's new key already.  The node then deletes its idle old key at any moment, so packets must
  * not go back to it.
  */
-static bool can_move_node(const struct wg_interface *old, const struct wg_interface *now,
-			  const struct wg_node *n)
+static bool can_move_node(const struct wg_interface *old, const struct wg_interface *newest,
+			  const struct wg_node *node)
 {
-	const struct ip_addr at = tunnel_address_of_node(&n->id);
-	const struct wg_peer *p = wg_find_active_peer(&now->state, n);
-	const struct wg_peer *newest_on_old = wg_find_peer(&old->state, n->tunnels[0].key);
+	const struct ip_addr tunnel_ip = tunnel_address_of_node(&node->id);
+	const struct wg_peer *p = wg_find_active_peer(&newest->state, node);
+	const struct wg_peer *newest_on_old = wg_find_peer(&old->state, node->tunnels[0].key);
 
 	/* A handshake may be more recent than the last update of the allowed IPs. */
-	if (!p || !p->last_handshake || !wg_peer_allows_ip(p, &at))
+	if (!p || !p->last_handshake || !wg_peer_allows_ip(p, &tunnel_ip))
 		return false;
 
-	return p == wg_find_peer(&now->state, n->tunnels[0].key) || !wg_has_session(newest_on_old);
+	return p == wg_find_peer(&newest->state, node->tunnels[0].key) ||
+	       !wg_has_session(newest_on_old);
 }
 
 /* Whether any node can be reached only on the old interface.  Nodes that are down do not count. */
 static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_interface *old,
-				 const struct wg_interface *now)
+				 const struct wg_interface *newest)
 {
 	static struct log_ratelimit ratelimit;
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		const struct ip_addr inside = tunnel_address_of_node(&w->nodes[i].id);
 		const struct wg_peer *on_old = wg_find_active_peer(&old->state, &w->nodes[i]);
-		char at[IP_STRLEN];
+		char text[IP_STRLEN];
 
 		/* The session of a copied key belongs to the node that holds the key. */
 		if (w->nodes[i].has_duplicate_key && on_old && !wg_peer_allows_ip(on_old, &inside))
 			continue;
-		if ((wg_has_session(wg_find_active_peer(&now->state, &w->nodes[i])) &&
-		     can_move_node(old, now, &w->nodes[i])) ||
+		if ((wg_has_session(wg_find_active_peer(&newest->state, &w->nodes[i])) &&
+		     can_move_node(old, newest, &w->nodes[i])) ||
 		    !wg_has_session(on_old))
 			continue;
 		/* By now, a node that is down would have no session on the old one either. */
-		if (time(NULL) - now->created_at > WG_SESSION_S)
+		if (time(NULL) - newest->created_at > WG_SESSION_S)
 			log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
 					"the old key of encrypted networks is still used, because "
 					"the node at %s does not answer with the new key: open UDP "
 					"port %u on both hosts",
-					ip_str(&w->nodes[i].at, at), now->state.port);
+					ip_str(&w->nodes[i].underlay_ip, text), newest->state.port);
 		return true;
 	}
 
@@ -422,51 +425,53 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 
 static void continue_key_rotation(struct wireguard *w, struct wg_interface *old)
 {
-	struct wg_interface *now = newest_wg_interface(w);
+	struct wg_interface *newest = newest_wg_interface(w);
 	uint64_t received = 0;
 	struct err e;
 
 	/* Move the nodes that have completed a handshake with the new key. */
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		const struct ip_addr at = tunnel_address_of_node(&w->nodes[i].id);
+		const struct ip_addr tunnel_ip = tunnel_address_of_node(&w->nodes[i].id);
 
-		if (can_move_node(old, now, &w->nodes[i]))
-			(void)route_prefix_via_wg_interface(w, now, ip_host_net(&at), NULL);
+		if (can_move_node(old, newest, &w->nodes[i]))
+			(void)route_prefix_via_wg_interface(w, newest, ip_host_net(&tunnel_ip),
+							    NULL);
 	}
 	for (size_t i = 0; i < old->state.n_peers; i++)
-		received += old->state.peers[i].received;
+		received += old->state.peers[i].rx_bytes;
 	/* If both nodes rotate, @old may only send.  Its queue needs time to drain as well. */
-	if (is_old_wg_key_in_use(w, old, now) || received != w->old_received || !w->old_since) {
-		w->old_received = received;
-		w->old_since = clock_ms();
+	if (is_old_wg_key_in_use(w, old, newest) || received != w->old_rx_bytes ||
+	    !w->old_used_at) {
+		w->old_rx_bytes = received;
+		w->old_used_at = clock_ms();
 	}
-	if (clock_ms() - w->old_since < QUIET_S * 1000)
+	if (clock_ms() - w->old_used_at < QUIET_S * 1000)
 		return;
 
-	if (route_prefix_via_wg_interface(w, now, tunnel_direct_prefix(), &e) < 0) {
-		log_warning("%s: %s", now->name, e.msg);
+	if (route_prefix_via_wg_interface(w, newest, tunnel_direct_prefix(), &e) < 0) {
+		log_warning("%s: %s", newest->name, e.msg);
 		return;
 	}
 	delete_wg_interface(w, old);
-	if (delete_host_routes(w, now, &e) < 0)
-		log_warning("%s: %s", now->name, e.msg);
+	if (delete_host_routes(w, newest, &e) < 0)
+		log_warning("%s: %s", newest->name, e.msg);
 	w->key_changes++;
 	log_info("the key of encrypted networks has changed: traffic now uses the interface %s",
-		 now->name);
+		 newest->name);
 }
 
 static int start_key_rotation(struct wireguard *w, const struct wg_interface *old, struct err *e)
 {
-	struct wg_interface *i = &w->v[old == &w->v[0]];
-	int r = create_wg_interface(w, i, e);
+	struct wg_interface *iface = &w->interfaces[old == &w->interfaces[0]];
+	int r = create_wg_interface(w, iface, e);
 
 	if (r < 0)
 		return r;
-	w->old_since = 0;
+	w->old_used_at = 0;
 	ensure_policy_routing(w);
-	log_info("created a new key for encrypted networks, on the interface %s", i->name);
+	log_info("created a new key for encrypted networks, on the interface %s", iface->name);
 
-	return wireguard_set_peers(w, i, e);
+	return wireguard_set_peers(w, iface, e);
 }
 
 /* ---- reconciling with the kernel ------------------------------------------- */
@@ -504,8 +509,9 @@ static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 	if (!newest_wg_interface(w))
 		return r;
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
-		if (w->v[i].index)
-			r = err_keep_first(r, e, wireguard_set_peers(w, &w->v[i], &next), &next);
+		if (w->interfaces[i].index)
+			r = err_keep_first(r, e, wireguard_set_peers(w, &w->interfaces[i], &next),
+					   &next);
 	old = retiring_wg_interface(w);
 	ensure_policy_routing(w);
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), true);
@@ -522,7 +528,7 @@ static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 		r = start_key_rotation(w, newest_wg_interface(w), e);
 	wireguard_count_peers(w);
 	for (size_t i = 0; r == 0 && i < w->n_nodes; i++)
-		w->nodes[i].moved = false;
+		w->nodes[i].has_moved = false;
 
 	return r;
 }
@@ -530,16 +536,16 @@ static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 /* Advertise the keys that actually exist, even after an error. */
 static void publish_wg_keys_if_changed(struct wireguard *w)
 {
-	struct endpoint_tunnel now[ENDPOINT_TUNNELS];
+	struct endpoint_tunnel tunnels[ENDPOINT_TUNNELS];
 	uint8_t keys[TUNNEL_SLOTS][WG_KEY_LEN] = { { 0 } };
-	const size_t n = wireguard_get_public_keys(w, now);
+	const size_t n = wireguard_get_public_keys(w, tunnels);
 
 	for (size_t i = 0; i < n; i++)
-		memcpy(keys[i], now[i].key, WG_KEY_LEN);
+		memcpy(keys[i], tunnels[i].key, WG_KEY_LEN);
 	if (memcmp(keys, w->published_keys, sizeof(keys)) == 0)
 		return;
 	memcpy(w->published_keys, keys, sizeof(keys));
-	w->conf.changed(w->conf.ctx);
+	w->conf.keys_changed(w->conf.ctx);
 }
 
 void wireguard_reconcile(struct wireguard *w)
@@ -548,7 +554,7 @@ void wireguard_reconcile(struct wireguard *w)
 	bool changing;
 	struct err e;
 
-	if (!w->on)
+	if (!w->is_started)
 		return;
 	w->last_error = (struct err){ 0 };
 	if (sync_wg_interfaces_and_peers(w, &e) < 0) {
@@ -557,11 +563,11 @@ void wireguard_reconcile(struct wireguard *w)
 		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "encrypted networks: %s", e.msg);
 	}
 	publish_wg_keys_if_changed(w);
-	if (w->conf.checked)
-		w->conf.checked(w->conf.ctx);
+	if (w->conf.sessions_read)
+		w->conf.sessions_read(w->conf.ctx);
 	/* Poll faster while a node is new or rotates its key: the next step depends on a handshake. */
 	changing = retiring_wg_interface(w) ||
-		   (w->silent > 0 && clock_ms() - w->nodes_set_at < HANDSHAKE_MS);
+		   (w->n_without_session > 0 && clock_ms() - w->nodes_set_at < HANDSHAKE_MS);
 	for (size_t i = 0; i < w->n_nodes; i++)
 		changing |= w->nodes[i].n_tunnels > 1;
 	w->timer.repeat = changing ? FAST_CHECK_S : CHECK_S;
@@ -570,7 +576,8 @@ void wireguard_reconcile(struct wireguard *w)
 
 void wireguard_on_link_event(struct wireguard *w, int index)
 {
-	if (!w->on || !index || (index != w->v[0].index && index != w->v[1].index) ||
+	if (!w->is_started || !index ||
+	    (index != w->interfaces[0].index && index != w->interfaces[1].index) ||
 	    ev_timer_remaining(w->loop, &w->timer) <= COALESCE_S)
 		return;
 	ev_timer_stop(w->loop, &w->timer);
@@ -599,8 +606,9 @@ int wireguard_new(struct ev_loop *loop, const struct wireguard_conf *conf, struc
 	w->loop = loop;
 	w->conf = *conf;
 	for (unsigned int i = 0; i < TUNNEL_SLOTS; i++) {
-		w->v[i].slot = (uint8_t)i;
-		snprintf(w->v[i].name, sizeof(w->v[i].name), TUNNEL_DEVICE_PREFIX "%u", i);
+		w->interfaces[i].slot = (uint8_t)i;
+		snprintf(w->interfaces[i].name, sizeof(w->interfaces[i].name),
+			 TUNNEL_DEVICE_PREFIX "%u", i);
 	}
 	ev_timer_init(&w->timer, on_reconcile_timer, 0., CHECK_S);
 	w->timer.data = w;
@@ -615,7 +623,7 @@ void wireguard_free(struct wireguard *w)
 		return;
 	ev_timer_stop(w->loop, &w->timer);
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
-		clear_wg_interface_cache(&w->v[i]);
+		clear_wg_interface_cache(&w->interfaces[i]);
 	wg_routing_stop(&w->routing);
 	nl_close(w->nl);
 	free(w->nodes);
@@ -630,14 +638,14 @@ int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mt
 	w->self = *self;
 	w->mtu = mtu;
 	w->epoch = epoch;
-	r = w->on ? 0 : load_wg_interfaces(w, e);
+	r = w->is_started ? 0 : load_wg_interfaces(w, e);
 	if (r == 0)
 		r = create_first_wg_interface(w, e);
 	if (r == 0)
 		r = repair_wg_interfaces(w, e);
-	if (r < 0 || w->on)
+	if (r < 0 || w->is_started)
 		return r < 0 ? r : 0;
-	w->on = true;
+	w->is_started = true;
 	ensure_policy_routing(w);
 	w->last_error = (struct err){ 0 };
 	ev_timer_again(w->loop, &w->timer);
@@ -647,12 +655,12 @@ int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mt
 
 bool wireguard_is_started(const struct wireguard *w)
 {
-	return w->on;
+	return w->is_started;
 }
 
 const char *wireguard_last_error(const struct wireguard *w)
 {
-	return w->on && w->last_error.msg[0] ? w->last_error.msg : NULL;
+	return w->is_started && w->last_error.msg[0] ? w->last_error.msg : NULL;
 }
 
 void wireguard_teardown(struct wireguard *w)
@@ -661,17 +669,17 @@ void wireguard_teardown(struct wireguard *w)
 	if (newest_wg_interface(w))
 		log_info("this node is no longer in any encrypted network");
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
-		delete_wg_interface(w, &w->v[i]);
+		delete_wg_interface(w, &w->interfaces[i]);
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), false);
 	(void)wg_routing_mark_interface(&w->routing, w->nl, 0, NULL, NULL);
 	/* A cluster-wide tunnel has the same rules. */
-	if (w->on || !if_nametoindex(TUNNEL_DEVICE_PREFIX "-all"))
+	if (w->is_started || !if_nametoindex(TUNNEL_DEVICE_PREFIX "-all"))
 		wg_routing_remove(&w->routing, w->nl);
 	ev_timer_stop(w->loop, &w->timer);
 	free(w->nodes);
 	w->nodes = NULL;
 	w->n_nodes = 0;
-	w->on = false;
+	w->is_started = false;
 	memset(w->published_keys, 0, sizeof(w->published_keys));
 	wireguard_count_peers(w);
 }
@@ -679,16 +687,17 @@ void wireguard_teardown(struct wireguard *w)
 size_t wireguard_get_public_keys(const struct wireguard *w,
 				 struct endpoint_tunnel ret[ENDPOINT_TUNNELS])
 {
-	const struct wg_interface *now = newest_wg_interface((struct wireguard *)w);
+	const struct wg_interface *newest = newest_wg_interface((struct wireguard *)w);
 	size_t n = 0;
 
-	for (size_t i = 0; now && i < TUNNEL_SLOTS; i++) {
-		const struct wg_interface *each = i == 0 ? now : &w->v[now == &w->v[0]];
+	for (size_t i = 0; newest && i < TUNNEL_SLOTS; i++) {
+		const struct wg_interface *iface =
+			i == 0 ? newest : &w->interfaces[newest == &w->interfaces[0]];
 
-		if (!each->index)
+		if (!iface->index)
 			continue;
-		ret[n] = (struct endpoint_tunnel){ .port = each->state.port, .slot = each->slot };
-		memcpy(ret[n++].key, each->state.key, WG_KEY_LEN);
+		ret[n] = (struct endpoint_tunnel){ .port = iface->state.port, .slot = iface->slot };
+		memcpy(ret[n++].key, iface->state.key, WG_KEY_LEN);
 	}
 
 	return n;
@@ -698,16 +707,17 @@ void wireguard_set_peer_nodes(struct wireguard *w, struct wg_node *nodes, size_t
 {
 	/* Switch to a node's new address immediately, without waiting for WireGuard to roam. */
 	for (size_t i = 0; i < n; i++) {
-		nodes[i].moved = true;
+		nodes[i].has_moved = true;
 		for (size_t k = 0; k < w->n_nodes; k++)
 			if (node_id_equal(&w->nodes[k].id, &nodes[i].id))
-				nodes[i].moved = w->nodes[k].moved ||
-						 !ip_equal(&w->nodes[k].at, &nodes[i].at);
+				nodes[i].has_moved =
+					w->nodes[k].has_moved ||
+					!ip_equal(&w->nodes[k].underlay_ip, &nodes[i].underlay_ip);
 	}
 	free(w->nodes);
 	w->nodes = nodes;
 	w->n_nodes = n;
-	w->complete = complete;
+	w->has_all_nodes = complete;
 	w->nodes_set_at = clock_ms();
 	wireguard_reconcile(w);
 }
@@ -721,7 +731,8 @@ int64_t wireguard_handshake_age(const struct wireguard *w, const struct node_id 
 			continue;
 		last = 0;
 		for (size_t k = 0; k < TUNNEL_SLOTS; k++) {
-			const struct wg_peer *p = wg_find_active_peer(&w->v[k].state, &w->nodes[i]);
+			const struct wg_peer *p =
+				wg_find_active_peer(&w->interfaces[k].state, &w->nodes[i]);
 
 			last = p && p->last_handshake > last ? p->last_handshake : last;
 		}
@@ -732,22 +743,22 @@ int64_t wireguard_handshake_age(const struct wireguard *w, const struct node_id 
 
 json_t *wireguard_status_json(const struct wireguard *w)
 {
-	const struct wg_interface *now = newest_wg_interface((struct wireguard *)w);
+	const struct wg_interface *newest = newest_wg_interface((struct wireguard *)w);
 
-	return now ? json_pack("{s:s, s:i, s:I}", "interface", now->name, "port",
-			       (int)now->state.port, "key_age_s",
-			       (json_int_t)(time(NULL) - now->created_at))
-		   : NULL;
+	return newest ? json_pack("{s:s, s:i, s:I}", "interface", newest->name, "port",
+				  (int)newest->state.port, "key_age_s",
+				  (json_int_t)(time(NULL) - newest->created_at))
+		      : NULL;
 }
 
 void wireguard_register_metrics(struct wireguard *w, struct metrics *m)
 {
 	static const struct metric table[] = {
 		{ "heddle_netd_encrypted_peers", NULL, "Nodes of encrypted networks", METRIC_GAUGE,
-		  METRIC_U32, offsetof(struct wireguard, peers) },
+		  METRIC_U32, offsetof(struct wireguard, n_peers) },
 		{ "heddle_netd_encrypted_peers_silent", NULL,
 		  "Nodes of encrypted networks without a WireGuard session", METRIC_GAUGE,
-		  METRIC_U32, offsetof(struct wireguard, silent) },
+		  METRIC_U32, offsetof(struct wireguard, n_without_session) },
 		{ "heddle_netd_encrypted_key_changes_total", NULL,
 		  "Changes of this node's WireGuard key", METRIC_COUNTER, METRIC_U64,
 		  offsetof(struct wireguard, key_changes) },

@@ -34,11 +34,11 @@ struct wireguard;
 struct wireguard_conf {
 	uint16_t port; /* UDP; key rotation alternates with the next port */
 	/* This node's keys have changed: advertise them.  Called from the loop. */
-	void (*changed)(void *ctx);
+	void (*keys_changed)(void *ctx);
 	/* The sessions have been read again, for wireguard_handshake_age().  May be NULL. */
-	void (*checked)(void *ctx);
-	/* Whether @at is the tunnel address of a cluster member. */
-	bool (*is_member)(void *ctx, const struct ip_addr *at);
+	void (*sessions_read)(void *ctx);
+	/* Whether @tunnel_ip is the tunnel address of a cluster member. */
+	bool (*is_member)(void *ctx, const struct ip_addr *tunnel_ip);
 	/* Node @id advertises another node's key as its own. */
 	void (*duplicate_key)(void *ctx, const struct node_id *id);
 	void *ctx;

@@ -35,15 +35,15 @@ static int save_netlink_errno(struct sockaddr_nl *, struct nlmsgerr *error, void
 	return NL_STOP;
 }
 
-/* Send @msg, free it, and pass the replies to @take. */
-static int wg_genl_request(struct nl_msg *msg, nl_recvmsg_msg_cb_t take, void *data,
+/* Send @msg, free it, and pass the replies to @on_reply. */
+static int wg_genl_request(struct nl_msg *msg, nl_recvmsg_msg_cb_t on_reply, void *data,
 			   const char *what, const char *name, struct err *e)
 {
 	struct nl_sock *sock = xcheck_alloc(nl_socket_alloc());
 	int sys = EIO, r;
 
 	nl_socket_modify_err_cb(sock, NL_CB_CUSTOM, save_netlink_errno, &sys);
-	nl_socket_modify_cb(sock, NL_CB_VALID, NL_CB_CUSTOM, take, data);
+	nl_socket_modify_cb(sock, NL_CB_VALID, NL_CB_CUSTOM, on_reply, data);
 	if ((r = genl_connect(sock)) == 0 && (r = genl_ctrl_resolve(sock, WG_GENL_NAME)) >= 0) {
 		nlmsg_hdr(msg)->nlmsg_type = (uint16_t)r;
 		r = nl_send_auto(sock, msg);
@@ -71,40 +71,40 @@ static int wg_genl_set_key(const char *name, const uint8_t secret[WG_KEY_LEN], u
 
 static void put_allowed_ip_attr(struct nl_msg *msg, const struct ip_addr *ip, uint8_t len)
 {
-	struct nlattr *one = nla_nest_start(msg, 0);
+	struct nlattr *allowed_ip = nla_nest_start(msg, 0);
 
 	nla_put_u16(msg, WGALLOWEDIP_A_FAMILY, ip->family);
-	nla_put(msg, WGALLOWEDIP_A_IPADDR, ip_size(ip->family), ip->b);
+	nla_put(msg, WGALLOWEDIP_A_IPADDR, ip_size(ip->family), ip->bytes);
 	nla_put_u8(msg, WGALLOWEDIP_A_CIDR_MASK, len);
-	nla_nest_end(msg, one);
+	nla_nest_end(msg, allowed_ip);
 }
 
 static void put_wg_peer_attr(struct nl_msg *msg, const struct wg_change *c, bool remove)
 {
 	struct nlattr *peer = nla_nest_start(msg, 0), *ips;
-	struct sockaddr_storage at;
-	const socklen_t len = ip_to_sockaddr(&c->at.ip, c->at.port, &at);
+	struct sockaddr_storage endpoint;
+	const socklen_t len = ip_to_sockaddr(&c->endpoint.ip, c->endpoint.port, &endpoint);
 
 	nla_put(msg, WGPEER_A_PUBLIC_KEY, WG_KEY_LEN, c->key);
 	if (remove) {
 		nla_put_u32(msg, WGPEER_A_FLAGS, WGPEER_F_REMOVE_ME);
 	} else {
-		if (ip_is_set(&c->at.ip))
-			nla_put(msg, WGPEER_A_ENDPOINT, (int)len, &at);
+		if (ip_is_set(&c->endpoint.ip))
+			nla_put(msg, WGPEER_A_ENDPOINT, (int)len, &endpoint);
 		ips = nla_nest_start(msg, WGPEER_A_ALLOWEDIPS);
 		for (size_t i = 0; i < c->n_ips; i++)
 			put_allowed_ip_attr(msg, &c->ips[i], ip_bits(c->ips[i].family));
 		if (c->net.len)
 			put_allowed_ip_attr(msg, &c->net.addr, c->net.len);
 		nla_nest_end(msg, ips);
-		if (c->keepalive >= 0)
+		if (c->keepalive_s >= 0)
 			nla_put_u16(msg, WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL,
-				    (uint16_t)c->keepalive);
+				    (uint16_t)c->keepalive_s);
 	}
 	nla_nest_end(msg, peer);
 }
 
-static int wg_genl_change_peers(const char *name, const struct wg_change *v, size_t n,
+static int wg_genl_change_peers(const char *name, const struct wg_change *changes, size_t n,
 				struct err *e)
 {
 	int r = 0;
@@ -114,10 +114,10 @@ static int wg_genl_change_peers(const char *name, const struct wg_change *v, siz
 		struct nlattr *peers = nla_nest_start(msg, WGDEVICE_A_PEERS);
 
 		do {
-			if (v[i].remove || v[i].renew)
-				put_wg_peer_attr(msg, &v[i], true);
-			if (!v[i].remove)
-				put_wg_peer_attr(msg, &v[i], false);
+			if (changes[i].remove || changes[i].recreate)
+				put_wg_peer_attr(msg, &changes[i], true);
+			if (!changes[i].remove)
+				put_wg_peer_attr(msg, &changes[i], false);
 		} while (++i < n && i % CHANGES_PER_MESSAGE > 0);
 		nla_nest_end(msg, peers);
 		r = wg_genl_request(msg, NULL, NULL, "change the peers of", name, e);
@@ -131,16 +131,16 @@ static int wg_genl_change_peers(const char *name, const struct wg_change *v, siz
 /* nla_memcpy() copies nothing for a missing attribute, and never more than its length. */
 #define READ(to, attr) nla_memcpy(&(to), attr, sizeof(to))
 
-static void parse_allowed_ip_attr(struct nlattr *one, struct wg_peer *p)
+static void parse_allowed_ip_attr(struct nlattr *allowed_ip, struct wg_peer *p)
 {
 	struct nlattr *tb[WGALLOWEDIP_A_MAX + 1];
 	struct ip_addr ip = { 0 };
 	uint16_t family = 0;
 	uint8_t len = 0;
 
-	(void)nla_parse_nested(tb, WGALLOWEDIP_A_MAX, one, NULL);
+	(void)nla_parse_nested(tb, WGALLOWEDIP_A_MAX, allowed_ip, NULL);
 	READ(family, tb[WGALLOWEDIP_A_FAMILY]);
-	READ(ip.b, tb[WGALLOWEDIP_A_IPADDR]);
+	READ(ip.bytes, tb[WGALLOWEDIP_A_IPADDR]);
 	READ(len, tb[WGALLOWEDIP_A_CIDR_MASK]);
 	ip.family = (uint8_t)family;
 	if (family == AF_INET || family == AF_INET6)
@@ -149,9 +149,9 @@ static void parse_allowed_ip_attr(struct nlattr *one, struct wg_peer *p)
 
 static void parse_wg_peer_attr(struct nlattr *peer, struct wg_state *s)
 {
-	struct nlattr *tb[WGPEER_A_MAX + 1], *one;
+	struct nlattr *tb[WGPEER_A_MAX + 1], *allowed_ip;
 	struct __kernel_timespec time = { 0 };
-	struct sockaddr_storage at = { 0 };
+	struct sockaddr_storage endpoint = { 0 };
 	uint8_t key[WG_KEY_LEN] = { 0 };
 	struct wg_peer *p;
 	int left;
@@ -161,14 +161,14 @@ static void parse_wg_peer_attr(struct nlattr *peer, struct wg_state *s)
 	READ(time, tb[WGPEER_A_LAST_HANDSHAKE_TIME]);
 	p = wg_state_append_peer(s, key);
 	p->last_handshake = time.tv_sec;
-	READ(at, tb[WGPEER_A_ENDPOINT]);
-	p->at.ip = ip_from_sockaddr(&at, &p->at.port);
-	READ(p->keepalive, tb[WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL]);
-	READ(p->received, tb[WGPEER_A_RX_BYTES]);
-	READ(p->sent, tb[WGPEER_A_TX_BYTES]);
+	READ(endpoint, tb[WGPEER_A_ENDPOINT]);
+	p->endpoint.ip = ip_from_sockaddr(&endpoint, &p->endpoint.port);
+	READ(p->keepalive_s, tb[WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL]);
+	READ(p->rx_bytes, tb[WGPEER_A_RX_BYTES]);
+	READ(p->tx_bytes, tb[WGPEER_A_TX_BYTES]);
 	if (tb[WGPEER_A_ALLOWEDIPS])
-		nla_for_each_nested(one, tb[WGPEER_A_ALLOWEDIPS], left)
-			parse_allowed_ip_attr(one, p);
+		nla_for_each_nested(allowed_ip, tb[WGPEER_A_ALLOWEDIPS], left)
+			parse_allowed_ip_attr(allowed_ip, p);
 }
 
 static int parse_wg_device_message(struct nl_msg *msg, void *data)

@@ -11,11 +11,11 @@
 /* After this long without a handshake, reset a roamed endpoint to the advertised address. */
 #define SILENT_S (WG_SESSION_S - WG_KEEPALIVE_S)
 
-/* Index of the key that packets for @n go to. */
-static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node *n)
+/* Index of the key that packets for @node go to. */
+static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node *node)
 {
-	for (size_t i = 0; i < n->n_tunnels; i++) {
-		const struct wg_peer *p = wg_find_peer(s, n->tunnels[i].key);
+	for (size_t i = 0; i < node->n_tunnels; i++) {
+		const struct wg_peer *p = wg_find_peer(s, node->tunnels[i].key);
 
 		if (p && p->last_handshake)
 			return i;
@@ -24,9 +24,9 @@ static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node
 	return 0;
 }
 
-const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *n)
+const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *node)
 {
-	return wg_find_peer(s, n->tunnels[active_wg_key_index(s, n)].key);
+	return wg_find_peer(s, node->tunnels[active_wg_key_index(s, node)].key);
 }
 
 /* Whether @p has allowed IPs that do not belong to the node. */
@@ -52,47 +52,50 @@ static bool wg_peer_needs_update(const struct wg_peer *p, bool enforce_endpoint,
 	if (!p)
 		return true;
 	if (peer_has_foreign_allowed_ips(p, c)) {
-		c->renew = true;
+		c->recreate = true;
 		return true;
 	}
-	moved = enforce_endpoint && (!ip_equal(&p->at.ip, &c->at.ip) || p->at.port != c->at.port);
-	differs = moved || p->keepalive != c->keepalive;
+	moved = enforce_endpoint && (!ip_equal(&p->endpoint.ip, &c->endpoint.ip) ||
+				     p->endpoint.port != c->endpoint.port);
+	differs = moved || p->keepalive_s != c->keepalive_s;
 	for (size_t i = 0; i < c->n_ips; i++)
 		differs = differs || !wg_peer_allows_ip(p, &c->ips[i]);
 	if (!moved)
-		c->at = (struct node_addr){ .port = 0 };
+		c->endpoint = (struct node_addr){ .port = 0 };
 
 	return differs;
 }
 
 struct peers_diff_state {
-	const struct wg_state *s;
+	const struct wg_state *state;
 	int64_t now;
-	struct wg_change *v;
-	size_t n;
-	struct wg_node **holders; /* owner of each key, by index in @s; NULL: none */
+	struct wg_change *changes;
+	size_t n_changes;
+	struct wg_node **key_owners; /* owner of each key, by index in @state; NULL: none */
 };
 
 /* Score a node's claim to a key: a handshake at its address counts most, then its allowed IPs. */
-static int score_node_claim_to_wg_key(const struct wg_peer *p, const struct wg_node *n)
+static int score_node_claim_to_wg_key(const struct wg_peer *p, const struct wg_node *node)
 {
-	const struct ip_addr at = tunnel_address_of_node(&n->id),
-			     first = tunnel_source_address(&n->id, 0),
-			     second = tunnel_source_address(&n->id, 1);
+	const struct ip_addr tunnel_ip = tunnel_address_of_node(&node->id),
+			     first = tunnel_source_address(&node->id, 0),
+			     second = tunnel_source_address(&node->id, 1);
 
-	return 2 * (p->last_handshake && ip_equal(&p->at.ip, &n->at)) +
-	       (wg_peer_allows_ip(p, &at) || wg_peer_allows_ip(p, &first) ||
+	return 2 * (p->last_handshake && ip_equal(&p->endpoint.ip, &node->underlay_ip)) +
+	       (wg_peer_allows_ip(p, &tunnel_ip) || wg_peer_allows_ip(p, &first) ||
 		wg_peer_allows_ip(p, &second));
 }
 
-static void resolve_duplicate_wg_key_owners(struct peers_diff_state *w, struct wg_node *nodes,
+static void resolve_duplicate_wg_key_owners(struct peers_diff_state *diff, struct wg_node *nodes,
 					    size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		nodes[i].has_duplicate_key = false;
 		for (size_t k = 0; k < nodes[i].n_tunnels; k++) {
-			const struct wg_peer *p = wg_find_peer(w->s, nodes[i].tunnels[k].key);
-			struct wg_node **holder = p ? &w->holders[p - w->s->peers] : NULL;
+			const struct wg_peer *p =
+				wg_find_peer(diff->state, nodes[i].tunnels[k].key);
+			struct wg_node **holder = p ? &diff->key_owners[p - diff->state->peers]
+						    : NULL;
 			struct wg_node *loser = &nodes[i];
 
 			if (!holder || *holder == loser)
@@ -108,53 +111,56 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *w, struct w
 	}
 }
 
-static void diff_one_wg_peer(struct peers_diff_state *w, const struct wg_node *n, size_t i,
+static void diff_one_wg_peer(struct peers_diff_state *diff, const struct wg_node *node, size_t i,
 			     size_t active)
 {
-	const struct endpoint_tunnel *t = &n->tunnels[i];
-	const struct wg_peer *p = wg_find_peer(w->s, t->key);
+	const struct endpoint_tunnel *t = &node->tunnels[i];
+	const struct wg_peer *p = wg_find_peer(diff->state, t->key);
 	struct wg_change c = {
-		.at = { n->at, t->port },
+		.endpoint = { node->underlay_ip, t->port },
 		/* The newest key needs a handshake before it can become active. */
-		.keepalive = i == active || i == 0 ? WG_KEEPALIVE_S : 0,
-		.ips = { tunnel_source_address(&n->id, t->slot), tunnel_address_of_node(&n->id) },
+		.keepalive_s = i == active || i == 0 ? WG_KEEPALIVE_S : 0,
+		.ips = { tunnel_source_address(&node->id, t->slot),
+			 tunnel_address_of_node(&node->id) },
 		.n_ips = i == active ? 2 : 1,
 	};
 
-	if (p && w->holders[p - w->s->peers] != n)
+	if (p && diff->key_owners[p - diff->state->peers] != node)
 		return;
 	memcpy(c.key, t->key, sizeof(c.key));
-	if (wg_peer_needs_update(p, n->moved || (p && w->now - p->last_handshake > SILENT_S), &c))
-		w->v[w->n++] = c;
+	if (wg_peer_needs_update(p,
+				 node->has_moved || (p && diff->now - p->last_handshake > SILENT_S),
+				 &c))
+		diff->changes[diff->n_changes++] = c;
 }
 
 size_t wg_diff_peers(const struct wg_state *s, struct wg_node *nodes, size_t n, int64_t now,
 		     struct wg_change **ret)
 {
-	struct peers_diff_state w = { .s = s, .now = now };
+	struct peers_diff_state diff = { .state = s, .now = now };
 
-	w.v = xcalloc(ENDPOINT_TUNNELS * n + s->n_peers, sizeof(*w.v));
-	w.holders = xcalloc(s->n_peers, sizeof(struct wg_node *));
-	resolve_duplicate_wg_key_owners(&w, nodes, n);
+	diff.changes = xcalloc(ENDPOINT_TUNNELS * n + s->n_peers, sizeof(*diff.changes));
+	diff.key_owners = xcalloc(s->n_peers, sizeof(struct wg_node *));
+	resolve_duplicate_wg_key_owners(&diff, nodes, n);
 	for (size_t i = 0; i < n; i++) {
 		size_t active = active_wg_key_index(s, &nodes[i]);
 
 		/* The active key goes first, so that it takes over the node's address. */
-		diff_one_wg_peer(&w, &nodes[i], active, active);
+		diff_one_wg_peer(&diff, &nodes[i], active, active);
 		for (size_t k = 0; k < nodes[i].n_tunnels; k++)
 			if (k != active)
-				diff_one_wg_peer(&w, &nodes[i], k, active);
+				diff_one_wg_peer(&diff, &nodes[i], k, active);
 	}
 	for (size_t i = 0; i < s->n_peers; i++) {
 		struct wg_change c = { .remove = true };
 
-		if (w.holders[i])
+		if (diff.key_owners[i])
 			continue;
 		memcpy(c.key, s->peers[i].key, sizeof(c.key));
-		w.v[w.n++] = c;
+		diff.changes[diff.n_changes++] = c;
 	}
-	free(w.holders);
-	*ret = w.v;
+	free(diff.key_owners);
+	*ret = diff.changes;
 
-	return w.n;
+	return diff.n_changes;
 }

@@ -26,15 +26,15 @@
 /* Another node of an encrypted network. */
 struct wg_node {
 	struct node_id id;
-	struct ip_addr at;	/* on the underlay */
-	bool moved;		/* its address has just changed */
-	bool has_duplicate_key; /* output: it advertises another node's key */
+	struct ip_addr underlay_ip; /* on the underlay */
+	bool has_moved;		    /* its address has just changed */
+	bool has_duplicate_key;	    /* output: it advertises another node's key */
 	struct endpoint_tunnel tunnels[ENDPOINT_TUNNELS]; /* the newest first */
 	size_t n_tunnels;				  /* at least 1 */
 };
 
-/* Return the peer that gets, or should get, the packets for @n; NULL if it is not configured. */
-const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *n);
+/* Return the peer that gets, or should get, the packets for @node; NULL if it is not configured. */
+const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *node);
 
 /**
  * wg_diff_peers() - compute the changes that turn the state @s into @nodes

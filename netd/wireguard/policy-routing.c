@@ -31,40 +31,40 @@ static uint32_t find_first_foreign_priority(const struct rule_list *l)
 {
 	uint32_t first = 0;
 
-	for (const struct rule *one = l->list; one < l->list + l->n; one++) {
-		const bool is_for_all = one->plain && one->src.len == 0;
+	for (const struct rule *rule = l->list; rule < l->list + l->count; rule++) {
+		const bool is_for_all = rule->is_src_only && rule->src.len == 0;
 
-		if (one->src.addr.family != AF_INET6 || one->protocol == RULE_PROTOCOL ||
-		    one->protocol == RULE_PROTOCOL_SERVICES)
+		if (rule->src.addr.family != AF_INET6 || rule->protocol == RULE_PROTOCOL ||
+		    rule->protocol == RULE_PROTOCOL_SERVICES)
 			continue;
-		if (is_for_all && one->table == RT_TABLE_MAIN)
+		if (is_for_all && rule->table == RT_TABLE_MAIN)
 			break;
-		if (is_for_all && one->table == RT_TABLE_LOCAL)
+		if (is_for_all && rule->table == RT_TABLE_LOCAL)
 			first = 0;
-		else if (!first && one->protocol != RTPROT_KERNEL)
-			first = one->priority;
+		else if (!first && rule->protocol != RTPROT_KERNEL)
+			first = rule->priority;
 	}
 
 	return first;
 }
 
-static void list_desired_rules(const struct wg_routing *r, const struct rule_list *now,
+static void list_desired_rules(const struct wg_routing *routing, const struct rule_list *current,
 			       struct rule_list *ret)
 {
-	const uint32_t foreign = find_first_foreign_priority(now);
+	const uint32_t foreign = find_first_foreign_priority(current);
 	struct rule rule = { .src.addr.family = AF_INET6,
 			     .dst = tunnel_relayed_prefix(),
 			     .table = RT_TABLE_MAIN,
-			     .specific = true,
+			     .suppress_wider = true,
 			     .priority = (foreign ?: MAIN_PRIORITY) - 1,
 			     .protocol = RULE_PROTOCOL };
 
-	if (foreign && r->has_relays)
+	if (foreign && routing->has_relays)
 		fib_rule_list_add(ret, &rule);
 	rule.dst = tunnel_direct_prefix();
 	if (foreign)
 		fib_rule_list_add(ret, &rule);
-	if (r->marked)
+	if (routing->marked_ifindex)
 		fib_rule_list_add(ret,
 				  &(struct rule){ .src = rule.src,
 						  .dst = rule.dst,
@@ -76,20 +76,20 @@ static void list_desired_rules(const struct wg_routing *r, const struct rule_lis
 						  .protocol = RULE_PROTOCOL });
 }
 
-/* Add the missing rules, and then delete our others.  @r: NULL if none is wanted */
-static int reconcile_rules(const struct wg_routing *r, struct nl *nl, struct err *e)
+/* Add the missing rules, and then delete our others.  @routing: NULL if none is wanted */
+static int reconcile_rules(const struct wg_routing *routing, struct nl *nl, struct err *e)
 {
-	AUTO(fib_rule_list_clear) struct rule_list now = { 0 }, wanted = { 0 };
-	int ret = fib_rule_list_all(nl, &now, e);
+	AUTO(fib_rule_list_clear) struct rule_list current = { 0 }, wanted = { 0 };
+	int ret = fib_rule_list_all(nl, &current, e);
 
-	if (ret == 0 && r)
-		list_desired_rules(r, &now, &wanted);
-	if (ret < 0 || (ret = fib_rule_add_missing(nl, &now, &wanted, e)) < 0)
+	if (ret == 0 && routing)
+		list_desired_rules(routing, &current, &wanted);
+	if (ret < 0 || (ret = fib_rule_add_missing(nl, &current, &wanted, e)) < 0)
 		return ret;
-	for (const struct rule *one = now.list; one < now.list + now.n; one++)
-		if (one->protocol == RULE_PROTOCOL && tunnel_contains_address(&one->dst.addr) &&
-		    !fib_rule_list_has(&wanted, one))
-			fib_rule_put_del(nl, one);
+	for (const struct rule *rule = current.list; rule < current.list + current.count; rule++)
+		if (rule->protocol == RULE_PROTOCOL && tunnel_contains_address(&rule->dst.addr) &&
+		    !fib_rule_list_has(&wanted, rule))
+			fib_rule_put_del(nl, rule);
 
 	return nl_commit(nl, e);
 }
@@ -103,34 +103,35 @@ static void on_rule_event(struct ev_loop *, ev_io *io, int)
 		(void)reconcile_rules(io->data, nl, NULL);
 }
 
-int wg_routing_ensure(struct wg_routing *r, struct ev_loop *loop, struct nl *nl, struct err *e)
+int wg_routing_ensure(struct wg_routing *routing, struct ev_loop *loop, struct nl *nl,
+		      struct err *e)
 {
-	if (!r->loop) {
+	if (!routing->loop) {
 		const int fd = nl_subscribe(NETLINK_ROUTE, 1u << (RTNLGRP_IPV6_RULE - 1));
 
 		if (fd < 0)
 			return err_sys(e, -fd, "watch the IPv6 routing rules");
-		r->loop = loop;
-		ev_io_init(&r->events, on_rule_event, fd, EV_READ);
-		r->events.data = r;
-		ev_io_start(loop, &r->events);
+		routing->loop = loop;
+		ev_io_init(&routing->events, on_rule_event, fd, EV_READ);
+		routing->events.data = routing;
+		ev_io_start(loop, &routing->events);
 	}
 
-	return reconcile_rules(r, nl, e);
+	return reconcile_rules(routing, nl, e);
 }
 
-void wg_routing_stop(struct wg_routing *r)
+void wg_routing_stop(struct wg_routing *routing)
 {
-	if (!r->loop)
+	if (!routing->loop)
 		return;
-	ev_io_stop(r->loop, &r->events);
-	close(r->events.fd);
-	r->loop = NULL;
+	ev_io_stop(routing->loop, &routing->events);
+	close(routing->events.fd);
+	routing->loop = NULL;
 }
 
-void wg_routing_remove(struct wg_routing *r, struct nl *nl)
+void wg_routing_remove(struct wg_routing *routing, struct nl *nl)
 {
-	wg_routing_stop(r);
+	wg_routing_stop(routing);
 	(void)reconcile_rules(NULL, nl, NULL);
 }
 
@@ -154,8 +155,8 @@ static const struct nft_rule unmark[] = {
 static int set_mark_chains(const char *name, bool renew, struct err *e)
 {
 	static const struct nft_set *const none[] = { NULL };
-	AUTO_FREE char *words = xasprintf("iifname %s " SOURCE_MARK_ADD, name ?: "");
-	const struct nft_rule mark[] = { { "for reverse path filters", words }, { 0 } };
+	AUTO_FREE char *expr = xasprintf("iifname %s " SOURCE_MARK_ADD, name ?: "");
+	const struct nft_rule mark[] = { { "for reverse path filters", expr }, { 0 } };
 	const struct ruleset_chain chains[] = {
 		CHAIN("rekey_mark", SOURCE_MARK_BEFORE_MANGLE, mark),
 		CHAIN("rekey_mark_again", SOURCE_MARK_AFTER_MANGLE, mark),
@@ -174,10 +175,10 @@ static int set_mark_chains(const char *name, bool renew, struct err *e)
 	return renew ? ruleset_rebuild(nft, &rs, e) : ruleset_ensure(nft, &rs, e);
 }
 
-int wg_routing_mark_interface(struct wg_routing *r, struct nl *nl, int index, const char *name,
-			      struct err *e)
+int wg_routing_mark_interface(struct wg_routing *routing, struct nl *nl, int index,
+			      const char *name, struct err *e)
 {
-	const bool changed = !r->knows_marks || index != r->marked;
+	const bool changed = !routing->marks_in_sync || index != routing->marked_ifindex;
 	struct route route = { .dst = tunnel_direct_prefix(),
 			       .table = REKEY_TABLE,
 			       .scope = -1,
@@ -193,8 +194,8 @@ int wg_routing_mark_interface(struct wg_routing *r, struct nl *nl, int index, co
 		ret = route_ensure(nl, &route, e);
 	if (ret == 0 && (index || changed))
 		ret = set_mark_chains(index ? name : NULL, changed, e);
-	r->marked = index;
-	r->knows_marks = ret == 0;
+	routing->marked_ifindex = index;
+	routing->marks_in_sync = ret == 0;
 
 	return ret;
 }

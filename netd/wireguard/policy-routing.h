@@ -29,12 +29,13 @@ struct wg_routing {
 	struct ev_loop *loop; /* NULL: @events is not running */
 	ev_io events;	      /* notifications of IPv6 rules */
 	bool has_relays;      /* the prefix of relayed addresses is in use too */
-	bool knows_marks;     /* the kernel's marks are those for @marked */
-	int marked;	      /* index of the interface whose packets are marked; 0: none */
+	bool marks_in_sync;   /* the kernel's marks are those for @marked_ifindex */
+	int marked_ifindex;   /* index of the interface whose packets are marked; 0: none */
 };
 
 /* Ensure the rules, and follow other programs' rules from now on.  Return: 0 or an errno. */
-int wg_routing_ensure(struct wg_routing *r, struct ev_loop *loop, struct nl *nl, struct err *e);
+int wg_routing_ensure(struct wg_routing *routing, struct ev_loop *loop, struct nl *nl,
+		      struct err *e);
 
 /**
  * wg_routing_mark_interface() - ensure the marks and the route of a key rotation, or remove them
@@ -43,13 +44,13 @@ int wg_routing_ensure(struct wg_routing *r, struct ev_loop *loop, struct nl *nl,
  *
  * Call wg_routing_ensure() afterwards, for the rule.  Return: 0 or an errno.
  */
-int wg_routing_mark_interface(struct wg_routing *r, struct nl *nl, int index, const char *name,
-			      struct err *e);
+int wg_routing_mark_interface(struct wg_routing *routing, struct nl *nl, int index,
+			      const char *name, struct err *e);
 
 /* Stop following other programs' rules.  Everything stays in the kernel. */
-void wg_routing_stop(struct wg_routing *r);
+void wg_routing_stop(struct wg_routing *routing);
 
 /* Stop, and delete the rules, also those of an earlier process. */
-void wg_routing_remove(struct wg_routing *r, struct nl *nl);
+void wg_routing_remove(struct wg_routing *routing, struct nl *nl);
 
 #endif

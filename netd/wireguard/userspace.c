@@ -35,19 +35,19 @@ static void uapi_socket_address(const char *name, struct sockaddr_un *ret)
 
 bool wg_userspace_has_interface(const char *name)
 {
-	struct sockaddr_un at;
+	struct sockaddr_un addr;
 
-	uapi_socket_address(name, &at);
+	uapi_socket_address(name, &addr);
 
-	return access(at.sun_path, F_OK) == 0;
+	return access(addr.sun_path, F_OK) == 0;
 }
 
 void wg_userspace_remove_socket(const char *name)
 {
-	struct sockaddr_un at;
+	struct sockaddr_un addr;
 
-	uapi_socket_address(name, &at);
-	(void)unlink(at.sun_path);
+	uapi_socket_address(name, &addr);
+	(void)unlink(addr.sun_path);
 }
 
 static int set_no_wireguard_error(struct err *e)
@@ -62,8 +62,8 @@ static int set_no_wireguard_error(struct err *e)
 int wg_userspace_check_support(struct err *e)
 {
 	const char *const argv[] = { "wireguard-go", "--version", NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	int r = subprocess_run(argv, "", &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	int r = subprocess_run(argv, "", &result, e);
 
 	if (r < 0)
 		return r == -ENOENT ? set_no_wireguard_error(e) : r;
@@ -80,18 +80,18 @@ int wg_userspace_check_support(struct err *e)
 int wg_userspace_start(const char *name, struct err *e)
 {
 	const char *const argv[] = { "wireguard-go", name, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *why;
-	int r = subprocess_run(argv, "", &end, e);
+	int r = subprocess_run(argv, "", &result, e);
 
 	if (r == -ENOENT)
 		return set_no_wireguard_error(e);
-	if (r < 0 || end.status == 0)
+	if (r < 0 || result.status == 0)
 		return r;
 	/* The reason is on stdout.  stderr only has a banner that is printed on every start. */
-	why = end.output + strspn(end.output, "\n");
+	why = result.output + strspn(result.output, "\n");
 
-	return err_msg(e, EIO, "wireguard-go %s failed with status %d%s%.*s", name, end.status,
+	return err_msg(e, EIO, "wireguard-go %s failed with status %d%s%.*s", name, result.status,
 		       *why ? ": " : "", (int)strcspn(why, "\n"), why);
 }
 
@@ -141,28 +141,28 @@ static int uapi_request(const char *name, const char *text, size_t len, int ms, 
 {
 	const struct timeval limit = { .tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000 };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	struct sockaddr_un at;
+	struct sockaddr_un addr;
 	int r;
 
-	uapi_socket_address(name, &at);
+	uapi_socket_address(name, &addr);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
-	    TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&at, sizeof(at))) < 0)
-		return err_sys(e, errno, "contact wireguard-go at %s", at.sun_path);
+	    TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&addr, sizeof(addr))) < 0)
+		return err_sys(e, errno, "contact wireguard-go at %s", addr.sun_path);
 	r = uapi_send(fd, text, len);
 	if (r == 0)
 		r = uapi_receive(fd, ret);
 
-	return r < 0 ? err_sys(e, -r, "contact wireguard-go at %s", at.sun_path) : 0;
+	return r < 0 ? err_sys(e, -r, "contact wireguard-go at %s", addr.sun_path) : 0;
 }
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
-static void uapi_print_hex_key(FILE *f, const char *word, const uint8_t key[WG_KEY_LEN])
+static void uapi_print_hex_key(FILE *f, const char *field, const uint8_t key[WG_KEY_LEN])
 {
 	char hex[2 * WG_KEY_LEN + 1];
 
-	fprintf(f, "%s=%s\n", word, sodium_bin2hex(hex, sizeof(hex), key, WG_KEY_LEN));
+	fprintf(f, "%s=%s\n", field, sodium_bin2hex(hex, sizeof(hex), key, WG_KEY_LEN));
 	sodium_memzero(hex, sizeof(hex));
 }
 
@@ -227,7 +227,8 @@ static int uapi_set_private_key_and_port(const char *name, const uint8_t secret[
 	return uapi_send_settings(name, f, &text, &len, START_MS, e);
 }
 
-static int uapi_change_peers(const char *name, const struct wg_change *v, size_t n, struct err *e)
+static int uapi_change_peers(const char *name, const struct wg_change *changes, size_t n,
+			     struct err *e)
 {
 	AUTO_FREE char *text = NULL;
 	size_t len;
@@ -235,26 +236,26 @@ static int uapi_change_peers(const char *name, const struct wg_change *v, size_t
 	char ip[IP_STRLEN];
 
 	fputs("set=1\n", f);
-	for (const struct wg_change *c = v; c < v + n; c++) {
-		if (c->remove || c->renew) {
+	for (const struct wg_change *c = changes; c < changes + n; c++) {
+		if (c->remove || c->recreate) {
 			uapi_print_hex_key(f, "public_key", c->key);
 			fputs("remove=true\n", f);
 		}
 		if (c->remove)
 			continue;
 		uapi_print_hex_key(f, "public_key", c->key);
-		if (ip_is_set(&c->at.ip))
+		if (ip_is_set(&c->endpoint.ip))
 			fprintf(f,
-				c->at.ip.family == AF_INET ? "endpoint=%s:%u\n"
-							   : "endpoint=[%s]:%u\n",
-				ip_str(&c->at.ip, ip), c->at.port);
+				c->endpoint.ip.family == AF_INET ? "endpoint=%s:%u\n"
+								 : "endpoint=[%s]:%u\n",
+				ip_str(&c->endpoint.ip, ip), c->endpoint.port);
 		for (size_t i = 0; i < c->n_ips; i++)
 			fprintf(f, "allowed_ip=%s/%u\n", ip_str(&c->ips[i], ip),
 				ip_bits(c->ips[i].family));
 		if (c->net.len)
 			fprintf(f, "allowed_ip=%s/%u\n", ip_str(&c->net.addr, ip), c->net.len);
-		if (c->keepalive >= 0)
-			fprintf(f, "persistent_keepalive_interval=%d\n", c->keepalive);
+		if (c->keepalive_s >= 0)
+			fprintf(f, "persistent_keepalive_interval=%d\n", c->keepalive_s);
 	}
 
 	return uapi_send_settings(name, f, &text, &len, WAIT_MS, e);
@@ -276,17 +277,17 @@ static int parse_hex_key(const char *text, uint8_t ret[WG_KEY_LEN])
 static void parse_wg_endpoint(char *text, struct node_addr *ret)
 {
 	char *colon = strrchr(text, ':');
-	struct node_addr at = { 0 };
+	struct node_addr addr = { 0 };
 
 	if (!colon)
 		return;
 	*colon = '\0';
 	if (*text == '[' && colon > text)
 		colon[-1] = '\0';
-	if (ip_parse(text + (*text == '['), &at.ip) < 0)
+	if (ip_parse(text + (*text == '['), &addr.ip) < 0)
 		return;
-	at.port = (uint16_t)strtoul(colon + 1, NULL, 10);
-	*ret = at;
+	addr.port = (uint16_t)strtoul(colon + 1, NULL, 10);
+	*ret = addr;
 }
 
 /* wireguard-go reports only its private key, so derive the public one. */
@@ -302,40 +303,40 @@ static int public_key_from_hex_private(const char *value, uint8_t ret[WG_KEY_LEN
 	return r;
 }
 
-static int uapi_parse_field(const char *word, char *value, struct wg_state *s)
+static int uapi_parse_field(const char *field, char *value, struct wg_state *s)
 {
 	struct wg_peer *p = s->n_peers > 0 ? &s->peers[s->n_peers - 1] : NULL;
 	uint8_t key[WG_KEY_LEN];
 	struct ip_net net;
 
-	if (strcmp(word, "errno") == 0) {
+	if (strcmp(field, "errno") == 0) {
 		long error = strtol(value, NULL, 10);
 
 		return error == 0 ? 0 : error > -4096 && error < 4096 ? -abs((int)error) : -EIO;
 	}
-	if (strcmp(word, "private_key") == 0)
+	if (strcmp(field, "private_key") == 0)
 		return public_key_from_hex_private(value, s->key);
-	if (strcmp(word, "listen_port") == 0) {
+	if (strcmp(field, "listen_port") == 0) {
 		s->port = (uint16_t)strtoul(value, NULL, 10);
-	} else if (strcmp(word, "public_key") == 0) {
+	} else if (strcmp(field, "public_key") == 0) {
 		if (parse_hex_key(value, key) < 0)
 			return -EBADMSG;
 		wg_state_append_peer(s, key);
 	} else if (!p) {
 		return 0;
-	} else if (strcmp(word, "endpoint") == 0) {
-		parse_wg_endpoint(value, &p->at);
-	} else if (strcmp(word, "allowed_ip") == 0) {
+	} else if (strcmp(field, "endpoint") == 0) {
+		parse_wg_endpoint(value, &p->endpoint);
+	} else if (strcmp(field, "allowed_ip") == 0) {
 		if (ip_net_parse(value, &net) == 0)
 			wg_peer_add_allowed_ip(p, &net.addr, net.len);
-	} else if (strcmp(word, "persistent_keepalive_interval") == 0) {
-		p->keepalive = (uint16_t)strtoul(value, NULL, 10);
-	} else if (strcmp(word, "last_handshake_time_sec") == 0) {
+	} else if (strcmp(field, "persistent_keepalive_interval") == 0) {
+		p->keepalive_s = (uint16_t)strtoul(value, NULL, 10);
+	} else if (strcmp(field, "last_handshake_time_sec") == 0) {
 		p->last_handshake = strtoll(value, NULL, 10);
-	} else if (strcmp(word, "rx_bytes") == 0) {
-		p->received = strtoull(value, NULL, 10);
-	} else if (strcmp(word, "tx_bytes") == 0) {
-		p->sent = strtoull(value, NULL, 10);
+	} else if (strcmp(field, "rx_bytes") == 0) {
+		p->rx_bytes = strtoull(value, NULL, 10);
+	} else if (strcmp(field, "tx_bytes") == 0) {
+		p->tx_bytes = strtoull(value, NULL, 10);
 	}
 
 	return 0;

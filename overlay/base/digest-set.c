@@ -9,9 +9,9 @@
 
 void digest_set_clear(struct digest_set *set)
 {
-	free(set->digest);
+	free(set->digests);
 	free(set->index);
-	*set = (struct digest_set){ .n = 0 };
+	*set = (struct digest_set){ .n_handles = 0 };
 }
 
 uint64_t digest_of_id_and_state(const uint8_t *id, unsigned int state)
@@ -42,7 +42,7 @@ static uint32_t find_digest_slot(const struct digest_set *set, uint64_t digest)
 {
 	uint32_t slot = digest_home_slot(set, digest);
 
-	while (set->index[slot] && set->digest[set->index[slot] - 1] != digest)
+	while (set->index[slot] && set->digests[set->index[slot] - 1] != digest)
 		slot = (slot + 1) & (set->n_index - 1);
 
 	return slot;
@@ -54,7 +54,7 @@ static void delete_hash_slot(struct digest_set *set, uint32_t hole)
 	uint32_t mask = set->n_index - 1, next = hole;
 
 	while (set->index[next = (next + 1) & mask]) {
-		uint32_t home = digest_home_slot(set, set->digest[set->index[next] - 1]);
+		uint32_t home = digest_home_slot(set, set->digests[set->index[next] - 1]);
 
 		if (((next - home) & mask) < ((next - hole) & mask))
 			continue;
@@ -66,8 +66,9 @@ static void delete_hash_slot(struct digest_set *set, uint32_t hole)
 
 uint32_t digest_set_find(const struct digest_set *set, uint64_t digest)
 {
-	return set->n == 0 ? DIGEST_SET_NONE
-			   : set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
+	return set->n_handles == 0
+		       ? DIGEST_SET_NONE
+		       : set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
 }
 
 /* ---- entries --------------------------------------------------------------- */
@@ -80,44 +81,44 @@ void digest_set_reserve(struct digest_set *set, uint32_t handle)
 		return;
 	while (cap <= handle)
 		cap *= 2;
-	set->digest = xreallocarray(set->digest, cap, sizeof(*set->digest));
+	set->digests = xreallocarray(set->digests, cap, sizeof(*set->digests));
 	set->index = xreallocarray(set->index, 2 * cap, sizeof(*set->index));
 	set->cap = cap;
 	set->n_index = 2 * cap;
 	memset(set->index, 0, set->n_index * sizeof(*set->index));
-	for (uint32_t i = 0; i < set->n; i++)
-		if (set->digest[i])
-			set->index[find_digest_slot(set, set->digest[i])] = i + 1;
+	for (uint32_t i = 0; i < set->n_handles; i++)
+		if (set->digests[i])
+			set->index[find_digest_slot(set, set->digests[i])] = i + 1;
 }
 
 /* XOR is its own inverse, so this both adds and removes a digest. */
 static void xor_digest_into_root(struct digest_set *set, uint64_t digest)
 {
-	set->range[digest_bucket(digest)] ^= digest;
+	set->buckets[digest_bucket(digest)] ^= digest;
 	set->root ^= digest;
 }
 
 void digest_set_add(struct digest_set *set, uint32_t handle, uint64_t digest)
 {
-	while (set->n <= handle)
-		set->digest[set->n++] = 0;
+	while (set->n_handles <= handle)
+		set->digests[set->n_handles++] = 0;
 	set->index[find_digest_slot(set, digest)] = handle + 1;
-	set->digest[handle] = digest;
+	set->digests[handle] = digest;
 	xor_digest_into_root(set, digest);
 }
 
 void digest_set_remove(struct digest_set *set, uint32_t handle)
 {
-	xor_digest_into_root(set, set->digest[handle]);
-	delete_hash_slot(set, find_digest_slot(set, set->digest[handle]));
-	set->digest[handle] = 0;
+	xor_digest_into_root(set, set->digests[handle]);
+	delete_hash_slot(set, find_digest_slot(set, set->digests[handle]));
+	set->digests[handle] = 0;
 }
 
-unsigned int digest_bucket_count(uint32_t entries, unsigned int each)
+unsigned int digest_bucket_count(uint32_t entries, unsigned int per_bucket)
 {
 	unsigned int n = 1;
 
-	while (n < DIGEST_BUCKETS && n * each < entries)
+	while (n < DIGEST_BUCKETS && n * per_bucket < entries)
 		n *= 4;
 
 	return n;

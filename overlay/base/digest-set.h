@@ -19,11 +19,11 @@
 #define DIGEST_SET_NONE	 UINT32_MAX
 
 struct digest_set {
-	uint64_t *digest; /* by handle; 0: no entry */
-	uint32_t *index;  /* hash table of digests: handle + 1; 0 is empty */
-	uint32_t n;	  /* upper bound of the handles */
+	uint64_t *digests;  /* by handle; 0: no entry */
+	uint32_t *index;    /* hash table of digests: handle + 1; 0 is empty */
+	uint32_t n_handles; /* upper bound of the handles */
 	uint32_t cap, n_index;
-	uint64_t range[DIGEST_BUCKETS], root;
+	uint64_t buckets[DIGEST_BUCKETS], root;
 };
 
 void digest_set_clear(struct digest_set *set);
@@ -41,8 +41,8 @@ void digest_set_remove(struct digest_set *set, uint32_t handle);
 /* The handle of the entry with this digest, or DIGEST_SET_NONE. */
 uint32_t digest_set_find(const struct digest_set *set, uint64_t digest);
 
-/* How many buckets to use in a comparison, for about @each entries per bucket. */
-unsigned int digest_bucket_count(uint32_t entries, unsigned int each);
+/* How many buckets to use in a comparison, for about @per_bucket entries per bucket. */
+unsigned int digest_bucket_count(uint32_t entries, unsigned int per_bucket);
 /* Whether @n is a valid bucket count: 1, 4, 16, 64 or 256. */
 bool digest_is_valid_bucket_count(size_t n);
 

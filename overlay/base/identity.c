@@ -19,9 +19,9 @@ void identity_init(struct identity *ret, const uint8_t seed[IDENTITY_SEED_LEN])
 	node_id_of_key(ret->key, &ret->id);
 }
 
-void identity_wipe(struct identity *i)
+void identity_wipe(struct identity *identity)
 {
-	sodium_memzero(i, sizeof(*i));
+	sodium_memzero(identity, sizeof(*identity));
 }
 
 bool identity_has_zero_seed(const uint8_t key[NODE_KEY_LEN])
@@ -47,13 +47,13 @@ static void hash_signed_message(crypto_sign_state *state, enum sign_purpose purp
 	crypto_sign_update(state, msg, len);
 }
 
-void identity_sign(const struct identity *i, enum sign_purpose purpose, const void *msg, size_t len,
-		   uint8_t sig[NODE_SIG_LEN])
+void identity_sign(const struct identity *identity, enum sign_purpose purpose, const void *msg,
+		   size_t len, uint8_t sig[NODE_SIG_LEN])
 {
 	crypto_sign_state state;
 
 	hash_signed_message(&state, purpose, msg, len);
-	crypto_sign_final_create(&state, sig, NULL, i->secret);
+	crypto_sign_final_create(&state, sig, NULL, identity->secret);
 }
 
 bool identity_verify(const uint8_t key[NODE_KEY_LEN], enum sign_purpose purpose, const void *msg,
@@ -95,7 +95,7 @@ int identity_encrypt_secret(const uint8_t to[NODE_KEY_LEN], const uint8_t seed[3
 	return 0;
 }
 
-int identity_decrypt_secret(const struct identity *i, const uint8_t *sealed, size_t len,
+int identity_decrypt_secret(const struct identity *identity, const uint8_t *sealed, size_t len,
 			    void *plain)
 {
 	uint8_t box[crypto_box_PUBLICKEYBYTES], secret[crypto_box_SECRETKEYBYTES];
@@ -105,8 +105,8 @@ int identity_decrypt_secret(const struct identity *i, const uint8_t *sealed, siz
 	if (len < SEAL_OVERHEAD || len > SEAL_MAX + SEAL_OVERHEAD)
 		return r;
 
-	crypto_sign_ed25519_sk_to_curve25519(secret, i->secret);
-	if (crypto_sign_ed25519_pk_to_curve25519(box, i->key) == 0 &&
+	crypto_sign_ed25519_sk_to_curve25519(secret, identity->secret);
+	if (crypto_sign_ed25519_pk_to_curve25519(box, identity->key) == 0 &&
 	    crypto_box_seal_open(text, sealed, len, box, secret) == 0) {
 		memcpy(plain, text, len - SEAL_OVERHEAD);
 		r = 0;

@@ -29,7 +29,7 @@
 
 /* The purpose of a signature.  These values are signed, so they must not change. */
 enum sign_purpose {
-	SIGN_GOSSIP = 1,	  /* by the engine: profiles, rows, grants, definitions */
+	SIGN_GOSSIP = 1,	  /* by the gossip core: profiles, rows, grants, definitions */
 	SIGN_ADMISSION = 2,	  /* by the cluster: a node's key and name */
 	SIGN_KEYRING_VERSION = 3, /* by the cluster: the frame keys in use */
 	SIGN_HANDSHAKE = 4,	  /* by a node: the messages of this handshake */
@@ -48,14 +48,14 @@ struct identity {
  * @seed:	random; store it and keep it secret
  */
 void identity_init(struct identity *ret, const uint8_t seed[IDENTITY_SEED_LEN]);
-void identity_wipe(struct identity *i);
+void identity_wipe(struct identity *identity);
 
 /* Whether @key derives from an all-zero seed, which makes its secret key public knowledge. */
 bool identity_has_zero_seed(const uint8_t key[NODE_KEY_LEN]);
 
 /* Sign @msg for @purpose. */
-void identity_sign(const struct identity *i, enum sign_purpose purpose, const void *msg, size_t len,
-		   uint8_t sig[NODE_SIG_LEN]);
+void identity_sign(const struct identity *identity, enum sign_purpose purpose, const void *msg,
+		   size_t len, uint8_t sig[NODE_SIG_LEN]);
 
 /* Whether @sig is a valid signature of @msg by @key for @purpose. */
 bool identity_verify(const uint8_t key[NODE_KEY_LEN], enum sign_purpose purpose, const void *msg,
@@ -77,12 +77,12 @@ int identity_encrypt_secret(const uint8_t to[NODE_KEY_LEN], const uint8_t seed[3
 			    const void *plain, size_t len, uint8_t *sealed);
 
 /**
- * identity_decrypt_secret() - decrypt a secret that was encrypted for @i
+ * identity_decrypt_secret() - decrypt a secret that was encrypted for @identity
  * @plain:	@len - SEAL_OVERHEAD bytes, untouched on failure
  *
  * Return: 0, or -EBADMSG: damaged, cut, or encrypted for another key.
  */
-int identity_decrypt_secret(const struct identity *i, const uint8_t *sealed, size_t len,
+int identity_decrypt_secret(const struct identity *identity, const uint8_t *sealed, size_t len,
 			    void *plain);
 
 #endif

@@ -18,7 +18,7 @@ static void hash_merkle_children(enum node_kind kind, uint8_t (*hashes)[MERKLE_H
 
 static const struct merkle_leaf *merkle_leaf_at(const struct merkle_leaves *l, uint32_t i)
 {
-	return l->at(l->ctx, i);
+	return l->get(l->ctx, i);
 }
 
 /* The first leaf of [from, to) whose nibble at @depth is @branch or more. */
@@ -60,32 +60,32 @@ static void hash_merkle_subtree(const struct merkle_leaves *l, uint32_t from, ui
 
 void merkle_root(const struct merkle_leaves *leaves, uint8_t ret[MERKLE_HASH_LEN])
 {
-	hash_merkle_subtree(leaves, 0, leaves->n, 0, ret);
+	hash_merkle_subtree(leaves, 0, leaves->count, 0, ret);
 }
 
-void merkle_root_cached(const struct merkle_leaves *leaves, struct merkle_cache *kept,
+void merkle_root_cached(const struct merkle_leaves *leaves, struct merkle_cache *cache,
 			uint8_t ret[MERKLE_HASH_LEN])
 {
 	uint32_t from = 0;
 
-	if (leaves->n <= MERKLE_FANOUT) {
+	if (leaves->count <= MERKLE_FANOUT) {
 		merkle_root(leaves, ret);
 		return;
 	}
 	for (unsigned int b = 0; b < MERKLE_FANOUT; b++) {
-		uint32_t end = first_merkle_leaf_of_branch(leaves, from, leaves->n, 0, b + 1);
+		uint32_t end = first_merkle_leaf_of_branch(leaves, from, leaves->count, 0, b + 1);
 
-		if (!(kept->known & 1u << b))
-			hash_merkle_subtree(leaves, from, end, 1, kept->hash[b]);
+		if (!(cache->valid_mask & 1u << b))
+			hash_merkle_subtree(leaves, from, end, 1, cache->hash[b]);
 		from = end;
 	}
-	kept->known = UINT16_MAX;
-	hash_merkle_children(BRANCHES, kept->hash, MERKLE_FANOUT, ret);
+	cache->valid_mask = UINT16_MAX;
+	hash_merkle_children(BRANCHES, cache->hash, MERKLE_FANOUT, ret);
 }
 
-void merkle_cache_invalidate(struct merkle_cache *kept, uint64_t key_hash)
+void merkle_cache_invalidate(struct merkle_cache *cache, uint64_t key_hash)
 {
-	kept->known &= (uint16_t) ~(1u << (key_hash >> 60));
+	cache->valid_mask &= (uint16_t) ~(1u << (key_hash >> 60));
 }
 
 /* ---- ranges of ids --------------------------------------------------------- */
@@ -95,21 +95,21 @@ static unsigned int get_nibble(const uint8_t *b, unsigned int i)
 	return i % 2 ? b[i / 2] & 15 : b[i / 2] >> 4;
 }
 
-bool id_range_is_valid(const struct id_range *r)
+bool id_range_is_valid(const struct id_range *range)
 {
-	if (r->depth > ID_RANGE_DEPTH)
+	if (range->depth > ID_RANGE_DEPTH)
 		return false;
-	for (unsigned int i = r->depth; i < 2 * sizeof(r->prefix); i++)
-		if (get_nibble(r->prefix, i) != 0)
+	for (unsigned int i = range->depth; i < 2 * sizeof(range->prefix); i++)
+		if (get_nibble(range->prefix, i) != 0)
 			return false;
 
 	return true;
 }
 
-int id_range_cmp(const struct id_range *r, const struct node_id *id)
+int id_range_cmp(const struct id_range *range, const struct node_id *id)
 {
-	for (unsigned int i = 0; i < r->depth; i++) {
-		unsigned int a = get_nibble(id->b, i), b = get_nibble(r->prefix, i);
+	for (unsigned int i = 0; i < range->depth; i++) {
+		unsigned int a = get_nibble(id->bytes, i), b = get_nibble(range->prefix, i);
 
 		if (a != b)
 			return a < b ? -1 : 1;
@@ -118,19 +118,19 @@ int id_range_cmp(const struct id_range *r, const struct node_id *id)
 	return 0;
 }
 
-struct id_range id_range_child(const struct id_range *r, unsigned int part)
+struct id_range id_range_child(const struct id_range *range, unsigned int part)
 {
-	struct id_range ret = *r;
+	struct id_range ret = *range;
 
-	ret.prefix[r->depth / 2] |= (uint8_t)(r->depth % 2 ? part : part << 4);
+	ret.prefix[range->depth / 2] |= (uint8_t)(range->depth % 2 ? part : part << 4);
 	ret.depth++;
 
 	return ret;
 }
 
-unsigned int id_range_child_index(const struct id_range *r, const struct node_id *id)
+unsigned int id_range_child_index(const struct id_range *range, const struct node_id *id)
 {
-	return get_nibble(id->b, r->depth);
+	return get_nibble(id->bytes, range->depth);
 }
 
 /* The finalizer of splitmix64. */

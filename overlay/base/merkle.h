@@ -30,9 +30,9 @@ struct merkle_leaf {
 
 /* Access to the leaves. */
 struct merkle_leaves {
-	const struct merkle_leaf *(*at)(const void *ctx, uint32_t i);
+	const struct merkle_leaf *(*get)(const void *ctx, uint32_t i);
 	const void *ctx;
-	uint32_t n;
+	uint32_t count;
 };
 
 /* Compute the Merkle root.  The leaves must be sorted by key hash, without duplicates. */
@@ -41,14 +41,14 @@ void merkle_root(const struct merkle_leaves *leaves, uint8_t ret[MERKLE_HASH_LEN
 /* Cached hashes of the root's branches.  All zeros: the cache is empty. */
 struct merkle_cache {
 	uint8_t hash[MERKLE_FANOUT][MERKLE_HASH_LEN];
-	uint16_t known; /* bit i: hash[i] is valid */
+	uint16_t valid_mask; /* bit i: hash[i] is valid */
 };
 
-/* As merkle_root(), but reuses the valid branches in @kept and caches the others. */
-void merkle_root_cached(const struct merkle_leaves *leaves, struct merkle_cache *kept,
+/* As merkle_root(), but reuses the valid branches in @cache and caches the others. */
+void merkle_root_cached(const struct merkle_leaves *leaves, struct merkle_cache *cache,
 			uint8_t ret[MERKLE_HASH_LEN]);
 /* Invalidate the branch of a leaf that was added, changed or removed. */
-void merkle_cache_invalidate(struct merkle_cache *kept, uint64_t key_hash);
+void merkle_cache_invalidate(struct merkle_cache *cache, uint64_t key_hash);
 
 /* The range of node ids with a given prefix. */
 struct id_range {
@@ -56,16 +56,16 @@ struct id_range {
 	uint8_t depth;	   /* nibbles */
 };
 
-bool id_range_is_valid(const struct id_range *r);
+bool id_range_is_valid(const struct id_range *range);
 
 /* Return: -1, 0 or 1 if @id is below, in or above the range. */
-int id_range_cmp(const struct id_range *r, const struct node_id *id);
+int id_range_cmp(const struct id_range *range, const struct node_id *id);
 
 /* One of the 16 subranges of a range whose depth is below ID_RANGE_DEPTH. */
-struct id_range id_range_child(const struct id_range *r, unsigned int part);
+struct id_range id_range_child(const struct id_range *range, unsigned int part);
 
 /* The index of the subrange that contains @id. */
-unsigned int id_range_child_index(const struct id_range *r, const struct node_id *id);
+unsigned int id_range_child_index(const struct id_range *range, const struct node_id *id);
 
 /* A fast hash, not cryptographic. */
 uint64_t hash_mix64(uint64_t n);

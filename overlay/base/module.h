@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * module - the interface between the engine and its modules
+ * module - the interface between the gossip core and its modules
  *
  * A module owns some tables, some TLV kinds (overlay/base/tlv.h), some record kinds
  * (overlay/base/env.h) and some broadcast classes (overlay/members/broadcast-queue.h).  Only the
- * engine calls these hooks.  A module that needs another one gets a pointer to it at set-up.
+ * gossip core calls these hooks.  A module that needs another one gets a pointer to it at set-up.
  * Dependencies:
  *
  *  desired FDB  -> rows, blocks -> broadcast queue, members
  *  probe, push/pull             -> members -> broadcast queue
- *  all modules                  -> engine's sending functions, env
+ *  all modules                  -> gossip core's sending functions, env
  *
  * Every hook may be NULL.  Hooks must not block and cannot fail: invalid input from the network
  * is counted and dropped.
@@ -20,13 +20,13 @@
 #include "overlay/base/env.h"
 #include "overlay/base/tlv.h"
 
-struct gossip_engine;
+struct gossip;
 struct event;
 
 /* The sender of a message; the frame has authenticated @from.id. */
 struct origin {
 	struct peer from; /* the address is the packet's source, not the profile's */
-	bool stream;	  /* received over a stream: the reply may have any size */
+	bool is_stream;	  /* received over a stream: the reply may have any size */
 };
 
 struct module_ops {
@@ -50,15 +50,15 @@ struct module_ops {
 	 * A digest of the state that this module shares with @peer, piggybacked on every ping and
 	 * ack.  on_peer_digest() learns whether the peer's digest is equal.
 	 */
-	uint64_t (*root)(void *self, const struct node_id *peer);
+	uint64_t (*digest)(void *self, const struct node_id *peer);
 	void (*on_peer_digest)(void *self, const struct origin *o, bool equal, ms_t now);
 
 	/* A member joined, changed, died or left; called before env's event(). */
-	void (*member)(void *self, const struct event *ev, ms_t now);
+	void (*on_member_event)(void *self, const struct event *ev, ms_t now);
 
-	/* Load a record that an earlier process stored; called before engine_start_gossip(). */
+	/* Load a record that an earlier process stored; called before gossip_start(). */
 	uint16_t first_record, last_record;
-	void (*restore)(void *self, const struct record *r);
+	void (*restore)(void *self, const struct record *record);
 };
 
 #endif

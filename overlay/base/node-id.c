@@ -13,5 +13,5 @@ void node_id_of_key(const uint8_t key[NODE_KEY_LEN], struct node_id *ret)
 	crypto_generichash_init(&hash, NULL, 0, NODE_ID_LEN);
 	crypto_generichash_update(&hash, prefix, sizeof(prefix));
 	crypto_generichash_update(&hash, key, NODE_KEY_LEN);
-	crypto_generichash_final(&hash, ret->b, NODE_ID_LEN);
+	crypto_generichash_final(&hash, ret->bytes, NODE_ID_LEN);
 }

@@ -20,7 +20,7 @@
 #define NODE_NAME_MAX 63 /* characters of a member's name: one DNS label */
 
 struct node_id {
-	uint8_t b[NODE_ID_LEN];
+	uint8_t bytes[NODE_ID_LEN];
 };
 
 /* Where a node listens: UDP for datagrams, TCP of the same port for streams. */
@@ -45,14 +45,14 @@ void node_id_of_key(const uint8_t key[NODE_KEY_LEN], struct node_id *ret);
 /* Return: -1, 0 or 1, by byte order, which is the same on all nodes. */
 static inline int node_id_cmp(const struct node_id *a, const struct node_id *b)
 {
-	int order = memcmp(a->b, b->b, NODE_ID_LEN);
+	int order = memcmp(a->bytes, b->bytes, NODE_ID_LEN);
 
 	return order < 0 ? -1 : order > 0;
 }
 
 static inline bool node_id_equal(const struct node_id *a, const struct node_id *b)
 {
-	return memcmp(a->b, b->b, NODE_ID_LEN) == 0;
+	return memcmp(a->bytes, b->bytes, NODE_ID_LEN) == 0;
 }
 
 static inline bool node_id_is_set(const struct node_id *id)
@@ -67,7 +67,7 @@ static inline uint64_t node_id_short(const struct node_id *id)
 {
 	uint64_t n;
 
-	memcpy(&n, id->b, sizeof(n));
+	memcpy(&n, id->bytes, sizeof(n));
 	return n;
 }
 

@@ -47,21 +47,21 @@ bool tlv_put_protobuf(struct tlv_writer *w, uint8_t kind, const pb_msgdesc_t *fi
 	return true;
 }
 
-int tlv_next(struct tlv_reader *r, struct tlv *ret)
+int tlv_next(struct tlv_reader *reader, struct tlv *ret)
 {
-	size_t left = (size_t)(r->end - r->at);
+	size_t left = (size_t)(reader->end - reader->pos);
 	uint16_t len;
 
 	if (left == 0)
 		return 0;
 	if (left < TLV_HEADER)
 		return -EBADMSG;
-	len = (uint16_t)(r->at[1] << 8 | r->at[2]);
+	len = (uint16_t)(reader->pos[1] << 8 | reader->pos[2]);
 	if (len > left - TLV_HEADER)
 		return -EBADMSG;
 
-	*ret = (struct tlv){ .kind = r->at[0], .len = len, .body = r->at + TLV_HEADER };
-	r->at += TLV_HEADER + len;
+	*ret = (struct tlv){ .kind = reader->pos[0], .len = len, .body = reader->pos + TLV_HEADER };
+	reader->pos += TLV_HEADER + len;
 	return 1;
 }
 

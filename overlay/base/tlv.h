@@ -76,7 +76,7 @@ struct tlv_writer {
 
 /* Reads TLVs from a message that may be invalid. */
 struct tlv_reader {
-	const uint8_t *at;
+	const uint8_t *pos;
 	const uint8_t *end;
 };
 
@@ -116,7 +116,7 @@ bool tlv_put_protobuf(struct tlv_writer *w, uint8_t kind, const pb_msgdesc_t *fi
  * Return: 1 and @ret, 0 at the end, -EBADMSG if the length of a TLV exceeds the rest of the
  * message.
  */
-int tlv_next(struct tlv_reader *r, struct tlv *ret);
+int tlv_next(struct tlv_reader *reader, struct tlv *ret);
 
 /**
  * tlv_decode_protobuf() - decode a TLV's body

@@ -8,19 +8,19 @@
 
 void pool_clear(struct pool *p)
 {
-	free(p->v);
+	free(p->entries);
 	*p = (struct pool){ .quarantine_ms = p->quarantine_ms };
 }
 
 /* Index of the first entry >= @address. */
 static uint32_t pool_address_lower_bound(const struct pool *p, uint64_t address)
 {
-	uint32_t low = 0, high = p->n;
+	uint32_t low = 0, high = p->count;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (p->v[mid].address < address)
+		if (p->entries[mid].address < address)
 			low = mid + 1;
 		else
 			high = mid;
@@ -33,68 +33,68 @@ static struct pool_entry *pool_find_address(const struct pool *p, uint64_t addre
 {
 	uint32_t at = pool_address_lower_bound(p, address);
 
-	return at < p->n && p->v[at].address == address ? &p->v[at] : NULL;
+	return at < p->count && p->entries[at].address == address ? &p->entries[at] : NULL;
 }
 
 bool pool_address_is_used(const struct pool *p, uint64_t address)
 {
-	const struct pool_entry *e = pool_find_address(p, address);
+	const struct pool_entry *entry = pool_find_address(p, address);
 
-	return e && e->until == MS_NEVER;
+	return entry && entry->free_at == MS_NEVER;
 }
 
 static void pool_insert_address(struct pool *p, uint64_t address)
 {
 	uint32_t at = pool_address_lower_bound(p, address);
 
-	if (p->n == p->cap) {
+	if (p->count == p->cap) {
 		p->cap = p->cap ? 2 * p->cap : 16;
-		p->v = xreallocarray(p->v, p->cap, sizeof(*p->v));
+		p->entries = xreallocarray(p->entries, p->cap, sizeof(*p->entries));
 	}
-	memmove(p->v + at + 1, p->v + at, (p->n - at) * sizeof(*p->v));
-	p->v[at] = (struct pool_entry){ .address = address, .until = MS_NEVER };
-	p->n++;
-	p->in_use++;
+	memmove(p->entries + at + 1, p->entries + at, (p->count - at) * sizeof(*p->entries));
+	p->entries[at] = (struct pool_entry){ .address = address, .free_at = MS_NEVER };
+	p->count++;
+	p->n_in_use++;
 }
 
 int pool_alloc_address(struct pool *p, uint64_t address, ms_t now)
 {
-	struct pool_entry *e = pool_find_address(p, address);
+	struct pool_entry *entry = pool_find_address(p, address);
 
-	if (!e) {
+	if (!entry) {
 		pool_insert_address(p, address);
 		return 0;
 	}
-	if (e->until > now)
+	if (entry->free_at > now)
 		return -EBUSY;
-	e->until = MS_NEVER;
-	p->in_use++;
+	entry->free_at = MS_NEVER;
+	p->n_in_use++;
 
 	return 0;
 }
 
 int pool_mark_address_used(struct pool *p, uint64_t address)
 {
-	struct pool_entry *e = pool_find_address(p, address);
+	struct pool_entry *entry = pool_find_address(p, address);
 
-	if (!e) {
+	if (!entry) {
 		pool_insert_address(p, address);
 		return 0;
 	}
-	p->in_use += e->until != MS_NEVER;
-	e->until = MS_NEVER;
+	p->n_in_use += entry->free_at != MS_NEVER;
+	entry->free_at = MS_NEVER;
 
 	return 0;
 }
 
 int pool_quarantine_address(struct pool *p, uint64_t address, ms_t now)
 {
-	struct pool_entry *e = pool_find_address(p, address);
+	struct pool_entry *entry = pool_find_address(p, address);
 
-	if (!e || e->until != MS_NEVER)
+	if (!entry || entry->free_at != MS_NEVER)
 		return -ENOENT;
-	e->until = now + p->quarantine_ms;
-	p->in_use--;
+	entry->free_at = now + p->quarantine_ms;
+	p->n_in_use--;
 
 	return 0;
 }
@@ -104,12 +104,12 @@ bool pool_remove_address(struct pool *p, uint64_t address)
 	uint32_t at = pool_address_lower_bound(p, address);
 	bool used;
 
-	if (at == p->n || p->v[at].address != address)
+	if (at == p->count || p->entries[at].address != address)
 		return false;
-	used = p->v[at].until == MS_NEVER;
-	p->in_use -= used;
-	p->n--;
-	memmove(p->v + at, p->v + at + 1, (p->n - at) * sizeof(*p->v));
+	used = p->entries[at].free_at == MS_NEVER;
+	p->n_in_use -= used;
+	p->count--;
+	memmove(p->entries + at, p->entries + at + 1, (p->count - at) * sizeof(*p->entries));
 
 	return used;
 }
@@ -118,17 +118,17 @@ const struct pool_entry *pool_next_taken_address(const struct pool *p, uint64_t 
 {
 	uint32_t at = pool_address_lower_bound(p, address);
 
-	return at < p->n ? &p->v[at] : NULL;
+	return at < p->count ? &p->entries[at] : NULL;
 }
 
 void pool_expire_quarantine(struct pool *p, ms_t now)
 {
 	uint32_t kept = 0;
 
-	for (uint32_t i = 0; i < p->n; i++)
-		if (p->v[i].until > now)
-			p->v[kept++] = p->v[i];
-	p->n = kept;
+	for (uint32_t i = 0; i < p->count; i++)
+		if (p->entries[i].free_at > now)
+			p->entries[kept++] = p->entries[i];
+	p->count = kept;
 }
 
 static void keep_larger_free_range(struct span *best, bool *any, uint64_t first, uint64_t last)
@@ -145,10 +145,10 @@ bool pool_largest_free_range(const struct pool *p, struct span within, ms_t now,
 	bool any = false;
 
 	for (uint32_t i = pool_address_lower_bound(p, first);
-	     i < p->n && p->v[i].address <= within.last; i++) {
-		uint64_t address = p->v[i].address;
+	     i < p->count && p->entries[i].address <= within.last; i++) {
+		uint64_t address = p->entries[i].address;
 
-		if (p->v[i].until <= now)
+		if (p->entries[i].free_at <= now)
 			continue;
 		if (address > first)
 			keep_larger_free_range(ret, &any, first, address - 1);
@@ -166,8 +166,8 @@ bool pool_lowest_free(const struct pool *p, struct span within, ms_t now, uint64
 	uint64_t address = within.first;
 
 	for (uint32_t i = pool_address_lower_bound(p, address);
-	     i < p->n && p->v[i].address == address; i++) {
-		if (p->v[i].until <= now)
+	     i < p->count && p->entries[i].address == address; i++) {
+		if (p->entries[i].free_at <= now)
 			break;
 		if (address == within.last)
 			return false;
@@ -183,11 +183,11 @@ bool pool_oldest_quarantined(const struct pool *p, struct span within, uint64_t 
 	ms_t first = MS_NEVER;
 
 	for (uint32_t i = pool_address_lower_bound(p, within.first);
-	     i < p->n && p->v[i].address <= within.last; i++) {
-		if (p->v[i].until >= first)
+	     i < p->count && p->entries[i].address <= within.last; i++) {
+		if (p->entries[i].free_at >= first)
 			continue;
-		first = p->v[i].until;
-		*ret = p->v[i].address;
+		first = p->entries[i].free_at;
+		*ret = p->entries[i].address;
 	}
 
 	return first != MS_NEVER;
@@ -198,7 +198,7 @@ uint64_t pool_count_unavailable(const struct pool *p, struct span within)
 	uint64_t n = 0;
 
 	for (uint32_t i = pool_address_lower_bound(p, within.first);
-	     i < p->n && p->v[i].address <= within.last; i++)
+	     i < p->count && p->entries[i].address <= within.last; i++)
 		n++;
 
 	return n;

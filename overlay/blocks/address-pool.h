@@ -14,13 +14,13 @@
 
 struct pool_entry {
 	uint64_t address;
-	ms_t until; /* end of quarantine; MS_NEVER while in use */
+	ms_t free_at; /* end of quarantine; MS_NEVER while in use */
 };
 
 struct pool {
-	struct pool_entry *v; /* sorted; in use or quarantined */
-	uint32_t n, cap;
-	uint32_t in_use;
+	struct pool_entry *entries; /* sorted; in use or quarantined */
+	uint32_t count, cap;
+	uint32_t n_in_use;
 	ms_t quarantine_ms;
 };
 

@@ -7,7 +7,7 @@
 #include "lib/base/memory.h"
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/blocks/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 
 struct space *find_address_space(const struct blocks *b, const struct grant_id *id)
@@ -57,14 +57,15 @@ void blocks_release_space(struct blocks *b, const struct grant_id *space)
 
 void blocks_set_space_lister(struct blocks *b, struct blocks_space_lister lister)
 {
-	b->lister = lister;
+	b->space_lister = lister;
 }
 
 size_t blocks_list_used_spaces(const struct blocks *b, uint32_t **ret)
 {
 	const struct ledger *l = &b->ledger;
 	struct grant_id *ids = NULL;
-	const ssize_t listed = b->lister.list ? b->lister.list(b->lister.ctx, &ids) : -1;
+	const ssize_t listed =
+		b->space_lister.list ? b->space_lister.list(b->space_lister.ctx, &ids) : -1;
 	const size_t most = listed < 0 ? l->n_spaces : (size_t)listed;
 	size_t n = 0;
 
@@ -83,7 +84,7 @@ size_t blocks_list_used_spaces(const struct blocks *b, uint32_t **ret)
 
 void blocks_request_unknown_owners(struct blocks *b, ms_t now)
 {
-	struct members *t = engine_members(b->engine);
+	struct members *members = gossip_members(b->gossip);
 	uint32_t *spaces;
 	const size_t n = blocks_list_used_spaces(b, &spaces);
 	struct peer from;
@@ -92,13 +93,13 @@ void blocks_request_unknown_owners(struct blocks *b, ms_t now)
 		const struct range_map *map = &b->ledger.spaces[spaces[i]];
 
 		/* A single address is most likely a VIP, whose owner is no node. */
-		for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs;
-		     run++)
-			if (run->first < run->last &&
-			    members_find(t, range_owner(run)) == MEMBER_NONE &&
-			    !ledger_owner_is_forgotten(&b->ledger, run->by) &&
-			    members_pick_random_alive(t, 1, NULL, &from) == 1)
-				engine_request_member(b->engine, &from, range_owner(run), now);
+		for (const struct owned_range *range = map->ranges;
+		     range < map->ranges + map->n_ranges; range++)
+			if (range->first < range->last &&
+			    members_find(members, range_owner(range)) == MEMBER_NONE &&
+			    !ledger_owner_is_forgotten(&b->ledger, range->grant) &&
+			    members_pick_random_alive(members, 1, NULL, &from) == 1)
+				gossip_request_member(b->gossip, &from, range_owner(range), now);
 	}
 	free(spaces);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* distributed-ipam - distributed IPAM: public API and engine hooks; see distributed-ipam.h */
+/* distributed-ipam - distributed IPAM: public API and gossip hooks; see distributed-ipam.h */
 #include "overlay/blocks/distributed-ipam.h"
 
 #include <errno.h>
@@ -10,13 +10,13 @@
 #include "overlay/blocks/range-request.h"
 #include "overlay/blocks/private.h"
 #include "overlay/blocks/block.pb.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/broadcast-queue.h"
 
-/* ---- engine hooks ---------------------------------------------------------- */
+/* ---- gossip hooks ---------------------------------------------------------- */
 
 /* Gossip and anti-entropy repeat grants, and a signature takes far longer to check than this. */
 static bool is_known_grant(const struct blocks *b, const struct tlv *tlv)
@@ -42,13 +42,13 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 	case TLV_GRANT:
 		if (is_known_grant(b, tlv))
 			break;
-		r = grant_parse(engine_env(b->engine), tlv->body, tlv->len, &grant);
+		r = grant_parse(gossip_env(b->gossip), tlv->body, tlv->len, &grant);
 		if (r == 0)
 			(void)blocks_apply_grant(b, grant, node_id_short(&o->from.id), now);
 		else if (r == -EKEYREJECTED)
-			engine_counters(b->engine)->forged++;
+			gossip_counters(b->gossip)->forged++;
 		else
-			engine_counters(b->engine)->bad_tlv++;
+			gossip_counters(b->gossip)->bad_tlv++;
 		break;
 	case TLV_RANGE_REQUEST:
 	case TLV_RANGE_REFUSAL:
@@ -68,7 +68,7 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 		set_sync_receive(&b->sync, o, tlv, now);
 		break;
 	default:
-		engine_counters(b->engine)->unknown_tlv++;
+		gossip_counters(b->gossip)->unknown_tlv++;
 	}
 }
 
@@ -89,11 +89,11 @@ static ms_t blocks_next_deadline(const void *self)
 	const struct blocks *b = self;
 	ms_t first = takeover_deadline(b);
 
-	if (!b->ready && b->recovery_deadline < first)
+	if (!b->is_recovered && b->recovery_deadline < first)
 		first = b->recovery_deadline;
 	for (uint32_t i = 0; i < b->n_spaces; i++)
-		if (b->spaces[i].req.active && b->spaces[i].req.next < first)
-			first = b->spaces[i].req.next;
+		if (b->spaces[i].request.active && b->spaces[i].request.deadline < first)
+			first = b->spaces[i].request.deadline;
 
 	return b->started ? first : MS_NEVER;
 }
@@ -124,14 +124,14 @@ static void blocks_on_member_event(void *self, const struct event *ev, ms_t now)
 		set_sync_on_member_joined(&b->sync, &ev->node, now);
 }
 
-static void blocks_restore_record(void *self, const struct record *r)
+static void blocks_restore_record(void *self, const struct record *record)
 {
 	struct blocks *b = self;
 
-	if (r->kind == RECORD_FORGET_ACK)
-		takeover_restore_ack(b, r);
+	if (record->kind == RECORD_FORGET_ACK)
+		takeover_restore_ack(b, record);
 	else
-		ledger_restore_record(&b->ledger, r);
+		ledger_restore_record(&b->ledger, record);
 }
 
 const struct module_ops blocks_ops = {
@@ -141,9 +141,9 @@ const struct module_ops blocks_ops = {
 	.receive = blocks_receive_tlv,
 	.tick = blocks_run_timers,
 	.deadline = blocks_next_deadline,
-	.root = blocks_ledger_digest,
+	.digest = blocks_ledger_digest,
 	.on_peer_digest = blocks_on_peer_digest,
-	.member = blocks_on_member_event,
+	.on_member_event = blocks_on_member_event,
 	.first_record = RECORD_GRANT,
 	.last_record = RECORD_FORGET_ACK,
 	.restore = blocks_restore_record,
@@ -154,18 +154,19 @@ static int blocks_encode_broadcast(void *self, uint32_t key, struct tlv_writer *
 	const struct blocks *b = self;
 
 	/* ledger_drop_forget() may have shortened the ledger. */
-	return key < b->ledger.n ? ledger_append_entry_tlv(&b->ledger.entries[key], w) : -ENOENT;
+	return key < b->ledger.n_entries ? ledger_append_entry_tlv(&b->ledger.entries[key], w)
+					 : -ENOENT;
 }
 
-struct blocks *blocks_new(struct gossip_engine *e)
+struct blocks *blocks_new(struct gossip *gossip)
 {
 	struct blocks *b = xcalloc(1, sizeof(*b));
 
-	b->engine = e;
-	ledger_init(&b->ledger, e);
+	b->gossip = gossip;
+	ledger_init(&b->ledger, gossip);
 	ledger_sync_init(&b->sync, &b->ledger);
 	for (enum broadcast_class c = BROADCAST_FORGET; c <= BROADCAST_BLOCK; c++)
-		broadcast_set_source(engine_broadcast_queue(e), c,
+		broadcast_set_source(gossip_broadcast_queue(gossip), c,
 				     (struct broadcast_source){ .render = blocks_encode_broadcast,
 								.self = b });
 
@@ -179,9 +180,9 @@ void blocks_free(struct blocks *b)
 	for (uint32_t i = 0; i < b->n_spaces; i++)
 		pool_clear(&b->spaces[i].pool);
 	free(b->spaces);
-	free(b->recovery_acks.from.v);
-	free(b->evidence_due.v);
-	free(b->gained);
+	free(b->recovery_acks.senders.ids);
+	free(b->evidence_due.ids);
+	free(b->recovery_grants);
 	takeover_clear(b);
 	set_sync_clear(&b->sync);
 	digest_set_clear(&b->reply_cache);
@@ -199,7 +200,7 @@ static bool is_member_forgotten_cb(void *ctx, const struct node_id *id, uint32_t
 static void rebuild_reply_cache(struct blocks *b)
 {
 	digest_set_clear(&b->reply_cache);
-	for (uint32_t i = 0; i < b->ledger.n; i++)
+	for (uint32_t i = 0; i < b->ledger.n_entries; i++)
 		range_request_cache_reply(b, i);
 }
 
@@ -211,7 +212,7 @@ static void on_nonmember_contact(void *ctx, const struct node_id *id, uint32_t g
 
 void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now)
 {
-	members_set_forgotten_filter(engine_members(b->engine),
+	members_set_forgotten_filter(gossip_members(b->gossip),
 				     (struct members_forgotten){ .is_forgotten =
 									 is_member_forgotten_cb,
 								 .on_contact = on_nonmember_contact,
@@ -219,25 +220,26 @@ void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now)
 	(void)ledger_restore_finish(&b->ledger);
 	rebuild_reply_cache(b);
 	b->started = true;
-	b->ready = how != BLOCKS_REBOOT;
-	if (!b->ready)
+	b->is_recovered = how != BLOCKS_REBOOT;
+	if (!b->is_recovered)
 		recovery_start_ledger_check(b, now);
 	takeover_resume_all(b, now);
 }
 
 bool blocks_recovery_is_done(const struct blocks *b)
 {
-	return b->ready;
+	return b->is_recovered;
 }
 
 bool blocks_can_alloc_address(const struct blocks *b)
 {
-	return b->ready || (!b->refused && members_alive_count(engine_members(b->engine)) > 1);
+	return b->is_recovered ||
+	       (!b->was_refused && members_alive_count(gossip_members(b->gossip)) > 1);
 }
 
 bool blocks_has_recovery_reply(const struct blocks *b)
 {
-	return b->ready || b->first_reply_at != MS_NEVER;
+	return b->is_recovered || b->first_reply_at != MS_NEVER;
 }
 
 const struct ledger *blocks_get_grant_ledger(const struct blocks *b)
@@ -250,10 +252,10 @@ const struct ledger *blocks_get_grant_ledger(const struct blocks *b)
 int blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_id *ret, ms_t now,
 				struct err *e)
 {
-	const struct env *env = engine_env(b->engine);
+	const struct env *env = gossip_env(b->gossip);
 	struct grant_body body = { .count = count,
-				   .to = *engine_id(b->engine),
-				   .generation = engine_own_generation(b->engine),
+				   .grantee = *gossip_node_id(b->gossip),
+				   .generation = gossip_own_generation(b->gossip),
 				   .sequence = b->ledger.own_sequence + 1 };
 	struct grant_id id;
 	struct grant *grant;
@@ -301,7 +303,7 @@ int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_
 		return 0;
 	}
 	/* During recovery, back off between range requests. */
-	if (!b->ready && !s->req.active && now < s->req.next)
+	if (!b->is_recovered && !s->request.active && now < s->request.deadline)
 		return err_msg(e, EBUSY,
 			       "cannot allocate an address: %u members have not answered since the "
 			       "reboot, and no other member has granted addresses",
@@ -341,16 +343,17 @@ uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space
 				  struct span within, ms_t now, ms_t *ret_ms)
 {
 	const struct space *s = blocks_get_address_space(b, space);
-	const struct pool_entry *at = s ? pool_next_taken_address(&s->pool, within.first) : NULL;
+	const struct pool_entry *entry = s ? pool_next_taken_address(&s->pool, within.first) : NULL;
 	uint64_t n = 0;
 
 	*ret_ms = 0;
-	for (; at && at < s->pool.v + s->pool.n && at->address <= within.last; at++) {
-		if (at->until == MS_NEVER || at->until <= now)
+	for (; entry && entry < s->pool.entries + s->pool.count && entry->address <= within.last;
+	     entry++) {
+		if (entry->free_at == MS_NEVER || entry->free_at <= now)
 			continue;
 		n++;
-		if (at->until - now > *ret_ms)
-			*ret_ms = at->until - now;
+		if (entry->free_at - now > *ret_ms)
+			*ret_ms = entry->free_at - now;
 	}
 
 	return n;
@@ -370,12 +373,12 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 		return err_sys(e, ERANGE, "the address is not in the subnet");
 	if (owned->frozen)
 		return err_sys(e, EADDRNOTAVAIL, "two nodes claim the address");
-	if (!node_id_equal(range_owner(owned), engine_id(b->engine))) {
+	if (!node_id_equal(range_owner(owned), gossip_node_id(b->gossip))) {
 		range_request_start(b, s, &number, now);
 		return err_sys(e, EAGAIN,
 			       "the address is being requested from the node that owns it");
 	}
-	if (!grant_is_usable(b, owned->by))
+	if (!grant_is_usable(b, owned->grant))
 		return err_msg(e, EBUSY,
 			       "cannot allocate the address: %u members have not answered since "
 			       "the reboot",
@@ -397,7 +400,7 @@ int blocks_mark_address_used(struct blocks *b, const struct grant_id *space, uin
 	if (r < 0)
 		return r;
 	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), number);
-	if (!owned || !node_id_equal(range_owner(owned), engine_id(b->engine)))
+	if (!owned || !node_id_equal(range_owner(owned), gossip_node_id(b->gossip)))
 		return err_sys(e, EPERM, "the address no longer belongs to this node");
 
 	return pool_mark_address_used(&s->pool, number);
@@ -414,31 +417,31 @@ int blocks_release_address(struct blocks *b, const struct grant_id *space, uint6
 
 /* ---- operator commands ----------------------------------------------------- */
 
-/* Call @what for each range that this node owns in @map.  Return: the sum of the results. */
+/* Call @fn for each range that this node owns in @map.  Return: the sum of the results. */
 static int for_each_owned_range(struct blocks *b, const struct range_map *map,
-				int (*what)(struct blocks *b, const struct owned_range *run,
-					    ms_t now),
+				int (*fn)(struct blocks *b, const struct owned_range *range,
+					  ms_t now),
 				ms_t now)
 {
-	struct owned_range run;
+	struct owned_range range;
 	uint64_t at = 0;
 	int done = 0;
 
 	do {
-		run = *range_map_lookup(map, at);
-		if (node_id_equal(range_owner(&run), engine_id(b->engine)))
-			done += what(b, &run, now);
-		at = run.last + 1;
-	} while (run.last != range_map_last(map));
+		range = *range_map_lookup(map, at);
+		if (node_id_equal(range_owner(&range), gossip_node_id(b->gossip)))
+			done += fn(b, &range, now);
+		at = range.last + 1;
+	} while (range.last != range_map_last(map));
 
 	return done;
 }
 
-static int unfreeze_address_range(struct blocks *b, const struct owned_range *run, ms_t now)
+static int unfreeze_address_range(struct blocks *b, const struct owned_range *range, ms_t now)
 {
-	return run->frozen &&
-	       blocks_transfer_range(b, run->by, (struct span){ run->first, run->last },
-				     engine_id(b->engine), engine_own_generation(b->engine), 0,
+	return range->frozen &&
+	       blocks_transfer_range(b, range->grant, (struct span){ range->first, range->last },
+				     gossip_node_id(b->gossip), gossip_own_generation(b->gossip), 0,
 				     true, now, NULL) >= 0;
 }
 
@@ -449,7 +452,7 @@ int blocks_unfreeze_own_ranges(struct blocks *b, const struct grant_id *space, m
 
 	if (!map)
 		return err_sys(e, ENOENT, "unknown address space");
-	if (!b->ready)
+	if (!b->is_recovered)
 		return err_msg(e, EBUSY,
 			       "cannot settle addresses until the other members have confirmed "
 			       "which ones this node owns");
@@ -457,26 +460,27 @@ int blocks_unfreeze_own_ranges(struct blocks *b, const struct grant_id *space, m
 	return for_each_owned_range(b, map, unfreeze_address_range, now);
 }
 
-static int donate_address_range(struct blocks *b, const struct owned_range *run, ms_t now)
+static int donate_address_range(struct blocks *b, const struct owned_range *range, ms_t now)
 {
-	struct members *t = engine_members(b->engine);
+	struct members *members = gossip_members(b->gossip);
 	uint8_t buf[GRANT_BYTES_MAX + TLV_HEADER];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	struct peer successor;
 	uint32_t handle;
 
 	/* During recovery the disk may list ranges that now belong to another node. */
-	if (!grant_is_usable(b, run->by) ||
-	    members_pick_random_alive(t, 1, NULL, &successor) == 0 ||
-	    blocks_transfer_range(b, run->by, (struct span){ run->first, run->last }, &successor.id,
-				  members_at(t, members_find(t, &successor.id))->generation, 0,
-				  false, now, &handle) < 0)
+	if (!grant_is_usable(b, range->grant) ||
+	    members_pick_random_alive(members, 1, NULL, &successor) == 0 ||
+	    blocks_transfer_range(
+		    b, range->grant, (struct span){ range->first, range->last }, &successor.id,
+		    members_at(members, members_find(members, &successor.id))->generation, 0, false,
+		    now, &handle) < 0)
 		return 0;
 	if (!ledger_append_entry_tlv(&b->ledger.entries[handle], &w))
 		return 1;
 	/* The state `left` ends a tunnel to this node, often before a new stream is open. */
-	engine_send_without_gossip(b->engine, &successor, &w);
-	engine_send_stream(b->engine, &successor, &w);
+	gossip_send_no_piggyback(b->gossip, &successor, &w);
+	gossip_send_stream(b->gossip, &successor, &w);
 
 	return 1;
 }

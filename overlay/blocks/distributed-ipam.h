@@ -52,13 +52,13 @@ enum blocks_start {
 /* Payload of the EVENT_BLOCK_* events. */
 struct block_event {
 	struct grant_id space;
-	struct span run;
+	struct span range;
 };
 
 extern const struct module_ops blocks_ops;
 
-/* For engine_attach_module(e, &blocks_ops, b). */
-struct blocks *blocks_new(struct gossip_engine *e);
+/* For gossip_attach_module(gossip, &blocks_ops, blocks). */
+struct blocks *blocks_new(struct gossip *gossip);
 void blocks_free(struct blocks *b);
 
 /*
@@ -83,7 +83,7 @@ void blocks_release_space(struct blocks *b, const struct grant_id *space);
 /* Ask a member for the owners of ranges that are not in the table: they may have left long ago. */
 void blocks_request_unknown_owners(struct blocks *b, ms_t now);
 
-/* Call after all records are restored and the engine has started. */
+/* Call after all records are restored and the gossip core has started. */
 void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now);
 
 /*
@@ -209,10 +209,10 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 /**
  * blocks_unreserve_vip() - end a reservation; idempotent, and any member may call it
  *
- * Return: 0; -ENOENT if this node has not seen the reservation yet; -EBADMSG or -EKEYREJECTED if @p
+ * Return: 0; -ENOENT if this node has not seen the reservation yet; -EBADMSG or -EKEYREJECTED if @reservation
  * is corrupt; or the error from store().
  */
-int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *p, ms_t now,
+int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *reservation, ms_t now,
 			 struct err *e);
 
 /**

@@ -6,7 +6,7 @@
 
 #include "lib/base/memory.h"
 #include "overlay/blocks/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 #include "overlay/members/stream-batch.h"
@@ -23,7 +23,7 @@ struct evidence {
  */
 static struct evidence select_evidence(const struct ledger *l, const struct node_id *recovering)
 {
-	struct evidence ret = { .has_entry = xcalloc(l->n + 1, sizeof(bool)) };
+	struct evidence ret = { .has_entry = xcalloc(l->n_entries + 1, sizeof(bool)) };
 	struct id_set nodes = { 0 };
 
 	if (recovering)
@@ -35,30 +35,31 @@ static struct evidence select_evidence(const struct ledger *l, const struct node
 			id_set_add(&nodes, &f->subject);
 	}
 	/* A parent's handle is lower than its child's. */
-	for (uint32_t i = l->n; i-- > 0;) {
+	for (uint32_t i = l->n_entries; i-- > 0;) {
 		const struct grant *grant = l->entries[i].grant;
 
-		if (!grant || !(ret.has_entry[i] || id_set_has(&nodes, &grant->by) ||
-				id_set_has(&nodes, &grant->body.to)))
+		if (!grant || !(ret.has_entry[i] || id_set_has(&nodes, &grant->signer_id) ||
+				id_set_has(&nodes, &grant->body.grantee)))
 			continue;
 		ret.has_entry[i] = true;
 		ret.n_grants++;
-		ret.digest ^= l->digests.digest[i];
+		ret.digest ^= l->digests.digests[i];
 		if (!grant_is_root(grant))
 			ret.has_entry[ledger_find_grant_or_forget(l, &grant->body.parent)] = true;
 	}
 	ret.digest += ret.digest == 0;
-	free(nodes.v);
+	free(nodes.ids);
 
 	return ret;
 }
 
 static bool accepts_digest(const struct ledger *l, const struct node_id *id)
 {
-	const struct members *t = engine_members(l->engine);
-	const uint32_t slot = members_find(t, id);
+	const struct members *members = gossip_members(l->gossip);
+	const uint32_t slot = members_find(members, id);
 
-	return slot != MEMBER_NONE && members_at(t, slot)->profile->features & EVIDENCE_FEATURE;
+	return slot != MEMBER_NONE &&
+	       members_at(members, slot)->profile->features & EVIDENCE_FEATURE;
 }
 
 void evidence_send_reply(const struct ledger *l, const struct peer *to,
@@ -66,27 +67,27 @@ void evidence_send_reply(const struct ledger *l, const struct peer *to,
 			 const void *reply, uint64_t *digest)
 {
 	const struct evidence all = select_evidence(l, recovering);
-	const bool as_digest = all.n_grants > engine_settings(l->engine)->evidence_grants &&
+	const bool as_digest = all.n_grants > gossip_settings(l->gossip)->evidence_grants_max &&
 			       accepts_digest(l, &to->id);
 	uint8_t buf[128];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-	struct stream_batch o;
+	struct stream_batch batch;
 
-	stream_batch_init(&o, l->engine, to);
+	stream_batch_init(&batch, l->gossip, to);
 	/* Forgets authorize the grants of successors. */
-	for (uint32_t i = 0; i < l->n; i++) {
+	for (uint32_t i = 0; i < l->n_entries; i++) {
 		if (l->entries[i].forget || (all.has_entry[i] && !as_digest)) {
 			const struct tlv tlv = ledger_entry_as_tlv(&l->entries[i]);
 
-			stream_batch_append(&o, &tlv);
+			stream_batch_append(&batch, &tlv);
 		}
 	}
 	*digest = as_digest ? all.digest : 0;
 	if (tlv_put_protobuf(&w, kind, fields, reply))
-		stream_batch_append(&o, &(struct tlv){ .kind = kind,
-						       .len = (uint16_t)(w.len - TLV_HEADER),
-						       .body = buf + TLV_HEADER });
-	stream_batch_flush(&o);
+		stream_batch_append(&batch, &(struct tlv){ .kind = kind,
+							   .len = (uint16_t)(w.len - TLV_HEADER),
+							   .body = buf + TLV_HEADER });
+	stream_batch_flush(&batch);
 	free(all.has_entry);
 }
 

@@ -6,17 +6,17 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 
-void ledger_init(struct ledger *l, struct gossip_engine *engine)
+void ledger_init(struct ledger *l, struct gossip *gossip)
 {
-	*l = (struct ledger){ .engine = engine };
+	*l = (struct ledger){ .gossip = gossip };
 }
 
 void ledger_clear(struct ledger *l)
 {
-	for (uint32_t i = 0; i < l->n; i++)
+	for (uint32_t i = 0; i < l->n_entries; i++)
 		free(l->entries[i].forget);
 	for (uint32_t i = 0; i < l->n_spaces; i++)
 		range_map_clear(&l->spaces[i]);
@@ -31,41 +31,41 @@ void ledger_clear(struct ledger *l)
 
 /* ---- entries --------------------------------------------------------------- */
 
-uint64_t ledger_entry_digest(const struct ledger_entry *e)
+uint64_t ledger_entry_digest(const struct ledger_entry *entry)
 {
-	return e->grant ? digest_of_id_and_state(e->grant->id.b, 0)
-			: digest_of_id_and_state(e->forget->id.b,
-						 (unsigned int)e->forget->state + 1);
+	return entry->grant ? digest_of_id_and_state(entry->grant->id.bytes, 0)
+			    : digest_of_id_and_state(entry->forget->id.bytes,
+						     (unsigned int)entry->forget->state + 1);
 }
 
 uint32_t ledger_find_grant_or_forget(const struct ledger *l, const struct grant_id *grant)
 {
-	return digest_set_find(&l->digests, digest_of_id_and_state(grant->b, 0));
+	return digest_set_find(&l->digests, digest_of_id_and_state(grant->bytes, 0));
 }
 
 /* Makes room for one entry. */
 static void ledger_grow(struct ledger *l)
 {
-	if (l->n == l->cap) {
-		l->cap = l->cap ? 2 * l->cap : 64;
-		l->entries = xreallocarray(l->entries, l->cap, sizeof(*l->entries));
+	if (l->n_entries == l->cap_entries) {
+		l->cap_entries = l->cap_entries ? 2 * l->cap_entries : 64;
+		l->entries = xreallocarray(l->entries, l->cap_entries, sizeof(*l->entries));
 	}
-	digest_set_reserve(&l->digests, l->n);
+	digest_set_reserve(&l->digests, l->n_entries);
 }
 
-static uint32_t ledger_append(struct ledger *l, struct ledger_entry e)
+static uint32_t ledger_append(struct ledger *l, struct ledger_entry entry)
 {
-	l->entries[l->n] = e;
-	digest_set_add(&l->digests, l->n, ledger_entry_digest(&e));
+	l->entries[l->n_entries] = entry;
+	digest_set_add(&l->digests, l->n_entries, ledger_entry_digest(&entry));
 
-	return l->n++;
+	return l->n_entries++;
 }
 
-static int ledger_persist_record(struct ledger *l, const struct record *r, enum durability how)
+static int ledger_persist_record(struct ledger *l, const struct record *record, enum durability how)
 {
-	const struct env *env = engine_env(l->engine);
+	const struct env *env = gossip_env(l->gossip);
 
-	return env->ops->store(env->ctx, r, how, NULL);
+	return env->ops->store(env->ctx, record, how, NULL);
 }
 
 /* ---- grants ---------------------------------------------------------------- */
@@ -108,16 +108,16 @@ static const struct forget *find_completed_forget(const struct ledger *l, const 
  * every committed forget, not just the winning one, so the result is monotonic: a node that knows
  * more forgets never rejects a grant that another node has accepted.
  */
-bool ledger_is_valid_successor(const struct ledger *l, const struct grant *held_by,
+bool ledger_is_valid_successor(const struct ledger *l, const struct grant *grant,
 			       const struct node_id *successor)
 {
 	uint32_t *found = xcalloc(l->n_forgets + 1, sizeof(*found)), n = 0;
-	bool *seen = xcalloc(l->n_forgets + 1, sizeof(*seen)), may = false;
-	struct node_id owner = held_by->body.to;
-	uint32_t generation = held_by->body.generation;
+	bool *seen = xcalloc(l->n_forgets + 1, sizeof(*seen)), is_valid = false;
+	struct node_id owner = grant->body.grantee;
+	uint32_t generation = grant->body.generation;
 
-	for (uint32_t next = 0; !may; next++) {
-		const struct forget *by;
+	for (uint32_t next = 0; !is_valid; next++) {
+		const struct forget *other;
 
 		for (uint32_t i = 0; i < l->n_forgets; i++) {
 			const struct forget *f = l->entries[l->forgets[i]].forget;
@@ -130,22 +130,22 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *held_
 		}
 		if (next == n)
 			break;
-		by = l->entries[found[next]].forget;
-		owner = by->issuer;
-		generation = by->issuer_generation;
-		may = node_id_equal(&owner, successor);
+		other = l->entries[found[next]].forget;
+		owner = other->issuer;
+		generation = other->issuer_generation;
+		is_valid = node_id_equal(&owner, successor);
 	}
 	free(found);
 	free(seen);
 
-	return may;
+	return is_valid;
 }
 
-bool ledger_is_current_successor(const struct ledger *l, const struct grant *held_by,
+bool ledger_is_current_successor(const struct ledger *l, const struct grant *grant,
 				 const struct node_id *successor)
 {
-	const struct forget *f = find_completed_forget(l, &held_by->body.to,
-						       held_by->body.generation),
+	const struct forget *f = find_completed_forget(l, &grant->body.grantee,
+						       grant->body.generation),
 			    *next;
 
 	for (uint32_t i = 0; f && i < l->n_forgets; i++) {
@@ -158,15 +158,15 @@ bool ledger_is_current_successor(const struct ledger *l, const struct grant *hel
 	return false;
 }
 
-bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *held_by)
+bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *grant)
 {
-	return find_completed_forget(l, &held_by->body.to, held_by->body.generation) != NULL;
+	return find_completed_forget(l, &grant->body.grantee, grant->body.generation) != NULL;
 }
 
-static bool is_valid_successor_cb(void *ctx, const struct grant *held_by,
+static bool is_valid_successor_cb(void *ctx, const struct grant *grant,
 				  const struct node_id *successor)
 {
-	return ledger_is_valid_successor(ctx, held_by, successor);
+	return ledger_is_valid_successor(ctx, grant, successor);
 }
 
 struct successor_check ledger_successor_check(const struct ledger *l)
@@ -189,19 +189,19 @@ static int ledger_reserve_space(struct ledger *l)
 
 static int store_grant(struct ledger *l, const struct grant *grant, enum durability how)
 {
-	const struct record r = { .kind = RECORD_GRANT,
-				  .key = grant->id.b,
-				  .key_len = GRANT_ID_LEN,
-				  .value = grant->bytes,
-				  .len = grant->len };
+	const struct record record = { .kind = RECORD_GRANT,
+				       .key = grant->id.bytes,
+				       .key_len = GRANT_ID_LEN,
+				       .value = grant->bytes,
+				       .len = grant->len };
 
-	return ledger_persist_record(l, &r, how);
+	return ledger_persist_record(l, &record, how);
 }
 
 /* A durable write includes all records that were stored before it. */
 int ledger_persist_grants(struct ledger *l)
 {
-	uint32_t end = l->n;
+	uint32_t end = l->n_entries;
 	int r = 0;
 
 	while (end > l->n_durable && !l->entries[end - 1].grant)
@@ -209,7 +209,7 @@ int ledger_persist_grants(struct ledger *l)
 	if (end > l->n_durable)
 		r = store_grant(l, l->entries[end - 1].grant, STORE_DURABLE);
 	if (r == 0)
-		l->n_durable = l->n;
+		l->n_durable = l->n_entries;
 
 	return r;
 }
@@ -245,8 +245,8 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 	handle = ledger_append(l, (struct ledger_entry){ .grant = grant,
 							 .space = (uint32_t)(space - l->spaces) });
 	if (!how || *how == STORE_DURABLE)
-		l->n_durable = l->n;
-	if (node_id_equal(&grant->by, engine_id(l->engine)) &&
+		l->n_durable = l->n_entries;
+	if (node_id_equal(&grant->signer_id, gossip_node_id(l->gossip)) &&
 	    grant->body.sequence > l->own_sequence)
 		l->own_sequence = grant->body.sequence;
 	if (ret)
@@ -276,33 +276,34 @@ static int insert_forget_entry(struct ledger *l, const struct forget *f, const e
 			       uint32_t *ret)
 {
 	const struct record record = { .kind = RECORD_FORGET,
-				       .key = f->id.b,
+				       .key = f->id.bytes,
 				       .key_len = GRANT_ID_LEN,
 				       .value = f->bytes,
 				       .len = f->len };
-	uint32_t at = ledger_find_forget(l, &f->id);
+	uint32_t handle = ledger_find_forget(l, &f->id);
 	int r = 0;
 
 	if (ret)
-		*ret = at;
-	if (at != DIGEST_SET_NONE && l->entries[at].forget->state >= f->state)
+		*ret = handle;
+	if (handle != DIGEST_SET_NONE && l->entries[handle].forget->state >= f->state)
 		return -EEXIST;
 	if (how)
 		r = ledger_persist_record(l, &record, *how);
 	if (r < 0)
 		return r;
-	if (at == DIGEST_SET_NONE) {
+	if (handle == DIGEST_SET_NONE) {
 		ledger_grow(l);
-		at = ledger_append(l, (struct ledger_entry){ .forget = xmemdup(f, sizeof(*f)) });
+		handle =
+			ledger_append(l, (struct ledger_entry){ .forget = xmemdup(f, sizeof(*f)) });
 		l->forgets = xreallocarray(l->forgets, l->n_forgets + 1, sizeof(*l->forgets));
-		l->forgets[l->n_forgets++] = at;
+		l->forgets[l->n_forgets++] = handle;
 	} else {
-		digest_set_remove(&l->digests, at);
-		*l->entries[at].forget = *f;
-		digest_set_add(&l->digests, at, ledger_entry_digest(&l->entries[at]));
+		digest_set_remove(&l->digests, handle);
+		*l->entries[handle].forget = *f;
+		digest_set_add(&l->digests, handle, ledger_entry_digest(&l->entries[handle]));
 	}
 	if (ret)
-		*ret = at;
+		*ret = handle;
 
 	return 0;
 }
@@ -315,11 +316,11 @@ int ledger_add_forget(struct ledger *l, const struct forget *forget, enum durabi
 
 bool ledger_forget_is_pending(const struct ledger *l, const struct forget *f)
 {
-	const struct members *t = engine_members(l->engine);
-	uint32_t slot = members_find(t, &f->issuer);
+	const struct members *members = gossip_members(l->gossip);
+	uint32_t slot = members_find(members, &f->issuer);
 
 	return f->state == FORGET_ISSUED && !ledger_issuer_is_forgotten(l, f, true) &&
-	       (slot == MEMBER_NONE || members_at(t, slot)->state != MEMBER_LEFT);
+	       (slot == MEMBER_NONE || members_at(members, slot)->state != MEMBER_LEFT);
 }
 
 bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint32_t generation,
@@ -345,9 +346,9 @@ bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, 
 int ledger_drop_forget(struct ledger *l, uint32_t handle)
 {
 	const struct record gone = { .kind = RECORD_FORGET,
-				     .key = l->entries[handle].forget->id.b,
+				     .key = l->entries[handle].forget->id.bytes,
 				     .key_len = GRANT_ID_LEN };
-	struct ledger next = { .engine = l->engine, .own_sequence = l->own_sequence };
+	struct ledger next = { .gossip = l->gossip, .own_sequence = l->own_sequence };
 	/* This also writes all lazy records, so every copy is durable. */
 	int r = ledger_persist_record(l, &gone, STORE_DURABLE);
 	uint32_t at;
@@ -355,13 +356,13 @@ int ledger_drop_forget(struct ledger *l, uint32_t handle)
 	if (r < 0)
 		return r;
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
-		const struct ledger_entry *e = &l->entries[l->forgets[i]];
+		const struct ledger_entry *entry = &l->entries[l->forgets[i]];
 
 		if (l->forgets[i] != handle &&
-		    insert_forget_entry(&next, e->forget, NULL, &at) == 0)
-			next.entries[at].is_history = e->is_history;
+		    insert_forget_entry(&next, entry->forget, NULL, &at) == 0)
+			next.entries[at].is_history = entry->is_history;
 	}
-	for (uint32_t i = 0; i < l->n; i++) {
+	for (uint32_t i = 0; i < l->n_entries; i++) {
 		const struct grant *grant = l->entries[i].grant;
 
 		if (grant)
@@ -376,21 +377,24 @@ int ledger_drop_forget(struct ledger *l, uint32_t handle)
 
 /* ---- loading from disk ----------------------------------------------------- */
 
-void ledger_restore_record(struct ledger *l, const struct record *r)
+void ledger_restore_record(struct ledger *l, const struct record *record)
 {
-	const struct env *env = engine_env(l->engine);
+	const struct env *env = gossip_env(l->gossip);
 	struct forget f;
 	struct grant *grant;
 
-	if (r->kind == RECORD_FORGET && forget_parse_record(env, r->value, r->len, &f) == 0)
+	if (record->kind == RECORD_FORGET &&
+	    forget_parse_record(env, record->value, record->len, &f) == 0)
 		(void)insert_forget_entry(l, &f, NULL, NULL);
 	/*
 	 * A grant's signature was checked before it was stored; to check thousands again would delay
 	 * a start.  The id proves that the signed bytes are unchanged.
 	 */
-	if (r->kind != RECORD_GRANT || grant_parse(NULL, r->value, r->len, &grant) < 0)
+	if (record->kind != RECORD_GRANT ||
+	    grant_parse(NULL, record->value, record->len, &grant) < 0)
 		return;
-	if (r->key_len != GRANT_ID_LEN || memcmp(r->key, grant->id.b, GRANT_ID_LEN) != 0) {
+	if (record->key_len != GRANT_ID_LEN ||
+	    memcmp(record->key, grant->id.bytes, GRANT_ID_LEN) != 0) {
 		grant_free(grant);
 		return;
 	}
@@ -423,19 +427,19 @@ uint32_t ledger_restore_finish(struct ledger *l)
 
 /* ---- sending --------------------------------------------------------------- */
 
-struct tlv ledger_entry_as_tlv(const struct ledger_entry *e)
+struct tlv ledger_entry_as_tlv(const struct ledger_entry *entry)
 {
-	return e->grant ? (struct tlv){ .kind = TLV_GRANT,
-					.len = e->grant->len,
-					.body = e->grant->bytes }
-			: (struct tlv){ .kind = TLV_FORGET,
-					.len = e->forget->len,
-					.body = e->forget->bytes };
+	return entry->grant ? (struct tlv){ .kind = TLV_GRANT,
+					    .len = entry->grant->len,
+					    .body = entry->grant->bytes }
+			    : (struct tlv){ .kind = TLV_FORGET,
+					    .len = entry->forget->len,
+					    .body = entry->forget->bytes };
 }
 
-bool ledger_append_entry_tlv(const struct ledger_entry *e, struct tlv_writer *w)
+bool ledger_append_entry_tlv(const struct ledger_entry *entry, struct tlv_writer *w)
 {
-	struct tlv tlv = ledger_entry_as_tlv(e);
+	struct tlv tlv = ledger_entry_as_tlv(entry);
 
 	return tlv_put(w, tlv.kind, tlv.body, tlv.len);
 }
@@ -452,7 +456,7 @@ void ledger_sync_init(struct set_sync *s, const struct ledger *l)
 	static const struct set_ops ops = { .compare = TLV_COMPARE,
 					    .have = TLV_HAVE,
 					    .want = TLV_WANT,
-					    .part = ledger_entry_tlv_cb };
+					    .get_tlv = ledger_entry_tlv_cb };
 
-	set_sync_init(s, l->engine, &ops, &l->digests, l);
+	set_sync_init(s, l->gossip, &ops, &l->digests, l);
 }

@@ -19,7 +19,7 @@
 /* The digests of so many entries fill a stream's queue, so a new node cannot fetch more. */
 #define LEDGER_ENTRIES 2000000
 
-struct gossip_engine;
+struct gossip;
 
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
@@ -29,18 +29,18 @@ struct ledger_entry {
 };
 
 struct ledger {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct range_map *spaces; /* by the order of arrival */
 	struct ledger_entry *entries;
 	struct digest_set digests; /* entry digests, for anti-entropy */
 	uint32_t *forgets;	   /* handles of the forget entries */
 	struct grant **restored;   /* grants loaded from disk, not yet sorted */
-	uint32_t n_spaces, cap_spaces, n, cap, n_forgets, n_restored, cap_restored;
+	uint32_t n_spaces, cap_spaces, n_entries, cap_entries, n_forgets, n_restored, cap_restored;
 	uint32_t n_durable;    /* the grants with lower handles are known to be on disk */
 	uint64_t own_sequence; /* highest sequence number this node has signed */
 };
 
-void ledger_init(struct ledger *l, struct gossip_engine *engine);
+void ledger_init(struct ledger *l, struct gossip *gossip);
 void ledger_clear(struct ledger *l);
 
 /**
@@ -74,35 +74,35 @@ int ledger_drop_forget(struct ledger *l, uint32_t handle);
  * Load stored records with ledger_restore_record(), in any order, then call ledger_restore_finish(), which
  * returns the number of grants that had to be dropped.
  */
-void ledger_restore_record(struct ledger *l, const struct record *r);
+void ledger_restore_record(struct ledger *l, const struct record *record);
 uint32_t ledger_restore_finish(struct ledger *l);
 
 /* The range map of a space, or NULL. */
 struct range_map *ledger_get_range_map(const struct ledger *l, const struct grant_id *space);
 
 /* Anti-entropy digest of an entry: a hash of its id and, for a forget, its state. */
-uint64_t ledger_entry_digest(const struct ledger_entry *e);
+uint64_t ledger_entry_digest(const struct ledger_entry *entry);
 
 /* The handle of a grant or a forget, or DIGEST_SET_NONE. */
 uint32_t ledger_find_grant_or_forget(const struct ledger *l, const struct grant_id *grant);
 uint32_t ledger_find_forget(const struct ledger *l, const struct grant_id *id);
 
 /*
- * For verifying grants: whether @successor may sign for the grantee of @held_by, through one
+ * For verifying grants: whether @successor may sign for the grantee of @grant, through one
  * committed forget or a chain of them.
  */
-bool ledger_is_valid_successor(const struct ledger *l, const struct grant *held_by,
+bool ledger_is_valid_successor(const struct ledger *l, const struct grant *grant,
 			       const struct node_id *successor);
 
 /*
  * For signing grants: whether @successor is the end of that chain.  A successor that was itself
  * forgotten and has since rejoined is not.
  */
-bool ledger_is_current_successor(const struct ledger *l, const struct grant *held_by,
+bool ledger_is_current_successor(const struct ledger *l, const struct grant *grant,
 				 const struct node_id *successor);
 
-/* Whether the grantee of @held_by has been forgotten, so that the range goes to a successor. */
-bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *held_by);
+/* Whether the grantee of @grant has been forgotten, so that the range goes to a successor. */
+bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *grant);
 
 /* ledger_is_valid_successor() as an argument of range_map_add_grant(). */
 struct successor_check ledger_successor_check(const struct ledger *l);
@@ -118,10 +118,10 @@ bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint3
 bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, bool complete);
 
 /* An entry as a message TLV. */
-struct tlv ledger_entry_as_tlv(const struct ledger_entry *e);
+struct tlv ledger_entry_as_tlv(const struct ledger_entry *entry);
 
 /* Append an entry to a message.  Return: false if it does not fit. */
-bool ledger_append_entry_tlv(const struct ledger_entry *e, struct tlv_writer *w);
+bool ledger_append_entry_tlv(const struct ledger_entry *entry, struct tlv_writer *w);
 
 /* Set up anti-entropy (TLV_COMPARE, TLV_HAVE, TLV_WANT). */
 void ledger_sync_init(struct set_sync *s, const struct ledger *l);

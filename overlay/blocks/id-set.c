@@ -5,12 +5,12 @@
 
 static uint32_t id_set_lower_bound(const struct id_set *s, const struct node_id *id)
 {
-	uint32_t low = 0, high = s->n;
+	uint32_t low = 0, high = s->count;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (node_id_cmp(&s->v[mid], id) < 0)
+		if (node_id_cmp(&s->ids[mid], id) < 0)
 			low = mid + 1;
 		else
 			high = mid;
@@ -23,28 +23,28 @@ bool id_set_has(const struct id_set *s, const struct node_id *id)
 {
 	uint32_t at = id_set_lower_bound(s, id);
 
-	return at < s->n && node_id_equal(&s->v[at], id);
+	return at < s->count && node_id_equal(&s->ids[at], id);
 }
 
 void id_set_add(struct id_set *s, const struct node_id *id)
 {
 	uint32_t at = id_set_lower_bound(s, id);
 
-	if (at < s->n && node_id_equal(&s->v[at], id))
+	if (at < s->count && node_id_equal(&s->ids[at], id))
 		return;
-	if (s->n == s->cap) {
+	if (s->count == s->cap) {
 		s->cap = s->cap ? 2 * s->cap : 16;
-		s->v = xreallocarray(s->v, s->cap, sizeof(*s->v));
+		s->ids = xreallocarray(s->ids, s->cap, sizeof(*s->ids));
 	}
-	memmove(s->v + at + 1, s->v + at, (s->n - at) * sizeof(*s->v));
-	s->v[at] = *id;
-	s->n++;
+	memmove(s->ids + at + 1, s->ids + at, (s->count - at) * sizeof(*s->ids));
+	s->ids[at] = *id;
+	s->count++;
 }
 
 void id_set_remove(struct id_set *s, const struct node_id *id)
 {
 	uint32_t at = id_set_lower_bound(s, id);
 
-	if (at < s->n && node_id_equal(&s->v[at], id))
-		memmove(s->v + at, s->v + at + 1, (--s->n - at) * sizeof(*s->v));
+	if (at < s->count && node_id_equal(&s->ids[at], id))
+		memmove(s->ids + at, s->ids + at + 1, (--s->count - at) * sizeof(*s->ids));
 }

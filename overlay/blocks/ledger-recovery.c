@@ -13,7 +13,7 @@
 #include "overlay/blocks/block.pb.h"
 #include "overlay/blocks/grant-evidence.h"
 #include "overlay/blocks/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -28,18 +28,19 @@
  */
 static bool stored_ledger_is_trusted(const struct blocks *b)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 
-	for (uint32_t i = 0; i < b->evidence_due.n; i++) {
-		const uint32_t slot = members_find(t, &b->evidence_due.v[i]);
+	for (uint32_t i = 0; i < b->evidence_due.count; i++) {
+		const uint32_t slot = members_find(members, &b->evidence_due.ids[i]);
 
-		if (slot != MEMBER_NONE && member_must_reply_to_recovery(b, members_at(t, slot)))
+		if (slot != MEMBER_NONE &&
+		    member_must_reply_to_recovery(b, members_at(members, slot)))
 			return false;
 	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		const struct forget *f = b->ledger.entries[b->ledger.forgets[i]].forget;
 
-		if (node_id_equal(&f->subject, engine_id(b->engine)) &&
+		if (node_id_equal(&f->subject, gossip_node_id(b->gossip)) &&
 		    ledger_forget_is_pending(&b->ledger, f))
 			return false;
 	}
@@ -50,25 +51,26 @@ static bool stored_ledger_is_trusted(const struct blocks *b)
 /* Query the next batch of members, round robin. */
 static void send_recovery_requests(struct blocks *b)
 {
-	const struct members *t = engine_members(b->engine);
-	block_RecoveryRequest meet = { .nonce = b->recovery_nonce };
-	uint32_t slots = members_slot_count(t), asked = 0;
+	const struct members *members = gossip_members(b->gossip);
+	block_RecoveryRequest request = { .nonce = b->recovery_nonce };
+	uint32_t slots = members_slot_count(members), n_queried = 0;
 
-	for (uint32_t n = 0; n < slots && asked < MEMBERS_PER_ROUND; n++) {
-		const struct member *m = members_at(t, b->recovery_cursor++ % slots);
+	for (uint32_t n = 0; n < slots && n_queried < MEMBERS_PER_ROUND; n++) {
+		const struct member *m = members_at(members, b->recovery_cursor++ % slots);
 		uint8_t buf[DATAGRAM_PAYLOAD];
 		struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 		struct peer to;
 
 		/* Until the first reply, query dead members too: any may come back first. */
 		if (!member_must_reply_to_recovery(b, m) ||
-		    id_set_has(&b->recovery_acks.from, &m->profile->id) ||
+		    id_set_has(&b->recovery_acks.senders, &m->profile->id) ||
 		    (m->state == MEMBER_DEAD && b->first_reply_at != MS_NEVER))
 			continue;
 		to = member_peer(m);
-		if (tlv_put_protobuf(&w, TLV_RECOVERY_REQUEST, block_RecoveryRequest_fields, &meet))
-			engine_send_gossip_datagram(b->engine, &to, &w, 0);
-		asked++;
+		if (tlv_put_protobuf(&w, TLV_RECOVERY_REQUEST, block_RecoveryRequest_fields,
+				     &request))
+			gossip_send_datagram(b->gossip, &to, &w, 0);
+		n_queried++;
 	}
 }
 
@@ -77,8 +79,8 @@ static void finish_ledger_recovery(struct blocks *b, ms_t now)
 {
 	if (ledger_persist_grants(&b->ledger) < 0)
 		return;
-	b->evidence_due.n = 0;
-	b->ready = true;
+	b->evidence_due.count = 0;
+	b->is_recovered = true;
 	b->disk_is_stale = false;
 	blocks_emit_event(b, EVENT_BLOCKS_READY, NULL, NULL, now);
 	takeover_on_recovery_done(b, now);
@@ -88,7 +90,7 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 {
 	uint32_t pending;
 
-	if (b->ready || now < b->recovery_deadline)
+	if (b->is_recovered || now < b->recovery_deadline)
 		return;
 	b->recovery_deadline = now + RETRY_INTERVAL_MS;
 	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
@@ -98,10 +100,10 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 		finish_ledger_recovery(b, now);
 		return;
 	}
-	(void)count_required_members(b, &b->recovery_acks.from, &pending);
+	(void)count_required_members(b, &b->recovery_acks.senders, &pending);
 	if (pending == 0) {
 		/* A peer reported more members than we know: start the round over. */
-		b->recovery_acks.from.n = 0;
+		b->recovery_acks.senders.count = 0;
 		b->max_members_reported = 0;
 	}
 	send_recovery_requests(b);
@@ -109,39 +111,39 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 
 bool blocks_trust_stored_ledger(struct blocks *b, ms_t now)
 {
-	if (!b->ready && b->first_reply_at == MS_NEVER && stored_ledger_is_trusted(b))
+	if (!b->is_recovered && b->first_reply_at == MS_NEVER && stored_ledger_is_trusted(b))
 		finish_ledger_recovery(b, now);
 
-	return b->ready;
+	return b->is_recovered;
 }
 
 /* ---- responder ------------------------------------------------------------- */
 
-static void handle_recovery_request(struct blocks *b, const struct origin *o, uint32_t number)
+static void handle_recovery_request(struct blocks *b, const struct origin *o, uint32_t nonce)
 {
-	block_RecoveryReply met = { .nonce = number, .view_hash = membership_view_hash(b) };
+	block_RecoveryReply reply = { .nonce = nonce, .view_hash = membership_view_hash(b) };
 	uint32_t pending;
 
-	met.roots.size = (pb_size_t)engine_write_short_digests(b->engine, &o->from.id, number,
-							       met.roots.bytes,
-							       sizeof(met.roots.bytes));
-	met.members = count_required_members(b, &b->recovery_acks.from, &pending);
+	reply.roots.size = (pb_size_t)gossip_write_short_digests(b->gossip, &o->from.id, nonce,
+								 reply.roots.bytes,
+								 sizeof(reply.roots.bytes));
+	reply.members = count_required_members(b, &b->recovery_acks.senders, &pending);
 	evidence_send_reply(&b->ledger, &o->from, &o->from.id, TLV_RECOVERY_REPLY,
-			    block_RecoveryReply_fields, &met, &met.evidence);
+			    block_RecoveryReply_fields, &reply, &reply.evidence);
 }
 
 static void handle_recovery_reply(struct blocks *b, const struct origin *o,
 				  const block_RecoveryReply *m, ms_t now)
 {
-	if (b->ready || m->nonce != b->recovery_nonce)
+	if (b->is_recovered || m->nonce != b->recovery_nonce)
 		return;
 	if (b->first_reply_at == MS_NEVER)
 		b->first_reply_at = now;
 	/* Start anti-entropy now: the next ping may be seconds away, and containers are waiting. */
-	engine_compare_short_digests(b->engine, o, m->nonce, m->roots.bytes, m->roots.size, now);
+	gossip_compare_short_digests(b->gossip, o, m->nonce, m->roots.bytes, m->roots.size, now);
 	if (m->members > b->max_members_reported)
 		b->max_members_reported = m->members;
-	if (!evidence_is_complete(&b->ledger, engine_id(b->engine), m->evidence)) {
+	if (!evidence_is_complete(&b->ledger, gossip_node_id(b->gossip), m->evidence)) {
 		id_set_add(&b->evidence_due, &o->from.id);
 		return;
 	}
@@ -161,9 +163,9 @@ void recovery_receive_tlv(struct blocks *b, const struct origin *o, const struct
 	if (tlv->kind == TLV_RECOVERY_REQUEST &&
 	    tlv_decode_protobuf(tlv, block_RecoveryRequest_fields, &m.request))
 		handle_recovery_request(b, o, m.request.nonce);
-	else if (tlv->kind == TLV_RECOVERY_REPLY && o->stream &&
+	else if (tlv->kind == TLV_RECOVERY_REPLY && o->is_stream &&
 		 tlv_decode_protobuf(tlv, block_RecoveryReply_fields, &m.reply))
 		handle_recovery_reply(b, o, &m.reply, now);
 	else
-		engine_counters(b->engine)->bad_tlv++;
+		gossip_counters(b->gossip)->bad_tlv++;
 }

@@ -36,14 +36,14 @@ static bool grant_body_from_protobuf(const block_Grant *m, struct grant_body *re
 		.count = m->count,
 		.depth = m->depth,
 		.generation = m->generation,
-		.request = m->request,
+		.request_id = m->request,
 		.sequence = m->sequence,
-		.settles = m->settles,
+		.unfreezes = m->settles,
 	};
-	memcpy(ret->space.b, m->space.bytes, m->space.size);
-	memcpy(ret->parent.b, m->parent.bytes, m->parent.size);
+	memcpy(ret->space.bytes, m->space.bytes, m->space.size);
+	memcpy(ret->parent.bytes, m->parent.bytes, m->parent.size);
 	memcpy(ret->nonce, m->nonce.bytes, m->nonce.size);
-	memcpy(ret->to.b, m->to, sizeof(ret->to.b));
+	memcpy(ret->grantee.bytes, m->to, sizeof(ret->grantee.bytes));
 
 	return true;
 }
@@ -58,12 +58,12 @@ static struct grant *grant_alloc(const block_SignedGrant *s, const block_Grant *
 	grant->body = *body;
 	grant->len = (uint16_t)len;
 	memcpy(grant->bytes, bytes, len);
-	memcpy(grant->signer, m->signer, sizeof(grant->signer));
-	node_id_of_key(grant->signer, &grant->by);
+	memcpy(grant->signer_key, m->signer, sizeof(grant->signer_key));
+	node_id_of_key(grant->signer_key, &grant->signer_id);
 	crypto_generichash_init(&hash, NULL, 0, GRANT_ID_LEN);
 	crypto_generichash_update(&hash, prefix, sizeof(prefix));
 	crypto_generichash_update(&hash, s->grant.bytes, s->grant.size);
-	crypto_generichash_final(&hash, grant->id.b, GRANT_ID_LEN);
+	crypto_generichash_final(&hash, grant->id.bytes, GRANT_ID_LEN);
 	if (body->depth == 0)
 		grant->body.space = grant->id;
 
@@ -82,21 +82,21 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
 		.count = body->count,
 		.depth = body->depth,
 		.generation = body->generation,
-		.request = body->request,
+		.request = body->request_id,
 		.sequence = body->sequence,
-		.settles = body->settles,
+		.settles = body->unfreezes,
 		.signed_kind = SIGNED_GRANT,
 	};
 
 	memcpy(m.signer, key, sizeof(m.signer));
-	memcpy(m.to, body->to.b, sizeof(m.to));
+	memcpy(m.to, body->grantee.bytes, sizeof(m.to));
 	if (body->depth == 0) {
 		m.nonce.size = GRANT_ID_LEN;
 		memcpy(m.nonce.bytes, body->nonce, GRANT_ID_LEN);
 	} else {
 		m.space.size = m.parent.size = GRANT_ID_LEN;
-		memcpy(m.space.bytes, body->space.b, GRANT_ID_LEN);
-		memcpy(m.parent.bytes, body->parent.b, GRANT_ID_LEN);
+		memcpy(m.space.bytes, body->space.bytes, GRANT_ID_LEN);
+		memcpy(m.parent.bytes, body->parent.bytes, GRANT_ID_LEN);
 	}
 	/* Both buffers have room for the largest message, as asserted above. */
 	(void)pb_encode(&inner, block_Grant_fields, &m);

@@ -18,7 +18,7 @@
 #define GRANT_BYTES_MAX 272 /* encoded size, with signature */
 
 struct grant_id {
-	uint8_t b[GRANT_ID_LEN];
+	uint8_t bytes[GRANT_ID_LEN];
 };
 
 /* The signed fields.  Addresses are offsets into the space, from 0. */
@@ -27,28 +27,28 @@ struct grant_body {
 	struct grant_id parent; /* unset in a root grant */
 	uint64_t first, count;	/* count >= 1; first is 0 in a root grant */
 	uint32_t depth;		/* distance from the root grant */
-	struct node_id to;
-	uint32_t generation;	     /* of @to when it got the range */
-	uint64_t request;	     /* request id, which makes retries idempotent */
+	struct node_id grantee;
+	uint32_t generation;	     /* of @grantee when it got the range */
+	uint64_t request_id;	     /* request id, which makes retries idempotent */
 	uint64_t sequence;	     /* per-signer counter, from 1 */
-	bool settles;		     /* unfreezes a conflicting range; @to is the signer */
+	bool unfreezes;		     /* unfreezes a conflicting range; @grantee is the signer */
 	uint8_t nonce[GRANT_ID_LEN]; /* root grant only: random */
 };
 
 /* Immutable once added to a range map. */
 struct grant {
 	struct grant_id id;
-	struct grant_body body; /* in a root grant, of.space is set to @id */
-	uint8_t signer[NODE_KEY_LEN];
-	struct node_id by; /* the signer's id */
-	bool inherited;	   /* this grant or an ancestor was signed by a successor */
-	uint16_t len;	   /* of @bytes */
-	uint8_t bytes[];   /* the signed bytes, as sent and stored */
+	struct grant_body body; /* in a root grant, body.space is set to @id */
+	uint8_t signer_key[NODE_KEY_LEN];
+	struct node_id signer_id; /* the signer's id */
+	bool inherited;		  /* this grant or an ancestor was signed by a successor */
+	uint16_t len;		  /* of @bytes */
+	uint8_t bytes[];	  /* the signed bytes, as sent and stored */
 };
 
 static inline bool grant_id_equal(const struct grant_id *a, const struct grant_id *b)
 {
-	return memcmp(a->b, b->b, GRANT_ID_LEN) == 0;
+	return memcmp(a->bytes, b->bytes, GRANT_ID_LEN) == 0;
 }
 
 static inline bool grant_is_root(const struct grant *grant)

@@ -2,7 +2,7 @@
 /* range-request-receive - answer another node's range request, or handle a refusal; see range-request.h */
 #include "overlay/blocks/block.pb.h"
 #include "overlay/blocks/range-request.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 
 /*
  * Pick the upper half of the largest free range, capped at @most addresses.  Inherited ranges are a
@@ -30,19 +30,19 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 {
 	uint64_t owned, left;
 
-	if (!b->ready)
+	if (!b->is_recovered)
 		return block_Refusal_NOT_READY;
 	if (m->exact) {
-		const struct owned_range *t =
+		const struct owned_range *range =
 			range_map_lookup(ledger_get_range_map(&b->ledger, &s->id), m->address);
 
-		if (!t || !node_id_equal(range_owner(t), engine_id(b->engine)))
+		if (!range || !node_id_equal(range_owner(range), gossip_node_id(b->gossip)))
 			return block_Refusal_NOT_MINE;
 		/*
 		 * Quarantine does not block an exact request: the container has moved to the
 		 * requester, which announces its new MAC.
 		 */
-		if (t->frozen || !grant_is_usable(b, t->by) ||
+		if (range->frozen || !grant_is_usable(b, range->grant) ||
 		    pool_address_is_used(&s->pool, m->address))
 			return block_Refusal_IN_USE;
 		*ret = (struct span){ m->address, m->address };
@@ -72,14 +72,14 @@ static void handle_range_request(struct blocks *b, struct space *s, const struct
 		why = evaluate_range_request(b, s, m, now, &range);
 		refuse.why = why < 0 ? block_Refusal_NOT_READY : (block_Refusal)why;
 		/* blocks_transfer_range() persists the grant before it is sent. */
-		if (why < 0 && blocks_transfer_range(b, range_map_lookup(map, range.first)->by,
+		if (why < 0 && blocks_transfer_range(b, range_map_lookup(map, range.first)->grant,
 						     range, &o->from.id, m->generation, m->request,
 						     false, now, &handle) >= 0)
 			grant = &b->ledger.entries[handle];
 	}
 	if (grant ? ledger_append_entry_tlv(grant, &w)
 		  : tlv_put_protobuf(&w, TLV_RANGE_REFUSAL, block_RangeRefusal_fields, &refuse))
-		engine_send_gossip_datagram(b->engine, &o->from, &w, 0);
+		gossip_send_datagram(b->gossip, &o->from, &w, 0);
 }
 
 void range_request_receive(struct blocks *b, const struct origin *o, const struct tlv *tlv,
@@ -95,19 +95,20 @@ void range_request_receive(struct blocks *b, const struct origin *o, const struc
 	if (tlv->kind == TLV_RANGE_REFUSAL &&
 	    tlv_decode_protobuf(tlv, block_RangeRefusal_fields, &m.refuse)) {
 		for (uint32_t i = 0; i < b->n_spaces; i++) {
-			const struct range_request *a = &b->spaces[i].req;
+			const struct range_request *request = &b->spaces[i].request;
 
-			if (a->active && a->request == m.refuse.request &&
-			    node_id_equal(&a->tried[a->n_tried - 1], &o->from.id))
+			if (request->active && request->id == m.refuse.request &&
+			    node_id_equal(&request->tried_owners[request->n_tried - 1],
+					  &o->from.id))
 				request_range_from_next_owner(b, &b->spaces[i], now);
 		}
 	} else if (tlv->kind == TLV_RANGE_REQUEST &&
 		   tlv_decode_protobuf(tlv, block_RangeRequest_fields, &m.req)) {
-		memcpy(id.b, m.req.space, GRANT_ID_LEN);
+		memcpy(id.bytes, m.req.space, GRANT_ID_LEN);
 		s = blocks_get_address_space(b, &id);
 		if (s)
 			handle_range_request(b, s, o, &m.req, now);
 	} else {
-		engine_counters(b->engine)->bad_tlv++;
+		gossip_counters(b->gossip)->bad_tlv++;
 	}
 }

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "overlay/blocks/range-request.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 
@@ -14,10 +14,10 @@
 /* Return the grantee of @grant; NULL if that is this node, has left or was forgotten. */
 static const struct member *find_other_grantee(const struct blocks *b, const struct grant *grant)
 {
-	const struct members *members = engine_members(b->engine);
-	const uint32_t slot = members_find(members, &grant->body.to);
+	const struct members *members = gossip_members(b->gossip);
+	const uint32_t slot = members_find(members, &grant->body.grantee);
 
-	if (slot == MEMBER_NONE || node_id_equal(&grant->body.to, engine_id(b->engine)) ||
+	if (slot == MEMBER_NONE || node_id_equal(&grant->body.grantee, gossip_node_id(b->gossip)) ||
 	    members_at(members, slot)->state == MEMBER_LEFT ||
 	    ledger_owner_is_forgotten(&b->ledger, grant))
 		return NULL;
@@ -27,21 +27,22 @@ static const struct member *find_other_grantee(const struct blocks *b, const str
 
 static bool is_in_service(const struct member *member)
 {
-	return member->state == MEMBER_ALIVE && !member->profile->drained;
+	return member->state == MEMBER_ALIVE && !member->profile->is_drained;
 }
 
 /* Whether another member owns a range within @bounds that is as good as a share. */
 static bool has_other_holder(const struct blocks *b, const struct range_map *map,
 			     struct span bounds, bool must_be_in_service)
 {
-	for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs; run++) {
-		const uint64_t first = MAX(run->first, bounds.first);
-		const uint64_t last = MIN(run->last, bounds.last);
+	for (const struct owned_range *range = map->ranges; range < map->ranges + map->n_ranges;
+	     range++) {
+		const uint64_t first = MAX(range->first, bounds.first);
+		const uint64_t last = MIN(range->last, bounds.last);
 		const struct member *holder;
 
 		if (first > last || last - first + 1 < SHARE_MIN_ADDRESSES)
 			continue;
-		holder = find_other_grantee(b, run->by);
+		holder = find_other_grantee(b, range->grant);
 		if (holder && (!must_be_in_service || is_in_service(holder)))
 			return true;
 	}
@@ -56,7 +57,7 @@ static bool has_had_share(const struct blocks *b, const struct range_map *map,
 	for (uint32_t i = 0; i < map->n_grants; i++) {
 		const struct member *grantee;
 
-		if (map->grants[i]->body.request != SHARE_REQUEST_ID)
+		if (map->grants[i]->body.request_id != SHARE_REQUEST_ID)
 			continue;
 		grantee = find_other_grantee(b, map->grants[i]);
 		if (grantee && (!member || grantee == member))
@@ -69,8 +70,10 @@ static bool has_had_share(const struct blocks *b, const struct range_map *map,
 /* Whether this node owns more than single addresses, usable yet or not. */
 static bool has_own_range(const struct blocks *b, const struct range_map *map)
 {
-	for (const struct owned_range *run = map->runs; run < map->runs + map->n_runs; run++)
-		if (run->first < run->last && node_id_equal(range_owner(run), engine_id(b->engine)))
+	for (const struct owned_range *range = map->ranges; range < map->ranges + map->n_ranges;
+	     range++)
+		if (range->first < range->last &&
+		    node_id_equal(range_owner(range), gossip_node_id(b->gossip)))
 			return true;
 
 	return false;
@@ -79,7 +82,7 @@ static bool has_own_range(const struct blocks *b, const struct range_map *map)
 /* Choose the member that has been alive longest, as it is the likeliest to stay; NULL if none. */
 static const struct member *choose_taker(const struct blocks *b, const struct range_map *map)
 {
-	const struct members *members = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 	const struct member *best = NULL;
 
 	for (uint32_t slot = 0; slot < members_slot_count(members); slot++) {
@@ -88,7 +91,7 @@ static const struct member *choose_taker(const struct blocks *b, const struct ra
 		if (!member->profile || !is_in_service(member) ||
 		    (best && member->since_s >= best->since_s))
 			continue;
-		if (node_id_equal(&member->profile->id, engine_id(b->engine)) ||
+		if (node_id_equal(&member->profile->id, gossip_node_id(b->gossip)) ||
 		    ledger_is_forgotten(&b->ledger, &member->profile->id, member->generation,
 					false) ||
 		    has_had_share(b, map, member))
@@ -153,12 +156,12 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!taker)
 		return SHARE_NO_TAKER;
 	/* An old disk that was trusted while no member answered may lack an earlier share. */
-	if (!b->ready || !b->has_matched_peer)
+	if (!b->is_recovered || !b->has_matched_peer)
 		return SHARE_NOT_READY;
 	pool_expire_quarantine(&space->pool, now);
 	if (!choose_range(b, space, offer->within, now, &range))
 		return SHARE_FEW_ADDRESSES;
-	if (blocks_transfer_range(b, range_map_lookup(map, range.first)->by, range,
+	if (blocks_transfer_range(b, range_map_lookup(map, range.first)->grant, range,
 				  &taker->profile->id, taker->generation, SHARE_REQUEST_ID, false,
 				  now, NULL) < 0)
 		return SHARE_NOT_READY;

@@ -17,7 +17,7 @@
 #include "overlay/blocks/grant-evidence.h"
 #include "overlay/blocks/private.h"
 #include "overlay/base/bytes.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -30,9 +30,9 @@
 
 static struct forget_ack *find_own_forget_ack(const struct blocks *b, const struct forget *f)
 {
-	for (uint32_t i = 0; i < b->n_acks; i++) {
-		if (node_id_equal(&b->acks[i].subject, &f->subject))
-			return &b->acks[i];
+	for (uint32_t i = 0; i < b->n_forget_acks; i++) {
+		if (node_id_equal(&b->forget_acks[i].subject, &f->subject))
+			return &b->forget_acks[i];
 	}
 
 	return NULL;
@@ -40,18 +40,19 @@ static struct forget_ack *find_own_forget_ack(const struct blocks *b, const stru
 
 static void append_own_forget_ack(struct blocks *b, const struct forget_ack *ack)
 {
-	b->acks = xreallocarray(b->acks, b->n_acks + 1, sizeof(*b->acks));
-	b->acks[b->n_acks++] = *ack;
+	b->forget_acks =
+		xreallocarray(b->forget_acks, b->n_forget_acks + 1, sizeof(*b->forget_acks));
+	b->forget_acks[b->n_forget_acks++] = *ack;
 }
 
-void takeover_restore_ack(struct blocks *b, const struct record *r)
+void takeover_restore_ack(struct blocks *b, const struct record *record)
 {
 	struct forget_ack ack;
 
-	if (r->key_len != NODE_ID_LEN || r->len != GRANT_ID_LEN)
+	if (record->key_len != NODE_ID_LEN || record->len != GRANT_ID_LEN)
 		return;
-	memcpy(ack.subject.b, r->key, NODE_ID_LEN);
-	memcpy(ack.forget.b, r->value, GRANT_ID_LEN);
+	memcpy(ack.subject.bytes, record->key, NODE_ID_LEN);
+	memcpy(ack.forget.bytes, record->value, GRANT_ID_LEN);
 	append_own_forget_ack(b, &ack);
 }
 
@@ -79,17 +80,17 @@ static bool forget_is_in_cycle(const struct blocks *b, const struct forget *f)
 
 	id_set_add(&ancestors, &f->issuer);
 	do {
-		before = ancestors.n;
+		before = ancestors.count;
 		for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-			const struct forget *by = forget_record_at(b, b->ledger.forgets[i]);
+			const struct forget *other = forget_record_at(b, b->ledger.forgets[i]);
 
-			if (id_set_has(&ancestors, &by->subject) &&
-			    ledger_forget_is_pending(&b->ledger, by))
-				id_set_add(&ancestors, &by->issuer);
+			if (id_set_has(&ancestors, &other->subject) &&
+			    ledger_forget_is_pending(&b->ledger, other))
+				id_set_add(&ancestors, &other->issuer);
 		}
-	} while (ancestors.n > before);
+	} while (ancestors.count > before);
 	cycle = id_set_has(&ancestors, &f->subject);
-	free(ancestors.v);
+	free(ancestors.ids);
 
 	return cycle;
 }
@@ -117,26 +118,26 @@ static bool forget_is_superseded(const struct blocks *b, const struct grant_id *
 /* The highest generation of a member seen in the member table or the ledger. */
 static int last_known_generation(const struct blocks *b, const struct node_id *id, uint32_t *ret)
 {
-	const struct members *t = engine_members(b->engine);
-	uint32_t slot = members_find(t, id);
+	const struct members *members = gossip_members(b->gossip);
+	uint32_t slot = members_find(members, id);
 	bool known = slot != MEMBER_NONE;
 
-	*ret = known ? members_at(t, slot)->generation : 0;
-	for (uint32_t i = 0; i < b->ledger.n; i++) {
-		const struct ledger_entry *e = &b->ledger.entries[i];
-		uint32_t then;
+	*ret = known ? members_at(members, slot)->generation : 0;
+	for (uint32_t i = 0; i < b->ledger.n_entries; i++) {
+		const struct ledger_entry *entry = &b->ledger.entries[i];
+		uint32_t generation;
 
-		if (e->forget && node_id_equal(&e->forget->issuer, id))
-			then = e->forget->issuer_generation;
-		else if (e->forget && node_id_equal(&e->forget->subject, id))
-			then = e->forget->generation;
-		else if (e->grant && node_id_equal(&e->grant->body.to, id))
-			then = e->grant->body.generation;
+		if (entry->forget && node_id_equal(&entry->forget->issuer, id))
+			generation = entry->forget->issuer_generation;
+		else if (entry->forget && node_id_equal(&entry->forget->subject, id))
+			generation = entry->forget->generation;
+		else if (entry->grant && node_id_equal(&entry->grant->body.grantee, id))
+			generation = entry->grant->body.generation;
 		else
 			continue;
 		known = true;
-		if (then > *ret)
-			*ret = then;
+		if (generation > *ret)
+			*ret = generation;
 	}
 
 	return known ? 0 : -ENOENT;
@@ -157,11 +158,11 @@ static bool forget_subject_has_restarted(const struct blocks *b, const struct fo
 /* Whether the generation being forgotten is still alive. */
 static bool forget_subject_is_alive(const struct blocks *b, const struct forget *f)
 {
-	const struct members *t = engine_members(b->engine);
-	uint32_t slot = members_find(t, &f->subject);
+	const struct members *members = gossip_members(b->gossip);
+	uint32_t slot = members_find(members, &f->subject);
 
-	return slot != MEMBER_NONE && members_at(t, slot)->state <= MEMBER_SUSPECT &&
-	       members_at(t, slot)->generation <= f->generation;
+	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT &&
+	       members_at(members, slot)->generation <= f->generation;
 }
 
 /*
@@ -170,37 +171,38 @@ static bool forget_subject_is_alive(const struct blocks *b, const struct forget 
  */
 static bool query_forget_witnesses(struct blocks *b, struct forget *f)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 	const uint64_t digest = ledger_entry_digest(&(struct ledger_entry){ .forget = f });
-	uint32_t slots = members_slot_count(t), first = engine_random(b->engine, slots), asked = 0;
+	uint32_t slots = members_slot_count(members), first = gossip_random(b->gossip, slots),
+		 n_queried = 0;
 
-	for (uint32_t i = 0; i < slots && asked < WITNESSES; i++) {
-		const struct member *m = members_at(t, (first + i) % slots);
+	for (uint32_t i = 0; i < slots && n_queried < WITNESSES; i++) {
+		const struct member *m = members_at(members, (first + i) % slots);
 		struct peer to;
 
 		if (!m->profile || m->state > MEMBER_SUSPECT ||
-		    node_id_equal(&m->profile->id, engine_id(b->engine)) ||
+		    node_id_equal(&m->profile->id, gossip_node_id(b->gossip)) ||
 		    node_id_equal(&m->profile->id, &f->issuer) ||
 		    node_id_equal(&m->profile->id, &f->subject))
 			continue;
 		to = member_peer(m);
 		set_sync_request_entries(&b->sync, &to, &digest, 1);
-		asked++;
+		n_queried++;
 	}
 
-	return asked > 0;
+	return n_queried > 0;
 }
 
 /* Generations follow the clock, so this one began on a host whose clock was ahead, or never. */
 static bool generation_is_in_future(const struct blocks *b, uint32_t generation, ms_t now)
 {
 	return generation >
-	       (uint64_t)engine_own_generation(b->engine) + now / 1000 + MAX_CLOCK_SKEW_S;
+	       (uint64_t)gossip_own_generation(b->gossip) + now / 1000 + MAX_CLOCK_SKEW_S;
 }
 
 static bool forget_subject_is_unknown(const struct blocks *b, const struct forget *f)
 {
-	return members_find(engine_members(b->engine), &f->subject) == MEMBER_NONE;
+	return members_find(gossip_members(b->gossip), &f->subject) == MEMBER_NONE;
 }
 
 /*
@@ -218,25 +220,25 @@ static bool forget_subject_is_unknown(const struct blocks *b, const struct forge
 static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, struct forget *f,
 				 ms_t now)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 	const struct forget_ack *ack = find_own_forget_ack(b, f);
 	const struct node_id *from = &sender->id;
 	uint32_t last = 0;
 
-	if (members_find(t, from) == MEMBER_NONE)
+	if (members_find(members, from) == MEMBER_NONE)
 		return false;
-	if (members_find(t, &f->issuer) == MEMBER_NONE &&
+	if (members_find(members, &f->issuer) == MEMBER_NONE &&
 	    !ledger_is_forgotten(&b->ledger, &f->issuer, 0, true)) {
-		engine_request_member(b->engine, sender, &f->issuer, now);
+		gossip_request_member(b->gossip, sender, &f->issuer, now);
 		return false;
 	}
 	if (generation_is_in_future(b, f->generation, now) && !forget_subject_is_unknown(b, f) &&
 	    (last_known_generation(b, &f->subject, &last) < 0 || f->generation > last))
 		return false;
 
-	return f->state != FORGET_COMPLETE || !b->ready || !node_id_equal(from, &f->issuer) ||
-	       (ack && grant_id_equal(&ack->forget, &f->id)) || !forget_subject_is_alive(b, f) ||
-	       !query_forget_witnesses(b, f);
+	return f->state != FORGET_COMPLETE || !b->is_recovered ||
+	       !node_id_equal(from, &f->issuer) || (ack && grant_id_equal(&ack->forget, &f->id)) ||
+	       !forget_subject_is_alive(b, f) || !query_forget_witnesses(b, f);
 }
 
 /* ---- acking ---------------------------------------------------------------- */
@@ -261,12 +263,12 @@ static bool try_persist_forget_ack(struct blocks *b, const struct forget *f)
 {
 	struct forget_ack *ack = find_own_forget_ack(b, f);
 	struct forget_ack new = { .subject = f->subject, .forget = f->id };
-	const struct env *env = engine_env(b->engine);
-	const struct record r = { .kind = RECORD_FORGET_ACK,
-				  .key = f->subject.b,
-				  .key_len = NODE_ID_LEN,
-				  .value = f->id.b,
-				  .len = GRANT_ID_LEN };
+	const struct env *env = gossip_env(b->gossip);
+	const struct record record = { .kind = RECORD_FORGET_ACK,
+				       .key = f->subject.bytes,
+				       .key_len = NODE_ID_LEN,
+				       .value = f->id.bytes,
+				       .len = GRANT_ID_LEN };
 
 	if (ack && grant_id_equal(&ack->forget, &f->id))
 		return true;
@@ -275,7 +277,7 @@ static bool try_persist_forget_ack(struct blocks *b, const struct forget *f)
 		return false;
 	/* Received grants are written lazily, but must be durable before the ack. */
 	if (ledger_persist_grants(&b->ledger) < 0 ||
-	    env->ops->store(env->ctx, &r, STORE_DURABLE, NULL) < 0)
+	    env->ops->store(env->ctx, &record, STORE_DURABLE, NULL) < 0)
 		return false;
 	if (ack)
 		*ack = new;
@@ -297,17 +299,17 @@ static struct takeover *find_conflicting_takeover(const struct blocks *b, const 
 
 static void send_forget_ack(struct blocks *b, const struct forget *f)
 {
-	const struct members *t = engine_members(b->engine);
-	uint32_t slot = members_find(t, &f->issuer), pending;
+	const struct members *members = gossip_members(b->gossip);
+	uint32_t slot = members_find(members, &f->issuer), pending;
 	block_ForgetAck m = { 0 };
 	struct peer to;
 
 	if (slot == MEMBER_NONE || find_conflicting_takeover(b, f) || !try_persist_forget_ack(b, f))
 		return;
-	to = member_peer(members_at(t, slot));
+	to = member_peer(members_at(members, slot));
 	m.view_hash = membership_view_hash(b);
-	m.members = count_required_members(b, &b->recovery_acks.from, &pending);
-	memcpy(m.forget, f->id.b, sizeof(m.forget));
+	m.members = count_required_members(b, &b->recovery_acks.senders, &pending);
+	memcpy(m.forget, f->id.bytes, sizeof(m.forget));
 	evidence_send_reply(&b->ledger, &to, NULL, TLV_FORGET_ACK, block_ForgetAck_fields, &m,
 			    &m.evidence);
 }
@@ -320,7 +322,7 @@ static int set_forget_state(struct blocks *b, uint32_t handle, enum forget_state
 	int r;
 
 	f.state = state;
-	forget_sign_record(engine_env(b->engine), &f);
+	forget_sign_record(gossip_env(b->gossip), &f);
 	r = ledger_add_forget(&b->ledger, &f, STORE_DURABLE, NULL);
 	if (r == 0)
 		blocks_gossip_ledger_entry(b, handle, now);
@@ -331,13 +333,14 @@ static int set_forget_state(struct blocks *b, uint32_t handle, enum forget_state
 static void add_pending_takeover(struct blocks *b, uint32_t handle, ms_t now)
 {
 	b->takeovers = xreallocarray(b->takeovers, b->n_takeovers + 1, sizeof(*b->takeovers));
-	b->takeovers[b->n_takeovers++] = (struct takeover){ .handle = handle, .next = now };
+	b->takeovers[b->n_takeovers++] =
+		(struct takeover){ .handle = handle, .retransmit_at = now };
 }
 
-static void remove_pending_takeover(struct blocks *b, struct takeover *i)
+static void remove_pending_takeover(struct blocks *b, struct takeover *takeover)
 {
-	free(i->acked.from.v);
-	*i = b->takeovers[--b->n_takeovers];
+	free(takeover->acks.senders.ids);
+	*takeover = b->takeovers[--b->n_takeovers];
 }
 
 /* Every member must ack, except the subject and those that left or are being forgotten. */
@@ -345,33 +348,34 @@ static bool member_must_ack_takeover(const struct blocks *b, const struct forget
 				     const struct member *m)
 {
 	return m->profile && m->state != MEMBER_LEFT &&
-	       !node_id_equal(&m->profile->id, engine_id(b->engine)) &&
+	       !node_id_equal(&m->profile->id, gossip_node_id(b->gossip)) &&
 	       !node_id_equal(&m->profile->id, &f->subject) &&
 	       !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, false);
 }
 
 /* Count the members that have not acked; if @send, retransmit to them. */
-static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeover *i, bool send)
+static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeover *takeover,
+					    bool send)
 {
-	const struct members *t = engine_members(b->engine);
-	const struct forget *f = forget_record_at(b, i->handle);
+	const struct members *members = gossip_members(b->gossip);
+	const struct forget *f = forget_record_at(b, takeover->handle);
 	uint8_t buf[FORGET_BYTES_MAX + TLV_HEADER];
 	uint32_t missing = 0;
 
-	for (uint32_t slot = 0; slot < members_slot_count(t); slot++) {
-		const struct member *m = members_at(t, slot);
+	for (uint32_t slot = 0; slot < members_slot_count(members); slot++) {
+		const struct member *m = members_at(members, slot);
 		struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 		struct peer to;
 
 		if (!member_must_ack_takeover(b, f, m) ||
-		    id_set_has(&i->acked.from, &m->profile->id))
+		    id_set_has(&takeover->acks.senders, &m->profile->id))
 			continue;
 		missing++;
 		if (!send || m->state == MEMBER_DEAD)
 			continue;
 		to = member_peer(m);
-		if (ledger_append_entry_tlv(&b->ledger.entries[i->handle], &w))
-			engine_send_without_gossip(b->engine, &to, &w);
+		if (ledger_append_entry_tlv(&b->ledger.entries[takeover->handle], &w))
+			gossip_send_no_piggyback(b->gossip, &to, &w);
 	}
 
 	return missing;
@@ -379,7 +383,7 @@ static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeo
 
 static int claim_inherited_ranges_of_space(struct blocks *b, uint32_t space, ms_t now)
 {
-	const struct node_id *self = engine_id(b->engine);
+	const struct node_id *self = gossip_node_id(b->gossip);
 	const struct range_map *map = &b->ledger.spaces[space];
 	struct owned_range range;
 	uint64_t at = 0;
@@ -387,10 +391,10 @@ static int claim_inherited_ranges_of_space(struct blocks *b, uint32_t space, ms_
 
 	do {
 		range = *range_map_lookup(map, at);
-		if (ledger_is_current_successor(&b->ledger, range.by, self))
-			r = blocks_transfer_range(b, range.by,
+		if (ledger_is_current_successor(&b->ledger, range.grant, self))
+			r = blocks_transfer_range(b, range.grant,
 						  (struct span){ range.first, range.last }, self,
-						  engine_own_generation(b->engine), 0, false, now,
+						  gossip_own_generation(b->gossip), 0, false, now,
 						  NULL);
 		at = range.last + 1;
 	} while (r >= 0 && range.last != range_map_last(map));
@@ -402,7 +406,7 @@ static bool has_issued_forget(const struct blocks *b)
 {
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++)
 		if (node_id_equal(&forget_record_at(b, b->ledger.forgets[i])->issuer,
-				  engine_id(b->engine)))
+				  gossip_node_id(b->gossip)))
 			return true;
 
 	return false;
@@ -430,13 +434,14 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 void blocks_on_space_used(struct blocks *b, ms_t now)
 {
 	b->claimed_root = 0;
-	if (b->ready)
+	if (b->is_recovered)
 		(void)claim_inherited_ranges(b, now);
 }
 
 void takeover_on_grant(struct blocks *b, const struct grant *grant, ms_t now)
 {
-	if (b->ready && ledger_is_current_successor(&b->ledger, grant, engine_id(b->engine)))
+	if (b->is_recovered &&
+	    ledger_is_current_successor(&b->ledger, grant, gossip_node_id(b->gossip)))
 		(void)claim_inherited_ranges(b, now);
 }
 
@@ -447,7 +452,7 @@ void takeover_on_grant(struct blocks *b, const struct grant *grant, ms_t now)
 static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_t now)
 {
 	struct forget copy = *f;
-	const struct node_id *self = engine_id(b->engine);
+	const struct node_id *self = gossip_node_id(b->gossip);
 	bool about_self = node_id_equal(&copy.subject, self);
 
 	/* This node was forgotten while down: members may have acked other issuers since. */
@@ -460,13 +465,14 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 	}
 
 	/* This also covers being the successor of a forgotten issuer. */
-	if (b->ready && claim_inherited_ranges(b, now) == 0 && node_id_equal(&copy.issuer, self))
+	if (b->is_recovered && claim_inherited_ranges(b, now) == 0 &&
+	    node_id_equal(&copy.issuer, self))
 		blocks_emit_event(b, EVENT_FORGET_DONE, &copy.subject, NULL, now);
 	if (!about_self) {
-		members_forget(engine_members(b->engine), &copy.subject, copy.generation, now);
-	} else if (copy.generation >= engine_own_generation(b->engine)) {
-		b->ready = false;
-		b->n_gained = 0;
+		members_forget(gossip_members(b->gossip), &copy.subject, copy.generation, now);
+	} else if (copy.generation >= gossip_own_generation(b->gossip)) {
+		b->is_recovered = false;
+		b->n_recovery_grants = 0;
 		b->recovery_deadline = MS_NEVER;
 		blocks_emit_event(b, EVENT_FORGOTTEN, &copy.issuer, NULL, now);
 	}
@@ -477,24 +483,26 @@ void takeover_on_recovery_done(struct blocks *b, ms_t now)
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		const struct forget *f = forget_record_at(b, b->ledger.forgets[i]);
 
-		if (f->state == FORGET_COMPLETE && node_id_equal(&f->issuer, engine_id(b->engine)))
+		if (f->state == FORGET_COMPLETE &&
+		    node_id_equal(&f->issuer, gossip_node_id(b->gossip)))
 			apply_completed_forget(b, f, now);
 	}
 }
 
-static void try_commit_takeover(struct blocks *b, struct takeover *i, ms_t now)
+static void try_commit_takeover(struct blocks *b, struct takeover *takeover, ms_t now)
 {
-	uint32_t handle = i->handle, pending;
+	uint32_t handle = takeover->handle, pending;
 
-	(void)ack_set_reset_if_stale(b, &i->acked);
-	if (count_required_members(b, &i->acked.from, &pending) < i->max_members_reported)
+	(void)ack_set_reset_if_stale(b, &takeover->acks);
+	if (count_required_members(b, &takeover->acks.senders, &pending) <
+	    takeover->max_members_reported)
 		return;
 	/* The issuer needs its own ack too. */
-	if (request_missing_forget_acks(b, i, false) > 0 ||
+	if (request_missing_forget_acks(b, takeover, false) > 0 ||
 	    !try_persist_forget_ack(b, forget_record_at(b, handle)) ||
 	    set_forget_state(b, handle, FORGET_COMPLETE, now) < 0)
 		return;
-	remove_pending_takeover(b, i);
+	remove_pending_takeover(b, takeover);
 	apply_completed_forget(b, forget_record_at(b, handle), now);
 }
 
@@ -505,23 +513,23 @@ static void try_commit_takeover(struct blocks *b, struct takeover *i, ms_t now)
 static const struct profile *find_competing_forget_issuer(const struct blocks *b,
 							  const struct forget *f)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 	const struct forget_ack *ack = find_own_forget_ack(b, f);
 	const struct forget *other = ack ? find_forget_record(b, &ack->forget) : NULL;
 
-	uint32_t slot = other ? members_find(t, &other->issuer) : MEMBER_NONE;
+	uint32_t slot = other ? members_find(members, &other->issuer) : MEMBER_NONE;
 
 	return slot == MEMBER_NONE || grant_id_equal(&other->id, &f->id) ||
 			       forget_is_superseded(b, &other->id, f) ||
 			       ledger_issuer_is_forgotten(&b->ledger, other, false)
 		       ? NULL
-		       : members_at(t, slot)->profile;
+		       : members_at(members, slot)->profile;
 }
 
 int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, struct err *e)
 {
 	struct forget f = { .subject = *id,
-			    .issuer_generation = engine_own_generation(b->engine),
+			    .issuer_generation = gossip_own_generation(b->gossip),
 			    .state = FORGET_ISSUED };
 	const struct forget *known;
 	const struct profile *other;
@@ -530,13 +538,13 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 
 	if (last_known_generation(b, id, &f.generation) < 0)
 		return err_sys(e, ENOENT, "cannot forget the node: no such member");
-	if (node_id_equal(id, engine_id(b->engine)))
+	if (node_id_equal(id, gossip_node_id(b->gossip)))
 		return err_sys(e, EINVAL,
 			       "a node cannot forget itself; make it leave the cluster instead");
 	memcpy(f.issuer_key, blocks_own_public_key(b), NODE_KEY_LEN);
 	/* Find the attempt in progress, or the first one that was not withdrawn. */
 	for (;; f.attempt++) {
-		forget_sign_record(engine_env(b->engine), &f);
+		forget_sign_record(gossip_env(b->gossip), &f);
 		known = find_forget_record(b, &f.id);
 		if (!known || known->state != FORGET_WITHDRAWN)
 			break;
@@ -559,7 +567,7 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 	return 0;
 }
 
-/* ---- engine hooks ---------------------------------------------------------- */
+/* ---- gossip hooks ---------------------------------------------------------- */
 
 /* Delete a forget from the ledger, and update the handles that this module holds. */
 static bool drop_forget_record(struct blocks *b, uint32_t handle)
@@ -582,16 +590,17 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 	bool any = false;
 
 	for (uint32_t i = b->ledger.n_forgets; i-- > 0;) {
-		const struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
-		const struct forget *f = e->forget;
+		const struct ledger_entry *entry = &b->ledger.entries[b->ledger.forgets[i]];
+		const struct forget *f = entry->forget;
 
 		/*
 		 * A subject that runs in the forgotten generation proves that one real, and its
 		 * successor may use its addresses.  A takeover in progress withdraws itself.
 		 */
-		if (e->is_history && node_id_equal(&f->subject, id) && f->generation > generation &&
-		    generation_is_in_future(b, f->generation, now) &&
-		    (f->state != FORGET_ISSUED || !node_id_equal(&f->issuer, engine_id(b->engine))))
+		if (entry->is_history && node_id_equal(&f->subject, id) &&
+		    f->generation > generation && generation_is_in_future(b, f->generation, now) &&
+		    (f->state != FORGET_ISSUED ||
+		     !node_id_equal(&f->issuer, gossip_node_id(b->gossip))))
 			any |= drop_forget_record(b, b->ledger.forgets[i]);
 	}
 
@@ -600,15 +609,15 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 
 void takeover_resume_all(struct blocks *b, ms_t now)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 
 	/* The profile of a forgotten member stays on disk, so it is in the table until now. */
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		struct ledger_entry *e = &b->ledger.entries[b->ledger.forgets[i]];
-		const uint32_t slot = members_find(t, &e->forget->subject);
+		struct ledger_entry *entry = &b->ledger.entries[b->ledger.forgets[i]];
+		const uint32_t slot = members_find(members, &entry->forget->subject);
 
-		e->is_history = slot == MEMBER_NONE ||
-				members_at(t, slot)->generation < e->forget->generation;
+		entry->is_history = slot == MEMBER_NONE || members_at(members, slot)->generation <
+								   entry->forget->generation;
 	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		uint32_t handle = b->ledger.forgets[i];
@@ -617,7 +626,7 @@ void takeover_resume_all(struct blocks *b, ms_t now)
 		if (f->state == FORGET_COMPLETE)
 			apply_completed_forget(b, f, now);
 		else if (f->state == FORGET_ISSUED &&
-			 node_id_equal(&f->issuer, engine_id(b->engine)))
+			 node_id_equal(&f->issuer, gossip_node_id(b->gossip)))
 			add_pending_takeover(b, handle, now);
 	}
 }
@@ -628,14 +637,14 @@ void takeover_resume_all(struct blocks *b, ms_t now)
  */
 static bool loses_takeover_tie_break(const struct blocks *b, const struct forget *f)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		const struct forget *other = forget_record_at(b, b->ledger.forgets[i]);
-		uint32_t slot = members_find(t, &other->issuer);
+		uint32_t slot = members_find(members, &other->issuer);
 
 		if (forget_conflicts(other, f) && node_id_cmp(&f->issuer, &other->issuer) > 0 &&
-		    slot != MEMBER_NONE && members_at(t, slot)->state <= MEMBER_SUSPECT &&
+		    slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT &&
 		    ledger_forget_is_pending(&b->ledger, other) &&
 		    !ledger_issuer_is_forgotten(&b->ledger, other, false))
 			return true;
@@ -652,9 +661,9 @@ void takeover_tick(struct blocks *b, ms_t now)
 	for (uint32_t i = b->n_takeovers; i-- > 0;) {
 		struct takeover *takeover = &b->takeovers[i];
 
-		if (now < takeover->next)
+		if (now < takeover->retransmit_at)
 			continue;
-		takeover->next = now + RETRY_INTERVAL_MS;
+		takeover->retransmit_at = now + RETRY_INTERVAL_MS;
 		f = forget_record_at(b, takeover->handle);
 		/* The subject is back, or another issuer has won. */
 		if (forget_subject_has_restarted(b, f) || loses_takeover_tie_break(b, f) ||
@@ -664,10 +673,10 @@ void takeover_tick(struct blocks *b, ms_t now)
 			continue;
 		}
 		if (request_missing_forget_acks(b, takeover, true) == 0 &&
-		    count_required_members(b, &takeover->acked.from, &pending) <
+		    count_required_members(b, &takeover->acks.senders, &pending) <
 			    takeover->max_members_reported) {
 			/* A peer reported more members than we know: collect the acks again. */
-			takeover->acked.from.n = 0;
+			takeover->acks.senders.count = 0;
 			takeover->max_members_reported = 0;
 			(void)request_missing_forget_acks(b, takeover, true);
 		}
@@ -680,8 +689,8 @@ ms_t takeover_deadline(const struct blocks *b)
 	ms_t first = MS_NEVER;
 
 	for (uint32_t i = 0; i < b->n_takeovers; i++)
-		if (b->takeovers[i].next < first)
-			first = b->takeovers[i].next;
+		if (b->takeovers[i].retransmit_at < first)
+			first = b->takeovers[i].retransmit_at;
 
 	return first;
 }
@@ -691,7 +700,7 @@ void takeover_clear(struct blocks *b)
 	while (b->n_takeovers > 0)
 		remove_pending_takeover(b, &b->takeovers[0]);
 	free(b->takeovers);
-	free(b->acks);
+	free(b->forget_acks);
 }
 
 /* Handle one of this node's own forgets that its stale disk had lost. */
@@ -713,14 +722,14 @@ static void resume_or_withdraw_own_forget(struct blocks *b, uint32_t handle, ms_
 static void handle_forget_record(struct blocks *b, const struct origin *o, const struct tlv *tlv,
 				 ms_t now)
 {
-	const struct node_id *self = engine_id(b->engine);
+	const struct node_id *self = gossip_node_id(b->gossip);
 	struct forget f;
 	uint32_t handle;
-	int r = forget_parse_record(engine_env(b->engine), tlv->body, tlv->len, &f);
+	int r = forget_parse_record(gossip_env(b->gossip), tlv->body, tlv->len, &f);
 
 	if (r < 0) {
-		engine_counters(b->engine)->forged += r == -EKEYREJECTED;
-		engine_counters(b->engine)->bad_tlv += r != -EKEYREJECTED;
+		gossip_counters(b->gossip)->forged += r == -EKEYREJECTED;
+		gossip_counters(b->gossip)->bad_tlv += r != -EKEYREJECTED;
 		return;
 	}
 	if (!forget_is_acceptable(b, &o->from, &f, now))
@@ -742,7 +751,7 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 		return;
 
 	/* Forgets on a stream are the proofs for an ack; acking them would loop. */
-	if (!o->stream)
+	if (!o->is_stream)
 		send_forget_ack(b, &f);
 }
 
@@ -755,12 +764,12 @@ void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct
 		handle_forget_record(b, o, tlv, now);
 		return;
 	}
-	if (!o->stream || !tlv_decode_protobuf(tlv, block_ForgetAck_fields, &ack)) {
-		engine_counters(b->engine)->bad_tlv++;
+	if (!o->is_stream || !tlv_decode_protobuf(tlv, block_ForgetAck_fields, &ack)) {
+		gossip_counters(b->gossip)->bad_tlv++;
 		return;
 	}
 	for (uint32_t i = 0; !takeover && i < b->n_takeovers; i++)
-		if (memcmp(forget_record_at(b, b->takeovers[i].handle)->id.b, ack.forget,
+		if (memcmp(forget_record_at(b, b->takeovers[i].handle)->id.bytes, ack.forget,
 			   GRANT_ID_LEN) == 0)
 			takeover = &b->takeovers[i];
 	if (!takeover)
@@ -769,6 +778,6 @@ void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct
 		takeover->max_members_reported = ack.members;
 	if (!evidence_is_complete(&b->ledger, NULL, ack.evidence))
 		set_sync_on_peer_digest(&b->sync, o, false, now);
-	else if (ack_set_add(b, &takeover->acked, &o->from.id, ack.view_hash))
+	else if (ack_set_add(b, &takeover->acks, &o->from.id, ack.view_hash))
 		try_commit_takeover(b, takeover, now);
 }

@@ -2,43 +2,44 @@
 /* recovery-replies - which members must reply to a recovery or a takeover, and which have */
 #include "overlay/base/merkle.h"
 #include "overlay/blocks/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 
 bool member_must_reply_to_recovery(const struct blocks *b, const struct member *m)
 {
 	return m->profile && m->state != MEMBER_LEFT &&
-	       !node_id_equal(&m->profile->id, engine_id(b->engine)) &&
+	       !node_id_equal(&m->profile->id, gossip_node_id(b->gossip)) &&
 	       !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, true);
 }
 
-uint32_t count_required_members(const struct blocks *b, const struct id_set *met, uint32_t *pending)
+uint32_t count_required_members(const struct blocks *b, const struct id_set *replied,
+				uint32_t *pending)
 {
-	const struct members *t = engine_members(b->engine);
-	uint32_t known = 1;
+	const struct members *members = gossip_members(b->gossip);
+	uint32_t n_members = 1;
 
 	*pending = 0;
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (!member_must_reply_to_recovery(b, m))
 			continue;
-		known++;
-		*pending += !id_set_has(met, &m->profile->id);
+		n_members++;
+		*pending += !id_set_has(replied, &m->profile->id);
 	}
 
-	return known;
+	return n_members;
 }
 
 /* Excludes members whose forget is still pending, too. */
 uint64_t membership_view_hash(const struct blocks *b)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 	uint64_t sum = 0;
 
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state != MEMBER_LEFT &&
 		    !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, false))
@@ -51,10 +52,10 @@ uint64_t membership_view_hash(const struct blocks *b)
 
 bool ack_set_reset_if_stale(const struct blocks *b, struct ack_set *acks)
 {
-	if (acks->from.n > 0 && acks->view_hash != membership_view_hash(b))
-		acks->from.n = 0;
+	if (acks->senders.count > 0 && acks->view_hash != membership_view_hash(b))
+		acks->senders.count = 0;
 
-	return acks->from.n > 0;
+	return acks->senders.count > 0;
 }
 
 bool ack_set_add(const struct blocks *b, struct ack_set *acks, const struct node_id *id,
@@ -65,23 +66,23 @@ bool ack_set_add(const struct blocks *b, struct ack_set *acks, const struct node
 	(void)ack_set_reset_if_stale(b, acks);
 	acks->view_hash = view_hash;
 
-	id_set_add(&acks->from, id);
+	id_set_add(&acks->senders, id);
 
 	return true;
 }
 
 bool recovery_all_replied(struct blocks *b)
 {
-	const struct members *t = engine_members(b->engine);
+	const struct members *members = gossip_members(b->gossip);
 
-	if (b->ready)
+	if (b->is_recovered)
 		return true;
 	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (member_must_reply_to_recovery(b, m) &&
-		    !id_set_has(&b->recovery_acks.from, &m->profile->id) &&
+		    !id_set_has(&b->recovery_acks.senders, &m->profile->id) &&
 		    !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, false))
 			return false;
 	}
@@ -91,39 +92,40 @@ bool recovery_all_replied(struct blocks *b)
 
 bool blocks_awaits_reply_from(const struct blocks *b, const struct member *m)
 {
-	return !b->ready && member_must_reply_to_recovery(b, m) &&
-	       !id_set_has(&b->recovery_acks.from, &m->profile->id);
+	return !b->is_recovered && member_must_reply_to_recovery(b, m) &&
+	       !id_set_has(&b->recovery_acks.senders, &m->profile->id);
 }
 
 uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 {
-	uint32_t known, pending;
+	uint32_t n_members, pending;
 
-	if (b->ready)
+	if (b->is_recovered)
 		return 0;
-	known = count_required_members(b, &b->recovery_acks.from, &pending);
-	if (b->max_members_reported > known)
-		pending += b->max_members_reported - known;
+	n_members = count_required_members(b, &b->recovery_acks.senders, &pending);
+	if (b->max_members_reported > n_members)
+		pending += b->max_members_reported - n_members;
 
 	/*
 	 * An empty member list may predate the first join, so wait for one reply.  If the disk is
 	 * known to be stale, a member has already replied, and all have since left or been
 	 * forgotten.
 	 */
-	return pending == 0 && b->recovery_acks.from.n == 0 && !b->disk_is_stale ? 1 : pending;
+	return pending == 0 && b->recovery_acks.senders.count == 0 && !b->disk_is_stale ? 1
+											: pending;
 }
 
 void recovery_start_ledger_check(struct blocks *b, ms_t now)
 {
-	b->ready = false;
+	b->is_recovered = false;
 	b->first_reply_at = MS_NEVER;
-	b->recovery_nonce = engine_random(b->engine, UINT32_MAX) + 1;
+	b->recovery_nonce = gossip_random(b->gossip, UINT32_MAX) + 1;
 	b->recovery_deadline = now;
 }
 
 void recovery_mark_disk_stale(struct blocks *b, ms_t now)
 {
 	b->disk_is_stale = true;
-	if (b->ready)
+	if (b->is_recovered)
 		recovery_start_ledger_check(b, now);
 }

@@ -13,7 +13,7 @@
 #include "overlay/base/identity.h"
 #include "overlay/blocks/range-request.h"
 #include "overlay/blocks/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 
 _Static_assert(RESERVE_SEED_LEN == IDENTITY_SEED_LEN, "a seed makes a key");
 
@@ -22,49 +22,49 @@ static void escrow_sign_cb(void *ctx, const uint8_t *msg, size_t len, uint8_t si
 	identity_sign(ctx, SIGN_GOSSIP, msg, len, sig);
 }
 
-/* Sign the grant from @escrow back to this node; @there is the grant to @escrow. */
+/* Sign the grant from @escrow back to this node; @escrow_grant is the grant to @escrow. */
 static struct grant *sign_return_grant(const struct blocks *b, struct identity *escrow,
-				       const struct grant *there)
+				       const struct grant *escrow_grant)
 {
 	static const struct env_ops ops = { .sign = escrow_sign_cb };
 	const struct env env = { .ops = &ops, .ctx = escrow };
-	const struct grant_body body = { .space = there->body.space,
-					 .parent = there->id,
-					 .first = there->body.first,
+	const struct grant_body body = { .space = escrow_grant->body.space,
+					 .parent = escrow_grant->id,
+					 .first = escrow_grant->body.first,
 					 .count = 1,
-					 .depth = there->body.depth + 1,
-					 .to = *engine_id(b->engine),
-					 .generation = engine_own_generation(b->engine),
+					 .depth = escrow_grant->body.depth + 1,
+					 .grantee = *gossip_node_id(b->gossip),
+					 .generation = gossip_own_generation(b->gossip),
 					 .sequence = 1 };
 
 	return grant_create(&env, escrow->key, &body);
 }
 
-static void save_return_grant(const struct grant *back, struct block_reservation *ret)
+static void save_return_grant(const struct grant *return_grant, struct block_reservation *ret)
 {
-	memcpy(ret->bytes, back->bytes, back->len);
-	ret->len = back->len;
+	memcpy(ret->bytes, return_grant->bytes, return_grant->len);
+	ret->len = return_grant->len;
 }
 
 static int transfer_address_to_escrow(struct blocks *b, const struct owned_range *owned,
 				      uint64_t number, const uint8_t seed[RESERVE_SEED_LEN],
 				      struct block_reservation *ret, ms_t now)
 {
-	struct grant *back = NULL;
+	struct grant *return_grant = NULL;
 	struct identity escrow;
 	uint32_t handle;
 	int r;
 
 	identity_init(&escrow, seed);
-	r = blocks_transfer_range(b, owned->by, (struct span){ number, number }, &escrow.id, 0, 0,
-				  false, now, &handle);
+	r = blocks_transfer_range(b, owned->grant, (struct span){ number, number }, &escrow.id, 0,
+				  0, false, now, &handle);
 	if (r >= 0) {
-		back = sign_return_grant(b, &escrow, b->ledger.entries[handle].grant);
-		save_return_grant(back, ret);
+		return_grant = sign_return_grant(b, &escrow, b->ledger.entries[handle].grant);
+		save_return_grant(return_grant, ret);
 		r = 0;
 	}
 	identity_wipe(&escrow);
-	grant_free(back);
+	grant_free(return_grant);
 
 	return r;
 }
@@ -75,18 +75,18 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 {
 	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
 	const struct owned_range *owned = map ? range_map_lookup(map, number) : NULL;
-	struct grant *back = NULL;
+	struct grant *return_grant = NULL;
 	struct identity escrow;
 	int r = -ENOENT;
 
 	identity_init(&escrow, seed);
 	if (owned && !owned->frozen && node_id_equal(range_owner(owned), &escrow.id)) {
-		back = sign_return_grant(b, &escrow, owned->by);
-		save_return_grant(back, ret);
+		return_grant = sign_return_grant(b, &escrow, owned->grant);
+		save_return_grant(return_grant, ret);
 		r = 0;
 	}
 	identity_wipe(&escrow);
-	grant_free(back);
+	grant_free(return_grant);
 
 	return r;
 }
@@ -101,8 +101,8 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
 	int r;
 
 	if (!s || !owned || owned->frozen ||
-	    !node_id_equal(range_owner(owned), engine_id(b->engine)) ||
-	    !grant_is_usable(b, owned->by))
+	    !node_id_equal(range_owner(owned), gossip_node_id(b->gossip)) ||
+	    !grant_is_usable(b, owned->grant))
 		return err_sys(e, EPERM,
 			       "cannot reserve the address: this node is not its confirmed owner");
 	/* Remove it from the pool first, so that the transfer raises no EVENT_BLOCK_LOST. */
@@ -116,27 +116,28 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
 	return 0;
 }
 
-int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *p, ms_t now,
+int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *reservation, ms_t now,
 			 struct err *e)
 {
-	struct grant *back;
+	struct grant *return_grant;
 	struct grant_body body;
 	struct space *s;
-	int r = grant_parse(engine_env(b->engine), p->bytes, p->len, &back);
+	int r = grant_parse(gossip_env(b->gossip), reservation->bytes, reservation->len,
+			    &return_grant);
 
 	if (r < 0)
 		return err_sys(e, -r,
 			       "cannot release the reserved address: the signed record that "
 			       "returns it to the pool is corrupt");
-	body = back->body;
-	r = blocks_apply_grant(b, back, 0, now);
+	body = return_grant->body;
+	r = blocks_apply_grant(b, return_grant, 0, now);
 	if (r == -EEXIST)
 		return 0;
 	if (r < 0)
 		return err_sys(e, -r, "cannot release the reserved address");
 	s = blocks_get_address_space(b, &body.space);
 	/* Peers may still cache its previous user, so quarantine it. */
-	if (s && node_id_equal(&body.to, engine_id(b->engine)) &&
+	if (s && node_id_equal(&body.grantee, gossip_node_id(b->gossip)) &&
 	    pool_mark_address_used(&s->pool, body.first) == 0)
 		(void)pool_quarantine_address(&s->pool, body.first, now);
 

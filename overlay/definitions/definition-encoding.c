@@ -13,7 +13,7 @@
 #include "lib/base/memory.h"
 #include "overlay/base/bytes.h"
 #include "overlay/definitions/definition.pb.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/secure/keyring.h"
 #include "overlay/secure/join-token.h"
 
@@ -113,24 +113,24 @@ int signer_proof_verify(const struct env *env, const struct proof *p)
 {
 	if (!env->ops->verify(env->ctx, p->key, p->digest, sizeof(p->digest), p->signature))
 		return -EKEYREJECTED;
-	if (!env->ops->admitted(env->ctx, p->key, p->name, p->admission))
+	if (!env->ops->is_admitted(env->ctx, p->key, p->name, p->certificate))
 		return -EPERM;
 
 	return 0;
 }
 
-static void encode_definition_signer(const struct engine_self *self, definition_Member *m)
+static void encode_definition_signer(const struct gossip_self *self, definition_Member *m)
 {
 	memcpy(m->key, self->key, sizeof(m->key));
 	memcpy(m->name, self->name, sizeof(m->name));
-	memcpy(m->admission, self->admission, sizeof(m->admission));
+	memcpy(m->admission, self->certificate, sizeof(m->admission));
 }
 
 static void decode_definition_signer(const definition_Member *m, struct proof *ret)
 {
 	memcpy(ret->key, m->key, sizeof(ret->key));
 	memcpy(ret->name, m->name, sizeof(ret->name));
-	memcpy(ret->admission, m->admission, sizeof(ret->admission));
+	memcpy(ret->certificate, m->admission, sizeof(ret->certificate));
 }
 
 /* ---- definitions ----------------------------------------------------------- */
@@ -151,13 +151,13 @@ static struct signed_definition *alloc_definition(const definition_Definition *m
 				      .body_len = m->body.size,
 				      .body = d->bytes + len };
 	memcpy(d->def.name, m->name, sizeof(d->def.name));
-	memcpy(d->def.id.b, digest, sizeof(d->def.id.b));
+	memcpy(d->def.id.bytes, digest, sizeof(d->def.id.bytes));
 	node_id_of_key(m->author.key, &d->def.author);
 
 	return d;
 }
 
-struct signed_definition *definition_sign(const struct env *env, const struct engine_self *self,
+struct signed_definition *definition_sign(const struct env *env, const struct gossip_self *self,
 					  const struct definition *def)
 {
 	definition_SignedDefinition s = definition_SignedDefinition_init_zero;
@@ -216,20 +216,20 @@ int definition_parse(const uint8_t *bytes, size_t len, struct proof *proof,
 static struct removal *alloc_definition_removal(const definition_Removal *m, const uint8_t *bytes,
 						size_t len)
 {
-	struct removal *r = xcalloc(1, sizeof(*r) + len);
+	struct removal *removal = xcalloc(1, sizeof(*removal) + len);
 
-	memcpy(r->bytes, bytes, len);
-	r->len = (uint16_t)len;
-	r->expires = m->time == 0 || m->time > DEFINITION_NEVER - DEFINITIONS_TOMBSTONE_TTL_S
-			     ? DEFINITION_NEVER
-			     : m->time + DEFINITIONS_TOMBSTONE_TTL_S;
-	memcpy(r->id.b, m->definition, sizeof(r->id.b));
-	node_id_of_key(m->remover.key, &r->remover);
+	memcpy(removal->bytes, bytes, len);
+	removal->len = (uint16_t)len;
+	removal->expires = m->time == 0 || m->time > DEFINITION_NEVER - DEFINITIONS_TOMBSTONE_TTL_S
+				   ? DEFINITION_NEVER
+				   : m->time + DEFINITIONS_TOMBSTONE_TTL_S;
+	memcpy(removal->id.bytes, m->definition, sizeof(removal->id.bytes));
+	node_id_of_key(m->remover.key, &removal->remover);
 
-	return r;
+	return removal;
 }
 
-struct removal *definition_removal_sign(const struct env *env, const struct engine_self *self,
+struct removal *definition_removal_sign(const struct env *env, const struct gossip_self *self,
 					const struct definition_id *id, uint64_t now_s)
 {
 	definition_SignedRemoval s = definition_SignedRemoval_init_zero;
@@ -239,7 +239,7 @@ struct removal *definition_removal_sign(const struct env *env, const struct engi
 	definition_Removal m = { .time = now_s, .has_remover = true };
 
 	encode_definition_signer(self, &m.remover);
-	memcpy(m.definition, id->b, sizeof(m.definition));
+	memcpy(m.definition, id->bytes, sizeof(m.definition));
 
 	/* Both buffers have room for the largest message, as asserted above. */
 	(void)pb_encode(&inner, definition_Removal_fields, &m);

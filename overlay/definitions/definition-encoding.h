@@ -16,11 +16,11 @@
 #define DEFINITION_SIGNED_MAX (DEFINITION_BODY_MAX + 400) /* bytes of a signed definition */
 #define REMOVAL_SIGNED_MAX    320
 
-struct engine_self;
+struct gossip_self;
 
 /* A definition with its signed encoding; immutable. */
 struct signed_definition {
-	struct definition def; /* @def.removed and @def.wins are set by the table */
+	struct definition def; /* @def.removed and @def.holds_name are set by the table */
 	uint64_t expires;      /* seconds since 1970, or DEFINITION_NEVER */
 	uint16_t len;	       /* of the signed bytes */
 	uint8_t bytes[];       /* the signed bytes, as sent and stored; then the body */
@@ -39,7 +39,7 @@ struct removal {
 struct proof {
 	uint8_t key[NODE_KEY_LEN];
 	char name[NODE_NAME_MAX + 1];
-	uint8_t admission[NODE_SIG_LEN];
+	uint8_t certificate[NODE_SIG_LEN];
 	uint8_t digest[DEFINITION_DIGEST_LEN];
 	uint8_t signature[NODE_SIG_LEN];
 };
@@ -72,7 +72,7 @@ bool definition_has_name(uint8_t kind);
  *
  * Return: a new definition for free().
  */
-struct signed_definition *definition_sign(const struct env *env, const struct engine_self *self,
+struct signed_definition *definition_sign(const struct env *env, const struct gossip_self *self,
 					  const struct definition *def);
 
 /**
@@ -89,7 +89,7 @@ int definition_parse(const uint8_t *bytes, size_t len, struct proof *proof,
  * Sign and parse a removal, like the functions for a definition.  @now_s: seconds since 1970, or 0
  * if unknown.
  */
-struct removal *definition_removal_sign(const struct env *env, const struct engine_self *self,
+struct removal *definition_removal_sign(const struct env *env, const struct gossip_self *self,
 					const struct definition_id *id, uint64_t now_s);
 int definition_removal_parse(const uint8_t *bytes, size_t len, struct proof *proof,
 			     struct removal **ret);

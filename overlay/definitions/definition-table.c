@@ -7,7 +7,7 @@
 
 #include "lib/base/memory.h"
 #include "overlay/definitions/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/broadcast-queue.h"
 
@@ -15,7 +15,7 @@
 
 static uint64_t definition_digest(const struct definition_id *id)
 {
-	return digest_of_id_and_state(id->b, 0);
+	return digest_of_id_and_state(id->bytes, 0);
 }
 
 /* Hash the id, or an attacker could invent an id whose tombstone collides with a chosen entry. */
@@ -27,7 +27,7 @@ static uint64_t tombstone_digest(const struct definition_id *id)
 
 	crypto_generichash_init(&hash, NULL, 0, sizeof(h));
 	crypto_generichash_update(&hash, prefix, sizeof(prefix));
-	crypto_generichash_update(&hash, id->b, sizeof(id->b));
+	crypto_generichash_update(&hash, id->bytes, sizeof(id->bytes));
 	crypto_generichash_final(&hash, h, sizeof(h));
 
 	return digest_of_id_and_state(h, 0);
@@ -41,10 +41,11 @@ static bool digest_is_present(const struct definitions *d, uint64_t digest)
 
 uint32_t definitions_find_live_handle(const struct definitions *d, const struct definition_id *id)
 {
-	uint32_t at = digest_set_find(&d->digests, definition_digest(id));
-	const struct signed_definition *live = at == DIGEST_SET_NONE ? NULL : d->entries[at].live;
+	uint32_t handle = digest_set_find(&d->digests, definition_digest(id));
+	const struct signed_definition *live = handle == DIGEST_SET_NONE ? NULL
+									 : d->entries[handle].live;
 
-	return live && definition_id_equal(&live->def.id, id) ? at : DIGEST_SET_NONE;
+	return live && definition_id_equal(&live->def.id, id) ? handle : DIGEST_SET_NONE;
 }
 
 bool definitions_is_removed(const struct definitions *d, const struct definition_id *id)
@@ -55,57 +56,58 @@ bool definitions_is_removed(const struct definitions *d, const struct definition
 /* Makes room for one entry. */
 static void reserve_definition_slot(struct definitions *d)
 {
-	if (d->free != DIGEST_SET_NONE)
+	if (d->first_free != DIGEST_SET_NONE)
 		return;
-	if (d->n == d->cap) {
+	if (d->n_entries == d->cap) {
 		d->cap = d->cap ? 2 * d->cap : 16;
 		d->entries = xreallocarray(d->entries, d->cap, sizeof(*d->entries));
 	}
-	digest_set_reserve(&d->digests, d->n);
+	digest_set_reserve(&d->digests, d->n_entries);
 }
 
 static uint32_t alloc_definition_slot(struct definitions *d)
 {
-	uint32_t handle = d->free;
+	uint32_t handle = d->first_free;
 
 	if (handle == DIGEST_SET_NONE)
-		return d->n++;
-	d->free = d->entries[handle].next_free;
+		return d->n_entries++;
+	d->first_free = d->entries[handle].next_free;
 
 	return handle;
 }
 
 static struct signed_definition *unlink_live_definition(struct definitions *d, uint32_t handle)
 {
-	struct signed_definition *was = d->entries[handle].live;
+	struct signed_definition *unlinked = d->entries[handle].live;
 
 	digest_set_remove(&d->digests, handle);
 	d->entries[handle] = (struct definitions_entry){ .live = NULL };
 	d->counters.live--;
-	d->bytes -= was->len;
+	d->live_bytes -= unlinked->len;
 
-	return was;
+	return unlinked;
 }
 
-static void insert_definition_tombstone(struct definitions *d, uint32_t handle, struct removal *in)
+static void insert_definition_tombstone(struct definitions *d, uint32_t handle,
+					struct removal *removal)
 {
-	d->entries[handle] = (struct definitions_entry){ .removed = in };
-	digest_set_add(&d->digests, handle, tombstone_digest(&in->id));
+	d->entries[handle] = (struct definitions_entry){ .tombstone = removal };
+	digest_set_add(&d->digests, handle, tombstone_digest(&removal->id));
 	d->counters.removed++;
 }
 
 static void free_definition_slot(struct definitions *d, uint32_t handle)
 {
-	broadcast_cancel(engine_broadcast_queue(d->engine), 0, BROADCAST_DEFINITION, handle);
-	d->entries[handle].next_free = d->free;
-	d->free = handle;
+	broadcast_cancel(gossip_broadcast_queue(d->gossip), 0, BROADCAST_DEFINITION, handle);
+	d->entries[handle].next_free = d->first_free;
+	d->first_free = handle;
 }
 
 void definitions_table_clear(struct definitions *d)
 {
-	for (uint32_t i = 0; i < d->n; i++) {
+	for (uint32_t i = 0; i < d->n_entries; i++) {
 		free(d->entries[i].live);
-		free(d->entries[i].removed);
+		free(d->entries[i].tombstone);
 	}
 	free(d->entries);
 	digest_set_clear(&d->digests);
@@ -117,13 +119,15 @@ static int persist_definition_record(struct definitions *d, enum record_kind kin
 				     const struct definition_id *id, const uint8_t *bytes,
 				     uint32_t len, bool durable)
 {
-	const struct env *env = engine_env(d->engine);
-	const struct record r = {
-		.kind = kind, .key = id->b, .key_len = sizeof(id->b), .value = bytes, .len = len
-	};
-	int err = env->ops->store(env->ctx, &r, durable ? STORE_DURABLE : STORE_LAZY, NULL);
+	const struct env *env = gossip_env(d->gossip);
+	const struct record record = { .kind = kind,
+				       .key = id->bytes,
+				       .key_len = sizeof(id->bytes),
+				       .value = bytes,
+				       .len = len };
+	int err = env->ops->store(env->ctx, &record, durable ? STORE_DURABLE : STORE_LAZY, NULL);
 
-	d->counters.unstored += err < 0;
+	d->counters.store_failures += err < 0;
 
 	return err;
 }
@@ -143,7 +147,7 @@ static bool definition_wins_name_conflict(const struct definition *a, const stru
 	if (a->created != b->created)
 		return a->created < b->created;
 
-	return memcmp(a->id.b, b->id.b, sizeof(a->id.b)) < 0;
+	return memcmp(a->id.bytes, b->id.bytes, sizeof(a->id.bytes)) < 0;
 }
 
 static bool definition_has_kind_and_name(const struct signed_definition *live, uint8_t kind,
@@ -154,8 +158,8 @@ static bool definition_has_kind_and_name(const struct signed_definition *live, u
 
 uint32_t definitions_find_name_holder(const struct definitions *d, uint8_t kind, const char *name)
 {
-	for (uint32_t i = 0; i < d->n; i++)
-		if (d->entries[i].wins &&
+	for (uint32_t i = 0; i < d->n_entries; i++)
+		if (d->entries[i].holds_name &&
 		    definition_has_kind_and_name(d->entries[i].live, kind, name))
 			return i;
 
@@ -172,44 +176,45 @@ static uint32_t find_definition_holding_name(const struct definitions *d,
 }
 
 /* A new definition takes the name, unless the present holder wins over it. */
-static void resolve_name_conflict(struct definitions *d, uint32_t handle, uint32_t before)
+static void resolve_name_conflict(struct definitions *d, uint32_t handle, uint32_t name_holder)
 {
-	struct definitions_entry *e = &d->entries[handle];
+	struct definitions_entry *entry = &d->entries[handle];
 
-	e->wins = before == DIGEST_SET_NONE ||
-		  definition_wins_name_conflict(&e->live->def, &d->entries[before].live->def);
-	if (e->wins && before != DIGEST_SET_NONE)
-		d->entries[before].wins = false;
+	entry->holds_name = name_holder == DIGEST_SET_NONE ||
+			    definition_wins_name_conflict(&entry->live->def,
+							  &d->entries[name_holder].live->def);
+	if (entry->holds_name && name_holder != DIGEST_SET_NONE)
+		d->entries[name_holder].holds_name = false;
 }
 
 /* Pass a removed definition's name to the next one.  Return: its handle, or DIGEST_SET_NONE. */
 static uint32_t reassign_definition_name(struct definitions *d, const struct definition *gone)
 {
 	const struct definition *best = NULL;
-	uint32_t at = DIGEST_SET_NONE;
+	uint32_t handle = DIGEST_SET_NONE;
 
-	if (!gone->wins || !definition_has_name(gone->kind))
+	if (!gone->holds_name || !definition_has_name(gone->kind))
 		return DIGEST_SET_NONE;
-	for (uint32_t i = 0; i < d->n; i++) {
+	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct signed_definition *live = d->entries[i].live;
 
 		if (!definition_has_kind_and_name(live, gone->kind, gone->name) ||
 		    (best && !definition_wins_name_conflict(&live->def, best)))
 			continue;
 		best = &live->def;
-		at = i;
+		handle = i;
 	}
-	if (at != DIGEST_SET_NONE)
-		d->entries[at].wins = true;
+	if (handle != DIGEST_SET_NONE)
+		d->entries[handle].holds_name = true;
 
-	return at;
+	return handle;
 }
 
 struct definition definitions_get_by_handle(const struct definitions *d, uint32_t handle)
 {
 	struct definition def = d->entries[handle].live->def;
 
-	def.wins = d->entries[handle].wins;
+	def.holds_name = d->entries[handle].holds_name;
 
 	return def;
 }
@@ -219,8 +224,9 @@ struct definition definitions_get_by_handle(const struct definitions *d, uint32_
 static void emit_definition_event(struct definitions *d, ms_t now, uint16_t kind,
 				  const struct definition *def)
 {
-	engine_emit_event(d->engine,
-			  &(struct event){ .kind = kind, .node = def->author, .more = def }, now);
+	gossip_emit_event(d->gossip,
+			  &(struct event){ .kind = kind, .node = def->author, .payload = def },
+			  now);
 }
 
 static void emit_definition_event_by_handle(struct definitions *d, ms_t now, uint16_t kind,
@@ -232,36 +238,36 @@ static void emit_definition_event_by_handle(struct definitions *d, ms_t now, uin
 }
 
 /* Remove a live definition, and give its name to the next one. */
-static void remove_live_definition(struct definitions *d, const struct definitions_source *by,
+static void remove_live_definition(struct definitions *d, const struct definitions_source *source,
 				   uint32_t handle, struct removal *tombstone)
 {
-	struct definition was = definitions_get_by_handle(d, handle);
+	struct definition old = definitions_get_by_handle(d, handle);
 	struct signed_definition *gone = unlink_live_definition(d, handle);
 	uint32_t next;
 
-	was.removed = tombstone != NULL;
+	old.removed = tombstone != NULL;
 	if (tombstone)
 		insert_definition_tombstone(d, handle, tombstone);
 	else
 		free_definition_slot(d, handle);
-	next = reassign_definition_name(d, &was);
-	if (!by->stored) {
-		delete_stored_definition(d, RECORD_DEFINITION, &was.id);
-		emit_definition_event(d, by->now, EVENT_UNDEFINED, &was);
+	next = reassign_definition_name(d, &old);
+	if (!source->is_from_disk) {
+		delete_stored_definition(d, RECORD_DEFINITION, &old.id);
+		emit_definition_event(d, source->now, EVENT_UNDEFINED, &old);
 		if (next != DIGEST_SET_NONE)
-			emit_definition_event_by_handle(d, by->now, EVENT_NAME_WON, next);
+			emit_definition_event_by_handle(d, source->now, EVENT_NAME_WON, next);
 	}
 	free(gone);
 }
 
 /* Delete a live definition or a tombstone, without leaving a tombstone. */
 static void purge_definition_or_tombstone(struct definitions *d,
-					  const struct definitions_source *by, uint32_t handle)
+					  const struct definitions_source *source, uint32_t handle)
 {
-	struct removal *removed = d->entries[handle].removed;
+	struct removal *removed = d->entries[handle].tombstone;
 
 	if (!removed) {
-		remove_live_definition(d, by, handle, NULL);
+		remove_live_definition(d, source, handle, NULL);
 		return;
 	}
 	/*
@@ -271,7 +277,7 @@ static void purge_definition_or_tombstone(struct definitions *d,
 		delete_stored_definition(d, RECORD_DEFINITION, &removed->id);
 	delete_stored_definition(d, RECORD_REMOVAL, &removed->id);
 	digest_set_remove(&d->digests, handle);
-	d->entries[handle].removed = NULL;
+	d->entries[handle].tombstone = NULL;
 	d->counters.removed--;
 	free_definition_slot(d, handle);
 	free(removed);
@@ -288,18 +294,18 @@ static uint32_t find_keyring_version(const struct definitions *d)
 int definitions_cmp_keyring_version(const struct definitions *d, const struct definition *def,
 				    int *ret)
 {
-	uint32_t at = find_keyring_version(d);
+	uint32_t handle = find_keyring_version(d);
 	struct keyring_version before, after;
 	int r;
 
 	if (!d->has_cluster_key)
 		return -EKEYREJECTED;
 	r = keyring_version_parse(def->body, def->body_len, d->cluster_key, &after);
-	if (r == 0 && at != DIGEST_SET_NONE)
-		r = keyring_version_parse(d->entries[at].live->def.body, KEYRING_VERSION_LEN,
+	if (r == 0 && handle != DIGEST_SET_NONE)
+		r = keyring_version_parse(d->entries[handle].live->def.body, KEYRING_VERSION_LEN,
 					  d->cluster_key, &before);
 	if (r == 0)
-		*ret = at == DIGEST_SET_NONE ? 1 : keyring_version_cmp(&after, &before);
+		*ret = handle == DIGEST_SET_NONE ? 1 : keyring_version_cmp(&after, &before);
 
 	return r;
 }
@@ -318,13 +324,13 @@ static bool definition_entry_has_expired(const struct definitions *d, uint64_t e
 	return d->wall_clock_s && expires <= definitions_wall_clock(d, now);
 }
 
-int definitions_check_insert(const struct definitions *d, const struct signed_definition *in,
+int definitions_check_insert(const struct definitions *d, const struct signed_definition *incoming,
 			     ms_t now)
 {
-	if (digest_is_present(d, definition_digest(&in->def.id)))
+	if (digest_is_present(d, definition_digest(&incoming->def.id)))
 		return -EEXIST;
-	if (in->def.kind == DEFINITION_KEY_ORDER) {
-		int order, r = definitions_cmp_keyring_version(d, &in->def, &order);
+	if (incoming->def.kind == DEFINITION_KEY_ORDER) {
+		int order, r = definitions_cmp_keyring_version(d, &incoming->def, &order);
 
 		/*
 		 * Of two definitions of the same keyring version, keep the one with the lower id.
@@ -332,49 +338,50 @@ int definitions_check_insert(const struct definitions *d, const struct signed_de
 		if (r < 0)
 			return r;
 		if (order == 0)
-			order = memcmp(d->entries[find_keyring_version(d)].live->def.id.b,
-				       in->def.id.b, sizeof(in->def.id.b));
+			order = memcmp(d->entries[find_keyring_version(d)].live->def.id.bytes,
+				       incoming->def.id.bytes, sizeof(incoming->def.id.bytes));
 
 		return order > 0 ? 0 : -EEXIST;
 	}
-	if (!definition_is_irremovable(in->def.kind) && definitions_is_removed(d, &in->def.id))
+	if (!definition_is_irremovable(incoming->def.kind) &&
+	    definitions_is_removed(d, &incoming->def.id))
 		return -EALREADY;
 
-	return definition_entry_has_expired(d, in->expires, now) ? -ETIME : 0;
+	return definition_entry_has_expired(d, incoming->expires, now) ? -ETIME : 0;
 }
 
-int definitions_check_removal(const struct definitions *d, const struct removal *in, ms_t now)
+int definitions_check_removal(const struct definitions *d, const struct removal *removal, ms_t now)
 {
-	if (definitions_is_removed(d, &in->id))
+	if (definitions_is_removed(d, &removal->id))
 		return -EEXIST;
 
-	return definition_entry_has_expired(d, in->expires, now) ? -ETIME : 0;
+	return definition_entry_has_expired(d, removal->expires, now) ? -ETIME : 0;
 }
 
-static uint32_t insert_definition(struct definitions *d, struct signed_definition *in,
-				  const struct definitions_source *by)
+static uint32_t insert_definition(struct definitions *d, struct signed_definition *incoming,
+				  const struct definitions_source *source)
 {
-	uint32_t order = in->def.kind == DEFINITION_KEY_ORDER ? find_keyring_version(d)
-							      : DIGEST_SET_NONE;
-	uint32_t before = find_definition_holding_name(d, &in->def);
+	uint32_t old_keyring = incoming->def.kind == DEFINITION_KEY_ORDER ? find_keyring_version(d)
+									  : DIGEST_SET_NONE;
+	uint32_t name_holder = find_definition_holding_name(d, &incoming->def);
 	uint32_t handle = alloc_definition_slot(d);
 
-	d->entries[handle] = (struct definitions_entry){ .live = in };
-	digest_set_add(&d->digests, handle, definition_digest(&in->def.id));
+	d->entries[handle] = (struct definitions_entry){ .live = incoming };
+	digest_set_add(&d->digests, handle, definition_digest(&incoming->def.id));
 	d->counters.live++;
-	d->bytes += in->len;
-	resolve_name_conflict(d, handle, before);
-	if (in->def.created > d->latest)
-		d->latest = in->def.created;
-	if (order != DIGEST_SET_NONE)
-		remove_live_definition(d, by, order, NULL);
-	if (!by->stored) {
-		ms_t now = by->now;
+	d->live_bytes += incoming->len;
+	resolve_name_conflict(d, handle, name_holder);
+	if (incoming->def.created > d->latest_created)
+		d->latest_created = incoming->def.created;
+	if (old_keyring != DIGEST_SET_NONE)
+		remove_live_definition(d, source, old_keyring, NULL);
+	if (!source->is_from_disk) {
+		ms_t now = source->now;
 		const struct definition def = definitions_get_by_handle(d, handle);
 
 		emit_definition_event(d, now, EVENT_DEFINED, &def);
-		if (def.wins && before != DIGEST_SET_NONE)
-			emit_definition_event_by_handle(d, now, EVENT_NAME_LOST, before);
+		if (def.holds_name && name_holder != DIGEST_SET_NONE)
+			emit_definition_event_by_handle(d, now, EVENT_NAME_LOST, name_holder);
 	}
 
 	return handle;
@@ -388,59 +395,61 @@ static uint32_t insert_definition(struct definitions *d, struct signed_definitio
  */
 struct signer_quota {
 	const struct node_id *signer;
-	bool removals;	    /* tombstones, or else live definitions */
-	unsigned int times; /* quota multiplier: 2 allows for removals still in flight */
-	uint32_t last;	    /* result: the handle with the highest id */
+	bool is_for_tombstones;	 /* tombstones, or else live definitions */
+	unsigned int multiplier; /* quota multiplier: 2 allows for removals still in flight */
+	uint32_t highest_handle; /* result: the handle with the highest id */
 };
 
 /*
  * Whether one more entry of @len bytes fits the quota, counting only ids up to @end if it is set.
  */
-static bool definition_quota_allows(const struct definitions *d, struct signer_quota *s, size_t len,
-				    const struct definition_id *end)
+static bool definition_quota_allows(const struct definitions *d, struct signer_quota *quota,
+				    size_t len, const struct definition_id *end)
 {
-	const size_t most = s->removals ? DEFINITIONS_REMOVED : DEFINITIONS_LIVE;
+	const size_t most = quota->is_for_tombstones ? DEFINITIONS_REMOVED : DEFINITIONS_LIVE;
 	const uint8_t *last = NULL;
 	size_t n = 0;
 
-	if (s->removals ? d->counters.removed < most
-			: d->counters.live < most && d->bytes + len <= DEFINITIONS_BYTES)
+	if (quota->is_for_tombstones
+		    ? d->counters.removed < most
+		    : d->counters.live < most && d->live_bytes + len <= DEFINITIONS_BYTES)
 		return true;
-	for (uint32_t i = 0; i < d->n; i++) {
-		const struct removal *removed = d->entries[i].removed;
+	for (uint32_t i = 0; i < d->n_entries; i++) {
+		const struct removal *removed = d->entries[i].tombstone;
 		const struct signed_definition *live = d->entries[i].live;
 		const uint8_t *id;
 
-		if (s->removals ? !removed : !live)
+		if (quota->is_for_tombstones ? !removed : !live)
 			continue;
-		id = removed ? removed->id.b : live->def.id.b;
-		if (!node_id_equal(removed ? &removed->remover : &live->def.author, s->signer) ||
-		    (end && memcmp(id, end->b, DEFINITION_ID_LEN) > 0))
+		id = removed ? removed->id.bytes : live->def.id.bytes;
+		if (!node_id_equal(removed ? &removed->remover : &live->def.author,
+				   quota->signer) ||
+		    (end && memcmp(id, end->bytes, DEFINITION_ID_LEN) > 0))
 			continue;
 		n++;
 		len += live ? live->len : 0;
 		if (!last || memcmp(id, last, DEFINITION_ID_LEN) > 0) {
 			last = id;
-			s->last = i;
+			quota->highest_handle = i;
 		}
 	}
 
-	return n < s->times * most && len <= (size_t)s->times * DEFINITIONS_BYTES;
+	return n < quota->multiplier * most && len <= (size_t)quota->multiplier * DEFINITIONS_BYTES;
 }
 
-static int make_room_in_signer_quota(struct definitions *d, struct signer_quota *s, size_t len,
+static int make_room_in_signer_quota(struct definitions *d, struct signer_quota *quota, size_t len,
 				     const struct definition_id *id,
-				     const struct definitions_source *by)
+				     const struct definitions_source *source)
 {
-	if (!by->stored && !definition_quota_allows(d, s, len, NULL)) {
+	if (!source->is_from_disk && !definition_quota_allows(d, quota, len, NULL)) {
 		d->counters.over_limit++;
-		if (by->own)
+		if (source->is_own)
 			return -EDQUOT;
-		d->counters.over_quota_signer = *s->signer;
-		if (!definition_quota_allows(d, s, len, id))
+		d->counters.over_quota_signer = *quota->signer;
+		if (!definition_quota_allows(d, quota, len, id))
 			return -EDQUOT;
-		while (!definition_quota_allows(d, s, len, NULL))
-			purge_definition_or_tombstone(d, by, s->last);
+		while (!definition_quota_allows(d, quota, len, NULL))
+			purge_definition_or_tombstone(d, source, quota->highest_handle);
 	}
 	reserve_definition_slot(d);
 
@@ -450,68 +459,69 @@ static int make_room_in_signer_quota(struct definitions *d, struct signer_quota 
 /*
  * A keyring version replaces the previous one.  Half of a node's quota is reserved for revocations.
  */
-static int enforce_definition_quota(struct definitions *d, const struct signed_definition *in,
-				    const struct definitions_source *by)
+static int enforce_definition_quota(struct definitions *d, const struct signed_definition *incoming,
+				    const struct definitions_source *source)
 {
-	const bool final = definition_is_irremovable(in->def.kind);
-	struct signer_quota live = { &in->def.author, false, by->own && !final ? 1 : 2, 0 };
-	struct signer_quota removals = { &in->def.author, true, 1, 0 };
+	const bool final = definition_is_irremovable(incoming->def.kind);
+	struct signer_quota live = { &incoming->def.author, false, source->is_own && !final ? 1 : 2,
+				     0 };
+	struct signer_quota removals = { &incoming->def.author, true, 1, 0 };
 
-	if (in->def.kind == DEFINITION_KEY_ORDER) {
+	if (incoming->def.kind == DEFINITION_KEY_ORDER) {
 		reserve_definition_slot(d);
 		return 0;
 	}
 	/* A node must have the tombstone quota to remove what it defines. */
-	if (by->own && !final && !definition_quota_allows(d, &removals, 0, NULL))
+	if (source->is_own && !final && !definition_quota_allows(d, &removals, 0, NULL))
 		return -EDQUOT;
 
-	return make_room_in_signer_quota(d, &live, in->len, &in->def.id, by);
+	return make_room_in_signer_quota(d, &live, incoming->len, &incoming->def.id, source);
 }
 
-int definitions_insert(struct definitions *d, struct signed_definition *in,
-		       const struct definitions_source *by, uint32_t *ret)
+int definitions_insert(struct definitions *d, struct signed_definition *incoming,
+		       const struct definitions_source *source, uint32_t *ret)
 {
-	int r = definitions_check_insert(d, in, by->now);
+	int r = definitions_check_insert(d, incoming, source->now);
 
 	if (r == 0)
-		r = enforce_definition_quota(d, in, by);
-	if (r == 0 && !by->stored)
-		r = persist_definition_record(d, RECORD_DEFINITION, &in->def.id, in->bytes, in->len,
-					      by->own);
+		r = enforce_definition_quota(d, incoming, source);
+	if (r == 0 && !source->is_from_disk)
+		r = persist_definition_record(d, RECORD_DEFINITION, &incoming->def.id,
+					      incoming->bytes, incoming->len, source->is_own);
 	if (r < 0) {
-		free(in);
+		free(incoming);
 		return r;
 	}
-	*ret = insert_definition(d, in, by);
+	*ret = insert_definition(d, incoming, source);
 
 	return 0;
 }
 
-int definitions_insert_removal(struct definitions *d, struct removal *in,
-			       const struct definitions_source *by, uint32_t *ret)
+int definitions_insert_removal(struct definitions *d, struct removal *removal,
+			       const struct definitions_source *source, uint32_t *ret)
 {
-	struct signer_quota share = { &in->remover, true, 2, 0 };
-	uint32_t handle = definitions_find_live_handle(d, &in->id);
-	int r = definitions_check_removal(d, in, by->now);
+	struct signer_quota quota = { &removal->remover, true, 2, 0 };
+	uint32_t handle = definitions_find_live_handle(d, &removal->id);
+	int r = definitions_check_removal(d, removal, source->now);
 
 	/* These kinds are never removed.  The removal is stored without effect, as on all nodes. */
 	if (handle != DIGEST_SET_NONE &&
 	    definition_is_irremovable(d->entries[handle].live->def.kind))
 		handle = DIGEST_SET_NONE;
 	if (r == 0)
-		r = make_room_in_signer_quota(d, &share, 0, &in->id, by);
-	if (r == 0 && !by->stored)
-		r = persist_definition_record(d, RECORD_REMOVAL, &in->id, in->bytes, in->len,
-					      by->own);
+		r = make_room_in_signer_quota(d, &quota, 0, &removal->id, source);
+	if (r == 0 && !source->is_from_disk)
+		r = persist_definition_record(d, RECORD_REMOVAL, &removal->id, removal->bytes,
+					      removal->len, source->is_own);
 	if (r < 0) {
-		free(in);
+		free(removal);
 		return r;
 	}
 	if (handle == DIGEST_SET_NONE) {
 		handle = alloc_definition_slot(d);
-		insert_definition_tombstone(d, handle, in);
+		insert_definition_tombstone(d, handle, removal);
 	} else {
-		remove_live_definition(d, by, handle, in);
+		remove_live_definition(d, source, handle, removal);
 	}
 	*ret = handle;
 
@@ -522,12 +532,13 @@ int definitions_insert_removal(struct definitions *d, struct removal *in,
 
 void definitions_expire(struct definitions *d, ms_t now)
 {
-	for (uint32_t i = 0; i < d->n; i++) {
-		const struct definitions_source by = { .now = now };
-		const struct definitions_entry *e = &d->entries[i];
+	for (uint32_t i = 0; i < d->n_entries; i++) {
+		const struct definitions_source source = { .now = now };
+		const struct definitions_entry *entry = &d->entries[i];
 
-		if ((e->live && definition_entry_has_expired(d, e->live->expires, now)) ||
-		    (e->removed && definition_entry_has_expired(d, e->removed->expires, now)))
-			purge_definition_or_tombstone(d, &by, i);
+		if ((entry->live && definition_entry_has_expired(d, entry->live->expires, now)) ||
+		    (entry->tombstone &&
+		     definition_entry_has_expired(d, entry->tombstone->expires, now)))
+			purge_definition_or_tombstone(d, &source, i);
 	}
 }

@@ -8,7 +8,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "overlay/definitions/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 
 #define EARLIEST_VALID_TIME_S 1767225600 /* 2026-01-01 */
@@ -46,42 +46,44 @@ static void definitions_on_member_event(void *self, const struct event *ev, ms_t
  * Signatures were checked before the definition was stored; to check thousands again would delay
  * a start.  The id proves that the bytes are unchanged.
  */
-static void restore_definition(struct definitions *d, const struct record *r)
+static void restore_definition(struct definitions *d, const struct record *record)
 {
-	const struct definitions_source by = { .stored = true };
-	struct signed_definition *in;
+	const struct definitions_source source = { .is_from_disk = true };
+	struct signed_definition *incoming;
 	struct proof proof;
 	uint32_t handle;
 
-	if (definition_parse(r->value, r->len, &proof, &in) < 0)
+	if (definition_parse(record->value, record->len, &proof, &incoming) < 0)
 		return;
-	if (r->key_len == DEFINITION_ID_LEN && memcmp(r->key, in->def.id.b, r->key_len) == 0)
-		(void)definitions_insert(d, in, &by, &handle);
+	if (record->key_len == DEFINITION_ID_LEN &&
+	    memcmp(record->key, incoming->def.id.bytes, record->key_len) == 0)
+		(void)definitions_insert(d, incoming, &source, &handle);
 	else
-		free(in);
+		free(incoming);
 }
 
-static void restore_definition_removal(struct definitions *d, const struct record *r)
+static void restore_definition_removal(struct definitions *d, const struct record *record)
 {
-	const struct definitions_source by = { .stored = true };
-	struct removal *in;
+	const struct definitions_source source = { .is_from_disk = true };
+	struct removal *removal;
 	struct proof proof;
 	uint32_t handle;
 
-	if (definition_removal_parse(r->value, r->len, &proof, &in) < 0)
+	if (definition_removal_parse(record->value, record->len, &proof, &removal) < 0)
 		return;
-	if (r->key_len == DEFINITION_ID_LEN && memcmp(r->key, in->id.b, r->key_len) == 0)
-		(void)definitions_insert_removal(d, in, &by, &handle);
+	if (record->key_len == DEFINITION_ID_LEN &&
+	    memcmp(record->key, removal->id.bytes, record->key_len) == 0)
+		(void)definitions_insert_removal(d, removal, &source, &handle);
 	else
-		free(in);
+		free(removal);
 }
 
-static void definitions_restore_record(void *self, const struct record *r)
+static void definitions_restore_record(void *self, const struct record *record)
 {
-	if (r->kind == RECORD_DEFINITION)
-		restore_definition(self, r);
+	if (record->kind == RECORD_DEFINITION)
+		restore_definition(self, record);
 	else
-		restore_definition_removal(self, r);
+		restore_definition_removal(self, record);
 }
 
 const struct module_ops definitions_ops = {
@@ -89,20 +91,20 @@ const struct module_ops definitions_ops = {
 	.first_kind = TLV_DEFINITION,
 	.last_kind = TLV_DEFINITION_WANT,
 	.receive = definitions_receive_cb,
-	.root = definitions_root_hash_cb,
+	.digest = definitions_root_hash_cb,
 	.on_peer_digest = definitions_on_peer_digest,
-	.member = definitions_on_member_event,
+	.on_member_event = definitions_on_member_event,
 	.first_record = RECORD_DEFINITION,
 	.last_record = RECORD_REMOVAL,
 	.restore = definitions_restore_record,
 };
 
-struct definitions *definitions_new(struct gossip_engine *e)
+struct definitions *definitions_new(struct gossip *gossip)
 {
 	struct definitions *d = xcalloc(1, sizeof(*d));
 
-	d->engine = e;
-	d->free = DIGEST_SET_NONE;
+	d->gossip = gossip;
+	d->first_free = DIGEST_SET_NONE;
 	definitions_gossip_init(d);
 
 	return d;
@@ -170,16 +172,16 @@ static int check_definition_conflict(const struct definitions *d, const struct d
 int definitions_add(struct definitions *d, uint8_t kind, const char *name, const uint8_t *body,
 		    size_t len, struct definition_id *ret, ms_t now, struct err *e)
 {
-	const struct definitions_source by = { .own = true, .now = now };
+	const struct definitions_source source = { .is_own = true, .now = now };
 	const uint64_t wall = definitions_wall_clock(d, now);
 	/* Never earlier than a known definition, so that a slow clock does not win names. */
 	struct definition def = { .kind = kind,
-				  .created = wall > d->latest ? wall : d->latest,
+				  .created = wall > d->latest_created ? wall : d->latest_created,
 				  .body = body };
 	const char *text = name ? name : "";
 	int r = definition_validate(kind, text, len, e);
 	struct definition_id id;
-	struct signed_definition *made;
+	struct signed_definition *signed_def;
 	uint32_t handle;
 
 	if (r == 0 && kind >= DEFINITION_KINDS)
@@ -193,9 +195,9 @@ int definitions_add(struct definitions *d, uint8_t kind, const char *name, const
 	if (r < 0)
 		return r;
 
-	made = definition_sign(engine_env(d->engine), engine_self(d->engine), &def);
-	id = made->def.id;
-	r = definitions_insert(d, made, &by, &handle);
+	signed_def = definition_sign(gossip_env(d->gossip), gossip_self(d->gossip), &def);
+	id = signed_def->def.id;
+	r = definitions_insert(d, signed_def, &source, &handle);
 	if (r == -EDQUOT)
 		return err_sys(
 			e, ENOSPC,
@@ -219,15 +221,15 @@ static uint64_t get_removal_time(const struct definitions *d, ms_t now)
 {
 	const uint64_t wall = definitions_wall_clock(d, now);
 
-	return wall < EARLIEST_VALID_TIME_S || wall + CLOCK_SKEW_S < d->latest ? 0 : wall;
+	return wall < EARLIEST_VALID_TIME_S || wall + CLOCK_SKEW_S < d->latest_created ? 0 : wall;
 }
 
 int definitions_remove(struct definitions *d, const struct definition_id *id, ms_t now,
 		       struct err *e)
 {
-	const struct definitions_source by = { .own = true, .now = now };
+	const struct definitions_source source = { .is_own = true, .now = now };
 	uint32_t handle = definitions_find_live_handle(d, id);
-	struct removal *made;
+	struct removal *removal;
 	int r;
 
 	if (handle == DIGEST_SET_NONE)
@@ -235,9 +237,9 @@ int definitions_remove(struct definitions *d, const struct definition_id *id, ms
 						     : err_sys(e, ENOENT, "definition: unknown ID");
 	if (definition_is_irremovable(d->entries[handle].live->def.kind))
 		return err_sys(e, EPERM, "cannot remove a keyring version or a token revocation");
-	made = definition_removal_sign(engine_env(d->engine), engine_self(d->engine), id,
-				       get_removal_time(d, now));
-	r = definitions_insert_removal(d, made, &by, &handle);
+	removal = definition_removal_sign(gossip_env(d->gossip), gossip_self(d->gossip), id,
+					  get_removal_time(d, now));
+	r = definitions_insert_removal(d, removal, &source, &handle);
 	if (r < 0)
 		return err_sys(e, -r, "cannot store the removal of the definition");
 	definitions_gossip_entry(d, handle, true, now);
@@ -271,7 +273,7 @@ bool definitions_find_by_name(const struct definitions *d, uint8_t kind, const c
 
 bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[TOKEN_ID_LEN])
 {
-	for (uint32_t i = 0; i < d->n; i++) {
+	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct signed_definition *live = d->entries[i].live;
 
 		if (live && live->def.kind == DEFINITION_REVOKED &&
@@ -282,11 +284,11 @@ bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[
 	return false;
 }
 
-bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_t *at,
+bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_t *cursor,
 			      struct definition *ret)
 {
-	while (*at < d->n) {
-		const uint32_t i = (*at)++;
+	while (*cursor < d->n_entries) {
+		const uint32_t i = (*cursor)++;
 
 		if (!d->entries[i].live || d->entries[i].live->def.kind != kind)
 			continue;

@@ -56,7 +56,7 @@ struct err;
 struct definitions;
 
 struct definition_id {
-	uint8_t b[DEFINITION_ID_LEN];
+	uint8_t bytes[DEFINITION_ID_LEN];
 };
 
 /* A definition for the caller; its pointers are borrowed until the table changes. */
@@ -68,14 +68,14 @@ struct definition {
 	uint64_t created; /* seconds since 1970, by its author's clock */
 	uint16_t body_len;
 	const uint8_t *body;
-	bool removed; /* only in EVENT_UNDEFINED */
-	bool wins;    /* its name resolves to this definition */
+	bool removed;	 /* only in EVENT_UNDEFINED */
+	bool holds_name; /* its name resolves to this definition */
 };
 
 extern const struct module_ops definitions_ops;
 
-/* For engine_attach_module(e, &definitions_ops, d). */
-struct definitions *definitions_new(struct gossip_engine *e);
+/* For gossip_attach_module(gossip, &definitions_ops, definitions). */
+struct definitions *definitions_new(struct gossip *gossip);
 void definitions_free(struct definitions *d);
 
 /*
@@ -134,10 +134,10 @@ bool definitions_find_by_name(const struct definitions *d, uint8_t kind, const c
 bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[TOKEN_ID_LEN]);
 
 /*
- * The next live definition of a kind, for a loop that begins with *@at 0.  There are no events for
+ * The next live definition of a kind, for a loop that begins with *@cursor 0.  There are no events for
  * those from the disk.  Return: whether there is one.
  */
-bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_t *at,
+bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_t *cursor,
 			      struct definition *ret);
 
 /* The root hash: equal on nodes with the same definitions and removals. */
@@ -146,11 +146,11 @@ uint64_t definitions_root_hash(const struct definitions *d);
 struct definitions_counters {
 	uint32_t live;			  /* current */
 	uint32_t removed;		  /* tombstones currently stored */
-	uint64_t known;			  /* received again */
+	uint64_t duplicates;		  /* received again */
 	uint64_t not_admitted;		  /* the author or remover was never admitted */
 	uint64_t expired;		  /* received after they had expired */
 	uint64_t over_limit;		  /* rejected because of a limit */
-	uint64_t unstored;		  /* store() failed */
+	uint64_t store_failures;	  /* store() failed */
 	uint64_t requested;		  /* requests for large definitions */
 	struct node_id over_quota_signer; /* the last signer that exceeded its quota */
 };
@@ -159,7 +159,7 @@ const struct definitions_counters *definitions_counters(const struct definitions
 
 static inline bool definition_id_equal(const struct definition_id *a, const struct definition_id *b)
 {
-	return memcmp(a->b, b->b, DEFINITION_ID_LEN) == 0;
+	return memcmp(a->bytes, b->bytes, DEFINITION_ID_LEN) == 0;
 }
 
 /* The id of a defined network in rows. */
@@ -167,8 +167,8 @@ static inline struct network_id definition_network(const struct definition_id *i
 {
 	struct network_id n;
 
-	_Static_assert(sizeof(n.b) == DEFINITION_ID_LEN, "one id for both");
-	memcpy(n.b, id->b, sizeof(n.b));
+	_Static_assert(sizeof(n.bytes) == DEFINITION_ID_LEN, "one id for both");
+	memcpy(n.bytes, id->bytes, sizeof(n.bytes));
 
 	return n;
 }

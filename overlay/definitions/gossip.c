@@ -6,7 +6,7 @@
 
 #include "overlay/definitions/definition.pb.h"
 #include "overlay/definitions/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/members/broadcast-queue.h"
 
@@ -20,14 +20,14 @@ _Static_assert(REMOVAL_SIGNED_MAX + TLV_HEADER <= INLINE_MAX, "a removal is sent
 static struct tlv definition_entry_as_tlv(const void *self, uint32_t handle)
 {
 	const struct definitions *d = self;
-	const struct definitions_entry *e = &d->entries[handle];
+	const struct definitions_entry *entry = &d->entries[handle];
 
-	return e->live ? (struct tlv){ .kind = TLV_DEFINITION,
-				       .len = e->live->len,
-				       .body = e->live->bytes }
-		       : (struct tlv){ .kind = TLV_REMOVAL,
-				       .len = e->removed->len,
-				       .body = e->removed->bytes };
+	return entry->live ? (struct tlv){ .kind = TLV_DEFINITION,
+					   .len = entry->live->len,
+					   .body = entry->live->bytes }
+			   : (struct tlv){ .kind = TLV_REMOVAL,
+					   .len = entry->tombstone->len,
+					   .body = entry->tombstone->bytes };
 }
 
 /* ---- sending --------------------------------------------------------------- */
@@ -38,11 +38,11 @@ static int write_definition_broadcast(void *self, uint32_t key, struct tlv_write
 	struct tlv tlv = definition_entry_as_tlv(d, key);
 
 	if (tlv.len + TLV_HEADER > INLINE_MAX) {
-		const struct signed_definition *of = d->entries[key].live;
+		const struct signed_definition *live = d->entries[key].live;
 		definition_News m = definition_News_init_zero;
 
 		/* Only for definitions: removals always fit into a datagram. */
-		memcpy(m.definition, of->def.id.b, sizeof(m.definition));
+		memcpy(m.definition, live->def.id.bytes, sizeof(m.definition));
 
 		return tlv_put_protobuf(w, TLV_DEFINITION_NEWS, definition_News_fields, &m);
 	}
@@ -55,10 +55,10 @@ void definitions_gossip_init(struct definitions *d)
 	static const struct set_ops ops = { .compare = TLV_DEFINITION_COMPARE,
 					    .have = TLV_DEFINITION_HAVE,
 					    .want = TLV_DEFINITION_WANT,
-					    .part = definition_entry_as_tlv };
+					    .get_tlv = definition_entry_as_tlv };
 
-	set_sync_init(&d->sync, d->engine, &ops, &d->digests, d);
-	broadcast_set_source(engine_broadcast_queue(d->engine), BROADCAST_DEFINITION,
+	set_sync_init(&d->sync, d->gossip, &ops, &d->digests, d);
+	broadcast_set_source(gossip_broadcast_queue(d->gossip), BROADCAST_DEFINITION,
 			     (struct broadcast_source){ .render = write_definition_broadcast,
 							.self = d });
 }
@@ -66,15 +66,15 @@ void definitions_gossip_init(struct definitions *d)
 /* Definitions are few and urgent, so the author sends them to many members at once. */
 void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first, ms_t now)
 {
-	uint32_t all = members_alive_count(engine_members(d->engine));
+	uint32_t all = members_alive_count(gossip_members(d->gossip));
 	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(all + 1.0));
-	unsigned int fanout = engine_settings(d->engine)->gossip_fanout;
+	unsigned int fanout = gossip_settings(d->gossip)->gossip_fanout;
 
 	if (first) {
 		fanout = BROADCAST_FANOUT;
 		limit += BROADCAST_FANOUT;
 	}
-	broadcast_enqueue(engine_broadcast_queue(d->engine), 0, BROADCAST_DEFINITION, handle, limit,
+	broadcast_enqueue(gossip_broadcast_queue(d->gossip), 0, BROADCAST_DEFINITION, handle, limit,
 			  fanout, now);
 }
 
@@ -83,19 +83,19 @@ void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first
 static int verify_and_insert_definition(struct definitions *d, const struct tlv *tlv, ms_t now,
 					uint32_t *handle)
 {
-	const struct definitions_source by = { .now = now };
+	const struct definitions_source source = { .now = now };
 	struct proof proof;
-	struct signed_definition *in;
-	int r = definition_parse(tlv->body, tlv->len, &proof, &in);
+	struct signed_definition *incoming;
+	int r = definition_parse(tlv->body, tlv->len, &proof, &incoming);
 
 	if (r < 0)
 		return r;
-	r = definitions_check_insert(d, in, now);
+	r = definitions_check_insert(d, incoming, now);
 	if (r == 0)
-		r = signer_proof_verify(engine_env(d->engine), &proof);
+		r = signer_proof_verify(gossip_env(d->gossip), &proof);
 	if (r == 0)
-		return definitions_insert(d, in, &by, handle);
-	free(in);
+		return definitions_insert(d, incoming, &source, handle);
+	free(incoming);
 
 	return r;
 }
@@ -103,19 +103,19 @@ static int verify_and_insert_definition(struct definitions *d, const struct tlv 
 static int verify_and_insert_removal(struct definitions *d, const struct tlv *tlv, ms_t now,
 				     uint32_t *handle)
 {
-	const struct definitions_source by = { .now = now };
+	const struct definitions_source source = { .now = now };
 	struct proof proof;
-	struct removal *in;
-	int r = definition_removal_parse(tlv->body, tlv->len, &proof, &in);
+	struct removal *removal;
+	int r = definition_removal_parse(tlv->body, tlv->len, &proof, &removal);
 
 	if (r < 0)
 		return r;
-	r = definitions_check_removal(d, in, now);
+	r = definitions_check_removal(d, removal, now);
 	if (r == 0)
-		r = signer_proof_verify(engine_env(d->engine), &proof);
+		r = signer_proof_verify(gossip_env(d->gossip), &proof);
 	if (r == 0)
-		return definitions_insert_removal(d, in, &by, handle);
-	free(in);
+		return definitions_insert_removal(d, removal, &source, handle);
+	free(removal);
 
 	return r;
 }
@@ -123,17 +123,17 @@ static int verify_and_insert_removal(struct definitions *d, const struct tlv *tl
 static void handle_definition_or_removal(struct definitions *d, const struct origin *o,
 					 const struct tlv *tlv, ms_t now)
 {
-	bool in_bulk = o->stream &&
-		       broadcast_queue_length(engine_broadcast_queue(d->engine)) >= BULK;
+	bool in_bulk = o->is_stream &&
+		       broadcast_queue_length(gossip_broadcast_queue(d->gossip)) >= BULK;
 	uint32_t handle;
 	int r = tlv->kind == TLV_DEFINITION ? verify_and_insert_definition(d, tlv, now, &handle)
 					    : verify_and_insert_removal(d, tlv, now, &handle);
-	struct engine_counters *c = engine_counters(d->engine);
+	struct gossip_counters *c = gossip_counters(d->gossip);
 
 	c->bad_tlv += r == -EBADMSG;
 	c->forged += r == -EKEYREJECTED;
 	d->counters.not_admitted += r == -EPERM;
-	d->counters.known += r == -EEXIST || r == -EALREADY;
+	d->counters.duplicates += r == -EEXIST || r == -EALREADY;
 	d->counters.expired += r == -ETIME;
 	if (r == 0 && !in_bulk)
 		definitions_gossip_entry(d, handle, false, now);
@@ -145,10 +145,11 @@ static void handle_definition_or_removal(struct definitions *d, const struct ori
 static bool throttle_definition_request(struct definitions *d, uint64_t digest, ms_t now)
 {
 	for (unsigned int i = 0; i < DEFINITIONS_REQUESTED; i++)
-		if (d->requested[i].digest == digest && now - d->requested[i].at < REQUEST_RETRY_MS)
+		if (d->requested[i].digest == digest &&
+		    now - d->requested[i].sent_at < REQUEST_RETRY_MS)
 			return true;
 	d->requested[d->next_requested].digest = digest;
-	d->requested[d->next_requested].at = now;
+	d->requested[d->next_requested].sent_at = now;
 	d->next_requested = (d->next_requested + 1) % DEFINITIONS_REQUESTED;
 
 	return false;
@@ -162,11 +163,11 @@ static void handle_definition_announcement(struct definitions *d, const struct o
 	uint64_t digest;
 
 	if (!tlv_decode_protobuf(tlv, definition_News_fields, &m)) {
-		engine_counters(d->engine)->bad_tlv++;
+		gossip_counters(d->gossip)->bad_tlv++;
 		return;
 	}
-	memcpy(id.b, m.definition, sizeof(id.b));
-	digest = digest_of_id_and_state(id.b, 0);
+	memcpy(id.bytes, m.definition, sizeof(id.bytes));
+	digest = digest_of_id_and_state(id.bytes, 0);
 	if (digest_set_find(&d->digests, digest) != DIGEST_SET_NONE ||
 	    definitions_is_removed(d, &id) || throttle_definition_request(d, digest, now))
 		return;
@@ -191,6 +192,6 @@ void definitions_receive_tlv(struct definitions *d, const struct origin *o, cons
 		set_sync_receive(&d->sync, o, tlv, now);
 		break;
 	default:
-		engine_counters(d->engine)->unknown_tlv++;
+		gossip_counters(d->gossip)->unknown_tlv++;
 	}
 }

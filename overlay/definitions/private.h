@@ -13,26 +13,26 @@
 /* A live definition or a tombstone.  Its index (handle) is local to this process. */
 struct definitions_entry {
 	struct signed_definition *live;
-	struct removal *removed;
-	bool wins;	    /* a live definition that holds its name, or whose kind has none */
+	struct removal *tombstone;
+	bool holds_name;    /* a live definition that holds its name, or whose kind has none */
 	uint32_t next_free; /* if the entry is unused */
 };
 
 struct definitions {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct definitions_entry *entries;
-	uint32_t n, cap, free;
+	uint32_t n_entries, cap, first_free;
 	struct digest_set digests;
 	struct set_sync sync;
-	size_t bytes;	       /* of live ones */
-	uint64_t latest;       /* the latest creation time seen */
-	uint64_t wall_clock_s; /* seconds since 1970 at @wall_clock_at; 0: unknown */
+	size_t live_bytes;	 /* of live ones */
+	uint64_t latest_created; /* the latest creation time seen */
+	uint64_t wall_clock_s;	 /* seconds since 1970 at @wall_clock_at; 0: unknown */
 	ms_t wall_clock_at;
 	bool has_cluster_key;
 	uint8_t cluster_key[NODE_KEY_LEN];
 	struct {
 		uint64_t digest;
-		ms_t at;
+		ms_t sent_at;
 	} requested[DEFINITIONS_REQUESTED];
 	uint32_t next_requested;
 	struct definitions_counters counters;
@@ -42,8 +42,8 @@ struct definitions {
 
 /* The origin of a new entry. */
 struct definitions_source {
-	bool stored; /* from this node's disk: not reported or sent */
-	bool own;    /* created here: must be on the disk first */
+	bool is_from_disk; /* from this node's disk: not reported or sent */
+	bool is_own;	   /* created here: must be on the disk first */
 	ms_t now;
 };
 
@@ -52,24 +52,24 @@ uint64_t definitions_wall_clock(const struct definitions *d, ms_t now);
 
 /**
  * definitions_insert() - add a definition to the table and apply its effects
- * @in: already verified; consumed even on failure
+ * @incoming: already verified; consumed even on failure
  * @ret: its handle
  *
  * Return: 0; -EEXIST: it is known, or a newer keyring version is; -EALREADY: it was removed;
  * -ETIME: it has expired; -EKEYREJECTED: a keyring version that the cluster's key did not sign;
  * -EDQUOT: its author is over quota; or the errno of store().
  */
-int definitions_insert(struct definitions *d, struct signed_definition *in,
-		       const struct definitions_source *by, uint32_t *ret);
+int definitions_insert(struct definitions *d, struct signed_definition *incoming,
+		       const struct definitions_source *source, uint32_t *ret);
 
 /* As definitions_insert(), for a removal. */
-int definitions_insert_removal(struct definitions *d, struct removal *in,
-			       const struct definitions_source *by, uint32_t *ret);
+int definitions_insert_removal(struct definitions *d, struct removal *removal,
+			       const struct definitions_source *source, uint32_t *ret);
 
 /* The error that definitions_insert() would return, or 0; checks no signatures. */
-int definitions_check_insert(const struct definitions *d, const struct signed_definition *in,
+int definitions_check_insert(const struct definitions *d, const struct signed_definition *incoming,
 			     ms_t now);
-int definitions_check_removal(const struct definitions *d, const struct removal *in, ms_t now);
+int definitions_check_removal(const struct definitions *d, const struct removal *removal, ms_t now);
 
 /* The handle of a live definition, or DIGEST_SET_NONE; whether it was removed. */
 uint32_t definitions_find_live_handle(const struct definitions *d, const struct definition_id *id);

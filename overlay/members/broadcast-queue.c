@@ -32,7 +32,7 @@ static uint32_t find_queued_broadcast(const struct broadcast_queue *queue, uint1
 	if (queue->hash_len == 0)
 		return NONE;
 	for (i = queue->hash[hash_broadcast_key(queue, lane, key)]; i != NONE;
-	     i = queue->items[i].same_hash)
+	     i = queue->items[i].hash_next)
 		if (queue->items[i].key == key && queue->items[i].lane == lane)
 			break;
 	return i;
@@ -79,8 +79,8 @@ static void link_broadcast_into_lane(struct broadcast_queue *queue, uint32_t i)
 	if (*head != NONE)
 		queue->items[*head].prev = i;
 	*head = i;
-	lane->sends_used |= 1U << item->sends;
-	lane->n++;
+	lane->nonempty_lists |= 1U << item->sends;
+	lane->count++;
 }
 
 static void unlink_broadcast_from_lane(struct broadcast_queue *queue, uint32_t i)
@@ -95,8 +95,8 @@ static void unlink_broadcast_from_lane(struct broadcast_queue *queue, uint32_t i
 	if (item->next != NONE)
 		queue->items[item->next].prev = item->prev;
 	if (lane->head[item->sends] == NONE)
-		lane->sends_used &= ~(1U << item->sends);
-	lane->n--;
+		lane->nonempty_lists &= ~(1U << item->sends);
+	lane->count--;
 }
 
 /* Free an item that is in no list. */
@@ -106,12 +106,12 @@ static void free_broadcast(struct broadcast_queue *queue, uint32_t i)
 		&queue->hash[hash_broadcast_key(queue, queue->items[i].lane, queue->items[i].key)];
 
 	while (*at != i)
-		at = &queue->items[*at].same_hash;
-	*at = queue->items[i].same_hash;
+		at = &queue->items[*at].hash_next;
+	*at = queue->items[i].hash_next;
 	queue->items[i].used = false;
-	queue->items[i].next = queue->free;
-	queue->free = i;
-	queue->n--;
+	queue->items[i].next = queue->first_free;
+	queue->first_free = i;
+	queue->n_items--;
 }
 
 /* ---- pool ------------------------------------------------------------------- */
@@ -125,7 +125,7 @@ static void grow_broadcast_pool(struct broadcast_queue *queue)
 	queue->hash = xreallocarray(queue->hash, cap, sizeof(*queue->hash));
 	for (uint32_t i = queue->cap; i < cap; i++)
 		queue->items[i] = (struct broadcast_item){ .next = i + 1 < cap ? i + 1 : NONE };
-	queue->free = queue->cap;
+	queue->first_free = queue->cap;
 	queue->cap = queue->hash_len = cap;
 	for (uint32_t i = 0; i < queue->hash_len; i++)
 		queue->hash[i] = NONE;
@@ -136,7 +136,7 @@ static void grow_broadcast_pool(struct broadcast_queue *queue)
 		if (!item->used)
 			continue;
 		head = &queue->hash[hash_broadcast_key(queue, item->lane, item->key)];
-		item->same_hash = *head;
+		item->hash_next = *head;
 		*head = i;
 	}
 }
@@ -145,29 +145,29 @@ static uint32_t alloc_broadcast(struct broadcast_queue *queue, uint16_t lane, ui
 {
 	uint32_t i, *head;
 
-	if (queue->free == NONE)
+	if (queue->first_free == NONE)
 		grow_broadcast_pool(queue);
 
-	i = queue->free;
-	queue->free = queue->items[i].next;
+	i = queue->first_free;
+	queue->first_free = queue->items[i].next;
 	head = &queue->hash[hash_broadcast_key(queue, lane, key)];
 	queue->items[i] = (struct broadcast_item){
-		.key = key, .lane = lane, .used = true, .same_hash = *head
+		.key = key, .lane = lane, .used = true, .hash_next = *head
 	};
 	*head = i;
-	queue->n++;
+	queue->n_items++;
 	return i;
 }
 
 /* ---- the interface ---------------------------------------------------------- */
 
-struct broadcast_queue *broadcast_queue_new(struct gossip_engine *e)
+struct broadcast_queue *broadcast_queue_new(struct gossip *gossip)
 {
 	struct broadcast_queue *queue = xcalloc(1, sizeof(*queue));
 
-	queue->engine = e;
-	queue->free = NONE;
-	queue->tokens = engine_settings(e)->gossip_rate;
+	queue->gossip = gossip;
+	queue->first_free = NONE;
+	queue->tokens = gossip_settings(gossip)->gossip_rate;
 	return queue;
 }
 
@@ -198,21 +198,23 @@ void broadcast_set_targets(struct broadcast_queue *queue, uint16_t scope,
 /* The time of the flush after @now.  Ticks have a fixed phase, even if there is nothing to send. */
 static ms_t next_gossip_flush_time(const struct broadcast_queue *queue, ms_t now)
 {
-	const struct settings *set = engine_settings(queue->engine);
+	const struct settings *settings = gossip_settings(queue->gossip);
 
-	if (!set->gossip_tick)
-		return now + set->gossip_gap;
-	return queue->next + (now - queue->next) / set->gossip_gap * set->gossip_gap +
-	       set->gossip_gap;
+	if (!settings->gossip_on_tick)
+		return now + settings->gossip_interval;
+	return queue->next_flush_at +
+	       (now - queue->next_flush_at) / settings->gossip_interval *
+		       settings->gossip_interval +
+	       settings->gossip_interval;
 }
 
 /* Whether the lane's next flush is urgent: it goes to all members of a small scope. */
 static bool broadcast_lane_is_urgent(const struct broadcast_queue *queue,
 				     const struct broadcast_lane *lane)
 {
-	const struct settings *set = engine_settings(queue->engine);
+	const struct settings *settings = gossip_settings(queue->gossip);
 
-	return !set->gossip_tick && lane->fanout > set->gossip_fanout;
+	return !settings->gossip_on_tick && lane->fanout > settings->gossip_fanout;
 }
 
 void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
@@ -222,19 +224,20 @@ void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broad
 	unsigned int left;
 	uint32_t i;
 
-	if (queue->n == 0 && engine_settings(queue->engine)->gossip_tick && queue->next <= now)
-		queue->next = next_gossip_flush_time(queue, now);
+	if (queue->n_items == 0 && gossip_settings(queue->gossip)->gossip_on_tick &&
+	    queue->next_flush_at <= now)
+		queue->next_flush_at = next_gossip_flush_time(queue, now);
 	i = find_queued_broadcast(queue, lane, key);
 	if (i != NONE)
 		unlink_broadcast_from_lane(queue, i);
 	else
 		i = alloc_broadcast(queue, lane, key);
 
-	left = queue->items[i].limit - queue->items[i].sends;
+	left = queue->items[i].max_sends - queue->items[i].sends;
 	if (limit > left)
 		left = limit < BROADCAST_SEND_LIMIT ? limit : BROADCAST_SEND_LIMIT;
 	queue->items[i].sends = 0;
-	queue->items[i].limit = (uint8_t)left;
+	queue->items[i].max_sends = (uint8_t)left;
 	queue->items[i].queued_at = now;
 	if (fanout > queue->lanes[lane].fanout)
 		queue->lanes[lane].fanout = (uint8_t)fanout;
@@ -257,7 +260,7 @@ void broadcast_cancel(struct broadcast_queue *queue, uint16_t scope, enum broadc
 
 size_t broadcast_queue_length(const struct broadcast_queue *queue)
 {
-	return queue->n;
+	return queue->n_items;
 }
 
 /* ---- filling ---------------------------------------------------------------- */
@@ -300,7 +303,7 @@ static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadc
 	if (lane->class == BROADCAST_MEMBER && part.cap > part.len + DATAGRAM_PAYLOAD / 2)
 		part.cap = part.len + DATAGRAM_PAYLOAD / 2;
 	for (unsigned int n = 0; n < lists; n++)
-		if (lane->sends_used >> n & 1 &&
+		if (lane->nonempty_lists >> n & 1 &&
 		    !fill_datagram_from_list(queue, lane, n, &part, &sent))
 			break;
 	w->len = part.len;
@@ -309,7 +312,7 @@ static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadc
 		struct broadcast_item *item = &queue->items[sent];
 
 		next = item->next;
-		if (++item->sends >= item->limit)
+		if (++item->sends >= item->max_sends)
 			free_broadcast(queue, sent);
 		else
 			link_broadcast_into_lane(queue, sent);
@@ -322,25 +325,25 @@ static void fill_datagram_from_scope(struct broadcast_queue *queue, uint16_t sco
 	for (unsigned int class = 0; class < BROADCAST_CLASSES; class ++) {
 		uint16_t lane = find_broadcast_lane(queue, scope, class);
 
-		if (lane < queue->n_lanes && queue->lanes[lane].n > 0)
+		if (lane < queue->n_lanes && queue->lanes[lane].count > 0)
 			fill_datagram_from_lane(queue, &queue->lanes[lane], lists, w);
 	}
 }
 
 void broadcast_piggyback(struct broadcast_queue *queue, uint16_t scope, struct tlv_writer *w)
 {
-	if (queue->n == 0)
+	if (queue->n_items == 0)
 		return;
 	if (scope != 0)
 		fill_datagram_from_scope(queue, scope, BROADCAST_SEND_LIMIT, w);
 	fill_datagram_from_scope(queue, 0, BROADCAST_SEND_LIMIT, w);
 }
 
-void engine_send_gossip_datagram(struct gossip_engine *e, const struct peer *to,
-				 struct tlv_writer *w, uint16_t scope)
+void gossip_send_datagram(struct gossip *gossip, const struct peer *to, struct tlv_writer *w,
+			  uint16_t scope)
 {
-	broadcast_piggyback(e->broadcasts, scope, w);
-	engine_send_without_gossip(e, to, w);
+	broadcast_piggyback(gossip->broadcasts, scope, w);
+	gossip_send_no_piggyback(gossip, to, w);
 }
 
 /* ---- flushing --------------------------------------------------------------- */
@@ -348,10 +351,10 @@ void engine_send_gossip_datagram(struct gossip_engine *e, const struct peer *to,
 /* The fanout of this flush.  An urgent item raises it for one flush only. */
 static unsigned int consume_gossip_fanout(struct broadcast_queue *queue, uint16_t scope)
 {
-	unsigned int fanout = engine_settings(queue->engine)->gossip_fanout;
+	unsigned int fanout = gossip_settings(queue->gossip)->gossip_fanout;
 
 	for (uint16_t i = 0; i < queue->n_lanes; i++) {
-		if (queue->lanes[i].scope != scope || queue->lanes[i].n == 0)
+		if (queue->lanes[i].scope != scope || queue->lanes[i].count == 0)
 			continue;
 		if (queue->lanes[i].fanout > fanout)
 			fanout = queue->lanes[i].fanout;
@@ -373,7 +376,7 @@ static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool 
 	if (targets->pick)
 		n = targets->pick(targets->self, scope, consume_gossip_fanout(queue, scope), to,
 				  now);
-	for (size_t i = 0; i < n && queue->n > 0; i++) {
+	for (size_t i = 0; i < n && queue->n_items > 0; i++) {
 		uint8_t buf[DATAGRAM_PAYLOAD];
 		struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
@@ -384,7 +387,7 @@ static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool 
 		if (w.len == 0)
 			break;
 		queue->tokens -= (int64_t)w.len + FRAME_OVERHEAD;
-		engine_send_without_gossip(queue->engine, &to[i], &w);
+		gossip_send_no_piggyback(queue->gossip, &to[i], &w);
 	}
 }
 
@@ -392,7 +395,7 @@ static void mark_gossip_scope_flushed(struct broadcast_queue *queue, uint16_t sc
 {
 	for (uint16_t i = 0; i < queue->n_lanes; i++)
 		if (queue->lanes[i].scope == scope)
-			queue->lanes[i].flushed = queue->next;
+			queue->lanes[i].flush_stamp = queue->next_flush_at;
 }
 
 /* Add @rate tokens (bytes) per second, up to a burst of one second. */
@@ -412,13 +415,14 @@ static void refill_token_bucket(int64_t *tokens, ms_t *filled_at, int64_t rate, 
  */
 static void flush_urgent_broadcasts(struct broadcast_queue *queue, ms_t now)
 {
-	int64_t rate = engine_settings(queue->engine)->gossip_rate, tokens = queue->tokens;
+	int64_t rate = gossip_settings(queue->gossip)->gossip_rate, tokens = queue->tokens;
 
 	queue->urgent_due = MS_NEVER;
 	refill_token_bucket(&queue->urgent_tokens, &queue->urgent_filled_at,
 			    BROADCAST_URGENT_FACTOR * rate, now);
 	for (uint16_t i = 0; i < queue->n_lanes && queue->urgent_tokens > 0; i++) {
-		if (queue->lanes[i].n == 0 || !broadcast_lane_is_urgent(queue, &queue->lanes[i]))
+		if (queue->lanes[i].count == 0 ||
+		    !broadcast_lane_is_urgent(queue, &queue->lanes[i]))
 			continue;
 		gossip_to_scope(queue, queue->lanes[i].scope, true, now);
 		queue->urgent_tokens -= tokens - queue->tokens;
@@ -430,17 +434,17 @@ void broadcast_tick(void *self, ms_t now)
 {
 	struct broadcast_queue *queue = self;
 
-	if (queue->n > 0 && now < queue->next && now >= queue->urgent_due)
+	if (queue->n_items > 0 && now < queue->next_flush_at && now >= queue->urgent_due)
 		flush_urgent_broadcasts(queue, now);
-	if (queue->n == 0 || now < queue->next)
+	if (queue->n_items == 0 || now < queue->next_flush_at)
 		return;
 	refill_token_bucket(&queue->tokens, &queue->filled_at,
-			    engine_settings(queue->engine)->gossip_rate, now);
-	queue->next = next_gossip_flush_time(queue, now);
+			    gossip_settings(queue->gossip)->gossip_rate, now);
+	queue->next_flush_at = next_gossip_flush_time(queue, now);
 	if (queue->tokens <= 0)
 		return;
 
-	if (now - queue->aged_at >= BROADCAST_TTL_MS / 4) {
+	if (now - queue->pruned_at >= BROADCAST_TTL_MS / 4) {
 		/* Drop old items: anti-entropy has delivered them by now. */
 		for (uint32_t i = 0; i < queue->cap; i++)
 			if (queue->items[i].used &&
@@ -448,11 +452,12 @@ void broadcast_tick(void *self, ms_t now)
 				unlink_broadcast_from_lane(queue, i);
 				free_broadcast(queue, i);
 			}
-		queue->aged_at = now;
+		queue->pruned_at = now;
 	}
 	/* Lanes of one scope are sent together. */
 	for (uint16_t i = 0; i < queue->n_lanes; i++)
-		if (queue->lanes[i].n > 0 && queue->lanes[i].flushed != queue->next) {
+		if (queue->lanes[i].count > 0 &&
+		    queue->lanes[i].flush_stamp != queue->next_flush_at) {
 			mark_gossip_scope_flushed(queue, queue->lanes[i].scope);
 			gossip_to_scope(queue, queue->lanes[i].scope, false, now);
 		}
@@ -462,20 +467,21 @@ ms_t broadcast_deadline(const void *self)
 {
 	const struct broadcast_queue *queue = self;
 
-	if (queue->n == 0)
+	if (queue->n_items == 0)
 		return MS_NEVER;
 
-	return queue->urgent_due < queue->next ? queue->urgent_due : queue->next;
+	return queue->urgent_due < queue->next_flush_at ? queue->urgent_due : queue->next_flush_at;
 }
 
 void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)
 {
-	const struct settings *set = engine_settings(queue->engine);
+	const struct settings *settings = gossip_settings(queue->gossip);
 
-	queue->filled_at = queue->aged_at = queue->urgent_filled_at = now;
-	queue->next = now;
-	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)set->gossip_rate;
+	queue->filled_at = queue->pruned_at = queue->urgent_filled_at = now;
+	queue->next_flush_at = now;
+	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)settings->gossip_rate;
 	queue->urgent_due = MS_NEVER;
-	if (set->gossip_tick)
-		queue->next += engine_random(queue->engine, (uint32_t)set->gossip_gap);
+	if (settings->gossip_on_tick)
+		queue->next_flush_at +=
+			gossip_random(queue->gossip, (uint32_t)settings->gossip_interval);
 }

@@ -27,7 +27,7 @@
 #include "overlay/base/env.h"
 #include "overlay/base/tlv.h"
 
-struct gossip_engine;
+struct gossip;
 
 #define BROADCAST_CLASSES 8  /* upper bound of the classes */
 #define BROADCAST_SCOPES  64 /* upper bound of the scopes; 0 is all members */

@@ -26,8 +26,8 @@ void member_profile_free(struct profile *p)
 	free(p);
 }
 
-struct profile *member_profile_sign(const struct env *env, const struct profile *of,
-				    const uint8_t admission[NODE_SIG_LEN])
+struct profile *member_profile_sign(const struct env *env, const struct profile *fields,
+				    const uint8_t certificate[NODE_SIG_LEN])
 {
 	_Static_assert(member_Profile_size <= sizeof(((member_SignedProfile *)0)->profile.bytes),
 		       "the largest profile can be signed");
@@ -36,25 +36,25 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	uint8_t bytes[PROFILE_MAX];
 	pb_ostream_t outer = pb_ostream_from_buffer(bytes, sizeof(bytes));
 	member_Profile m = {
-		.port = of->addr.port,
-		.generation = of->generation,
-		.version = of->version,
+		.port = fields->addr.port,
+		.generation = fields->generation,
+		.version = fields->version,
 		.protocol = PROTOCOL_VERSION,
-		.drained = of->drained,
-		.admitter = of->admitter,
+		.drained = fields->is_drained,
+		.admitter = fields->is_admitter,
 		.brief = true,
-		.features = of->features,
+		.features = fields->features,
 		.signed_kind = SIGNED_PROFILE,
-		.ip.size = (pb_size_t)ip_size(of->addr.ip.family),
+		.ip.size = (pb_size_t)ip_size(fields->addr.ip.family),
 	};
 	struct profile *p;
 
-	memcpy(m.key, of->key, sizeof(m.key));
-	memcpy(m.admission, admission, sizeof(m.admission));
-	memcpy(m.ip.bytes, of->addr.ip.b, m.ip.size);
-	memcpy(m.name, of->name, sizeof(m.name));
-	if (version_is_known(&of->software)) {
-		version_pack(&of->software, m.software.bytes);
+	memcpy(m.key, fields->key, sizeof(m.key));
+	memcpy(m.admission, certificate, sizeof(m.admission));
+	memcpy(m.ip.bytes, fields->addr.ip.bytes, m.ip.size);
+	memcpy(m.name, fields->name, sizeof(m.name));
+	if (version_is_known(&fields->software)) {
+		version_pack(&fields->software, m.software.bytes);
 		m.software.size = VERSION_PACKED_LEN;
 	}
 	/* Both buffers have room for the largest message, as asserted above. */
@@ -64,19 +64,19 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	(void)pb_encode(&outer, member_SignedProfile_fields, &s);
 
 	p = alloc_member_profile(outer.bytes_written);
-	memcpy(p->key, of->key, sizeof(p->key));
-	memcpy(p->name, of->name, sizeof(p->name));
+	memcpy(p->key, fields->key, sizeof(p->key));
+	memcpy(p->name, fields->name, sizeof(p->name));
 	memcpy(p->bytes, bytes, p->len);
 	node_id_of_key(p->key, &p->id);
-	p->addr = of->addr;
-	p->generation = of->generation;
-	p->version = of->version;
+	p->addr = fields->addr;
+	p->generation = fields->generation;
+	p->version = fields->version;
 	p->protocol = PROTOCOL_VERSION;
-	p->drained = of->drained;
-	p->admitter = of->admitter;
-	p->short_digests = true;
-	p->software = of->software;
-	p->features = of->features;
+	p->is_drained = fields->is_drained;
+	p->is_admitter = fields->is_admitter;
+	p->has_short_digests = true;
+	p->software = fields->software;
+	p->features = fields->features;
 	return p;
 }
 
@@ -96,7 +96,7 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	if (m->ip.size != 4 && m->ip.size != 16)
 		return -EBADMSG;
 	p->addr.ip.family = m->ip.size == 4 ? AF_INET : AF_INET6;
-	memcpy(p->addr.ip.b, m->ip.bytes, m->ip.size);
+	memcpy(p->addr.ip.bytes, m->ip.bytes, m->ip.size);
 	if (ip_is_unspecified(&p->addr.ip) || ip_is_multicast(&p->addr.ip) || m->port == 0 ||
 	    m->port > UINT16_MAX || !signed_kind_matches(m->signed_kind, SIGNED_PROFILE) ||
 	    !is_dns_label(m->name))
@@ -110,9 +110,9 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	p->generation = m->generation;
 	p->version = m->version;
 	p->protocol = m->protocol;
-	p->drained = m->drained;
-	p->admitter = m->admitter;
-	p->short_digests = m->brief;
+	p->is_drained = m->drained;
+	p->is_admitter = m->admitter;
+	p->has_short_digests = m->brief;
 	p->features = m->features;
 	if (m->software.size == VERSION_PACKED_LEN)
 		p->software = version_unpack(m->software.bytes);
@@ -140,7 +140,7 @@ int member_profile_parse(const struct env *env, const uint8_t *bytes, size_t len
 	r = member_profile_from_protobuf(p, &m);
 	if (r == 0 &&
 	    (!env->ops->verify(env->ctx, m.key, s.profile.bytes, s.profile.size, s.signature) ||
-	     !env->ops->admitted(env->ctx, m.key, m.name, m.admission)))
+	     !env->ops->is_admitted(env->ctx, m.key, m.name, m.admission)))
 		r = -EKEYREJECTED;
 	if (r < 0) {
 		member_profile_free(p);

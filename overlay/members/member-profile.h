@@ -15,7 +15,7 @@
 #define PROFILE_MAX	 320 /* bytes of a signed profile */
 #define PROTOCOL_VERSION 1   /* the previous version is also supported */
 
-/* Immutable, so that engines may share it. */
+/* Immutable, so that gossip cores may share it. */
 struct profile {
 	struct node_id id;
 	uint8_t key[NODE_KEY_LEN];
@@ -27,24 +27,24 @@ struct profile {
 	struct version software;
 	uint32_t features; /* bits of enum member_feature */
 	char name[NODE_NAME_MAX + 1];
-	bool drained;	    /* takes no new containers */
-	bool admitter;	    /* holds the cluster's key */
-	bool short_digests; /* understands short digests in a ping or ack */
-	uint16_t len;	    /* of @bytes */
-	uint8_t bytes[];    /* the signed bytes, as sent */
+	bool is_drained;	/* takes no new containers */
+	bool is_admitter;	/* holds the cluster's key */
+	bool has_short_digests; /* understands short digests in a ping or ack */
+	uint16_t len;		/* of @bytes */
+	uint8_t bytes[];	/* the signed bytes, as sent */
 };
 
 /**
  * member_profile_sign() - sign a profile of this node
  * @env:	sign()
- * @of:		key, addr, generation, version, software, features, name, drained and admitter;
+ * @fields:		key, addr, generation, version, software, features, name, drained and admitter;
  *		other fields are ignored
- * @admission:	the cluster's signature over key and name
+ * @certificate:	the cluster's signature over key and name
  *
  * Return: a new profile for member_profile_free().
  */
-struct profile *member_profile_sign(const struct env *env, const struct profile *of,
-				    const uint8_t admission[NODE_SIG_LEN]);
+struct profile *member_profile_sign(const struct env *env, const struct profile *fields,
+				    const uint8_t certificate[NODE_SIG_LEN]);
 
 /**
  * member_profile_parse() - decode and check a received profile

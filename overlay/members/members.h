@@ -20,7 +20,7 @@
 
 #include "overlay/base/env.h"
 
-struct gossip_engine;
+struct gossip;
 struct profile;
 
 enum member_state {
@@ -53,28 +53,28 @@ struct members;
 #define MEMBER_NONE UINT32_MAX
 
 /* Members by index, which is valid until the member is forgotten. */
-uint32_t members_find(const struct members *t, const struct node_id *id);
-const struct member *members_at(const struct members *t, uint32_t index);
-uint32_t
-members_slot_count(const struct members *t); /* upper bound of the indexes; some may be free */
+uint32_t members_find(const struct members *members, const struct node_id *id);
+const struct member *members_at(const struct members *members, uint32_t index);
+uint32_t members_slot_count(
+	const struct members *members); /* upper bound of the indexes; some may be free */
 
 /* Number of members in the table, and of those alive or suspect, including this node. */
-uint32_t members_count(const struct members *t);
-uint32_t members_alive_count(const struct members *t);
+uint32_t members_count(const struct members *members);
+uint32_t members_alive_count(const struct members *members);
 
-uint64_t members_root_hash(const struct members *t);
+uint64_t members_root_hash(const struct members *members);
 
 /* Memory used by the table: at most MEMBER_BYTES per member, except in very small tables. */
-size_t members_memory_size(const struct members *t);
+size_t members_memory_size(const struct members *members);
 
 /* The address and id to send to. */
 struct peer member_peer(const struct member *m);
 
 /*
  * Pick @max different random members that are alive or suspect, or all if there are fewer; never
- * this node or @but, which may be NULL.  Return: how many.
+ * this node or @except, which may be NULL.  Return: how many.
  */
-size_t members_pick_random_alive(struct members *t, size_t max, const struct node_id *but,
+size_t members_pick_random_alive(struct members *members, size_t max, const struct node_id *except,
 				 struct peer *ret);
 
 /* Decides whether a generation of a member is forgotten and must be refused. */
@@ -85,7 +85,7 @@ struct members_forgotten {
 	void *ctx;
 };
 
-void members_set_forgotten_filter(struct members *t, struct members_forgotten by);
+void members_set_forgotten_filter(struct members *members, struct members_forgotten filter);
 
 /*
  * members_forget() - remove a member from the table permanently
@@ -93,6 +93,7 @@ void members_set_forgotten_filter(struct members *t, struct members_forgotten by
  * Only the forget protocol calls this.  Claims about this and earlier generations are ignored from
  * now on.
  */
-void members_forget(struct members *t, const struct node_id *id, uint32_t generation, ms_t now);
+void members_forget(struct members *members, const struct node_id *id, uint32_t generation,
+		    ms_t now);
 
 #endif

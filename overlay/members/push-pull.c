@@ -27,7 +27,7 @@
 #include <stdlib.h>
 
 #include "lib/base/memory.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/member.pb.h"
 #include "overlay/members/private.h"
 #include "overlay/members/member-profile.h"
@@ -52,25 +52,25 @@
 enum peer_knowledge { NOT_IN_REPLY = 0, PEER_HAS, PEER_LACKS };
 
 struct push_pull {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct members *members;
 	struct node_addr seeds[SYNC_SEEDS];
 	uint8_t n_seeds;
-	bool joining;	  /* no Welcome received yet */
-	bool first;	  /* no member was known when joining began */
-	bool settling;	  /* joined: keep syncing until there is no difference */
-	bool in_progress; /* an exchange with @peer_id is running, with id @nonce */
-	bool changed;	  /* that exchange has changed the table */
-	bool profiles;	  /* the next one requests profiles */
-	uint16_t ranges;  /* of the active comparison */
+	bool joining;	     /* no Welcome received yet */
+	bool is_first_join;  /* no member was known when joining began */
+	bool settling;	     /* joined: keep syncing until there is no difference */
+	bool in_progress;    /* an exchange with @peer_id is running, with id @nonce */
+	bool changed;	     /* that exchange has changed the table */
+	bool wants_profiles; /* the next one requests profiles */
+	uint16_t n_ranges;   /* of the active comparison */
 	uint32_t nonce;
 	struct node_id peer_id;
 	ms_t requested_at;
-	ms_t next;    /* earliest time of the next comparison */
-	ms_t join_at; /* time of the next try to join */
-	ms_t wait;
-	ms_t differs_since;   /* 0: the last roots were equal */
-	uint8_t equal_in_row; /* number of successive equal roots */
+	ms_t next_sync_at; /* earliest time of the next comparison */
+	ms_t join_at;	   /* time of the next try to join */
+	ms_t backoff_ms;
+	ms_t differs_since; /* 0: the last roots were equal */
+	uint8_t n_matches;  /* number of successive equal roots */
 	int64_t tokens;
 	ms_t filled_at;
 	uint8_t lookup_ranges[MEMBER_BUCKETS / 8]; /* bitmap of the ranges to request */
@@ -82,11 +82,11 @@ struct push_pull {
 
 static unsigned int id_range_index(const struct node_id *id, unsigned int ranges)
 {
-	return id->b[0] * ranges / MEMBER_BUCKETS;
+	return id->bytes[0] * ranges / MEMBER_BUCKETS;
 }
 
 /* Write four bytes of hash for each range. */
-static void hash_member_ranges(const struct members *t, unsigned int ranges, uint8_t *ret)
+static void hash_member_ranges(const struct members *members, unsigned int ranges, uint8_t *ret)
 {
 	unsigned int each = MEMBER_BUCKETS / ranges;
 
@@ -94,7 +94,7 @@ static void hash_member_ranges(const struct members *t, unsigned int ranges, uin
 		uint64_t h = 0;
 
 		for (unsigned int b = 0; b < each; b++)
-			h ^= t->bucket[i * each + b];
+			h ^= members->bucket[i * each + b];
 		for (unsigned int b = 0; b < 4; b++)
 			ret[4 * i + b] = (uint8_t)(h >> (8 * b));
 	}
@@ -109,138 +109,139 @@ static bool bit_is_set(const uint8_t *bits, unsigned int i)
 
 /* A stream message, which is sent whenever it is full. */
 struct message_batch {
-	struct push_pull *s;
+	struct push_pull *sync;
 	const struct peer *to;
-	struct tlv_writer w;
+	struct tlv_writer writer;
 	uint8_t buf[BATCH_BYTES];
 };
 
-static void message_batch_init(struct message_batch *batch, struct push_pull *s,
+static void message_batch_init(struct message_batch *batch, struct push_pull *sync,
 			       const struct peer *to)
 {
-	batch->s = s;
+	batch->sync = sync;
 	batch->to = to;
-	batch->w = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
+	batch->writer = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
 }
 
 static void message_batch_flush(struct message_batch *batch)
 {
-	if (batch->w.len == 0)
+	if (batch->writer.len == 0)
 		return;
-	batch->s->tokens -= (int64_t)batch->w.len;
-	engine_send_stream(batch->s->engine, batch->to, &batch->w);
-	batch->w.len = 0;
+	batch->sync->tokens -= (int64_t)batch->writer.len;
+	gossip_send_stream(batch->sync->gossip, batch->to, &batch->writer);
+	batch->writer.len = 0;
 }
 
 static void message_batch_append_claim(struct message_batch *batch, uint32_t slot,
 				       bool with_profile)
 {
-	if (members_encode_claim(batch->s->members, slot, TLV_SYNC_CLAIM, with_profile,
-				 &batch->w) != 0)
+	if (members_encode_claim(batch->sync->members, slot, TLV_SYNC_CLAIM, with_profile,
+				 &batch->writer) != 0)
 		return;
 	message_batch_flush(batch);
-	(void)members_encode_claim(batch->s->members, slot, TLV_SYNC_CLAIM, with_profile,
-				   &batch->w);
+	(void)members_encode_claim(batch->sync->members, slot, TLV_SYNC_CLAIM, with_profile,
+				   &batch->writer);
 }
 
 static void message_batch_append_tlv(struct message_batch *batch, uint8_t kind,
 				     const pb_msgdesc_t *fields, const void *message)
 {
-	if (tlv_put_protobuf(&batch->w, kind, fields, message))
+	if (tlv_put_protobuf(&batch->writer, kind, fields, message))
 		return;
 	message_batch_flush(batch);
-	(void)tlv_put_protobuf(&batch->w, kind, fields, message);
+	(void)tlv_put_protobuf(&batch->writer, kind, fields, message);
 }
 
 static void append_member_sample(struct message_batch *batch)
 {
-	const struct members *t = batch->s->members;
+	const struct members *members = batch->sync->members;
 	struct peer some[SAMPLE];
-	size_t n = members_pick_random_alive(batch->s->members, SAMPLE, &batch->to->id, some);
+	size_t n = members_pick_random_alive(batch->sync->members, SAMPLE, &batch->to->id, some);
 
 	message_batch_append_claim(batch, MEMBER_SELF, true);
 	for (size_t i = 0; i < n; i++)
-		message_batch_append_claim(batch, members_find(t, &some[i].id), true);
+		message_batch_append_claim(batch, members_find(members, &some[i].id), true);
 }
 
-static bool reply_rate_limit_allows(struct push_pull *s, ms_t now)
+static bool reply_rate_limit_allows(struct push_pull *sync, ms_t now)
 {
-	ms_t passed = now - s->filled_at;
+	ms_t passed = now - sync->filled_at;
 
-	s->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
-	if (s->tokens > REPLY_BURST)
-		s->tokens = REPLY_BURST;
-	s->filled_at = now;
-	return s->tokens > 0;
+	sync->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
+	if (sync->tokens > REPLY_BURST)
+		sync->tokens = REPLY_BURST;
+	sync->filled_at = now;
+	return sync->tokens > 0;
 }
 
 /* ---- requests ------------------------------------------------------------------- */
 
-static void send_member_sync_request(struct push_pull *s, const struct peer *to, ms_t now)
+static void send_member_sync_request(struct push_pull *sync, const struct peer *to, ms_t now)
 {
-	unsigned int ranges = digest_bucket_count(members_count(s->members), RANGE_MEMBERS);
-	member_Sync m = { .profiles = s->profiles || s->settling || s->members->lacks_profiles };
-	struct members *t = s->members;
+	unsigned int ranges = digest_bucket_count(members_count(sync->members), RANGE_MEMBERS);
+	member_Sync m = { .profiles = sync->wants_profiles || sync->settling ||
+				      sync->members->lacks_profiles };
+	struct members *members = sync->members;
 	struct message_batch batch;
 
-	if (t->scratch_cap < t->cap) {
-		t->scratch = xreallocarray(t->scratch, t->cap, 1);
-		t->scratch_cap = t->cap;
+	if (members->scratch_cap < members->cap) {
+		members->scratch = xreallocarray(members->scratch, members->cap, 1);
+		members->scratch_cap = members->cap;
 	}
-	memset(t->scratch, NOT_IN_REPLY, t->scratch_cap);
+	memset(members->scratch, NOT_IN_REPLY, members->scratch_cap);
 
-	s->in_progress = true;
-	s->requested_at = now;
-	s->peer_id = to->id;
-	s->changed = false;
-	s->ranges = (uint16_t)ranges;
-	s->nonce = m.nonce = engine_random(s->engine, UINT32_MAX) + 1;
+	sync->in_progress = true;
+	sync->requested_at = now;
+	sync->peer_id = to->id;
+	sync->changed = false;
+	sync->n_ranges = (uint16_t)ranges;
+	sync->nonce = m.nonce = gossip_random(sync->gossip, UINT32_MAX) + 1;
 	m.buckets.size = (pb_size_t)(4 * ranges);
-	hash_member_ranges(t, ranges, m.buckets.bytes);
-	message_batch_init(&batch, s, to);
+	hash_member_ranges(members, ranges, m.buckets.bytes);
+	message_batch_init(&batch, sync, to);
 	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
 	message_batch_flush(&batch);
 }
 
 /* The nonce is 0, so the reply ends no exchange; its claims are merged like any others. */
-static void send_member_lookup(struct push_pull *s)
+static void send_member_lookup(struct push_pull *sync)
 {
 	member_Sync m = { .profiles = true, .buckets.size = 4 * MEMBER_BUCKETS };
 	struct message_batch batch;
 
-	hash_member_ranges(s->members, MEMBER_BUCKETS, m.buckets.bytes);
+	hash_member_ranges(sync->members, MEMBER_BUCKETS, m.buckets.bytes);
 	for (unsigned int i = 0; i < MEMBER_BUCKETS; i++)
-		m.buckets.bytes[4 * i] ^= bit_is_set(s->lookup_ranges, i);
-	memset(s->lookup_ranges, 0, sizeof(s->lookup_ranges));
-	s->lookup_at = MS_NEVER;
-	message_batch_init(&batch, s, &s->lookup_peer);
+		m.buckets.bytes[4 * i] ^= bit_is_set(sync->lookup_ranges, i);
+	memset(sync->lookup_ranges, 0, sizeof(sync->lookup_ranges));
+	sync->lookup_at = MS_NEVER;
+	message_batch_init(&batch, sync, &sync->lookup_peer);
 	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
 	message_batch_flush(&batch);
 }
 
-void push_pull_request_member(struct push_pull *s, const struct peer *from,
+void push_pull_request_member(struct push_pull *sync, const struct peer *from,
 			      const struct node_id *id, ms_t now)
 {
 	const unsigned int range = id_range_index(id, MEMBER_BUCKETS);
 
-	s->lookup_ranges[range / 8] |= (uint8_t)(1U << range % 8);
-	s->lookup_peer = *from;
-	if (s->lookup_at == MS_NEVER)
-		s->lookup_at = now + LOOKUP_DELAY_MS;
+	sync->lookup_ranges[range / 8] |= (uint8_t)(1U << range % 8);
+	sync->lookup_peer = *from;
+	if (sync->lookup_at == MS_NEVER)
+		sync->lookup_at = now + LOOKUP_DELAY_MS;
 }
 
-static void send_join_request(struct push_pull *s, ms_t now)
+static void send_join_request(struct push_pull *sync, ms_t now)
 {
-	const struct profile *own = members_at(s->members, MEMBER_SELF)->profile;
-	struct peer to = { .addr = s->seeds[engine_random(s->engine, s->n_seeds)] };
-	member_Join m = { .nonce = engine_random(s->engine, UINT32_MAX) + 1 };
+	const struct profile *own = members_at(sync->members, MEMBER_SELF)->profile;
+	struct peer to = { .addr = sync->seeds[gossip_random(sync->gossip, sync->n_seeds)] };
+	member_Join m = { .nonce = gossip_random(sync->gossip, UINT32_MAX) + 1 };
 	struct message_batch batch;
 
-	s->join_at = now + JOIN_RETRY_MS / 2 + engine_random(s->engine, JOIN_RETRY_MS);
-	s->nonce = m.nonce;
+	sync->join_at = now + JOIN_RETRY_MS / 2 + gossip_random(sync->gossip, JOIN_RETRY_MS);
+	sync->nonce = m.nonce;
 	m.profile.size = own->len;
 	memcpy(m.profile.bytes, own->bytes, own->len);
-	message_batch_init(&batch, s, &to);
+	message_batch_init(&batch, sync, &to);
 	message_batch_append_tlv(&batch, TLV_JOIN, member_Join_fields, &m);
 	message_batch_flush(&batch);
 }
@@ -249,78 +250,79 @@ static void send_join_request(struct push_pull *s, ms_t now)
  * Reset the backoff after changes, otherwise double it; add jitter so that nodes do not
  * synchronize.
  */
-static void update_push_pull_backoff(struct push_pull *s, bool changed, ms_t now)
+static void update_push_pull_backoff(struct push_pull *sync, bool changed, ms_t now)
 {
-	s->wait = changed ? BACKOFF_MIN_MS : s->wait * 2;
-	if (s->wait > BACKOFF_MAX_MS)
-		s->wait = BACKOFF_MAX_MS;
-	s->next = now + s->wait / 2 + engine_random(s->engine, (uint32_t)s->wait);
+	sync->backoff_ms = changed ? BACKOFF_MIN_MS : sync->backoff_ms * 2;
+	if (sync->backoff_ms > BACKOFF_MAX_MS)
+		sync->backoff_ms = BACKOFF_MAX_MS;
+	sync->next_sync_at = now + sync->backoff_ms / 2 +
+			     gossip_random(sync->gossip, (uint32_t)sync->backoff_ms);
 }
 
 /* ---- handling requests ----------------------------------------------------- */
 
-static void handle_join_request(struct push_pull *s, const struct origin *o, const struct tlv *part,
-				ms_t now)
+static void handle_join_request(struct push_pull *sync, const struct origin *o,
+				const struct tlv *tlv, ms_t now)
 {
 	member_Join m = member_Join_init_zero;
 	struct member_claim claim = { .id = o->from.id, .is_from_subject = true };
 	member_Welcome welcome;
 	struct message_batch batch;
 
-	if (!tlv_decode_protobuf(part, member_Join_fields, &m)) {
-		engine_counters(s->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_Join_fields, &m)) {
+		gossip_counters(sync->gossip)->bad_tlv++;
 		return;
 	}
 	claim.profile = m.profile.bytes;
 	claim.profile_len = m.profile.size;
-	(void)members_merge_claim(s->members, &claim, true, now);
-	if (members_find(s->members, &o->from.id) == MEMBER_NONE ||
-	    !reply_rate_limit_allows(s, now))
+	(void)members_merge_claim(sync->members, &claim, true, now);
+	if (members_find(sync->members, &o->from.id) == MEMBER_NONE ||
+	    !reply_rate_limit_allows(sync, now))
 		return; /* the node will retry */
 
 	welcome = (member_Welcome){ .nonce = m.nonce };
-	message_batch_init(&batch, s, &o->from);
-	if (members_count(s->members) > WHOLE_TABLE)
+	message_batch_init(&batch, sync, &o->from);
+	if (members_count(sync->members) > WHOLE_TABLE)
 		append_member_sample(&batch);
 	else
-		for (uint32_t i = 0; i < members_slot_count(s->members); i++)
+		for (uint32_t i = 0; i < members_slot_count(sync->members); i++)
 			message_batch_append_claim(&batch, i, true);
 	message_batch_append_tlv(&batch, TLV_WELCOME, member_Welcome_fields, &welcome);
 	message_batch_flush(&batch);
 }
 
-static void handle_member_sync_request(struct push_pull *s, const struct origin *o,
-				       const struct tlv *part, ms_t now)
+static void handle_member_sync_request(struct push_pull *sync, const struct origin *o,
+				       const struct tlv *tlv, ms_t now)
 {
 	member_Sync m = member_Sync_init_zero;
 	member_SyncReply reply = member_SyncReply_init_zero;
-	const struct members *t = s->members;
+	const struct members *members = sync->members;
 	uint8_t own[4 * MEMBER_BUCKETS];
 	struct message_batch batch;
 	unsigned int ranges;
 
-	if (!tlv_decode_protobuf(part, member_Sync_fields, &m) || m.buckets.size % 4 != 0 ||
+	if (!tlv_decode_protobuf(tlv, member_Sync_fields, &m) || m.buckets.size % 4 != 0 ||
 	    !digest_is_valid_bucket_count(m.buckets.size / 4)) {
-		engine_counters(s->engine)->bad_tlv++;
+		gossip_counters(sync->gossip)->bad_tlv++;
 		return;
 	}
 
 	ranges = m.buckets.size / 4;
 	reply.nonce = m.nonce;
-	reply.busy = !reply_rate_limit_allows(s, now);
-	message_batch_init(&batch, s, &o->from);
+	reply.busy = !reply_rate_limit_allows(sync, now);
+	message_batch_init(&batch, sync, &o->from);
 	if (reply.busy) {
 		append_member_sample(&batch);
 	} else {
 		reply.differ.size = (pb_size_t)((ranges + 7) / 8);
-		hash_member_ranges(t, ranges, own);
+		hash_member_ranges(members, ranges, own);
 		for (unsigned int i = 0; i < ranges; i++)
 			if (memcmp(own + 4 * i, m.buckets.bytes + 4 * i, 4) != 0)
 				reply.differ.bytes[i / 8] |= (uint8_t)(1U << (i % 8));
-		for (uint32_t i = 0; i < t->n_slots; i++)
-			if (t->m[i].profile &&
+		for (uint32_t i = 0; i < members->n_slots; i++)
+			if (members->slots[i].profile &&
 			    bit_is_set(reply.differ.bytes,
-				       id_range_index(&t->m[i].profile->id, ranges)))
+				       id_range_index(&members->slots[i].profile->id, ranges)))
 				message_batch_append_claim(&batch, i, m.profiles);
 	}
 	message_batch_append_tlv(&batch, TLV_SYNC_REPLY, member_SyncReply_fields, &reply);
@@ -329,17 +331,17 @@ static void handle_member_sync_request(struct push_pull *s, const struct origin 
 
 /* ---- handling replies ------------------------------------------------------ */
 
-static bool is_from_sync_peer(const struct push_pull *s, const struct origin *o)
+static bool is_from_sync_peer(const struct push_pull *sync, const struct origin *o)
 {
-	return s->in_progress && node_id_equal(&o->from.id, &s->peer_id);
+	return sync->in_progress && node_id_equal(&o->from.id, &sync->peer_id);
 }
 
 /* Return: PEER_LACKS if the local state or profile differs, so that it is pushed to the peer. */
 static enum peer_knowledge compare_claim_with_member(const struct member *m,
 						     const struct member_claim *c)
 {
-	if (m->generation != c->ver.generation || m->incarnation != c->ver.incarnation ||
-	    m->state != c->ver.state)
+	if (m->generation != c->version.generation || m->incarnation != c->version.incarnation ||
+	    m->state != c->version.state)
 		return PEER_LACKS;
 	if (c->profile && (c->profile_len != m->profile->len ||
 			   memcmp(c->profile, m->profile->bytes, m->profile->len) != 0))
@@ -347,92 +349,94 @@ static enum peer_knowledge compare_claim_with_member(const struct member *m,
 	return PEER_HAS;
 }
 
-static void handle_member_sync_claim(struct push_pull *s, const struct origin *o,
-				     const struct tlv *part, ms_t now)
+static void handle_member_sync_claim(struct push_pull *sync, const struct origin *o,
+				     const struct tlv *tlv, ms_t now)
 {
-	struct members *t = s->members;
+	struct members *members = sync->members;
 	member_Claim buf;
 	struct member_claim c;
 	uint32_t slot;
 
-	if (!members_decode_claim(t, part, &buf, &c))
+	if (!members_decode_claim(members, tlv, &buf, &c))
 		return;
 	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
 	/*
 	 * After a partition each half considers the other half dead.  A node that has just started
 	 * accepts the claim.
 	 */
-	if (!s->settling)
-		members_downgrade_dead_to_suspect(t, o, &c);
-	s->changed |= members_merge_claim(t, &c, false, now);
-	members_refute_dead(t, o, &c);
-	slot = members_find(t, &c.id);
-	if (is_from_sync_peer(s, o) && slot != MEMBER_NONE && slot < t->scratch_cap)
-		t->scratch[slot] = (uint8_t)compare_claim_with_member(&t->m[slot], &c);
+	if (!sync->settling)
+		members_downgrade_dead_to_suspect(members, o, &c);
+	sync->changed |= members_merge_claim(members, &c, false, now);
+	members_refute_dead(members, o, &c);
+	slot = members_find(members, &c.id);
+	if (is_from_sync_peer(sync, o) && slot != MEMBER_NONE && slot < members->scratch_cap)
+		members->scratch[slot] =
+			(uint8_t)compare_claim_with_member(&members->slots[slot], &c);
 }
 
-static void handle_member_sync_reply(struct push_pull *s, const struct origin *o,
-				     const struct tlv *part, ms_t now)
+static void handle_member_sync_reply(struct push_pull *sync, const struct origin *o,
+				     const struct tlv *tlv, ms_t now)
 {
 	member_SyncReply m = member_SyncReply_init_zero;
 	bool differs = false;
 
-	if (!tlv_decode_protobuf(part, member_SyncReply_fields, &m)) {
-		engine_counters(s->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_SyncReply_fields, &m)) {
+		gossip_counters(sync->gossip)->bad_tlv++;
 		return;
 	}
-	if (!is_from_sync_peer(s, o) || m.nonce != s->nonce)
+	if (!is_from_sync_peer(sync, o) || m.nonce != sync->nonce)
 		return;
 
-	s->in_progress = false;
+	sync->in_progress = false;
 	for (pb_size_t i = 0; i < m.differ.size; i++)
 		differs |= m.differ.bytes[i] != 0;
-	if (differs && m.differ.size == (s->ranges + 7U) / 8) {
+	if (differs && m.differ.size == (sync->n_ranges + 7U) / 8) {
 		const struct peer *to = &o->from;
-		const struct members *t = s->members;
+		const struct members *members = sync->members;
 		struct message_batch batch;
 
 		/*
 		 * Push the claims that the reply lacked.  The peer knows the members added since
 		 * the request.
 		 */
-		message_batch_init(&batch, s, to);
-		for (uint32_t i = 0; i < t->n_slots && i < t->scratch_cap; i++)
-			if (t->m[i].profile && t->scratch[i] != PEER_HAS &&
+		message_batch_init(&batch, sync, to);
+		for (uint32_t i = 0; i < members->n_slots && i < members->scratch_cap; i++)
+			if (members->slots[i].profile && members->scratch[i] != PEER_HAS &&
 			    bit_is_set(m.differ.bytes,
-				       id_range_index(&t->m[i].profile->id, s->ranges)))
+				       id_range_index(&members->slots[i].profile->id,
+						      sync->n_ranges)))
 				message_batch_append_claim(&batch, i,
-							   t->scratch[i] == NOT_IN_REPLY ||
-								   s->profiles);
+							   members->scratch[i] == NOT_IN_REPLY ||
+								   sync->wants_profiles);
 		message_batch_flush(&batch);
 	}
 	/* If no claim differed, profiles may differ: request them next time. */
-	s->profiles = differs && !s->changed && !s->profiles;
-	if (s->changed)
-		s->members->lacks_profiles = false;
+	sync->wants_profiles = differs && !sync->changed && !sync->wants_profiles;
+	if (sync->changed)
+		sync->members->lacks_profiles = false;
 	if (!differs && !m.busy)
-		s->settling = false;
-	update_push_pull_backoff(s, s->changed || m.busy, now);
+		sync->settling = false;
+	update_push_pull_backoff(sync, sync->changed || m.busy, now);
 }
 
-static void handle_join_welcome(struct push_pull *s, const struct origin *, const struct tlv *part,
-				ms_t now)
+static void handle_join_welcome(struct push_pull *sync, const struct origin *,
+				const struct tlv *tlv, ms_t now)
 {
 	member_Welcome m = member_Welcome_init_zero;
 
-	if (!tlv_decode_protobuf(part, member_Welcome_fields, &m)) {
-		engine_counters(s->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_Welcome_fields, &m)) {
+		gossip_counters(sync->gossip)->bad_tlv++;
 		return;
 	}
-	if (!s->joining)
+	if (!sync->joining)
 		return;
-	s->joining = false;
-	s->settling |= s->first;
-	members_broadcast_own_profile(s->members, now);
-	update_push_pull_backoff(s, true, now);
+	sync->joining = false;
+	sync->settling |= sync->is_first_join;
+	members_broadcast_own_profile(sync->members, now);
+	update_push_pull_backoff(sync, true, now);
 }
 
-static void push_pull_receive(void *self, const struct origin *o, const struct tlv *part, ms_t now)
+static void push_pull_receive(void *self, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	static void (*const handlers[])(struct push_pull *, const struct origin *,
 					const struct tlv *, ms_t) = {
@@ -443,70 +447,70 @@ static void push_pull_receive(void *self, const struct origin *o, const struct t
 		[TLV_SYNC_CLAIM] = handle_member_sync_claim,
 	};
 
-	handlers[part->kind](self, o, part, now);
+	handlers[tlv->kind](self, o, tlv, now);
 }
 
 /* ---- timing --------------------------------------------------------------------- */
 
 /* Whether the sender is marked dead here, which suggests that a partition has healed. */
-static bool sender_is_marked_dead(const struct push_pull *s, const struct node_id *id)
+static bool sender_is_marked_dead(const struct push_pull *sync, const struct node_id *id)
 {
-	uint32_t slot = members_find(s->members, id);
+	uint32_t slot = members_find(sync->members, id);
 
-	return slot != MEMBER_NONE && members_at(s->members, slot)->state == MEMBER_DEAD;
+	return slot != MEMBER_NONE && members_at(sync->members, slot)->state == MEMBER_DEAD;
 }
 
-void push_pull_on_peer_root(struct push_pull *s, const struct origin *o, uint64_t root, ms_t now)
+void push_pull_on_peer_root(struct push_pull *sync, const struct origin *o, uint64_t root, ms_t now)
 {
-	if (root == members_root_hash(s->members)) {
-		s->wait = BACKOFF_MIN_MS;
-		if (++s->equal_in_row >= MATCHES_TO_CONVERGE)
-			s->differs_since = 0;
+	if (root == members_root_hash(sync->members)) {
+		sync->backoff_ms = BACKOFF_MIN_MS;
+		if (++sync->n_matches >= MATCHES_TO_CONVERGE)
+			sync->differs_since = 0;
 		return;
 	}
-	s->equal_in_row = 0;
-	if (s->differs_since == 0)
-		s->differs_since = now;
-	if (s->in_progress || (s->joining && s->first) || now < s->next)
+	sync->n_matches = 0;
+	if (sync->differs_since == 0)
+		sync->differs_since = now;
+	if (sync->in_progress || (sync->joining && sync->is_first_join) || now < sync->next_sync_at)
 		return;
-	if (now - s->differs_since >= GOSSIP_SETTLE_MS || s->settling ||
-	    sender_is_marked_dead(s, &o->from.id))
-		send_member_sync_request(s, &o->from, now);
+	if (now - sync->differs_since >= GOSSIP_SETTLE_MS || sync->settling ||
+	    sender_is_marked_dead(sync, &o->from.id))
+		send_member_sync_request(sync, &o->from, now);
 }
 
 static void push_pull_tick(void *self, ms_t now)
 {
-	struct push_pull *s = self;
+	struct push_pull *sync = self;
 	struct peer to;
 
-	if (s->in_progress && now >= s->requested_at + REPLY_TIMEOUT_MS) {
-		s->in_progress = false;
-		update_push_pull_backoff(s, false, now);
+	if (sync->in_progress && now >= sync->requested_at + REPLY_TIMEOUT_MS) {
+		sync->in_progress = false;
+		update_push_pull_backoff(sync, false, now);
 	}
-	if (now >= s->lookup_at)
-		send_member_lookup(s);
+	if (now >= sync->lookup_at)
+		send_member_lookup(sync);
 	/* The seeds may be gone permanently, so keep syncing with known members meanwhile. */
-	if (s->joining && now >= s->join_at)
-		send_join_request(s, now);
-	if (!s->settling || s->in_progress || now < s->next)
+	if (sync->joining && now >= sync->join_at)
+		send_join_request(sync, now);
+	if (!sync->settling || sync->in_progress || now < sync->next_sync_at)
 		return;
-	if (members_pick_random_alive(s->members, 1, NULL, &to) == 1)
-		send_member_sync_request(s, &to, now);
+	if (members_pick_random_alive(sync->members, 1, NULL, &to) == 1)
+		send_member_sync_request(sync, &to, now);
 	else
-		update_push_pull_backoff(s, false, now);
+		update_push_pull_backoff(sync, false, now);
 }
 
 static ms_t push_pull_deadline(const void *self)
 {
-	const struct push_pull *s = self;
-	ms_t join = s->joining ? s->join_at : MS_NEVER, other = MS_NEVER;
+	const struct push_pull *sync = self;
+	ms_t join = sync->joining ? sync->join_at : MS_NEVER, other = MS_NEVER;
 
-	if (s->in_progress)
-		other = s->requested_at + REPLY_TIMEOUT_MS;
-	else if (s->settling)
-		other = s->next;
-	if (s->lookup_at < other)
-		other = s->lookup_at;
+	if (sync->in_progress)
+		other = sync->requested_at + REPLY_TIMEOUT_MS;
+	else if (sync->settling)
+		other = sync->next_sync_at;
+	if (sync->lookup_at < other)
+		other = sync->lookup_at;
 	return join < other ? join : other;
 }
 
@@ -519,42 +523,43 @@ const struct module_ops push_pull_ops = {
 	.deadline = push_pull_deadline,
 };
 
-struct push_pull *push_pull_new(struct gossip_engine *e, struct members *t)
+struct push_pull *push_pull_new(struct gossip *gossip, struct members *members)
 {
-	struct push_pull *s = xcalloc(1, sizeof(*s));
+	struct push_pull *sync = xcalloc(1, sizeof(*sync));
 
-	s->engine = e;
-	s->members = t;
-	s->wait = BACKOFF_MIN_MS;
-	s->tokens = REPLY_BURST;
-	s->lookup_at = MS_NEVER;
-	return s;
+	sync->gossip = gossip;
+	sync->members = members;
+	sync->backoff_ms = BACKOFF_MIN_MS;
+	sync->tokens = REPLY_BURST;
+	sync->lookup_at = MS_NEVER;
+	return sync;
 }
 
-void push_pull_free(struct push_pull *s)
+void push_pull_free(struct push_pull *sync)
 {
-	free(s);
+	free(sync);
 }
 
 /* If members were restored from disk, sync with them at once. */
-void push_pull_start(struct push_pull *s, ms_t now)
+void push_pull_start(struct push_pull *sync, ms_t now)
 {
-	s->filled_at = now;
-	if (members_count(s->members) < 2)
+	sync->filled_at = now;
+	if (members_count(sync->members) < 2)
 		return;
-	s->settling = true;
-	s->next = now + engine_random(s->engine, BACKOFF_MIN_MS);
+	sync->settling = true;
+	sync->next_sync_at = now + gossip_random(sync->gossip, BACKOFF_MIN_MS);
 }
 
-void push_pull_join_cluster(struct push_pull *s, const struct node_addr *seeds, size_t n, ms_t now)
+void push_pull_join_cluster(struct push_pull *sync, const struct node_addr *seeds, size_t n,
+			    ms_t now)
 {
-	const struct profile *own = members_at(s->members, MEMBER_SELF)->profile;
+	const struct profile *own = members_at(sync->members, MEMBER_SELF)->profile;
 
-	s->n_seeds = 0;
-	for (size_t i = 0; i < n && s->n_seeds < SYNC_SEEDS; i++)
+	sync->n_seeds = 0;
+	for (size_t i = 0; i < n && sync->n_seeds < SYNC_SEEDS; i++)
 		if (!node_addr_equal(&seeds[i], &own->addr))
-			s->seeds[s->n_seeds++] = seeds[i];
-	s->joining = s->n_seeds > 0;
-	s->first = members_count(s->members) < 2;
-	s->join_at = now;
+			sync->seeds[sync->n_seeds++] = seeds[i];
+	sync->joining = sync->n_seeds > 0;
+	sync->is_first_join = members_count(sync->members) < 2;
+	sync->join_at = now;
 }

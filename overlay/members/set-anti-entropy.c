@@ -7,7 +7,7 @@
 
 #include "overlay/members/set.pb.h"
 #include "overlay/base/bytes.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/members/stream-batch.h"
 
@@ -18,10 +18,10 @@
 #define RANGE_ENTRIES	     8		 /* target number of entries per range */
 #define WANTED_MAX	     (64 * 1024) /* digests in a request; the next exchange requests the rest */
 
-void set_sync_init(struct set_sync *s, struct gossip_engine *engine, const struct set_ops *ops,
+void set_sync_init(struct set_sync *s, struct gossip *gossip, const struct set_ops *ops,
 		   const struct digest_set *digests, const void *self)
 {
-	*s = (struct set_sync){ .engine = engine, .ops = ops, .digests = digests, .self = self };
+	*s = (struct set_sync){ .gossip = gossip, .ops = ops, .digests = digests, .table = self };
 }
 
 void set_sync_clear(struct set_sync *s)
@@ -36,17 +36,17 @@ typedef bool (*entry_filter_fn)(void *ctx, uint32_t handle);
 static void send_matching_set_entries(const struct set_sync *s, const struct peer *to,
 				      entry_filter_fn wanted, void *ctx)
 {
-	struct stream_batch o;
+	struct stream_batch batch;
 
-	stream_batch_init(&o, s->engine, to);
-	for (uint32_t i = 0; i < s->digests->n; i++) {
-		if (s->digests->digest[i] && wanted(ctx, i)) {
-			struct tlv tlv = s->ops->part(s->self, i);
+	stream_batch_init(&batch, s->gossip, to);
+	for (uint32_t i = 0; i < s->digests->n_handles; i++) {
+		if (s->digests->digests[i] && wanted(ctx, i)) {
+			struct tlv tlv = s->ops->get_tlv(s->table, i);
 
-			stream_batch_append(&o, &tlv);
+			stream_batch_append(&batch, &tlv);
 		}
 	}
-	stream_batch_flush(&o);
+	stream_batch_flush(&batch);
 }
 
 /* ---- sending Compare ------------------------------------------------------- */
@@ -63,25 +63,25 @@ static uint32_t hash_digest_range(const struct digest_set *set, unsigned int ran
 	uint64_t h = 0;
 
 	for (unsigned int i = 0; i < each; i++)
-		h ^= set->range[range * each + i];
+		h ^= set->buckets[range * each + i];
 
 	return (uint32_t)h;
 }
 
 /* There is one exchange at a time. */
-static void start_set_sync_exchange(struct set_sync *s, const struct peer *with, ms_t now)
+static void start_set_sync_exchange(struct set_sync *s, const struct peer *peer, ms_t now)
 {
-	unsigned int ranges = digest_bucket_count(s->digests->n, RANGE_ENTRIES);
+	unsigned int ranges = digest_bucket_count(s->digests->n_handles, RANGE_ENTRIES);
 	set_Compare m = set_Compare_init_zero;
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 	if (s->in_progress && now - s->requested_at >= REPLY_TIMEOUT_MS)
 		s->in_progress = false;
-	if (s->in_progress || now < s->next)
+	if (s->in_progress || now < s->next_sync_at)
 		return;
 
-	s->nonce = engine_random(s->engine, UINT32_MAX) + 1;
+	s->nonce = gossip_random(s->gossip, UINT32_MAX) + 1;
 	m.nonce = s->nonce;
 	m.ranges.size = (pb_size_t)(4 * ranges);
 	for (unsigned int i = 0; i < ranges; i++)
@@ -89,12 +89,12 @@ static void start_set_sync_exchange(struct set_sync *s, const struct peer *with,
 	if (!tlv_put_protobuf(&w, s->ops->compare, set_Compare_fields, &m))
 		return;
 	s->in_progress = true;
-	s->ranges = ranges;
+	s->n_ranges = ranges;
 	s->requested_at = now;
-	s->peer_id = with->id;
+	s->peer_id = peer->id;
 	s->n_peer_has = 0;
 	s->n_wanted = 0;
-	engine_send_without_gossip(s->engine, with, &w);
+	gossip_send_no_piggyback(s->gossip, peer, &w);
 }
 
 void set_sync_on_peer_digest(struct set_sync *s, const struct origin *o, bool equal, ms_t now)
@@ -117,66 +117,67 @@ bool set_sync_is_converged(const struct set_sync *s)
 }
 
 /* A member that was partitioned pings this node rarely, so do not wait for its next digest. */
-void set_sync_on_member_joined(struct set_sync *s, const struct node_id *who, ms_t now)
+void set_sync_on_member_joined(struct set_sync *s, const struct node_id *id, ms_t now)
 {
-	const struct members *t = engine_members(s->engine);
-	uint32_t slot = members_find(t, who);
+	const struct members *members = gossip_members(s->gossip);
+	uint32_t slot = members_find(members, id);
 	struct peer peer;
 
 	s->eager_until = now + EAGER_PERIOD_MS;
 	if (s->differs_since == 0 || slot == MEMBER_NONE)
 		return;
-	peer = member_peer(members_at(t, slot));
+	peer = member_peer(members_at(members, slot));
 	start_set_sync_exchange(s, &peer, now);
 }
 
 /* ---- replying with Have ---------------------------------------------------- */
 
 /* A Have message, which is sent whenever it is full. */
-struct have {
-	struct set_sync *s;
+struct have_batch {
+	struct set_sync *sync;
 	const struct peer *to;
-	set_Have m;
+	set_Have message;
 };
 
-static void send_set_sync_have(struct have *h)
+static void send_set_sync_have(struct have_batch *h)
 {
 	uint8_t buf[STREAM_BATCH_BYTES];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	if (tlv_put_protobuf(&w, h->s->ops->have, set_Have_fields, &h->m))
-		engine_send_stream(h->s->engine, h->to, &w);
-	h->m.ids.size = 0;
+	if (tlv_put_protobuf(&w, h->sync->ops->have, set_Have_fields, &h->message))
+		gossip_send_stream(h->sync->gossip, h->to, &w);
+	h->message.ids.size = 0;
 }
 
 static void handle_set_sync_compare(struct set_sync *s, const struct origin *o,
 				    const set_Compare *m)
 {
 	const struct digest_set *all = s->digests;
-	struct have h = { .s = s, .to = &o->from, .m.nonce = m->nonce };
+	struct have_batch h = { .sync = s, .to = &o->from, .message.nonce = m->nonce };
 	unsigned int ranges = m->ranges.size / 4;
 
 	if (m->ranges.size % 4 != 0 || !digest_is_valid_bucket_count(ranges)) {
-		engine_counters(s->engine)->bad_tlv++;
+		gossip_counters(s->gossip)->bad_tlv++;
 		return;
 	}
-	h.m.differ.size = (pb_size_t)((ranges + 7) / 8);
+	h.message.differ.size = (pb_size_t)((ranges + 7) / 8);
 	for (unsigned int i = 0; i < ranges; i++)
 		if (get_le32(m->ranges.bytes + 4 * i) != hash_digest_range(all, i, ranges))
-			h.m.differ.bytes[i / 8] |= (uint8_t)(1U << i % 8);
-	for (uint32_t i = 0; i < all->n; i++) {
-		unsigned int range = digest_range_index(all->digest[i], ranges);
+			h.message.differ.bytes[i / 8] |= (uint8_t)(1U << i % 8);
+	for (uint32_t i = 0; i < all->n_handles; i++) {
+		unsigned int range = digest_range_index(all->digests[i], ranges);
 
-		if (all->digest[i] && h.m.differ.bytes[range / 8] & 1U << range % 8) {
-			uint64_t digest = all->digest[i];
+		if (all->digests[i] && h.message.differ.bytes[range / 8] & 1U << range % 8) {
+			uint64_t digest = all->digests[i];
 
-			if ((size_t)h.m.ids.size + ENTRY_DIGEST_LEN > sizeof(h.m.ids.bytes))
+			if ((size_t)h.message.ids.size + ENTRY_DIGEST_LEN >
+			    sizeof(h.message.ids.bytes))
 				send_set_sync_have(&h);
-			put_le64(h.m.ids.bytes + h.m.ids.size, digest);
-			h.m.ids.size += ENTRY_DIGEST_LEN;
+			put_le64(h.message.ids.bytes + h.message.ids.size, digest);
+			h.message.ids.size += ENTRY_DIGEST_LEN;
 		}
 	}
-	h.m.last = true;
+	h.message.last = true;
 	send_set_sync_have(&h);
 }
 
@@ -194,19 +195,21 @@ static bool grow_set_sync_want_list(struct set_sync *s)
 	return true;
 }
 
-struct lacking {
-	const struct set_sync *s;
+struct push_filter {
+	const struct set_sync *sync;
 	const set_Have *have;
-	unsigned int ranges;
+	unsigned int n_ranges;
 };
 
 static bool peer_lacks_set_entry(void *ctx, uint32_t handle)
 {
-	const struct lacking *l = ctx;
-	unsigned int range = digest_range_index(l->s->digests->digest[handle], l->ranges);
+	const struct push_filter *filter = ctx;
+	unsigned int range =
+		digest_range_index(filter->sync->digests->digests[handle], filter->n_ranges);
 
-	return l->have->differ.bytes[range / 8] & 1U << range % 8 &&
-	       (handle >= l->s->n_peer_has || !(l->s->peer_has[handle / 8] & 1U << handle % 8));
+	return filter->have->differ.bytes[range / 8] & 1U << range % 8 &&
+	       (handle >= filter->sync->n_peer_has ||
+		!(filter->sync->peer_has[handle / 8] & 1U << handle % 8));
 }
 
 void set_sync_request_entries(struct set_sync *s, const struct peer *to, const uint64_t *digests,
@@ -224,21 +227,21 @@ void set_sync_request_entries(struct set_sync *s, const struct peer *to, const u
 			m.ids.size += ENTRY_DIGEST_LEN;
 		}
 		if (tlv_put_protobuf(&w, s->ops->want, set_Want_fields, &m))
-			engine_send_stream(s->engine, to, &w);
+			gossip_send_stream(s->gossip, to, &w);
 	}
 }
 
 static void handle_set_sync_have(struct set_sync *s, const struct origin *o, const set_Have *m,
 				 ms_t now)
 {
-	struct lacking lacking = { .s = s, .have = m, .ranges = s->ranges };
+	struct push_filter filter = { .sync = s, .have = m, .n_ranges = s->n_ranges };
 
 	if (!s->in_progress || m->nonce != s->nonce || !node_id_equal(&o->from.id, &s->peer_id))
 		return;
 	if (s->n_peer_has == 0) {
 		/* The bits cover the present entries; later ones are always sent. */
-		s->peer_has = xreallocarray(s->peer_has, s->digests->n / 8 + 1, 1);
-		s->n_peer_has = s->digests->n;
+		s->peer_has = xreallocarray(s->peer_has, s->digests->n_handles / 8 + 1, 1);
+		s->n_peer_has = s->digests->n_handles;
 		memset(s->peer_has, 0, s->n_peer_has / 8 + 1);
 	}
 	for (pb_size_t i = 0; i + ENTRY_DIGEST_LEN <= m->ids.size; i += ENTRY_DIGEST_LEN) {
@@ -254,15 +257,15 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 	if (!m->last)
 		return;
 	s->in_progress = false;
-	s->next = now + EXCHANGE_INTERVAL_MS;
-	if (m->differ.size != (s->ranges + 7) / 8)
+	s->next_sync_at = now + EXCHANGE_INTERVAL_MS;
+	if (m->differ.size != (s->n_ranges + 7) / 8)
 		return;
 	/* The peer has nothing that this node lacks, so this node is up to date. */
 	if (s->n_wanted == 0) {
 		s->synced_once = true;
 		s->differs_since = 0;
 	}
-	send_matching_set_entries(s, &o->from, peer_lacks_set_entry, &lacking);
+	send_matching_set_entries(s, &o->from, peer_lacks_set_entry, &filter);
 	set_sync_request_entries(s, &o->from, s->wanted, s->n_wanted);
 }
 
@@ -286,9 +289,9 @@ static void handle_set_sync_want(struct set_sync *s, const struct origin *o, con
 		n += handles[n] != DIGEST_SET_NONE;
 	}
 	qsort(handles, n, sizeof(handles[0]), cmp_set_entry_handles);
-	stream_batch_init(&batch, s->engine, &o->from);
+	stream_batch_init(&batch, s->gossip, &o->from);
 	for (uint32_t i = 0; i < n; i++) {
-		const struct tlv tlv = s->ops->part(s->self, handles[i]);
+		const struct tlv tlv = s->ops->get_tlv(s->table, handles[i]);
 
 		if (i == 0 || handles[i] != handles[i - 1])
 			stream_batch_append(&batch, &tlv);
@@ -307,12 +310,12 @@ void set_sync_receive(struct set_sync *s, const struct origin *o, const struct t
 	if (tlv->kind == s->ops->compare &&
 	    tlv_decode_protobuf(tlv, set_Compare_fields, &m.compare))
 		handle_set_sync_compare(s, o, &m.compare);
-	else if (tlv->kind == s->ops->have && o->stream &&
+	else if (tlv->kind == s->ops->have && o->is_stream &&
 		 tlv_decode_protobuf(tlv, set_Have_fields, &m.have))
 		handle_set_sync_have(s, o, &m.have, now);
-	else if (tlv->kind == s->ops->want && o->stream &&
+	else if (tlv->kind == s->ops->want && o->is_stream &&
 		 tlv_decode_protobuf(tlv, set_Want_fields, &m.want))
 		handle_set_sync_want(s, o, &m.want);
 	else
-		engine_counters(s->engine)->bad_tlv++;
+		gossip_counters(s->gossip)->bad_tlv++;
 }

@@ -23,20 +23,20 @@
 struct set_ops {
 	uint8_t compare, have, want; /* TLV kinds of the messages in set.proto */
 	/* The entry with this handle as a TLV of a message. */
-	struct tlv (*part)(const void *self, uint32_t handle);
+	struct tlv (*get_tlv)(const void *self, uint32_t handle);
 };
 
 struct set_sync {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	const struct set_ops *ops;
 	const struct digest_set *digests;
-	const void *self; /* the table */
-	bool in_progress; /* an exchange with @peer_id is running, with id @nonce */
+	const void *table; /* the table */
+	bool in_progress;  /* an exchange with @peer_id is running, with id @nonce */
 	uint32_t nonce;
-	unsigned int ranges;
+	unsigned int n_ranges;
 	struct node_id peer_id;
 	ms_t requested_at;
-	ms_t next;	    /* earliest time of the next exchange */
+	ms_t next_sync_at;  /* earliest time of the next exchange */
 	ms_t differs_since; /* 0: the last root was equal */
 	bool synced_once;   /* the table has matched a peer's since startup */
 	ms_t eager_until;   /* until then, divergence is repaired immediately */
@@ -46,7 +46,7 @@ struct set_sync {
 };
 
 /* @digests and @self must outlive @s. */
-void set_sync_init(struct set_sync *s, struct gossip_engine *engine, const struct set_ops *ops,
+void set_sync_init(struct set_sync *s, struct gossip *gossip, const struct set_ops *ops,
 		   const struct digest_set *digests, const void *self);
 void set_sync_clear(struct set_sync *s);
 
@@ -54,7 +54,7 @@ void set_sync_clear(struct set_sync *s);
  * A member joined or returned: repair divergence without the usual delay for a while, and repair a
  * known one with this member now.
  */
-void set_sync_on_member_joined(struct set_sync *s, const struct node_id *who, ms_t now);
+void set_sync_on_member_joined(struct set_sync *s, const struct node_id *id, ms_t now);
 
 /* Record whether a peer's root equals the local one, and start an exchange if needed. */
 void set_sync_on_peer_digest(struct set_sync *s, const struct origin *o, bool equal, ms_t now);

@@ -7,7 +7,7 @@
  */
 #include <errno.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/member.pb.h"
 #include "overlay/members/private.h"
@@ -22,20 +22,22 @@
 #define HEAL_PERIOD_MS 10000 /* after a dead member returns, others may follow for this long */
 #define REFUTE_S       3     /* enough for a live suspect to refute */
 
-static void enqueue_member_broadcast(struct members *t, uint32_t key, unsigned int limit, ms_t now)
+static void enqueue_member_broadcast(struct members *members, uint32_t key, unsigned int limit,
+				     ms_t now)
 {
-	broadcast_enqueue(engine_broadcast_queue(t->engine), 0, BROADCAST_MEMBER, key, limit,
-			  engine_settings(t->engine)->gossip_fanout, now);
+	broadcast_enqueue(gossip_broadcast_queue(members->gossip), 0, BROADCAST_MEMBER, key, limit,
+			  gossip_settings(members->gossip)->gossip_fanout, now);
 }
 
 /* Transmit the item retransmit * ceil(log10(n + 1)) times, which is SWIM's lambda * log(n). */
-static void gossip_member_state(struct members *t, uint32_t key, ms_t now)
+static void gossip_member_state(struct members *members, uint32_t key, ms_t now)
 {
 	unsigned int digits = 1;
 
-	for (uint32_t n = t->alive; n >= 10; n /= 10)
+	for (uint32_t n = members->n_alive; n >= 10; n /= 10)
 		digits++;
-	enqueue_member_broadcast(t, key, engine_settings(t->engine)->retransmit * digits, now);
+	enqueue_member_broadcast(members, key,
+				 gossip_settings(members->gossip)->retransmit_mult * digits, now);
 }
 
 static int member_version_cmp(const struct member_version *a, const struct member_version *b)
@@ -54,106 +56,108 @@ static struct member_version get_member_version(const struct member *m)
 					.state = m->state };
 }
 
-static void emit_member_event(struct members *t, enum event_kind kind, uint32_t slot, uint64_t from,
-			      ms_t now)
+static void emit_member_event(struct members *members, enum event_kind kind, uint32_t slot,
+			      uint64_t from, ms_t now)
 {
 	struct event ev = { .kind = (uint16_t)kind,
-			    .node = t->m[slot].profile->id,
-			    .from = from,
-			    .profile = t->m[slot].profile };
+			    .node = members->slots[slot].profile->id,
+			    .reporter = from,
+			    .profile = members->slots[slot].profile };
 
-	engine_emit_event(t->engine, &ev, now);
+	gossip_emit_event(members->gossip, &ev, now);
 }
 
 /* ---- suspicions --------------------------------------------------------------- */
 
-static void cancel_suspicion(struct members *t, uint32_t slot)
+static void cancel_suspicion(struct members *members, uint32_t slot)
 {
-	uint32_t at = t->m[slot].suspicion, moved;
+	uint32_t at = members->slots[slot].suspicion, moved;
 
 	if (at == 0)
 		return;
-	moved = suspicion_end(&t->suspicions, at - 1);
+	moved = suspicion_end(&members->suspicions, at - 1);
 	if (moved != MEMBER_NONE)
-		t->m[moved].suspicion = (uint16_t)at;
-	t->m[slot].suspicion = 0;
+		members->slots[moved].suspicion = (uint16_t)at;
+	members->slots[slot].suspicion = 0;
 }
 
 /* A confirmation counts only for the current version; an older suspicion was already refuted. */
-static bool confirm_suspicion(struct members *t, uint32_t slot, const struct member_claim *c,
+static bool confirm_suspicion(struct members *members, uint32_t slot, const struct member_claim *c,
 			      ms_t now)
 {
-	struct member_version own = get_member_version(&t->m[slot]);
-	uint16_t at = t->m[slot].suspicion;
+	struct member_version own = get_member_version(&members->slots[slot]);
+	uint16_t at = members->slots[slot].suspicion;
 
-	if (at == 0 || member_version_cmp(&c->ver, &own) != 0 ||
-	    !suspicion_confirm(&t->suspicions, at - 1U, c->from))
+	if (at == 0 || member_version_cmp(&c->version, &own) != 0 ||
+	    !suspicion_confirm(&members->suspicions, at - 1U, c->reporter))
 		return false;
 	/* Sent less often than the first one: a member that misses it only waits longer. */
-	enqueue_member_broadcast(t, KEY_CLAIM(slot), engine_settings(t->engine)->confirm_sends,
-				 now);
+	enqueue_member_broadcast(members, KEY_CLAIM(slot),
+				 gossip_settings(members->gossip)->confirm_sends, now);
 	return true;
 }
 
 /* ---- state changes --------------------------------------------------------- */
 
-static void adjust_member_state_counts(struct members *t, uint8_t state, uint32_t n)
+static void adjust_member_state_counts(struct members *members, uint8_t state, uint32_t n)
 {
 	if (state <= MEMBER_SUSPECT)
-		t->alive += n;
+		members->n_alive += n;
 	else if (state == MEMBER_DEAD)
-		t->dead += n;
+		members->n_dead += n;
 }
 
-static void set_member_state(struct members *t, uint32_t slot, const struct member_version *to,
-			     uint64_t from, ms_t now)
+static void set_member_state(struct members *members, uint32_t slot,
+			     const struct member_version *to, uint64_t from, ms_t now)
 {
-	struct member *m = &t->m[slot];
+	struct member *m = &members->slots[slot];
 
-	adjust_member_state_counts(t, m->state, UINT32_MAX); /* minus one */
-	adjust_member_state_counts(t, (uint8_t)to->state, 1);
+	adjust_member_state_counts(members, m->state, UINT32_MAX); /* minus one */
+	adjust_member_state_counts(members, (uint8_t)to->state, 1);
 	if (m->state != to->state)
 		m->since_s = (uint32_t)(now / 1000);
 	if (m->state == MEMBER_DEAD && m->generation == to->generation) {
-		t->returned++;
-		t->returned_at = now;
+		members->n_returned++;
+		members->returned_at = now;
 	}
 	m->generation = to->generation;
 	m->incarnation = to->incarnation;
 	m->state = (uint8_t)to->state;
 
-	cancel_suspicion(t, slot);
+	cancel_suspicion(members, slot);
 	/* Without a free slot this node waits until another member declares the suspect dead. */
-	if (to->state == MEMBER_SUSPECT && t->suspicions.n < UINT16_MAX)
+	if (to->state == MEMBER_SUSPECT && members->suspicions.count < UINT16_MAX)
 		m->suspicion =
-			(uint16_t)(1 + suspicion_begin(&t->suspicions, slot, from,
-						       from == node_id_short(engine_id(t->engine)),
-						       t->alive, engine_settings(t->engine), now));
+			(uint16_t)(1 + suspicion_begin(&members->suspicions, slot, from,
+						       from == node_id_short(gossip_node_id(
+								       members->gossip)),
+						       members->n_alive,
+						       gossip_settings(members->gossip), now));
 }
 
 /*
  * A member that is already suspect when it is first seen, or when it returns, also counts as
  * joined.
  */
-static void emit_member_state_events(struct members *t, uint32_t slot,
-				     const struct member_version *was, bool new_profile,
+static void emit_member_state_events(struct members *members, uint32_t slot,
+				     const struct member_version *old, bool new_profile,
 				     uint64_t from, ms_t now)
 {
-	const struct member *m = &t->m[slot];
+	const struct member *m = &members->slots[slot];
 	static const enum event_kind kinds[] = {
 		[MEMBER_SUSPECT] = EVENT_MEMBER_SUSPECT,
 		[MEMBER_DEAD] = EVENT_MEMBER_DEAD,
 		[MEMBER_LEFT] = EVENT_MEMBER_LEFT,
 	};
-	bool changed = m->state != was->state, was_alive = was->state <= MEMBER_SUSPECT;
+	bool changed = m->state != old->state, was_alive = old->state <= MEMBER_SUSPECT;
 
 	if (!was_alive && m->state <= MEMBER_SUSPECT)
-		emit_member_event(t, EVENT_MEMBER_JOINED, slot, from, now);
-	else if (was_alive && (new_profile || was->generation != m->generation ||
+		emit_member_event(members, EVENT_MEMBER_JOINED, slot, from, now);
+	else if (was_alive && (new_profile || old->generation != m->generation ||
 			       (changed && m->state == MEMBER_ALIVE)))
-		emit_member_event(t, EVENT_MEMBER_CHANGED, slot, from, now);
+		emit_member_event(members, EVENT_MEMBER_CHANGED, slot, from, now);
 	if (changed && m->state != MEMBER_ALIVE)
-		emit_member_event(t, kinds[m->state], slot, from, now);
+		emit_member_event(members, kinds[m->state], slot, from, now);
 }
 
 /* ---- profiles ----------------------------------------------------------------- */
@@ -168,10 +172,11 @@ static bool claim_has_same_profile(const struct profile *p, const struct member_
  *
  * Return: a checked and shared copy, or NULL; an invalid profile is counted.
  */
-static const struct profile *verify_claim_profile(struct members *t, const struct member_claim *c)
+static const struct profile *verify_claim_profile(struct members *members,
+						  const struct member_claim *c)
 {
-	const struct env *env = engine_env(t->engine);
-	struct engine_counters *count = engine_counters(t->engine);
+	const struct env *env = gossip_env(members->gossip);
+	struct gossip_counters *count = gossip_counters(members->gossip);
 	const struct profile *p = NULL;
 	struct profile *new;
 	int r;
@@ -190,173 +195,177 @@ static const struct profile *verify_claim_profile(struct members *t, const struc
 	if (node_id_equal(&p->id, &c->id))
 		return p;
 	count->bad_tlv++;
-	members_release_profile(t, p);
+	members_release_profile(members, p);
 	return NULL;
 }
 
-static void persist_member_profile(struct members *t, const struct profile *p)
+static void persist_member_profile(struct members *members, const struct profile *p)
 {
-	const struct env *env = engine_env(t->engine);
-	struct record r = { .kind = RECORD_MEMBER,
-			    .key = p->id.b,
-			    .key_len = NODE_ID_LEN,
-			    .value = p->bytes,
-			    .len = p->len };
+	const struct env *env = gossip_env(members->gossip);
+	struct record record = { .kind = RECORD_MEMBER,
+				 .key = p->id.bytes,
+				 .key_len = NODE_ID_LEN,
+				 .value = p->bytes,
+				 .len = p->len };
 
 	/* Recovery and forgets (distributed-ipam.h) rely on this being on disk within STORE_LAZY_MS. */
-	(void)env->ops->store(env->ctx, &r, STORE_LAZY, NULL);
+	(void)env->ops->store(env->ctx, &record, STORE_LAZY, NULL);
 }
 
 /* After a power cut of all hosts only this record shows that the member will not return. */
-static void persist_member_left(const struct members *t, uint32_t slot)
+static void persist_member_left(const struct members *members, uint32_t slot)
 {
-	const struct env *env = engine_env(t->engine);
+	const struct env *env = gossip_env(members->gossip);
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-	struct record r = { .kind = RECORD_LEFT,
-			    .key = t->m[slot].profile->id.b,
-			    .key_len = NODE_ID_LEN,
-			    .value = buf + TLV_HEADER };
+	struct record record = { .kind = RECORD_LEFT,
+				 .key = members->slots[slot].profile->id.bytes,
+				 .key_len = NODE_ID_LEN,
+				 .value = buf + TLV_HEADER };
 
-	if (members_encode_claim(t, slot, TLV_CLAIM, true, &w) <= 0)
+	if (members_encode_claim(members, slot, TLV_CLAIM, true, &w) <= 0)
 		return;
-	r.len = (uint32_t)(w.len - TLV_HEADER);
-	(void)env->ops->store(env->ctx, &r, STORE_LAZY, NULL);
+	record.len = (uint32_t)(w.len - TLV_HEADER);
+	(void)env->ops->store(env->ctx, &record, STORE_LAZY, NULL);
 }
 
 /* Replace the profile by a newer one in the claim.  Return: whether it was replaced. */
-static bool update_member_profile_if_newer(struct members *t, uint32_t slot,
+static bool update_member_profile_if_newer(struct members *members, uint32_t slot,
 					   const struct member_claim *c)
 {
 	const struct profile *p;
 
-	if (!c->profile || claim_has_same_profile(t->m[slot].profile, c))
+	if (!c->profile || claim_has_same_profile(members->slots[slot].profile, c))
 		return false;
-	p = verify_claim_profile(t, c);
+	p = verify_claim_profile(members, c);
 	if (!p)
 		return false;
-	if (member_profile_cmp(p, t->m[slot].profile) <= 0) {
-		members_release_profile(t, p);
+	if (member_profile_cmp(p, members->slots[slot].profile) <= 0) {
+		members_release_profile(members, p);
 		return false;
 	}
-	members_set_profile(t, slot, p);
-	persist_member_profile(t, p);
+	members_set_profile(members, slot, p);
+	persist_member_profile(members, p);
 	return true;
 }
 
-static uint32_t add_member_from_claim(struct members *t, const struct member_claim *c, ms_t now)
+static uint32_t add_member_from_claim(struct members *members, const struct member_claim *c,
+				      ms_t now)
 {
 	const struct profile *p;
 	uint32_t slot;
 
 	if (!c->profile) {
-		t->lacks_profiles = true;
-		engine_counters(t->engine)->unknown_member++;
+		members->lacks_profiles = true;
+		gossip_counters(members->gossip)->unknown_member++;
 		return MEMBER_NONE;
 	}
-	p = verify_claim_profile(t, c);
+	p = verify_claim_profile(members, c);
 	if (!p)
 		return MEMBER_NONE;
-	if (c->is_from_subject && c->ver.state <= MEMBER_SUSPECT && t->forgotten.on_contact)
-		t->forgotten.on_contact(t->forgotten.ctx, &p->id, p->generation, now);
-	if (t->forgotten.is_forgotten &&
-	    t->forgotten.is_forgotten(t->forgotten.ctx, &p->id, p->generation)) {
-		members_release_profile(t, p);
+	if (c->is_from_subject && c->version.state <= MEMBER_SUSPECT &&
+	    members->forgotten_filter.on_contact)
+		members->forgotten_filter.on_contact(members->forgotten_filter.ctx, &p->id,
+						     p->generation, now);
+	if (members->forgotten_filter.is_forgotten &&
+	    members->forgotten_filter.is_forgotten(members->forgotten_filter.ctx, &p->id,
+						   p->generation)) {
+		members_release_profile(members, p);
 		return MEMBER_NONE;
 	}
-	slot = members_insert(t, p);
-	persist_member_profile(t, p);
+	slot = members_insert(members, p);
+	persist_member_profile(members, p);
 	return slot;
 }
 
 /* ---- this node ---------------------------------------------------------------- */
 
 /* The generation in a profile that was signed with this node's key, or 0. */
-static uint32_t verified_profile_generation(struct members *t, const struct member_claim *c)
+static uint32_t verified_profile_generation(struct members *members, const struct member_claim *c)
 {
-	const struct profile *p = c->profile ? verify_claim_profile(t, c) : NULL;
+	const struct profile *p = c->profile ? verify_claim_profile(members, c) : NULL;
 	uint32_t generation = p ? p->generation : 0;
 
 	if (p)
-		members_release_profile(t, p);
+		members_release_profile(members, p);
 	return generation;
 }
 
-static bool refute_claim_about_self(struct members *t, const struct member_claim *c, ms_t now)
+static bool refute_claim_about_self(struct members *members, const struct member_claim *c, ms_t now)
 {
-	struct member_version own = get_member_version(&t->m[MEMBER_SELF]);
+	struct member_version own = get_member_version(&members->slots[MEMBER_SELF]);
 
-	if (c->ver.generation > own.generation) {
-		const struct member *self = &t->m[MEMBER_SELF];
-		uint32_t generation = verified_profile_generation(t, c);
+	if (c->version.generation > own.generation) {
+		const struct member *self = &members->slots[MEMBER_SELF];
+		uint32_t generation = verified_profile_generation(members, c);
 		struct event ev = { .kind = EVENT_ID_TAKEN,
 				    .node = self->profile->id,
-				    .from = c->from,
+				    .reporter = c->reporter,
 				    .profile = self->profile,
-				    .more = &generation };
+				    .payload = &generation };
 
 		/* Report a generation that this node has not reached: another node uses its key. */
 		if (generation > self->generation)
-			engine_emit_event(t->engine, &ev, now);
+			gossip_emit_event(members->gossip, &ev, now);
 		return false;
 	}
-	if (t->leaving || member_version_cmp(&c->ver, &own) <= 0)
+	if (members->leaving || member_version_cmp(&c->version, &own) <= 0)
 		return false;
 	/* Peers reject the highest incarnation number, so only a new generation can refute this. */
-	if (c->ver.incarnation + 1 == UINT32_MAX) {
-		const struct member *self = &t->m[MEMBER_SELF];
+	if (c->version.incarnation + 1 == UINT32_MAX) {
+		const struct member *self = &members->slots[MEMBER_SELF];
 
-		engine_emit_event(t->engine,
+		gossip_emit_event(members->gossip,
 				  &(struct event){ .kind = EVENT_ID_TAKEN,
 						   .node = self->profile->id,
 						   .profile = self->profile,
-						   .more = &own.generation },
+						   .payload = &own.generation },
 				  now);
 		return false;
 	}
 	/*
 	 * Refute the claim with a higher incarnation number, which only the member itself may do.
 	 */
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	t->m[MEMBER_SELF].incarnation = c->ver.incarnation + 1;
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	t->refuted++;
-	gossip_member_state(t, KEY_CLAIM(MEMBER_SELF), now);
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	members->slots[MEMBER_SELF].incarnation = c->version.incarnation + 1;
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	members->n_refutations++;
+	gossip_member_state(members, KEY_CLAIM(MEMBER_SELF), now);
 	return true;
 }
 
-void members_add_self(struct members *t, const struct profile *p)
+void members_add_self(struct members *members, const struct profile *p)
 {
-	(void)members_insert(t, p);
-	t->m[MEMBER_SELF].generation = p->generation;
-	t->m[MEMBER_SELF].state = MEMBER_ALIVE;
-	t->alive = 1;
-	members_toggle_in_root_hash(t, MEMBER_SELF);
+	(void)members_insert(members, p);
+	members->slots[MEMBER_SELF].generation = p->generation;
+	members->slots[MEMBER_SELF].state = MEMBER_ALIVE;
+	members->n_alive = 1;
+	members_toggle_in_root_hash(members, MEMBER_SELF);
 }
 
-void members_broadcast_own_profile(struct members *t, ms_t now)
+void members_broadcast_own_profile(struct members *members, ms_t now)
 {
-	gossip_member_state(t, KEY_PROFILE(MEMBER_SELF), now);
+	gossip_member_state(members, KEY_PROFILE(MEMBER_SELF), now);
 }
 
-void members_set_own_profile(struct members *t, const struct profile *p, ms_t now)
+void members_set_own_profile(struct members *members, const struct profile *p, ms_t now)
 {
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	members_set_profile(t, MEMBER_SELF, p);
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	members_broadcast_own_profile(t, now);
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	members_set_profile(members, MEMBER_SELF, p);
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	members_broadcast_own_profile(members, now);
 }
 
-void members_mark_self_left(struct members *t, ms_t now)
+void members_mark_self_left(struct members *members, ms_t now)
 {
-	struct member_version left = get_member_version(&t->m[MEMBER_SELF]);
+	struct member_version left = get_member_version(&members->slots[MEMBER_SELF]);
 
 	left.state = MEMBER_LEFT;
-	t->leaving = true;
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	set_member_state(t, MEMBER_SELF, &left, 0, now);
-	members_toggle_in_root_hash(t, MEMBER_SELF);
-	gossip_member_state(t, KEY_CLAIM(MEMBER_SELF), now);
+	members->leaving = true;
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	set_member_state(members, MEMBER_SELF, &left, 0, now);
+	members_toggle_in_root_hash(members, MEMBER_SELF);
+	gossip_member_state(members, KEY_CLAIM(MEMBER_SELF), now);
 }
 
 /* ---- merging ------------------------------------------------------------------ */
@@ -366,14 +375,15 @@ void members_mark_self_left(struct members *t, ms_t now)
  * obsolete.  Claims about a newer one need its profile; otherwise a node could declare all future
  * generations dead.
  */
-static struct member_version clamp_to_signed_generation(struct members *t, const struct member *m,
-							const struct member_version *s)
+static struct member_version clamp_to_signed_generation(struct members *members,
+							const struct member *m,
+							const struct member_version *claimed)
 {
-	if (s->generation == m->profile->generation)
-		return *s;
-	if (s->generation > m->profile->generation) {
-		t->lacks_profiles = true;
-		engine_counters(t->engine)->unknown_member++;
+	if (claimed->generation == m->profile->generation)
+		return *claimed;
+	if (claimed->generation > m->profile->generation) {
+		members->lacks_profiles = true;
+		gossip_counters(members->gossip)->unknown_member++;
 	}
 	return (struct member_version){ .generation = m->profile->generation };
 }
@@ -384,108 +394,113 @@ static bool member_claim_is_redundant(const struct member *m, const struct membe
 	struct member_version own = get_member_version(m);
 
 	return (!c->profile || claim_has_same_profile(m->profile, c)) &&
-	       member_version_cmp(&c->ver, &own) <= 0;
+	       member_version_cmp(&c->version, &own) <= 0;
 }
 
-bool members_merge_claim(struct members *t, const struct member_claim *c, bool gossip, ms_t now)
+bool members_merge_claim(struct members *members, const struct member_claim *c, bool spread,
+			 ms_t now)
 {
-	uint32_t slot = members_find(t, &c->id);
+	uint32_t slot = members_find(members, &c->id);
 	bool added = slot == MEMBER_NONE, new_profile, changed_state;
-	struct member_version was, to;
+	struct member_version old, to;
 
 	if (slot == MEMBER_SELF)
-		return refute_claim_about_self(t, c, now);
-	if (!added && member_claim_is_redundant(&t->m[slot], c))
-		return confirm_suspicion(t, slot, c, now);
+		return refute_claim_about_self(members, c, now);
+	if (!added && member_claim_is_redundant(&members->slots[slot], c))
+		return confirm_suspicion(members, slot, c, now);
 	if (added)
-		slot = add_member_from_claim(t, c, now);
+		slot = add_member_from_claim(members, c, now);
 	if (slot == MEMBER_NONE)
 		return false;
 
-	was = get_member_version(&t->m[slot]);
-	members_toggle_in_root_hash(t, slot);
-	new_profile = !added && update_member_profile_if_newer(t, slot, c);
-	to = clamp_to_signed_generation(t, &t->m[slot], &c->ver);
-	changed_state = added || member_version_cmp(&to, &was) > 0;
+	old = get_member_version(&members->slots[slot]);
+	members_toggle_in_root_hash(members, slot);
+	new_profile = !added && update_member_profile_if_newer(members, slot, c);
+	to = clamp_to_signed_generation(members, &members->slots[slot], &c->version);
+	changed_state = added || member_version_cmp(&to, &old) > 0;
 	if (changed_state)
-		set_member_state(t, slot, &to, c->from, now);
-	members_toggle_in_root_hash(t, slot);
+		set_member_state(members, slot, &to, c->reporter, now);
+	members_toggle_in_root_hash(members, slot);
 	if (!changed_state && !new_profile)
 		return false;
 	if (changed_state && to.state == MEMBER_LEFT)
-		persist_member_left(t, slot);
+		persist_member_left(members, slot);
 	if (changed_state && to.state == MEMBER_SUSPECT &&
-	    c->from != node_id_short(engine_id(t->engine))) {
-		const struct settings *set = engine_settings(t->engine);
+	    c->reporter != node_id_short(gossip_node_id(members->gossip))) {
+		const struct settings *settings = gossip_settings(members->gossip);
 
 		/*
 		 * Probe this suspect next, so that it refutes or is confirmed soon.  Only a random
 		 * sample of members does so, to avoid flooding a slow suspect with pings.
 		 */
-		if (set->verifiers && engine_random(t->engine, t->alive) < set->verifiers)
-			t->verify_next = slot;
+		if (settings->verifiers &&
+		    gossip_random(members->gossip, members->n_alive) < settings->verifiers)
+			members->verify_next = slot;
 	}
 
-	if (gossip)
-		gossip_member_state(t, added || new_profile ? KEY_PROFILE(slot) : KEY_CLAIM(slot),
+	if (spread)
+		gossip_member_state(members,
+				    added || new_profile ? KEY_PROFILE(slot) : KEY_CLAIM(slot),
 				    now);
-	emit_member_state_events(t, slot, &was, new_profile, c->from, now);
+	emit_member_state_events(members, slot, &old, new_profile, c->reporter, now);
 	return true;
 }
 
-void members_mark_suspect(struct members *t, uint32_t index, ms_t now)
+void members_mark_suspect(struct members *members, uint32_t index, ms_t now)
 {
-	const struct member *m = &t->m[index];
+	const struct member *m = &members->slots[index];
 	struct member_claim c = { .id = m->profile->id,
-				  .ver = get_member_version(m),
-				  .from = node_id_short(engine_id(t->engine)) };
+				  .version = get_member_version(m),
+				  .reporter = node_id_short(gossip_node_id(members->gossip)) };
 
 	if (m->state > MEMBER_SUSPECT)
 		return;
-	c.ver.state = MEMBER_SUSPECT;
-	(void)members_merge_claim(t, &c, true, now);
+	c.version.state = MEMBER_SUSPECT;
+	(void)members_merge_claim(members, &c, true, now);
 }
 
-void members_forget(struct members *t, const struct node_id *id, uint32_t generation, ms_t now)
+void members_forget(struct members *members, const struct node_id *id, uint32_t generation,
+		    ms_t now)
 {
-	uint32_t slot = members_find(t, id);
+	uint32_t slot = members_find(members, id);
 
-	if (slot == MEMBER_NONE || slot == MEMBER_SELF || t->m[slot].generation > generation)
+	if (slot == MEMBER_NONE || slot == MEMBER_SELF ||
+	    members->slots[slot].generation > generation)
 		return;
-	members_toggle_in_root_hash(t, slot);
-	adjust_member_state_counts(t, t->m[slot].state, UINT32_MAX);
-	cancel_suspicion(t, slot);
-	emit_member_event(t, EVENT_MEMBER_FORGOTTEN, slot, 0, now);
-	members_remove(t, slot);
+	members_toggle_in_root_hash(members, slot);
+	adjust_member_state_counts(members, members->slots[slot].state, UINT32_MAX);
+	cancel_suspicion(members, slot);
+	emit_member_event(members, EVENT_MEMBER_FORGOTTEN, slot, 0, now);
+	members_remove(members, slot);
 }
 
 /* ---- encoding -------------------------------------------------------------- */
 
 /* The member named as source of a suspicion: the latest one, which others may not know yet. */
-static uint64_t latest_suspecting_node(const struct members *t, const struct member *m)
+static uint64_t latest_suspecting_node(const struct members *members, const struct member *m)
 {
 	const struct suspicion *s;
 
 	if (m->suspicion == 0)
 		return 0;
-	s = &t->suspicions.s[m->suspicion - 1];
-	return s->from[s->n_from - 1];
+	s = &members->suspicions.items[m->suspicion - 1];
+	return s->reporters[s->n_reporters - 1];
 }
 
-int members_encode_claim(const struct members *t, uint32_t index, uint8_t kind, bool with_profile,
-			 struct tlv_writer *w)
+int members_encode_claim(const struct members *members, uint32_t index, uint8_t kind,
+			 bool with_profile, struct tlv_writer *w)
 {
-	const struct member *m = &t->m[index];
+	const struct member *m = &members->slots[index];
 	member_Claim c = member_Claim_init_zero;
 
-	if (index >= t->n_slots || !m->profile)
+	if (index >= members->n_slots || !m->profile)
 		return -ENOENT;
 
-	memcpy(c.id, m->profile->id.b, NODE_ID_LEN);
+	memcpy(c.id, m->profile->id.bytes, NODE_ID_LEN);
 	c.generation = m->generation;
 	c.incarnation = m->incarnation;
 	c.state = (member_State)m->state;
-	c.from = latest_suspecting_node(t, m);
+	c.from = latest_suspecting_node(members, m);
 	if (with_profile) {
 		c.profile.size = m->profile->len;
 		memcpy(c.profile.bytes, m->profile->bytes, m->profile->len);
@@ -493,23 +508,23 @@ int members_encode_claim(const struct members *t, uint32_t index, uint8_t kind, 
 	return tlv_put_protobuf(w, kind, member_Claim_fields, &c);
 }
 
-bool members_decode_claim(struct members *t, const struct tlv *tlv, struct _member_Claim *buf,
+bool members_decode_claim(struct members *members, const struct tlv *tlv, struct _member_Claim *buf,
 			  struct member_claim *ret)
 {
 	if (!tlv_decode_protobuf(tlv, member_Claim_fields, buf) || buf->state > member_State_LEFT ||
 	    buf->incarnation == UINT32_MAX) { /* the highest incarnation is irrefutable */
-		engine_counters(t->engine)->bad_tlv++;
+		gossip_counters(members->gossip)->bad_tlv++;
 		return false;
 	}
 	*ret = (struct member_claim){
-		.ver = { .generation = buf->generation,
-			 .incarnation = buf->incarnation,
-			 .state = (enum member_state)buf->state },
-		.from = buf->from,
+		.version = { .generation = buf->generation,
+			     .incarnation = buf->incarnation,
+			     .state = (enum member_state)buf->state },
+		.reporter = buf->from,
 		.profile = buf->profile.size ? buf->profile.bytes : NULL,
 		.profile_len = buf->profile.size,
 	};
-	memcpy(ret->id.b, buf->id, NODE_ID_LEN);
+	memcpy(ret->id.bytes, buf->id, NODE_ID_LEN);
 	return true;
 }
 
@@ -520,104 +535,109 @@ static int write_claim_broadcast(void *self, uint32_t key, struct tlv_writer *w)
 
 /* ---- the module --------------------------------------------------------------- */
 
-void members_refute_dead(struct members *t, const struct origin *o, const struct member_claim *c)
+void members_refute_dead(struct members *members, const struct origin *o,
+			 const struct member_claim *c)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	if (c->ver.state != MEMBER_DEAD || members_find(t, &c->id) != MEMBER_SELF ||
-	    members_encode_claim(t, MEMBER_SELF, TLV_CLAIM, true, &w) <= 0)
+	if (c->version.state != MEMBER_DEAD || members_find(members, &c->id) != MEMBER_SELF ||
+	    members_encode_claim(members, MEMBER_SELF, TLV_CLAIM, true, &w) <= 0)
 		return;
-	if (o->stream)
-		engine_send_stream(t->engine, &o->from, &w);
+	if (o->is_stream)
+		gossip_send_stream(members->gossip, &o->from, &w);
 	else
-		engine_send_gossip_datagram(t->engine, &o->from, &w, 0);
+		gossip_send_datagram(members->gossip, &o->from, &w, 0);
 }
 
-void members_downgrade_dead_to_suspect(const struct members *t, const struct origin *o,
+void members_downgrade_dead_to_suspect(const struct members *members, const struct origin *o,
 				       struct member_claim *c)
 {
-	uint32_t slot = members_find(t, &c->id);
+	uint32_t slot = members_find(members, &c->id);
 
-	if (c->ver.state != MEMBER_DEAD || slot == MEMBER_NONE || slot == MEMBER_SELF ||
-	    t->m[slot].state > MEMBER_SUSPECT)
+	if (c->version.state != MEMBER_DEAD || slot == MEMBER_NONE || slot == MEMBER_SELF ||
+	    members->slots[slot].state > MEMBER_SUSPECT)
 		return;
-	c->ver.state = MEMBER_SUSPECT;
-	c->from = node_id_short(&o->from.id);
+	c->version.state = MEMBER_SUSPECT;
+	c->reporter = node_id_short(&o->from.id);
 }
 
 /* The sender does not matter for the table, because the subject can refute a false claim. */
 static void receive_member_claim(void *self, const struct origin *o, const struct tlv *tlv,
 				 ms_t now)
 {
-	struct members *t = self;
+	struct members *members = self;
 	member_Claim buf;
 	struct member_claim c;
 	bool partition_may_heal, had_time;
 	uint32_t slot;
 
-	if (!members_decode_claim(t, tlv, &buf, &c))
+	if (!members_decode_claim(members, tlv, &buf, &c))
 		return;
 	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
 	/*
 	 * A partition may be healing now, and the other side may still be gossiping that the
 	 * members on this side are dead.
 	 */
-	partition_may_heal = t->dead > t->alive / 8 ||
-			     (t->returned_at != 0 && now - t->returned_at < HEAL_PERIOD_MS);
+	partition_may_heal =
+		members->n_dead > members->n_alive / 8 ||
+		(members->returned_at != 0 && now - members->returned_at < HEAL_PERIOD_MS);
 	/* A member that has been suspect here for so long had time to refute. */
-	slot = members_find(t, &c.id);
-	had_time = slot != MEMBER_NONE && t->m[slot].state == MEMBER_SUSPECT &&
-		   (uint32_t)(now / 1000) - t->m[slot].since_s >= REFUTE_S;
+	slot = members_find(members, &c.id);
+	had_time = slot != MEMBER_NONE && members->slots[slot].state == MEMBER_SUSPECT &&
+		   (uint32_t)(now / 1000) - members->slots[slot].since_s >= REFUTE_S;
 	if (partition_may_heal && !had_time)
-		members_downgrade_dead_to_suspect(t, o, &c);
-	(void)members_merge_claim(t, &c, true, now);
-	members_refute_dead(t, o, &c);
+		members_downgrade_dead_to_suspect(members, o, &c);
+	(void)members_merge_claim(members, &c, true, now);
+	members_refute_dead(members, o, &c);
 }
 
 static void run_suspicion_timers(void *self, ms_t now)
 {
-	struct members *t = self;
+	struct members *members = self;
 	int at;
 
-	while ((at = suspicion_next_expired(&t->suspicions, now)) >= 0) {
-		uint32_t slot = t->suspicions.s[at].member;
-		struct member_claim c = { .id = t->m[slot].profile->id,
-					  .ver = get_member_version(&t->m[slot]),
-					  .from = node_id_short(engine_id(t->engine)) };
+	while ((at = suspicion_next_expired(&members->suspicions, now)) >= 0) {
+		uint32_t slot = members->suspicions.items[at].member;
+		struct member_claim c = { .id = members->slots[slot].profile->id,
+					  .version = get_member_version(&members->slots[slot]),
+					  .reporter =
+						  node_id_short(gossip_node_id(members->gossip)) };
 
-		c.ver.state = MEMBER_DEAD;
-		(void)members_merge_claim(t, &c, true, now);
+		c.version.state = MEMBER_DEAD;
+		(void)members_merge_claim(members, &c, true, now);
 	}
-	while ((at = suspicion_next_resend(&t->suspicions, now)) >= 0)
-		gossip_member_state(t, KEY_CLAIM(t->suspicions.s[at].member), now);
+	while ((at = suspicion_next_resend(&members->suspicions, now)) >= 0)
+		gossip_member_state(members, KEY_CLAIM(members->suspicions.items[at].member), now);
 }
 
 static ms_t next_suspicion_deadline(const void *self)
 {
-	const struct members *t = self;
+	const struct members *members = self;
 
-	return t->suspicions.n ? t->suspicions.next : MS_NEVER;
+	return members->suspicions.count ? members->suspicions.next_deadline : MS_NEVER;
 }
 
 static void extend_suspicions_after_stall(void *self, ms_t late)
 {
-	struct members *t = self;
+	struct members *members = self;
 
-	suspicion_extend_deadlines(&t->suspicions, late);
+	suspicion_extend_deadlines(&members->suspicions, late);
 }
 
 /* Members from the disk count as alive until a probe fails, unless they have left. */
-static void restore_member_record(void *self, const struct record *r)
+static void restore_member_record(void *self, const struct record *record)
 {
-	const struct tlv left = { .kind = TLV_CLAIM, .len = (uint16_t)r->len, .body = r->value };
-	struct member_claim c = { .profile = r->value, .profile_len = r->len };
+	const struct tlv left = { .kind = TLV_CLAIM,
+				  .len = (uint16_t)record->len,
+				  .body = record->value };
+	struct member_claim c = { .profile = record->value, .profile_len = record->len };
 	member_Claim buf;
 
-	if (r->key_len != NODE_ID_LEN || r->len == 0 || r->len > DATAGRAM_PAYLOAD)
+	if (record->key_len != NODE_ID_LEN || record->len == 0 || record->len > DATAGRAM_PAYLOAD)
 		return;
-	memcpy(c.id.b, r->key, NODE_ID_LEN);
-	if (r->kind == RECORD_MEMBER || members_decode_claim(self, &left, &buf, &c))
+	memcpy(c.id.bytes, record->key, NODE_ID_LEN);
+	if (record->kind == RECORD_MEMBER || members_decode_claim(self, &left, &buf, &c))
 		(void)members_merge_claim(self, &c, false, 0);
 }
 
@@ -639,13 +659,14 @@ static size_t pick_gossip_targets(void *self, uint16_t, size_t max, struct peer 
 	return members_pick_gossip_targets(self, max, ret, (uint32_t)(now / 1000));
 }
 
-void members_register_broadcasts(struct members *t)
+void members_register_broadcasts(struct members *members)
 {
-	struct broadcast_queue *queue = engine_broadcast_queue(t->engine);
+	struct broadcast_queue *queue = gossip_broadcast_queue(members->gossip);
 
 	broadcast_set_source(queue, BROADCAST_MEMBER,
 			     (struct broadcast_source){ .render = write_claim_broadcast,
-							.self = t });
+							.self = members });
 	broadcast_set_targets(queue, 0,
-			      (struct broadcast_targets){ .pick = pick_gossip_targets, .self = t });
+			      (struct broadcast_targets){ .pick = pick_gossip_targets,
+							  .self = members });
 }

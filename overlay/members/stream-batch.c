@@ -2,26 +2,26 @@
 /* stream-batch - batch many TLVs for one member into stream messages of bounded size */
 #include "overlay/members/stream-batch.h"
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 
-void stream_batch_init(struct stream_batch *o, struct gossip_engine *e, const struct peer *to)
+void stream_batch_init(struct stream_batch *batch, struct gossip *gossip, const struct peer *to)
 {
-	o->engine = e;
-	o->to = to;
-	o->w = (struct tlv_writer){ .buf = o->buf, .cap = sizeof(o->buf) };
+	batch->gossip = gossip;
+	batch->to = to;
+	batch->writer = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
 }
 
-void stream_batch_append(struct stream_batch *o, const struct tlv *tlv)
+void stream_batch_append(struct stream_batch *batch, const struct tlv *tlv)
 {
-	if (tlv_put(&o->w, tlv->kind, tlv->body, tlv->len))
+	if (tlv_put(&batch->writer, tlv->kind, tlv->body, tlv->len))
 		return;
-	stream_batch_flush(o);
-	(void)tlv_put(&o->w, tlv->kind, tlv->body, tlv->len);
+	stream_batch_flush(batch);
+	(void)tlv_put(&batch->writer, tlv->kind, tlv->body, tlv->len);
 }
 
-void stream_batch_flush(struct stream_batch *o)
+void stream_batch_flush(struct stream_batch *batch)
 {
-	if (o->w.len > 0)
-		engine_send_stream(o->engine, o->to, &o->w);
-	o->w.len = 0;
+	if (batch->writer.len > 0)
+		gossip_send_stream(batch->gossip, batch->to, &batch->writer);
+	batch->writer.len = 0;
 }

@@ -8,21 +8,21 @@
 
 #define STREAM_BATCH_BYTES (16 * 1024) /* small enough not to delay other messages for long */
 
-struct gossip_engine;
+struct gossip;
 
 struct stream_batch {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	const struct peer *to;
-	struct tlv_writer w;
+	struct tlv_writer writer;
 	uint8_t buf[STREAM_BATCH_BYTES];
 };
 
-void stream_batch_init(struct stream_batch *o, struct gossip_engine *e, const struct peer *to);
+void stream_batch_init(struct stream_batch *batch, struct gossip *gossip, const struct peer *to);
 
 /* Send @tlv, now or with later TLVs; it must fit into STREAM_BATCH_BYTES. */
-void stream_batch_append(struct stream_batch *o, const struct tlv *tlv);
+void stream_batch_append(struct stream_batch *batch, const struct tlv *tlv);
 
 /* Send the remaining TLVs. */
-void stream_batch_flush(struct stream_batch *o);
+void stream_batch_flush(struct stream_batch *batch);
 
 #endif

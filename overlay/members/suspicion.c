@@ -13,117 +13,120 @@ static ms_t compute_suspicion_expiry(const struct suspicion *s)
 {
 	double share;
 
-	if (s->wanted == 0)
-		return s->start + s->min_timeout;
-	share = log1p(s->n_from - 1) / log1p(s->wanted); /* the first one is not a confirmation */
-	return s->start + s->max_timeout -
+	if (s->max_confirmations == 0)
+		return s->started_at + s->min_timeout;
+	share = log1p(s->n_reporters - 1) /
+		log1p(s->max_confirmations); /* the first one is not a confirmation */
+	return s->started_at + s->max_timeout -
 	       (ms_t)((double)(s->max_timeout - s->min_timeout) * fmin(share, 1));
 }
 
-static void lower_suspicion_deadline(struct suspicions *t, const struct suspicion *s)
+static void lower_suspicion_deadline(struct suspicions *table, const struct suspicion *s)
 {
-	ms_t at = s->at < s->resend_at ? s->at : s->resend_at;
+	ms_t at = s->expires_at < s->resend_at ? s->expires_at : s->resend_at;
 
-	if (at < t->next)
-		t->next = at;
+	if (at < table->next_deadline)
+		table->next_deadline = at;
 }
 
-static void recompute_suspicion_deadline(struct suspicions *t)
+static void recompute_suspicion_deadline(struct suspicions *table)
 {
-	t->next = MS_NEVER;
-	for (uint32_t i = 0; i < t->n; i++)
-		lower_suspicion_deadline(t, &t->s[i]);
+	table->next_deadline = MS_NEVER;
+	for (uint32_t i = 0; i < table->count; i++)
+		lower_suspicion_deadline(table, &table->items[i]);
 }
 
-int suspicion_begin(struct suspicions *t, uint32_t member, uint64_t from, bool ours, uint32_t n,
-		    const struct settings *set, ms_t now)
+int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter, bool is_own,
+		    uint32_t n, const struct settings *settings, ms_t now)
 {
 	/* Smaller clusters use the time for ten members. */
 	double nodes = n > 10 ? log10(n) : 1;
-	ms_t least = (ms_t)(set->suspicion_mult * nodes * (double)set->probe_interval);
+	ms_t least = (ms_t)(settings->suspicion_mult * nodes * (double)settings->probe_interval);
 	struct suspicion *s;
 
-	if (t->n == t->cap) {
-		t->cap = t->cap ? t->cap * 2 : 4;
-		t->s = xreallocarray(t->s, t->cap, sizeof(*t->s));
+	if (table->count == table->cap) {
+		table->cap = table->cap ? table->cap * 2 : 4;
+		table->items = xreallocarray(table->items, table->cap, sizeof(*table->items));
 	}
 
-	s = &t->s[t->n];
-	*s = (struct suspicion){ .member = member, .n_from = 1, .start = now, .from = { from } };
-	s->min_timeout = s->max_timeout = least > set->suspicion_min_ms ? least
-									: set->suspicion_min_ms;
+	s = &table->items[table->count];
+	*s = (struct suspicion){
+		.member = member, .n_reporters = 1, .started_at = now, .reporters = { reporter }
+	};
+	s->min_timeout = s->max_timeout =
+		least > settings->suspicion_min_ms ? least : settings->suspicion_min_ms;
 	/*
 	 * The suspect and this node cannot confirm.  With too few others there is no need to
 	 * wait.
 	 */
-	if (set->dynamic_suspicion && n >= set->confirmations + 2) {
-		s->wanted = (uint8_t)set->confirmations;
-		s->max_timeout = s->min_timeout * set->suspicion_max;
+	if (settings->dynamic_suspicion && n >= settings->confirmations + 2) {
+		s->max_confirmations = (uint8_t)settings->confirmations;
+		s->max_timeout = s->min_timeout * settings->suspicion_max_mult;
 	}
-	s->resend_at = ours && set->resend_suspicion ? now + s->min_timeout : MS_NEVER;
-	if (t->n++ == 0)
-		t->next = MS_NEVER;
-	s->at = compute_suspicion_expiry(s);
-	lower_suspicion_deadline(t, s);
-	return (int)t->n - 1;
+	s->resend_at = is_own && settings->resend_suspicion ? now + s->min_timeout : MS_NEVER;
+	if (table->count++ == 0)
+		table->next_deadline = MS_NEVER;
+	s->expires_at = compute_suspicion_expiry(s);
+	lower_suspicion_deadline(table, s);
+	return (int)table->count - 1;
 }
 
-bool suspicion_confirm(struct suspicions *t, uint32_t slot, uint64_t from)
+bool suspicion_confirm(struct suspicions *table, uint32_t slot, uint64_t reporter)
 {
-	struct suspicion *s = &t->s[slot];
+	struct suspicion *s = &table->items[slot];
 
-	if (s->n_from > s->wanted || s->n_from == SUSPICION_FROM)
+	if (s->n_reporters > s->max_confirmations || s->n_reporters == SUSPICION_FROM)
 		return false;
-	for (uint8_t i = 0; i < s->n_from; i++)
-		if (s->from[i] == from)
+	for (uint8_t i = 0; i < s->n_reporters; i++)
+		if (s->reporters[i] == reporter)
 			return false;
 
-	s->from[s->n_from++] = from;
+	s->reporters[s->n_reporters++] = reporter;
 	s->resend_at = MS_NEVER;
-	s->at = compute_suspicion_expiry(s);
-	recompute_suspicion_deadline(t);
+	s->expires_at = compute_suspicion_expiry(s);
+	recompute_suspicion_deadline(table);
 	return true;
 }
 
-uint32_t suspicion_end(struct suspicions *t, uint32_t slot)
+uint32_t suspicion_end(struct suspicions *table, uint32_t slot)
 {
-	t->n--;
-	if (slot != t->n)
-		t->s[slot] = t->s[t->n];
-	recompute_suspicion_deadline(t);
-	return slot != t->n ? t->s[slot].member : MEMBER_NONE;
+	table->count--;
+	if (slot != table->count)
+		table->items[slot] = table->items[table->count];
+	recompute_suspicion_deadline(table);
+	return slot != table->count ? table->items[slot].member : MEMBER_NONE;
 }
 
-int suspicion_next_expired(struct suspicions *t, ms_t now)
+int suspicion_next_expired(struct suspicions *table, ms_t now)
 {
-	if (t->n == 0 || now < t->next)
+	if (table->count == 0 || now < table->next_deadline)
 		return -1;
-	for (uint32_t i = 0; i < t->n; i++)
-		if (now >= t->s[i].at)
+	for (uint32_t i = 0; i < table->count; i++)
+		if (now >= table->items[i].expires_at)
 			return (int)i;
 	return -1;
 }
 
-int suspicion_next_resend(struct suspicions *t, ms_t now)
+int suspicion_next_resend(struct suspicions *table, ms_t now)
 {
-	if (t->n == 0 || now < t->next)
+	if (table->count == 0 || now < table->next_deadline)
 		return -1;
-	for (uint32_t i = 0; i < t->n; i++)
-		if (now >= t->s[i].resend_at) {
-			t->s[i].resend_at += t->s[i].min_timeout;
-			recompute_suspicion_deadline(t);
+	for (uint32_t i = 0; i < table->count; i++)
+		if (now >= table->items[i].resend_at) {
+			table->items[i].resend_at += table->items[i].min_timeout;
+			recompute_suspicion_deadline(table);
 			return (int)i;
 		}
 	return -1;
 }
 
-void suspicion_extend_deadlines(struct suspicions *t, ms_t late)
+void suspicion_extend_deadlines(struct suspicions *table, ms_t late)
 {
-	for (uint32_t i = 0; i < t->n; i++) {
-		t->s[i].start += late;
-		t->s[i].at += late;
-		if (t->s[i].resend_at != MS_NEVER)
-			t->s[i].resend_at += late;
+	for (uint32_t i = 0; i < table->count; i++) {
+		table->items[i].started_at += late;
+		table->items[i].expires_at += late;
+		if (table->items[i].resend_at != MS_NEVER)
+			table->items[i].resend_at += late;
 	}
-	recompute_suspicion_deadline(t);
+	recompute_suspicion_deadline(table);
 }

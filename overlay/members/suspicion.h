@@ -28,49 +28,49 @@ struct settings;
 
 struct suspicion {
 	uint32_t member; /* index in the table */
-	uint8_t n_from;
-	uint8_t wanted; /* K for this one: 0 if the cluster is too small */
-	ms_t start;
-	ms_t min_timeout, max_timeout; /* minimum and maximum timeout */
-	ms_t at;		       /* current expiry time */
-	ms_t resend_at;		       /* when to resend it, while it is unconfirmed */
-	uint64_t from[SUSPICION_FROM]; /* node_id_short(); the first one started it */
+	uint8_t n_reporters;
+	uint8_t max_confirmations; /* K for this one: 0 if the cluster is too small */
+	ms_t started_at;
+	ms_t min_timeout, max_timeout;	    /* minimum and maximum timeout */
+	ms_t expires_at;		    /* current expiry time */
+	ms_t resend_at;			    /* when to resend it, while it is unconfirmed */
+	uint64_t reporters[SUSPICION_FROM]; /* node_id_short(); the first one started it */
 };
 
 /* All suspicions, unordered; one may move to another slot when another one ends. */
 struct suspicions {
-	struct suspicion *s;
-	uint32_t n, cap;
-	ms_t next; /* earliest deadline, if n > 0 */
+	struct suspicion *items;
+	uint32_t count, cap;
+	ms_t next_deadline; /* earliest deadline, if @count > 0 */
 };
 
 /**
  * suspicion_begin() - suspect a member
  * @n:		number of members that are alive or suspect
- * @ours:	this node started it and repeats it
+ * @is_own:	this node started it and repeats it
  *
  * Return: its slot.
  */
-int suspicion_begin(struct suspicions *t, uint32_t member, uint64_t from, bool ours, uint32_t n,
-		    const struct settings *set, ms_t now);
+int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter, bool is_own,
+		    uint32_t n, const struct settings *settings, ms_t now);
 
 /**
  * suspicion_confirm() - add another member that suspects the same one
  *
  * Return: whether it is new and shortens the timeout, so that it should be gossiped.
  */
-bool suspicion_confirm(struct suspicions *t, uint32_t slot, uint64_t from);
+bool suspicion_confirm(struct suspicions *table, uint32_t slot, uint64_t reporter);
 
 /* End it.  Return: the member whose suspicion moved to this slot, or MEMBER_NONE. */
-uint32_t suspicion_end(struct suspicions *t, uint32_t slot);
+uint32_t suspicion_end(struct suspicions *table, uint32_t slot);
 
 /* The slot of an expired suspicion, or -1. */
-int suspicion_next_expired(struct suspicions *t, ms_t now);
+int suspicion_next_expired(struct suspicions *table, ms_t now);
 
 /* A slot whose suspicion must be repeated now, or -1; sets the time of the next repetition. */
-int suspicion_next_resend(struct suspicions *t, ms_t now);
+int suspicion_next_resend(struct suspicions *table, ms_t now);
 
 /* Extend all deadlines after this process was stalled for @late ms. */
-void suspicion_extend_deadlines(struct suspicions *t, ms_t late);
+void suspicion_extend_deadlines(struct suspicions *table, ms_t late);
 
 #endif

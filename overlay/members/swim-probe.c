@@ -32,7 +32,7 @@
 
 #include "lib/base/memory.h"
 #include "overlay/base/event.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/member.pb.h"
 #include "overlay/members/private.h"
 #include "overlay/members/member-profile.h"
@@ -49,51 +49,52 @@
 /* The member that is probed now. */
 struct round {
 	bool active;
-	bool indirect;		 /* indirect pings were requested */
+	bool sent_indirect;	 /* indirect pings were requested */
 	uint8_t sends;		 /* number of times that the ping was sent */
 	uint8_t nacks_requested; /* relays that were asked for a nack */
 	uint8_t nacks;
 	uint32_t nonce; /* the nonce that the ack must echo */
 	uint32_t member;
-	ms_t start, window, end; /* direct ack until start + window, any ack until end */
+	ms_t started_at, timeout_ms,
+		ends_at; /* direct ack within @timeout_ms, any ack until @ends_at */
 };
 
 /* A ping on behalf of another member. */
 struct relay {
 	bool active;
-	bool nack; /* a nack is due if there is no answer */
+	bool owes_nack; /* a nack is due if there is no answer */
 	uint8_t sends;
-	uint32_t nonce;		 /* nonce of this node's ping */
-	uint32_t request_number; /* nonce of the request, for the ack or nack */
+	uint32_t nonce;		/* nonce of this node's ping */
+	uint32_t request_nonce; /* nonce of the request, for the ack or nack */
 	struct peer requester, target;
-	ms_t start, window;
+	ms_t started_at, timeout_ms;
 };
 
 struct prober {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct members *members;
 	struct push_pull *sync;
 	struct round round;
 	struct relay relays[RELAYS];
-	unsigned int health; /* 0: healthy; at most health_max */
-	uint32_t refuted;    /* members->refuted at the last update of health */
-	uint32_t returned;   /* members->returned at the last event */
-	ms_t next_round, next_dead;
+	unsigned int health;	/* 0: healthy; at most health_max */
+	uint32_t n_refutations; /* members->n_refutations at the last update of health */
+	uint32_t n_returned;	/* members->n_returned at the last event */
+	ms_t next_round_at, next_dead_ping_at;
 };
 
 /* ---- local health -------------------------------------------------------------- */
 
-static void adjust_local_health(struct prober *p, int by)
+static void adjust_local_health(struct prober *p, int delta)
 {
-	int most = (int)engine_settings(p->engine)->health_max;
-	int h = (int)p->health + by;
+	int most = (int)gossip_settings(p->gossip)->health_max;
+	int h = (int)p->health + delta;
 
 	p->health = (unsigned int)(h < 0 ? 0 : h > most ? most : h);
 }
 
 static ms_t scale_by_local_health(const struct prober *p, ms_t time)
 {
-	return engine_settings(p->engine)->local_health ? time * (p->health + 1) : time;
+	return gossip_settings(p->gossip)->local_health ? time * (p->health + 1) : time;
 }
 
 /* ---- messages ------------------------------------------------------------------ */
@@ -106,12 +107,12 @@ static void encode_ping_or_ack(struct prober *p, struct tlv_writer *w, enum tlv_
 	uint32_t slot = members_find(p->members, to);
 
 	/* Earlier releases do not understand short digests. */
-	if (slot != MEMBER_NONE && members_at(p->members, slot)->profile->short_digests)
-		m.roots.size = (pb_size_t)engine_write_short_digests(p->engine, to, nonce,
+	if (slot != MEMBER_NONE && members_at(p->members, slot)->profile->has_short_digests)
+		m.roots.size = (pb_size_t)gossip_write_short_digests(p->gossip, to, nonce,
 								     m.roots.bytes,
 								     sizeof(m.roots.bytes));
 	else
-		m.greeting.size = (pb_size_t)engine_write_digests(p->engine, to, m.greeting.bytes,
+		m.greeting.size = (pb_size_t)gossip_write_digests(p->gossip, to, m.greeting.bytes,
 								  sizeof(m.greeting.bytes));
 	(void)tlv_put_protobuf(w, kind, member_Ping_fields, &m);
 }
@@ -137,31 +138,31 @@ static void send_ping(struct prober *p, const struct peer *to, uint32_t nonce, b
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 	encode_ping_or_ack(p, &w, TLV_PING, &to->id, nonce);
-	if (engine_settings(p->engine)->buddy)
+	if (gossip_settings(p->gossip)->buddy_system)
 		append_suspect_or_dead_claim(p, &w, &to->id);
 	if (stream)
-		engine_send_stream(p->engine, to, &w);
+		gossip_send_stream(p->gossip, to, &w);
 	else
-		engine_send_gossip_datagram(p->engine, to, &w, 0);
+		gossip_send_datagram(p->gossip, to, &w, 0);
 }
 
 /* Send an ack or nack to the member that requested the ping. */
-static void send_relay_ack_or_nack(struct prober *p, const struct relay *r, bool nack)
+static void send_relay_ack_or_nack(struct prober *p, const struct relay *relay, bool nack)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-	member_Ping ack = { .nonce = r->request_number, .root = members_root_hash(p->members) };
-	member_Nack no = { .nonce = r->request_number };
+	member_Ping ack = { .nonce = relay->request_nonce, .root = members_root_hash(p->members) };
+	member_Nack nack_msg = { .nonce = relay->request_nonce };
 
-	(void)(nack ? tlv_put_protobuf(&w, TLV_NACK, member_Nack_fields, &no)
+	(void)(nack ? tlv_put_protobuf(&w, TLV_NACK, member_Nack_fields, &nack_msg)
 		    : tlv_put_protobuf(&w, TLV_ACK, member_Ping_fields, &ack));
-	engine_send_gossip_datagram(p->engine, &r->requester, &w, 0);
+	gossip_send_datagram(p->gossip, &relay->requester, &w, 0);
 }
 
-/* Unpredictable, unlike engine_random(), so only a node that received the ping can ack it. */
+/* Unpredictable, unlike gossip_random(), so only a node that received the ping can ack it. */
 static uint32_t random_ping_nonce(struct prober *p)
 {
-	const struct env *env = engine_env(p->engine);
+	const struct env *env = gossip_env(p->gossip);
 	uint32_t n;
 
 	env->ops->random(env->ctx, &n, sizeof(n));
@@ -177,50 +178,52 @@ static struct peer current_probe_target(const struct prober *p)
 
 static void start_probe_round(struct prober *p, ms_t now)
 {
-	const struct settings *set = engine_settings(p->engine);
+	const struct settings *settings = gossip_settings(p->gossip);
 
 	p->round = (struct round){ .member = members_next_probe_target(p->members) };
-	p->next_round = now + scale_by_local_health(p, set->probe_interval);
+	p->next_round_at = now + scale_by_local_health(p, settings->probe_interval);
 	if (p->round.member == MEMBER_NONE)
 		return;
 
 	p->round.active = true;
 	p->round.nonce = random_ping_nonce(p);
-	p->round.start = now;
-	p->round.window = scale_by_local_health(p, set->probe_timeout);
-	p->round.end = p->next_round;
+	p->round.started_at = now;
+	p->round.timeout_ms = scale_by_local_health(p, settings->probe_timeout);
+	p->round.ends_at = p->next_round_at;
 }
 
 /* When to repeat the ping: the sends are spread evenly over the window. */
-static ms_t next_ping_resend_time(const struct prober *p, ms_t start, ms_t window, uint8_t sends)
+static ms_t next_ping_resend_time(const struct prober *p, ms_t start, ms_t timeout_ms,
+				  uint8_t sends)
 {
-	unsigned int most = engine_settings(p->engine)->ping_sends;
+	unsigned int most = gossip_settings(p->gossip)->ping_sends;
 
-	return sends < most ? start + window * sends / most : MS_NEVER;
+	return sends < most ? start + timeout_ms * sends / most : MS_NEVER;
 }
 
 static void advance_probe_round(struct prober *p, ms_t now)
 {
-	struct round *r = &p->round;
+	struct round *round = &p->round;
 
-	if (!r->active)
+	if (!round->active)
 		return;
 	/* Meanwhile the member may have been forgotten, or declared dead by others. */
-	if (!members_at(p->members, r->member)->profile ||
-	    members_at(p->members, r->member)->state > MEMBER_SUSPECT) {
-		r->active = false;
+	if (!members_at(p->members, round->member)->profile ||
+	    members_at(p->members, round->member)->state > MEMBER_SUSPECT) {
+		round->active = false;
 		return;
 	}
-	if (now >= next_ping_resend_time(p, r->start, r->window, r->sends)) {
+	if (now >= next_ping_resend_time(p, round->started_at, round->timeout_ms, round->sends)) {
 		struct peer to = current_probe_target(p);
 
-		r->sends++;
-		send_ping(p, &to, r->nonce, false);
+		round->sends++;
+		send_ping(p, &to, round->nonce, false);
 	}
-	if (!r->indirect && now >= r->start + r->window) {
-		const struct settings *set = engine_settings(p->engine);
+	if (!round->sent_indirect && now >= round->started_at + round->timeout_ms) {
+		const struct settings *settings = gossip_settings(p->gossip);
 		struct peer target = current_probe_target(p), others[INDIRECT_MAX];
-		size_t n = set->indirect < INDIRECT_MAX ? set->indirect : INDIRECT_MAX;
+		size_t n = settings->indirect_probes < INDIRECT_MAX ? settings->indirect_probes
+								    : INDIRECT_MAX;
 
 		n = members_pick_random_alive(p->members, n, &target.id, others);
 		for (size_t i = 0; i < n; i++) {
@@ -228,25 +231,27 @@ static void advance_probe_round(struct prober *p, ms_t now)
 			uint8_t buf[DATAGRAM_PAYLOAD];
 			struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 			member_PingReq m = { .nonce = p->round.nonce,
-					     .nack = engine_settings(p->engine)->local_health };
+					     .nack = gossip_settings(p->gossip)->local_health };
 
-			memcpy(m.target, members_at(p->members, p->round.member)->profile->id.b,
+			memcpy(m.target, members_at(p->members, p->round.member)->profile->id.bytes,
 			       NODE_ID_LEN);
 			(void)tlv_put_protobuf(&w, TLV_PING_REQ, member_PingReq_fields, &m);
-			engine_send_gossip_datagram(p->engine, to, &w, 0);
+			gossip_send_datagram(p->gossip, to, &w, 0);
 		}
-		p->round.nacks_requested = set->local_health ? (uint8_t)n : 0;
-		p->round.indirect = true;
+		p->round.nacks_requested = settings->local_health ? (uint8_t)n : 0;
+		p->round.sent_indirect = true;
 		send_ping(p, &target, p->round.nonce, true);
 	}
-	if (now >= r->end) {
+	if (now >= round->ends_at) {
 		/*
 		 * If relays were asked for nacks, each missing nack counts.  Otherwise the failed
 		 * probe itself counts.
 		 */
-		r->active = false;
-		adjust_local_health(p, r->nacks_requested ? r->nacks_requested - r->nacks : 1);
-		members_mark_suspect(p->members, r->member, now);
+		round->active = false;
+		adjust_local_health(p, round->nacks_requested
+					       ? round->nacks_requested - round->nacks
+					       : 1);
+		members_mark_suspect(p->members, round->member, now);
 	}
 }
 
@@ -257,60 +262,61 @@ static ms_t min_ms(ms_t a, ms_t b)
 
 static ms_t probe_round_deadline(const struct prober *p)
 {
-	const struct round *r = &p->round;
+	const struct round *round = &p->round;
 	ms_t at;
 
-	if (!r->active)
-		return p->next_round;
-	at = min_ms(next_ping_resend_time(p, r->start, r->window, r->sends), r->end);
-	return r->indirect ? at : min_ms(at, r->start + r->window);
+	if (!round->active)
+		return p->next_round_at;
+	at = min_ms(next_ping_resend_time(p, round->started_at, round->timeout_ms, round->sends),
+		    round->ends_at);
+	return round->sent_indirect ? at : min_ms(at, round->started_at + round->timeout_ms);
 }
 
 /* ---- relays --------------------------------------------------------------------- */
 
-static void advance_indirect_ping(struct prober *p, struct relay *r, ms_t now)
+static void advance_indirect_ping(struct prober *p, struct relay *relay, ms_t now)
 {
-	if (now >= next_ping_resend_time(p, r->start, r->window, r->sends)) {
-		r->sends++;
-		send_ping(p, &r->target, r->nonce, false);
+	if (now >= next_ping_resend_time(p, relay->started_at, relay->timeout_ms, relay->sends)) {
+		relay->sends++;
+		send_ping(p, &relay->target, relay->nonce, false);
 	}
-	if (r->nack && now >= r->start + r->window) {
-		r->nack = false;
-		send_relay_ack_or_nack(p, r, true);
+	if (relay->owes_nack && now >= relay->started_at + relay->timeout_ms) {
+		relay->owes_nack = false;
+		send_relay_ack_or_nack(p, relay, true);
 	}
 	/* A late ack is still forwarded after the nack. */
-	if (now >= r->start + 2 * r->window)
-		r->active = false;
+	if (now >= relay->started_at + 2 * relay->timeout_ms)
+		relay->active = false;
 }
 
-static void handle_ping_req(struct prober *p, const struct origin *o, const struct tlv *part,
+static void handle_ping_req(struct prober *p, const struct origin *o, const struct tlv *tlv,
 			    ms_t now)
 {
 	member_PingReq m = member_PingReq_init_zero;
-	struct relay *r = p->relays;
+	struct relay *relay = p->relays;
 	struct node_id id;
 	uint32_t slot;
 
-	if (!tlv_decode_protobuf(part, member_PingReq_fields, &m)) {
-		engine_counters(p->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_PingReq_fields, &m)) {
+		gossip_counters(p->gossip)->bad_tlv++;
 		return;
 	}
-	memcpy(id.b, m.target, NODE_ID_LEN);
+	memcpy(id.bytes, m.target, NODE_ID_LEN);
 	slot = members_find(p->members, &id);
-	while (r < p->relays + RELAYS && r->active)
-		r++;
-	if (slot == MEMBER_NONE || slot == MEMBER_SELF || r == p->relays + RELAYS)
+	while (relay < p->relays + RELAYS && relay->active)
+		relay++;
+	if (slot == MEMBER_NONE || slot == MEMBER_SELF || relay == p->relays + RELAYS)
 		return;
 
-	*r = (struct relay){ .active = true,
-			     .nack = m.nack,
-			     .nonce = random_ping_nonce(p),
-			     .request_number = m.nonce,
-			     .requester = o->from,
-			     .target = member_peer(members_at(p->members, slot)),
-			     .start = now,
-			     .window = engine_settings(p->engine)->probe_timeout * 8 / 10 };
-	advance_indirect_ping(p, r, now);
+	*relay = (struct relay){ .active = true,
+				 .owes_nack = m.nack,
+				 .nonce = random_ping_nonce(p),
+				 .request_nonce = m.nonce,
+				 .requester = o->from,
+				 .target = member_peer(members_at(p->members, slot)),
+				 .started_at = now,
+				 .timeout_ms = gossip_settings(p->gossip)->probe_timeout * 8 / 10 };
+	advance_indirect_ping(p, relay, now);
 }
 
 /* ---- receiving ------------------------------------------------------------------ */
@@ -319,19 +325,19 @@ static void compare_piggybacked_digests(struct prober *p, const struct origin *o
 					const member_Ping *m, ms_t now)
 {
 	push_pull_on_peer_root(p->sync, o, m->root, now);
-	engine_compare_digests(p->engine, o, m->greeting.bytes, m->greeting.size, now);
-	engine_compare_short_digests(p->engine, o, m->nonce, m->roots.bytes, m->roots.size, now);
+	gossip_compare_digests(p->gossip, o, m->greeting.bytes, m->greeting.size, now);
+	gossip_compare_short_digests(p->gossip, o, m->nonce, m->roots.bytes, m->roots.size, now);
 }
 
-static void handle_ping(struct prober *p, const struct origin *o, const struct tlv *part, ms_t now)
+static void handle_ping(struct prober *p, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	uint32_t slot = members_find(p->members, &o->from.id);
 	member_Ping m = member_Ping_init_zero;
 
-	if (!tlv_decode_protobuf(part, member_Ping_fields, &m)) {
-		engine_counters(p->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_Ping_fields, &m)) {
+		gossip_counters(p->gossip)->bad_tlv++;
 		return;
 	}
 	encode_ping_or_ack(p, &w, TLV_ACK, &o->from.id, m.nonce);
@@ -339,48 +345,48 @@ static void handle_ping(struct prober *p, const struct origin *o, const struct t
 	if (slot != MEMBER_NONE &&
 	    !ip_equal(&members_at(p->members, slot)->profile->addr.ip, &o->from.addr.ip))
 		(void)members_encode_claim(p->members, slot, TLV_CLAIM, true, &w);
-	if (engine_settings(p->engine)->suspicion_in_ack)
+	if (gossip_settings(p->gossip)->suspicion_in_ack)
 		append_suspect_or_dead_claim(p, &w, &o->from.id);
-	if (o->stream)
-		engine_send_stream(p->engine, &o->from, &w);
+	if (o->is_stream)
+		gossip_send_stream(p->gossip, &o->from, &w);
 	else
-		engine_send_gossip_datagram(p->engine, &o->from, &w, 0);
+		gossip_send_datagram(p->gossip, &o->from, &w, 0);
 	compare_piggybacked_digests(p, o, &m, now);
 }
 
-static void handle_ping_ack(struct prober *p, const struct origin *o, const struct tlv *part,
+static void handle_ping_ack(struct prober *p, const struct origin *o, const struct tlv *tlv,
 			    ms_t now)
 {
 	member_Ping m = member_Ping_init_zero;
 
-	if (!tlv_decode_protobuf(part, member_Ping_fields, &m)) {
-		engine_counters(p->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_Ping_fields, &m)) {
+		gossip_counters(p->gossip)->bad_tlv++;
 		return;
 	}
 	if (p->round.active && m.nonce == p->round.nonce) {
 		p->round.active = false;
 		adjust_local_health(p, -1);
 	}
-	for (struct relay *r = p->relays; r < p->relays + RELAYS; r++)
-		if (r->active && m.nonce == r->nonce) {
-			send_relay_ack_or_nack(p, r, false);
-			r->active = false;
+	for (struct relay *relay = p->relays; relay < p->relays + RELAYS; relay++)
+		if (relay->active && m.nonce == relay->nonce) {
+			send_relay_ack_or_nack(p, relay, false);
+			relay->active = false;
 		}
 	compare_piggybacked_digests(p, o, &m, now);
 }
 
-static void handle_ping_nack(struct prober *p, const struct origin *, const struct tlv *part, ms_t)
+static void handle_ping_nack(struct prober *p, const struct origin *, const struct tlv *tlv, ms_t)
 {
 	member_Nack m = member_Nack_init_zero;
 
-	if (!tlv_decode_protobuf(part, member_Nack_fields, &m))
-		engine_counters(p->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, member_Nack_fields, &m))
+		gossip_counters(p->gossip)->bad_tlv++;
 	else if (p->round.active && m.nonce == p->round.nonce &&
 		 p->round.nacks < p->round.nacks_requested)
 		p->round.nacks++;
 }
 
-static void probe_receive_tlv(void *self, const struct origin *o, const struct tlv *part, ms_t now)
+static void probe_receive_tlv(void *self, const struct origin *o, const struct tlv *tlv, ms_t now)
 {
 	static void (*const handlers[])(struct prober *, const struct origin *, const struct tlv *,
 					ms_t) = {
@@ -390,7 +396,7 @@ static void probe_receive_tlv(void *self, const struct origin *o, const struct t
 		[TLV_NACK] = handle_ping_nack,
 	};
 
-	handlers[part->kind](self, o, part, now);
+	handlers[tlv->kind](self, o, tlv, now);
 }
 
 /* ---- dead members ----------------------------------------------------------------- */
@@ -408,8 +414,8 @@ static void ping_dead_members(struct prober *p, ms_t now)
 				  members_alive_count(p->members) > 1 ? 1 : DEAD_PROBES_WHEN_ALONE,
 				  to);
 
-	p->next_dead = now + min_ms(gap > DEAD_PROBE_MIN_MS ? gap : DEAD_PROBE_MIN_MS,
-				    engine_settings(p->engine)->dead_probe);
+	p->next_dead_ping_at = now + min_ms(gap > DEAD_PROBE_MIN_MS ? gap : DEAD_PROBE_MIN_MS,
+					    gossip_settings(p->gossip)->dead_probe_interval);
 	for (size_t i = 0; i < n; i++)
 		send_ping(p, &to[i], random_ping_nonce(p), false);
 }
@@ -422,10 +428,11 @@ static void probe_on_member_event(void *self, const struct event *ev, ms_t now)
 {
 	struct prober *p = self;
 
-	if (ev->kind != EVENT_MEMBER_JOINED || p->returned == p->members->returned)
+	if (ev->kind != EVENT_MEMBER_JOINED || p->n_returned == p->members->n_returned)
 		return;
-	p->returned = p->members->returned;
-	p->next_dead = min_ms(p->next_dead, now + engine_random(p->engine, DEAD_PROBE_JITTER_MS));
+	p->n_returned = p->members->n_returned;
+	p->next_dead_ping_at =
+		min_ms(p->next_dead_ping_at, now + gossip_random(p->gossip, DEAD_PROBE_JITTER_MS));
 }
 
 /* ---- timers ---------------------------------------------------------------- */
@@ -434,30 +441,31 @@ static void probe_run_swim_timers(void *self, ms_t now)
 {
 	struct prober *p = self;
 
-	adjust_local_health(p, (int)(p->members->refuted - p->refuted));
-	p->refuted = p->members->refuted;
+	adjust_local_health(p, (int)(p->members->n_refutations - p->n_refutations));
+	p->n_refutations = p->members->n_refutations;
 	advance_probe_round(p, now);
-	if (now >= p->next_round) {
+	if (now >= p->next_round_at) {
 		start_probe_round(p, now);
 		advance_probe_round(p, now);
 	}
-	for (struct relay *r = p->relays; r < p->relays + RELAYS; r++)
-		if (r->active)
-			advance_indirect_ping(p, r, now);
-	if (now >= p->next_dead)
+	for (struct relay *relay = p->relays; relay < p->relays + RELAYS; relay++)
+		if (relay->active)
+			advance_indirect_ping(p, relay, now);
+	if (now >= p->next_dead_ping_at)
 		ping_dead_members(p, now);
 }
 
 static ms_t probe_next_swim_deadline(const void *self)
 {
 	const struct prober *p = self;
-	ms_t at = min_ms(probe_round_deadline(p), p->next_dead);
+	ms_t at = min_ms(probe_round_deadline(p), p->next_dead_ping_at);
 
-	for (const struct relay *r = p->relays; r < p->relays + RELAYS; r++) {
-		if (!r->active)
+	for (const struct relay *relay = p->relays; relay < p->relays + RELAYS; relay++) {
+		if (!relay->active)
 			continue;
-		at = min_ms(at, next_ping_resend_time(p, r->start, r->window, r->sends));
-		at = min_ms(at, r->start + (r->nack ? 1 : 2) * r->window);
+		at = min_ms(at, next_ping_resend_time(p, relay->started_at, relay->timeout_ms,
+						      relay->sends));
+		at = min_ms(at, relay->started_at + (relay->owes_nack ? 1 : 2) * relay->timeout_ms);
 	}
 	return at;
 }
@@ -466,11 +474,11 @@ static void extend_probes_after_stall(void *self, ms_t late)
 {
 	struct prober *p = self;
 
-	p->round.start += late;
-	p->round.end += late;
-	p->next_round += late;
-	for (struct relay *r = p->relays; r < p->relays + RELAYS; r++)
-		r->start += late;
+	p->round.started_at += late;
+	p->round.ends_at += late;
+	p->next_round_at += late;
+	for (struct relay *relay = p->relays; relay < p->relays + RELAYS; relay++)
+		relay->started_at += late;
 }
 
 const struct module_ops probe_ops = {
@@ -481,16 +489,16 @@ const struct module_ops probe_ops = {
 	.tick = probe_run_swim_timers,
 	.deadline = probe_next_swim_deadline,
 	.stalled = extend_probes_after_stall,
-	.member = probe_on_member_event,
+	.on_member_event = probe_on_member_event,
 };
 
-struct prober *probe_new_failure_detector(struct gossip_engine *e, struct members *t,
+struct prober *probe_new_failure_detector(struct gossip *gossip, struct members *members,
 					  struct push_pull *sync)
 {
 	struct prober *p = xcalloc(1, sizeof(*p));
 
-	p->engine = e;
-	p->members = t;
+	p->gossip = gossip;
+	p->members = members;
 	p->sync = sync;
 	return p;
 }
@@ -503,8 +511,9 @@ void probe_free_failure_detector(struct prober *p)
 /* Start at a random time, so that nodes started together do not probe together. */
 void probe_start_failure_detector(struct prober *p, ms_t now)
 {
-	const struct settings *set = engine_settings(p->engine);
+	const struct settings *settings = gossip_settings(p->gossip);
 
-	p->next_round = now + engine_random(p->engine, (uint32_t)set->probe_interval);
-	p->next_dead = now + engine_random(p->engine, (uint32_t)set->dead_probe);
+	p->next_round_at = now + gossip_random(p->gossip, (uint32_t)settings->probe_interval);
+	p->next_dead_ping_at =
+		now + gossip_random(p->gossip, (uint32_t)settings->dead_probe_interval);
 }

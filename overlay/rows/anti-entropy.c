@@ -25,7 +25,7 @@
 #include <stdlib.h>
 
 #include "overlay/base/bytes.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/row.pb.h"
 #include "overlay/rows/private.h"
@@ -55,54 +55,56 @@ _Static_assert(sizeof(((row_Heads *)0)->entries.bytes) == HEADS_PER_TLV * ENTRY_
 struct message_batch {
 	struct rows *rows;
 	const struct peer *to;
-	struct tlv_writer w;
+	struct tlv_writer writer;
 	uint8_t buf[BATCH_BYTES];
 };
 
-static void message_batch_init(struct message_batch *batch, struct rows *r, const struct peer *to)
+static void message_batch_init(struct message_batch *batch, struct rows *rows,
+			       const struct peer *to)
 {
-	batch->rows = r;
+	batch->rows = rows;
 	batch->to = to;
-	batch->w = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
+	batch->writer = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
 }
 
-static void send_row_sync_message(struct rows *r, const struct peer *to, const struct tlv_writer *w)
+static void send_row_sync_message(struct rows *rows, const struct peer *to,
+				  const struct tlv_writer *w)
 {
-	r->counters.sync_messages++;
-	r->counters.sync_bytes += w->len + FRAME_OVERHEAD;
-	if (w->len > DATAGRAM_PAYLOAD || r->sync.by_stream)
-		engine_send_stream(r->engine, to, w);
+	rows->counters.sync_messages++;
+	rows->counters.sync_bytes += w->len + FRAME_OVERHEAD;
+	if (w->len > DATAGRAM_PAYLOAD || rows->sync.use_stream)
+		gossip_send_stream(rows->gossip, to, w);
 	else
-		engine_send_without_gossip(r->engine, to, w);
+		gossip_send_no_piggyback(rows->gossip, to, w);
 }
 
 static void message_batch_flush(struct message_batch *batch)
 {
-	if (batch->w.len > 0)
-		send_row_sync_message(batch->rows, batch->to, &batch->w);
-	batch->w.len = 0;
+	if (batch->writer.len > 0)
+		send_row_sync_message(batch->rows, batch->to, &batch->writer);
+	batch->writer.len = 0;
 }
 
 static void message_batch_append(struct message_batch *batch, uint8_t kind,
 				 const pb_msgdesc_t *fields, const void *m)
 {
-	if (tlv_put_protobuf(&batch->w, kind, fields, m))
+	if (tlv_put_protobuf(&batch->writer, kind, fields, m))
 		return;
 	message_batch_flush(batch);
-	(void)tlv_put_protobuf(&batch->w, kind, fields, m);
+	(void)tlv_put_protobuf(&batch->writer, kind, fields, m);
 }
 
 /* The network that a message names, if both nodes are in it; otherwise count it and return NULL. */
-static struct row_network *find_shared_network(struct rows *r, const uint8_t *bytes, size_t len,
+static struct row_network *find_shared_network(struct rows *rows, const uint8_t *bytes, size_t len,
 					       const struct node_id *peer)
 {
 	struct network_id id;
-	struct row_network *n = network_id_decode(bytes, len, &id) ? rows_find_network(r, &id)
-								   : NULL;
+	struct row_network *net = network_id_decode(bytes, len, &id) ? rows_find_network(rows, &id)
+								     : NULL;
 
-	if (n && rows_is_network_member(r, n, peer))
-		return n;
-	r->counters.not_in_network++;
+	if (net && rows_is_network_member(rows, net, peer))
+		return net;
+	rows->counters.not_in_network++;
 
 	return NULL;
 }
@@ -112,15 +114,15 @@ static struct row_network *find_shared_network(struct rows *r, const uint8_t *by
 /*
  * Covers the networks that both nodes share.  If they disagree on those, the cluster roots differ.
  */
-uint64_t anti_entropy_shared_root(struct rows *r, const struct node_id *peer)
+uint64_t anti_entropy_shared_root(struct rows *rows, const struct node_id *peer)
 {
 	uint64_t h = 0;
 
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
-		const struct row_network *n = &r->networks[i];
+		const struct row_network *net = &rows->networks[i];
 
-		if (n->joined && rows_is_network_member(r, n, peer))
-			h ^= hash_mix64(n->root + hash_mix64(get_le64(n->id.b) + 1));
+		if (net->joined && rows_is_network_member(rows, net, peer))
+			h ^= hash_mix64(net->root + hash_mix64(get_le64(net->id.bytes) + 1));
 	}
 
 	return h;
@@ -128,14 +130,14 @@ uint64_t anti_entropy_shared_root(struct rows *r, const struct node_id *peer)
 
 /* ---- comparing ------------------------------------------------------------- */
 
-static bool hash_child_id_ranges(const struct row_network *n, const struct id_range *range,
+static bool hash_child_id_ranges(const struct row_network *net, const struct id_range *range,
 				 uint32_t ret[MERKLE_FANOUT])
 {
-	uint32_t from = row_owners_range_begin(n, range), end = row_owners_range_end(n, range);
+	uint32_t from = row_owners_range_begin(net, range), end = row_owners_range_end(net, range);
 
 	memset(ret, 0, MERKLE_FANOUT * sizeof(*ret));
 	for (uint32_t i = from; i < end; i++) {
-		const struct owner_slot *slot = &n->owners[i];
+		const struct owner_slot *slot = &net->owners[i];
 
 		ret[id_range_child_index(range, &slot->id)] ^= (uint32_t)slot->digest;
 	}
@@ -143,91 +145,93 @@ static bool hash_child_id_ranges(const struct row_network *n, const struct id_ra
 	return from < end;
 }
 
-static void append_id_range_hashes(struct message_batch *batch, const struct row_network *n,
+static void append_id_range_hashes(struct message_batch *batch, const struct row_network *net,
 				   const struct id_range *range)
 {
 	row_Compare m = { .depth = range->depth };
 	uint32_t hashes[MERKLE_FANOUT];
 
-	m.network.size = (pb_size_t)network_id_encode(&n->id, m.network.bytes);
+	m.network.size = (pb_size_t)network_id_encode(&net->id, m.network.bytes);
 	memcpy(m.prefix, range->prefix, sizeof(m.prefix));
-	if (hash_child_id_ranges(n, range, hashes))
+	if (hash_child_id_ranges(net, range, hashes))
 		m.hashes.size = MERKLE_FANOUT * HASH_LEN;
 	for (unsigned int i = 0; i < m.hashes.size / HASH_LEN; i++)
 		put_le32(m.hashes.bytes + HASH_LEN * i, hashes[i]);
 	message_batch_append(batch, TLV_ROW_COMPARE, row_Compare_fields, &m);
 }
 
-static void compare_shared_networks(struct rows *r, const struct peer *to, bool by_stream)
+static void compare_shared_networks(struct rows *rows, const struct peer *to, bool by_stream)
 {
 	struct message_batch batch;
 
-	r->counters.compared++;
-	r->sync.by_stream = by_stream;
-	message_batch_init(&batch, r, to);
+	rows->counters.compared++;
+	rows->sync.use_stream = by_stream;
+	message_batch_init(&batch, rows, to);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
-		const struct row_network *n = &r->networks[i];
+		const struct row_network *net = &rows->networks[i];
 
-		if (n->joined && rows_is_network_member(r, n, &to->id))
-			append_id_range_hashes(&batch, n, &(struct id_range){ .depth = 0 });
+		if (net->joined && rows_is_network_member(rows, net, &to->id))
+			append_id_range_hashes(&batch, net, &(struct id_range){ .depth = 0 });
 	}
 	message_batch_flush(&batch);
-	r->sync.by_stream = false;
+	rows->sync.use_stream = false;
 }
 
-static void start_row_comparison(struct rows *r, const struct peer *to, ms_t now)
+static void start_row_comparison(struct rows *rows, const struct peer *to, ms_t now)
 {
-	struct row_sync *s = &r->sync;
+	struct row_sync *s = &rows->sync;
 	bool by_stream = s->differs_since != 0 && now - s->differs_since >= STREAM_FALLBACK_MS;
 
 	/* Exponential backoff, with jitter so that nodes do not synchronize. */
-	s->wait = s->wait * 2 < BACKOFF_MAX_MS ? s->wait * 2 : BACKOFF_MAX_MS;
-	s->next = now + s->wait / 2 + engine_random(r->engine, (uint32_t)s->wait);
+	s->backoff_ms = s->backoff_ms * 2 < BACKOFF_MAX_MS ? s->backoff_ms * 2 : BACKOFF_MAX_MS;
+	s->next_compare_at =
+		now + s->backoff_ms / 2 + gossip_random(rows->gossip, (uint32_t)s->backoff_ms);
 	if (!by_stream)
-		s->open = (struct pending_compare){ .peer = *to,
-						    .root = anti_entropy_shared_root(r, &to->id),
-						    .at = now + REPLY_TIMEOUT_MS };
-	compare_shared_networks(r, to, by_stream);
+		s->pending_compare =
+			(struct pending_compare){ .peer = *to,
+						  .root = anti_entropy_shared_root(rows, &to->id),
+						  .retry_at = now + REPLY_TIMEOUT_MS };
+	compare_shared_networks(rows, to, by_stream);
 }
 
 static void append_row_table_head(row_Heads *m, const struct row_owner *o)
 {
 	uint8_t *at = m->entries.bytes + m->entries.size;
 
-	memcpy(at, o->table.owner.b, NODE_ID_LEN);
+	memcpy(at, o->table.owner.bytes, NODE_ID_LEN);
 	put_le64(at + NODE_ID_LEN, table_version(&o->table));
 	put_le64(at + NODE_ID_LEN + sizeof(uint64_t), table_head_digest(&o->table));
 	m->entries.size += ENTRY_LEN;
 }
 
-static void init_table_heads_message(row_Heads *m, const struct row_network *n,
+static void init_table_heads_message(row_Heads *m, const struct row_network *net,
 				     const struct id_range *range)
 {
 	m->depth = range->depth;
 	m->some = false;
 	m->entries.size = 0;
-	m->network.size = (pb_size_t)network_id_encode(&n->id, m->network.bytes);
+	m->network.size = (pb_size_t)network_id_encode(&net->id, m->network.bytes);
 	memcpy(m->prefix, range->prefix, sizeof(m->prefix));
 }
 
-static void append_table_heads_in_range(struct message_batch *batch, const struct row_network *n,
+static void append_table_heads_in_range(struct message_batch *batch, const struct row_network *net,
 					const struct id_range *range)
 {
-	uint32_t from = row_owners_range_begin(n, range), end = row_owners_range_end(n, range);
+	uint32_t from = row_owners_range_begin(net, range), end = row_owners_range_end(net, range);
 	row_Heads m;
 
 	if (end - from > HEADS_PER_TLV && range->depth < ID_RANGE_DEPTH) {
 		for (unsigned int i = 0; i < MERKLE_FANOUT; i++) {
 			struct id_range part = id_range_child(range, i);
 
-			append_table_heads_in_range(batch, n, &part);
+			append_table_heads_in_range(batch, net, &part);
 		}
 		return;
 	}
-	init_table_heads_message(&m, n, range);
+	init_table_heads_message(&m, net, range);
 	for (uint32_t i = from; i < end && m.entries.size < sizeof(m.entries.bytes); i++)
-		if (n->owners[i].owner->table.head)
-			append_row_table_head(&m, n->owners[i].owner);
+		if (net->owners[i].owner->table.head)
+			append_row_table_head(&m, net->owners[i].owner);
 	message_batch_append(batch, TLV_ROW_HEADS, row_Heads_fields, &m);
 }
 
@@ -242,45 +246,45 @@ static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_ran
 }
 
 /* Descend into a range that differs: send its subrange hashes, or its heads. */
-static void reply_for_differing_range(struct message_batch *batch, const struct row_network *n,
+static void reply_for_differing_range(struct message_batch *batch, const struct row_network *net,
 				      const struct id_range *part, bool peer_range_is_empty)
 {
-	uint32_t own = row_owners_range_end(n, part) - row_owners_range_begin(n, part);
+	uint32_t own = row_owners_range_end(net, part) - row_owners_range_begin(net, part);
 
 	if (peer_range_is_empty || own <= HEADS_THRESHOLD || part->depth == ID_RANGE_DEPTH)
-		append_table_heads_in_range(batch, n, part);
+		append_table_heads_in_range(batch, net, part);
 	else
-		append_id_range_hashes(batch, n, part);
+		append_id_range_hashes(batch, net, part);
 }
 
-static void handle_row_compare_request(struct rows *r, const struct origin *o,
+static void handle_row_compare_request(struct rows *rows, const struct origin *o,
 				       const struct tlv *tlv, ms_t)
 {
 	row_Compare m = row_Compare_init_zero;
 	uint32_t hashes[MERKLE_FANOUT];
 	struct id_range range;
-	struct row_network *n;
+	struct row_network *net;
 	struct message_batch batch;
 
 	if (!tlv_decode_protobuf(tlv, row_Compare_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || range.depth == ID_RANGE_DEPTH ||
 	    (m.hashes.size != 0 && m.hashes.size != sizeof(m.hashes.bytes))) {
-		engine_counters(r->engine)->bad_tlv++;
+		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	n = find_shared_network(r, m.network.bytes, m.network.size, &o->from.id);
-	if (!n)
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	if (!net)
 		return;
 
-	message_batch_init(&batch, r, &o->from);
-	if (hash_child_id_ranges(n, &range, hashes) && m.hashes.size == 0) {
-		append_table_heads_in_range(&batch, n, &range);
+	message_batch_init(&batch, rows, &o->from);
+	if (hash_child_id_ranges(net, &range, hashes) && m.hashes.size == 0) {
+		append_table_heads_in_range(&batch, net, &range);
 	} else {
 		for (unsigned int i = 0; i < MERKLE_FANOUT; i++) {
 			struct id_range part = id_range_child(&range, i);
 
 			if (get_le32(m.hashes.bytes + HASH_LEN * i) != hashes[i])
-				reply_for_differing_range(&batch, n, &part,
+				reply_for_differing_range(&batch, net, &part,
 							  get_le32(m.hashes.bytes + HASH_LEN * i) ==
 								  0);
 		}
@@ -290,25 +294,26 @@ static void handle_row_compare_request(struct rows *r, const struct origin *o,
 
 /* ---- pulling --------------------------------------------------------------- */
 
-static void append_row_pull_request(struct message_batch *batch, const struct row_network *n,
-				    const struct row_table *t, row_Reach reach)
+static void append_row_pull_request(struct message_batch *batch, const struct row_network *net,
+				    const struct row_table *t, row_Reach mode)
 {
-	row_Pull m = { .version = table_version(t), .reach = reach };
+	row_Pull m = { .version = table_version(t), .reach = mode };
 
 	batch->rows->counters.pulls++;
-	m.network.size = (pb_size_t)network_id_encode(&n->id, m.network.bytes);
-	memcpy(m.owner, t->owner.b, NODE_ID_LEN);
+	m.network.size = (pb_size_t)network_id_encode(&net->id, m.network.bytes);
+	memcpy(m.owner, t->owner.bytes, NODE_ID_LEN);
 	message_batch_append(batch, TLV_ROW_PULL, row_Pull_fields, &m);
 }
 
-static void send_row_pull_request(struct rows *r, const struct row_network *n, struct row_owner *o,
-				  const struct peer *from, row_Reach reach, ms_t now)
+static void send_row_pull_request(struct rows *rows, const struct row_network *net,
+				  struct row_owner *o, const struct peer *from, row_Reach mode,
+				  ms_t now)
 {
 	struct message_batch batch;
 
 	o->pulled_at = now;
-	message_batch_init(&batch, r, from);
-	append_row_pull_request(&batch, n, &o->table, reach);
+	message_batch_init(&batch, rows, from);
+	append_row_pull_request(&batch, net, &o->table, mode);
 	message_batch_flush(&batch);
 }
 
@@ -317,56 +322,56 @@ static bool row_pull_retry_is_due(const struct row_owner *o, ms_t now)
 	return o->pulled_at == 0 || now - o->pulled_at >= PULL_RETRY_MS;
 }
 
-void anti_entropy_pull_table(struct rows *r, const struct row_network *n,
+void anti_entropy_pull_table(struct rows *rows, const struct row_network *net,
 			     const struct node_id *owner, const struct peer *from, ms_t now)
 {
-	struct row_owner *o = row_owner_find(n, owner);
+	struct row_owner *o = row_owner_find(net, owner);
 
 	if (o)
-		send_row_pull_request(r, n, o, from, row_Reach_DELTA, now);
+		send_row_pull_request(rows, net, o, from, row_Reach_DELTA, now);
 }
 
-void anti_entropy_announce_and_pull(struct rows *r, const struct row_network *n,
+void anti_entropy_announce_and_pull(struct rows *rows, const struct row_network *net,
 				    const struct peer *to, const struct gossiped_change *presence,
 				    bool again, ms_t now)
 {
-	struct row_owner *o = row_owner_find(n, &to->id);
+	struct row_owner *o = row_owner_find(net, &to->id);
 	struct message_batch batch;
 
 	if (!o)
 		return;
 	o->pulled_at = again ? 0 : now;
-	message_batch_init(&batch, r, to);
+	message_batch_init(&batch, rows, to);
 	if (presence)
-		(void)tlv_put(&batch.w, TLV_ROW, presence->bytes, presence->len);
-	append_row_pull_request(&batch, n, &o->table, row_Reach_DELTA);
+		(void)tlv_put(&batch.writer, TLV_ROW, presence->bytes, presence->len);
+	append_row_pull_request(&batch, net, &o->table, row_Reach_DELTA);
 	message_batch_flush(&batch);
 }
 
-void anti_entropy_compare_network(struct rows *r, const struct row_network *n,
+void anti_entropy_compare_network(struct rows *rows, const struct row_network *net,
 				  const struct peer *to, const struct gossiped_change *presence)
 {
 	struct message_batch batch;
 
-	message_batch_init(&batch, r, to);
+	message_batch_init(&batch, rows, to);
 	if (presence)
-		(void)tlv_put(&batch.w, TLV_ROW, presence->bytes, presence->len);
-	append_id_range_hashes(&batch, n, &(struct id_range){ .depth = 0 });
+		(void)tlv_put(&batch.writer, TLV_ROW, presence->bytes, presence->len);
+	append_id_range_hashes(&batch, net, &(struct id_range){ .depth = 0 });
 	message_batch_flush(&batch);
 }
 
-static void run_scheduled_row_pull(struct rows *r, struct scheduled_pull *d, ms_t now)
+static void run_scheduled_row_pull(struct rows *rows, struct scheduled_pull *pull, ms_t now)
 {
-	const struct row_network *n = &r->networks[d->scope];
-	struct row_owner *o = n->joined ? row_owner_find(n, &d->owner) : NULL;
+	const struct row_network *net = &rows->networks[pull->scope];
+	struct row_owner *o = net->joined ? row_owner_find(net, &pull->owner) : NULL;
 
-	d->active = false;
-	if (!o || table_version(&o->table) >= d->version ||
-	    (!d->is_retry && !row_pull_retry_is_due(o, now)))
+	pull->active = false;
+	if (!o || table_version(&o->table) >= pull->version ||
+	    (!pull->is_retry && !row_pull_retry_is_due(o, now)))
 		return;
-	r->sync.by_stream = d->is_retry;
-	send_row_pull_request(r, n, o, &d->from, row_Reach_DELTA, now);
-	r->sync.by_stream = false;
+	rows->sync.use_stream = pull->is_retry;
+	send_row_pull_request(rows, net, o, &pull->from, row_Reach_DELTA, now);
+	rows->sync.use_stream = false;
 }
 
 /* ---- heads ----------------------------------------------------------------- */
@@ -379,12 +384,12 @@ struct head_entry {
 static struct head_entry decode_row_table_head(const row_Heads *m, uint32_t i)
 {
 	const uint8_t *at = m->entries.bytes + (size_t)ENTRY_LEN * i;
-	struct head_entry e = { .version = get_le64(at + NODE_ID_LEN),
-				.digest = get_le64(at + NODE_ID_LEN + sizeof(uint64_t)) };
+	struct head_entry entry = { .version = get_le64(at + NODE_ID_LEN),
+				    .digest = get_le64(at + NODE_ID_LEN + sizeof(uint64_t)) };
 
-	memcpy(e.id.b, at, NODE_ID_LEN);
+	memcpy(entry.id.bytes, at, NODE_ID_LEN);
 
-	return e;
+	return entry;
 }
 
 /* Whether the entries are sorted and within the range. */
@@ -393,12 +398,12 @@ static bool table_heads_are_valid(const row_Heads *m, const struct id_range *ran
 	uint32_t n = m->entries.size / ENTRY_LEN;
 
 	for (uint32_t i = 0; i < n; i++) {
-		struct head_entry e = decode_row_table_head(m, i), last;
+		struct head_entry entry = decode_row_table_head(m, i), last;
 
-		if (id_range_cmp(range, &e.id) != 0 || e.version == 0)
+		if (id_range_cmp(range, &entry.id) != 0 || entry.version == 0)
 			return false;
-		last = i > 0 ? decode_row_table_head(m, i - 1) : e;
-		if (i > 0 && node_id_cmp(&last.id, &e.id) >= 0)
+		last = i > 0 ? decode_row_table_head(m, i - 1) : entry;
+		if (i > 0 && node_id_cmp(&last.id, &entry.id) >= 0)
 			return false;
 	}
 
@@ -408,50 +413,50 @@ static bool table_heads_are_valid(const row_Heads *m, const struct id_range *ran
 /*
  * Whether a head claims this node's current generation, for which the local head is authoritative.
  */
-static bool head_is_from_own_generation(struct rows *r, const struct head_entry *e)
+static bool head_is_from_own_generation(struct rows *rows, const struct head_entry *entry)
 {
-	return node_id_equal(&e->id, engine_id(r->engine)) &&
-	       e->version >> 32 >= engine_own_generation(r->engine);
+	return node_id_equal(&entry->id, gossip_node_id(rows->gossip)) &&
+	       entry->version >> 32 >= gossip_own_generation(rows->gossip);
 }
 
 /* Pull an owner's table if the peer's head is newer.  Return: whether the local head is newer. */
-static bool pull_row_table_if_behind(struct message_batch *batch, struct row_network *n,
-				     const struct head_entry *e, ms_t now)
+static bool pull_row_table_if_behind(struct message_batch *batch, struct row_network *net,
+				     const struct head_entry *entry, ms_t now)
 {
-	struct rows *r = batch->rows;
-	struct row_owner *o = row_owner_get_or_create(r, n, &e->id);
+	struct rows *rows = batch->rows;
+	struct row_owner *o = row_owner_get_or_create(rows, net, &entry->id);
 	uint64_t version = o ? table_version(&o->table) : 0,
 		 digest = o ? table_head_digest(&o->table) : 0;
 
 	if (!o) {
-		r->counters.not_in_network++;
+		rows->counters.not_in_network++;
 		return false;
 	}
-	if (version == e->version && digest == e->digest)
+	if (version == entry->version && digest == entry->digest)
 		return false;
-	if (head_is_newer(version, digest, e->version, e->digest))
+	if (head_is_newer(version, digest, entry->version, entry->digest))
 		return true;
-	if (head_is_from_own_generation(r, e)) {
-		if (rows_supersede_own_table(r, n, e->version, now))
+	if (head_is_from_own_generation(rows, entry)) {
+		if (rows_supersede_own_table(rows, net, entry->version, now))
 			return true;
-		r->counters.own_elsewhere++;
+		rows->counters.duplicate_self++;
 		return false;
 	}
 	if (row_pull_retry_is_due(o, now)) {
 		o->pulled_at = now;
-		append_row_pull_request(batch, n, &o->table, row_Reach_DELTA);
-		if (!r->sync.by_stream) {
+		append_row_pull_request(batch, net, &o->table, row_Reach_DELTA);
+		if (!rows->sync.use_stream) {
 			/* Request the table again if the pull or its answer is lost. */
 			schedule_row_table_pull(batch->rows,
 						&(struct scheduled_pull){
 							.active = true,
 							.is_retry = true,
 							.scope = network_gossip_scope(batch->rows,
-										      n),
-							.owner = e->id,
-							.version = e->version,
+										      net),
+							.owner = entry->id,
+							.version = entry->version,
 							.from = *batch->to,
-							.at = now + REPLY_TIMEOUT_MS });
+							.due_at = now + REPLY_TIMEOUT_MS });
 		}
 	}
 
@@ -470,62 +475,63 @@ static void append_newer_table_head(struct message_batch *batch, row_Heads *m,
 	append_row_table_head(m, o);
 }
 
-static void handle_row_table_heads(struct rows *r, const struct origin *o, const struct tlv *tlv,
+static void handle_row_table_heads(struct rows *rows, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
 	row_Heads m = row_Heads_init_zero, newer;
 	struct id_range range;
-	struct row_network *n;
+	struct row_network *net;
 	struct message_batch batch;
 	uint32_t own;
 
 	if (!tlv_decode_protobuf(tlv, row_Heads_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || !table_heads_are_valid(&m, &range)) {
-		engine_counters(r->engine)->bad_tlv++;
+		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	n = find_shared_network(r, m.network.bytes, m.network.size, &o->from.id);
-	if (!n)
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	if (!net)
 		return;
 
-	message_batch_init(&batch, r, &o->from);
-	init_table_heads_message(&newer, n, &range);
+	message_batch_init(&batch, rows, &o->from);
+	init_table_heads_message(&newer, net, &range);
 	newer.some = true;
-	own = row_owners_range_begin(n, &range);
+	own = row_owners_range_begin(net, &range);
 	for (uint32_t i = 0; i < m.entries.size / ENTRY_LEN; i++) {
-		struct head_entry e = decode_row_table_head(&m, i);
+		struct head_entry entry = decode_row_table_head(&m, i);
 
-		for (; own < n->n && node_id_cmp(&n->owners[own].id, &e.id) < 0; own++)
+		for (; own < net->n_owners && node_id_cmp(&net->owners[own].id, &entry.id) < 0;
+		     own++)
 			if (!m.some)
-				append_newer_table_head(&batch, &newer, n->owners[own].owner);
-		if (pull_row_table_if_behind(&batch, n, &e, now))
-			append_newer_table_head(&batch, &newer, row_owner_find(n, &e.id));
-		own += own < n->n && node_id_equal(&n->owners[own].id, &e.id);
+				append_newer_table_head(&batch, &newer, net->owners[own].owner);
+		if (pull_row_table_if_behind(&batch, net, &entry, now))
+			append_newer_table_head(&batch, &newer, row_owner_find(net, &entry.id));
+		own += own < net->n_owners && node_id_equal(&net->owners[own].id, &entry.id);
 	}
-	for (uint32_t end = row_owners_range_end(n, &range); own < end && !m.some; own++)
-		append_newer_table_head(&batch, &newer, n->owners[own].owner);
+	for (uint32_t end = row_owners_range_end(net, &range); own < end && !m.some; own++)
+		append_newer_table_head(&batch, &newer, net->owners[own].owner);
 	if (newer.entries.size > 0)
 		message_batch_append(&batch, TLV_ROW_HEADS, row_Heads_fields, &newer);
 	message_batch_flush(&batch);
 }
 
 /* A difference was found and there may be more, so compare again soon. */
-static void reset_anti_entropy_backoff(struct rows *r, ms_t now)
+static void reset_anti_entropy_backoff(struct rows *rows, ms_t now)
 {
-	struct row_sync *s = &r->sync;
-	ms_t soon = now + engine_random(r->engine, BACKOFF_MIN_MS);
+	struct row_sync *s = &rows->sync;
+	ms_t soon = now + gossip_random(rows->gossip, BACKOFF_MIN_MS);
 
-	s->open.at = 0;
-	s->wait = BACKOFF_MIN_MS;
-	if (s->next > soon)
-		s->next = soon;
+	s->pending_compare.retry_at = 0;
+	s->backoff_ms = BACKOFF_MIN_MS;
+	if (s->next_compare_at > soon)
+		s->next_compare_at = soon;
 }
 
 /* ---- replying to a pull ---------------------------------------------------- */
 
-static bool reply_rate_limit_allows(struct rows *r, ms_t now)
+static bool reply_rate_limit_allows(struct rows *rows, ms_t now)
 {
-	struct row_sync *s = &r->sync;
+	struct row_sync *s = &rows->sync;
 	ms_t passed = now - s->filled_at;
 
 	s->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
@@ -538,7 +544,7 @@ static bool reply_rate_limit_allows(struct rows *r, ms_t now)
 
 static bool last_row_change_is_removal(const struct row_table *t)
 {
-	for (uint32_t i = 0; i < t->n; i++)
+	for (uint32_t i = 0; i < t->n_rows; i++)
 		if (t->rows[i]->version == table_version(t))
 			return false;
 
@@ -554,181 +560,183 @@ static uint32_t choose_row_transfer_mode(const struct row_table *t, const row_Pu
 									       : pull->reach;
 }
 
-static void send_row_table(struct rows *r, const struct row_network *n, const struct peer *to,
+static void send_row_table(struct rows *rows, const struct row_network *net, const struct peer *to,
 			   const struct row_table *t, const row_Pull *pull)
 {
 	row_Recovery recovery = row_Recovery_UNSTATED;
 	struct tlv_writer w;
 
-	if (node_id_equal(&t->owner, engine_id(r->engine)))
-		recovery = n->own_rows_are_checked ? row_Recovery_FINISHED : row_Recovery_RUNNING;
+	if (node_id_equal(&t->owner, gossip_node_id(rows->gossip)))
+		recovery = net->own_rows_are_checked ? row_Recovery_FINISHED : row_Recovery_RUNNING;
 	transfer_encode_row_table(t, choose_row_transfer_mode(t, pull), pull->version, recovery,
 				  &w);
-	r->sync.tokens -= (int64_t)w.len;
-	send_row_sync_message(r, to, &w);
+	rows->sync.tokens -= (int64_t)w.len;
+	send_row_sync_message(rows, to, &w);
 	free(w.buf);
 }
 
 /* Reply that there is nothing newer.  Only an owner that recovers its own rows needs this. */
-static void send_up_to_date_reply(struct rows *r, const struct row_network *n,
+static void send_up_to_date_reply(struct rows *rows, const struct row_network *net,
 				  const struct peer *to)
 {
 	row_Table m = row_Table_init_zero;
 	struct message_batch batch;
 
-	m.network.size = (pb_size_t)network_id_encode(&n->id, m.network.bytes);
-	message_batch_init(&batch, r, to);
+	m.network.size = (pb_size_t)network_id_encode(&net->id, m.network.bytes);
+	message_batch_init(&batch, rows, to);
 	message_batch_append(&batch, TLV_ROW_TABLE, row_Table_fields, &m);
 	message_batch_flush(&batch);
 }
 
-static void handle_row_pull_request(struct rows *r, const struct origin *o, const struct tlv *tlv,
-				    ms_t now)
+static void handle_row_pull_request(struct rows *rows, const struct origin *o,
+				    const struct tlv *tlv, ms_t now)
 {
 	row_Pull m = row_Pull_init_zero;
 	struct node_id id;
-	struct row_network *n;
+	struct row_network *net;
 	const struct row_owner *owner;
 
 	if (!tlv_decode_protobuf(tlv, row_Pull_fields, &m) || m.reach > row_Reach_WHOLE) {
-		engine_counters(r->engine)->bad_tlv++;
+		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	n = find_shared_network(r, m.network.bytes, m.network.size, &o->from.id);
-	if (!n)
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	if (!net)
 		return;
-	memcpy(id.b, m.owner, NODE_ID_LEN);
-	owner = row_owner_find(n, &id);
+	memcpy(id.bytes, m.owner, NODE_ID_LEN);
+	owner = row_owner_find(net, &id);
 	if (!owner || !owner->table.head || table_version(&owner->table) < m.version ||
 	    (node_id_equal(&id, &o->from.id) && table_version(&owner->table) == m.version)) {
 		if (node_id_equal(&id, &o->from.id))
-			send_up_to_date_reply(r, n, &o->from);
+			send_up_to_date_reply(rows, net, &o->from);
 		return;
 	}
-	if (!reply_rate_limit_allows(r, now)) {
-		r->counters.busy++;
+	if (!reply_rate_limit_allows(rows, now)) {
+		rows->counters.rate_limited++;
 		return;
 	}
-	send_row_table(r, n, &o->from, &owner->table, &m);
-	reset_anti_entropy_backoff(r, now);
+	send_row_table(rows, net, &o->from, &owner->table, &m);
+	reset_anti_entropy_backoff(rows, now);
 }
 
 /* ---- received tables ------------------------------------------------------- */
 
-static void discard_incoming_row_table(struct rows *r)
+static void discard_incoming_row_table(struct rows *rows)
 {
-	transfer_clear_rows(&r->sync.incoming.table);
-	r->sync.incoming.active = false;
+	transfer_clear_rows(&rows->sync.incoming.table);
+	rows->sync.incoming.active = false;
 }
 
 /* Return: whether the table now matches the head. */
-static bool merge_received_row_table(struct rows *r, struct row_network *n, struct row_owner *o,
-				     struct row_transfer *t)
+static bool merge_received_row_table(struct rows *rows, struct row_network *net,
+				     struct row_owner *o, struct row_transfer *t)
 {
 	uint32_t n_rows = 0;
-	struct row **rows = transfer_merge_rows(t, &o->table, &n_rows);
+	struct row **merged = transfer_merge_rows(t, &o->table, &n_rows);
 
-	if (n_rows > TABLE_ROWS || !row_owner_replace_table(r, n, o, t->head, rows, n_rows)) {
-		free(rows);
+	if (n_rows > TABLE_ROWS ||
+	    !row_owner_replace_table(rows, net, o, t->head, merged, n_rows)) {
+		free(merged);
 		return false;
 	}
 	t->head = NULL;
-	t->n = 0;
-	row_store_mark_dirty(r, o);
+	t->n_rows = 0;
+	row_store_mark_dirty(rows, o);
 
 	return true;
 }
 
-static void finish_row_table_transfer(struct rows *r, const struct origin *origin, ms_t now)
+static void finish_row_table_transfer(struct rows *rows, const struct origin *origin, ms_t now)
 {
-	struct row_transfer *t = &r->sync.incoming.table;
-	struct row_network *n = &r->networks[r->sync.incoming.scope];
+	struct row_transfer *t = &rows->sync.incoming.table;
+	struct row_network *net = &rows->networks[rows->sync.incoming.scope];
 	const struct head *head = &t->head->head;
-	struct row_owner *o = row_owner_get_or_create(r, n, &head->owner);
-	const uint8_t *key = rows_member_public_key(r, &head->owner);
-	const bool is_from_owner = o && network_id_equal(&head->network, &n->id) &&
+	struct row_owner *o = row_owner_get_or_create(rows, net, &head->owner);
+	const uint8_t *key = rows_member_public_key(rows, &head->owner);
+	const bool is_from_owner = o && network_id_equal(&head->network, &net->id) &&
 				   node_id_equal(&head->owner, &origin->from.id);
 	const uint64_t version = head->version;
-	bool own = node_id_equal(&head->owner, engine_id(r->engine));
+	bool own = node_id_equal(&head->owner, gossip_node_id(rows->gossip));
 
 	/* This node may have left the network since the table's first TLV arrived. */
-	if (!o || !key || !network_id_equal(&head->network, &n->id))
-		r->counters.not_in_network++;
+	if (!o || !key || !network_id_equal(&head->network, &net->id))
+		rows->counters.not_in_network++;
 	else if (!head_is_newer(head->version, t->head->digest, table_version(&o->table),
 				table_head_digest(&o->table)))
-		r->counters.old++;
-	else if (!row_head_verify(engine_env(r->engine), t->head, key))
-		engine_counters(r->engine)->forged++;
-	else if (own && head->version >> 32 >= engine_own_generation(r->engine)) {
-		r->counters.own_elsewhere++;
-		rows_report_reused_generation(r, head->version, now);
-	} else if (merge_received_row_table(r, n, o, t)) {
-		r->counters.replaced++;
-		reset_anti_entropy_backoff(r, now);
+		rows->counters.stale++;
+	else if (!row_head_verify(gossip_env(rows->gossip), t->head, key))
+		gossip_counters(rows->gossip)->forged++;
+	else if (own && head->version >> 32 >= gossip_own_generation(rows->gossip)) {
+		rows->counters.duplicate_self++;
+		rows_report_reused_generation(rows, head->version, now);
+	} else if (merge_received_row_table(rows, net, o, t)) {
+		rows->counters.replaced++;
+		reset_anti_entropy_backoff(rows, now);
 		o->pulled_at = 0;
-		if (own && !n->recovering)
-			rows_emit_recovered_event(r, n, now);
+		if (own && !net->recovering)
+			rows_emit_recovered_event(rows, net, now);
 	} else {
-		r->counters.mismatch++;
-		if (t->reach < row_Reach_WHOLE)
-			send_row_pull_request(r, n, o, &origin->from, (row_Reach)(t->reach + 1),
+		rows->counters.mismatch++;
+		if (t->mode < row_Reach_WHOLE)
+			send_row_pull_request(rows, net, o, &origin->from, (row_Reach)(t->mode + 1),
 					      now);
 		own = false;
 	}
 	if (is_from_owner)
-		stale_rows_on_owner_reply(r, n, o, version, t->recovery);
-	discard_incoming_row_table(r);
+		stale_rows_on_owner_reply(rows, net, o, version, t->recovery);
+	discard_incoming_row_table(rows);
 	if (own)
-		rows_on_recovery_reply(r, n, &origin->from.id);
+		rows_on_recovery_reply(rows, net, &origin->from.id);
 }
 
-static void handle_row_table_header(struct rows *r, const struct origin *o, const struct tlv *tlv,
-				    ms_t now)
+static void handle_row_table_header(struct rows *rows, const struct origin *o,
+				    const struct tlv *tlv, ms_t now)
 {
-	struct row_incoming *in = &r->sync.incoming;
+	struct row_incoming *in = &rows->sync.incoming;
 	row_Table m = row_Table_init_zero;
-	struct row_network *n;
+	struct row_network *net;
 
-	discard_incoming_row_table(r);
+	discard_incoming_row_table(rows);
 	if (!tlv_decode_protobuf(tlv, row_Table_fields, &m)) {
-		engine_counters(r->engine)->bad_tlv++;
+		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	n = find_shared_network(r, m.network.bytes, m.network.size, &o->from.id);
-	if (n && !m.has_head)
-		rows_on_recovery_reply(r, n, &o->from.id);
-	if (!n || !m.has_head)
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	if (net && !m.has_head)
+		rows_on_recovery_reply(rows, net, &o->from.id);
+	if (!net || !m.has_head)
 		return;
 	if (!transfer_begin_row_table(&in->table, &m) ||
-	    !network_id_equal(&in->table.head->head.network, &n->id)) {
-		engine_counters(r->engine)->bad_tlv++;
-		discard_incoming_row_table(r);
+	    !network_id_equal(&in->table.head->head.network, &net->id)) {
+		gossip_counters(rows->gossip)->bad_tlv++;
+		discard_incoming_row_table(rows);
 		return;
 	}
 	in->active = true;
 	in->from = o->from.id;
-	in->scope = network_gossip_scope(r, n);
+	in->scope = network_gossip_scope(rows, net);
 	if (transfer_is_complete(&in->table))
-		finish_row_table_transfer(r, o, now);
+		finish_row_table_transfer(rows, o, now);
 }
 
-static void handle_transferred_row(struct rows *r, const struct origin *o, const struct tlv *tlv,
+static void handle_transferred_row(struct rows *rows, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
-	struct row_incoming *in = &r->sync.incoming;
+	struct row_incoming *in = &rows->sync.incoming;
 
 	if (!in->active || !node_id_equal(&in->from, &o->from.id))
 		return; /* its table was rejected */
 	if (!transfer_add_row(&in->table, tlv)) {
-		engine_counters(r->engine)->bad_tlv++;
-		discard_incoming_row_table(r);
+		gossip_counters(rows->gossip)->bad_tlv++;
+		discard_incoming_row_table(rows);
 		return;
 	}
 	if (transfer_is_complete(&in->table))
-		finish_row_table_transfer(r, o, now);
+		finish_row_table_transfer(rows, o, now);
 }
 
-void anti_entropy_receive(struct rows *r, const struct origin *o, const struct tlv *tlv, ms_t now)
+void anti_entropy_receive(struct rows *rows, const struct origin *o, const struct tlv *tlv,
+			  ms_t now)
 {
 	static void (*const handlers[])(struct rows *, const struct origin *, const struct tlv *,
 					ms_t) = {
@@ -739,17 +747,17 @@ void anti_entropy_receive(struct rows *r, const struct origin *o, const struct t
 		[TLV_ROW_ITEM] = handle_transferred_row,
 	};
 
-	r->sync.by_stream = o->stream;
-	handlers[tlv->kind](r, o, tlv, now);
-	r->sync.by_stream = false;
+	rows->sync.use_stream = o->is_stream;
+	handlers[tlv->kind](rows, o, tlv, now);
+	rows->sync.use_stream = false;
 }
 
 /* ---- timing ---------------------------------------------------------------- */
 
 /* Both ends of a ping notice a difference; the node with the lower id starts first. */
-static ms_t row_compare_delay_ms(const struct rows *r, const struct node_id *peer)
+static ms_t row_compare_delay_ms(const struct rows *rows, const struct node_id *peer)
 {
-	bool first = node_id_cmp(engine_id(r->engine), peer) < 0;
+	bool first = node_id_cmp(gossip_node_id(rows->gossip), peer) < 0;
 
 	return first ? GOSSIP_SETTLE_MS : GOSSIP_SETTLE_MS + GOSSIP_SETTLE_MS / 2;
 }
@@ -760,122 +768,124 @@ static ms_t earliest_row_divergence(ms_t since, const struct divergence *d)
 }
 
 /* Return: when the oldest divergence of a network shared with @peer began, or 0. */
-static ms_t track_peer_row_divergence(struct rows *r, const struct node_id *peer, bool equal,
+static ms_t track_peer_row_divergence(struct rows *rows, const struct node_id *peer, bool equal,
 				      ms_t now)
 {
-	ms_t here = 0, anywhere = 0;
+	ms_t shared_since = 0, any_since = 0;
 
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
-		struct row_network *n = &r->networks[i];
+		struct row_network *net = &rows->networks[i];
 
-		if (!n->joined)
+		if (!net->joined)
 			continue;
-		if (rows_is_network_member(r, n, peer)) {
-			struct divergence *d = &n->divergence;
+		if (rows_is_network_member(rows, net, peer)) {
+			struct divergence *d = &net->divergence;
 
 			/* One match proves little: that peer may lack the same rows. */
-			d->check_at = now + IDLE_CHECK_MS + engine_random(r->engine, IDLE_CHECK_MS);
+			d->check_at =
+				now + IDLE_CHECK_MS + gossip_random(rows->gossip, IDLE_CHECK_MS);
 			if (!equal) {
-				d->equal = 0;
+				d->n_matches = 0;
 				d->since = d->since != 0 ? d->since : now;
-			} else if (d->equal >= MATCHES_TO_CONVERGE ||
-				   ++d->equal >= MATCHES_TO_CONVERGE) {
+			} else if (d->n_matches >= MATCHES_TO_CONVERGE ||
+				   ++d->n_matches >= MATCHES_TO_CONVERGE) {
 				d->since = 0;
 			}
-			here = earliest_row_divergence(here, &n->divergence);
+			shared_since = earliest_row_divergence(shared_since, &net->divergence);
 		}
-		anywhere = earliest_row_divergence(anywhere, &n->divergence);
+		any_since = earliest_row_divergence(any_since, &net->divergence);
 	}
-	r->sync.differs_since = anywhere;
+	rows->sync.differs_since = any_since;
 
-	return here;
+	return shared_since;
 }
 
-void anti_entropy_on_peer_digest(struct rows *r, const struct origin *o, bool equal, ms_t now)
+void anti_entropy_on_peer_digest(struct rows *rows, const struct origin *o, bool equal, ms_t now)
 {
-	ms_t since = track_peer_row_divergence(r, &o->from.id, equal, now);
-	struct row_sync *s = &r->sync;
+	ms_t since = track_peer_row_divergence(rows, &o->from.id, equal, now);
+	struct row_sync *s = &rows->sync;
 
 	if (s->differs_since == 0) {
-		s->open.at = 0;
-		s->wait = BACKOFF_MIN_MS;
+		s->pending_compare.retry_at = 0;
+		s->backoff_ms = BACKOFF_MIN_MS;
 	}
-	if (equal || now < s->next)
+	if (equal || now < s->next_compare_at)
 		return;
-	if (now <= s->eager_until || now - since >= row_compare_delay_ms(r, &o->from.id))
-		start_row_comparison(r, &o->from, now);
+	if (now <= s->eager_until || now - since >= row_compare_delay_ms(rows, &o->from.id))
+		start_row_comparison(rows, &o->from, now);
 }
 
-void anti_entropy_check_idle_network(struct rows *r, struct row_network *n, ms_t now)
+void anti_entropy_check_idle_network(struct rows *rows, struct row_network *net, ms_t now)
 {
 	struct peer any;
 
-	if (!n->joined || n == r->networks || now < n->divergence.check_at)
+	if (!net->joined || net == rows->networks || now < net->divergence.check_at)
 		return;
-	n->divergence.check_at = now + IDLE_CHECK_MS + engine_random(r->engine, IDLE_CHECK_MS);
-	if (rows_pick_members(r, network_gossip_scope(r, n), 1, &any, now) == 1)
-		anti_entropy_compare_network(r, n, &any, NULL);
+	net->divergence.check_at = now + IDLE_CHECK_MS + gossip_random(rows->gossip, IDLE_CHECK_MS);
+	if (rows_pick_members(rows, network_gossip_scope(rows, net), 1, &any, now) == 1)
+		anti_entropy_compare_network(rows, net, &any, NULL);
 }
 
-void anti_entropy_trigger(struct rows *r, ms_t now)
+void anti_entropy_trigger(struct rows *rows, ms_t now)
 {
-	r->sync.eager_until = now + EAGER_PERIOD_MS;
-	reset_anti_entropy_backoff(r, now);
+	rows->sync.eager_until = now + EAGER_PERIOD_MS;
+	reset_anti_entropy_backoff(rows, now);
 }
 
-void anti_entropy_start(struct rows *r, ms_t now)
+void anti_entropy_start(struct rows *rows, ms_t now)
 {
-	anti_entropy_trigger(r, now);
-	r->sync.filled_at = now;
-	r->sync.tokens = REPLY_BURST;
+	anti_entropy_trigger(rows, now);
+	rows->sync.filled_at = now;
+	rows->sync.tokens = REPLY_BURST;
 }
 
-void anti_entropy_clear(struct rows *r)
+void anti_entropy_clear(struct rows *rows)
 {
-	discard_incoming_row_table(r);
+	discard_incoming_row_table(rows);
 }
 
 /* Whether to compare with a random member instead of waiting for a digest. */
 static bool is_in_eager_sync_period(const struct row_sync *s)
 {
-	return s->differs_since != 0 && s->next < s->eager_until;
+	return s->differs_since != 0 && s->next_compare_at < s->eager_until;
 }
 
-void anti_entropy_tick(struct rows *r, ms_t now)
+void anti_entropy_tick(struct rows *rows, ms_t now)
 {
-	if (is_in_eager_sync_period(&r->sync) && now >= r->sync.next) {
+	if (is_in_eager_sync_period(&rows->sync) && now >= rows->sync.next_compare_at) {
 		struct peer any;
 
-		if (members_pick_random_alive(engine_members(r->engine), 1, NULL, &any) == 1)
-			start_row_comparison(r, &any, now);
+		if (members_pick_random_alive(gossip_members(rows->gossip), 1, NULL, &any) == 1)
+			start_row_comparison(rows, &any, now);
 		else
-			r->sync.next = now + BACKOFF_MAX_MS;
+			rows->sync.next_compare_at = now + BACKOFF_MAX_MS;
 	}
-	if (r->sync.open.at != 0 && now >= r->sync.open.at) {
-		struct pending_compare *open = &r->sync.open;
+	if (rows->sync.pending_compare.retry_at != 0 &&
+	    now >= rows->sync.pending_compare.retry_at) {
+		struct pending_compare *pending = &rows->sync.pending_compare;
 
 		/*
 		 * Retry a lost comparison.  If the root has changed since, part of it got through.
 		 */
-		open->at = 0;
-		if (r->sync.differs_since != 0 &&
-		    anti_entropy_shared_root(r, &open->peer.id) == open->root)
-			compare_shared_networks(r, &open->peer, true);
+		pending->retry_at = 0;
+		if (rows->sync.differs_since != 0 &&
+		    anti_entropy_shared_root(rows, &pending->peer.id) == pending->root)
+			compare_shared_networks(rows, &pending->peer, true);
 	}
 	for (unsigned int i = 0; i < SCHEDULED_PULLS; i++)
-		if (r->sync.due[i].active && r->sync.due[i].at <= now)
-			run_scheduled_row_pull(r, &r->sync.due[i], now);
+		if (rows->sync.pulls[i].active && rows->sync.pulls[i].due_at <= now)
+			run_scheduled_row_pull(rows, &rows->sync.pulls[i], now);
 }
 
-ms_t anti_entropy_deadline(const struct rows *r)
+ms_t anti_entropy_deadline(const struct rows *rows)
 {
-	ms_t first = is_in_eager_sync_period(&r->sync) ? r->sync.next : MS_NEVER;
+	ms_t first = is_in_eager_sync_period(&rows->sync) ? rows->sync.next_compare_at : MS_NEVER;
 
-	if (r->sync.open.at != 0 && r->sync.open.at < first)
-		first = r->sync.open.at;
+	if (rows->sync.pending_compare.retry_at != 0 && rows->sync.pending_compare.retry_at < first)
+		first = rows->sync.pending_compare.retry_at;
 	for (unsigned int i = 0; i < SCHEDULED_PULLS; i++)
-		if (r->sync.due[i].active && r->sync.due[i].at < first)
-			first = r->sync.due[i].at;
+		if (rows->sync.pulls[i].active && rows->sync.pulls[i].due_at < first)
+			first = rows->sync.pulls[i].due_at;
 
 	return first;
 }

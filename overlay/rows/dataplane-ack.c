@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "overlay/base/bytes.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/row.pb.h"
@@ -25,11 +25,11 @@ struct ack {
 };
 
 struct dataplane_acks {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct rows *rows;
 	struct ack received[RECEIVED_ACKS], pending[PENDING_ACKS];
 	unsigned int n_received, n_pending;
-	ms_t next; /* earliest time of the next datagram */
+	ms_t next_send_at; /* earliest time of the next datagram */
 };
 
 static struct ack *find_dataplane_ack(const struct ack *acks, unsigned int n,
@@ -81,8 +81,8 @@ void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *ne
 		ack = &acks->pending[acks->n_pending++];
 		*ack = (struct ack){ .network = *network, .node = *owner };
 	}
-	if (acks->next < now)
-		acks->next = now;
+	if (acks->next_send_at < now)
+		acks->next_send_at = now;
 	if (ack->version < version)
 		ack->version = version;
 }
@@ -90,8 +90,8 @@ void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *ne
 /* Send as many of the acknowledgements pending for one owner as fit into a datagram. */
 static void send_pending_dataplane_acks(struct dataplane_acks *acks, const struct node_id *to)
 {
-	const struct members *t = engine_members(acks->engine);
-	uint32_t slot = members_find(t, to);
+	const struct members *members = gossip_members(acks->gossip);
+	uint32_t slot = members_find(members, to);
 	row_Programmed m = row_Programmed_init_zero;
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
@@ -103,7 +103,7 @@ static void send_pending_dataplane_acks(struct dataplane_acks *acks, const struc
 		if (!node_id_equal(&ack->node, to) ||
 		    m.entries.size + (size_t)ENTRY_LEN > sizeof(m.entries.bytes))
 			continue;
-		memcpy(m.entries.bytes + m.entries.size, ack->network.b, NETWORK_ID_LEN);
+		memcpy(m.entries.bytes + m.entries.size, ack->network.bytes, NETWORK_ID_LEN);
 		put_le64(m.entries.bytes + m.entries.size + NETWORK_ID_LEN, ack->version);
 		m.entries.size += ENTRY_LEN;
 		acks->pending[i] = acks->pending[--acks->n_pending];
@@ -111,29 +111,29 @@ static void send_pending_dataplane_acks(struct dataplane_acks *acks, const struc
 	if (slot == MEMBER_NONE ||
 	    !tlv_put_protobuf(&w, TLV_DATAPLANE_ACK, row_Programmed_fields, &m))
 		return;
-	peer = member_peer(members_at(t, slot));
-	engine_send_without_gossip(acks->engine, &peer, &w);
+	peer = member_peer(members_at(members, slot));
+	gossip_send_no_piggyback(acks->gossip, &peer, &w);
 }
 
 static void flush_pending_dataplane_acks(void *self, ms_t now)
 {
 	struct dataplane_acks *acks = self;
 
-	if (acks->n_pending == 0 || now < acks->next)
+	if (acks->n_pending == 0 || now < acks->next_send_at)
 		return;
 	while (acks->n_pending > 0) {
 		const struct node_id to = acks->pending[0].node;
 
 		send_pending_dataplane_acks(acks, &to);
 	}
-	acks->next = now + DATAPLANE_ACK_INTERVAL_MS;
+	acks->next_send_at = now + DATAPLANE_ACK_INTERVAL_MS;
 }
 
 static ms_t next_dataplane_ack_flush(const void *self)
 {
 	const struct dataplane_acks *acks = self;
 
-	return acks->n_pending > 0 ? acks->next : MS_NEVER;
+	return acks->n_pending > 0 ? acks->next_send_at : MS_NEVER;
 }
 
 /* ---- receiving ------------------------------------------------------------- */
@@ -179,7 +179,7 @@ static struct ack *add_received_dataplane_ack(struct dataplane_acks *acks,
 static void handle_dataplane_ack(struct dataplane_acks *acks, const struct node_id *from,
 				 const struct network_id *network, uint64_t version, ms_t now)
 {
-	const struct dataplane_ack_event more = { .network = *network, .version = version };
+	const struct dataplane_ack_event payload = { .network = *network, .version = version };
 	struct ack *ack;
 
 	/* A version that was not sent yet cannot be acknowledged. */
@@ -192,27 +192,27 @@ static void handle_dataplane_ack(struct dataplane_acks *acks, const struct node_
 	if (!ack || ack->version >= version)
 		return;
 	ack->version = version;
-	engine_emit_event(acks->engine,
+	gossip_emit_event(acks->gossip,
 			  &(struct event){
-				  .kind = EVENT_DATAPLANE_ACK, .node = *from, .more = &more },
+				  .kind = EVENT_DATAPLANE_ACK, .node = *from, .payload = &payload },
 			  now);
 }
 
-static void receive_dataplane_acks(void *self, const struct origin *o, const struct tlv *part,
+static void receive_dataplane_acks(void *self, const struct origin *o, const struct tlv *tlv,
 				   ms_t now)
 {
 	row_Programmed m = row_Programmed_init_zero;
 	struct dataplane_acks *acks = self;
 
-	if (!tlv_decode_protobuf(part, row_Programmed_fields, &m) ||
+	if (!tlv_decode_protobuf(tlv, row_Programmed_fields, &m) ||
 	    m.entries.size % ENTRY_LEN != 0) {
-		engine_counters(acks->engine)->bad_tlv++;
+		gossip_counters(acks->gossip)->bad_tlv++;
 		return;
 	}
 	for (pb_size_t i = 0; i < m.entries.size; i += ENTRY_LEN) {
 		struct network_id network;
 
-		memcpy(network.b, m.entries.bytes + i, NETWORK_ID_LEN);
+		memcpy(network.bytes, m.entries.bytes + i, NETWORK_ID_LEN);
 		handle_dataplane_ack(acks, &o->from.id, &network,
 				     get_le64(m.entries.bytes + i + NETWORK_ID_LEN), now);
 	}
@@ -253,14 +253,14 @@ const struct module_ops dataplane_ack_ops = {
 	.receive = receive_dataplane_acks,
 	.tick = flush_pending_dataplane_acks,
 	.deadline = next_dataplane_ack_flush,
-	.member = drop_departed_member_acks,
+	.on_member_event = drop_departed_member_acks,
 };
 
-struct dataplane_acks *dataplane_ack_new(struct gossip_engine *e, struct rows *rows)
+struct dataplane_acks *dataplane_ack_new(struct gossip *gossip, struct rows *rows)
 {
 	struct dataplane_acks *acks = xcalloc(1, sizeof(*acks));
 
-	acks->engine = e;
+	acks->gossip = gossip;
 	acks->rows = rows;
 
 	return acks;

@@ -31,15 +31,15 @@ struct dataplane_ack_event {
 extern const struct module_ops dataplane_ack_ops;
 
 /**
- * dataplane_ack_new() - for engine_attach_module(e, &dataplane_ack_ops, p)
+ * dataplane_ack_new() - for gossip_attach_module(gossip, &dataplane_ack_ops, acks)
  * @rows:	must outlive it
  */
-struct dataplane_acks *dataplane_ack_new(struct gossip_engine *e, struct rows *rows);
+struct dataplane_acks *dataplane_ack_new(struct gossip *gossip, struct rows *rows);
 void dataplane_ack_free(struct dataplane_acks *acks);
 
 /*
  * Acknowledge that this node's kernel has @owner's rows of the network up to @version.  The next
- * engine_run_gossip_timers() sends it, at once or within DATAPLANE_ACK_INTERVAL_MS.  Pending acknowledgements to
+ * gossip_run_timers() sends it, at once or within DATAPLANE_ACK_INTERVAL_MS.  Pending acknowledgements to
  * one owner share a datagram.
  */
 void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *network,

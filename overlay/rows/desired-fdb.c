@@ -18,7 +18,7 @@
 struct key {
 	uint8_t kind;
 	uint8_t family; /* of an address */
-	uint8_t name[16];
+	uint8_t addr[16];
 	struct network_id network;
 };
 
@@ -30,7 +30,7 @@ struct candidate {
 	struct candidate *next_in_slot; /* of the same entry */
 	struct candidate *next_of_row;	/* in the same list of its node */
 	struct fdb_slot *slot;
-	struct vtep_node *by;
+	struct vtep_node *node;
 	uint64_t key_hash; /* of the row */
 	uint8_t row_kind;
 	uint8_t mac[6];
@@ -40,9 +40,9 @@ struct candidate {
 struct fdb_slot {
 	struct fdb_slot *next, *next_dirty;
 	struct key key;
-	struct candidate *claims;
-	bool dirty, set;
-	struct desired_entry reported; /* the last reported state, if @set */
+	struct candidate *candidates;
+	bool dirty, is_reported;
+	struct desired_entry reported; /* the last reported state, if @is_reported */
 };
 
 /* What forwarding needs to know about a node. */
@@ -50,12 +50,12 @@ struct vtep_node {
 	struct node_id id;
 	struct ip_addr vtep; /* family 0: unknown */
 	bool live;
-	struct candidate *claims[CANDIDATE_LISTS]; /* by the row's key hash */
+	struct candidate *candidates[CANDIDATE_LISTS]; /* by the row's key hash */
 };
 
 struct desired_fdb {
 	struct node_id self;
-	struct desired_fdb_callback changes;
+	struct desired_fdb_callback callback;
 	struct vtep_node **nodes; /* sorted by id */
 	struct fdb_slot **buckets, *dirty;
 	uint32_t n_nodes, cap_nodes, n_slots, n_buckets;
@@ -179,38 +179,38 @@ static void mark_fdb_slot_dirty(struct desired_fdb *fdb, struct fdb_slot *s)
 
 static struct candidate **fdb_candidate_list_of_row(struct vtep_node *vtep, uint64_t key_hash)
 {
-	return &vtep->claims[key_hash % CANDIDATE_LISTS];
+	return &vtep->candidates[key_hash % CANDIDATE_LISTS];
 }
 
-static void add_fdb_candidate(struct desired_fdb *fdb, struct vtep_node *by, const struct row *row,
-			      const struct key *k, const uint8_t mac[6])
+static void add_fdb_candidate(struct desired_fdb *fdb, struct vtep_node *node,
+			      const struct row *row, const struct key *k, const uint8_t mac[6])
 {
 	struct fdb_slot *s = get_or_create_fdb_slot(fdb, k);
 	struct candidate *c = xcalloc(1, sizeof(*c));
-	struct candidate **of_row = fdb_candidate_list_of_row(by, row->leaf.key_hash);
+	struct candidate **of_row = fdb_candidate_list_of_row(node, row->leaf.key_hash);
 
 	mark_fdb_slot_dirty(fdb, s);
-	*c = (struct candidate){ .next_in_slot = s->claims,
+	*c = (struct candidate){ .next_in_slot = s->candidates,
 				 .next_of_row = *of_row,
 				 .slot = s,
-				 .by = by,
+				 .node = node,
 				 .key_hash = row->leaf.key_hash,
 				 .row_kind = row->kind };
 	memcpy(c->mac, mac, sizeof(c->mac));
-	s->claims = *of_row = c;
-	fdb->counters.claims++;
+	s->candidates = *of_row = c;
+	fdb->counters.candidates++;
 }
 
 /* Free a candidate that the caller has unlinked from its node's list. */
 static void free_fdb_candidate(struct desired_fdb *fdb, struct candidate *c)
 {
-	struct candidate **at = &c->slot->claims;
+	struct candidate **at = &c->slot->candidates;
 
 	while (*at != c)
 		at = &(*at)->next_in_slot;
 	*at = c->next_in_slot;
 	mark_fdb_slot_dirty(fdb, c->slot);
-	fdb->counters.claims--;
+	fdb->counters.candidates--;
 	free(c);
 }
 
@@ -256,20 +256,20 @@ static void remove_node_fdb_candidates(struct desired_fdb *fdb, struct vtep_node
 		return;
 	}
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++)
-		remove_fdb_candidates_from_list(fdb, &vtep->claims[i], filter);
+		remove_fdb_candidates_from_list(fdb, &vtep->candidates[i], filter);
 }
 
 static bool fdb_candidate_is_preferred(const struct candidate *a, const struct candidate *b)
 {
-	if (a->by->live != b->by->live)
-		return a->by->live;
+	if (a->node->live != b->node->live)
+		return a->node->live;
 
-	return node_id_cmp(&a->by->id, &b->by->id) < 0;
+	return node_id_cmp(&a->node->id, &b->node->id) < 0;
 }
 
 static const struct candidate *select_best_fdb_candidate(const struct fdb_slot *s)
 {
-	const struct candidate *best = s->claims;
+	const struct candidate *best = s->candidates;
 
 	for (const struct candidate *c = best; c; c = c->next_in_slot)
 		if (fdb_candidate_is_preferred(c, best))
@@ -285,7 +285,7 @@ static struct ip_addr ip_from_fdb_key(const struct key *k)
 	struct ip_addr ip = { .family = k->family };
 
 	if (k->family)
-		memcpy(ip.b, k->name, sizeof(ip.b));
+		memcpy(ip.bytes, k->addr, sizeof(ip.bytes));
 
 	return ip;
 }
@@ -305,14 +305,14 @@ static bool build_desired_fdb_entry(const struct desired_fdb *fdb, const struct 
 {
 	const struct candidate *c = select_best_fdb_candidate(s);
 
-	if (!c || node_id_equal(&c->by->id, &fdb->self) || c->by->vtep.family == 0 ||
+	if (!c || node_id_equal(&c->node->id, &fdb->self) || c->node->vtep.family == 0 ||
 	    !network_is_joined(fdb, &s->key.network))
 		return false;
 	memset(ret, 0, sizeof(*ret)); /* entries are compared as bytes */
 	ret->kind = s->key.kind;
 	ret->network = s->key.network;
-	ret->vtep = c->by->vtep;
-	ret->node = c->by->id;
+	ret->vtep = c->node->vtep;
+	ret->node = c->node->id;
 	memcpy(ret->mac, c->mac, sizeof(ret->mac));
 	if (s->key.kind == DESIRED_NEIGHBOUR)
 		ret->ip = ip_from_fdb_key(&s->key);
@@ -322,20 +322,21 @@ static bool build_desired_fdb_entry(const struct desired_fdb *fdb, const struct 
 
 static void reevaluate_fdb_slot(struct desired_fdb *fdb, struct fdb_slot *s)
 {
-	struct desired_entry now;
-	bool wanted = build_desired_fdb_entry(fdb, s, &now);
+	struct desired_entry entry;
+	bool wanted = build_desired_fdb_entry(fdb, s, &entry);
 
 	fdb->counters.reevaluated++;
-	if (wanted != s->set || (wanted && memcmp(&now, &s->reported, sizeof(now)) != 0)) {
+	if (wanted != s->is_reported ||
+	    (wanted && memcmp(&entry, &s->reported, sizeof(entry)) != 0)) {
 		fdb->counters.changes++;
-		fdb->counters.entries[s->key.kind] += (uint32_t)wanted - (uint32_t)s->set;
-		fdb->changes.changed(fdb->changes.ctx, s->set ? &s->reported : NULL,
-				     wanted ? &now : NULL);
+		fdb->counters.entries[s->key.kind] += (uint32_t)wanted - (uint32_t)s->is_reported;
+		fdb->callback.changed(fdb->callback.ctx, s->is_reported ? &s->reported : NULL,
+				      wanted ? &entry : NULL);
 	}
-	s->set = wanted;
+	s->is_reported = wanted;
 	if (wanted)
-		s->reported = now;
-	if (!s->claims) {
+		s->reported = entry;
+	if (!s->candidates) {
 		struct fdb_slot **at = find_fdb_bucket(fdb, &s->key);
 
 		while (*at != s)
@@ -367,19 +368,19 @@ static void add_endpoint_fdb_candidates(struct desired_fdb *fdb, struct vtep_nod
 	struct key k = { .kind = DESIRED_FDB, .network = *network };
 
 	if (!pb_decode(&in, row_Endpoint_fields, &m)) {
-		fdb->counters.bad++;
+		fdb->counters.invalid_rows++;
 		return;
 	}
-	memcpy(k.name, m.mac, sizeof(m.mac));
+	memcpy(k.addr, m.mac, sizeof(m.mac));
 	add_fdb_candidate(fdb, vtep, row, &k, m.mac);
 	for (pb_size_t i = 0; i < m.ip_count; i++) {
 		k = (struct key){ .kind = DESIRED_NEIGHBOUR, .network = *network };
 		if (m.ip[i].size != 4 && m.ip[i].size != 16) {
-			fdb->counters.bad++;
+			fdb->counters.invalid_rows++;
 			continue;
 		}
 		k.family = m.ip[i].size == 4 ? AF_INET : AF_INET6;
-		memcpy(k.name, m.ip[i].bytes, m.ip[i].size);
+		memcpy(k.addr, m.ip[i].bytes, m.ip[i].size);
 		add_fdb_candidate(fdb, vtep, row, &k, m.mac);
 	}
 }
@@ -392,15 +393,15 @@ static void add_vtep_filter_candidate(struct desired_fdb *fdb, struct vtep_node 
 
 	if (row->key_len != NETWORK_ID_LEN ||
 	    !network_id_decode(row->bytes, row->key_len, &k.network)) {
-		fdb->counters.bad++;
+		fdb->counters.invalid_rows++;
 		return;
 	}
-	memcpy(k.name, vtep->vtep.b, sizeof(k.name));
+	memcpy(k.addr, vtep->vtep.bytes, sizeof(k.addr));
 	add_fdb_candidate(fdb, vtep, row, &k, no_mac);
 }
 
 void desired_fdb_update_row(struct desired_fdb *fdb, const struct network_id *network,
-			    const struct node_id *owner, const struct row *row, bool gone)
+			    const struct node_id *owner, const struct row *row, bool is_removed)
 {
 	struct vtep_node *vtep = get_or_create_vtep_node(fdb, owner);
 	const struct candidate_filter filter = { .network = row->kind == ROW_PRESENCE ? NULL
@@ -409,9 +410,9 @@ void desired_fdb_update_row(struct desired_fdb *fdb, const struct network_id *ne
 						 .presence = row->kind == ROW_PRESENCE };
 
 	remove_node_fdb_candidates(fdb, vtep, &filter);
-	if (!gone && row->kind == ROW_ENDPOINT && network_id_is_set(network))
+	if (!is_removed && row->kind == ROW_ENDPOINT && network_id_is_set(network))
 		add_endpoint_fdb_candidates(fdb, vtep, network, row);
-	if (!gone && row->kind == ROW_PRESENCE)
+	if (!is_removed && row->kind == ROW_PRESENCE)
 		add_vtep_filter_candidate(fdb, vtep, row);
 	reevaluate_dirty_fdb_slots(fdb);
 }
@@ -461,11 +462,11 @@ void desired_fdb_leave_network(struct desired_fdb *fdb, const struct network_id 
 /*
  * The VTEP is part of a filter entry's key, so a new VTEP moves these candidates to other entries.
  */
-static void rekey_vtep_filter_candidates(struct desired_fdb *fdb, struct vtep_node *vn,
+static void rekey_vtep_filter_candidates(struct desired_fdb *fdb, struct vtep_node *node,
 					 struct candidate **list)
 {
 	static const uint8_t no_mac[6];
-	const struct ip_addr *vtep = &vn->vtep;
+	const struct ip_addr *vtep = &node->vtep;
 	struct candidate *old = *list, *c, *next;
 
 	*list = NULL;
@@ -480,27 +481,27 @@ static void rekey_vtep_filter_candidates(struct desired_fdb *fdb, struct vtep_no
 			continue;
 		}
 		k.family = vtep->family;
-		memcpy(k.name, vtep->b, sizeof(k.name));
+		memcpy(k.addr, vtep->bytes, sizeof(k.addr));
 		free_fdb_candidate(fdb, c);
-		add_fdb_candidate(fdb, vn, &row, &k, no_mac);
+		add_fdb_candidate(fdb, node, &row, &k, no_mac);
 	}
 }
 
 void desired_fdb_update_member(struct desired_fdb *fdb, const struct node_id *id,
 			       const struct ip_addr *vtep, bool live)
 {
-	struct vtep_node *vn = get_or_create_vtep_node(fdb, id);
+	struct vtep_node *node = get_or_create_vtep_node(fdb, id);
 	bool moved;
 
-	if (vn->live == live && ip_equal(&vn->vtep, vtep))
+	if (node->live == live && ip_equal(&node->vtep, vtep))
 		return;
-	vn->live = live;
-	moved = !ip_equal(&vn->vtep, vtep);
-	vn->vtep = *vtep;
+	node->live = live;
+	moved = !ip_equal(&node->vtep, vtep);
+	node->vtep = *vtep;
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++) {
 		if (moved)
-			rekey_vtep_filter_candidates(fdb, vn, &vn->claims[i]);
-		for (struct candidate *c = vn->claims[i]; c; c = c->next_of_row)
+			rekey_vtep_filter_candidates(fdb, node, &node->candidates[i]);
+		for (struct candidate *c = node->candidates[i]; c; c = c->next_of_row)
 			mark_fdb_slot_dirty(fdb, c->slot);
 	}
 	reevaluate_dirty_fdb_slots(fdb);
@@ -508,7 +509,7 @@ void desired_fdb_update_member(struct desired_fdb *fdb, const struct node_id *id
 
 void desired_fdb_handle_event(struct desired_fdb *fdb, const struct event *ev)
 {
-	const struct row_event *row = ev->more;
+	const struct row_event *row = ev->payload;
 
 	switch (ev->kind) {
 	case EVENT_MEMBER_JOINED:
@@ -520,10 +521,10 @@ void desired_fdb_handle_event(struct desired_fdb *fdb, const struct event *ev)
 						  ev->kind != EVENT_MEMBER_DEAD);
 		break;
 	case EVENT_ROW:
-		desired_fdb_update_row(fdb, &row->network, &ev->node, row->row, row->gone);
+		desired_fdb_update_row(fdb, &row->network, &ev->node, row->row, row->is_removed);
 		break;
 	case EVENT_ROWS_REMOVED:
-		desired_fdb_remove_owner(fdb, ev->more, &ev->node);
+		desired_fdb_remove_owner(fdb, ev->payload, &ev->node);
 		break;
 	default:
 		break;
@@ -537,7 +538,7 @@ struct desired_fdb *desired_fdb_new(const struct node_id *self, struct desired_f
 	struct desired_fdb *fdb = xcalloc(1, sizeof(*fdb));
 
 	fdb->self = *self;
-	fdb->changes = changes;
+	fdb->callback = changes;
 	fdb->n_buckets = MIN_BUCKETS;
 	fdb->buckets = xcalloc(fdb->n_buckets, sizeof(struct fdb_slot *));
 	get_or_create_vtep_node(fdb, self)->live = true;
@@ -548,10 +549,10 @@ struct desired_fdb *desired_fdb_new(const struct node_id *self, struct desired_f
 static void free_node_fdb_candidates(struct vtep_node *vtep)
 {
 	for (size_t i = 0; i < CANDIDATE_LISTS; i++) {
-		while (vtep->claims[i]) {
-			struct candidate *c = vtep->claims[i];
+		while (vtep->candidates[i]) {
+			struct candidate *c = vtep->candidates[i];
 
-			vtep->claims[i] = c->next_of_row;
+			vtep->candidates[i] = c->next_of_row;
 			free(c);
 		}
 	}

@@ -42,10 +42,10 @@ struct desired_entry {
 	struct node_id node; /* the node behind @vtep */
 };
 
-/* @was is NULL for a new entry, @now for a removed one. */
+/* @old is NULL for a new entry, @entry for a removed one. */
 struct desired_fdb_callback {
-	void (*changed)(void *ctx, const struct desired_entry *was,
-			const struct desired_entry *now);
+	void (*changed)(void *ctx, const struct desired_entry *old,
+			const struct desired_entry *entry);
 	void *ctx;
 };
 
@@ -59,7 +59,7 @@ void desired_fdb_update_member(struct desired_fdb *fdb, const struct node_id *id
 
 /* A row was added, changed or removed. */
 void desired_fdb_update_row(struct desired_fdb *fdb, const struct network_id *network,
-			    const struct node_id *owner, const struct row *row, bool gone);
+			    const struct node_id *owner, const struct row *row, bool is_removed);
 
 /* All rows of an owner in a network were removed. */
 void desired_fdb_remove_owner(struct desired_fdb *fdb, const struct network_id *network,
@@ -76,10 +76,10 @@ void desired_fdb_handle_event(struct desired_fdb *fdb, const struct event *ev);
 
 struct desired_fdb_counters {
 	uint32_t entries[DESIRED_KINDS]; /* current */
-	uint32_t claims;		 /* current number of candidates */
+	uint32_t candidates;		 /* current number of candidates */
 	uint64_t changes;		 /* reported */
 	uint64_t reevaluated;		 /* entries that were re-evaluated */
-	uint64_t bad;			 /* invalid endpoint rows */
+	uint64_t invalid_rows;		 /* invalid endpoint rows */
 };
 
 const struct desired_fdb_counters *desired_fdb_counters(const struct desired_fdb *fdb);

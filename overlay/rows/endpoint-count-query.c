@@ -6,23 +6,23 @@
 #include <stdlib.h>
 
 #include "overlay/base/event.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/rows/row.pb.h"
 
 /* A query about one network. */
 struct count_query {
-	struct count_query *next, **at;
+	struct count_query *next, **pprev;
 	struct network_id network;
 	uint32_t request_id; /* request id, echoed in replies */
 	ms_t retry_at;	     /* when to ask the nodes that have not replied */
-	size_t n;
+	size_t n_nodes;
 	struct endpoint_count nodes[];
 };
 
 struct endpoint_counts {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct count_query *list;
 };
 
@@ -35,77 +35,77 @@ static void send_endpoint_count_message(const struct endpoint_counts *c, const s
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 	if (tlv_put_protobuf(&w, kind, row_Count_fields, m))
-		engine_send_without_gossip(c->engine, to, &w);
+		gossip_send_no_piggyback(c->gossip, to, &w);
 }
 
-static void send_endpoint_count_requests(struct endpoint_counts *c, struct count_query *of,
+static void send_endpoint_count_requests(struct endpoint_counts *c, struct count_query *query,
 					 ms_t now)
 {
-	const struct members *t = engine_members(c->engine);
-	row_Count m = { .request_id = of->request_id };
+	const struct members *members = gossip_members(c->gossip);
+	row_Count m = { .request_id = query->request_id };
 
-	memcpy(m.network, of->network.b, NETWORK_ID_LEN);
-	for (size_t i = 0; i < of->n; i++) {
-		uint32_t slot = members_find(t, &of->nodes[i].node);
+	memcpy(m.network, query->network.bytes, NETWORK_ID_LEN);
+	for (size_t i = 0; i < query->n_nodes; i++) {
+		uint32_t slot = members_find(members, &query->nodes[i].node);
 		struct peer to;
 
-		if (of->nodes[i].answered || slot == MEMBER_NONE)
+		if (query->nodes[i].answered || slot == MEMBER_NONE)
 			continue;
-		to = member_peer(members_at(t, slot));
+		to = member_peer(members_at(members, slot));
 		send_endpoint_count_message(c, &to, TLV_COUNT_REQUEST, &m);
 	}
-	of->retry_at = now + COUNT_RETRY_MS;
+	query->retry_at = now + COUNT_RETRY_MS;
 }
 
 struct count_query *endpoint_count_start(struct endpoint_counts *c,
 					 const struct network_id *network, ms_t now)
 {
-	const struct members *t = engine_members(c->engine);
-	struct count_query *of =
-		xcalloc(1, sizeof(*of) + members_slot_count(t) * sizeof(of->nodes[0]));
+	const struct members *members = gossip_members(c->gossip);
+	struct count_query *query =
+		xcalloc(1, sizeof(*query) + members_slot_count(members) * sizeof(query->nodes[0]));
 
-	of->network = *network;
-	of->request_id = engine_random(c->engine, UINT32_MAX) + 1;
-	for (uint32_t i = 0; i < members_slot_count(t); i++) {
-		const struct member *m = members_at(t, i);
+	query->network = *network;
+	query->request_id = gossip_random(c->gossip, UINT32_MAX) + 1;
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
 
 		if (m->profile && m->state <= MEMBER_SUSPECT &&
-		    !node_id_equal(&m->profile->id, engine_id(c->engine)))
-			of->nodes[of->n++].node = m->profile->id;
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
+			query->nodes[query->n_nodes++].node = m->profile->id;
 	}
-	of->next = c->list;
-	if (of->next)
-		of->next->at = &of->next;
-	of->at = &c->list;
-	c->list = of;
-	send_endpoint_count_requests(c, of, now);
+	query->next = c->list;
+	if (query->next)
+		query->next->pprev = &query->next;
+	query->pprev = &c->list;
+	c->list = query;
+	send_endpoint_count_requests(c, query, now);
 
-	return of;
+	return query;
 }
 
-void endpoint_count_free(struct count_query *of)
+void endpoint_count_free(struct count_query *query)
 {
-	if (!of)
+	if (!query)
 		return;
-	*of->at = of->next;
-	if (of->next)
-		of->next->at = of->at;
-	for (size_t i = 0; i < of->n; i++)
-		free(of->nodes[i].sample);
-	free(of);
+	*query->pprev = query->next;
+	if (query->next)
+		query->next->pprev = query->pprev;
+	for (size_t i = 0; i < query->n_nodes; i++)
+		free(query->nodes[i].sample);
+	free(query);
 }
 
-const struct endpoint_count *endpoint_count_results(const struct count_query *of, size_t *n)
+const struct endpoint_count *endpoint_count_results(const struct count_query *query, size_t *n)
 {
-	*n = of->n;
+	*n = query->n_nodes;
 
-	return of->nodes;
+	return query->nodes;
 }
 
-static bool endpoint_count_lacks_replies(const struct count_query *of)
+static bool endpoint_count_lacks_replies(const struct count_query *query)
 {
-	for (size_t i = 0; i < of->n; i++)
-		if (!of->nodes[i].answered)
+	for (size_t i = 0; i < query->n_nodes; i++)
+		if (!query->nodes[i].answered)
 			return true;
 
 	return false;
@@ -115,9 +115,9 @@ static void retry_endpoint_count_requests(void *self, ms_t now)
 {
 	struct endpoint_counts *c = self;
 
-	for (struct count_query *of = c->list; of; of = of->next)
-		if (of->retry_at <= now && endpoint_count_lacks_replies(of))
-			send_endpoint_count_requests(c, of, now);
+	for (struct count_query *query = c->list; query; query = query->next)
+		if (query->retry_at <= now && endpoint_count_lacks_replies(query))
+			send_endpoint_count_requests(c, query, now);
 }
 
 static ms_t next_endpoint_count_retry(const void *self)
@@ -125,24 +125,25 @@ static ms_t next_endpoint_count_retry(const void *self)
 	const struct endpoint_counts *c = self;
 	ms_t at = MS_NEVER;
 
-	for (const struct count_query *of = c->list; of; of = of->next)
-		if (of->retry_at < at && endpoint_count_lacks_replies(of))
-			at = of->retry_at;
+	for (const struct count_query *query = c->list; query; query = query->next)
+		if (query->retry_at < at && endpoint_count_lacks_replies(query))
+			at = query->retry_at;
 
 	return at;
 }
 
 /* ---- sending replies ------------------------------------------------------- */
 
-void endpoint_count_reply(const struct endpoint_counts *c, const struct endpoint_count_request *q,
-			  uint32_t containers, const struct endpoint_info *one)
+void endpoint_count_reply(const struct endpoint_counts *c,
+			  const struct endpoint_count_request *request, uint32_t containers,
+			  const struct endpoint_info *sample)
 {
-	row_Count m = { .request_id = q->request_id, .containers = containers };
+	row_Count m = { .request_id = request->request_id, .containers = containers };
 
-	memcpy(m.network, q->network.b, NETWORK_ID_LEN);
-	if (one)
-		m.one.size = (pb_size_t)endpoint_encode_row(one, m.one.bytes);
-	send_endpoint_count_message(c, &q->from, TLV_COUNT_REPLY, &m);
+	memcpy(m.network, request->network.bytes, NETWORK_ID_LEN);
+	if (sample)
+		m.one.size = (pb_size_t)endpoint_encode_row(sample, m.one.bytes);
+	send_endpoint_count_message(c, &request->from, TLV_COUNT_REPLY, &m);
 }
 
 /* ---- receiving ------------------------------------------------------------- */
@@ -161,45 +162,46 @@ static struct row *sample_row_from_reply(const row_Count *m)
 static void handle_endpoint_count_reply(struct endpoint_counts *c, const struct node_id *from,
 					const row_Count *m, ms_t now)
 {
-	struct count_query *of = c->list;
+	struct count_query *query = c->list;
 
-	while (of && (of->request_id != m->request_id ||
-		      memcmp(of->network.b, m->network, NETWORK_ID_LEN) != 0))
-		of = of->next;
-	for (size_t i = 0; of && i < of->n; i++) {
-		struct endpoint_count *one = &of->nodes[i];
+	while (query && (query->request_id != m->request_id ||
+			 memcmp(query->network.bytes, m->network, NETWORK_ID_LEN) != 0))
+		query = query->next;
+	for (size_t i = 0; query && i < query->n_nodes; i++) {
+		struct endpoint_count *result = &query->nodes[i];
 
-		if (one->answered || !node_id_equal(&one->node, from))
+		if (result->answered || !node_id_equal(&result->node, from))
 			continue;
-		one->answered = true;
-		one->containers = m->containers;
-		one->sample = sample_row_from_reply(m);
-		engine_emit_event(c->engine,
+		result->answered = true;
+		result->containers = m->containers;
+		result->sample = sample_row_from_reply(m);
+		gossip_emit_event(c->gossip,
 				  &(struct event){ .kind = EVENT_COUNT_REPLY, .node = *from }, now);
 	}
 }
 
 static void receive_endpoint_count_message(void *self, const struct origin *o,
-					   const struct tlv *part, ms_t now)
+					   const struct tlv *tlv, ms_t now)
 {
 	struct endpoint_counts *c = self;
 	row_Count m = row_Count_init_zero;
 
-	if (!tlv_decode_protobuf(part, row_Count_fields, &m)) {
-		engine_counters(c->engine)->bad_tlv++;
+	if (!tlv_decode_protobuf(tlv, row_Count_fields, &m)) {
+		gossip_counters(c->gossip)->bad_tlv++;
 		return;
 	}
-	if (members_find(engine_members(c->engine), &o->from.id) == MEMBER_NONE)
+	if (members_find(gossip_members(c->gossip), &o->from.id) == MEMBER_NONE)
 		return;
-	if (part->kind == TLV_COUNT_REQUEST) {
+	if (tlv->kind == TLV_COUNT_REQUEST) {
 		const struct peer *from = &o->from;
-		struct endpoint_count_request q = { .from = *from, .request_id = m.request_id };
+		struct endpoint_count_request request = { .from = *from,
+							  .request_id = m.request_id };
 
-		memcpy(q.network.b, m.network, NETWORK_ID_LEN);
-		engine_emit_event(c->engine,
+		memcpy(request.network.bytes, m.network, NETWORK_ID_LEN);
+		gossip_emit_event(c->gossip,
 				  &(struct event){ .kind = EVENT_COUNT_REQUEST,
 						   .node = from->id,
-						   .more = &q },
+						   .payload = &request },
 				  now);
 	} else {
 		handle_endpoint_count_reply(c, &o->from.id, &m, now);
@@ -215,14 +217,14 @@ static void zero_departed_member_count(void *self, const struct event *ev, ms_t)
 
 	if (ev->kind != EVENT_MEMBER_LEFT && ev->kind != EVENT_MEMBER_FORGOTTEN)
 		return;
-	for (struct count_query *of = c->list; of; of = of->next) {
-		for (size_t i = 0; i < of->n; i++) {
-			struct endpoint_count *one = &of->nodes[i];
+	for (struct count_query *query = c->list; query; query = query->next) {
+		for (size_t i = 0; i < query->n_nodes; i++) {
+			struct endpoint_count *result = &query->nodes[i];
 
-			if (!node_id_equal(&one->node, &ev->node))
+			if (!node_id_equal(&result->node, &ev->node))
 				continue;
-			free(one->sample);
-			*one = (struct endpoint_count){ .node = ev->node, .answered = true };
+			free(result->sample);
+			*result = (struct endpoint_count){ .node = ev->node, .answered = true };
 		}
 	}
 }
@@ -234,14 +236,14 @@ const struct module_ops endpoint_counts_ops = {
 	.receive = receive_endpoint_count_message,
 	.tick = retry_endpoint_count_requests,
 	.deadline = next_endpoint_count_retry,
-	.member = zero_departed_member_count,
+	.on_member_event = zero_departed_member_count,
 };
 
-struct endpoint_counts *endpoint_counts_new(struct gossip_engine *e)
+struct endpoint_counts *endpoint_counts_new(struct gossip *gossip)
 {
 	struct endpoint_counts *c = xcalloc(1, sizeof(*c));
 
-	c->engine = e;
+	c->gossip = gossip;
 
 	return c;
 }

@@ -6,7 +6,7 @@
  * one datagram for the request and one for the reply.  The request is retransmitted until the reply
  * arrives.  Earlier releases do not reply.
  *
- * The engine's host knows the count: it gets EVENT_COUNT_REQUEST and calls endpoint_count_reply().
+ * The gossip core's host knows the count: it gets EVENT_COUNT_REQUEST and calls endpoint_count_reply().
  */
 #ifndef OVERLAY_ENDPOINT_COUNT_QUERY_H
 #define OVERLAY_ENDPOINT_COUNT_QUERY_H
@@ -36,8 +36,8 @@ struct endpoint_count {
 
 extern const struct module_ops endpoint_counts_ops;
 
-/* For engine_attach_module(e, &endpoint_counts_ops, c). */
-struct endpoint_counts *endpoint_counts_new(struct gossip_engine *e);
+/* For gossip_attach_module(gossip, &endpoint_counts_ops, counts). */
+struct endpoint_counts *endpoint_counts_new(struct gossip *gossip);
 void endpoint_counts_free(struct endpoint_counts *c); /* may be NULL */
 
 /**
@@ -49,16 +49,17 @@ void endpoint_counts_free(struct endpoint_counts *c); /* may be NULL */
  */
 struct count_query *endpoint_count_start(struct endpoint_counts *c,
 					 const struct network_id *network, ms_t now);
-void endpoint_count_free(struct count_query *of); /* may be NULL */
+void endpoint_count_free(struct count_query *query); /* may be NULL */
 
 /* The @n nodes that were asked, unordered.  A node that has left since has 0 containers. */
-const struct endpoint_count *endpoint_count_results(const struct count_query *of, size_t *n);
+const struct endpoint_count *endpoint_count_results(const struct count_query *query, size_t *n);
 
 /**
  * endpoint_count_reply() - send the number of containers that this node has in the network
- * @one: a sample container; NULL if there is none, or it has no row yet
+ * @sample: a sample container; NULL if there is none, or it has no row yet
  */
-void endpoint_count_reply(const struct endpoint_counts *c, const struct endpoint_count_request *q,
-			  uint32_t containers, const struct endpoint_info *one);
+void endpoint_count_reply(const struct endpoint_counts *c,
+			  const struct endpoint_count_request *request, uint32_t containers,
+			  const struct endpoint_info *sample);
 
 #endif

@@ -87,17 +87,17 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	memcpy(m.mac, info->mac, sizeof(m.mac));
 	for (size_t i = 0; i < info->n_ips; i++) {
 		m.ip[i].size = (pb_size_t)ip_size(info->ips[i].family);
-		memcpy(m.ip[i].bytes, info->ips[i].b, m.ip[i].size);
+		memcpy(m.ip[i].bytes, info->ips[i].bytes, m.ip[i].size);
 	}
 	m.ip_count = (pb_size_t)info->n_ips;
 	snprintf(m.container, sizeof(m.container), "%s", info->container);
-	snprintf(m.engine_id, sizeof(m.engine_id), "%s", info->engine_id);
+	snprintf(m.engine_id, sizeof(m.engine_id), "%s", info->engine_container_id);
 	snprintf(m.ifname, sizeof(m.ifname), "%s", info->ifname);
 	for (size_t i = 0; i < info->n_names; i++)
 		memcpy(i < FIRST_NAMES ? m.name[m.name_count++] : m.more_name[m.more_name_count++],
 		       info->names[i], sizeof(info->names[i]));
 	m.mtu = info->mtu;
-	m.probes = info->probes;
+	m.probes = info->sends_probes;
 	m.draining = info->draining;
 	m.health = info->health;
 	for (size_t i = 0; i < info->n_tunnels; i++) {
@@ -123,7 +123,7 @@ static bool decode_endpoint_addresses(const endpoint_Endpoint *m, struct endpoin
 		if (m->ip[i].size != 4 && m->ip[i].size != 16)
 			return false;
 		info->ips[i].family = m->ip[i].size == 4 ? AF_INET : AF_INET6;
-		memcpy(info->ips[i].b, m->ip[i].bytes, m->ip[i].size);
+		memcpy(info->ips[i].bytes, m->ip[i].bytes, m->ip[i].size);
 	}
 	info->n_ips = m->ip_count;
 
@@ -152,14 +152,15 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	memcpy(info.mac, m.mac, sizeof(info.mac));
 	snprintf(info.container, sizeof(info.container), "%s", m.container);
 	if (is_valid_container_id(m.engine_id))
-		snprintf(info.engine_id, sizeof(info.engine_id), "%s", m.engine_id);
+		snprintf(info.engine_container_id, sizeof(info.engine_container_id), "%s",
+			 m.engine_id);
 	snprintf(info.ifname, sizeof(info.ifname), "%s", m.ifname);
 	for (pb_size_t i = 0; i < m.name_count; i++)
 		memcpy(info.names[info.n_names++], m.name[i], sizeof(info.names[0]));
 	for (pb_size_t i = 0; i < m.more_name_count; i++)
 		memcpy(info.names[info.n_names++], m.more_name[i], sizeof(info.names[0]));
 	info.mtu = m.mtu;
-	info.probes = m.probes;
+	info.sends_probes = m.probes;
 	info.draining = m.draining;
 	info.health = m.health;
 	*ret = info;

@@ -11,7 +11,7 @@
  */
 #include <string.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/private.h"
 
@@ -21,101 +21,103 @@
 #define TIMEOUT_MS	  5000 /* after this, anti-entropy fetches missing rows */
 #define DIRECT_SENDS	  3    /* changes: the host's own address, its first containers */
 
-static bool get_live_peer(const struct rows *r, const struct node_id *id, struct peer *ret)
+static bool get_live_peer(const struct rows *rows, const struct node_id *id, struct peer *ret)
 {
-	const struct members *t = engine_members(r->engine);
-	uint32_t i = members_find(t, id);
+	const struct members *members = gossip_members(rows->gossip);
+	uint32_t i = members_find(members, id);
 
-	if (node_id_equal(id, engine_id(r->engine)) || i == MEMBER_NONE ||
-	    members_at(t, i)->state > MEMBER_SUSPECT)
+	if (node_id_equal(id, gossip_node_id(rows->gossip)) || i == MEMBER_NONE ||
+	    members_at(members, i)->state > MEMBER_SUSPECT)
 		return false;
-	*ret = member_peer(members_at(t, i));
+	*ret = member_peer(members_at(members, i));
 
 	return true;
 }
 
-static const struct gossiped_change *find_own_presence_row_change(struct rows *r,
-								  const struct row_network *n)
+static const struct gossiped_change *find_own_presence_row_change(struct rows *rows,
+								  const struct row_network *net)
 {
-	const struct row_owner *self = row_owner_find(r->networks, engine_id(r->engine));
-	const struct row *row = self ? row_table_find(&self->table, n->presence) : NULL;
+	const struct row_owner *self = row_owner_find(rows->networks, gossip_node_id(rows->gossip));
+	const struct row *row = self ? row_table_find(&self->table, net->presence_key_hash) : NULL;
 
-	return row ? rows_find_own_change(r, r->networks, row->version) : NULL;
+	return row ? rows_find_own_change(rows, rows->networks, row->version) : NULL;
 }
 
 /* Whether a live member has no table here, or a stale one: it has not replied yet. */
-static bool member_rows_are_missing(const struct rows *r, const struct owner_slot *slot,
+static bool member_rows_are_missing(const struct rows *rows, const struct owner_slot *slot,
 				    struct peer *ret)
 {
-	return (!slot->owner->table.head || stale_rows_await_owner(r, slot->owner)) &&
-	       get_live_peer(r, &slot->id, ret);
+	return (!slot->owner->table.head || stale_rows_await_owner(rows, slot->owner)) &&
+	       get_live_peer(rows, &slot->id, ret);
 }
 
-bool initial_sync_is_pending(const struct rows *r, const struct row_network *n)
+bool initial_sync_is_pending(const struct rows *rows, const struct row_network *net)
 {
 	struct peer any;
 
-	for (uint32_t i = 0; n->initial_sync.next != MS_NEVER && i < n->n; i++)
-		if (member_rows_are_missing(r, &n->owners[i], &any))
+	for (uint32_t i = 0; net->initial_sync.retry_at != MS_NEVER && i < net->n_owners; i++)
+		if (member_rows_are_missing(rows, &net->owners[i], &any))
 			return true;
 
 	return false;
 }
 
 /* Return: number of members that were asked. */
-static unsigned int request_missing_rows(struct rows *r, struct row_network *n, ms_t now)
+static unsigned int request_missing_rows(struct rows *rows, struct row_network *net, ms_t now)
 {
-	const struct gossiped_change *presence = find_own_presence_row_change(r, n);
-	uint32_t at = n->n ? engine_random(r->engine, n->n) : 0;
-	struct peer to, some[FULL_COMPARES];
-	unsigned int asked = 0;
-	size_t all;
+	const struct gossiped_change *presence = find_own_presence_row_change(rows, net);
+	uint32_t at = net->n_owners ? gossip_random(rows->gossip, net->n_owners) : 0;
+	struct peer to, peers[FULL_COMPARES];
+	unsigned int n_requests = 0;
+	size_t n_peers;
 
-	for (uint32_t i = 0; i < n->n && asked < MEMBERS_PER_ROUND; i++, at = (at + 1) % n->n) {
-		if (!member_rows_are_missing(r, &n->owners[at], &to))
+	for (uint32_t i = 0; i < net->n_owners && n_requests < MEMBERS_PER_ROUND;
+	     i++, at = (at + 1) % net->n_owners) {
+		if (!member_rows_are_missing(rows, &net->owners[at], &to))
 			continue;
-		anti_entropy_announce_and_pull(r, n, &to, presence, n->initial_sync.wait > RETRY_MS,
-					       now);
-		asked++;
+		anti_entropy_announce_and_pull(rows, net, &to, presence,
+					       net->initial_sync.backoff_ms > RETRY_MS, now);
+		n_requests++;
 	}
-	all = rows_pick_members(r, (uint16_t)(n - r->networks), FULL_COMPARES, some, now);
-	for (size_t i = 0; i < all && asked > 0; i++)
-		anti_entropy_compare_network(r, n, &some[i], presence);
+	n_peers = rows_pick_members(rows, (uint16_t)(net - rows->networks), FULL_COMPARES, peers,
+				    now);
+	for (size_t i = 0; i < n_peers && n_requests > 0; i++)
+		anti_entropy_compare_network(rows, net, &peers[i], presence);
 
-	return asked;
+	return n_requests;
 }
 
-void initial_sync_tick(struct rows *r, struct row_network *n, ms_t now)
+void initial_sync_tick(struct rows *rows, struct row_network *net, ms_t now)
 {
-	struct initial_sync *a = &n->initial_sync;
+	struct initial_sync *sync = &net->initial_sync;
 
-	if (!n->joined || now < a->next)
+	if (!net->joined || now < sync->retry_at)
 		return;
 	/* Members reply only once this node has sent its presence row. */
-	if (r->networks[0].recovering) {
-		a->next = now + RETRY_MS;
+	if (rows->networks[0].recovering) {
+		sync->retry_at = now + RETRY_MS;
 		return;
 	}
-	if (now >= a->until || request_missing_rows(r, n, now) == 0) {
-		a->next = MS_NEVER;
+	if (now >= sync->deadline || request_missing_rows(rows, net, now) == 0) {
+		sync->retry_at = MS_NEVER;
 		return;
 	}
-	a->next = now + a->wait;
-	a->wait *= 2;
+	sync->retry_at = now + sync->backoff_ms;
+	sync->backoff_ms *= 2;
 }
 
-void initial_sync_start(struct rows *r, struct row_network *n, ms_t now)
+void initial_sync_start(struct rows *rows, struct row_network *net, ms_t now)
 {
-	n->initial_sync = (struct initial_sync){ .next = now,
-						 .until = now + TIMEOUT_MS,
-						 .wait = RETRY_MS,
-						 .direct_sends = DIRECT_SENDS };
-	if (r->started)
-		initial_sync_tick(r, n, now);
+	net->initial_sync = (struct initial_sync){ .retry_at = now,
+						   .deadline = now + TIMEOUT_MS,
+						   .backoff_ms = RETRY_MS,
+						   .direct_sends = DIRECT_SENDS };
+	if (rows->started)
+		initial_sync_tick(rows, net, now);
 }
 
 /* The datagram includes the presence row, for members that have not received it yet. */
-void initial_sync_send_row_change(struct rows *r, struct row_network *n,
+void initial_sync_send_row_change(struct rows *rows, struct row_network *net,
 				  const struct tlv_writer *change)
 {
 	const struct gossiped_change *presence;
@@ -125,18 +127,18 @@ void initial_sync_send_row_change(struct rows *r, struct row_network *n,
 	struct peer to;
 
 	/* In a small network the broadcast queue sends it to all members. */
-	if (n->initial_sync.direct_sends == 0 || n->n <= BROADCAST_FANOUT + 1)
+	if (net->initial_sync.direct_sends == 0 || net->n_owners <= BROADCAST_FANOUT + 1)
 		return;
-	n->initial_sync.direct_sends--;
-	presence = find_own_presence_row_change(r, n);
+	net->initial_sync.direct_sends--;
+	presence = find_own_presence_row_change(rows, net);
 	if (presence && presence->len + TLV_HEADER + change->len <= w.cap)
 		(void)tlv_put(&w, TLV_ROW, presence->bytes, presence->len);
 	memcpy(w.buf + w.len, change->buf, change->len);
 	w.len += change->len;
-	for (uint32_t i = 0; i < n->n && sent < MEMBERS_PER_ROUND; i++) {
-		if (!get_live_peer(r, &n->owners[i].id, &to))
+	for (uint32_t i = 0; i < net->n_owners && sent < MEMBERS_PER_ROUND; i++) {
+		if (!get_live_peer(rows, &net->owners[i].id, &to))
 			continue;
-		engine_send_without_gossip(r->engine, &to, &w);
+		gossip_send_no_piggyback(rows->gossip, &to, &w);
 		sent++;
 	}
 }

@@ -8,15 +8,15 @@
 #include <stdlib.h>
 
 #include "overlay/base/event.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/row.pb.h"
 
 struct remote_trace_module {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 };
 
-static void send_trace_message(const struct remote_trace_module *all,
+static void send_trace_message(const struct remote_trace_module *module,
 			       const struct trace_report *report, uint8_t kind)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
@@ -28,7 +28,7 @@ static void send_trace_message(const struct remote_trace_module *all,
 		.sequence = ntohl(report->seq),
 		.from_port = ntohs(report->sport),
 		.to_port = ntohs(report->dport),
-		.seen = report->seen,
+		.seen = report->stage,
 		.policy = report->policy,
 		.answer = report->is_reply,
 		.tunnel = report->tunnel,
@@ -39,36 +39,36 @@ static void send_trace_message(const struct remote_trace_module *all,
 	snprintf(m.table, sizeof(m.table), "%s", report->table);
 	snprintf(m.chain, sizeof(m.chain), "%s", report->chain);
 	if (tlv_put_protobuf(&w, kind, row_TraceReport_fields, &m))
-		engine_send_without_gossip(all->engine, &report->peer, &w);
+		gossip_send_no_piggyback(module->gossip, &report->peer, &w);
 }
 
-void remote_trace_send_request(const struct remote_trace_module *all,
+void remote_trace_send_request(const struct remote_trace_module *module,
 			       const struct trace_report *report)
 {
-	send_trace_message(all, report, TLV_TRACE_REQUEST);
+	send_trace_message(module, report, TLV_TRACE_REQUEST);
 }
 
-void remote_trace_send_reply(const struct remote_trace_module *all,
+void remote_trace_send_reply(const struct remote_trace_module *module,
 			     const struct trace_report *report)
 {
-	send_trace_message(all, report, TLV_TRACE_REPLY);
+	send_trace_message(module, report, TLV_TRACE_REPLY);
 }
 
-static void receive_trace_message(void *self, const struct origin *o, const struct tlv *part,
+static void receive_trace_message(void *self, const struct origin *o, const struct tlv *tlv,
 				  ms_t now)
 {
-	const struct remote_trace_module *all = self;
+	const struct remote_trace_module *module = self;
 	row_TraceReport m = row_TraceReport_init_zero;
 	struct trace_report report;
 
-	if (!tlv_decode_protobuf(part, row_TraceReport_fields, &m) || m.seen >= TRACE_STAGES ||
+	if (!tlv_decode_protobuf(tlv, row_TraceReport_fields, &m) || m.seen >= TRACE_STAGES ||
 	    (m.protocol != IPPROTO_TCP && m.protocol != IPPROTO_UDP) || m.from_port > UINT16_MAX ||
 	    m.to_port > UINT16_MAX || m.family > UINT8_MAX) {
-		engine_counters(all->engine)->bad_tlv++;
+		gossip_counters(module->gossip)->bad_tlv++;
 		return;
 	}
 	/* Accept requests and replies only from members. */
-	if (members_find(engine_members(all->engine), &o->from.id) == MEMBER_NONE)
+	if (members_find(gossip_members(module->gossip), &o->from.id) == MEMBER_NONE)
 		return;
 	report = (struct trace_report){
 		.peer = o->from,
@@ -78,7 +78,7 @@ static void receive_trace_message(void *self, const struct origin *o, const stru
 		.seq = htonl(m.sequence),
 		.sport = htons((uint16_t)m.from_port),
 		.dport = htons((uint16_t)m.to_port),
-		.seen = m.seen,
+		.stage = m.seen,
 		.policy = m.policy,
 		.is_reply = m.answer,
 		.tunnel = m.tunnel,
@@ -87,12 +87,12 @@ static void receive_trace_message(void *self, const struct origin *o, const stru
 	};
 	snprintf(report.table, sizeof(report.table), "%s", m.table);
 	snprintf(report.chain, sizeof(report.chain), "%s", m.chain);
-	engine_emit_event(all->engine,
-			  &(struct event){ .kind = part->kind == TLV_TRACE_REQUEST
+	gossip_emit_event(module->gossip,
+			  &(struct event){ .kind = tlv->kind == TLV_TRACE_REQUEST
 							   ? EVENT_TRACE_REQUEST
 							   : EVENT_TRACE_REPLY,
 					   .node = o->from.id,
-					   .more = &report },
+					   .payload = &report },
 			  now);
 }
 
@@ -103,16 +103,16 @@ const struct module_ops remote_trace_ops = {
 	.receive = receive_trace_message,
 };
 
-struct remote_trace_module *remote_trace_new(struct gossip_engine *e)
+struct remote_trace_module *remote_trace_new(struct gossip *gossip)
 {
-	struct remote_trace_module *all = xcalloc(1, sizeof(*all));
+	struct remote_trace_module *module = xcalloc(1, sizeof(*module));
 
-	all->engine = e;
+	module->gossip = gossip;
 
-	return all;
+	return module;
 }
 
-void remote_trace_free(struct remote_trace_module *all)
+void remote_trace_free(struct remote_trace_module *module)
 {
-	free(all);
+	free(module);
 }

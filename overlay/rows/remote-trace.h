@@ -6,7 +6,7 @@
  * second request returns what the trace has seen.  Each message is one datagram, without
  * retransmission.  Earlier releases do not reply.
  *
- * The engine's host does the tracing: it gets EVENT_TRACE_REQUEST and calls
+ * The gossip core's host does the tracing: it gets EVENT_TRACE_REQUEST and calls
  * remote_trace_send_reply().  The requester gets EVENT_TRACE_REPLY.
  */
 #ifndef OVERLAY_REMOTE_TRACE_H
@@ -33,7 +33,7 @@ struct trace_report {
 	uint32_t seq;	       /* of TCP; this and the ports in network order */
 	uint16_t sport, dport;
 
-	enum trace_stage seen;
+	enum trace_stage stage;
 	/* The rule that dropped it: table and chain are "" if none did. */
 	bool policy, is_reply, tunnel, local_origin; /* as in struct trace_drop */
 	uint8_t table_family;
@@ -42,14 +42,14 @@ struct trace_report {
 
 extern const struct module_ops remote_trace_ops;
 
-/* For engine_attach_module(e, &remote_trace_ops, s). */
-struct remote_trace_module *remote_trace_new(struct gossip_engine *e);
-void remote_trace_free(struct remote_trace_module *s); /* may be NULL */
+/* For gossip_attach_module(gossip, &remote_trace_ops, trace). */
+struct remote_trace_module *remote_trace_new(struct gossip *gossip);
+void remote_trace_free(struct remote_trace_module *module); /* may be NULL */
 
 /* Each sends one datagram to @report->peer. */
-void remote_trace_send_request(const struct remote_trace_module *all,
+void remote_trace_send_request(const struct remote_trace_module *module,
 			       const struct trace_report *report);
-void remote_trace_send_reply(const struct remote_trace_module *all,
+void remote_trace_send_reply(const struct remote_trace_module *module,
 			     const struct trace_report *report);
 
 #endif

@@ -16,13 +16,13 @@ static void free_row_change(struct row_change *c)
 
 void row_table_clear(struct row_table *t)
 {
-	for (uint32_t i = 0; i < t->n; i++)
+	for (uint32_t i = 0; i < t->n_rows; i++)
 		free(t->rows[i]);
 	for (unsigned int i = 0; i < t->n_out_of_order; i++)
 		free_row_change(t->out_of_order[i]);
 	free(t->out_of_order);
 	free(t->rows);
-	free(t->branches);
+	free(t->merkle_cache);
 	free(t->head);
 	*t = (struct row_table){ .owner = t->owner };
 }
@@ -32,7 +32,7 @@ void row_table_clear(struct row_table *t)
 /* The index of the first row whose key hash is not below @key_hash. */
 static uint32_t row_lower_bound(const struct row_table *t, uint64_t key_hash)
 {
-	uint32_t low = 0, high = t->n;
+	uint32_t low = 0, high = t->n_rows;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
@@ -50,37 +50,38 @@ const struct row *row_table_find_base(const struct row_table *t, uint64_t key_ha
 {
 	uint32_t i = row_lower_bound(t, key_hash);
 
-	return i < t->n && t->rows[i]->leaf.key_hash == key_hash ? t->rows[i] : NULL;
+	return i < t->n_rows && t->rows[i]->leaf.key_hash == key_hash ? t->rows[i] : NULL;
 }
 
 static void reserve_row_slot(struct row_table *t)
 {
-	if (t->n < t->cap)
+	if (t->n_rows < t->cap)
 		return;
 	t->cap += t->cap / 2 + 4;
 	t->rows = xreallocarray(t->rows, t->cap, sizeof(struct row *));
 }
 
 /*
- * Insert or replace a row, or remove it if @r is NULL; space must be reserved.  Return: the old
+ * Insert or replace a row, or remove it if @row is NULL; space must be reserved.  Return: the old
  * row, or NULL.
  */
-static struct row *swap_row_in_table(struct row_table *t, uint64_t key_hash, struct row *r)
+static struct row *swap_row_in_table(struct row_table *t, uint64_t key_hash, struct row *row)
 {
 	uint32_t i = row_lower_bound(t, key_hash);
-	struct row *was = i < t->n && t->rows[i]->leaf.key_hash == key_hash ? t->rows[i] : NULL;
+	struct row *old_row = i < t->n_rows && t->rows[i]->leaf.key_hash == key_hash ? t->rows[i]
+										     : NULL;
 
-	if (was && !r)
-		memmove(t->rows + i, t->rows + i + 1, (--t->n - i) * sizeof(struct row *));
-	if (!was && r)
-		memmove(t->rows + i + 1, t->rows + i, (t->n++ - i) * sizeof(struct row *));
-	if (r)
-		t->rows[i] = r;
-	if (t->branches)
-		merkle_cache_invalidate(t->branches, key_hash);
-	t->bytes += (uint32_t)((r ? row_bytes(r) : 0) - (was ? row_bytes(was) : 0));
+	if (old_row && !row)
+		memmove(t->rows + i, t->rows + i + 1, (--t->n_rows - i) * sizeof(struct row *));
+	if (!old_row && row)
+		memmove(t->rows + i + 1, t->rows + i, (t->n_rows++ - i) * sizeof(struct row *));
+	if (row)
+		t->rows[i] = row;
+	if (t->merkle_cache)
+		merkle_cache_invalidate(t->merkle_cache, key_hash);
+	t->n_bytes += (uint32_t)((row ? row_bytes(row) : 0) - (old_row ? row_bytes(old_row) : 0));
 
-	return was;
+	return old_row;
 }
 
 static const struct merkle_leaf *row_merkle_leaf(const void *ctx, uint32_t i)
@@ -92,28 +93,30 @@ static const struct merkle_leaf *row_merkle_leaf(const void *ctx, uint32_t i)
 
 static struct merkle_leaves merkle_leaves_of_rows(struct row **rows, uint32_t n)
 {
-	return (struct merkle_leaves){ .at = row_merkle_leaf, .ctx = (const void *)rows, .n = n };
+	return (struct merkle_leaves){ .get = row_merkle_leaf,
+				       .ctx = (const void *)rows,
+				       .count = n };
 }
 
 /* For a table with many rows only the changed branch is hashed again. */
 static void compute_row_table_root(struct row_table *t, uint8_t ret[MERKLE_HASH_LEN])
 {
-	const struct merkle_leaves leaves = merkle_leaves_of_rows(t->rows, t->n);
+	const struct merkle_leaves leaves = merkle_leaves_of_rows(t->rows, t->n_rows);
 
-	if (!t->branches && t->n >= MERKLE_CACHE_MIN_ROWS)
-		t->branches = xcalloc(1, sizeof(*t->branches));
-	if (t->branches)
-		merkle_root_cached(&leaves, t->branches, ret);
+	if (!t->merkle_cache && t->n_rows >= MERKLE_CACHE_MIN_ROWS)
+		t->merkle_cache = xcalloc(1, sizeof(*t->merkle_cache));
+	if (t->merkle_cache)
+		merkle_root_cached(&leaves, t->merkle_cache, ret);
 	else
 		merkle_root(&leaves, ret);
 }
 
-static int check_row_limits_and_reserve(struct row_table *t, const struct row *r)
+static int check_row_limits_and_reserve(struct row_table *t, const struct row *row)
 {
-	const struct row *was = row_table_find_base(t, r->leaf.key_hash);
-	size_t bytes = t->bytes - (was ? row_bytes(was) : 0) + row_bytes(r);
+	const struct row *old_row = row_table_find_base(t, row->leaf.key_hash);
+	size_t bytes = t->n_bytes - (old_row ? row_bytes(old_row) : 0) + row_bytes(row);
 
-	if (!r->removed && ((!was && t->n >= TABLE_ROWS) || bytes > TABLE_BYTES))
+	if (!row->removed && ((!old_row && t->n_rows >= TABLE_ROWS) || bytes > TABLE_BYTES))
 		return -ENOSPC;
 
 	reserve_row_slot(t);
@@ -121,16 +124,16 @@ static int check_row_limits_and_reserve(struct row_table *t, const struct row *r
 	return 0;
 }
 
-int row_table_root_after_change(struct row_table *t, struct row *r, uint8_t ret[MERKLE_HASH_LEN])
+int row_table_root_after_change(struct row_table *t, struct row *row, uint8_t ret[MERKLE_HASH_LEN])
 {
-	int err = check_row_limits_and_reserve(t, r);
-	struct row *was;
+	int err = check_row_limits_and_reserve(t, row);
+	struct row *old_row;
 
 	if (err < 0)
 		return err;
-	was = swap_row_in_table(t, r->leaf.key_hash, r->removed ? NULL : r);
+	old_row = swap_row_in_table(t, row->leaf.key_hash, row->removed ? NULL : row);
 	compute_row_table_root(t, ret);
-	(void)swap_row_in_table(t, r->leaf.key_hash, was);
+	(void)swap_row_in_table(t, row->leaf.key_hash, old_row);
 
 	return 0;
 }
@@ -183,30 +186,30 @@ bool row_table_needs_version(const struct row_table *t, uint64_t version)
 
 const struct row *row_table_find(const struct row_table *t, uint64_t key_hash)
 {
-	const struct row *r = find_newest_pending_row(t, key_hash);
+	const struct row *row = find_newest_pending_row(t, key_hash);
 
-	if (!r)
+	if (!row)
 		return row_table_find_base(t, key_hash);
 
-	return r->removed ? NULL : r;
+	return row->removed ? NULL : row;
 }
 
 const struct row *row_table_nth(const struct row_table *t, uint32_t i)
 {
-	const struct row *r = i < t->n ? t->rows[i] : t->out_of_order[i - t->n]->row;
-	const struct row *newest = find_newest_pending_row(t, r->leaf.key_hash);
+	const struct row *row = i < t->n_rows ? t->rows[i] : t->out_of_order[i - t->n_rows]->row;
+	const struct row *newest = find_newest_pending_row(t, row->leaf.key_hash);
 
-	if (i < t->n)
-		return newest ? NULL : r;
+	if (i < t->n_rows)
+		return newest ? NULL : row;
 
-	return newest == r && !r->removed ? r : NULL;
+	return newest == row && !row->removed ? row : NULL;
 }
 
 static void notify_row_change(const struct table_watch *w, const struct row_table *t,
-			      const struct row *was, const struct row *now)
+			      const struct row *old_row, const struct row *new_row)
 {
 	if (w)
-		w->changed(w->ctx, t, was, now);
+		w->changed(w->ctx, t, old_row, new_row);
 }
 
 /* ---- updates of the base --------------------------------------------------- */
@@ -215,27 +218,27 @@ static void notify_row_change(const struct table_watch *w, const struct row_tabl
 static enum table_verdict try_apply_row_change(struct row_table *t, struct row_change *c,
 					       const struct table_watch *watch)
 {
-	struct row *put = c->row->removed ? NULL : c->row, *was;
+	struct row *put = c->row->removed ? NULL : c->row, *old_row;
 	struct signed_head *head = t->head ? t->head : xmalloc(sizeof(*head));
 	uint64_t key_hash = c->row->leaf.key_hash;
 	uint8_t root[MERKLE_HASH_LEN];
 	int err = check_row_limits_and_reserve(t, c->row);
 
 	if (err == 0) {
-		was = swap_row_in_table(t, key_hash, put);
+		old_row = swap_row_in_table(t, key_hash, put);
 		compute_row_table_root(t, root);
 		if (memcmp(root, c->head.head.root, MERKLE_HASH_LEN) == 0) {
 			t->head = head;
 			*head = c->head;
 			if (!find_newest_pending_row(t, key_hash))
-				notify_row_change(watch, t, was, put);
-			free(was);
+				notify_row_change(watch, t, old_row, put);
+			free(old_row);
 			if (!put)
 				free(c->row);
 			free(c);
 			return TABLE_APPLIED;
 		}
-		(void)swap_row_in_table(t, key_hash, was);
+		(void)swap_row_in_table(t, key_hash, old_row);
 	}
 	if (!t->head)
 		free(head);
@@ -254,7 +257,7 @@ static void apply_pending_row_changes(struct row_table *t, const struct table_wa
 			free_row_change(c);
 			continue;
 		}
-		if (c->head.head.horizon > table_version(t))
+		if (c->head.head.base_version > table_version(t))
 			return;
 		unlink_pending_row_change(t, 0);
 		if (try_apply_row_change(t, c, watch) != TABLE_APPLIED) {
@@ -268,11 +271,11 @@ enum table_verdict row_table_apply_change(struct row_table *t, struct row_change
 					  const struct table_watch *watch)
 {
 	enum table_verdict v = TABLE_PENDING;
-	const struct row *was;
+	const struct row *old_row;
 
 	if (!row_table_needs_version(t, c->head.head.version))
 		return TABLE_OLD;
-	if (c->head.head.horizon <= table_version(t))
+	if (c->head.head.base_version <= table_version(t))
 		v = try_apply_row_change(t, c, watch);
 	if (v == TABLE_APPLIED) {
 		apply_pending_row_changes(t, watch);
@@ -281,10 +284,10 @@ enum table_verdict row_table_apply_change(struct row_table *t, struct row_change
 	if (v != TABLE_PENDING)
 		return v;
 
-	was = row_table_find(t, c->row->leaf.key_hash);
+	old_row = row_table_find(t, c->row->leaf.key_hash);
 	v = queue_pending_row_change(t, c);
 	if (v == TABLE_PENDING)
-		notify_row_change(watch, t, was, row_table_find(t, c->row->leaf.key_hash));
+		notify_row_change(watch, t, old_row, row_table_find(t, c->row->leaf.key_hash));
 
 	return v;
 }
@@ -295,19 +298,19 @@ static void notify_row_differences(struct row_table *t, struct row **old, uint32
 {
 	uint32_t i = 0, j = 0;
 
-	while (i < n_old || j < t->n) {
+	while (i < n_old || j < t->n_rows) {
 		uint64_t a = i < n_old ? old[i]->leaf.key_hash : UINT64_MAX;
-		uint64_t b = j < t->n ? t->rows[j]->leaf.key_hash : UINT64_MAX;
-		struct row *was = i < n_old && a <= b ? old[i] : NULL;
-		struct row *now = j < t->n && b <= a ? t->rows[j] : NULL;
+		uint64_t b = j < t->n_rows ? t->rows[j]->leaf.key_hash : UINT64_MAX;
+		struct row *old_row = i < n_old && a <= b ? old[i] : NULL;
+		struct row *new_row = j < t->n_rows && b <= a ? t->rows[j] : NULL;
 
-		i += was != NULL;
-		j += now != NULL;
-		if (was == now)
+		i += old_row != NULL;
+		j += new_row != NULL;
+		if (old_row == new_row)
 			continue;
-		if (!find_newest_pending_row(t, was ? a : b))
-			notify_row_change(watch, t, was, now);
-		free(was);
+		if (!find_newest_pending_row(t, old_row ? a : b))
+			notify_row_change(watch, t, old_row, new_row);
+		free(old_row);
 	}
 }
 
@@ -317,11 +320,11 @@ static void notify_dropped_pending_rows(struct row_table *t, uint64_t version,
 {
 	for (unsigned int i = 0;
 	     i < t->n_out_of_order && t->out_of_order[i]->head.head.version <= version; i++) {
-		const struct row *r = t->out_of_order[i]->row;
+		const struct row *row = t->out_of_order[i]->row;
 
-		if (!r->removed && !row_table_find_base(t, r->leaf.key_hash) &&
-		    find_newest_pending_row(t, r->leaf.key_hash)->version <= version)
-			notify_row_change(watch, t, r, NULL);
+		if (!row->removed && !row_table_find_base(t, row->leaf.key_hash) &&
+		    find_newest_pending_row(t, row->leaf.key_hash)->version <= version)
+			notify_row_change(watch, t, row, NULL);
 	}
 }
 
@@ -329,7 +332,7 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 		       const struct table_watch *watch)
 {
 	struct row **old = t->rows;
-	uint32_t n_old = t->n;
+	uint32_t n_old = t->n_rows;
 	const struct merkle_leaves leaves = merkle_leaves_of_rows(rows, n);
 	uint8_t root[MERKLE_HASH_LEN];
 	size_t bytes = 0;
@@ -342,12 +345,12 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 	if (memcmp(root, head->head.root, MERKLE_HASH_LEN) != 0)
 		return false;
 	free(t->head);
-	free(t->branches);
-	t->branches = NULL;
+	free(t->merkle_cache);
+	t->merkle_cache = NULL;
 	t->head = head;
 	t->rows = rows;
-	t->n = t->cap = n;
-	t->bytes = (uint32_t)bytes;
+	t->n_rows = t->cap = n;
+	t->n_bytes = (uint32_t)bytes;
 	notify_dropped_pending_rows(t, head->head.version, watch);
 	while (t->n_out_of_order > 0 &&
 	       t->out_of_order[0]->head.head.version <= head->head.version) {

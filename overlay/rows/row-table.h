@@ -5,7 +5,7 @@
  * Theory of operation
  *
  * The base is a set of rows together with the signed head that proves it complete up to the head's
- * version.  It is updated by a change whose horizon it has reached, or replaced by another member's
+ * version.  It is updated by a change whose base version it has reached, or replaced by another member's
  * complete table, in both cases only if the resulting Merkle root matches the signed one.  A change
  * that is not newer than the base is ignored.
  *
@@ -29,19 +29,19 @@
 
 struct row_table {
 	struct node_id owner;
-	struct signed_head *head;      /* NULL: the table is empty */
-	struct row **rows;	       /* sorted by key hash */
-	struct merkle_cache *branches; /* Merkle cache of a large table, or NULL */
-	uint32_t n, cap;
-	uint32_t bytes;
+	struct signed_head *head;	   /* NULL: the table is empty */
+	struct row **rows;		   /* sorted by key hash */
+	struct merkle_cache *merkle_cache; /* Merkle cache of a large table, or NULL */
+	uint32_t n_rows, cap;
+	uint32_t n_bytes;
 	uint8_t n_out_of_order;
 	struct row_change **out_of_order; /* pending changes, sorted by version; may be NULL */
 };
 
-/* Called for each row that may have changed; @now is NULL if it was removed. */
+/* Called for each row that may have changed; @new_row is NULL if it was removed. */
 struct table_watch {
-	void (*changed)(void *ctx, const struct row_table *t, const struct row *was,
-			const struct row *now);
+	void (*changed)(void *ctx, const struct row_table *t, const struct row *old_row,
+			const struct row *new_row);
 	void *ctx;
 };
 
@@ -89,11 +89,11 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 
 /**
  * row_table_root_after_change() - the root of the base after one more change
- * @r:		the added or removed row
+ * @row:		the added or removed row
  *
  * The owner signs this root.  Return: 0 or -ENOSPC.
  */
-int row_table_root_after_change(struct row_table *t, struct row *r, uint8_t ret[MERKLE_HASH_LEN]);
+int row_table_root_after_change(struct row_table *t, struct row *row, uint8_t ret[MERKLE_HASH_LEN]);
 
 /* Find a row in the base, ignoring pending changes.  Return: the row, or NULL. */
 const struct row *row_table_find_base(const struct row_table *t, uint64_t key_hash);
@@ -102,7 +102,7 @@ const struct row *row_table_find_base(const struct row_table *t, uint64_t key_ha
 const struct row *row_table_find(const struct row_table *t, uint64_t key_hash);
 
 /*
- * Iterate over the @t->n + @t->n_out_of_order rows and pending changes; NULL for a superseded or removed
+ * Iterate over the @t->n_rows + @t->n_out_of_order rows and pending changes; NULL for a superseded or removed
  * one.
  */
 const struct row *row_table_nth(const struct row_table *t, uint32_t i);

@@ -39,60 +39,60 @@ uint64_t row_key_hash(uint8_t kind, const uint8_t *key, size_t key_len)
 	return get_le64(hash);
 }
 
-struct row *row_create(const struct row_content *text, uint64_t version, bool removed)
+struct row *row_create(const struct row_content *content, uint64_t version, bool removed)
 {
-	struct row *r;
+	struct row *row;
 	uint8_t fixed[13];
 	crypto_generichash_state h;
 
-	if (text->kind == 0 || text->kind >= ROW_KINDS || text->key_len == 0 ||
-	    text->key_len > ROW_KEY_MAX || text->value_len > ROW_VALUE_MAX || version == 0 ||
-	    (removed && text->value_len > 0))
+	if (content->kind == 0 || content->kind >= ROW_KINDS || content->key_len == 0 ||
+	    content->key_len > ROW_KEY_MAX || content->value_len > ROW_VALUE_MAX || version == 0 ||
+	    (removed && content->value_len > 0))
 		return NULL;
-	r = xmalloc(sizeof(*r) + text->key_len + text->value_len);
-	*r = (struct row){ .version = version,
-			   .kind = text->kind,
-			   .key_len = text->key_len,
-			   .value_len = text->value_len,
-			   .removed = removed };
-	memcpy(r->bytes, text->key, text->key_len);
-	if (text->value_len > 0)
-		memcpy(r->bytes + text->key_len, text->value, text->value_len);
-	r->leaf.key_hash = row_key_hash(r->kind, r->bytes, r->key_len);
+	row = xmalloc(sizeof(*row) + content->key_len + content->value_len);
+	*row = (struct row){ .version = version,
+			     .kind = content->kind,
+			     .key_len = content->key_len,
+			     .value_len = content->value_len,
+			     .removed = removed };
+	memcpy(row->bytes, content->key, content->key_len);
+	if (content->value_len > 0)
+		memcpy(row->bytes + content->key_len, content->value, content->value_len);
+	row->leaf.key_hash = row_key_hash(row->kind, row->bytes, row->key_len);
 	/* The lengths come first, so that key and value cannot be confused. */
-	put_le64(fixed, r->version);
-	fixed[8] = r->kind;
-	fixed[9] = r->removed;
-	fixed[10] = r->key_len;
-	fixed[11] = (uint8_t)r->value_len;
-	fixed[12] = (uint8_t)(r->value_len >> 8);
+	put_le64(fixed, row->version);
+	fixed[8] = row->kind;
+	fixed[9] = row->removed;
+	fixed[10] = row->key_len;
+	fixed[11] = (uint8_t)row->value_len;
+	fixed[12] = (uint8_t)(row->value_len >> 8);
 	init_domain_separated_hash(&h, OF_ROW);
 	crypto_generichash_update(&h, fixed, sizeof(fixed));
-	crypto_generichash_update(&h, r->bytes, (size_t)r->key_len + r->value_len);
-	crypto_generichash_final(&h, r->leaf.hash, sizeof(r->leaf.hash));
+	crypto_generichash_update(&h, row->bytes, (size_t)row->key_len + row->value_len);
+	crypto_generichash_final(&h, row->leaf.hash, sizeof(row->leaf.hash));
 
-	return r;
+	return row;
 }
 
 struct row *row_decode(const row_Row *m, uint64_t version)
 {
-	const struct row_content text = { .kind = m->kind < ROW_KINDS ? (uint8_t)m->kind : 0,
-					  .key_len = (uint8_t)m->key.size,
-					  .value_len = m->value.size,
-					  .key = m->key.bytes,
-					  .value = m->value.bytes };
+	const struct row_content content = { .kind = m->kind < ROW_KINDS ? (uint8_t)m->kind : 0,
+					     .key_len = (uint8_t)m->key.size,
+					     .value_len = m->value.size,
+					     .key = m->key.bytes,
+					     .value = m->value.bytes };
 
-	return row_create(&text, version ? version : m->version, m->removed);
+	return row_create(&content, version ? version : m->version, m->removed);
 }
 
-void row_encode(const struct row *r, bool with_version, row_Row *m)
+void row_encode(const struct row *row, bool with_version, row_Row *m)
 {
-	*m = (row_Row){ .kind = r->kind, .removed = r->removed };
-	m->version = with_version ? r->version : 0;
-	m->key.size = r->key_len;
-	memcpy(m->key.bytes, r->bytes, r->key_len);
-	m->value.size = r->value_len;
-	memcpy(m->value.bytes, r->bytes + r->key_len, r->value_len);
+	*m = (row_Row){ .kind = row->kind, .removed = row->removed };
+	m->version = with_version ? row->version : 0;
+	m->key.size = row->key_len;
+	memcpy(m->key.bytes, row->bytes, row->key_len);
+	m->value.size = row->value_len;
+	memcpy(m->value.bytes, row->bytes + row->key_len, row->value_len);
 }
 
 /* ---- heads ----------------------------------------------------------------- */
@@ -101,8 +101,8 @@ bool network_id_decode(const uint8_t *bytes, size_t len, struct network_id *ret)
 {
 	if (len != 0 && len != NETWORK_ID_LEN)
 		return false;
-	memset(ret->b, 0, NETWORK_ID_LEN);
-	memcpy(ret->b, bytes, len);
+	memset(ret->bytes, 0, NETWORK_ID_LEN);
+	memcpy(ret->bytes, bytes, len);
 
 	return len == 0 || network_id_is_set(ret);
 }
@@ -111,7 +111,7 @@ size_t network_id_encode(const struct network_id *id, uint8_t *bytes)
 {
 	if (!network_id_is_set(id))
 		return 0;
-	memcpy(bytes, id->b, NETWORK_ID_LEN);
+	memcpy(bytes, id->bytes, NETWORK_ID_LEN);
 
 	return NETWORK_ID_LEN;
 }
@@ -131,13 +131,13 @@ static uint64_t compute_table_head_digest(const struct signed_head *h)
 void row_head_sign(const struct env *env, const struct head *head, struct signed_head *ret)
 {
 	row_Head m = { .version = head->version,
-		       .horizon = head->horizon,
+		       .horizon = head->base_version,
 		       .signed_kind = SIGNED_HEAD };
 	pb_ostream_t out = pb_ostream_from_buffer(ret->bytes.head, sizeof(ret->bytes.head));
 
-	memcpy(m.owner, head->owner.b, NODE_ID_LEN);
+	memcpy(m.owner, head->owner.bytes, NODE_ID_LEN);
 	m.network.size = (pb_size_t)network_id_encode(&head->network, m.network.bytes);
-	memcpy(m.change, head->change, MERKLE_HASH_LEN);
+	memcpy(m.change, head->change_hash, MERKLE_HASH_LEN);
 	memcpy(m.root, head->root, MERKLE_HASH_LEN);
 	/* The buffer has room for the largest head, as asserted above. */
 	(void)pb_encode(&out, row_Head_fields, &m);
@@ -157,10 +157,10 @@ bool row_head_decode(const row_SignedHead *m, struct signed_head *ret)
 	    head.version == 0 || head.horizon >= head.version ||
 	    !signed_kind_matches(head.signed_kind, SIGNED_HEAD))
 		return false;
-	memcpy(ret->head.owner.b, head.owner, NODE_ID_LEN);
+	memcpy(ret->head.owner.bytes, head.owner, NODE_ID_LEN);
 	ret->head.version = head.version;
-	ret->head.horizon = head.horizon;
-	memcpy(ret->head.change, head.change, MERKLE_HASH_LEN);
+	ret->head.base_version = head.horizon;
+	memcpy(ret->head.change_hash, head.change, MERKLE_HASH_LEN);
 	memcpy(ret->head.root, head.root, MERKLE_HASH_LEN);
 	memcpy(ret->bytes.head, m->head.bytes, m->head.size);
 	memcpy(ret->bytes.signature, m->signature, NODE_SIG_LEN);

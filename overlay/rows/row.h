@@ -28,12 +28,12 @@ struct _row_SignedHead; /* overlay/rows/row.proto */
 
 /* All zeros: the cluster network, to which every member belongs. */
 struct network_id {
-	uint8_t b[NETWORK_ID_LEN];
+	uint8_t bytes[NETWORK_ID_LEN];
 };
 
 static inline bool network_id_equal(const struct network_id *a, const struct network_id *b)
 {
-	return memcmp(a->b, b->b, NETWORK_ID_LEN) == 0;
+	return memcmp(a->bytes, b->bytes, NETWORK_ID_LEN) == 0;
 }
 
 static inline bool network_id_is_set(const struct network_id *id)
@@ -70,19 +70,19 @@ struct row {
 	uint8_t bytes[]; /* key, value */
 };
 
-static inline struct row_content row_content(const struct row *r)
+static inline struct row_content row_content(const struct row *row)
 {
-	return (struct row_content){ .kind = r->kind,
-				     .key_len = r->key_len,
-				     .value_len = r->value_len,
-				     .key = r->bytes,
-				     .value = r->bytes + r->key_len };
+	return (struct row_content){ .kind = row->kind,
+				     .key_len = row->key_len,
+				     .value_len = row->value_len,
+				     .key = row->bytes,
+				     .value = row->bytes + row->key_len };
 }
 
 /* Bytes that count towards TABLE_BYTES. */
-static inline size_t row_bytes(const struct row *r)
+static inline size_t row_bytes(const struct row *row)
 {
-	return (size_t)r->key_len + r->value_len + 16;
+	return (size_t)row->key_len + row->value_len + 16;
 }
 
 /* The hash of (kind, key) by which rows are sorted and found; it does not depend on the owner. */
@@ -90,23 +90,23 @@ uint64_t row_key_hash(uint8_t kind, const uint8_t *key, size_t key_len);
 
 /**
  * row_create() - create a row
- * @text:	copied
+ * @content:	copied
  *
  * Return: a new row for free(), or NULL: a field is out of range.
  */
-struct row *row_create(const struct row_content *text, uint64_t version, bool removed);
+struct row *row_create(const struct row_content *content, uint64_t version, bool removed);
 
 /* As row_create(), from a message.  @version: 0: that of the message. */
 struct row *row_decode(const struct _row_Row *m, uint64_t version);
-void row_encode(const struct row *r, bool with_version, struct _row_Row *m);
+void row_encode(const struct row *row, bool with_version, struct _row_Row *m);
 
 /* The signed Merkle root of all rows that one owner has in one network. */
 struct head {
 	struct node_id owner;
 	struct network_id network;
 	uint64_t version;
-	uint64_t horizon; /* oldest table version to which this change applies directly */
-	uint8_t change[MERKLE_HASH_LEN];
+	uint64_t base_version; /* oldest table version to which this change applies directly */
+	uint8_t change_hash[MERKLE_HASH_LEN];
 	uint8_t root[MERKLE_HASH_LEN];
 };
 
@@ -136,10 +136,10 @@ bool row_head_verify(const struct env *env, const struct signed_head *h,
 void row_head_encode(const struct signed_head *h, struct _row_SignedHead *m);
 
 /* Whether head a supersedes head b: the higher version wins, then the higher digest. */
-static inline bool head_is_newer(uint64_t version_a, uint64_t mark_a, uint64_t version_b,
-				 uint64_t mark_b)
+static inline bool head_is_newer(uint64_t version_a, uint64_t digest_a, uint64_t version_b,
+				 uint64_t digest_b)
 {
-	return version_a > version_b || (version_a == version_b && mark_a > mark_b);
+	return version_a > version_b || (version_a == version_b && digest_a > digest_b);
 }
 
 /* A change: a head and the changed row. */

@@ -24,7 +24,7 @@
 #include "lib/base/memory.h"
 #include "overlay/base/bytes.h"
 #include "overlay/base/event.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/private.h"
 #include "overlay/rows/row.pb.h"
@@ -51,12 +51,12 @@ struct absence {
 
 static size_t absence_lower_bound(const struct absences *all, const struct node_id *id)
 {
-	size_t low = 0, high = all->n;
+	size_t low = 0, high = all->count;
 
 	while (low < high) {
 		const size_t mid = low + (high - low) / 2;
 
-		if (node_id_cmp(&all->v[mid].id, id) < 0)
+		if (node_id_cmp(&all->items[mid].id, id) < 0)
 			low = mid + 1;
 		else
 			high = mid;
@@ -65,31 +65,34 @@ static size_t absence_lower_bound(const struct absences *all, const struct node_
 	return low;
 }
 
-static struct absence *find_absence(const struct rows *r, const struct node_id *id)
+static struct absence *find_absence(const struct rows *rows, const struct node_id *id)
 {
-	const struct absences *all = &r->absences;
+	const struct absences *all = &rows->absences;
 	const size_t i = absence_lower_bound(all, id);
 
-	return i < all->n && node_id_equal(&all->v[i].id, id) ? &all->v[i] : NULL;
+	return i < all->count && node_id_equal(&all->items[i].id, id) ? &all->items[i] : NULL;
 }
 
-static struct absence *put_absence(struct rows *r, const struct node_id *id, uint32_t generation)
+static struct absence *put_absence(struct rows *rows, const struct node_id *id, uint32_t generation)
 {
-	struct absences *all = &r->absences;
+	struct absences *all = &rows->absences;
 	const size_t i = absence_lower_bound(all, id);
 
-	if (!find_absence(r, id)) {
-		all->v = array_grow(all->v, all->n, &all->capacity, sizeof(*all->v));
-		memmove(all->v + i + 1, all->v + i, (all->n++ - i) * sizeof(*all->v));
+	if (!find_absence(rows, id)) {
+		all->items =
+			array_grow(all->items, all->count, &all->capacity, sizeof(*all->items));
+		memmove(all->items + i + 1, all->items + i,
+			(all->count++ - i) * sizeof(*all->items));
 	}
-	all->v[i] = (struct absence){ .id = *id, .generation = generation, .pull_at = MS_NEVER };
+	all->items[i] =
+		(struct absence){ .id = *id, .generation = generation, .pull_at = MS_NEVER };
 
-	return &all->v[i];
+	return &all->items[i];
 }
 
-static void set_absence_stored(struct rows *r, struct absence *a, bool is_stored)
+static void set_absence_stored(struct rows *rows, struct absence *a, bool is_stored)
 {
-	const struct env *env = engine_env(r->engine);
+	const struct env *env = gossip_env(rows->gossip);
 	uint8_t value[sizeof(a->generation)];
 
 	if (a->is_stored == is_stored)
@@ -98,31 +101,31 @@ static void set_absence_stored(struct rows *r, struct absence *a, bool is_stored
 	put_le32(value, a->generation);
 	(void)env->ops->store(env->ctx,
 			      &(struct record){ .kind = RECORD_ABSENCE,
-						.key = a->id.b,
+						.key = a->id.bytes,
 						.key_len = NODE_ID_LEN,
 						.value = value,
 						.len = is_stored ? sizeof(value) : 0 },
 			      STORE_LAZY, NULL);
 }
 
-static void remove_absence(struct rows *r, struct absence *a)
+static void remove_absence(struct rows *rows, struct absence *a)
 {
-	struct absences *all = &r->absences;
+	struct absences *all = &rows->absences;
 
-	set_absence_stored(r, a, false);
-	all->n--;
-	memmove(a, a + 1, (size_t)(all->v + all->n - a) * sizeof(*a));
+	set_absence_stored(rows, a, false);
+	all->count--;
+	memmove(a, a + 1, (size_t)(all->items + all->count - a) * sizeof(*a));
 }
 
 /* ---- queries --------------------------------------------------------------- */
 
-static const struct member *find_live_member(const struct rows *r, const struct node_id *id)
+static const struct member *find_live_member(const struct rows *rows, const struct node_id *id)
 {
-	const struct members *t = engine_members(r->engine);
-	const uint32_t slot = members_find(t, id);
+	const struct members *members = gossip_members(rows->gossip);
+	const uint32_t slot = members_find(members, id);
 
-	return slot != MEMBER_NONE && members_at(t, slot)->state <= MEMBER_SUSPECT
-		       ? members_at(t, slot)
+	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT
+		       ? members_at(members, slot)
 		       : NULL;
 }
 
@@ -131,19 +134,19 @@ static bool is_table_unconfirmed(const struct row_owner *o)
 	return o && o->table.head && !o->is_confirmed;
 }
 
-bool stale_rows_await_owner(const struct rows *r, const struct row_owner *o)
+bool stale_rows_await_owner(const struct rows *rows, const struct row_owner *o)
 {
-	const struct absence *a = find_absence(r, &o->table.owner);
+	const struct absence *a = find_absence(rows, &o->table.owner);
 
 	return a && a->is_returned && is_table_unconfirmed(o);
 }
 
-bool rows_row_is_current(const struct rows *r, const struct network_id *network,
+bool rows_row_is_current(const struct rows *rows, const struct network_id *network,
 			 const struct node_id *owner, const struct row *row)
 {
-	const struct member *m = find_live_member(r, owner);
-	const struct absence *a = find_absence(r, owner);
-	const struct row_network *n;
+	const struct member *m = find_live_member(rows, owner);
+	const struct absence *a = find_absence(rows, owner);
+	const struct row_network *net;
 	const struct row_owner *o;
 
 	if (!m || !a)
@@ -151,43 +154,43 @@ bool rows_row_is_current(const struct rows *r, const struct network_id *network,
 	/* A container that starts after the return must not wait for the confirmation. */
 	if (row && m->generation != a->generation && row->version >> 32 == m->generation)
 		return true;
-	n = rows_find_network((struct rows *)(uintptr_t)r, network);
-	o = n ? row_owner_find(n, owner) : NULL;
+	net = rows_find_network((struct rows *)(uintptr_t)rows, network);
+	o = net ? row_owner_find(net, owner) : NULL;
 
 	return o && o->is_confirmed;
 }
 
-bool rows_await_confirmation(const struct rows *r)
+bool rows_await_confirmation(const struct rows *rows)
 {
-	for (size_t k = 0; k < r->absences.n; k++)
-		for (unsigned int i = 1; r->absences.v[k].pull_at != MS_NEVER && i <= ROWS_NETWORKS;
-		     i++)
-			if (is_table_unconfirmed(
-				    row_owner_find(&r->networks[i], &r->absences.v[k].id)))
+	for (size_t k = 0; k < rows->absences.count; k++)
+		for (unsigned int i = 1;
+		     rows->absences.items[k].pull_at != MS_NEVER && i <= ROWS_NETWORKS; i++)
+			if (is_table_unconfirmed(row_owner_find(&rows->networks[i],
+								&rows->absences.items[k].id)))
 				return true;
 
 	return false;
 }
 
-bool rows_was_dead_at_start(const struct rows *r, const struct node_id *id)
+bool rows_was_dead_at_start(const struct rows *rows, const struct node_id *id)
 {
-	const struct absence *a = find_absence(r, id);
+	const struct absence *a = find_absence(rows, id);
 
 	return a && a->is_restored;
 }
 
 /* ---- confirmation ---------------------------------------------------------- */
 
-static void confirm_table(struct rows *r, const struct row_network *n, struct row_owner *o)
+static void confirm_table(struct rows *rows, const struct row_network *net, struct row_owner *o)
 {
 	if (!o || o->is_confirmed)
 		return;
 	o->is_confirmed = true;
-	engine_emit_event(r->engine,
+	gossip_emit_event(rows->gossip,
 			  &(struct event){ .kind = EVENT_ROWS_CONFIRMED,
 					   .node = o->table.owner,
-					   .more = &n->id },
-			  r->now);
+					   .payload = &net->id },
+			  rows->now);
 }
 
 static bool has_old_release_recovered(const struct absence *a, const struct member *m,
@@ -199,140 +202,141 @@ static bool has_old_release_recovered(const struct absence *a, const struct memb
 	return m->generation == a->generation ? a->is_returned : version >> 32 == m->generation;
 }
 
-void stale_rows_on_owner_reply(struct rows *r, struct row_network *n, struct row_owner *o,
+void stale_rows_on_owner_reply(struct rows *rows, struct row_network *net, struct row_owner *o,
 			       uint64_t version, uint32_t recovery)
 {
-	const struct member *m = find_live_member(r, &o->table.owner);
-	struct absence *a = find_absence(r, &o->table.owner);
+	const struct member *m = find_live_member(rows, &o->table.owner);
+	struct absence *a = find_absence(rows, &o->table.owner);
 
-	if (!a || !m || n == r->networks)
+	if (!a || !m || net == rows->networks)
 		return;
 	a->is_restored = false;
-	a->first_reply_at = a->first_reply_at ?: r->now;
+	a->first_reply_at = a->first_reply_at ?: rows->now;
 	if (table_version(&o->table) >= version &&
 	    (recovery == row_Recovery_FINISHED ||
 	     (recovery == row_Recovery_UNSTATED &&
-	      has_old_release_recovered(a, m, version, r->now))))
-		confirm_table(r, n, o);
+	      has_old_release_recovered(a, m, version, rows->now))))
+		confirm_table(rows, net, o);
 }
 
-static void start_pulling(struct rows *r, struct absence *a, ms_t now)
+static void start_pulling(struct rows *rows, struct absence *a, ms_t now)
 {
-	a->pull_at = r->absences.due = now;
+	a->pull_at = rows->absences.next_tick_at = now;
 	a->pull_wait = PULL_FIRST_MS;
 	a->expires_at = now + EXPIRY_MS;
 }
 
 /* Return: the number of tables that were requested. */
-static unsigned int pull_unconfirmed_tables(struct rows *r, struct absence *a,
+static unsigned int pull_unconfirmed_tables(struct rows *rows, struct absence *a,
 					    const struct member *m, ms_t now)
 {
 	const struct peer from = member_peer(m);
 	unsigned int pulls = 0;
 
 	for (unsigned int i = 1; i <= ROWS_NETWORKS; i++) {
-		if (!is_table_unconfirmed(row_owner_find(&r->networks[i], &a->id)))
+		if (!is_table_unconfirmed(row_owner_find(&rows->networks[i], &a->id)))
 			continue;
-		anti_entropy_pull_table(r, &r->networks[i], &a->id, &from, now);
+		anti_entropy_pull_table(rows, &rows->networks[i], &a->id, &from, now);
 		pulls++;
 	}
 	a->pull_at = now + a->pull_wait;
 	a->pull_wait = 2 * a->pull_wait < PULL_LAST_MS ? 2 * a->pull_wait : PULL_LAST_MS;
 	/* The confirmed tables must reach the disk first. */
-	if (pulls == 0 && !a->is_restored && r->store_at == MS_NEVER)
-		set_absence_stored(r, a, false);
+	if (pulls == 0 && !a->is_restored && rows->store_at == MS_NEVER)
+		set_absence_stored(rows, a, false);
 
 	return pulls;
 }
 
 /* An absence outlasts its confirmations, as other nodes may still supply an old table. */
-void stale_rows_tick(struct rows *r, ms_t now)
+void stale_rows_tick(struct rows *rows, ms_t now)
 {
-	struct absences *all = &r->absences;
+	struct absences *all = &rows->absences;
 	unsigned int pulls = 0;
 
-	if (now < all->due)
+	if (now < all->next_tick_at)
 		return;
-	all->due = MS_NEVER;
-	for (size_t k = all->n; k-- > 0;) {
-		struct absence *a = &all->v[k];
-		const struct member *m = find_live_member(r, &a->id);
+	all->next_tick_at = MS_NEVER;
+	for (size_t k = all->count; k-- > 0;) {
+		struct absence *a = &all->items[k];
+		const struct member *m = find_live_member(rows, &a->id);
 
 		if (!m)
 			continue;
 		if (now >= a->expires_at && m->state == MEMBER_ALIVE) {
 			for (unsigned int i = 1; i <= ROWS_NETWORKS; i++)
-				confirm_table(r, &r->networks[i],
-					      row_owner_find(&r->networks[i], &a->id));
-			remove_absence(r, a);
+				confirm_table(rows, &rows->networks[i],
+					      row_owner_find(&rows->networks[i], &a->id));
+			remove_absence(rows, a);
 			continue;
 		}
 		if (now >= a->pull_at && pulls >= PULLS_PER_TICK)
 			a->pull_at = now + PULL_FIRST_MS;
 		if (now >= a->pull_at)
-			pulls += pull_unconfirmed_tables(r, a, m, now);
-		all->due = a->pull_at < all->due ? a->pull_at : all->due;
+			pulls += pull_unconfirmed_tables(rows, a, m, now);
+		all->next_tick_at = a->pull_at < all->next_tick_at ? a->pull_at : all->next_tick_at;
 	}
 }
 
 /* ---- membership, start and stop -------------------------------------------- */
 
-static void record_death(struct rows *r, const struct node_id *id)
+static void record_death(struct rows *rows, const struct node_id *id)
 {
-	const struct members *t = engine_members(r->engine);
-	const bool is_restored = rows_was_dead_at_start(r, id);
-	struct absence *a = put_absence(r, id, members_at(t, members_find(t, id))->generation);
+	const struct members *members = gossip_members(rows->gossip);
+	const bool is_restored = rows_was_dead_at_start(rows, id);
+	struct absence *a =
+		put_absence(rows, id, members_at(members, members_find(members, id))->generation);
 
 	a->is_restored = is_restored;
-	set_absence_stored(r, a, true);
+	set_absence_stored(rows, a, true);
 	for (unsigned int i = 1; i <= ROWS_NETWORKS; i++) {
-		struct row_owner *o = row_owner_find(&r->networks[i], id);
+		struct row_owner *o = row_owner_find(&rows->networks[i], id);
 
 		if (o)
 			o->is_confirmed = false;
 	}
 }
 
-void stale_rows_on_member_event(struct rows *r, const struct event *ev, ms_t now)
+void stale_rows_on_member_event(struct rows *rows, const struct event *ev, ms_t now)
 {
-	struct absence *a = find_absence(r, &ev->node);
+	struct absence *a = find_absence(rows, &ev->node);
 
-	if (!r->started)
+	if (!rows->started)
 		return;
 	if (ev->kind == EVENT_MEMBER_DEAD) {
-		record_death(r, &ev->node);
+		record_death(rows, &ev->node);
 	} else if (a && ev->kind == EVENT_MEMBER_JOINED) {
 		a->is_returned = true;
 		a->is_restored = false;
-		start_pulling(r, a, now);
+		start_pulling(rows, a, now);
 	} else if (a && (ev->kind == EVENT_MEMBER_LEFT || ev->kind == EVENT_MEMBER_FORGOTTEN)) {
-		remove_absence(r, a);
+		remove_absence(rows, a);
 	}
 }
 
-void stale_rows_restore(struct rows *r, const struct record *record)
+void stale_rows_restore(struct rows *rows, const struct record *record)
 {
 	struct absence *a;
 	struct node_id id;
 
 	if (record->key_len != NODE_ID_LEN || record->len < sizeof(a->generation))
 		return;
-	memcpy(id.b, record->key, NODE_ID_LEN);
-	a = put_absence(r, &id, get_le32(record->value));
+	memcpy(id.bytes, record->key, NODE_ID_LEN);
+	a = put_absence(rows, &id, get_le32(record->value));
 	a->is_restored = a->is_stored = true;
 }
 
-void stale_rows_start(struct rows *r, ms_t now)
+void stale_rows_start(struct rows *rows, ms_t now)
 {
-	r->absences.due = MS_NEVER;
-	for (size_t k = r->absences.n; k-- > 0;) {
-		struct absence *a = &r->absences.v[k];
+	rows->absences.next_tick_at = MS_NEVER;
+	for (size_t k = rows->absences.count; k-- > 0;) {
+		struct absence *a = &rows->absences.items[k];
 
 		/* An earlier release, which ignores these records, may have seen the member leave. */
-		if (!rows_member_public_key(r, &a->id) ||
-		    node_id_equal(&a->id, engine_id(r->engine)))
-			remove_absence(r, a);
+		if (!rows_member_public_key(rows, &a->id) ||
+		    node_id_equal(&a->id, gossip_node_id(rows->gossip)))
+			remove_absence(rows, a);
 		else
-			start_pulling(r, a, now);
+			start_pulling(rows, a, now);
 	}
 }

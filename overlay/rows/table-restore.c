@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "lib/base/memory.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/rows/private.h"
 #include "overlay/rows/row.pb.h"
 
@@ -18,38 +18,38 @@ struct restored_table {
 	struct row_transfer table;
 };
 
-static bool record_key_matches_head(const struct record *r, const struct head *head)
+static bool record_key_matches_head(const struct record *record, const struct head *head)
 {
 	uint8_t key[TABLE_KEY_LEN];
 
 	build_row_table_record_key(&head->network, &head->owner, key);
 
-	return r->key_len == sizeof(key) && memcmp(r->key, key, sizeof(key)) == 0;
+	return record->key_len == sizeof(key) && memcmp(record->key, key, sizeof(key)) == 0;
 }
 
-void row_store_restore(struct rows *r, const struct record *record)
+void row_store_restore(struct rows *rows, const struct record *record)
 {
-	struct restored_table *kept = xcalloc(1, sizeof(*kept));
+	struct restored_table *restored = xcalloc(1, sizeof(*restored));
 
-	if (!transfer_decode_row_table(&kept->table, record->value, record->len)) {
-		free(kept);
+	if (!transfer_decode_row_table(&restored->table, record->value, record->len)) {
+		free(restored);
 		return;
 	}
-	if (kept->table.reach != row_Reach_WHOLE ||
-	    !record_key_matches_head(record, &kept->table.head->head)) {
-		transfer_clear_rows(&kept->table);
-		free(kept);
+	if (restored->table.mode != row_Reach_WHOLE ||
+	    !record_key_matches_head(record, &restored->table.head->head)) {
+		transfer_clear_rows(&restored->table);
+		free(restored);
 		return;
 	}
-	kept->next = r->kept;
-	r->kept = kept;
+	restored->next = rows->restored_tables;
+	rows->restored_tables = restored;
 }
 
 /* Remove the next table of a network, or of any, from the list.  Return: NULL at the end. */
-static struct restored_table *pop_restored_row_table(struct rows *r,
+static struct restored_table *pop_restored_row_table(struct rows *rows,
 						     const struct network_id *network)
 {
-	struct restored_table **at = &r->kept, *ret;
+	struct restored_table **at = &rows->restored_tables, *ret;
 
 	while (*at && network && !network_id_equal(&(*at)->table.head->head.network, network))
 		at = &(*at)->next;
@@ -61,65 +61,65 @@ static struct restored_table *pop_restored_row_table(struct rows *r,
 }
 
 /* The head must be signed by its owner, and this node's own must be from an earlier generation. */
-static bool stored_table_head_is_valid(struct rows *r, const struct signed_head *head)
+static bool stored_table_head_is_valid(struct rows *rows, const struct signed_head *head)
 {
-	const uint8_t *key = rows_member_public_key(r, &head->head.owner);
+	const uint8_t *key = rows_member_public_key(rows, &head->head.owner);
 
-	if (node_id_equal(&head->head.owner, engine_id(r->engine)) &&
-	    head->head.version >> 32 >= engine_own_generation(r->engine))
+	if (node_id_equal(&head->head.owner, gossip_node_id(rows->gossip)) &&
+	    head->head.version >> 32 >= gossip_own_generation(rows->gossip))
 		return false;
 
-	return key && row_head_verify(engine_env(r->engine), head, key);
+	return key && row_head_verify(gossip_env(rows->gossip), head, key);
 }
 
-static bool install_restored_row_table(struct rows *r, struct row_network *n,
+static bool install_restored_row_table(struct rows *rows, struct row_network *net,
 				       struct row_transfer *t)
 {
-	struct row_owner *o = row_owner_get_or_create(r, n, &t->head->head.owner);
+	struct row_owner *o = row_owner_get_or_create(rows, net, &t->head->head.owner);
 
-	if (!o || o->table.head || !stored_table_head_is_valid(r, t->head) ||
-	    !row_owner_replace_table(r, n, o, t->head, t->rows, t->n))
+	if (!o || o->table.head || !stored_table_head_is_valid(rows, t->head) ||
+	    !row_owner_replace_table(rows, net, o, t->head, t->rows, t->n_rows))
 		return false;
 	t->head = NULL;
 	t->rows = NULL;
-	t->n = 0;
+	t->n_rows = 0;
 
 	return true;
 }
 
-void row_store_load_network(struct rows *r, struct row_network *n)
+void row_store_load_network(struct rows *rows, struct row_network *net)
 {
-	struct restored_table *kept;
+	struct restored_table *restored;
 
-	while ((kept = pop_restored_row_table(r, &n->id))) {
-		const struct node_id owner = kept->table.head->head.owner;
+	while ((restored = pop_restored_row_table(rows, &net->id))) {
+		const struct node_id owner = restored->table.head->head.owner;
 
-		if (!install_restored_row_table(r, n, &kept->table))
-			row_store_remove(r, &n->id, &owner);
-		transfer_clear_rows(&kept->table);
-		free(kept);
+		if (!install_restored_row_table(rows, net, &restored->table))
+			row_store_remove(rows, &net->id, &owner);
+		transfer_clear_rows(&restored->table);
+		free(restored);
 	}
 }
 
-void row_store_delete_network(struct rows *r, const struct network_id *network)
+void row_store_delete_network(struct rows *rows, const struct network_id *network)
 {
-	struct restored_table *kept;
+	struct restored_table *restored;
 
-	while ((kept = pop_restored_row_table(r, network))) {
-		const struct head *head = &kept->table.head->head;
+	while ((restored = pop_restored_row_table(rows, network))) {
+		const struct head *head = &restored->table.head->head;
 
-		row_store_remove(r, &head->network, &head->owner);
-		transfer_clear_rows(&kept->table);
-		free(kept);
+		row_store_remove(rows, &head->network, &head->owner);
+		transfer_clear_rows(&restored->table);
+		free(restored);
 	}
 }
 
-void row_store_clear(struct rows *r)
+void row_store_clear(struct rows *rows)
 {
-	struct restored_table *kept;
+	struct restored_table *restored;
 
-	while ((kept = pop_restored_row_table(r, NULL))) {
-		transfer_clear_rows(&kept->table);
-		free(kept);
+	while ((restored = pop_restored_row_table(rows, NULL))) {
+		transfer_clear_rows(&restored->table);
+		free(restored);
 	}
 }

@@ -12,22 +12,22 @@
  */
 #include <stdlib.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/rows/row.pb.h"
 #include "overlay/rows/private.h"
 
 void build_row_table_record_key(const struct network_id *network, const struct node_id *owner,
 				uint8_t ret[TABLE_KEY_LEN])
 {
-	memcpy(ret, network->b, NETWORK_ID_LEN);
-	memcpy(ret + NETWORK_ID_LEN, owner->b, NODE_ID_LEN);
+	memcpy(ret, network->bytes, NETWORK_ID_LEN);
+	memcpy(ret + NETWORK_ID_LEN, owner->bytes, NODE_ID_LEN);
 }
 
-static int write_row_table_record(struct rows *r, const struct network_id *network,
+static int write_row_table_record(struct rows *rows, const struct network_id *network,
 				  const struct node_id *owner, const uint8_t *value, size_t len,
 				  enum durability how)
 {
-	const struct env *env = engine_env(r->engine);
+	const struct env *env = gossip_env(rows->gossip);
 	uint8_t key[TABLE_KEY_LEN];
 
 	build_row_table_record_key(network, owner, key);
@@ -45,7 +45,7 @@ static int write_row_table_record(struct rows *r, const struct network_id *netwo
  * If a durable write fails (disk full), fall back to a lazy one.  If that fails too, the table's
  * next change retries.
  */
-static void persist_row_table(struct rows *r, struct row_owner *o, enum durability how)
+static void persist_row_table(struct rows *rows, struct row_owner *o, enum durability how)
 {
 	const struct row_table *t = &o->table;
 	const struct network_id *network;
@@ -54,45 +54,46 @@ static void persist_row_table(struct rows *r, struct row_owner *o, enum durabili
 	o->dirty = false;
 	transfer_encode_row_table(t, row_Reach_WHOLE, 0, row_Recovery_UNSTATED, &w);
 	network = &t->head->head.network;
-	if (write_row_table_record(r, network, &t->owner, w.buf, w.len, how) < 0 &&
+	if (write_row_table_record(rows, network, &t->owner, w.buf, w.len, how) < 0 &&
 	    how == STORE_DURABLE)
-		(void)write_row_table_record(r, network, &t->owner, w.buf, w.len, STORE_LAZY);
+		(void)write_row_table_record(rows, network, &t->owner, w.buf, w.len, STORE_LAZY);
 	free(w.buf);
 }
 
-void row_store_mark_dirty(struct rows *r, struct row_owner *o)
+void row_store_mark_dirty(struct rows *rows, struct row_owner *o)
 {
 	o->dirty = true;
-	if (r->store_at == MS_NEVER)
-		r->store_at = r->now + STORE_LAZY_MS;
+	if (rows->store_at == MS_NEVER)
+		rows->store_at = rows->now + STORE_LAZY_MS;
 }
 
-void rows_flush_to_disk(struct rows *r)
+void rows_flush_to_disk(struct rows *rows)
 {
 	struct row_owner *last = NULL;
 
-	r->store_at = MS_NEVER;
+	rows->store_at = MS_NEVER;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
-		for (uint32_t k = 0; k < r->networks[i].n; k++) {
-			struct row_owner *o = r->networks[i].owners[k].owner;
+		for (uint32_t k = 0; k < rows->networks[i].n_owners; k++) {
+			struct row_owner *o = rows->networks[i].owners[k].owner;
 
 			if (!o->dirty)
 				continue;
 			if (last)
-				persist_row_table(r, last, STORE_LAZY);
+				persist_row_table(rows, last, STORE_LAZY);
 			last = o;
 		}
 	if (last)
-		persist_row_table(r, last, STORE_DURABLE);
+		persist_row_table(rows, last, STORE_DURABLE);
 }
 
-void row_store_tick(struct rows *r, ms_t now)
+void row_store_tick(struct rows *rows, ms_t now)
 {
-	if (now >= r->store_at)
-		rows_flush_to_disk(r);
+	if (now >= rows->store_at)
+		rows_flush_to_disk(rows);
 }
 
-void row_store_remove(struct rows *r, const struct network_id *network, const struct node_id *owner)
+void row_store_remove(struct rows *rows, const struct network_id *network,
+		      const struct node_id *owner)
 {
-	(void)write_row_table_record(r, network, owner, NULL, 0, STORE_LAZY);
+	(void)write_row_table_record(rows, network, owner, NULL, 0, STORE_LAZY);
 }

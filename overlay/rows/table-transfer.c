@@ -23,12 +23,12 @@ _Static_assert(TABLE_BYTES + 8 * TABLE_ROWS + row_Table_size + 2 * TLV_HEADER < 
 
 /* ---- writing --------------------------------------------------------------- */
 
-static bool transfer_includes_row(const struct row *row, uint32_t reach, uint64_t version)
+static bool transfer_includes_row(const struct row *row, uint32_t mode, uint64_t version)
 {
-	return reach == row_Reach_WHOLE || row->version > version;
+	return mode == row_Reach_WHOLE || row->version > version;
 }
 
-static void encode_row_table_header(struct tlv_writer *w, const struct row_table *t, uint32_t reach,
+static void encode_row_table_header(struct tlv_writer *w, const struct row_table *t, uint32_t mode,
 				    uint64_t version, uint32_t recovery)
 {
 	row_Table m = row_Table_init_zero;
@@ -36,12 +36,12 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 	m.network.size = (pb_size_t)network_id_encode(&t->head->head.network, m.network.bytes);
 	m.has_head = true;
 	row_head_encode(t->head, &m.head);
-	m.reach = (row_Reach)reach;
+	m.reach = (row_Reach)mode;
 	m.recovery = (row_Recovery)recovery;
-	for (uint32_t i = 0; i < t->n; i++) {
-		if (transfer_includes_row(t->rows[i], reach, version)) {
+	for (uint32_t i = 0; i < t->n_rows; i++) {
+		if (transfer_includes_row(t->rows[i], mode, version)) {
 			m.rows++;
-		} else if (reach == row_Reach_LIST) {
+		} else if (mode == row_Reach_LIST) {
 			put_le32(m.kept.bytes + m.kept.size,
 				 (uint32_t)(t->rows[i]->leaf.key_hash >> 32));
 			m.kept.size += KEPT_LEN;
@@ -50,15 +50,15 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 	(void)tlv_put_protobuf(w, TLV_ROW_TABLE, row_Table_fields, &m);
 }
 
-void transfer_encode_row_table(const struct row_table *t, uint32_t reach, uint64_t version,
+void transfer_encode_row_table(const struct row_table *t, uint32_t mode, uint64_t version,
 			       uint32_t recovery, struct tlv_writer *ret)
 {
-	size_t cap = t->bytes + 8 * (size_t)t->n + row_Table_size + TLV_HEADER;
+	size_t cap = t->n_bytes + 8 * (size_t)t->n_rows + row_Table_size + TLV_HEADER;
 	struct tlv_writer w = { .buf = xmalloc(cap), .cap = cap };
 
-	encode_row_table_header(&w, t, reach, version, recovery);
-	for (uint32_t i = 0; i < t->n; i++)
-		if (transfer_includes_row(t->rows[i], reach, version)) {
+	encode_row_table_header(&w, t, mode, version, recovery);
+	for (uint32_t i = 0; i < t->n_rows; i++)
+		if (transfer_includes_row(t->rows[i], mode, version)) {
 			const struct row *row = t->rows[i];
 			row_Row m;
 
@@ -72,27 +72,27 @@ void transfer_encode_row_table(const struct row_table *t, uint32_t reach, uint64
 
 void transfer_clear_rows(struct row_transfer *t)
 {
-	for (uint32_t i = 0; i < t->n; i++)
+	for (uint32_t i = 0; i < t->n_rows; i++)
 		free(t->rows[i]);
 	free(t->rows);
-	free(t->kept);
+	free(t->kept_hashes);
 	free(t->head);
 	*t = (struct row_transfer){ .head = NULL };
 }
 
 bool transfer_begin_row_table(struct row_transfer *t, const row_Table *m)
 {
-	*t = (struct row_transfer){ .reach = (uint8_t)m->reach,
+	*t = (struct row_transfer){ .mode = (uint8_t)m->reach,
 				    .recovery = (uint8_t)m->recovery,
-				    .expected = m->rows };
+				    .n_expected = m->rows };
 	if (m->rows > TABLE_ROWS || m->reach > row_Reach_WHOLE || m->kept.size % KEPT_LEN != 0)
 		return false;
 	t->head = xmalloc(sizeof(*t->head));
-	t->kept = xmalloc(m->kept.size);
+	t->kept_hashes = xmalloc(m->kept.size);
 	t->rows = xcalloc(m->rows, sizeof(struct row *));
 	if (!row_head_decode(&m->head, t->head))
 		return false;
-	memcpy(t->kept, m->kept.bytes, m->kept.size);
+	memcpy(t->kept_hashes, m->kept.bytes, m->kept.size);
 	t->n_kept = m->kept.size / KEPT_LEN;
 
 	return true;
@@ -100,9 +100,10 @@ bool transfer_begin_row_table(struct row_transfer *t, const row_Table *m)
 
 static bool received_row_is_valid(const struct row_transfer *t, const struct row *row)
 {
-	return t->n < t->expected && !row->removed && row->version <= t->head->head.version &&
-	       t->bytes + row_bytes(row) <= TABLE_BYTES &&
-	       (t->n == 0 || t->rows[t->n - 1]->leaf.key_hash < row->leaf.key_hash);
+	return t->n_rows < t->n_expected && !row->removed &&
+	       row->version <= t->head->head.version &&
+	       t->n_bytes + row_bytes(row) <= TABLE_BYTES &&
+	       (t->n_rows == 0 || t->rows[t->n_rows - 1]->leaf.key_hash < row->leaf.key_hash);
 }
 
 bool transfer_add_row(struct row_transfer *t, const struct tlv *tlv)
@@ -114,15 +115,15 @@ bool transfer_add_row(struct row_transfer *t, const struct tlv *tlv)
 		free(row);
 		return false;
 	}
-	t->bytes += (uint32_t)row_bytes(row);
-	t->rows[t->n++] = row;
+	t->n_bytes += (uint32_t)row_bytes(row);
+	t->rows[t->n_rows++] = row;
 
 	return true;
 }
 
 bool transfer_decode_row_table(struct row_transfer *t, const uint8_t *message, size_t len)
 {
-	struct tlv_reader reader = { .at = message, .end = message + len };
+	struct tlv_reader reader = { .pos = message, .end = message + len };
 	row_Table m = row_Table_init_zero;
 	struct tlv tlv;
 
@@ -147,33 +148,33 @@ static bool sender_still_has_row(const struct row_transfer *t, const struct row 
 {
 	uint32_t low = 0, high = t->n_kept, key_hash = (uint32_t)(row->leaf.key_hash >> 32);
 
-	if (t->reach != row_Reach_LIST)
-		return t->reach == row_Reach_DELTA;
+	if (t->mode != row_Reach_LIST)
+		return t->mode == row_Reach_DELTA;
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (get_le32(t->kept + (size_t)KEPT_LEN * mid) < key_hash)
+		if (get_le32(t->kept_hashes + (size_t)KEPT_LEN * mid) < key_hash)
 			low = mid + 1;
 		else
 			high = mid;
 	}
 
-	return low < t->n_kept && get_le32(t->kept + (size_t)KEPT_LEN * low) == key_hash;
+	return low < t->n_kept && get_le32(t->kept_hashes + (size_t)KEPT_LEN * low) == key_hash;
 }
 
 struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *base,
 				 uint32_t *ret)
 {
-	struct row **rows = xcalloc(t->n + base->n, sizeof(struct row *));
+	struct row **rows = xcalloc(t->n_rows + base->n_rows, sizeof(struct row *));
 	uint32_t i = 0, j = 0, n = 0;
 
-	while (i < t->n || j < base->n) {
-		uint64_t a = i < t->n ? t->rows[i]->leaf.key_hash : UINT64_MAX;
-		uint64_t b = j < base->n ? base->rows[j]->leaf.key_hash : UINT64_MAX;
+	while (i < t->n_rows || j < base->n_rows) {
+		uint64_t a = i < t->n_rows ? t->rows[i]->leaf.key_hash : UINT64_MAX;
+		uint64_t b = j < base->n_rows ? base->rows[j]->leaf.key_hash : UINT64_MAX;
 
-		if (i < t->n && a <= b) {
+		if (i < t->n_rows && a <= b) {
 			rows[n++] = t->rows[i++];
-			j += j < base->n && a == b;
+			j += j < base->n_rows && a == b;
 		} else {
 			if (sender_still_has_row(t, base->rows[j]))
 				rows[n++] = base->rows[j];

@@ -40,11 +40,11 @@ void certificate_sign_membership(const struct identity *cluster, const uint8_t k
 
 bool certificate_verify_membership(const uint8_t cluster_key[NODE_KEY_LEN],
 				   const uint8_t key[NODE_KEY_LEN], const char *name,
-				   const uint8_t admission[NODE_SIG_LEN])
+				   const uint8_t certificate[NODE_SIG_LEN])
 {
 	uint8_t signed_data[STATEMENT_MAX];
 
 	return certificate_name_is_valid(name) &&
 	       identity_verify(cluster_key, SIGN_ADMISSION, signed_data,
-			       build_certificate_body(key, name, signed_data), admission);
+			       build_certificate_body(key, name, signed_data), certificate);
 }

@@ -26,9 +26,9 @@ bool certificate_name_is_valid(const char *name);
 void certificate_sign_membership(const struct identity *cluster, const uint8_t key[NODE_KEY_LEN],
 				 const char *name, uint8_t ret[NODE_SIG_LEN]);
 
-/* Whether @admission admits @key under @name to the cluster of @cluster_key. */
+/* Whether @certificate admits @key under @name to the cluster of @cluster_key. */
 bool certificate_verify_membership(const uint8_t cluster_key[NODE_KEY_LEN],
 				   const uint8_t key[NODE_KEY_LEN], const char *name,
-				   const uint8_t admission[NODE_SIG_LEN]);
+				   const uint8_t certificate[NODE_SIG_LEN]);
 
 #endif

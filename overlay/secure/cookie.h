@@ -22,13 +22,13 @@ struct cookie_jar {
 
 /**
  * cookie_create() - the cookie of a subject, never all zeros
- * @about:	the subject: address, ids, and all else that the returned cookie proves
+ * @subject:	the subject: address, ids, and all else that the returned cookie proves
  */
-void cookie_create(const struct cookie_jar *jar, const void *about, size_t len, ms_t now,
+void cookie_create(const struct cookie_jar *jar, const void *subject, size_t len, ms_t now,
 		   uint8_t ret[COOKIE_LEN]);
 
-/* Whether cookie_create() made @cookie for @about less than COOKIE_LIFE ago. */
-bool cookie_check(const struct cookie_jar *jar, const void *about, size_t len, ms_t now,
+/* Whether cookie_create() made @cookie for @subject less than COOKIE_LIFE ago. */
+bool cookie_check(const struct cookie_jar *jar, const void *subject, size_t len, ms_t now,
 		  const uint8_t cookie[COOKIE_LEN]);
 
 #endif

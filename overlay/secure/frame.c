@@ -46,11 +46,12 @@ static void compute_siv_tag(const uint8_t key[FRAME_KEY_LEN], const struct assoc
 static void xor_siv_keystream(const uint8_t key[FRAME_KEY_LEN], const uint8_t tag[FRAME_TAG_LEN],
 			      const uint8_t *nonce, const uint8_t *text, size_t len, uint8_t *ret)
 {
-	uint8_t own[FRAME_KEY_LEN];
+	uint8_t derived_key[FRAME_KEY_LEN];
 
-	crypto_generichash(own, sizeof(own), tag, FRAME_TAG_LEN, key, FRAME_KEY_LEN);
-	crypto_stream_xchacha20_xor(ret, text, len, nonce, own);
-	sodium_memzero(own, sizeof(own));
+	crypto_generichash(derived_key, sizeof(derived_key), tag, FRAME_TAG_LEN, key,
+			   FRAME_KEY_LEN);
+	crypto_stream_xchacha20_xor(ret, text, len, nonce, derived_key);
+	sodium_memzero(derived_key, sizeof(derived_key));
 }
 
 static bool frame_is_siv(const struct frame_head *h)
@@ -70,7 +71,7 @@ size_t frame_encrypt(const struct frame_head *h, const uint8_t key[FRAME_KEY_LEN
 	ad.head[AT_PAD] = (uint8_t)(text_len - len);
 	ad.head[AT_SIV] = h->siv;
 	put_le32(ad.head + AT_KEY_ID, h->key_id);
-	memcpy(ad.head + AT_BOOT, h->boot.b, BOOT_ID_LEN);
+	memcpy(ad.head + AT_BOOT, h->boot_id.bytes, BOOT_ID_LEN);
 	put_le64(ad.head + AT_COUNTER, h->counter);
 	memcpy(out, ad.head, FRAME_HEAD_LEN);
 	if (len > 0)
@@ -89,9 +90,10 @@ size_t frame_encrypt(const struct frame_head *h, const uint8_t key[FRAME_KEY_LEN
 }
 
 /* Adjacent versions are compatible: a newer one only adds what an older one may skip. */
-static bool frame_version_is_compatible(uint8_t theirs, uint8_t ours)
+static bool frame_version_is_compatible(uint8_t peer_version, uint8_t own_version)
 {
-	return theirs > 0 && theirs + 1 >= ours && theirs <= ours + 1;
+	return peer_version > 0 && peer_version + 1 >= own_version &&
+	       peer_version <= own_version + 1;
 }
 
 int frame_parse_header(const uint8_t *frame, size_t len, uint8_t version, struct frame_head *ret)
@@ -105,7 +107,7 @@ int frame_parse_header(const uint8_t *frame, size_t len, uint8_t version, struct
 	h.pad = frame[AT_PAD];
 	h.siv = frame[AT_SIV] == 1;
 	h.key_id = get_le32(frame + AT_KEY_ID);
-	memcpy(h.boot.b, frame + AT_BOOT, BOOT_ID_LEN);
+	memcpy(h.boot_id.bytes, frame + AT_BOOT, BOOT_ID_LEN);
 	h.counter = get_le64(frame + AT_COUNTER);
 	*ret = h;
 

@@ -43,7 +43,7 @@
 
 /* The id of a process: random, drawn at its start, never stored. */
 struct boot_id {
-	uint8_t b[BOOT_ID_LEN];
+	uint8_t bytes[BOOT_ID_LEN];
 };
 
 enum frame_kind {
@@ -57,19 +57,19 @@ struct frame_head {
 	uint8_t pad;
 	bool siv;
 	uint32_t key_id;
-	struct boot_id boot;
+	struct boot_id boot_id;
 	uint64_t counter;
 };
 
 /* One process of one node.  All zeros: any receiver. */
 struct frame_end {
 	struct node_id id;
-	struct boot_id boot;
+	struct boot_id boot_id;
 };
 
 static inline bool boot_id_equal(const struct boot_id *a, const struct boot_id *b)
 {
-	return memcmp(a->b, b->b, BOOT_ID_LEN) == 0;
+	return memcmp(a->bytes, b->bytes, BOOT_ID_LEN) == 0;
 }
 
 /* Size of the frame for @len bytes of plaintext. */

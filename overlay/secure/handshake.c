@@ -69,7 +69,7 @@ static void advance_state(struct handshake *h, bool continues)
 		[HANDSHAKE_AWAIT_EXTENSION] = HANDSHAKE_SEND_EXTENSION,
 		[HANDSHAKE_SEND_EXTENSION] = HANDSHAKE_IDLE,
 	};
-	const enum handshake_state *next = h->initiator ? initiator_next : responder_next;
+	const enum handshake_state *next = h->is_initiator ? initiator_next : responder_next;
 
 	h->state = continues ? next[h->state] : HANDSHAKE_IDLE;
 }
@@ -97,7 +97,7 @@ static void init_handshake_state(struct handshake *h, bool initiator,
 	static const uint8_t protocol[32] = "heddle handshake 1";
 
 	memset(h, 0, sizeof(*h));
-	h->initiator = initiator;
+	h->is_initiator = initiator;
 	memcpy(h->cluster_key, self->cluster_key, NODE_KEY_LEN);
 	memcpy(h->transcript, protocol, sizeof(protocol));
 	hash_into_transcript(h, self->cluster_key, NODE_KEY_LEN);
@@ -111,13 +111,13 @@ static void generate_ephemeral_key(struct handshake *h, const uint8_t seed[HANDS
 }
 
 /* Derive the shared secret.  It replaces the ephemeral key in h->secret. */
-static int derive_shared_secret(struct handshake *h, const uint8_t theirs[DH_LEN])
+static int derive_shared_secret(struct handshake *h, const uint8_t peer_key[DH_LEN])
 {
 	crypto_generichash_state state;
 	uint8_t shared[DH_LEN];
 
 	/* It rejects points of small order, whose shared secret is always zero. */
-	if (crypto_scalarmult(shared, h->secret, theirs) != 0)
+	if (crypto_scalarmult(shared, h->secret, peer_key) != 0)
 		return -EKEYREJECTED;
 
 	crypto_generichash_init(&state, h->psk, sizeof(h->psk), sizeof(h->secret));
@@ -176,50 +176,50 @@ static int decrypt_handshake_message(struct handshake *h, enum handshake_message
 struct handshake_statement {
 	uint8_t side;
 	uint8_t transcript[32];
-	uint8_t to[NODE_KEY_LEN];
-	uint8_t who[AT_SIGNATURE];
+	uint8_t receiver_key[NODE_KEY_LEN];
+	uint8_t signer[AT_SIGNATURE];
 };
 
 static void sign_identity_proof(const struct handshake *h, const struct handshake_self *self,
 				const uint8_t transcript[32], uint8_t ret[PROOF_LEN])
 {
-	struct handshake_statement signed_data = { .side = h->initiator };
+	struct handshake_statement signed_data = { .side = h->is_initiator };
 
 	memset(ret, 0, PROOF_LEN);
 	memcpy(ret, self->identity->key, NODE_KEY_LEN);
 	memcpy(ret + AT_NAME, self->name, strlen(self->name));
-	if (self->admission)
-		memcpy(ret + AT_ADMISSION, self->admission, NODE_SIG_LEN);
+	if (self->certificate)
+		memcpy(ret + AT_ADMISSION, self->certificate, NODE_SIG_LEN);
 	memcpy(signed_data.transcript, transcript, sizeof(signed_data.transcript));
-	memcpy(signed_data.to, h->peer_key, NODE_KEY_LEN);
-	memcpy(signed_data.who, ret, AT_SIGNATURE);
+	memcpy(signed_data.receiver_key, h->peer_key, NODE_KEY_LEN);
+	memcpy(signed_data.signer, ret, AT_SIGNATURE);
 	identity_sign(self->identity, SIGN_HANDSHAKE, &signed_data, sizeof(signed_data),
 		      ret + AT_SIGNATURE);
 }
 
-/* @own: this node's key, or zeros if the peer did not know it when it signed. */
+/* @own_key: this node's key, or zeros if the peer did not know it when it signed. */
 static int verify_identity_proof(struct handshake *h, const uint8_t proof[PROOF_LEN],
-				 const uint8_t transcript[32], const uint8_t own[NODE_KEY_LEN],
-				 bool admitted)
+				 const uint8_t transcript[32], const uint8_t own_key[NODE_KEY_LEN],
+				 bool needs_certificate)
 {
-	struct handshake_statement signed_data = { .side = !h->initiator };
+	struct handshake_statement signed_data = { .side = !h->is_initiator };
 	char name[NODE_NAME_MAX + 1];
 
 	memcpy(signed_data.transcript, transcript, sizeof(signed_data.transcript));
-	memcpy(signed_data.to, own, NODE_KEY_LEN);
-	memcpy(signed_data.who, proof, AT_SIGNATURE);
+	memcpy(signed_data.receiver_key, own_key, NODE_KEY_LEN);
+	memcpy(signed_data.signer, proof, AT_SIGNATURE);
 	memcpy(name, proof + AT_NAME, sizeof(name));
 	name[NODE_NAME_MAX] = '\0';
 	if (!certificate_name_is_valid(name) ||
 	    !identity_verify(proof, SIGN_HANDSHAKE, &signed_data, sizeof(signed_data),
 			     proof + AT_SIGNATURE) ||
-	    (admitted &&
+	    (needs_certificate &&
 	     !certificate_verify_membership(h->cluster_key, proof, name, proof + AT_ADMISSION)))
 		return -EKEYREJECTED;
 
 	memcpy(h->peer_key, proof, NODE_KEY_LEN);
 	memcpy(h->peer_name, name, sizeof(name));
-	memcpy(h->peer_admission, proof + AT_ADMISSION, NODE_SIG_LEN);
+	memcpy(h->peer_certificate, proof + AT_ADMISSION, NODE_SIG_LEN);
 
 	return 0;
 }
@@ -260,7 +260,7 @@ void handshake_start(struct handshake *h, const struct handshake_self *self,
 	memset(out, 0, HANDSHAKE_INITIATION_LEN);
 	out[AT_VERSION] = HANDSHAKE_VERSION;
 	out[AT_MODE] = h->mode;
-	out[AT_TUNNEL] = self->tunnel;
+	out[AT_TUNNEL] = self->has_tunnel;
 	if (token) {
 		memcpy(out + AT_TOKEN_ID, token->id, TOKEN_ID_LEN);
 		put_le32(out + AT_EXPIRES, token->expires);
@@ -282,7 +282,7 @@ static int parse_initiation(struct handshake *h, const struct handshake_self *se
 			       "handshake: the peer's protocol version %u is incompatible with "
 			       "version %d: upgrade the older side",
 			       msg[AT_VERSION], HANDSHAKE_VERSION);
-	if (self->tunnel && !msg[AT_TUNNEL])
+	if (self->has_tunnel && !msg[AT_TUNNEL])
 		return err_sys(e, EPROTONOSUPPORT,
 			       "handshake: this cluster has a tunnel, which the peer's release "
 			       "does not support: upgrade the peer");
@@ -291,15 +291,15 @@ static int parse_initiation(struct handshake *h, const struct handshake_self *se
 		return 0;
 	if (h->mode != HANDSHAKE_JOIN)
 		return err_sys(e, EBADMSG, "handshake: unknown mode %u", h->mode);
-	if (!self->cluster)
+	if (!self->cluster_identity)
 		return err_sys(e, EOPNOTSUPP,
 			       "handshake: this node does not hold the cluster's key: use the "
 			       "address of a node that does");
 
 	memcpy(h->token_id, msg + AT_TOKEN_ID, TOKEN_ID_LEN);
 
-	return token_get_unexpired_secret(self->cluster, h->token_id, get_le32(msg + AT_EXPIRES),
-					  now_s, h->psk, e);
+	return token_get_unexpired_secret(self->cluster_identity, h->token_id,
+					  get_le32(msg + AT_EXPIRES), now_s, h->psk, e);
 }
 
 int handshake_respond(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
@@ -309,7 +309,7 @@ int handshake_respond(struct handshake *h, const struct handshake_self *self, co
 	uint8_t proof[PROOF_LEN];
 	int r;
 
-	assert(self->admission);
+	assert(self->certificate);
 	init_handshake_state(h, false, self);
 	r = parse_initiation(h, self, msg, len, now_s, e);
 	if (r < 0)
@@ -331,7 +331,7 @@ int handshake_respond(struct handshake *h, const struct handshake_self *self, co
 static int check_message_length(struct handshake *h, enum handshake_message message, size_t want,
 				const uint8_t *msg, size_t len, struct err *e)
 {
-	if (h->initiator && len == HANDSHAKE_REFUSAL_LEN) {
+	if (h->is_initiator && len == HANDSHAKE_REFUSAL_LEN) {
 		uint8_t why = msg[1];
 		static const char *const text[] = {
 			[REFUSED_VERSION] =
@@ -466,17 +466,18 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
 
 	assert(h->state == HANDSHAKE_SEND_CREDENTIALS);
 	if (h->mode == HANDSHAKE_JOIN)
-		certificate_sign_membership(self->cluster, h->peer_key, h->peer_name, credentials);
+		certificate_sign_membership(self->cluster_identity, h->peer_key, h->peer_name,
+					    credentials);
 	else
-		memcpy(credentials, h->peer_admission, NODE_SIG_LEN);
+		memcpy(credentials, h->peer_certificate, NODE_SIG_LEN);
 	keyring_version_encode(&ring->version, credentials + AT_KEYRING);
-	for (unsigned int i = 0; i < ring->version.n; i++) {
-		credentials[AT_HELD] |= (uint8_t)(ring->held[i] << i);
+	for (unsigned int i = 0; i < ring->version.n_keys; i++) {
+		credentials[AT_HELD] |= (uint8_t)(ring->has_key[i] << i);
 		memcpy(credentials + AT_KEYS + i * FRAME_KEY_LEN, ring->key[i], FRAME_KEY_LEN);
 	}
 	encrypt_handshake_message(h, MESSAGE_CREDENTIALS, credentials, CREDENTIALS_LEN, out);
 	sodium_memzero(credentials, sizeof(credentials));
-	advance_state(h, self->tunnel);
+	advance_state(h, self->has_tunnel);
 }
 
 static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN],
@@ -494,11 +495,11 @@ static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN
 			       "ask another member",
 			       (unsigned long long)version->number,
 			       (unsigned long long)ring->version.number);
-	for (unsigned int i = 0; i < version->n; i++)
+	for (unsigned int i = 0; i < version->n_keys; i++)
 		if (credentials[AT_HELD] & 1u << i)
 			(void)keyring_install_key(ring, credentials + AT_KEYS + i * FRAME_KEY_LEN);
-	for (unsigned int i = 0; i < version->n; i++)
-		missing += !ring->held[i];
+	for (unsigned int i = 0; i < version->n_keys; i++)
+		missing += !ring->has_key[i];
 
 	return missing;
 }
@@ -506,7 +507,7 @@ static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN
 static int verify_and_install_credentials(const struct handshake *h,
 					  const struct handshake_self *self,
 					  const uint8_t credentials[CREDENTIALS_LEN],
-					  uint8_t admission[NODE_SIG_LEN], struct keyring *ring,
+					  uint8_t certificate[NODE_SIG_LEN], struct keyring *ring,
 					  struct err *e)
 {
 	struct keyring_version version;
@@ -524,7 +525,7 @@ static int verify_and_install_credentials(const struct handshake *h,
 			       "handshake: the keyring version is not signed by the cluster");
 	r = install_received_frame_keys(credentials, &version, ring, e);
 	if (r >= 0)
-		memcpy(admission, credentials, NODE_SIG_LEN);
+		memcpy(certificate, credentials, NODE_SIG_LEN);
 
 	return r;
 }
@@ -544,7 +545,7 @@ static int decrypt_credentials(struct handshake *h, const uint8_t *msg, size_t l
 }
 
 int handshake_finish(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
-		     size_t len, uint8_t admission[NODE_SIG_LEN], struct keyring *ring,
+		     size_t len, uint8_t certificate[NODE_SIG_LEN], struct keyring *ring,
 		     struct err *e)
 {
 	uint8_t credentials[CREDENTIALS_LEN];
@@ -554,9 +555,9 @@ int handshake_finish(struct handshake *h, const struct handshake_self *self, con
 		return report_unexpected_message(MESSAGE_CREDENTIALS, e);
 	r = decrypt_credentials(h, msg, len, credentials, e);
 	if (r == 0)
-		r = verify_and_install_credentials(h, self, credentials, admission, ring, e);
+		r = verify_and_install_credentials(h, self, credentials, certificate, ring, e);
 	sodium_memzero(credentials, sizeof(credentials));
-	advance_state(h, r >= 0 && self->tunnel);
+	advance_state(h, r >= 0 && self->has_tunnel);
 
 	return r;
 }
@@ -566,8 +567,8 @@ int handshake_finish(struct handshake *h, const struct handshake_self *self, con
 int handshake_encrypt_extension(struct handshake *h, const uint8_t *content, size_t len,
 				uint8_t *out)
 {
-	const enum handshake_message message = h->initiator ? MESSAGE_INITIATOR_EXTENSION
-							    : MESSAGE_RESPONDER_EXTENSION;
+	const enum handshake_message message = h->is_initiator ? MESSAGE_INITIATOR_EXTENSION
+							       : MESSAGE_RESPONDER_EXTENSION;
 
 	if (h->state != HANDSHAKE_SEND_EXTENSION)
 		return -EBADMSG;
@@ -579,8 +580,8 @@ int handshake_encrypt_extension(struct handshake *h, const uint8_t *content, siz
 
 int handshake_decrypt_extension(struct handshake *h, const uint8_t *msg, size_t len, uint8_t *ret)
 {
-	const enum handshake_message message = h->initiator ? MESSAGE_RESPONDER_EXTENSION
-							    : MESSAGE_INITIATOR_EXTENSION;
+	const enum handshake_message message = h->is_initiator ? MESSAGE_RESPONDER_EXTENSION
+							       : MESSAGE_INITIATOR_EXTENSION;
 
 	if (h->state != HANDSHAKE_AWAIT_EXTENSION || len < TAG_LEN ||
 	    decrypt_handshake_message(h, message, msg, len, ret) < 0)

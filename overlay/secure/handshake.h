@@ -101,18 +101,18 @@ enum handshake_state {
 /* This node.  All pointers are borrowed for the call. */
 struct handshake_self {
 	const struct identity *identity;
-	const char *name;		/* valid (certificate.h) */
-	const uint8_t *admission;	/* NODE_SIG_LEN bytes; NULL before joining */
-	const uint8_t *cluster_key;	/* NODE_KEY_LEN bytes */
-	const struct identity *cluster; /* of an admitter, else NULL */
-	bool tunnel;			/* the cluster has a tunnel: the extensions follow */
+	const char *name;			 /* valid (certificate.h) */
+	const uint8_t *certificate;		 /* NODE_SIG_LEN bytes; NULL before joining */
+	const uint8_t *cluster_key;		 /* NODE_KEY_LEN bytes */
+	const struct identity *cluster_identity; /* of an admitter, else NULL */
+	bool has_tunnel; /* the cluster has a tunnel: the extensions follow */
 };
 
 /* One handshake, on either side.  Always end it with handshake_wipe(). */
 struct handshake {
 	enum handshake_state state;
 	uint8_t mode; /* enum handshake_mode */
-	bool initiator;
+	bool is_initiator;
 	uint8_t refusal; /* initiator: the enum handshake_refusal that it received, or 0 */
 	uint8_t transcript[32];
 	uint8_t secret[32]; /* of the ephemeral key, then the shared secret */
@@ -121,7 +121,7 @@ struct handshake {
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t peer_key[NODE_KEY_LEN];	   /* after its proof */
 	char peer_name[NODE_NAME_MAX + 1]; /* after its proof */
-	uint8_t peer_admission[NODE_SIG_LEN];
+	uint8_t peer_certificate[NODE_SIG_LEN];
 };
 
 /**
@@ -182,7 +182,7 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
 
 /**
  * handshake_finish() - initiator: credentials in
- * @admission:	the cluster's signature for this node, checked
+ * @certificate:	the cluster's signature for this node, checked
  * @ring:	empty when joining; the present one when re-keying
  *
  * Return: the number of listed keys that are still missing, or
@@ -191,7 +191,7 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
  *   -ECONNREFUSED, -EBADMSG
  */
 int handshake_finish(struct handshake *h, const struct handshake_self *self, const uint8_t *msg,
-		     size_t len, uint8_t admission[NODE_SIG_LEN], struct keyring *ring,
+		     size_t len, uint8_t certificate[NODE_SIG_LEN], struct keyring *ring,
 		     struct err *e);
 
 /*

@@ -95,7 +95,7 @@ static const char *format_utc_time(uint32_t seconds, char ret[32])
 
 static int token_check_expiry(uint32_t expires, uint64_t now_s, struct err *e)
 {
-	char then[32], now[32];
+	char expiry_text[32], now_text[32];
 
 	if (now_s < expires)
 		return 0;
@@ -103,8 +103,9 @@ static int token_check_expiry(uint32_t expires, uint64_t now_s, struct err *e)
 	return err_msg(e, EKEYEXPIRED,
 		       "join token: it expired at %s, and it is %s here: if the clock is "
 		       "right, " GET_NEW_TOKEN,
-		       format_utc_time(expires, then),
-		       format_utc_time(now_s > UINT32_MAX ? UINT32_MAX : (uint32_t)now_s, now));
+		       format_utc_time(expires, expiry_text),
+		       format_utc_time(now_s > UINT32_MAX ? UINT32_MAX : (uint32_t)now_s,
+				       now_text));
 }
 
 static int token_check_prefix(const char *text, size_t len, struct err *e)

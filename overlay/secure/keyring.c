@@ -42,7 +42,7 @@ uint32_t key_id(const uint8_t key[FRAME_KEY_LEN])
 
 static int find_frame_key_by_id(const struct keyring_version *version, uint32_t id)
 {
-	for (int i = 0; i < version->n; i++)
+	for (int i = 0; i < version->n_keys; i++)
 		if (get_le32(version->hash[i]) == id)
 			return i;
 
@@ -53,9 +53,9 @@ static void encode_keyring_body(const struct keyring_version *version, uint8_t r
 {
 	memset(ret, 0, AT_SIGNATURE);
 	put_le64(ret, version->number);
-	ret[AT_N] = version->n;
+	ret[AT_N] = version->n_keys;
 	ret[AT_PRIMARY] = version->primary;
-	memcpy(ret + AT_HASHES, version->hash, (size_t)version->n * KEY_HASH_LEN);
+	memcpy(ret + AT_HASHES, version->hash, (size_t)version->n_keys * KEY_HASH_LEN);
 }
 
 static void sign_keyring_version(struct keyring_version *version, const struct identity *cluster)
@@ -70,7 +70,7 @@ static void sign_keyring_version(struct keyring_version *version, const struct i
 void keyring_version_init(struct keyring_version *ret, const struct identity *cluster,
 			  const uint8_t key[FRAME_KEY_LEN])
 {
-	*ret = (struct keyring_version){ .number = 1, .n = 1 };
+	*ret = (struct keyring_version){ .number = 1, .n_keys = 1 };
 	hash_frame_key(key, ret->hash[0]);
 	sign_keyring_version(ret, cluster);
 }
@@ -85,13 +85,13 @@ int keyring_version_add_key(const struct keyring_version *last, const struct ide
 		return err_sys(e, EEXIST,
 			       "cannot add key %08x: its ID is in use; generate another key",
 			       key_id(key));
-	if (last->n == KEYRING_MAX)
+	if (last->n_keys == KEYRING_MAX)
 		return err_sys(e, ENOSPC,
 			       "cannot add a key: the keyring is full (%d keys); remove one first",
 			       KEYRING_MAX);
 
 	next.number++;
-	hash_frame_key(key, next.hash[next.n++]);
+	hash_frame_key(key, next.hash[next.n_keys++]);
 	sign_keyring_version(&next, cluster);
 	*ret = next;
 
@@ -130,9 +130,9 @@ int keyring_version_remove_key(const struct keyring_version *last, const struct 
 			       id);
 
 	next.number++;
-	next.n--;
-	memmove(next.hash[i], next.hash[i + 1], (size_t)(next.n - i) * KEY_HASH_LEN);
-	sodium_memzero(next.hash[next.n], KEY_HASH_LEN);
+	next.n_keys--;
+	memmove(next.hash[i], next.hash[i + 1], (size_t)(next.n_keys - i) * KEY_HASH_LEN);
+	sodium_memzero(next.hash[next.n_keys], KEY_HASH_LEN);
 	next.primary = (uint8_t)(last->primary - (last->primary > i));
 	sign_keyring_version(&next, cluster);
 	*ret = next;
@@ -149,7 +149,7 @@ void keyring_version_encode(const struct keyring_version *version, uint8_t ret[K
 /* Two keys with one id would make frames ambiguous. */
 static bool key_ids_are_unique(const struct keyring_version *version)
 {
-	for (int i = 0; i < version->n; i++)
+	for (int i = 0; i < version->n_keys; i++)
 		if (find_frame_key_by_id(version, get_le32(version->hash[i])) != i)
 			return false;
 
@@ -167,9 +167,9 @@ int keyring_version_parse(const uint8_t *bytes, size_t len, const uint8_t cluste
 		return -EBADMSG;
 
 	version.number = get_le64(bytes);
-	version.n = bytes[AT_N];
+	version.n_keys = bytes[AT_N];
 	version.primary = bytes[AT_PRIMARY];
-	memcpy(version.hash, bytes + AT_HASHES, (size_t)version.n * KEY_HASH_LEN);
+	memcpy(version.hash, bytes + AT_HASHES, (size_t)version.n_keys * KEY_HASH_LEN);
 	memcpy(version.signature, bytes + AT_SIGNATURE, NODE_SIG_LEN);
 	encode_keyring_body(&version, canonical);
 	if (version.number == 0 || !key_ids_are_unique(&version) ||
@@ -200,75 +200,75 @@ int keyring_version_cmp(const struct keyring_version *a, const struct keyring_ve
 static int find_frame_key_by_hash(const struct keyring_version *version,
 				  const uint8_t hash[KEY_HASH_LEN])
 {
-	for (int i = 0; i < version->n; i++)
+	for (int i = 0; i < version->n_keys; i++)
 		if (sodium_memcmp(version->hash[i], hash, KEY_HASH_LEN) == 0)
 			return i;
 
 	return -ENOKEY;
 }
 
-int keyring_apply_version(struct keyring *r, const struct keyring_version *version)
+int keyring_apply_version(struct keyring *ring, const struct keyring_version *version)
 {
 	struct keyring next = { .version = *version };
 	int missing = 0;
 
-	if (keyring_version_cmp(version, &r->version) <= 0)
+	if (keyring_version_cmp(version, &ring->version) <= 0)
 		return -ESTALE;
 
-	for (int i = 0; i < version->n; i++) {
-		int old = find_frame_key_by_hash(&r->version, version->hash[i]);
+	for (int i = 0; i < version->n_keys; i++) {
+		int old = find_frame_key_by_hash(&ring->version, version->hash[i]);
 
-		if (old >= 0 && r->held[old]) {
-			memcpy(next.key[i], r->key[old], FRAME_KEY_LEN);
-			next.held[i] = true;
+		if (old >= 0 && ring->has_key[old]) {
+			memcpy(next.key[i], ring->key[old], FRAME_KEY_LEN);
+			next.has_key[i] = true;
 		}
-		missing += !next.held[i];
+		missing += !next.has_key[i];
 	}
-	*r = next;
+	*ring = next;
 	sodium_memzero(&next, sizeof(next));
 
 	return missing;
 }
 
-int keyring_install_key(struct keyring *r, const uint8_t key[FRAME_KEY_LEN])
+int keyring_install_key(struct keyring *ring, const uint8_t key[FRAME_KEY_LEN])
 {
 	uint8_t h[KEY_HASH_LEN];
 	int i;
 
 	hash_frame_key(key, h);
-	i = find_frame_key_by_hash(&r->version, h);
+	i = find_frame_key_by_hash(&ring->version, h);
 	if (i < 0)
 		return i;
 
-	memcpy(r->key[i], key, FRAME_KEY_LEN);
-	r->held[i] = true;
+	memcpy(ring->key[i], key, FRAME_KEY_LEN);
+	ring->has_key[i] = true;
 
 	return 0;
 }
 
-const uint8_t *keyring_find_key_by_id(const struct keyring *r, uint32_t id)
+const uint8_t *keyring_find_key_by_id(const struct keyring *ring, uint32_t id)
 {
-	int i = find_frame_key_by_id(&r->version, id);
+	int i = find_frame_key_by_id(&ring->version, id);
 
-	return i >= 0 && r->held[i] ? r->key[i] : NULL;
+	return i >= 0 && ring->has_key[i] ? ring->key[i] : NULL;
 }
 
-const uint8_t *keyring_get_primary_key(const struct keyring *r, uint32_t *id)
+const uint8_t *keyring_get_primary_key(const struct keyring *ring, uint32_t *id)
 {
 	/* Prefer the primary key, then the following ones in the ring. */
-	for (unsigned int k = 0; k < r->version.n; k++) {
-		unsigned int i = (r->version.primary + k) % r->version.n;
+	for (unsigned int k = 0; k < ring->version.n_keys; k++) {
+		unsigned int i = (ring->version.primary + k) % ring->version.n_keys;
 
-		if (r->held[i]) {
-			*id = get_le32(r->version.hash[i]);
-			return r->key[i];
+		if (ring->has_key[i]) {
+			*id = get_le32(ring->version.hash[i]);
+			return ring->key[i];
 		}
 	}
 
 	return NULL;
 }
 
-void keyring_wipe(struct keyring *r)
+void keyring_wipe(struct keyring *ring)
 {
-	sodium_memzero(r, sizeof(*r));
+	sodium_memzero(ring, sizeof(*ring));
 }

@@ -33,8 +33,8 @@ struct err;
 
 struct keyring_version {
 	uint64_t number; /* 0: no version yet */
-	uint8_t n;
-	uint8_t primary; /* below n */
+	uint8_t n_keys;
+	uint8_t primary; /* below @n_keys */
 	uint8_t hash[KEYRING_MAX][KEY_HASH_LEN];
 	uint8_t signature[NODE_SIG_LEN];
 };
@@ -42,7 +42,7 @@ struct keyring_version {
 struct keyring {
 	struct keyring_version version;
 	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN]; /* in the order of @version.hash */
-	bool held[KEYRING_MAX];
+	bool has_key[KEYRING_MAX];
 };
 
 /* ---- keyring versions ------------------------------------------------------ */
@@ -103,13 +103,13 @@ uint32_t key_id(const uint8_t key[FRAME_KEY_LEN]);
  * Return: the number of listed keys that this node lacks and must request; or -ESTALE if @version is
  * not newer than the current version.
  */
-int keyring_apply_version(struct keyring *r, const struct keyring_version *version);
+int keyring_apply_version(struct keyring *ring, const struct keyring_version *version);
 
 /* Add a key that the current version lists.  Return: 0, or -ENOKEY if it is not listed. */
-int keyring_install_key(struct keyring *r, const uint8_t key[FRAME_KEY_LEN]);
+int keyring_install_key(struct keyring *ring, const uint8_t key[FRAME_KEY_LEN]);
 
 /* The key with the id, or NULL.  Borrowed until the ring changes. */
-const uint8_t *keyring_find_key_by_id(const struct keyring *r, uint32_t id);
+const uint8_t *keyring_find_key_by_id(const struct keyring *ring, uint32_t id);
 
 /**
  * keyring_get_primary_key() - the key to encrypt with
@@ -120,8 +120,8 @@ const uint8_t *keyring_find_key_by_id(const struct keyring *r, uint32_t id);
  *
  * Return: the key, or NULL if there is none and this node must re-key with its identity.
  */
-const uint8_t *keyring_get_primary_key(const struct keyring *r, uint32_t *id);
+const uint8_t *keyring_get_primary_key(const struct keyring *ring, uint32_t *id);
 
-void keyring_wipe(struct keyring *r);
+void keyring_wipe(struct keyring *ring);
 
 #endif

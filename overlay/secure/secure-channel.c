@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* secure-channel - the secure channel of the gossip engine: encryption, replay protection and hellos */
+/* secure-channel - the secure channel of the gossip core: encryption, replay protection and hellos */
 #include "overlay/secure/secure-channel.h"
 
 #include <assert.h>
@@ -28,12 +28,12 @@ void channel_init(struct wire *w, const struct node_id *id, const uint8_t seed[W
 	*w = (struct wire){
 		.self = { .id = *id },
 		.version = FRAME_VERSION,
-		.ring = ring,
+		.keyring = ring,
 		.sessions = sessions,
 		.hellos = { .tokens = WIRE_HELLOS * 1000 },
 		.blind_hellos = { .tokens = WIRE_HELLOS_BLIND * 1000 },
 	};
-	memcpy(w->self.boot.b, seed, BOOT_ID_LEN);
+	memcpy(w->self.boot_id.bytes, seed, BOOT_ID_LEN);
 	memcpy(w->jar.seed, seed + BOOT_ID_LEN, COOKIE_SEED_LEN);
 }
 
@@ -49,9 +49,9 @@ static int wire_encrypt_frame(struct wire *w, enum frame_kind kind, bool siv,
 			      uint8_t *out)
 {
 	struct frame_head h = {
-		.version = w->version, .kind = (uint8_t)kind, .siv = siv, .boot = w->self.boot
+		.version = w->version, .kind = (uint8_t)kind, .siv = siv, .boot_id = w->self.boot_id
 	};
-	const uint8_t *key = keyring_get_primary_key(w->ring, &h.key_id);
+	const uint8_t *key = keyring_get_primary_key(w->keyring, &h.key_id);
 
 	if (!key)
 		return -ENOKEY;
@@ -63,7 +63,7 @@ static int wire_encrypt_frame(struct wire *w, enum frame_kind kind, bool siv,
 int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t *plain, size_t len,
 			    uint8_t *out)
 {
-	const struct session *one;
+	const struct session *entry;
 	uint32_t i;
 
 	assert(frame_size(len) <= FRAME_MAX);
@@ -71,17 +71,18 @@ int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t
 				    : sessions_find_by_address(w->sessions, &to->addr);
 	if (i == SESSION_NONE)
 		return -ENOTCONN;
-	one = &w->sessions->session[i];
+	entry = &w->sessions->slots[i];
 
-	return wire_encrypt_frame(w, FRAME_DATA, one->siv,
-				  &(struct frame_end){ one->id, one->boot }, plain, len, out);
+	return wire_encrypt_frame(w, FRAME_DATA, entry->siv,
+				  &(struct frame_end){ entry->id, entry->boot_id }, plain, len,
+				  out);
 }
 
 static int wire_encrypt_hello(struct wire *w, const struct hello *h, uint8_t out[FRAME_MIN])
 {
 	uint8_t plain[HELLO_LEN];
 
-	memcpy(plain, w->self.id.b, NODE_ID_LEN);
+	memcpy(plain, w->self.id.bytes, NODE_ID_LEN);
 	memcpy(plain + AT_COOKIE, h->cookie, COOKIE_LEN);
 	memcpy(plain + AT_ECHO, h->echo, COOKIE_LEN);
 
@@ -95,14 +96,14 @@ int channel_build_first_hello(struct wire *w, uint8_t out[FRAME_MIN])
 
 static bool token_bucket_take(struct wire_bucket *b, uint32_t rate, ms_t now)
 {
-	ms_t gone = now - b->filled;
+	ms_t elapsed = now - b->filled_at;
 	uint32_t full = rate * 1000;
 
 	/* In thousandths of a token: each millisecond adds @rate of them. */
-	b->tokens = gone >= 1000 || b->tokens + gone * rate > full
+	b->tokens = elapsed >= 1000 || b->tokens + elapsed * rate > full
 			    ? full
-			    : b->tokens + (uint32_t)(gone * rate);
-	b->filled = now;
+			    : b->tokens + (uint32_t)(elapsed * rate);
+	b->filled_at = now;
 	if (b->tokens < 1000)
 		return false;
 	b->tokens -= 1000;
@@ -134,7 +135,7 @@ struct cookie_subject {
 	uint16_t port;
 	uint8_t family;
 	uint8_t zero;
-	uint32_t changed;
+	uint32_t change_stamp;
 };
 
 static_assert(sizeof(struct cookie_subject) == sizeof(struct frame_end) + 24,
@@ -144,14 +145,15 @@ static_assert(sizeof(struct cookie_subject) == sizeof(struct frame_end) + 24,
 static struct cookie_subject build_cookie_subject(const struct wire *w, const struct frame_end *end,
 						  const struct node_addr *from)
 {
-	struct cookie_subject a = { .end = *end,
-				    .port = from->port,
-				    .family = from->ip.family,
-				    .changed = sessions_change_counter(w->sessions, &end->id) };
+	struct cookie_subject subject = { .end = *end,
+					  .port = from->port,
+					  .family = from->ip.family,
+					  .change_stamp =
+						  sessions_change_counter(w->sessions, &end->id) };
 
-	memcpy(a.ip, from->ip.b, ip_size(from->ip.family));
+	memcpy(subject.ip, from->ip.bytes, ip_size(from->ip.family));
 
-	return a;
+	return subject;
 }
 
 /* A session at another address does not count: the node may have moved. */
@@ -160,7 +162,7 @@ static bool has_session_at_address(const struct wire *w, const struct frame_end 
 {
 	uint32_t i = sessions_find_by_node_id(w->sessions, &end->id);
 
-	return i != SESSION_NONE && boot_id_equal(&w->sessions->session[i].boot, &end->boot) &&
+	return i != SESSION_NONE && boot_id_equal(&w->sessions->slots[i].boot_id, &end->boot_id) &&
 	       sessions_address_matches(w->sessions, i, from);
 }
 
@@ -169,16 +171,16 @@ static bool verify_cookie_and_add_session(struct wire *w, const struct frame_hea
 					  const struct frame_end *end, const struct hello *hello,
 					  const struct node_addr *from, ms_t now)
 {
-	struct cookie_subject about = build_cookie_subject(w, end, from);
+	struct cookie_subject subject = build_cookie_subject(w, end, from);
 	uint32_t i;
 
 	if (sodium_is_zero(hello->echo, COOKIE_LEN) ||
-	    !cookie_check(&w->jar, &about, sizeof(about), now, hello->echo))
+	    !cookie_check(&w->jar, &subject, sizeof(subject), now, hello->echo))
 		return false;
 	i = sessions_establish(w->sessions, end, h->counter, from, (uint32_t)(now / 1000),
 			       COOKIE_LIFE / 1000 + 1);
 	if (i != SESSION_NONE)
-		w->sessions->session[i].siv = h->siv;
+		w->sessions->slots[i].siv = h->siv;
 
 	return i != SESSION_NONE;
 }
@@ -197,9 +199,9 @@ static void reply_to_hello(struct wire *w, const struct frame_end *end, const st
 	if (!has_cookie && echoes)
 		return;
 	if (!echoes && (!has_cookie || !has_session_at_address(w, end, from))) {
-		struct cookie_subject about = build_cookie_subject(w, end, from);
+		struct cookie_subject subject = build_cookie_subject(w, end, from);
 
-		cookie_create(&w->jar, &about, sizeof(about), now, answer.cookie);
+		cookie_create(&w->jar, &subject, sizeof(subject), now, answer.cookie);
 	}
 	memcpy(answer.echo, h->cookie, COOKIE_LEN);
 	send_rate_limited_hello(w, &answer, false, now, in);
@@ -209,12 +211,12 @@ static enum channel_verdict wire_receive_hello(struct wire *w, const struct fram
 					       const struct node_addr *from, ms_t now,
 					       struct channel_input *in)
 {
-	struct frame_end end = { .boot = h->boot };
+	struct frame_end end = { .boot_id = h->boot_id };
 	struct hello hello;
 
 	if (in->len < HELLO_LEN)
 		return WIRE_JUNK;
-	memcpy(end.id.b, in->plain, NODE_ID_LEN);
+	memcpy(end.id.bytes, in->plain, NODE_ID_LEN);
 	memcpy(hello.cookie, in->plain + AT_COOKIE, COOKIE_LEN);
 	memcpy(hello.echo, in->plain + AT_ECHO, COOKIE_LEN);
 	/* Drop this node's own hello if it is reflected. */
@@ -223,7 +225,7 @@ static enum channel_verdict wire_receive_hello(struct wire *w, const struct fram
 
 	if (verify_cookie_and_add_session(w, h, &end, &hello, from, now))
 		in->from = end.id;
-	in->claimed = end.id;
+	in->claimed_id = end.id;
 	memcpy(in->echo, hello.echo, COOKIE_LEN);
 	reply_to_hello(w, &end, &hello, from, now, in);
 
@@ -245,10 +247,10 @@ static_assert(sizeof(struct probe_subject) == 2 * sizeof(struct ip_addr) + 2 &&
 int channel_build_probe(struct wire *w, const struct ip_addr *local, const struct node_addr *to,
 			ms_t now, uint8_t out[FRAME_MIN])
 {
-	const struct probe_subject about = { *local, to->ip, to->port };
+	const struct probe_subject subject = { *local, to->ip, to->port };
 	struct hello probe = { 0 };
 
-	cookie_create(&w->jar, &about, sizeof(about), now, probe.cookie);
+	cookie_create(&w->jar, &subject, sizeof(subject), now, probe.cookie);
 
 	return wire_encrypt_hello(w, &probe, out);
 }
@@ -256,10 +258,10 @@ int channel_build_probe(struct wire *w, const struct ip_addr *local, const struc
 bool channel_is_probe_answer(const struct wire *w, const struct channel_input *in,
 			     const struct ip_addr *local, const struct node_addr *from, ms_t now)
 {
-	const struct probe_subject about = { *local, from->ip, from->port };
+	const struct probe_subject subject = { *local, from->ip, from->port };
 
 	return in->verdict == WIRE_HELLO &&
-	       cookie_check(&w->jar, &about, sizeof(about), now, in->echo);
+	       cookie_check(&w->jar, &subject, sizeof(subject), now, in->echo);
 }
 
 /* ---- receiving data ------------------------------------------------------ */
@@ -268,9 +270,9 @@ bool channel_is_probe_answer(const struct wire *w, const struct channel_input *i
  * An attacker can resend a captured frame once from a spoofed address, so limit amplification: an
  * unverified address gets at most one datagram.
  */
-static struct channel_allowance amplification_limit(bool proved)
+static struct channel_allowance amplification_limit(bool is_verified)
 {
-	if (proved)
+	if (is_verified)
 		return (struct channel_allowance){ WIRE_ANSWERS_MAX,
 						   WIRE_ANSWERS_MAX * DATAGRAM_MAX };
 
@@ -296,9 +298,9 @@ static enum channel_verdict wire_receive_data(struct wire *w, const struct frame
 		return WIRE_STRANGER;
 	}
 	sessions_update_replay_window(w->sessions, session, h->counter, (uint32_t)(now / 1000));
-	in->from = w->sessions->session[session].id;
-	in->proved = sessions_address_matches(w->sessions, session, from);
-	in->allowance = amplification_limit(in->proved);
+	in->from = w->sessions->slots[session].id;
+	in->is_source_verified = sessions_address_matches(w->sessions, session, from);
+	in->allowance = amplification_limit(in->is_source_verified);
 
 	return WIRE_MESSAGE;
 }
@@ -316,12 +318,12 @@ static enum channel_verdict wire_receive_frame(struct wire *w, const struct node
 		return r == -EPROTONOSUPPORT ? WIRE_VERSION : WIRE_JUNK;
 	if (h.kind != FRAME_DATA && h.kind != FRAME_HELLO)
 		return WIRE_KIND;
-	key = keyring_find_key_by_id(w->ring, h.key_id);
+	key = keyring_find_key_by_id(w->keyring, h.key_id);
 	if (!key)
 		return WIRE_KEY;
 	/* Check for replays first, because decryption costs more. */
 	if (h.kind == FRAME_DATA) {
-		session = sessions_find_by_boot_id(w->sessions, &h.boot);
+		session = sessions_find_by_boot_id(w->sessions, &h.boot_id);
 		if (session != SESSION_NONE &&
 		    !sessions_passes_replay_check(w->sessions, session, h.counter))
 			return WIRE_REPLAY;
@@ -355,7 +357,7 @@ enum channel_verdict channel_decrypt_message(struct wire *w, const struct node_a
 		ret->plain = NULL;
 		ret->len = 0;
 	}
-	w->count[ret->verdict]++;
+	w->verdict_counts[ret->verdict]++;
 
 	return ret->verdict;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * secure-channel - the secure channel of the gossip engine: encryption, replay protection and hellos
+ * secure-channel - the secure channel of the gossip core: encryption, replay protection and hellos
  *
  * A message is encrypted for one process of its receiver.  A received datagram is decrypted,
  * accepted once, and attributed to a node.  A datagram for another process, or from an unknown
@@ -39,7 +39,7 @@
 #define WIRE_HELLOS_BLIND 50   /* for frames that cannot be decrypted */
 
 enum channel_verdict {
-	WIRE_MESSAGE = 1, /* plaintext from a known node, for the engine */
+	WIRE_MESSAGE = 1, /* plaintext from a known node, for the gossip core */
 	WIRE_KNOWN,	  /* a hello that established a session */
 	WIRE_HELLO,	  /* a hello that proves nothing yet */
 	WIRE_STRANGER,	  /* decrypted, but its boot id is unknown */
@@ -60,21 +60,21 @@ struct channel_allowance {
 
 struct channel_input {
 	enum channel_verdict verdict;
-	struct node_id from;  /* WIRE_MESSAGE, WIRE_KNOWN */
-	const uint8_t *plain; /* WIRE_MESSAGE; points into @buf */
-	size_t len;	      /* of @plain */
-	bool proved;	      /* WIRE_MESSAGE: its source address has returned a cookie */
+	struct node_id from;	 /* WIRE_MESSAGE, WIRE_KNOWN */
+	const uint8_t *plain;	 /* WIRE_MESSAGE; points into @buf */
+	size_t len;		 /* of @plain */
+	bool is_source_verified; /* WIRE_MESSAGE: its source address has returned a cookie */
 	struct channel_allowance allowance;
-	uint8_t hello[FRAME_MIN]; /* a hello to send to the source address */
-	size_t hello_len;	  /* its length; 0: none */
-	struct node_id claimed;	  /* WIRE_HELLO: the sender, by its own word */
-	uint8_t echo[COOKIE_LEN]; /* WIRE_HELLO: the cookie that it returned */
+	uint8_t hello[FRAME_MIN];  /* a hello to send to the source address */
+	size_t hello_len;	   /* its length; 0: none */
+	struct node_id claimed_id; /* WIRE_HELLO: the sender, by its own word */
+	uint8_t echo[COOKIE_LEN];  /* WIRE_HELLO: the cookie that it returned */
 };
 
 /* A token bucket that limits a rate. */
 struct wire_bucket {
 	uint32_t tokens; /* thousandths */
-	ms_t filled;
+	ms_t filled_at;
 };
 
 struct wire {
@@ -82,11 +82,11 @@ struct wire {
 	uint64_t counter; /* of the last frame sealed */
 	uint8_t version;  /* FRAME_VERSION, except in tests */
 	struct cookie_jar jar;
-	struct keyring *ring;	   /* borrowed */
+	struct keyring *keyring;   /* borrowed */
 	struct sessions *sessions; /* borrowed */
 	struct wire_bucket hellos, blind_hellos;
-	uint64_t count[WIRE_VERDICTS]; /* datagrams received, by verdict */
-	uint64_t hellos_ratelimited;   /* hellos not sent because the bucket was empty */
+	uint64_t verdict_counts[WIRE_VERDICTS]; /* datagrams received, by verdict */
+	uint64_t hellos_ratelimited;		/* hellos not sent because the bucket was empty */
 };
 
 /**

@@ -30,40 +30,40 @@ static uint64_t session_siphash(const struct sessions *s, const void *what, size
 
 static uint64_t session_hash_address(const struct sessions *s, const struct node_addr *addr)
 {
-	uint8_t text[sizeof(addr->ip.b) + 3] = { addr->ip.family, (uint8_t)(addr->port >> 8),
-						 (uint8_t)addr->port };
+	uint8_t text[sizeof(addr->ip.bytes) + 3] = { addr->ip.family, (uint8_t)(addr->port >> 8),
+						     (uint8_t)addr->port };
 
-	memcpy(text + 3, addr->ip.b, ip_size(addr->ip.family));
+	memcpy(text + 3, addr->ip.bytes, ip_size(addr->ip.family));
 
 	return session_siphash(s, text, sizeof(text));
 }
 
-static uint32_t *session_bucket(const struct sessions *s, enum chain by,
+static uint32_t *session_bucket(const struct sessions *s, enum chain chain,
 				const struct frame_end *end)
 {
-	uint64_t h = by == BY_BOOT ? session_siphash(s, end->boot.b, BOOT_ID_LEN)
-				   : session_siphash(s, end->id.b, NODE_ID_LEN);
+	uint64_t h = chain == BY_BOOT ? session_siphash(s, end->boot_id.bytes, BOOT_ID_LEN)
+				      : session_siphash(s, end->id.bytes, NODE_ID_LEN);
 
-	return &s->head[by][h % s->n];
+	return &s->head[chain][h % s->n_slots];
 }
 
-static void session_chain_add(struct sessions *s, enum chain by, uint32_t i)
+static void session_chain_add(struct sessions *s, enum chain chain, uint32_t i)
 {
-	struct session *one = &s->session[i];
-	uint32_t *head = session_bucket(s, by, &(struct frame_end){ one->id, one->boot });
+	struct session *entry = &s->slots[i];
+	uint32_t *head = session_bucket(s, chain, &(struct frame_end){ entry->id, entry->boot_id });
 
-	one->next[by] = *head;
+	entry->next[chain] = *head;
 	*head = i;
 }
 
-static void session_chain_remove(struct sessions *s, enum chain by, uint32_t i)
+static void session_chain_remove(struct sessions *s, enum chain chain, uint32_t i)
 {
-	const struct session *one = &s->session[i];
-	uint32_t *at = session_bucket(s, by, &(struct frame_end){ one->id, one->boot });
+	const struct session *entry = &s->slots[i];
+	uint32_t *at = session_bucket(s, chain, &(struct frame_end){ entry->id, entry->boot_id });
 
 	while (*at != i)
-		at = &s->session[*at].next[by];
-	*at = one->next[by];
+		at = &s->slots[*at].next[chain];
+	*at = entry->next[chain];
 }
 
 size_t sessions_memory_size(uint32_t n, uint16_t n_windows)
@@ -75,24 +75,24 @@ size_t sessions_memory_size(uint32_t n, uint16_t n_windows)
 void sessions_init(struct sessions *s, uint32_t n, uint16_t n_windows, const uint8_t key[16])
 {
 	assert(n > 0 && n < SESSION_NONE && n_windows > 0 && n_windows < SESSION_NO_WINDOW);
-	*s = (struct sessions){ .n = n, .n_windows = n_windows };
-	s->session = xcalloc(n, sizeof(*s->session));
-	s->window = xcalloc(n_windows, sizeof(*s->window));
+	*s = (struct sessions){ .n_slots = n, .n_windows = n_windows };
+	s->slots = xcalloc(n, sizeof(*s->slots));
+	s->windows = xcalloc(n_windows, sizeof(*s->windows));
 	s->head[BY_BOOT] = xcalloc(n, sizeof(uint32_t));
 	s->head[BY_ID] = xcalloc(n, sizeof(uint32_t));
 	memcpy(s->key, key, sizeof(s->key));
 	for (uint32_t i = 0; i < n; i++) {
 		s->head[BY_BOOT][i] = s->head[BY_ID][i] = SESSION_NONE;
-		s->session[i].next[0] = i + 1 < n ? i + 1 : SESSION_NONE;
+		s->slots[i].next[0] = i + 1 < n ? i + 1 : SESSION_NONE;
 	}
 	for (uint16_t i = 0; i < n_windows; i++)
-		s->window[i].session = SESSION_NONE;
+		s->windows[i].session = SESSION_NONE;
 }
 
 void sessions_clear(struct sessions *s)
 {
-	free(s->session);
-	free(s->window);
+	free(s->slots);
+	free(s->windows);
 	free(s->head[BY_BOOT]);
 	free(s->head[BY_ID]);
 	sodium_memzero(s, sizeof(*s));
@@ -102,10 +102,10 @@ void sessions_clear(struct sessions *s)
 
 uint32_t sessions_find_by_boot_id(const struct sessions *s, const struct boot_id *boot)
 {
-	uint32_t i = *session_bucket(s, BY_BOOT, &(struct frame_end){ .boot = *boot });
+	uint32_t i = *session_bucket(s, BY_BOOT, &(struct frame_end){ .boot_id = *boot });
 
-	while (i != SESSION_NONE && !boot_id_equal(&s->session[i].boot, boot))
-		i = s->session[i].next[BY_BOOT];
+	while (i != SESSION_NONE && !boot_id_equal(&s->slots[i].boot_id, boot))
+		i = s->slots[i].next[BY_BOOT];
 
 	return i;
 }
@@ -114,8 +114,8 @@ uint32_t sessions_find_by_node_id(const struct sessions *s, const struct node_id
 {
 	uint32_t i = *session_bucket(s, BY_ID, &(struct frame_end){ .id = *id });
 
-	while (i != SESSION_NONE && !node_id_equal(&s->session[i].id, id))
-		i = s->session[i].next[BY_ID];
+	while (i != SESSION_NONE && !node_id_equal(&s->slots[i].id, id))
+		i = s->slots[i].next[BY_ID];
 
 	return i;
 }
@@ -124,8 +124,8 @@ uint32_t sessions_find_by_address(const struct sessions *s, const struct node_ad
 {
 	uint64_t h = session_hash_address(s, addr);
 
-	for (uint32_t i = 0; i < s->n; i++)
-		if (s->session[i].top > 0 && s->session[i].address == h)
+	for (uint32_t i = 0; i < s->n_slots; i++)
+		if (s->slots[i].max_counter > 0 && s->slots[i].address_hash == h)
 			return i;
 
 	return SESSION_NONE;
@@ -135,22 +135,22 @@ uint32_t sessions_change_counter(const struct sessions *s, const struct node_id 
 {
 	uint32_t i = sessions_find_by_node_id(s, id);
 
-	return i == SESSION_NONE ? s->forgotten : s->session[i].changed;
+	return i == SESSION_NONE ? s->removal_stamp : s->slots[i].change_stamp;
 }
 
 bool sessions_address_matches(const struct sessions *s, uint32_t session,
 			      const struct node_addr *addr)
 {
-	return s->session[session].address == session_hash_address(s, addr);
+	return s->slots[session].address_hash == session_hash_address(s, addr);
 }
 
 /* ---- adding and removing --------------------------------------------------- */
 
 static void release_replay_window(struct sessions *s, uint32_t i)
 {
-	if (s->session[i].window != SESSION_NO_WINDOW)
-		s->window[s->session[i].window].session = SESSION_NONE;
-	s->session[i].window = SESSION_NO_WINDOW;
+	if (s->slots[i].window != SESSION_NO_WINDOW)
+		s->windows[s->slots[i].window].session = SESSION_NONE;
+	s->slots[i].window = SESSION_NO_WINDOW;
 }
 
 static void remove_session(struct sessions *s, uint32_t i)
@@ -158,27 +158,27 @@ static void remove_session(struct sessions *s, uint32_t i)
 	release_replay_window(s, i);
 	session_chain_remove(s, BY_BOOT, i);
 	session_chain_remove(s, BY_ID, i);
-	s->session[i] = (struct session){ .next = { s->free } };
-	s->free = i;
+	s->slots[i] = (struct session){ .next = { s->first_free } };
+	s->first_free = i;
 	s->n_used--;
 }
 
 /* 16-bit seconds are compared by their difference, which is valid for 18 hours. */
-static uint16_t session_idle_seconds(const struct session *one, uint32_t now_s)
+static uint16_t session_idle_seconds(const struct session *entry, uint32_t now_s)
 {
-	return (uint16_t)(now_s - one->used);
+	return (uint16_t)(now_s - entry->last_used_s);
 }
 
 static void evict_idlest_session(struct sessions *s, uint32_t now_s, uint32_t min_idle_s)
 {
-	uint32_t most = 0;
+	uint32_t idlest = 0;
 
-	for (uint32_t i = 1; i < s->n; i++)
-		if (session_idle_seconds(&s->session[i], now_s) >
-		    session_idle_seconds(&s->session[most], now_s))
-			most = i;
-	if (session_idle_seconds(&s->session[most], now_s) > min_idle_s)
-		remove_session(s, most);
+	for (uint32_t i = 1; i < s->n_slots; i++)
+		if (session_idle_seconds(&s->slots[i], now_s) >
+		    session_idle_seconds(&s->slots[idlest], now_s))
+			idlest = i;
+	if (session_idle_seconds(&s->slots[idlest], now_s) > min_idle_s)
+		remove_session(s, idlest);
 }
 
 static uint32_t alloc_session(struct sessions *s, const struct node_id *id, uint32_t now_s,
@@ -186,14 +186,14 @@ static uint32_t alloc_session(struct sessions *s, const struct node_id *id, uint
 {
 	uint32_t i;
 
-	if (s->free == SESSION_NONE)
+	if (s->first_free == SESSION_NONE)
 		evict_idlest_session(s, now_s, min_idle_s);
-	i = s->free;
+	i = s->first_free;
 	if (i == SESSION_NONE)
 		return i;
 
-	s->free = s->session[i].next[0];
-	s->session[i] = (struct session){ .id = *id, .window = SESSION_NO_WINDOW };
+	s->first_free = s->slots[i].next[0];
+	s->slots[i] = (struct session){ .id = *id, .window = SESSION_NO_WINDOW };
 	session_chain_add(s, BY_ID, i);
 	s->n_used++;
 
@@ -204,8 +204,8 @@ uint32_t sessions_establish(struct sessions *s, const struct frame_end *end, uin
 			    const struct node_addr *addr, uint32_t now_s, uint32_t min_idle_s)
 {
 	uint32_t i = sessions_find_by_node_id(s, &end->id),
-		 other = sessions_find_by_boot_id(s, &end->boot);
-	struct session *one;
+		 other = sessions_find_by_boot_id(s, &end->boot_id);
+	struct session *entry;
 
 	if (counter == 0 || (other != SESSION_NONE && other != i))
 		return SESSION_NONE;
@@ -214,22 +214,22 @@ uint32_t sessions_establish(struct sessions *s, const struct frame_end *end, uin
 	if (i == SESSION_NONE)
 		return i;
 
-	one = &s->session[i];
+	entry = &s->slots[i];
 	if (other == SESSION_NONE) {
-		if (one->top > 0)
+		if (entry->max_counter > 0)
 			session_chain_remove(s, BY_BOOT, i);
 		release_replay_window(s, i);
-		one->boot = end->boot;
-		one->top = 0;
+		entry->boot_id = end->boot_id;
+		entry->max_counter = 0;
 		session_chain_add(s, BY_BOOT, i);
 	}
-	if (counter > one->top) {
+	if (counter > entry->max_counter) {
 		release_replay_window(s, i);
-		one->top = counter;
+		entry->max_counter = counter;
 	}
-	one->address = session_hash_address(s, addr);
-	one->changed = ++s->changes;
-	one->used = (uint16_t)now_s;
+	entry->address_hash = session_hash_address(s, addr);
+	entry->change_stamp = ++s->changes;
+	entry->last_used_s = (uint16_t)now_s;
 
 	return i;
 }
@@ -241,7 +241,7 @@ void sessions_remove(struct sessions *s, const struct node_id *id)
 	if (i == SESSION_NONE)
 		return;
 	remove_session(s, i);
-	s->forgotten = ++s->changes;
+	s->removal_stamp = ++s->changes;
 }
 
 /* ---- anti-replay window ---------------------------------------------------- */
@@ -258,34 +258,34 @@ static uint64_t replay_window_bit(uint64_t counter)
 
 bool sessions_passes_replay_check(const struct sessions *s, uint32_t session, uint64_t counter)
 {
-	const struct session *one = &s->session[session];
+	const struct session *entry = &s->slots[session];
 
-	if (counter > one->top)
+	if (counter > entry->max_counter)
 		return true;
 	/* Without a window all counters up to the highest are rejected. */
-	if (one->window == SESSION_NO_WINDOW || one->top - counter >= SESSION_WINDOW)
+	if (entry->window == SESSION_NO_WINDOW || entry->max_counter - counter >= SESSION_WINDOW)
 		return false;
 
-	return !(*replay_window_word(&s->window[one->window], counter) &
+	return !(*replay_window_word(&s->windows[entry->window], counter) &
 		 replay_window_bit(counter));
 }
 
 static struct session_window *assign_replay_window(struct sessions *s, uint32_t session)
 {
-	uint16_t i = s->session[session].window;
+	uint16_t i = s->slots[session].window;
 	struct session_window *w;
 
 	if (i != SESSION_NO_WINDOW)
-		return &s->window[i];
+		return &s->windows[i];
 
 	i = s->next_window;
 	s->next_window = (uint16_t)((i + 1) % s->n_windows);
-	w = &s->window[i];
+	w = &s->windows[i];
 	if (w->session != SESSION_NONE)
-		s->session[w->session].window = SESSION_NO_WINDOW;
+		s->slots[w->session].window = SESSION_NO_WINDOW;
 	memset(w->seen, 0xff, sizeof(w->seen));
 	w->session = session;
-	s->session[session].window = i;
+	s->slots[session].window = i;
 
 	return w;
 }
@@ -293,20 +293,20 @@ static struct session_window *assign_replay_window(struct sessions *s, uint32_t 
 void sessions_update_replay_window(struct sessions *s, uint32_t session, uint64_t counter,
 				   uint32_t now_s)
 {
-	struct session *one = &s->session[session];
+	struct session *entry = &s->slots[session];
 	struct session_window *w = assign_replay_window(s, session);
 
-	if (counter > one->top) {
-		uint64_t steps = counter - one->top;
+	if (counter > entry->max_counter) {
+		uint64_t steps = counter - entry->max_counter;
 
 		/* Counters that the window newly covers were not received yet. */
 		if (steps >= SESSION_WINDOW)
 			memset(w->seen, 0, sizeof(w->seen));
 		for (; steps < SESSION_WINDOW && steps > 0; steps--)
-			*replay_window_word(w, one->top + steps) &=
-				~replay_window_bit(one->top + steps);
-		one->top = counter;
+			*replay_window_word(w, entry->max_counter + steps) &=
+				~replay_window_bit(entry->max_counter + steps);
+		entry->max_counter = counter;
 	}
 	*replay_window_word(w, counter) |= replay_window_bit(counter);
-	one->used = (uint16_t)now_s;
+	entry->last_used_s = (uint16_t)now_s;
 }

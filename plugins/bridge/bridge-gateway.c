@@ -74,7 +74,7 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 	if (r > 0)
 		r = addr_list_all(host, 0, &all, e);
 	/* An address without a prefix route cannot conflict. */
-	for (const struct addr *addr = all.list; addr < all.list + all.n; addr++)
+	for (const struct addr *addr = all.list; addr < all.list + all.count; addr++)
 		if (ip_equal(&addr->net.addr, ip) && !(addr->flags & IFA_F_NOPREFIXROUTE) &&
 		    addr->net.len != ip_bits(ip->family))
 			holder = addr;
@@ -165,7 +165,7 @@ int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
 }
 
 static int bridge_check_gateway(struct nl *host, const struct link *gateway,
-				const struct ip_net *own, struct err *e)
+				const struct ip_net *address, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	struct err why = { 0 };
@@ -175,17 +175,17 @@ static int bridge_check_gateway(struct nl *host, const struct link *gateway,
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &why);
-	while (i < all.n && !ip_equal(&all.list[i].net.addr, &own->addr))
+	while (i < all.count && !ip_equal(&all.list[i].net.addr, &address->addr))
 		i++;
-	if (i == all.n)
+	if (i == all.count)
 		return cni_check_report_mismatch(e, "%s is missing" PHRASE_GATEWAY_MISSING "%s",
-						 gateway->name, ip_str(&own->addr, text));
-	if (route_has_connected(host, gateway->index, own, NULL) == 0)
+						 gateway->name, ip_str(&address->addr, text));
+	if (route_has_connected(host, gateway->index, address, NULL) == 0)
 		r = cni_check_report_mismatch(
 			e, PHRASE_NO_HOST_ROUTE " to %s on %s",
-			ip_net_str(&(struct ip_net){ ip_net_first(own), own->len }, text),
+			ip_net_str(&(struct ip_net){ ip_net_first(address), address->len }, text),
 			gateway->name);
-	if (own->addr.family == AF_INET6 && link_local_exists(host, gateway, NULL) == 0)
+	if (address->addr.family == AF_INET6 && link_local_exists(host, gateway, NULL) == 0)
 		r = cni_check_report_mismatch(
 			e, "%s has no IPv6 link-local address, or no route to fe80::/64",
 			gateway->name);
@@ -237,11 +237,11 @@ int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const 
 					      gateway.name, g->vlan);
 	for (size_t i = 0; i < prev->n_ips; i++) {
 		const struct cni_ip *ip = &prev->ips[i];
-		const struct ip_net own = { ip->gateway, ip->address.len };
+		const struct ip_net address = { ip->gateway, ip->address.len };
 
 		if (ip->iface != iface - prev->ifaces || !ip_is_set(&ip->gateway))
 			continue;
-		CNI_CHECK_STEP(r, bridge_check_gateway(host, &gateway, &own, e));
+		CNI_CHECK_STEP(r, bridge_check_gateway(host, &gateway, &address, e));
 		if (!g->is_internal)
 			CNI_CHECK_STEP(r, attachment_check_forwarding(gateway.name,
 								      ip->gateway.family, e));

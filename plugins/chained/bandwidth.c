@@ -44,8 +44,8 @@
 /* ---- config -------------------------------------------------------------- */
 
 struct limit {
-	uint64_t rate, burst; /* bits per second, bits; 0: no limit */
-	uint64_t placeholder; /* the runtime's burst, if @burst replaces it; otherwise 0 */
+	uint64_t rate, burst;	/* bits per second, bits; 0: no limit */
+	uint64_t runtime_burst; /* the runtime's burst, if @burst replaces it; otherwise 0 */
 };
 
 struct bandwidth_conf {
@@ -79,7 +79,7 @@ static void replace_placeholder_burst(struct limit *l)
 {
 	if (l->burst < PLACEHOLDER_BURST_MIN)
 		return;
-	l->placeholder = l->burst;
+	l->runtime_burst = l->burst;
 	l->burst = l->rate / DEFAULT_BURSTS_PER_S;
 	if (l->burst < DEFAULT_BURST_MIN)
 		l->burst = DEFAULT_BURST_MIN;
@@ -136,12 +136,12 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host, struct 
 {
 	AUTO(nl_closep) struct nl *inside = NULL;
 	struct link inner = { 0 }, port;
-	bool known;
+	bool is_own_veth;
 	int r;
 
 	/* The container may have renamed or moved its end, and the limits still apply. */
-	if (plugin_env_get().keep_inside && link_get(host, rq->owner.host_ifname, ret, NULL) == 0 &&
-	    strcmp(ret->kind, "veth") == 0)
+	if (plugin_env_get().skips_container_side &&
+	    link_get(host, rq->owner.host_ifname, ret, NULL) == 0 && strcmp(ret->kind, "veth") == 0)
 		return 1;
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 	if (r == 0)
@@ -151,11 +151,11 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host, struct 
 	r = link_get_by_index(host, inner.peer, &port, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
-	known = strcmp(port.name, rq->owner.host_ifname) == 0;
+	is_own_veth = strcmp(port.name, rq->owner.host_ifname) == 0;
 	for (size_t i = 0; rq->prev && i < rq->prev->n_ifaces; i++)
-		known |= !rq->prev->ifaces[i].sandbox &&
-			 strcmp(rq->prev->ifaces[i].name, port.name) == 0;
-	if (!known || strcmp(port.kind, "veth") != 0 || port.peer != inner.index)
+		is_own_veth |= !rq->prev->ifaces[i].sandbox &&
+			       strcmp(rq->prev->ifaces[i].name, port.name) == 0;
+	if (!is_own_veth || strcmp(port.kind, "veth") != 0 || port.peer != inner.index)
 		return 0;
 	*ret = port;
 
@@ -188,7 +188,7 @@ static int bandwidth_remove_redirect(struct nl *host, int index, const struct li
 	if (r < 0)
 		return r;
 	/* Our redirection has index 0 if the ifb is gone, and is missing if ADD was killed. */
-	if (r > 0 && redirect.to != 0 && redirect.to != ifb->index)
+	if (r > 0 && redirect.target_ifindex != 0 && redirect.target_ifindex != ifb->index)
 		return 0;
 	if (kind == TC_INGRESS)
 		tc_put_del_ingress(host, index);
@@ -229,7 +229,7 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 	if (r == TC_CLSACT) {
 		call->has_clsact = true;
 		r = tc_get_redirect(call->host, call->port.index, &redirect, e);
-		r = r > 0 && redirect.to < 0 ? 0 : r;
+		r = r > 0 && redirect.target_ifindex < 0 ? 0 : r;
 	}
 	if (r > 0)
 		return err_sys(
@@ -388,7 +388,7 @@ static int bandwidth_check_tbf(struct bandwidth_call *c, const struct link *link
 {
 	const struct tc_tbf want = rate_limit_to_tbf(l);
 	/* Releases up to 2.1.0 took a placeholder literally, and their pods may still run. */
-	const struct tc_tbf former = tc_tbf_of_bits(l->rate, l->placeholder ?: l->burst);
+	const struct tc_tbf former = tc_tbf_of_bits(l->rate, l->runtime_burst ?: l->burst);
 	struct tc_tbf_state have;
 	struct err step = { 0 };
 	int r = tc_get_tbf(c->host, link->index, &have, &step);
@@ -431,7 +431,7 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	found = tc_get_redirect(c->host, c->port.index, &redirect, &step);
 	if (found < 0)
 		CNI_CHECK_STEP(r, cni_check_merge_error(e, found, &step));
-	else if (found == 0 || redirect.to != ifb.index)
+	else if (found == 0 || redirect.target_ifindex != ifb.index)
 		CNI_CHECK_STEP(r, cni_check_report_mismatch(
 					  e, "egressRate: packets from %s are not redirected to %s",
 					  c->port.name, ifb.name));
@@ -448,7 +448,8 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 
 	if (r <= 0)
 		return r;
-	if (redirect.to && link_get_by_index(c->host, redirect.to, &ifb, NULL) == 0 &&
+	if (redirect.target_ifindex &&
+	    link_get_by_index(c->host, redirect.target_ifindex, &ifb, NULL) == 0 &&
 	    (ifb.flags & IFF_UP))
 		return 0;
 

@@ -60,7 +60,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 			return r;
 		*part = (struct part){ .plugin = plugins[i], .rq = *rq };
 		part->rq.conf = conf;
-		part->rq.whole = &rq->conf;
+		part->rq.root_conf = &rq->conf;
 	}
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
 	if (rq->command == CNI_REPAIR && plugin_env_get().ports_only)
@@ -90,7 +90,7 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 		return 0;
 	if (!*gateway_ifname) {
 		r = owned_elements_find(nft, sets, element_filter_by_owner(owner), &owned, e);
-		return r < 0 ? r : (int)owned.n;
+		return r < 0 ? r : (int)owned.count;
 	}
 	for (size_t i = 0; i < prev->n_ips; i++) {
 		const struct ip_addr *ip = &prev->ips[i].address.addr;
@@ -107,20 +107,20 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	owned_elements_append_value(&owned, &ruleset_pinned, &port, NULL);
 	owned_elements_append_value(&owned, &ruleset_guarded, &port, NULL);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
-	rq->unguarded = r >= 0 && owned.list[owned.n - 1].state == OWNERSHIP_NONE;
+	rq->lacks_antispoof = r >= 0 && owned.list[owned.count - 1].state == OWNERSHIP_NONE;
 
-	return r > 0 && !rq->unguarded ? r - 1 : r;
+	return r > 0 && !rq->lacks_antispoof ? r - 1 : r;
 }
 
 /* An egress limit shows up as an ifb in prevResult.  An ingress limit vanishes with the veth. */
 static bool may_have_ifb(const struct cni_request *rq)
 {
-	bool had = !rq->prev || rq->command != CNI_DEL;
+	bool had_ifb = !rq->prev || rq->command != CNI_DEL;
 
-	for (size_t i = 0; !had && i < rq->prev->n_ifaces; i++)
-		had = !rq->prev->ifaces[i].sandbox && ifb_is_name(rq->prev->ifaces[i].name);
+	for (size_t i = 0; !had_ifb && i < rq->prev->n_ifaces; i++)
+		had_ifb = !rq->prev->ifaces[i].sandbox && ifb_is_name(rq->prev->ifaces[i].name);
 
-	return had;
+	return had_ifb;
 }
 
 /*
@@ -131,9 +131,9 @@ static bool may_have_ifb(const struct cni_request *rq)
 static int enable_former_chained_plugins(struct parts *p, struct nl *nft,
 					 const struct cni_result *prev, struct err *e)
 {
-	bool whole = p->list[PORTMAP].plugin && p->list[FIREWALL].plugin;
-	int n = whole || !nft ? 0
-			      : count_owned_nft_elements(nft, &p->list[MAIN_PLUGIN].rq, prev, e);
+	bool has_both = p->list[PORTMAP].plugin && p->list[FIREWALL].plugin;
+	int n = has_both || !nft ? 0
+				 : count_owned_nft_elements(nft, &p->list[MAIN_PLUGIN].rq, prev, e);
 
 	p->list[TUNING].plugin = plugins[TUNING];
 	p->list[BANDWIDTH].plugin = may_have_ifb(&p->list[MAIN_PLUGIN].rq) ? plugins[BANDWIDTH]
@@ -160,14 +160,14 @@ static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *
 	for (size_t i = N_PARTS; i-- > 0;) {
 		struct part *part = &p->list[i];
 		struct err next = { 0 };
-		int done;
+		int result;
 
 		part->rq.prev = prev;
 		part->rq.nft = nft;
 		part->rq.keeps_address = keeps_address;
-		done = part->plugin ? part->plugin->del(&part->rq, &next) : 0;
-		keeps_address |= done < 0 && i != TUNING && i != BANDWIDTH;
-		r = err_keep_first(r, e, done, &next);
+		result = part->plugin ? part->plugin->del(&part->rq, &next) : 0;
+		keeps_address |= result < 0 && i != TUNING && i != BANDWIDTH;
+		r = err_keep_first(r, e, result, &next);
 	}
 
 	return r;
@@ -244,8 +244,8 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 {
 	struct part *portmap = &p->list[PORTMAP], *firewall = &p->list[FIREWALL];
 	AUTO(portmap_closep) struct portmap *ports = NULL;
-	AUTO(forward_policy_free_fields) struct forward_policy admit = { 0 };
-	AUTO(async_close_netlinkp) struct nl *own = NULL;
+	AUTO(forward_policy_free_fields) struct forward_policy forward = { 0 };
+	AUTO(async_close_netlinkp) struct nl *own_nft = NULL;
 	struct nl *nft = NULL;
 	struct firewall_batch batch = { 0 };
 	int r;
@@ -255,14 +255,14 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 		return r;
 	if (p->masq.n_addrs == 0 && !ports && !firewall->plugin)
 		return 0;
-	if ((r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own, &nft, e)) < 0 ||
-	    (firewall->plugin && (r = firewall_prepare_add(nft, &firewall->rq, &admit, e)) < 0))
+	if ((r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e)) < 0 ||
+	    (firewall->plugin && (r = firewall_prepare_add(nft, &firewall->rq, &forward, e)) < 0))
 		return r;
 	p->masq.ifname = attachment_host_ifname(res);
 	masq_set_mac(&p->masq, res, p->list[MAIN_PLUGIN].rq.ifname);
 	batch.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
 	batch.publish = portmap_get_mappings(ports);
-	batch.forward = firewall->plugin ? &admit : NULL;
+	batch.forward = firewall->plugin ? &forward : NULL;
 	r = firewall_add_in_one_transaction(nft, &batch, e);
 	if (r == 0 && ((batch.masq && (r = masq_add(nft, batch.masq, e)) < 0) ||
 		       (batch.publish && (r = dnat_add_ports(nft, batch.publish, e)) < 0) ||
@@ -386,7 +386,7 @@ static int builtin_chain_status(const struct cni_request *rq, struct err *e)
 
 int builtin_chain_main(const struct cni_plugin *main_plugin)
 {
-	const struct cni_plugin whole = {
+	const struct cni_plugin combined = {
 		.name = main_plugin->name,
 		.add = builtin_chain_add,
 		.del = builtin_chain_del,
@@ -398,5 +398,5 @@ int builtin_chain_main(const struct cni_plugin *main_plugin)
 
 	plugins[MAIN_PLUGIN] = main_plugin;
 
-	return cni_main(&whole);
+	return cni_main(&combined);
 }

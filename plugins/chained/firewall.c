@@ -108,14 +108,14 @@ static int firewall_read_icc_except(const struct jnode *n, void *data, struct er
 
 static const struct jn_key conf_keys[] = {
 	{ "backend", JN_WORD, offsetof(struct forward_policy, backend), FORWARD_BACKEND_NFTABLES,
-	  .words = "nftables iptables firewalld" },
-	{ "ingressPolicy", JN_WORD, offsetof(struct forward_policy, policy), INGRESS_OPEN,
-	  .words = "open same-bridge isolated" },
+	  .choices = "nftables iptables firewalld" },
+	{ "ingressPolicy", JN_WORD, offsetof(struct forward_policy, ingress_policy), INGRESS_OPEN,
+	  .choices = "open same-bridge isolated" },
 	{ "iptablesAdminChainName", JN_CALL, 0, .call = firewall_read_admin_chain },
 	{ "firewalldZone", JN_STR, offsetof(struct forward_policy, zone) },
 	{ "markBit", JN_CALL, 0, .call = firewall_read_forward_mark_bit },
-	{ "unpublished", JN_WORD, offsetof(struct forward_policy, unpublished), UNPUBLISHED_OPEN,
-	  .words = "open closed" },
+	{ "unpublished", JN_WORD, offsetof(struct forward_policy, unpublished_ports),
+	  UNPUBLISHED_OPEN, .choices = "open closed" },
 	{ "fastpath", JN_CALL, 0, .call = firewall_read_fastpath },
 	{ "internal", JN_BOOL, offsetof(struct forward_policy, internal) },
 	{ "strict", JN_BOOL, offsetof(struct forward_policy, strict) },
@@ -149,14 +149,14 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 	struct jnode list;
 	int r = allow_lists_parse(&rq->conf, rq->network, &lists, e);
 
-	if (r == 0 && allow_lists_have_keywords(&lists) && !rq->whole)
+	if (r == 0 && allow_lists_have_keywords(&lists) && !rq->root_conf)
 		return report_keywords_unsupported(e);
 	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);
 	if (r == 0 && jn_get(&rq->conf, "blockRoutedExcept", &list))
 		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->routed_exempt, e);
-	conf->egress = lists.plain;
-	lists.plain = (struct acl){ 0 };
+	conf->egress = lists.plain_acl;
+	lists.plain_acl = (struct acl){ 0 };
 
 	return r;
 }
@@ -209,7 +209,7 @@ static struct fastpath_request describe_fastpath(const struct cni_request *rq,
 
 	return (struct fastpath_request){
 		.bridges = &policy->ifname,
-		.n = 1,
+		.n_bridges = 1,
 		.mode = mode,
 		.has_acls = acl_is_set(&policy->ingress) || acl_is_set(&policy->egress),
 		.port = policy->port,
@@ -288,14 +288,14 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 int firewall_restrict_early(const struct cni_request *rq, struct err *e)
 {
 	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
-	AUTO(nl_closep) struct nl *own = NULL;
+	AUTO(nl_closep) struct nl *own_nft = NULL;
 	struct nl *nft = NULL;
 	int r = firewall_conf_read(rq, &policy, e);
 
 	if (r < 0)
 		return r;
 	forward_policy_init(&policy, rq);
-	r = attachment_open_nft(rq, &own, &nft, e);
+	r = attachment_open_nft(rq, &own_nft, &nft, e);
 	if (r == 0)
 		r = lan_isolation_detect(nft, &policy, e);
 
@@ -329,23 +329,23 @@ static int firewall_add(const struct cni_request *rq, struct cni_result *, struc
  */
 static bool may_need_port(const struct cni_request *rq)
 {
-	return !rq->whole ||
-	       strcmp(json_text(json_object_get(rq->whole->json, "ipam"), "type"), "dhcp") == 0;
+	return !rq->root_conf ||
+	       strcmp(json_text(json_object_get(rq->root_conf->json, "ipam"), "type"), "dhcp") == 0;
 }
 
 static int firewall_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(async_close_netlinkp) struct nl *own = NULL;
+	AUTO(async_close_netlinkp) struct nl *own_nft = NULL;
 	struct nl *nft = NULL;
 	/* If the config has become invalid, assume that it isolated its bridge. */
 	AUTO(forward_policy_free_fields)
-	struct forward_policy policy = { .policy = INGRESS_ISOLATED, .zone = "trusted" };
+	struct forward_policy policy = { .ingress_policy = INGRESS_ISOLATED, .zone = "trusted" };
 	int r;
 
 	(void)firewall_conf_read(rq, &policy, NULL);
 	forward_policy_init(&policy, rq);
 	policy.may_set_port_down = !may_need_port(rq);
-	r = attachment_open_nft(rq, &own, &nft, e);
+	r = attachment_open_nft(rq, &own_nft, &nft, e);
 
 	return r < 0 ? r : forward_policy_del(nft, &policy, e);
 }
@@ -410,14 +410,14 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
-	gc_init_valid_attachments(&gc, rq->network, rq->valid, rq->n_valid);
-	gc.zone = conf.zone;
+	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
+	gc.firewalld_zone = conf.zone;
 	r = forward_policy_gc(nft, conf.backend, &gc, e);
 	if (r >= 0 && conf.fastpath) {
 		char loader[PATH_MAX];
 		struct fastpath_request req = describe_fastpath(rq, &conf, loader);
 
-		req.n = 0; /* GC has no interface, so the modes stay */
+		req.n_bridges = 0; /* GC has no interface, so the modes stay */
 		r = fastpath_reconcile(nft, &req, e);
 	}
 

@@ -86,8 +86,8 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 				       n_before + json_object_size(sysctls.json) + 1,
 				       sizeof(*conf->settings));
 	json_object_foreach(sysctls.json, key, value) {
-		const struct jnode item = { .json = value, .up = &sysctls, .key = key };
-		struct setting s = { .key = key }, *same;
+		const struct jnode item = { .json = value, .parent = &sysctls, .key = key };
+		struct setting s = { .key = key }, *duplicate;
 
 		r = jn_str(&item, &s.value, e);
 		if (r < 0)
@@ -96,13 +96,13 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 			return jn_error(&item, e, "not a sysctl under /proc/sys/net");
 		if (would_reopen_ipv6(&s))
 			continue;
-		same = find_sysctl(conf, conf->n_settings, s.path);
-		if (same && same - conf->settings >= (ptrdiff_t)n_before)
+		duplicate = find_sysctl(conf, conf->n_settings, s.path);
+		if (duplicate && duplicate - conf->settings >= (ptrdiff_t)n_before)
 			return jn_error(&item, e, "\"%s\" names the same setting; keep one of them",
-					same->key);
-		if (!same)
-			same = &conf->settings[conf->n_settings++];
-		*same = s;
+					duplicate->key);
+		if (!duplicate)
+			duplicate = &conf->settings[conf->n_settings++];
+		*duplicate = s;
 	}
 
 	return 0;
@@ -121,14 +121,14 @@ static int tuning_conf_read(const struct cni_request *rq, struct tuning_conf *re
 	if (r == 0)
 		r = cni_get_requested_mac(rq, conf.want.mac, &given, e);
 	if (given)
-		conf.want.set |= TUNE_MAC;
+		conf.want.valid_mask |= TUNE_MAC;
 	if (r == 0 && cni_get_config_args(rq, &args, &cni))
 		r = parse_tuning_keys(&cni, &conf, e);
 	/* In the config, promisc false and mtu 0 mean no change. */
 	if (!conf.want.promisc)
-		conf.want.set &= ~(unsigned int)TUNE_PROMISC;
+		conf.want.valid_mask &= ~(unsigned int)TUNE_PROMISC;
 	if (!conf.want.mtu)
-		conf.want.set &= ~(unsigned int)TUNE_MTU;
+		conf.want.valid_mask &= ~(unsigned int)TUNE_MTU;
 	if (r < 0)
 		tuning_conf_clear(&conf);
 	else
@@ -189,25 +189,25 @@ static int check_sysctl_allowlist(const struct tuning_conf *conf, struct err *e)
 struct tuning_add {
 	const struct cni_request *rq;
 	struct tuning_conf conf;
-	struct nl *inside; /* opened if the interface is to be changed */
+	struct nl *container_nl; /* opened if the interface is to be changed */
 	struct link link;
-	struct tune todo;  /* settings to change */
-	struct backup old; /* their current values */
-	bool force;	   /* restore even sysctls that changed after ADD */
+	struct tune changes;  /* settings to change */
+	struct backup backup; /* their current values */
+	bool force;	      /* restore even sysctls that changed after ADD */
 };
 
 static void tuning_plan_clear(struct tuning_add *a)
 {
-	nl_close(a->inside);
+	nl_close(a->container_nl);
 	tuning_conf_clear(&a->conf);
-	tuning_backup_clear(&a->old);
+	tuning_backup_clear(&a->backup);
 }
 
 /* Report a missing sysctl, or a value that the kernel rejects, as a config error. */
 static int report_sysctl_error(int r, const struct setting *s, struct err *e)
 {
 	if (e && (r == -ENOENT || r == -EINVAL))
-		e->cni = CNI_E_CONFIG;
+		e->cni_code = CNI_E_CONFIG;
 
 	return err_wrap(e, r, "sysctl.%s", s->key);
 }
@@ -219,15 +219,15 @@ static int plan_sysctl_changes(void *data, struct err *e)
 
 	for (size_t i = 0; i < a->conf.n_settings; i++) {
 		const struct setting *s = &a->conf.settings[i];
-		AUTO_FREE char *now = NULL;
-		int r = netsysctl_read(s->path, &now, e);
+		AUTO_FREE char *current = NULL;
+		int r = netsysctl_read(s->path, &current, e);
 
 		/* EACCES is a write-only sysctl, such as net.ipv4.route.flush. */
 		if (r < 0 && r != -EACCES)
 			return report_sysctl_error(r, s, e);
-		if (now && netsysctl_values_equal(now, s->value))
+		if (current && netsysctl_values_equal(current, s->value))
 			continue;
-		tuning_backup_add_sysctl(&a->old, s->path, now, s->value);
+		tuning_backup_add_sysctl(&a->backup, s->path, current, s->value);
 	}
 
 	return 0;
@@ -239,17 +239,17 @@ static int plan_link_changes(struct tuning_add *a, struct err *e)
 	struct tune have;
 	int r;
 
-	if (!a->conf.want.set)
+	if (!a->conf.want.valid_mask)
 		return 0;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &a->inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
 	if (r == 0)
-		r = link_get(a->inside, rq->ifname, &a->link, e);
+		r = link_get(a->container_nl, rq->ifname, &a->link, e);
 	if (r < 0)
 		return r;
-	have = link_tuning_from_link(&a->link, a->conf.want.set);
-	a->todo = a->conf.want;
-	a->todo.set = link_tuning_diff(&a->conf.want, &have);
-	a->old.link = link_tuning_from_link(&a->link, a->todo.set);
+	have = link_tuning_from_link(&a->link, a->conf.want.valid_mask);
+	a->changes = a->conf.want;
+	a->changes.valid_mask = link_tuning_diff(&a->conf.want, &have);
+	a->backup.link = link_tuning_from_link(&a->link, a->changes.valid_mask);
 
 	return 0;
 }
@@ -259,8 +259,8 @@ static int write_sysctls(void *data, struct err *e)
 {
 	struct tuning_add *a = data;
 
-	for (size_t i = 0; i < a->old.n_sysctls; i++) {
-		const struct backup_sysctl *s = &a->old.sysctls[i];
+	for (size_t i = 0; i < a->backup.n_sysctls; i++) {
+		const struct backup_sysctl *s = &a->backup.sysctls[i];
 		int r = netsysctl_write(s->path, s->new, e);
 
 		if (r < 0)
@@ -281,12 +281,12 @@ static int restore_sysctls(void *data, struct err *e)
 	struct err next = { 0 };
 	int first = 0;
 
-	for (size_t i = 0; i < a->old.n_sysctls; i++) {
-		const struct backup_sysctl *s = &a->old.sysctls[i];
-		AUTO_FREE char *now = NULL;
-		int r = netsysctl_read(s->path, &now, &next);
+	for (size_t i = 0; i < a->backup.n_sysctls; i++) {
+		const struct backup_sysctl *s = &a->backup.sysctls[i];
+		AUTO_FREE char *current = NULL;
+		int r = netsysctl_read(s->path, &current, &next);
 
-		if (r == 0 && s->old && (a->force || netsysctl_values_equal(now, s->new)))
+		if (r == 0 && s->old && (a->force || netsysctl_values_equal(current, s->new)))
 			r = netsysctl_write(s->path, s->old, &next);
 		/* Per-interface sysctls vanish with their interface. */
 		if (r < 0 && r != -ENOENT && s->old)
@@ -301,18 +301,20 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 	struct err next = { 0 };
 	int r = 0;
 
-	if (a->old.link.set) {
-		r = a->inside ? 0 : netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->inside, e);
+	if (a->backup.link.valid_mask) {
+		r = a->container_nl
+			    ? 0
+			    : netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
 		if (r == 0)
-			r = link_get(a->inside, a->rq->ifname, &a->link, e);
+			r = link_get(a->container_nl, a->rq->ifname, &a->link, e);
 		if (r == 0) {
-			link_tuning_put(a->inside, a->link.index, &a->old.link);
-			r = nl_commit(a->inside, e);
+			link_tuning_put(a->container_nl, a->link.index, &a->backup.link);
+			r = nl_commit(a->container_nl, e);
 		} else if (r == -ENODEV) {
 			r = 0;
 		}
 	}
-	if (a->old.n_sysctls == 0)
+	if (a->backup.n_sysctls == 0)
 		return r;
 
 	return err_keep_first(r, e, netns_run_inside(a->rq->netns_fd, restore_sysctls, a, &next),
@@ -338,10 +340,10 @@ static int toggle_arp_notify(void *data, struct err *e)
 	char path[NETSYSCTL_PATH_SIZE];
 
 	for (size_t i = 0; i < ARRAY_SIZE(notify_keys); i++) {
-		AUTO_FREE char *now = NULL;
+		AUTO_FREE char *current = NULL;
 
 		if (netsysctl_key_to_path(notify_keys[i], n->ifname, path) == 0 &&
-		    netsysctl_read(path, &now, NULL) == 0 && strcmp(now, n->from) == 0 &&
+		    netsysctl_read(path, &current, NULL) == 0 && strcmp(current, n->from) == 0 &&
 		    (strcmp(n->to, "1") == 0 || n->switched[i]))
 			n->switched[i] = netsysctl_write(path, n->to, e) == 0;
 	}
@@ -353,35 +355,35 @@ static int tuning_set_link(struct tuning_add *a, struct err *e)
 {
 	struct notify n = { .ifname = a->rq->ifname, .from = "0", .to = "1" };
 	const struct cni_request *rq = a->rq;
-	const struct macspoof spoof = { &rq->owner, rq->owner.host_ifname, a->todo.mac };
+	const struct macspoof spoof = { &rq->owner, rq->owner.host_ifname, a->changes.mac };
 	int r = 0;
 
-	if (!a->todo.set)
+	if (!a->changes.valid_mask)
 		return 0;
 	/* Update the interface plugin's macspoofchk and spoofchk rules for the new MAC address. */
-	if (a->todo.set & TUNE_MAC) {
+	if (a->changes.valid_mask & TUNE_MAC) {
 		AUTO(async_close_netlinkp) struct nl *nft = NULL;
 
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
 		if (r == 0)
 			r = macspoof_update_mac(nft, &spoof, e);
 		if (r == 0)
-			r = antispoof_update_mac(nft, rq, a->todo.mac, e);
+			r = antispoof_update_mac(nft, rq, a->changes.mac, e);
 	}
 	if (r < 0 && r != -EPROTONOSUPPORT)
 		return r;
-	link_tuning_put(a->inside, a->link.index, &a->todo);
-	r = nl_commit(a->inside, e);
+	link_tuning_put(a->container_nl, a->link.index, &a->changes);
+	r = nl_commit(a->container_nl, e);
 	if (r < 0)
 		return err_wrap(e, r, "tune %s", rq->ifname);
-	if (!(a->todo.set & TUNE_MAC))
+	if (!(a->changes.valid_mask & TUNE_MAC))
 		return 0;
 	/*
 	 * Announce the new MAC address.  Errors are ignored: neighbours detect the change a little
 	 * later anyway, and a third-party plugin's interface may not support this.
 	 */
 	(void)netns_run_inside(rq->netns_fd, toggle_arp_notify, &n, NULL);
-	(void)iface_announce_addresses(a->inside, a->link.index, a->conf.want.mac, NULL);
+	(void)iface_announce_addresses(a->container_nl, a->link.index, a->conf.want.mac, NULL);
 	n.from = "1";
 	n.to = "0";
 	(void)netns_run_inside(rq->netns_fd, toggle_arp_notify, &n, NULL);
@@ -400,9 +402,9 @@ static void update_result_iface(const struct tuning_add *a, struct cni_result *r
 
 		if (!iface->sandbox || strcmp(iface->name, a->rq->ifname) != 0)
 			continue;
-		if (want->set & TUNE_MTU && iface->mtu)
+		if (want->valid_mask & TUNE_MTU && iface->mtu)
 			iface->mtu = want->mtu;
-		if (!(want->set & TUNE_MAC))
+		if (!(want->valid_mask & TUNE_MAC))
 			continue;
 		free(iface->mac);
 		iface->mac = xstrdup(mac_str(want->mac, mac));
@@ -423,21 +425,21 @@ static int plan_tuning(struct tuning_add *a, struct err *e)
 
 static int apply_tuning(struct tuning_add *a, struct err *e)
 {
-	const struct backup_location place = tuning_backup_location(a->rq);
+	const struct backup_location location = tuning_backup_location(a->rq);
 	int r;
 
-	if (!a->todo.set && a->old.n_sysctls == 0)
+	if (!a->changes.valid_mask && a->backup.n_sysctls == 0)
 		return 0;
-	r = tuning_backup_save(&place, &a->old, e);
+	r = tuning_backup_save(&location, &a->backup, e);
 	if (r < 0)
 		return r;
-	r = a->old.n_sysctls > 0 ? netns_run_inside(a->rq->netns_fd, write_sysctls, a, e) : 0;
+	r = a->backup.n_sysctls > 0 ? netns_run_inside(a->rq->netns_fd, write_sysctls, a, e) : 0;
 	if (r == 0)
 		r = tuning_set_link(a, e);
 	if (r < 0) {
 		a->force = true;
 		(void)tuning_restore_from_backup(a, NULL);
-		(void)tuning_backup_remove(&place, NULL);
+		(void)tuning_backup_remove(&location, NULL);
 	}
 
 	return r;
@@ -466,10 +468,10 @@ static int tuning_add(const struct cni_request *rq, struct cni_result *res, stru
  */
 static int tuning_del(const struct cni_request *rq, struct err *e)
 {
-	const struct backup_location place = tuning_backup_location(rq);
+	const struct backup_location location = tuning_backup_location(rq);
 	struct tuning_add a = { .rq = rq };
 	struct err why = { 0 };
-	int r = tuning_backup_load(&place, &a.old, e);
+	int r = tuning_backup_load(&location, &a.backup, e);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
@@ -477,7 +479,7 @@ static int tuning_del(const struct cni_request *rq, struct err *e)
 		escape_print_line(stderr, "tuning: %s in %s: %s", rq->ifname, rq->netns, why.msg);
 	tuning_plan_clear(&a);
 
-	return tuning_backup_remove(&place, e);
+	return tuning_backup_remove(&location, e);
 }
 
 /* ---- CHECK --------------------------------------------------------------- */
@@ -490,16 +492,16 @@ static int check_sysctls(void *data, struct err *e)
 
 	for (size_t i = 0; i < conf->n_settings; i++) {
 		const struct setting *s = &conf->settings[i];
-		AUTO_FREE char *now = NULL;
+		AUTO_FREE char *current = NULL;
 		struct err step = { 0 };
-		int r = netsysctl_read(s->path, &now, &step);
+		int r = netsysctl_read(s->path, &current, &step);
 
-		if (r == -EACCES || (r == 0 && netsysctl_values_equal(now, s->value)))
+		if (r == -EACCES || (r == 0 && netsysctl_values_equal(current, s->value)))
 			continue;
 		r = r == -ENOENT ? cni_check_report_mismatch(e, "sysctl %s is missing", s->key)
 		    : r < 0	 ? cni_check_merge_error(e, r, &step)
 				 : cni_check_report_mismatch(e, "sysctl %s is \"%s\", not \"%s\"",
-							     s->key, now, s->value);
+							     s->key, current, s->value);
 		CNI_CHECK_STEP(first, r);
 	}
 
@@ -532,7 +534,7 @@ static int tuning_check(const struct cni_request *rq, struct err *e)
 	/* A container may change these settings, and still has its network. */
 	if (conf.n_settings > 0 && cni_check_is_strict(rq))
 		CNI_CHECK_STEP(r, netns_run_inside(rq->netns_fd, check_sysctls, &conf, e));
-	if (conf.want.set && cni_check_is_strict(rq))
+	if (conf.want.valid_mask && cni_check_is_strict(rq))
 		CNI_CHECK_STEP(r, tuning_check_link(rq, &conf, e));
 
 	return r;
@@ -546,7 +548,7 @@ static int tuning_repair(const struct cni_request *rq, struct err *e)
 	struct tuning_add a = { .rq = rq };
 	int r = plan_tuning(&a, e);
 
-	if (r == 0 && a.old.n_sysctls > 0)
+	if (r == 0 && a.backup.n_sysctls > 0)
 		r = netns_run_inside(rq->netns_fd, write_sysctls, &a, e);
 	if (r == 0)
 		r = tuning_set_link(&a, e);
@@ -561,7 +563,7 @@ static int tuning_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
 
-	gc_init_valid_attachments(&gc, rq->network, rq->valid, rq->n_valid);
+	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
 
 	return tuning_backup_gc(tuning_data_dir(rq), &gc, e);
 }
@@ -581,7 +583,7 @@ static int tuning_status(const struct cni_request *rq, struct err *e)
 
 const struct cni_plugin tuning_plugin = {
 	.name = "tuning",
-	.inside_only = true,
+	.container_only = true,
 	.chained = true,
 	.add = tuning_add,
 	.del = tuning_del,

@@ -31,9 +31,9 @@ static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 			    const char *gateway_ifname)
 {
 	masq_init(masq, call->rq, call->conf->masq_backend, gateway_ifname, call->result);
-	memcpy(masq->source, call->conf->masq_source, sizeof(masq->source));
-	masq->floating = call->conf->masq_subnet ||
-			 json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
+	memcpy(masq->snat_source, call->conf->masq_source, sizeof(masq->snat_source));
+	masq->covers_floating = call->conf->masq_subnet ||
+				json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
 	if (call->conf->routed4)
 		masq_exclude_family(masq, AF_INET);
 	if (call->conf->routed6)
@@ -173,7 +173,7 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 
 	if (call->new_result && !call->plugin->kind) {
 		if (!call->userspace_driver)
-			veth_rollback(call->host, &call->rq->owner, call->host_mac);
+			veth_rollback(call->host_nl, &call->rq->owner, call->host_mac);
 		return 0;
 	}
 	if (call->new_result)
@@ -211,7 +211,7 @@ static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 		r = err_keep_first(r, e, delete_masquerade(call, &next), &next);
 	r = err_keep_first(r, e, delete_attachment_link(call, &next), &next);
 
-	return rules && !call->rq->unguarded
+	return rules && !call->rq->lacks_antispoof
 		       ? err_keep_first(r, e, delete_antispoof_rules(call, &next), &next)
 		       : r;
 }
@@ -224,7 +224,7 @@ static int gc_attachment_host_state(struct plugin_call *call, struct err *e)
 	    opened = iface_plugin_open_nft(call, &next);
 
 	r = err_keep_first(r, e, opened, &next);
-	gc_init_valid_attachments(&gc, call->rq->network, call->rq->valid, call->rq->n_valid);
+	gc_init_valid_attachments(&gc, call->rq->network, call->rq->gc_valid, call->rq->n_gc_valid);
 	if (opened == 0) {
 		r = err_keep_first(r, e, masq_gc(call->nft, call->conf->masq_backend, &gc, &next),
 				   &next);

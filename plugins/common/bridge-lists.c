@@ -32,14 +32,14 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 		return r;
 	r = iface_plugin_open_nft(call, e);
 	if (r < 0)
-		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain) ? r : 0;
-	*ret = (struct allow_bridge){ .route = call->host,
+		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain_acl) ? r : 0;
+	*ret = (struct allow_bridge){ .rtnl = call->host_nl,
 				      .nft = call->nft,
 				      .link = &call->bridge,
 				      .lists = lists,
 				      .is_routed = is_routed,
 				      .is_add = is_add,
-				      .is_checked = !is_add && plugin_env_get().bridge_checked,
+				      .already_checked = !is_add && plugin_env_get().bridge_checked,
 				      .prune = is_add || plugin_env_prunes("firewall") };
 
 	return 1;
@@ -56,7 +56,8 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 	struct allow_logger_request request = {
 		.mode = lists->audit ? ALLOW_LOG_AUDIT : ALLOW_LOG_ENFORCE,
 		.holder = allow_log_make_container(rq->owner.host_ifname,
-						   plugin_env_get().engine_id ?: rq->container_id,
+						   plugin_env_get().engine_container_id
+							   ?: rq->container_id,
 						   name),
 	};
 	struct err why;
@@ -79,7 +80,7 @@ static bool read_logging(struct allow_lists *lists)
 
 	if (!allow_lists_have_keywords(lists) || allow_log_open(lists->network, &log) < 0)
 		return false;
-	lists->log_group = (uint16_t)log.header.source.group;
+	lists->log_group = (uint16_t)log.header.source.nflog_group;
 
 	return allow_logger_is_dead(&log);
 }
@@ -87,15 +88,15 @@ static bool read_logging(struct allow_lists *lists)
 int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 {
 	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
-	struct allow_bridge a;
-	int r = prepare(call, is_routed, &lists, &a, e);
+	struct allow_bridge bridge;
+	int r = prepare(call, is_routed, &lists, &bridge, e);
 
 	if (r > 0 && allow_lists_have_keywords(&lists))
 		start_logging(call, &lists);
-	else if (r > 0 && a.prune && !a.is_add)
+	else if (r > 0 && bridge.prune && !bridge.is_add)
 		allow_logger_set_mode(lists.network, ALLOW_LOG_NO_LIST);
 	if (r > 0)
-		r = allow_bridge_apply(&a, e);
+		r = allow_bridge_apply(&bridge, e);
 	call->seals_port = r > 0;
 
 	return r < 0 ? r : 0;
@@ -111,12 +112,13 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	const char *port = call->rq->owner.host_ifname;
 	struct err step = { 0 };
-	struct allow_bridge a;
-	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &a, &step) : 0;
+	struct allow_bridge bridge;
+	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &bridge, &step)
+					      : 0;
 	const bool has_dead_logger = r > 0 && read_logging(&lists);
 
 	if (r > 0)
-		r = allow_bridge_check(&a, &step);
+		r = allow_bridge_check(&bridge, &step);
 	if (r > 0 && !allow_bridge_is_port_sealed(port))
 		return cni_check_report_mismatch(
 			e, "the port %s accepts IP packets, which bypass the allow-list", port);

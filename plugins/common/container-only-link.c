@@ -32,11 +32,11 @@ int container_link_parse_master(const struct jnode *n, void *data, struct err *e
 /* The default route of the main table with the best metric. */
 static int find_best_default_route(struct nl *nl, uint8_t family, struct route *best, struct err *e)
 {
-	AUTO(route_list_clear) struct route_list l = { 0 };
-	int r = route_list_all(nl, family, &l, e);
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	int r = route_list_all(nl, family, &routes, e);
 
-	for (size_t i = 0; i < l.n; i++) {
-		const struct route *route = &l.list[i];
+	for (size_t i = 0; i < routes.count; i++) {
+		const struct route *route = &routes.list[i];
 
 		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index &&
 		    (!best->index || route->priority < best->priority))
@@ -49,40 +49,40 @@ static int find_best_default_route(struct nl *nl, uint8_t family, struct route *
 /* Resolve a master such as "eth0.50": ADD and REPAIR create it; others need only its parent. */
 static int find_or_create_vlan_master(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	struct link trunk;
-	int id = strlen(a->master_name) < IFNAMSIZ
-			 ? vlan_find_parent(call->host, a->master_name, &trunk, e)
+	int id = strlen(conf->master_name) < IFNAMSIZ
+			 ? vlan_find_parent(call->host_nl, conf->master_name, &trunk, e)
 			 : 0;
 
 	if (id < 0)
 		return id;
 	if (id == 0)
 		return err_cni(e, CNI_E_CONFIG, "master: there is no interface %s on this host",
-			       a->master_name);
+			       conf->master_name);
 	if (call->rq->command == CNI_ADD || call->rq->command == CNI_REPAIR)
-		return vlan_create_subinterface(call->host, a->master_name, &trunk, id, &a->master,
-						e);
-	a->master = trunk;
+		return vlan_create_subinterface(call->host_nl, conf->master_name, &trunk, id,
+						&conf->master, e);
+	conf->master = trunk;
 
 	return 0;
 }
 
 int container_link_find_master(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
-	struct nl *nl = a->master_in_container ? call->inside : call->host;
+	struct container_link *conf = call->priv;
+	struct nl *nl = conf->master_in_container ? call->container_nl : call->host_nl;
 	struct route best = { 0 };
 	int r;
 
-	if (!a->has_master)
+	if (!conf->has_master)
 		return 0;
-	if (a->master_name) {
-		r = link_get(nl, a->master_name, &a->master, e);
-		if (r == -ENODEV && a->master_in_container)
+	if (conf->master_name) {
+		r = link_get(nl, conf->master_name, &conf->master, e);
+		if (r == -ENODEV && conf->master_in_container)
 			return err_cni(e, CNI_E_CONFIG,
 				       "master: there is no interface %s in the container",
-				       a->master_name);
+				       conf->master_name);
 		if (r == -ENODEV)
 			r = find_or_create_vlan_master(call, e);
 	} else {
@@ -95,11 +95,11 @@ int container_link_find_master(struct plugin_call *call, struct err *e)
 				       "master is not set, and there is no default route to derive "
 				       "it from: set master");
 		if (r == 0)
-			r = link_get_by_index(nl, best.index, &a->master, e);
+			r = link_get_by_index(nl, best.index, &conf->master, e);
 	}
-	if (r == 0 && a->common.mtu > a->master.mtu)
+	if (r == 0 && conf->common.mtu > conf->master.mtu)
 		return err_cni(e, CNI_E_CONFIG, "mtu: %u exceeds the MTU %u of the master %s",
-			       a->common.mtu, a->master.mtu, a->master.name);
+			       conf->common.mtu, conf->master.mtu, conf->master.name);
 
 	return r;
 }
@@ -108,17 +108,17 @@ int container_link_find_master(struct plugin_call *call, struct err *e)
 
 int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = call->own;
-	bool on_host = a->master.index && !a->master_in_container;
-	struct nl *nl = on_host ? call->host : call->inside;
+	const struct container_link *conf = call->priv;
+	bool on_host = conf->master.index && !conf->master_in_container;
+	struct nl *nl = on_host ? call->host_nl : call->container_nl;
 	const struct link_child child = {
-		.kind = a->kind,
+		.kind = conf->kind,
 		.name = call->rq->owner.host_ifname,
-		.master = a->master.index,
+		.master = conf->master.index,
 		.netns = on_host ? call->rq->netns_fd : -1,
-		.mtu = a->common.mtu,
+		.mtu = conf->common.mtu,
 		.group = call->rq->owner.group,
-		.value = a->value,
+		.kind_value = conf->mode_or_vlan,
 	};
 
 	link_put_create_by_kind(nl, &child);
@@ -128,46 +128,49 @@ int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 
 int container_link_create(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	int r;
 
-	if ((r = a->create(call, e)) < 0 ||
-	    (r = link_get(call->inside, call->rq->owner.host_ifname, &a->link, e)) < 0)
+	if ((r = conf->create(call, e)) < 0 ||
+	    (r = link_get(call->container_nl, call->rq->owner.host_ifname, &conf->link, e)) < 0)
 		return r;
-	link_put_alias(call->inside, a->link.index, call->rq->owner.tag);
-	link_put_name(call->inside, a->link.index, call->rq->ifname);
+	link_put_alias(call->container_nl, conf->link.index, call->rq->owner.tag);
+	link_put_name(call->container_nl, conf->link.index, call->rq->ifname);
 
-	return nl_commit(call->inside, e);
+	return nl_commit(call->container_nl, e);
 }
 
 int container_link_check(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	const char *name = call->rq->ifname;
 	struct link master;
 	int r = 0;
 
 	/* iface_plugin_check_link() has reported a missing interface. */
-	if (plugin_env_get().keep_inside || link_get(call->inside, name, &a->link, NULL) < 0)
+	if (plugin_env_get().skips_container_side ||
+	    link_get(call->container_nl, name, &conf->link, NULL) < 0)
 		return 0;
-	if (strcmp(a->link.kind, a->kind) != 0)
+	if (strcmp(conf->link.kind, conf->kind) != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a %s interface",
-						 name, a->kind);
-	if (a->what && a->link.value != a->value)
+						 name, conf->kind);
+	if (conf->value_name && conf->link.kind_value != conf->mode_or_vlan)
 		r = cni_check_report_mismatch(e, "%s in the container has the %s %u, not %u", name,
-					      a->what, a->link.value, a->value);
+					      conf->value_name, conf->link.kind_value,
+					      conf->mode_or_vlan);
 	/*
 	 * Without the key "master", the default route may have moved to another interface.  A
 	 * pinned macvlan is on the host, and is checked separately (rootless-macvlan-relay.h).
 	 */
-	if (!a->master_name || strcmp(a->kind, "veth") == 0)
+	if (!conf->master_name || strcmp(conf->kind, "veth") == 0)
 		return r;
-	CNI_CHECK_STEP(r, attachment_check_link(a->master_in_container ? call->inside : call->host,
-						a->master_name,
-						a->master_in_container ? "in the container"
-								       : PHRASE_ON_HOST,
+	CNI_CHECK_STEP(r, attachment_check_link(conf->master_in_container ? call->container_nl
+									  : call->host_nl,
+						conf->master_name,
+						conf->master_in_container ? "in the container"
+									  : PHRASE_ON_HOST,
 						&master, e));
-	if (r == 0 && a->link.peer != master.index)
+	if (r == 0 && conf->link.peer != master.index)
 		r = cni_check_report_mismatch(e, "%s in the container is not attached to %s", name,
 					      master.name);
 
@@ -179,36 +182,36 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	const struct owner *owner = &call->rq->owner;
-	struct container_link *a = call->own;
-	int r = link_find(call->inside, call->rq->ifname, &a->link, e), index = 0;
+	struct container_link *conf = call->priv;
+	int r = link_find(call->container_nl, call->rq->ifname, &conf->link, e), index = 0;
 
-	if (r < 0 || plugin_env_get().keep_inside)
+	if (r < 0 || plugin_env_get().skips_container_side)
 		return r < 0 ? r : 0;
-	if (r > 0 && (!owner_tag_matches(owner, a->link.alias, strlen(a->link.alias)) ||
+	if (r > 0 && (!owner_tag_matches(owner, conf->link.alias, strlen(conf->link.alias)) ||
 		      container_link_check(call, NULL) != -ESTALE))
 		return 0;
 	if (r > 0)
-		r = container_link_delete(call, a->kind, e);
+		r = container_link_delete(call, conf->kind, e);
 	else
-		r = link_list_all(call->inside, &all, e);
+		r = link_list_all(call->container_nl, &all, e);
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.count; i++)
 		if (owner_tag_matches(owner, all.list[i].alias, strlen(all.list[i].alias)))
 			index = all.list[i].index;
 	if (index) {
 		/* The interface was renamed, and must be down to be renamed back. */
-		link_put_flags(call->inside, index, 0, IFF_UP);
-		link_put_name(call->inside, index, call->rq->ifname);
-		return nl_commit(call->inside, e);
+		link_put_flags(call->container_nl, index, 0, IFF_UP);
+		link_put_name(call->container_nl, index, call->rq->ifname);
+		return nl_commit(call->container_nl, e);
 	}
 	r = container_link_find_master(call, e);
 	if (r == 0)
 		r = container_link_create(call, e);
-	if (r == 0 && a->on_lan)
+	if (r == 0 && conf->on_lan)
 		r = lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 	if (r < 0)
-		(void)container_link_delete(call, a->kind, NULL);
+		(void)container_link_delete(call, conf->kind, NULL);
 
 	return r;
 }
@@ -218,7 +221,7 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 /* Report only this interface, dropping any that were copied from prevResult. */
 static void add_interface_to_result(struct plugin_call *call)
 {
-	const struct link *link = &((const struct container_link *)call->own)->link;
+	const struct link *link = &((const struct container_link *)call->priv)->link;
 	struct cni_result others = { .ifaces = call->new_result->ifaces,
 				     .n_ifaces = call->new_result->n_ifaces };
 
@@ -235,21 +238,21 @@ static void add_interface_to_result(struct plugin_call *call)
  */
 int container_link_run_ipam(struct plugin_call *call, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	int r = 0;
 
 	if (ipam_configured(call->rq))
-		r = a->on_lan ? lan_allocate_unused_addresses(call, e)
-			      : ipam_add(call->rq, call->new_result, 0, e);
-	else if (call->new_result->n_ips == 0 && a->needs_address)
+		r = conf->on_lan ? lan_allocate_unused_addresses(call, e)
+				 : ipam_add(call->rq, call->new_result, 0, e);
+	else if (call->new_result->n_ips == 0 && conf->needs_address)
 		r = err_cni(e, CNI_E_CONFIG,
-			    "ipam: a %s needs an address: configure an IPAM plugin", a->kind);
+			    "ipam: a %s needs an address: configure an IPAM plugin", conf->kind);
 	for (size_t i = 0; i < call->new_result->n_ips; i++)
 		call->new_result->ips[i].iface = 0;
 	if (r < 0)
 		return r;
 	add_interface_to_result(call);
-	if (a->after_ipam && (r = a->after_ipam(call, e)) < 0)
+	if (conf->after_ipam && (r = conf->after_ipam(call, e)) < 0)
 		return r;
 
 	return attachment_set_dns(call->rq, call->new_result, e);
@@ -261,10 +264,10 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
  */
 int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
-	const struct link *link = &((const struct container_link *)call->own)->link;
+	const struct link *link = &((const struct container_link *)call->priv)->link;
 
 	if (call->new_result->n_ips > 0 && link->has_mac)
-		(void)iface_announce_addresses(call->inside, link->index, link->mac, NULL);
+		(void)iface_announce_addresses(call->container_nl, link->index, link->mac, NULL);
 
 	return 0;
 }
@@ -355,18 +358,18 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct link_gc_state *c = data;
+	struct link_gc_state *state = data;
 	int r, host_id; /* nsid of the host, as seen from the container */
 
 	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = netns_get_nsid(nl, c->host_fd, &host_id, e)) < 0)
+	    (r = netns_get_nsid(nl, state->host_fd, &host_id, e)) < 0)
 		return err_wrap(e, r, "%s", path);
 	r = link_list_all(nl, &all, e);
-	for (const struct link *link = all.list; r == 0 && link < all.list + all.n; link++)
-		if (strcmp(link->kind, c->kind) == 0 &&
+	for (const struct link *link = all.list; r == 0 && link < all.list + all.count; link++)
+		if (strcmp(link->kind, state->kind) == 0 &&
 		    (link->peer_netns_id < 0 || link->peer_netns_id == host_id) &&
-		    (gc_is_garbage_tag(&c->gc, link->alias, strlen(link->alias)) ||
-		     is_untagged_orphan_link(&c->gc, link)))
+		    (gc_is_garbage_tag(&state->gc, link->alias, strlen(link->alias)) ||
+		     is_untagged_orphan_link(&state->gc, link)))
 			link_put_del(nl, link->index);
 	if (r == 0)
 		r = nl_commit(nl, e);
@@ -377,15 +380,16 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 int container_link_gc(struct plugin_call *call, struct err *e)
 {
 	AUTO_FD int self = netns_open_self(e);
-	struct link_gc_state c = { .host_fd = self,
-				   .kind = ((struct container_link *)call->own)->kind };
+	struct link_gc_state state = { .host_fd = self,
+				       .kind = ((struct container_link *)call->priv)->kind };
 	int r;
 
 	if (self < 0)
 		return self;
-	gc_init_valid_attachments(&c.gc, call->rq->network, call->rq->valid, call->rq->n_valid);
-	r = netns_each(gc_links_in_netns, &c, e);
-	gc_clear_valid_attachments(&c.gc);
+	gc_init_valid_attachments(&state.gc, call->rq->network, call->rq->gc_valid,
+				  call->rq->n_gc_valid);
+	r = netns_each(gc_links_in_netns, &state, e);
+	gc_clear_valid_attachments(&state.gc);
 
 	return r;
 }

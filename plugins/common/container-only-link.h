@@ -23,8 +23,8 @@ struct container_link {
 	bool probe_via_master;	    /* probe for address conflicts through the master */
 	bool master_in_container;   /* the key linkInContainer */
 	const char *master_name;    /* the key master; NULL: the default route's interface */
-	const char *what;	    /* what @value means, for messages; NULL: unused */
-	uint32_t value;		    /* see struct link_child */
+	const char *value_name;	    /* what @mode_or_vlan means, for messages; NULL: unused */
+	uint32_t mode_or_vlan;	    /* see struct link_child */
 	plugin_step_fn *after_ipam; /* optional; runs after IPAM, before addresses are set */
 	struct link master, link;   /* link: the interface itself */
 };

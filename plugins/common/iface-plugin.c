@@ -41,22 +41,22 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 		.rq = rq,
 		.new_result = res,
 		.result = res ?: rq->prev,
-		.own = xcalloc(1, plugin->size),
+		.priv = xcalloc(1, plugin->priv_size),
 		.ipam_needs_link = ipam_needs_interface(rq),
-		.iface = { .rq = rq, .res = res, .iface = plugin->result_index }
+		.iface = { .rq = rq, .res = res, .result_index = plugin->result_index }
 	};
 	if (plugin->defaults)
-		memcpy(call->own, plugin->defaults, plugin->size);
-	call->conf = call->own;
+		memcpy(call->priv, plugin->defaults, plugin->priv_size);
+	call->conf = call->priv;
 	if (iface && mac_parse(iface->mac, call->prev_mac) == 0)
 		call->mac = call->prev_mac;
 }
 
 static int read_plugin_conf(struct plugin_call *call, struct err *e)
 {
-	int r = jn_read_object_keys(&call->rq->conf, plugin->keys, call->own, e);
+	int r = jn_read_object_keys(&call->rq->conf, plugin->keys, call->priv, e);
 
-	return r < 0 || !plugin->read ? r : plugin->read(call, e);
+	return r < 0 || !plugin->read_conf ? r : plugin->read_conf(call, e);
 }
 
 int iface_plugin_parse_mac_key(const struct jnode *n, void *data, struct err *e)
@@ -92,13 +92,13 @@ static int read_conf_and_open_netlink(struct plugin_call *call, struct err *e)
 
 	return r < 0 || call->userspace_driver
 		       ? r
-		       : attachment_open_netlink(call->rq, &call->host, &call->inside, e);
+		       : attachment_open_netlink(call->rq, &call->host_nl, &call->container_nl, e);
 }
 
 static void close_cni_call_context(struct plugin_call *call)
 {
-	nl_close(call->host);
-	nl_close(call->inside);
+	nl_close(call->host_nl);
+	nl_close(call->container_nl);
 	/* CHECK deletes nothing, so closing the socket does not block. */
 	if (call->rq->command == CNI_CHECK)
 		nl_close(call->own_nft);
@@ -107,7 +107,7 @@ static void close_cni_call_context(struct plugin_call *call)
 	masq_clear(&call->masq);
 	if (plugin->clear)
 		plugin->clear(call);
-	free(call->own);
+	free(call->priv);
 }
 
 int iface_plugin_open_nft(struct plugin_call *call, struct err *e)
@@ -122,12 +122,12 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	struct cni_request rq = *call->rq;
 	int r;
 
-	rq.new_bridge = !call->bridge.index || call->bridge.never_up;
+	rq.is_new_bridge = !call->bridge.index || call->bridge.never_up;
 	if (rq.has_foreign_bridge && *rq.has_foreign_bridge)
 		rq.foreign_bridge = call->bridge.name;
 	r = ipam_add(&rq, call->new_result, plugin->result_index, e);
-	if (r == 0 && plugin->complete)
-		r = plugin->complete(call, e);
+	if (r == 0 && plugin->amend_result)
+		r = plugin->amend_result(call, e);
 
 	return r < 0 ? r : attachment_set_dns(call->rq, call->new_result, e);
 }
@@ -136,18 +136,19 @@ int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
 {
 	return call->userspace_driver
 		       ? 0
-		       : iface_configure(call->inside, &call->iface, &call->index, e);
+		       : iface_configure(call->container_nl, &call->iface, &call->ifindex, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	if (plugin_env_get().keep_inside)
+	if (plugin_env_get().skips_container_side)
 		return 0;
-	r = call->userspace_driver ? 0 : iface_check_against_result(call->inside, call->rq, e);
-	if (call->iface.by_gateway)
-		CNI_CHECK_STEP(r, iface_check_by_gateway(call->inside, call->rq, e));
+	r = call->userspace_driver ? 0
+				   : iface_check_against_result(call->container_nl, call->rq, e);
+	if (call->iface.via_gateway)
+		CNI_CHECK_STEP(r, iface_check_by_gateway(call->container_nl, call->rq, e));
 
 	return r;
 }
@@ -157,20 +158,21 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 	/* An address from DHCP is not put back if its lease has expired. */
 	int r = call->ipam_needs_link ? ipam_repair(call->rq, e) : 0;
 
-	return r < 0 || call->userspace_driver || plugin_env_get().keep_inside
+	return r < 0 || call->userspace_driver || plugin_env_get().skips_container_side
 		       ? r
-		       : iface_repair_from_result(call->inside, &call->iface, &call->index, e);
+		       : iface_repair_from_result(call->container_nl, &call->iface, &call->ifindex,
+						  e);
 }
 
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = call->index ? link_wait_up_by_name(call->host, call->rq->owner.host_ifname,
-						   &call->port, e)
-			    : 0;
+	int r = call->ifindex ? link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname,
+						     &call->port, e)
+			      : 0;
 
-	return r < 0 || !call->index || call->result->n_ips == 0 || !call->mac
+	return r < 0 || !call->ifindex || call->result->n_ips == 0 || !call->mac
 		       ? r
-		       : iface_announce_addresses(call->inside, call->index, call->mac, e);
+		       : iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
 }
 
 /* ---- teardown -------------------------------------------------------------- */
@@ -227,8 +229,8 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	leased = leased && !call->rq->keeps_address;
 	if (leased && call->ipam_needs_link)
 		r = ipam_del(call->rq, e);
-	if (plugin->host)
-		r = err_keep_first(r, e, plugin->host->end(call, &next), &next);
+	if (plugin->host_ops)
+		r = err_keep_first(r, e, plugin->host_ops->del(call, &next), &next);
 	else
 		r = err_keep_first(r, e, delete_container_link(call, &next), &next);
 	call->keeps_address = r < 0 || call->rq->keeps_address;
@@ -266,19 +268,19 @@ static bool is_netns_of_exiting_process(const char *path)
 	unsigned long long pending = 0;
 	unsigned int flags = 0;
 	char text[4096];
-	const char *at;
+	const char *pos;
 	int pid;
 
 	if (sscanf(path, "/proc/%d/ns/net", &pid) != 1)
 		return false;
 	if (file_read_proc(pid, "stat", text, sizeof(text)) == 0)
 		return true;
-	if ((at = strrchr(text, ')')))
-		(void)sscanf(at, ") %*c %*d %*d %*d %*d %*d %u", &flags);
+	if ((pos = strrchr(text, ')')))
+		(void)sscanf(pos, ") %*c %*d %*d %*d %*d %*d %u", &flags);
 	/* The kernel marks each thread of a killed process with SIGKILL. */
 	(void)file_read_proc(pid, "status", text, sizeof(text));
-	if ((at = strstr(text, "\nSigPnd:")))
-		(void)sscanf(at, "\nSigPnd: %llx", &pending);
+	if ((pos = strstr(text, "\nSigPnd:")))
+		(void)sscanf(pos, "\nSigPnd: %llx", &pending);
 
 	return (flags & PF_EXITING) || (pending & 1ULL << (SIGKILL - 1));
 }
@@ -306,18 +308,18 @@ static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 static void wait_for_old_veth_removal(const struct plugin_call *call)
 {
 	const char *name = call->rq->owner.host_ifname;
-	struct peer_search s = { .host = call->host };
+	struct peer_search s = { .host = call->host_nl };
 	int64_t deadline;
 
-	if (!call->host || !plugin->host || link_find(call->host, name, &s.port, NULL) <= 0 ||
-	    strcmp(s.port.kind, "veth") != 0)
+	if (!call->host_nl || !plugin->host_ops ||
+	    link_find(call->host_nl, name, &s.port, NULL) <= 0 || strcmp(s.port.kind, "veth") != 0)
 		return;
 	/* An error concerns one namespace, and the search goes on. */
 	(void)netns_each_incl_processes(find_peer_netns, &s, NULL);
 	if (s.found)
 		return;
 	deadline = clock_ms() + TEARDOWN_WAIT_MS;
-	while (link_find(call->host, name, &s.port, NULL) > 0 && clock_ms() < deadline)
+	while (link_find(call->host_nl, name, &s.port, NULL) > 0 && clock_ms() < deadline)
 		(void)poll(NULL, 0, TEARDOWN_POLL_MS);
 }
 
@@ -372,7 +374,7 @@ static void init_del_or_gc_context(struct plugin_call *call, const struct cni_re
 {
 	static const struct jn_key keys[] = {
 		{ "ipMasqBackend", JN_WORD, offsetof(struct iface_plugin_conf, masq_backend),
-		  .words = MASQ_BACKENDS },
+		  .choices = MASQ_BACKENDS },
 		{ 0 },
 	};
 
@@ -383,12 +385,12 @@ static void init_del_or_gc_context(struct plugin_call *call, const struct cni_re
 static int iface_plugin_del(const struct cni_request *rq, struct err *e)
 {
 	AUTO(close_cni_call_context) struct plugin_call call;
-	struct jnode saved;
+	struct jnode tuning;
 	int r = 0;
 
 	init_del_or_gc_context(&call, rq);
-	if (!plugin->host &&
-	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &saved)))
+	if (!plugin->host_ops &&
+	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &tuning)))
 		r = delegate_to_bridge_plugin(rq, e);
 
 	return r < 0 ? r : tear_down_attachment(&call, r == 0, e);
@@ -423,7 +425,8 @@ static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 		return r;
 	/* The lease comes first: never recreate an interface with another container's address. */
 	r = call.ipam_needs_link ? 0 : ipam_repair(rq, e);
-	if (r < 0 && call.inside && link_find(call.inside, rq->ifname, &link, NULL) == 0)
+	if (r < 0 && call.container_nl &&
+	    link_find(call.container_nl, rq->ifname, &link, NULL) == 0)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(plugin->steps); i++)
 		if (plugin->steps[i].repair)
@@ -436,15 +439,16 @@ static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(close_cni_call_context) struct plugin_call call;
 	struct err next = { 0 };
-	int r, others;
+	int r, host_result;
 
 	init_del_or_gc_context(&call, rq);
-	others = plugin->host ? plugin->host->gc(&call, e) : delegate_to_bridge_plugin(rq, e);
-	r = others < 0 ? others : 0;
+	host_result = plugin->host_ops ? plugin->host_ops->gc(&call, e)
+				       : delegate_to_bridge_plugin(rq, e);
+	r = host_result < 0 ? host_result : 0;
 	if (plugin->gc)
 		r = err_keep_first(r, e, plugin->gc(&call, &next), &next);
 
-	return others > 0 ? r : err_keep_first(r, e, ipam_gc(rq, &next), &next);
+	return host_result > 0 ? r : err_keep_first(r, e, ipam_gc(rq, &next), &next);
 }
 
 static int iface_plugin_status(const struct cni_request *rq, struct err *e)
@@ -454,7 +458,7 @@ static int iface_plugin_status(const struct cni_request *rq, struct err *e)
 
 	init_cni_call_context(&call, rq, NULL);
 	if ((r = read_plugin_conf(&call, e)) < 0 ||
-	    (plugin->ready && (r = plugin->ready(&call, e)) < 0))
+	    (plugin->status && (r = plugin->status(&call, e)) < 0))
 		return r;
 
 	return ipam_status(rq, e);
@@ -474,5 +478,5 @@ int iface_plugin_main(const struct iface_plugin *def)
 
 	plugin = def;
 
-	return (def->host ? def->host->run : cni_main)(&verbs);
+	return (def->host_ops ? def->host_ops->run : cni_main)(&verbs);
 }

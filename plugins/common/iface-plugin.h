@@ -38,17 +38,17 @@ struct plugin_call {
 	struct cni_result *new_result;	 /* ADD's result; NULL for other commands */
 	const struct cni_result *result; /* @new_result, or else prevResult; NULL: unknown */
 	struct iface_plugin_conf *conf;
-	void *own;	    /* the plugin's struct, which starts with @conf */
+	void *priv;	    /* the plugin's struct, which starts with @conf */
 	const uint8_t *mac; /* the container's; NULL: unknown */
 	uint8_t prev_mac[MAC_LEN], host_mac[MAC_LEN];
 	bool ipam_needs_link;  /* IPAM uses the interface, as a DHCP client does */
 	bool userspace_driver; /* the device has a userspace driver: no link is changed */
-	struct nl *host, *inside;
+	struct nl *host_nl, *container_nl;
 	struct nl *own_nft, *nft; /* from iface_plugin_open_nft() */
 	struct link bridge;	  /* index 0: there is none */
 	struct link port;	  /* the host-side veth */
 	struct iface_conf iface;  /* the settings of the container's interface */
-	int index;		  /* its ifindex in the container */
+	int ifindex;		  /* its ifindex in the container */
 	struct masq masq;
 	bool seals_port;    /* see bridge-lists.h */
 	bool keeps_address; /* for release(): the interface, a rule or a name may still have it */
@@ -63,27 +63,27 @@ struct plugin_step {
 /* Hooks for host-side state: rules, DNS records, the host-side veth, and chained plugins. */
 struct iface_plugin_host_ops {
 	int (*run)(const struct cni_plugin *plugin); /* builtin_chain_main() */
-	plugin_step_fn *end, *gc;
+	plugin_step_fn *del, *gc;
 };
 extern const struct iface_plugin_host_ops iface_plugin_host_ops;
 
 struct iface_plugin {
 	const char *name;
-	const struct iface_plugin_host_ops *host; /* NULL: the interface is container-only */
+	const struct iface_plugin_host_ops *host_ops; /* NULL: the interface is container-only */
 	const struct jn_key *keys;
-	size_t size;		  /* of the plugin's own struct */
-	const void *defaults;	  /* its default values */
-	const char *kind;	  /* link kind of a container-only interface; NULL: veth */
-	int result_index;	  /* index of the container's interface in the result */
-	bool shares_addresses;	  /* addresses may come from another plugin in the chain */
-	bool routed;		  /* containers share no link, see masquerade.h */
-	plugin_step_fn *read;	  /* finishes parsing the config; also called by STATUS */
-	plugin_step_fn *prepare;  /* optional; ADD: lookups and checks before any change */
-	plugin_step_fn *complete; /* optional; ADD: amends IPAM's result */
-	plugin_step_fn *release;  /* optional; DEL: plugin-specific cleanup */
-	plugin_step_fn *ready;	  /* optional; STATUS */
-	plugin_step_fn *gc;	  /* optional; GC: plugin-specific cleanup */
-	void (*clear)(struct plugin_call *call); /* optional; frees what @own holds */
+	size_t priv_size;	      /* of the plugin's own struct */
+	const void *defaults;	      /* its default values */
+	const char *kind;	      /* link kind of a container-only interface; NULL: veth */
+	int result_index;	      /* index of the container's interface in the result */
+	bool shares_addresses;	      /* addresses may come from another plugin in the chain */
+	bool routed;		      /* containers share no link, see masquerade.h */
+	plugin_step_fn *read_conf;    /* finishes parsing the config; also called by STATUS */
+	plugin_step_fn *prepare;      /* optional; ADD: lookups and checks before any change */
+	plugin_step_fn *amend_result; /* optional; ADD: amends IPAM's result */
+	plugin_step_fn *release;      /* optional; DEL: plugin-specific cleanup */
+	plugin_step_fn *status;	      /* optional; STATUS */
+	plugin_step_fn *gc;	      /* optional; GC: plugin-specific cleanup */
+	void (*clear)(struct plugin_call *call); /* optional; frees what @priv holds */
 	struct plugin_step steps[12];
 };
 

@@ -42,32 +42,32 @@ int lan_disable_ra_if_ipv4_only(const struct cni_request *rq, const struct cni_r
 
 static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 {
-	const struct container_link *a = call->own;
-	AUTO_FD int self = a->probe_via_master ? netns_open_self(e) : -1;
-	struct addr_conflict_link on = {
-		.host = a->master_in_container ? call->inside : call->host,
-		.master = &a->master,
-		.inside = call->inside,
+	const struct container_link *conf = call->priv;
+	AUTO_FD int self = conf->probe_via_master ? netns_open_self(e) : -1;
+	struct addr_conflict_link probe_link = {
+		.host_nl = conf->master_in_container ? call->container_nl : call->host_nl,
+		.master = &conf->master,
+		.container_nl = call->container_nl,
 		.netns_fd = call->rq->netns_fd,
-		.index = a->link.index,
-		.mac = a->link.mac,
+		.ifindex = conf->link.index,
+		.mac = conf->link.mac,
 	};
-	int r = a->probe_via_master && self < 0
+	int r = conf->probe_via_master && self < 0
 			? self
 			: lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
 
 	if (r < 0)
 		return r;
-	link_put_flags(call->inside, a->link.index, IFF_UP, IFF_UP);
-	r = nl_commit(call->inside, e);
-	if (a->probe_via_master) {
-		on.inside = on.host;
-		on.netns_fd = a->master_in_container ? call->rq->netns_fd : self;
-		on.index = a->master.index;
-		on.mac = a->master.mac;
+	link_put_flags(call->container_nl, conf->link.index, IFF_UP, IFF_UP);
+	r = nl_commit(call->container_nl, e);
+	if (conf->probe_via_master) {
+		probe_link.container_nl = probe_link.host_nl;
+		probe_link.netns_fd = conf->master_in_container ? call->rq->netns_fd : self;
+		probe_link.ifindex = conf->master.index;
+		probe_link.mac = conf->master.mac;
 	}
 
-	return r < 0 ? r : addr_conflict_check(&on, call->new_result, e);
+	return r < 0 ? r : addr_conflict_check(&probe_link, call->new_result, e);
 }
 
 /*
@@ -78,11 +78,11 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 static int wait_until_address_free(const struct plugin_call *call, struct err *e)
 {
 	static const struct timespec pause = { .tv_nsec = 20000000 };
-	const int64_t end =
+	const int64_t deadline_ms =
 		clock_ms() + (call->new_result->had_stale_lease ? OLD_NETNS_WAIT_MS : 0);
 	int r;
 
-	while ((r = probe_address_conflict(call, e)) == -EADDRINUSE && clock_ms() < end)
+	while ((r = probe_address_conflict(call, e)) == -EADDRINUSE && clock_ms() < deadline_ms)
 		nanosleep(&pause, NULL);
 
 	return r;
@@ -97,15 +97,15 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 	struct ip_addr first = { 0 };
 
 	for (int i = 0;; i++) {
-		const struct ip_addr now = call->new_result->ips[0].address.addr;
+		const struct ip_addr current = call->new_result->ips[0].address.addr;
 		int r = wait_until_address_free(call, e);
 
 		if (r == 0)
 			return 0;
 		(void)ipam_del(call->rq, NULL);
-		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&now, &first))
+		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&current, &first))
 			return r;
-		first = i == 0 ? now : first;
+		first = i == 0 ? current : first;
 		cni_result_clear(call->new_result);
 		r = ipam_add(call->rq, call->new_result, 0, e);
 		if (r < 0)

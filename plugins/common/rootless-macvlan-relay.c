@@ -78,41 +78,44 @@ static const struct {
 		     { 133, 8, "@th,80,48" } };
 
 static void add_ipv4_forward_rules(struct nft_batch *b, const struct nft_chain *chain,
-				   const char *mac, const char *ip, int to)
+				   const char *mac, const char *ip, int out_ifindex)
 {
 #define ARP "arp header 0x000108000604 arp saddr ether %s arp saddr ip "
-	nft_add_rule(b, chain, "IPv4 of its own", "ip saddr %s fwd to %d", ip, to);
-	nft_add_rule(b, chain, "ARP of its own", ARP "%s fwd to %d", mac, ip, to);
-	nft_add_rule(b, chain, "ARP probe", ARP "0.0.0.0 arp daddr ip %s fwd to %d", mac, ip, to);
+	nft_add_rule(b, chain, "IPv4 of its own", "ip saddr %s fwd to %d", ip, out_ifindex);
+	nft_add_rule(b, chain, "ARP of its own", ARP "%s fwd to %d", mac, ip, out_ifindex);
+	nft_add_rule(b, chain, "ARP probe", ARP "0.0.0.0 arp daddr ip %s fwd to %d", mac, ip,
+		     out_ifindex);
 }
 
 static void add_antispoof_rules(struct nft_batch *b, const struct nft_chain *chain,
-				const struct relay *r)
+				const struct relay *relay)
 {
-	char own[RELAY_ADDRESSES + 1][IP_STRLEN], all[(RELAY_ADDRESSES + 1) * (IP_STRLEN + 3)] = "";
+	char ip6_texts[RELAY_ADDRESSES + 1][IP_STRLEN],
+		ip6_set[(RELAY_ADDRESSES + 1) * (IP_STRLEN + 3)] = "";
 	char mac[MAC_STRLEN], text[IP_STRLEN];
-	const struct ip_addr local = ip_link_local_from_mac(r->mac);
-	const int to = r->outer.index;
+	const struct ip_addr local = ip_link_local_from_mac(relay->mac);
+	const int out_ifindex = relay->macvlan.index;
 	size_t n = 0;
 
-	(void)mac_str(r->mac, mac);
-	(void)ip_str(&local, own[n++]);
+	(void)mac_str(relay->mac, mac);
+	(void)ip_str(&local, ip6_texts[n++]);
 	nft_add_rule(b, chain, "forged source MAC", "ether saddr != %s drop", mac);
 	nft_add_rules(b, chain, relay_vlans, 0);
-	for (size_t i = 0; i < r->n_addrs; i++) {
-		if (r->addrs[i].family == AF_INET)
-			add_ipv4_forward_rules(b, chain, mac, ip_str(&r->addrs[i], text), to);
+	for (size_t i = 0; i < relay->n_addrs; i++) {
+		if (relay->addrs[i].family == AF_INET)
+			add_ipv4_forward_rules(b, chain, mac, ip_str(&relay->addrs[i], text),
+					       out_ifindex);
 		else
-			(void)ip_str(&r->addrs[i], own[n++]);
+			(void)ip_str(&relay->addrs[i], ip6_texts[n++]);
 	}
 	for (size_t i = 0; i < n; i++)
-		strcat(strcat(all, i > 0 ? " , " : ""), own[i]);
+		strcat(strcat(ip6_set, i > 0 ? " , " : ""), ip6_texts[i]);
 
 	nft_add_rules(b, chain, relay_routers, 0);
 	nft_add_rule(b, chain, "ND: another's address", "icmpv6 type 136 @th,64,128 != { %s } drop",
-		     all);
+		     ip6_set);
 	nft_add_rule(b, chain, "ND: another's address",
-		     "icmpv6 type 135 ip6 saddr :: @th,64,128 != { %s } drop", all);
+		     "icmpv6 type 135 ip6 saddr :: @th,64,128 != { %s } drop", ip6_set);
 	for (size_t i = 0; i < ARRAY_SIZE(ndp_messages); i++) {
 		const int type = ndp_messages[i].type, len = ndp_messages[i].len;
 
@@ -123,19 +126,21 @@ static void add_antispoof_rules(struct nft_batch *b, const struct nft_chain *cha
 			     len, ndp_messages[i].mac, mac);
 	}
 	for (size_t i = 0; i < n; i++)
-		nft_add_rule(b, chain, "IPv6 of its own", "ip6 saddr %s fwd to %d", own[i], to);
+		nft_add_rule(b, chain, "IPv6 of its own", "ip6 saddr %s fwd to %d", ip6_texts[i],
+			     out_ifindex);
 	nft_add_rule(b, chain, "has no address yet", "meta l4proto icmpv6 ip6 saddr :: fwd to %d",
-		     to);
+		     out_ifindex);
 }
 
-static void add_macvlan_relay_rules(struct nft_batch *b, const struct nft_chain *from,
-				    const struct nft_chain *to, const struct relay *r)
+static void add_macvlan_relay_rules(struct nft_batch *b, const struct nft_chain *veth_chain,
+				    const struct nft_chain *macvlan_chain,
+				    const struct relay *relay)
 {
-	if (r->n_addrs > 0)
-		add_antispoof_rules(b, from, r);
-	nft_add_rule(b, from, "not as itself", "drop");
-	if (r->n_addrs > 0)
-		nft_add_rule(b, to, "for the container", "fwd to %d", r->pair.index);
+	if (relay->n_addrs > 0)
+		add_antispoof_rules(b, veth_chain, relay);
+	nft_add_rule(b, veth_chain, "not as itself", "drop");
+	if (relay->n_addrs > 0)
+		nft_add_rule(b, macvlan_chain, "for the container", "fwd to %d", relay->veth.index);
 }
 
 static void create_or_flush_chain(struct nft_batch *b, const struct nft_chain *chain, bool exists)
@@ -148,30 +153,30 @@ static void create_or_flush_chain(struct nft_batch *b, const struct nft_chain *c
 
 /* ---- installing and checking the chains ------------------------------------ */
 
-int macvlan_relay_install_chains(struct nl *nft, const struct relay *r, struct err *e)
+int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, struct err *e)
 {
-	const struct nft_chain from = link_ingress_chain(r->pair.name),
-			       to = link_ingress_chain(r->outer.name);
+	const struct nft_chain veth_chain = link_ingress_chain(relay->veth.name),
+			       macvlan_chain = link_ingress_chain(relay->macvlan.name);
 	struct nft_chain_state state;
 	struct nft_batch b;
-	int status, has_from, has_to;
+	int status, has_veth_chain, has_macvlan_chain;
 
-	if (r->n_addrs > RELAY_ADDRESSES)
+	if (relay->n_addrs > RELAY_ADDRESSES)
 		return err_msg(e, E2BIG, "more than %d addresses for one interface",
 			       RELAY_ADDRESSES);
-	if ((has_from = nft_get_chain(nft, &from, &state, e)) < 0 ||
-	    (has_to = nft_get_chain(nft, &to, &state, e)) < 0)
-		return has_from < 0 ? has_from : has_to;
+	if ((has_veth_chain = nft_get_chain(nft, &veth_chain, &state, e)) < 0 ||
+	    (has_macvlan_chain = nft_get_chain(nft, &macvlan_chain, &state, e)) < 0)
+		return has_veth_chain < 0 ? has_veth_chain : has_macvlan_chain;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &relay_table, "containers of heddle, see docs/nftables.md");
-	create_or_flush_chain(&b, &from, has_from > 0);
-	create_or_flush_chain(&b, &to, has_to > 0);
-	add_macvlan_relay_rules(&b, &from, &to, r);
+	create_or_flush_chain(&b, &veth_chain, has_veth_chain > 0);
+	create_or_flush_chain(&b, &macvlan_chain, has_macvlan_chain > 0);
+	add_macvlan_relay_rules(&b, &veth_chain, &macvlan_chain, relay);
 	status = nft_commit(&b, e);
 
-	return status < 0
-		       ? err_wrap(e, status, "install the anti-spoofing rules of %s", r->pair.name)
-		       : 0;
+	return status < 0 ? err_wrap(e, status, "install the anti-spoofing rules of %s",
+				     relay->veth.name)
+			  : 0;
 }
 
 /* Delete @device's chain if it exists: some kernels remove a netdev chain with its interface. */
@@ -201,53 +206,54 @@ static int delete_macvlan_relay_chains(struct nl *nft, const char *pair, const c
 
 struct orphaned_chains {
 	char (*names)[IFNAMSIZ];
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static int collect_orphaned_chain(const char *name, const struct nft_chain_state *, void *data)
 {
-	struct orphaned_chains *gone = data;
+	struct orphaned_chains *orphans = data;
 
 	if (strlen(name) >= IFNAMSIZ || if_nametoindex(name) > 0)
 		return 0;
-	gone->names = array_grow(gone->names, gone->n, &gone->capacity, sizeof(*gone->names));
-	strcpy(gone->names[gone->n++], name);
+	orphans->names = array_grow(orphans->names, orphans->count, &orphans->capacity,
+				    sizeof(*orphans->names));
+	strcpy(orphans->names[orphans->count++], name);
 
 	return 0;
 }
 
 static int gc_macvlan_relay_chains(struct nl *nft, struct err *e)
 {
-	struct orphaned_chains gone = { 0 };
-	int r = nft_each_chain(nft, &relay_table, collect_orphaned_chain, &gone, e);
+	struct orphaned_chains orphans = { 0 };
+	int r = nft_each_chain(nft, &relay_table, collect_orphaned_chain, &orphans, e);
 
-	for (size_t i = 0; r == 0 && i < gone.n; i++)
-		r = delete_ingress_chain(nft, gone.names[i], e);
-	free(gone.names);
+	for (size_t i = 0; r == 0 && i < orphans.count; i++)
+		r = delete_ingress_chain(nft, orphans.names[i], e);
+	free(orphans.names);
 
 	return r;
 }
 
-static int check_macvlan_relay_chains(struct nl *nft, const struct relay *r, struct err *e)
+static int check_macvlan_relay_chains(struct nl *nft, const struct relay *relay, struct err *e)
 {
-	const struct nft_chain from = link_ingress_chain(r->pair.name),
-			       to = link_ingress_chain(r->outer.name);
-	const struct nft_chain *const chains[] = { &from, &to };
-	struct nft_use uses[] = { { from.name, 0 }, { to.name, 0 } };
+	const struct nft_chain veth_chain = link_ingress_chain(relay->veth.name),
+			       macvlan_chain = link_ingress_chain(relay->macvlan.name);
+	const struct nft_chain *const chains[] = { &veth_chain, &macvlan_chain };
+	struct nft_use uses[] = { { veth_chain.name, 0 }, { macvlan_chain.name, 0 } };
 	struct nft_batch count;
 	int status = 0;
 
 	nft_begin_counting_rules(&count, uses, ARRAY_SIZE(uses));
-	add_macvlan_relay_rules(&count, &from, &to, r);
+	add_macvlan_relay_rules(&count, &veth_chain, &macvlan_chain, relay);
 	for (size_t i = 0; i < ARRAY_SIZE(uses); i++) {
 		int n = nft_count_rules(nft, chains[i], e);
 
 		if (n < 0)
 			return n;
-		if ((uint32_t)n != uses[i].n)
+		if ((uint32_t)n != uses[i].count)
 			status = cni_check_report_mismatch(
 				e, "chain %s of table netdev heddle has %d rules, not %u",
-				uses[i].chain, n, uses[i].n);
+				uses[i].chain, n, uses[i].count);
 	}
 
 	return status;
@@ -293,16 +299,16 @@ static int look_up_macvlan_relay_links(const struct cni_request *rq, const uint8
 	for (size_t i = 0; i < n; i++)
 		addrs[i] = res->ips[i].address.addr;
 	*ret = (struct relay){
-		.pair = { rq->owner.host_ifname, (int)if_nametoindex(rq->owner.host_ifname) },
-		.outer = { outer, (int)if_nametoindex(outer) },
+		.veth = { rq->owner.host_ifname, (int)if_nametoindex(rq->owner.host_ifname) },
+		.macvlan = { outer, (int)if_nametoindex(outer) },
 		.mac = mac,
 		.addrs = addrs,
 		.n_addrs = n,
 	};
 
-	return ret->pair.index && ret->outer.index
+	return ret->veth.index && ret->macvlan.index
 		       ? 0
-		       : err_msg(e, ENODEV, "%s or %s is gone from the host", ret->pair.name,
+		       : err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name,
 				 outer);
 }
 
@@ -323,7 +329,7 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 
 int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted, struct err *e)
 {
-	struct container_link *a = call->own;
+	struct container_link *conf = call->priv;
 	AUTO_FD int self = netns_open_self(e);
 	char outer[IFNAMSIZ], inner[IFNAMSIZ];
 	struct link_macvlan macvlan = *wanted;
@@ -333,7 +339,7 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 		.peer_netns = self,
 		.mac = wanted->mac,
 		.peer_mac = wanted->mac,
-		.mtu = wanted->mtu ? wanted->mtu : a->master.mtu,
+		.mtu = wanted->mtu ? wanted->mtu : conf->master.mtu,
 		.group = call->rq->owner.group,
 	};
 	struct link end;
@@ -345,31 +351,32 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 	format_relay_link_name(call->rq, PAIR_INNER, inner);
 	macvlan.name = outer;
 	macvlan.netns = -1;
-	link_put_macvlan(call->host, &macvlan);
-	link_put_veth(call->host, &veth);
-	if ((r = nl_commit(call->host, e)) < 0 || (r = isolate_from_host_stack(outer, e)) < 0 ||
+	link_put_macvlan(call->host_nl, &macvlan);
+	link_put_veth(call->host_nl, &veth);
+	if ((r = nl_commit(call->host_nl, e)) < 0 || (r = isolate_from_host_stack(outer, e)) < 0 ||
 	    (r = isolate_from_host_stack(veth.name, e)) < 0 ||
 	    (r = macvlan_relay_enable_forwarding(call->rq, wanted->mac, NULL, e)) < 0 ||
-	    (r = link_get(call->host, inner, &end, e)) < 0)
+	    (r = link_get(call->host_nl, inner, &end, e)) < 0)
 		return r;
 	/* Move the veth in only now that the filter is in place. */
-	link_put_move_to_netns(call->host, end.index, call->rq->netns_fd,
+	link_put_move_to_netns(call->host_nl, end.index, call->rq->netns_fd,
 			       call->rq->owner.host_ifname);
-	if ((r = nl_commit(call->host, e)) < 0 || (r = link_get(call->host, outer, &end, e)) < 0)
+	if ((r = nl_commit(call->host_nl, e)) < 0 ||
+	    (r = link_get(call->host_nl, outer, &end, e)) < 0)
 		return r;
 	/*
 	 * ALLMULTI, because the container joins multicast groups (such as NDP's) on its own side.
 	 */
-	link_put_flags(call->host, end.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
-	r = nl_commit(call->host, e);
-	if (r == 0 && a->master.flags & IFF_RUNNING)
-		r = link_wait_up(call->host, end.index, e);
+	link_put_flags(call->host_nl, end.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
+	r = nl_commit(call->host_nl, e);
+	if (r == 0 && conf->master.flags & IFF_RUNNING)
+		r = link_wait_up(call->host_nl, end.index, e);
 	if (r < 0)
 		return r;
-	a->probe_via_master = true;
-	a->master_in_container = false;
+	conf->probe_via_master = true;
+	conf->master_in_container = false;
 
-	return link_get(call->host, outer, &a->master, e);
+	return link_get(call->host_nl, outer, &conf->master, e);
 }
 
 /* ---- DEL, GC, CHECK -------------------------------------------------------- */

@@ -61,11 +61,11 @@ struct relay_end {
 };
 
 struct relay {
-	struct relay_end pair;	/* the host's end of the veth pair */
-	struct relay_end outer; /* the macvlan, with the container's MAC address */
-	const uint8_t *mac;	/* six bytes */
+	struct relay_end veth;	  /* the host's end of the veth pair */
+	struct relay_end macvlan; /* the macvlan, with the container's MAC address */
+	const uint8_t *mac;	  /* six bytes */
 	const struct ip_addr *addrs;
-	size_t n_addrs; /* at most RELAY_ADDRESSES; 0: forward nothing, the host uses @outer */
+	size_t n_addrs; /* at most RELAY_ADDRESSES; 0: forward nothing, the host uses @macvlan */
 };
 
 /**
@@ -74,6 +74,6 @@ struct relay {
  *
  * Return: 0; -EOPNOTSUPP for a kernel without "fwd"; -E2BIG; or another errno.
  */
-int macvlan_relay_install_chains(struct nl *nft, const struct relay *r, struct err *e);
+int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, struct err *e);
 
 #endif

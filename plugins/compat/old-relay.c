@@ -23,7 +23,7 @@
 /* Identify an old relay by its network namespace, its name and its capabilities. */
 static bool is_old_port_relay_process(pid_t pid)
 {
-	bool named = false, capable = false;
+	bool has_name = false, has_caps = false;
 	char path[64], line[128];
 	struct stat st;
 	FILE *f;
@@ -34,15 +34,15 @@ static bool is_old_port_relay_process(pid_t pid)
 	snprintf(path, sizeof(path), "/proc/%d/status", pid);
 	f = fopen(path, "re");
 	while (f && fgets(line, sizeof(line), f)) {
-		named |= strcmp(line, "Name:\theddle-ports\n") == 0 ||
-			 strcmp(line, "Name:\tports-keeper\n") == 0;
+		has_name |= strcmp(line, "Name:\theddle-ports\n") == 0 ||
+			    strcmp(line, "Name:\tports-keeper\n") == 0;
 		if (strncmp(line, "CapPrm:", 7) == 0)
-			capable = strtoull(line + 7, NULL, 16) == PUBLISH_OLD_RELAY_CAPS;
+			has_caps = strtoull(line + 7, NULL, 16) == PUBLISH_OLD_RELAY_CAPS;
 	}
 	if (f)
 		fclose(f);
 
-	return named && capable;
+	return has_name && has_caps;
 }
 
 /* Return: whether one was found. */
@@ -61,11 +61,11 @@ static bool stop_old_port_relay(void)
 /* Where systemd restarts the service, a relay started here would be in the wrong control group. */
 static void wait_for_port_relay_restart(void)
 {
-	const bool restarted = access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
+	const bool has_systemd = access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
 
 	for (int ms = 0; ms < WAIT_MS; ms += POLL_MS) {
-		if (restarted ? helper_is_running(PUBLISH_RELAYS_CURRENT)
-			      : !helper_is_running(PUBLISH_RELAYS))
+		if (has_systemd ? helper_is_running(PUBLISH_RELAYS_CURRENT)
+				: !helper_is_running(PUBLISH_RELAYS))
 			return;
 		usleep(POLL_MS * 1000);
 	}

@@ -37,16 +37,16 @@ struct dhcp_packet {
 
 /* A DHCP transaction: its sockets and the message to send. */
 struct dhcp_transaction {
-	const struct dhcp_client *c;
+	const struct dhcp_client *client;
 	int fd;
 	int broadcast_fd; /* receives broadcast NAKs; -1: @fd does */
 	bool raw;	  /* a packet socket, which can only broadcast */
-	int index;
+	int ifindex;
 	struct dhcp_client_message request;
-	struct sockaddr_in to;
-	struct ip_addr server;	 /* chosen, or that of the lease; unset: none yet */
-	struct ip_addr address;	 /* the only one that is of use; unset: any */
-	struct ip_addr unwanted; /* the last other one that was offered */
+	struct sockaddr_in dst;
+	struct ip_addr server;	    /* chosen, or that of the lease; unset: none yet */
+	struct ip_addr address;	    /* the only one that is of use; unset: any */
+	struct ip_addr other_offer; /* the last other one that was offered */
 };
 
 int64_t dhcp_now_ms(void)
@@ -66,26 +66,27 @@ static int bring_up_dhcp_interface(struct dhcp_transaction *t, struct err *e)
 	AUTO_FD int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct ifreq ifr = { 0 };
 
-	snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%s", t->c->ifname);
+	snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%s", t->client->ifname);
 	if (fd < 0 || ioctl(fd, SIOCGIFINDEX, &ifr) < 0)
-		return err_sys(e, errno, "find the interface %s", t->c->ifname);
-	t->index = ifr.ifr_ifindex;
+		return err_sys(e, errno, "find the interface %s", t->client->ifname);
+	t->ifindex = ifr.ifr_ifindex;
 	if (ioctl(fd, SIOCGIFHWADDR, &ifr) < 0)
-		return err_sys(e, errno, "read the MAC address of %s", t->c->ifname);
+		return err_sys(e, errno, "read the MAC address of %s", t->client->ifname);
 	memcpy(t->request.mac, ifr.ifr_hwaddr.sa_data, MAC_LEN);
 	if (ioctl(fd, SIOCGIFFLAGS, &ifr) < 0)
-		return err_sys(e, errno, "read the flags of %s", t->c->ifname);
+		return err_sys(e, errno, "read the flags of %s", t->client->ifname);
 	if (ifr.ifr_flags & IFF_UP)
 		return 0;
 	ifr.ifr_flags |= IFF_UP;
 
-	return ioctl(fd, SIOCSIFFLAGS, &ifr) < 0 ? err_sys(e, errno, "bring %s up", t->c->ifname)
-						 : 0;
+	return ioctl(fd, SIOCSIFFLAGS, &ifr) < 0
+		       ? err_sys(e, errno, "bring %s up", t->client->ifname)
+		       : 0;
 }
 
 int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e)
 {
-	return bring_up_dhcp_interface(&(struct dhcp_transaction){ .c = c }, e);
+	return bring_up_dhcp_interface(&(struct dhcp_transaction){ .client = c }, e);
 }
 
 /* The filter keeps a running container's traffic from filling the socket's queue. */
@@ -98,33 +99,33 @@ static int open_packet_socket(struct dhcp_transaction *t, struct err *e)
 		BPF_STMT(BPF_RET | BPF_K, 0),
 	};
 	const struct sock_fprog filter = { ARRAY_SIZE(to_client_port), to_client_port };
-	const struct sockaddr_ll at = { .sll_family = AF_PACKET,
-					.sll_protocol = htons(ETH_P_IP),
-					.sll_ifindex = t->index };
+	const struct sockaddr_ll local = { .sll_family = AF_PACKET,
+					   .sll_protocol = htons(ETH_P_IP),
+					   .sll_ifindex = t->ifindex };
 
 	t->raw = true;
 	t->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (t->fd >= 0)
 		(void)setsockopt(t->fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
 
-	return t->fd < 0 || bind(t->fd, (const struct sockaddr *)&at, sizeof(at)) < 0
+	return t->fd < 0 || bind(t->fd, (const struct sockaddr *)&local, sizeof(local)) < 0
 		       ? err_sys(e, errno, "open a packet socket")
 		       : 0;
 }
 
 static int open_udp_socket(const struct dhcp_transaction *t, struct in_addr addr, struct err *e)
 {
-	const struct sockaddr_in at = { .sin_family = AF_INET,
-					.sin_port = htons(CLIENT_PORT),
-					.sin_addr = addr };
+	const struct sockaddr_in local = { .sin_family = AF_INET,
+					   .sin_port = htons(CLIENT_PORT),
+					   .sin_addr = addr };
 	AUTO_FD int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	const int on = 1;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) < 0 ||
-	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, t->c->ifname,
-		       (socklen_t)strlen(t->c->ifname)) < 0 ||
-	    bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)
+	    setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, t->client->ifname,
+		       (socklen_t)strlen(t->client->ifname)) < 0 ||
+	    bind(fd, (const struct sockaddr *)&local, sizeof(local)) < 0)
 		return err_sys(e, errno, "open UDP port %d in the container", CLIENT_PORT);
 
 	return MOVE_FD(fd);
@@ -141,16 +142,16 @@ static void close_dhcp_sockets(struct dhcp_transaction *t)
 
 static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 {
-	struct sockaddr_ll all = { .sll_family = AF_PACKET,
-				   .sll_protocol = htons(ETH_P_IP),
-				   .sll_ifindex = t->index,
-				   .sll_halen = MAC_LEN };
+	struct sockaddr_ll broadcast = { .sll_family = AF_PACKET,
+					 .sll_protocol = htons(ETH_P_IP),
+					 .sll_ifindex = t->ifindex,
+					 .sll_halen = MAC_LEN };
 	struct dhcp_packet p = { 0 };
 	size_t len = dhcp_encode_message(&t->request, p.msg);
 	ssize_t n;
 
 	if (t->raw) {
-		memset(all.sll_addr, 0xff, MAC_LEN);
+		memset(broadcast.sll_addr, 0xff, MAC_LEN);
 		/* A checksum of 0 means none: RFC 768. */
 		p.udp = (struct udphdr){ .source = htons(CLIENT_PORT),
 					 .dest = htons(SERVER_PORT),
@@ -163,16 +164,16 @@ static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 				       .tot_len =
 					       htons((uint16_t)(sizeof(p) - sizeof(p.msg) + len)) };
 		if (t->request.type == DHCP_REQUEST)
-			memcpy(&p.ip.saddr, t->request.own.b, 4);
+			memcpy(&p.ip.saddr, t->request.ciaddr.bytes, 4);
 		p.ip.check = ip_checksum(&p.ip, sizeof(p.ip), 0);
 		n = sendto(t->fd, &p, sizeof(p) - sizeof(p.msg) + len, 0,
-			   (const struct sockaddr *)&all, sizeof(all));
+			   (const struct sockaddr *)&broadcast, sizeof(broadcast));
 	} else {
-		n = sendto(t->fd, p.msg, len, 0, (const struct sockaddr *)&t->to, sizeof(t->to));
+		n = sendto(t->fd, p.msg, len, 0, (const struct sockaddr *)&t->dst, sizeof(t->dst));
 	}
 
 	return n < 0 && errno != ENOBUFS && errno != ENETDOWN
-		       ? err_sys(e, errno, "send a DHCP message on %s", t->c->ifname)
+		       ? err_sys(e, errno, "send a DHCP message on %s", t->client->ifname)
 		       : 0;
 }
 
@@ -181,7 +182,7 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 			      char why[256])
 {
 	struct dhcp_packet p;
-	const size_t ahead = sizeof(p) - sizeof(p.msg);
+	const size_t header_len = sizeof(p) - sizeof(p.msg);
 	ssize_t n = recv(fd, t->raw ? (void *)&p : p.msg, t->raw ? sizeof(p) : sizeof(p.msg),
 			 MSG_DONTWAIT);
 	size_t ip_len;
@@ -189,14 +190,14 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 	if (!t->raw)
 		return n > 0 ? dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, why) : 0;
 	/* The UDP checksum is not verified: it may be incomplete if the server is on this host. */
-	if (n < (ssize_t)ahead || p.ip.ihl != 5 || p.ip.protocol != IPPROTO_UDP ||
+	if (n < (ssize_t)header_len || p.ip.ihl != 5 || p.ip.protocol != IPPROTO_UDP ||
 	    p.udp.dest != htons(CLIENT_PORT) || p.udp.source != htons(SERVER_PORT))
 		return 0;
 	ip_len = ntohs(p.ip.tot_len);
-	if (ip_len < ahead || ip_len > (size_t)n)
+	if (ip_len < header_len || ip_len > (size_t)n)
 		return 0;
 
-	return dhcp_decode_reply(p.msg, ip_len - ahead, &t->request, ret, why);
+	return dhcp_decode_reply(p.msg, ip_len - header_len, &t->request, ret, why);
 }
 
 /* ---- exchanges ----------------------------------------------------------- */
@@ -204,9 +205,9 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 /* Wait up to @ms.  Return: whether the request was cancelled. */
 static bool wait_for_dhcp_cancel(const struct dhcp_client *c, int64_t ms)
 {
-	struct pollfd in[] = { { .fd = c->cancel_fd, .events = POLLIN }, { .fd = c->caller_fd } };
+	struct pollfd fds[] = { { .fd = c->cancel_fd, .events = POLLIN }, { .fd = c->caller_fd } };
 
-	return poll(in, ARRAY_SIZE(in), (int)MAX(ms, 0)) > 0;
+	return poll(fds, ARRAY_SIZE(fds), (int)MAX(ms, 0)) > 0;
 }
 
 int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e)
@@ -245,19 +246,19 @@ static bool is_final_reply(const struct dhcp_transaction *t, int type,
 
 /*
  * Retransmit the message with exponential backoff until is_final_reply() accepts a reply.
- * Return: the reply's type, 0 if @end has passed, or an errno.
+ * Return: the reply's type, 0 if @deadline_ms has passed, or an errno.
  */
-static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t end,
+static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t deadline_ms,
 				     struct dhcp_lease *ret, char why[256], struct err *e)
 {
-	const int64_t max_backoff = MIN(t->c->resend_max, t->c->timeout);
+	const int64_t max_backoff = MIN(t->client->max_backoff_ms, t->client->timeout_ms);
 	int64_t backoff = FIRST_RESEND, next = 0;
 
-	for (int64_t now = dhcp_now_ms(); now < end; now = dhcp_now_ms()) {
-		struct pollfd in[] = { { .fd = t->fd, .events = POLLIN },
-				       { .fd = t->broadcast_fd, .events = POLLIN },
-				       { .fd = t->c->cancel_fd, .events = POLLIN },
-				       { .fd = t->c->caller_fd } };
+	for (int64_t now = dhcp_now_ms(); now < deadline_ms; now = dhcp_now_ms()) {
+		struct pollfd fds[] = { { .fd = t->fd, .events = POLLIN },
+					{ .fd = t->broadcast_fd, .events = POLLIN },
+					{ .fd = t->client->cancel_fd, .events = POLLIN },
+					{ .fd = t->client->caller_fd } };
 		int r;
 
 		if (now >= next) {
@@ -267,16 +268,17 @@ static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t end,
 			next = now + backoff;
 			backoff = MIN(2 * backoff, max_backoff);
 		}
-		if (poll(in, ARRAY_SIZE(in), (int)((next < end ? next : end) - now)) <= 0)
+		if (poll(fds, ARRAY_SIZE(fds),
+			 (int)((next < deadline_ms ? next : deadline_ms) - now)) <= 0)
 			continue;
-		if (in[2].revents || in[3].revents)
-			return dhcp_client_report_cancelled(t->c, e);
-		r = receive_dhcp_reply(t, in[0].revents ? t->fd : t->broadcast_fd, ret, why);
+		if (fds[2].revents || fds[3].revents)
+			return dhcp_client_report_cancelled(t->client, e);
+		r = receive_dhcp_reply(t, fds[0].revents ? t->fd : t->broadcast_fd, ret, why);
 		if (is_final_reply(t, r, ret))
 			return r;
 		if (r == DHCP_OFFER && ip_is_set(&t->address) &&
 		    !ip_equal(&ret->address.addr, &t->address))
-			t->unwanted = ret->address.addr;
+			t->other_offer = ret->address.addr;
 	}
 
 	return 0;
@@ -285,11 +287,11 @@ static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t end,
 static void start_dhcp_transaction(struct dhcp_transaction *t, enum dhcp_type type)
 {
 	t->request.type = type;
-	t->request.broadcast = t->c->broadcast;
-	t->request.extras = t->c->extras;
-	t->request.extras_len = t->c->extras_len;
-	t->request.options = t->c->options;
-	t->request.n_options = t->c->n_options;
+	t->request.broadcast = t->client->broadcast;
+	t->request.extras = t->client->extras;
+	t->request.extras_len = t->client->extras_len;
+	t->request.options = t->client->options;
+	t->request.n_options = t->client->n_options;
 	if (getrandom(&t->request.id, sizeof(t->request.id), GRND_NONBLOCK) < 0)
 		t->request.id = (uint32_t)dhcp_now_ms();
 }
@@ -303,7 +305,7 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
 				    struct err *e)
 {
 	struct addr_conflict_search s = {
-		.index = t->index, .mac = t->request.mac, .nets = &lease->address, .n_nets = 1
+		.ifindex = t->ifindex, .mac = t->request.mac, .nets = &lease->address, .n_nets = 1
 	};
 	char text[IP_STRLEN], holder[MAC_STRLEN];
 	int r = addr_conflict_probe(&s, e);
@@ -312,7 +314,7 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
 		return r;
 	start_dhcp_transaction(t, DHCP_DECLINE);
 	t->request.broadcast = false;
-	t->request.wanted = lease->address.addr;
+	t->request.requested_ip = lease->address.addr;
 	t->request.server = lease->server;
 	r = send_dhcp_message(t, e);
 	if (r < 0)
@@ -320,34 +322,35 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
 	(void)err_msg(e, EADDRINUSE,
 		      "the DHCP server offered %s, which the host %s already uses: remove the "
 		      "address from the server's range, or renumber that host",
-		      ip_str(&lease->address.addr, text), mac_str(s.holder, holder));
+		      ip_str(&lease->address.addr, text), mac_str(s.holder_mac, holder));
 
 	return 1;
 }
 
 /*
- * DISCOVER keeps its transaction ID until @end, so that a late OFFER counts: dnsmasq pings each new
+ * DISCOVER keeps its transaction ID until @deadline_ms, so that a late OFFER counts: dnsmasq pings each new
  * address for 3 s, one client after the other.  Return: DHCP_ACK, DHCP_NAK, 0 without a response, or
  * an errno.
  */
-static int dhcp_discover_and_request(struct dhcp_transaction *t, int64_t end,
+static int dhcp_discover_and_request(struct dhcp_transaction *t, int64_t deadline_ms,
 				     struct dhcp_lease *ret, char why[256], struct err *e)
 {
 	int64_t begin;
 	int r;
 
 	start_dhcp_transaction(t, DHCP_DISCOVER);
-	t->request.wanted = t->address;
+	t->request.requested_ip = t->address;
 	t->request.server = (struct ip_addr){ 0 };
-	r = send_dhcp_and_await_reply(t, end, ret, why, e);
+	r = send_dhcp_and_await_reply(t, deadline_ms, ret, why, e);
 	if (r != DHCP_OFFER)
 		return r;
 	t->request.type = DHCP_REQUEST;
-	t->request.wanted = ret->address.addr;
+	t->request.requested_ip = ret->address.addr;
 	t->request.server = t->server = ret->server;
 	begin = dhcp_now_ms();
-	r = send_dhcp_and_await_reply(t, MIN(end, begin + t->c->timeout), ret, why, e);
-	ret->begin = begin;
+	r = send_dhcp_and_await_reply(t, MIN(deadline_ms, begin + t->client->timeout_ms), ret, why,
+				      e);
+	ret->start_ms = begin;
 
 	return r;
 }
@@ -356,10 +359,12 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 			struct dhcp_lease *ret, struct err *e)
 {
 	AUTO(close_dhcp_sockets)
-	struct dhcp_transaction t = { .c = c, .fd = -1, .broadcast_fd = -1, .address = *wanted };
-	const int64_t end = dhcp_now_ms() + timeout;
+	struct dhcp_transaction t = {
+		.client = c, .fd = -1, .broadcast_fd = -1, .address = *wanted
+	};
+	const int64_t deadline_ms = dhcp_now_ms() + timeout;
 	struct ip_addr declined = { 0 };
-	struct err taken = { 0 };
+	struct err conflict = { 0 };
 	int64_t backoff = FIRST_RESEND;
 	struct dhcp_lease lease = { 0 };
 	char why[256] = "";
@@ -368,62 +373,62 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 	if ((r = bring_up_dhcp_interface(&t, e)) < 0 || (r = open_packet_socket(&t, e)) < 0)
 		return r;
 	do {
-		r = dhcp_discover_and_request(&t, end, &lease, why, e);
+		r = dhcp_discover_and_request(&t, deadline_ms, &lease, why, e);
 		if (r == DHCP_NAK) {
 			/* Back off: a server may keep NAKing its own offer. */
-			if (wait_for_dhcp_cancel(c, MIN(backoff, end - dhcp_now_ms())))
+			if (wait_for_dhcp_cancel(c, MIN(backoff, deadline_ms - dhcp_now_ms())))
 				return dhcp_client_report_cancelled(c, e);
-			backoff = MIN(2 * backoff, c->timeout);
+			backoff = MIN(2 * backoff, c->timeout_ms);
 		}
 		if (r != DHCP_ACK)
 			continue;
 		/* A server that ignores DECLINE offers the same address again. */
 		if (ip_equal(&lease.address.addr, &declined))
 			break;
-		r = decline_address_if_taken(&t, &lease, &taken);
+		r = decline_address_if_taken(&t, &lease, &conflict);
 		if (r == 0)
 			*ret = lease;
 		if (r <= 0)
-			return err_keep_first(0, e, r, &taken);
+			return err_keep_first(0, e, r, &conflict);
 		declined = lease.address.addr;
 		if (ip_is_set(wanted))
 			break;
-	} while (r >= 0 && dhcp_now_ms() < end);
+	} while (r >= 0 && dhcp_now_ms() < deadline_ms);
 	if (r < 0)
 		return r;
 	if (ip_is_set(&declined))
-		return err_keep_first(0, e, -EADDRINUSE, &taken);
-	if (ip_is_set(&t.unwanted))
-		return dhcp_client_report_other_address(&t.unwanted, e);
+		return err_keep_first(0, e, -EADDRINUSE, &conflict);
+	if (ip_is_set(&t.other_offer))
+		return dhcp_client_report_other_address(&t.other_offer, e);
 
 	return err_msg(e, ETIMEDOUT, "no DHCP server answered on %s within %d ms%s%s", c->ifname,
 		       timeout, *why ? ", but one refused: " : "", why);
 }
 
 /*
- * Open sockets for a bound client: unicast to the lease's server or, with @any, broadcast.  A
+ * Open sockets for a bound client: unicast to the lease's server or, with @rebind, broadcast.  A
  * broadcast uses a packet socket, so that the container's own firewall cannot cost it the lease.
  */
 static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dhcp_lease *lease,
-				     bool any, struct err *e)
+				     bool rebind, struct err *e)
 {
-	struct in_addr all = { INADDR_BROADCAST }, own, server;
+	struct in_addr broadcast = { INADDR_BROADCAST }, ciaddr, server;
 	int r = bring_up_dhcp_interface(t, e);
 
 	if (r < 0)
 		return r;
-	memcpy(&own, lease->address.addr.b, 4);
-	memcpy(&server, lease->server.b, 4);
-	t->request.own = t->address = lease->address.addr;
+	memcpy(&ciaddr, lease->address.addr.bytes, 4);
+	memcpy(&server, lease->server.bytes, 4);
+	t->request.ciaddr = t->address = lease->address.addr;
 	t->server = lease->server;
-	if (any)
+	if (rebind)
 		return open_packet_socket(t, e);
-	t->to = (struct sockaddr_in){ .sin_family = AF_INET,
-				      .sin_port = htons(SERVER_PORT),
-				      .sin_addr = server };
+	t->dst = (struct sockaddr_in){ .sin_family = AF_INET,
+				       .sin_port = htons(SERVER_PORT),
+				       .sin_addr = server };
 	/* Servers broadcast their NAKs: RFC 2131, section 4.1. */
-	t->fd = open_udp_socket(t, own, e);
-	t->broadcast_fd = t->fd < 0 ? t->fd : open_udp_socket(t, all, e);
+	t->fd = open_udp_socket(t, ciaddr, e);
+	t->broadcast_fd = t->fd < 0 ? t->fd : open_udp_socket(t, broadcast, e);
 	if (t->broadcast_fd != -EADDRINUSE)
 		return t->broadcast_fd < 0 ? t->broadcast_fd : 0;
 
@@ -433,24 +438,24 @@ static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dh
 	return open_packet_socket(t, e);
 }
 
-int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any, int64_t end,
-		      struct err *e)
+int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool rebind,
+		      int64_t deadline_ms, struct err *e)
 {
 	const int64_t begin = dhcp_now_ms();
 	AUTO(close_dhcp_sockets)
-	struct dhcp_transaction t = { .c = c, .fd = -1, .broadcast_fd = -1 };
+	struct dhcp_transaction t = { .client = c, .fd = -1, .broadcast_fd = -1 };
 	struct dhcp_lease next = { 0 };
 	char why[256] = "";
-	int r = open_dhcp_renewal_sockets(&t, lease, any, e);
+	int r = open_dhcp_renewal_sockets(&t, lease, rebind, e);
 
 	if (r < 0)
 		return r;
 	start_dhcp_transaction(&t, DHCP_REQUEST);
 	t.request.broadcast = false;
-	r = send_dhcp_and_await_reply(&t, MIN(end, begin + c->timeout), &next, why, e);
+	r = send_dhcp_and_await_reply(&t, MIN(deadline_ms, begin + c->timeout_ms), &next, why, e);
 	if (r == DHCP_ACK && ip_equal(&next.address.addr, &lease->address.addr)) {
 		*lease = next;
-		lease->begin = begin;
+		lease->start_ms = begin;
 		return 0;
 	}
 	if (r > 0)
@@ -463,21 +468,21 @@ int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, boo
 int dhcp_client_release(const struct dhcp_client *c, const struct dhcp_lease *lease, struct err *e)
 {
 	AUTO(close_dhcp_sockets)
-	struct dhcp_transaction t = { .c = c, .fd = -1, .broadcast_fd = -1 };
+	struct dhcp_transaction t = { .client = c, .fd = -1, .broadcast_fd = -1 };
 	struct ifreq ifr = { 0 };
-	const struct sockaddr_in *has = (const struct sockaddr_in *)(const void *)&ifr.ifr_addr;
-	int waiting, r = open_dhcp_renewal_sockets(&t, lease, false, e);
+	const struct sockaddr_in *current = (const struct sockaddr_in *)(const void *)&ifr.ifr_addr;
+	int n_queued, r = open_dhcp_renewal_sockets(&t, lease, false, e);
 
-	if (!t.index) /* there is no such interface */
+	if (!t.ifindex) /* there is no such interface */
 		return r;
 	start_dhcp_transaction(&t, DHCP_RELEASE);
 	t.request.server = lease->server;
 	snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), "%s", c->ifname);
 	/* An empty send queue shows that the message has left and is not waiting for ARP. */
 	if (r == 0 && ioctl(t.fd, SIOCGIFADDR, &ifr) == 0 &&
-	    memcmp(&has->sin_addr, lease->address.addr.b, 4) == 0 &&
-	    send_dhcp_message(&t, NULL) == 0 && ioctl(t.fd, SIOCOUTQ, &waiting) == 0 &&
-	    waiting == 0)
+	    memcmp(&current->sin_addr, lease->address.addr.bytes, 4) == 0 &&
+	    send_dhcp_message(&t, NULL) == 0 && ioctl(t.fd, SIOCOUTQ, &n_queued) == 0 &&
+	    n_queued == 0)
 		return 0;
 	/*
 	 * The interface is about to be deleted, or has no address because ADD failed.  Broadcast

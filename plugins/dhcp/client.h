@@ -22,8 +22,8 @@ struct dhcp_client {
 	const uint8_t *options;
 	size_t n_options;
 	bool broadcast;
-	int timeout;		  /* ms for one attempt */
-	int resend_max;		  /* maximum retransmission backoff, ms */
+	int timeout_ms;		  /* ms for one attempt */
+	int max_backoff_ms;	  /* maximum retransmission backoff, ms */
 	int cancel_fd, caller_fd; /* borrowed; -1: none */
 };
 
@@ -55,13 +55,13 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 /**
  * dhcp_client_renew() - one attempt to extend a lease
  * @lease:	updated on success
- * @any:	rebind: broadcast to any server
- * @end:	dhcp_now_ms() at which to give up at the latest
+ * @rebind:	rebind: broadcast to any server
+ * @deadline_ms:	dhcp_now_ms() at which to give up at the latest
  *
  * Return: 0; -ETIMEDOUT; -EADDRNOTAVAIL if the lease's server revokes it; or another errno.
  */
-int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any, int64_t end,
-		      struct err *e);
+int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool rebind,
+		      int64_t deadline_ms, struct err *e);
 
 /* Send DHCPRELEASE, which no server acknowledges.  Return: 0 or an errno. */
 int dhcp_client_release(const struct dhcp_client *c, const struct dhcp_lease *lease, struct err *e);

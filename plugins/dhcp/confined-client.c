@@ -21,13 +21,13 @@
 
 struct exchange {
 	const struct ip_addr *wanted; /* NULL: renew */
-	int timeout;		      /* of acquiring */
-	bool any;		      /* of renewing, as is @end */
-	int64_t end;
+	int timeout_ms;		      /* of acquiring */
+	bool rebind;		      /* of renewing, as is @deadline_ms */
+	int64_t deadline_ms;
 };
 
 struct exchange_result {
-	int r;
+	int status;
 	struct dhcp_lease lease;
 	char msg[sizeof((struct err){ 0 }.msg)];
 };
@@ -39,7 +39,7 @@ static const struct confinement client_confinement = {
 };
 
 /* The exchange is cancelled when the parent closes @channel. */
-static _Noreturn void run_child(struct dhcp_client c, const struct exchange *x,
+static _Noreturn void run_child(struct dhcp_client c, const struct exchange *exchange,
 				const struct dhcp_lease *lease, int channel)
 {
 	struct exchange_result result = { .lease = *lease };
@@ -50,11 +50,13 @@ static _Noreturn void run_child(struct dhcp_client c, const struct exchange *x,
 	c.caller_fd = -1;
 	if (c.cancel_fd < 0)
 		_exit(1);
-	result.r = confine_process(&client_confinement, &e);
-	if (result.r == 0 && x->wanted)
-		result.r = dhcp_client_acquire(&c, x->wanted, x->timeout, &result.lease, &e);
-	else if (result.r == 0)
-		result.r = dhcp_client_renew(&c, &result.lease, x->any, x->end, &e);
+	result.status = confine_process(&client_confinement, &e);
+	if (result.status == 0 && exchange->wanted)
+		result.status = dhcp_client_acquire(&c, exchange->wanted, exchange->timeout_ms,
+						    &result.lease, &e);
+	else if (result.status == 0)
+		result.status = dhcp_client_renew(&c, &result.lease, exchange->rebind,
+						  exchange->deadline_ms, &e);
 	memcpy(result.msg, e.msg, sizeof(result.msg));
 	_exit(send(c.cancel_fd, &result, sizeof(result), MSG_NOSIGNAL) < 0);
 }
@@ -74,7 +76,7 @@ static bool is_valid_lease(const struct dhcp_lease *l)
 	bool ok = is_ipv4_net(&l->address) && is_ipv4_or_unset(&l->server) &&
 		  is_ipv4_or_unset(&l->router) && l->n_routes <= DHCP_ROUTES &&
 		  l->n_dns <= DHCP_DNS && memchr(l->domain, '\0', sizeof(l->domain)) &&
-		  l->begin >= 0 && l->begin <= dhcp_now_ms();
+		  l->start_ms >= 0 && l->start_ms <= dhcp_now_ms();
 
 	for (size_t i = 0; ok && i < l->n_routes; i++)
 		ok = is_ipv4_net(&l->routes[i].dst) && is_ipv4_or_unset(&l->routes[i].gw);
@@ -87,27 +89,27 @@ static bool is_valid_lease(const struct dhcp_lease *l)
 static int receive_result(const struct dhcp_client *c, int channel, struct dhcp_lease *ret,
 			  struct err *e)
 {
-	struct pollfd in[] = { { .fd = channel, .events = POLLIN },
-			       { .fd = c->cancel_fd, .events = POLLIN },
-			       { .fd = c->caller_fd } };
+	struct pollfd fds[] = { { .fd = channel, .events = POLLIN },
+				{ .fd = c->cancel_fd, .events = POLLIN },
+				{ .fd = c->caller_fd } };
 	struct exchange_result result;
 
-	if (TEMP_FAILURE_RETRY(poll(in, ARRAY_SIZE(in), -1)) < 0)
+	if (TEMP_FAILURE_RETRY(poll(fds, ARRAY_SIZE(fds), -1)) < 0)
 		return err_sys(e, errno, "wait for the DHCP client of %s", c->ifname);
-	if (!in[0].revents)
+	if (!fds[0].revents)
 		return dhcp_client_report_cancelled(c, e);
-	if (recv(channel, &result, sizeof(result), 0) != sizeof(result) || result.r > 0 ||
-	    result.r < -ERRNO_MAX || (result.r == 0 && !is_valid_lease(&result.lease)))
+	if (recv(channel, &result, sizeof(result), 0) != sizeof(result) || result.status > 0 ||
+	    result.status < -ERRNO_MAX || (result.status == 0 && !is_valid_lease(&result.lease)))
 		return err_msg(e, EIO, "the DHCP client of %s ended without a valid result",
 			       c->ifname);
-	if (result.r < 0)
-		return err_msg(e, -result.r, "%.*s", (int)sizeof(result.msg) - 1, result.msg);
+	if (result.status < 0)
+		return err_msg(e, -result.status, "%.*s", (int)sizeof(result.msg) - 1, result.msg);
 	*ret = result.lease;
 
 	return 0;
 }
 
-static int run_exchange(const struct dhcp_client *c, const struct exchange *x,
+static int run_exchange(const struct dhcp_client *c, const struct exchange *exchange,
 			struct dhcp_lease *lease, struct err *e)
 {
 	int pair[2], r = dhcp_client_bring_up(c, e);
@@ -119,7 +121,7 @@ static int run_exchange(const struct dhcp_client *c, const struct exchange *x,
 		return err_sys(e, errno, "start the DHCP client of %s", c->ifname);
 	child = fork();
 	if (child == 0)
-		run_child(*c, x, lease, pair[1]);
+		run_child(*c, exchange, lease, pair[1]);
 	r = child < 0 ? err_sys(e, errno, "start the DHCP client of %s", c->ifname) : 0;
 	close(pair[1]);
 	if (r == 0)
@@ -137,9 +139,9 @@ static int run_exchange(const struct dhcp_client *c, const struct exchange *x,
 int dhcp_confined_acquire(const struct dhcp_client *c, const struct ip_addr *wanted, int timeout,
 			  struct dhcp_lease *ret, struct err *e)
 {
-	const struct exchange x = { .wanted = wanted, .timeout = timeout };
+	const struct exchange exchange = { .wanted = wanted, .timeout_ms = timeout };
 	struct dhcp_lease lease = { 0 };
-	const int r = run_exchange(c, &x, &lease, e);
+	const int r = run_exchange(c, &exchange, &lease, e);
 
 	if (r == 0)
 		*ret = lease;
@@ -147,8 +149,9 @@ int dhcp_confined_acquire(const struct dhcp_client *c, const struct ip_addr *wan
 	return r;
 }
 
-int dhcp_confined_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any,
-			int64_t end, struct err *e)
+int dhcp_confined_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool rebind,
+			int64_t deadline_ms, struct err *e)
 {
-	return run_exchange(c, &(struct exchange){ .any = any, .end = end }, lease, e);
+	return run_exchange(c, &(struct exchange){ .rebind = rebind, .deadline_ms = deadline_ms },
+			    lease, e);
 }

@@ -14,7 +14,7 @@
 /* As dhcp_client_acquire() and dhcp_client_renew(); also -EIO if the child fails. */
 int dhcp_confined_acquire(const struct dhcp_client *c, const struct ip_addr *wanted, int timeout,
 			  struct dhcp_lease *ret, struct err *e);
-int dhcp_confined_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool any,
-			int64_t end, struct err *e);
+int dhcp_confined_renew(const struct dhcp_client *c, struct dhcp_lease *lease, bool rebind,
+			int64_t deadline_ms, struct err *e);
 
 #endif

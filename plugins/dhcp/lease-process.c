@@ -31,9 +31,9 @@
 #define NEVER	   INT64_MAX
 
 struct lease_process {
-	const struct dhcp_options *o;
-	struct dhcp_rpc_request call;
-	json_t *doc; /* that @call points into */
+	const struct dhcp_options *settings;
+	struct dhcp_rpc_request request;
+	json_t *doc; /* that @request points into */
 	const char *file;
 	struct dhcp_client client;
 	uint8_t extras[DHCP_EXTRAS_MAX], options[64];
@@ -41,8 +41,8 @@ struct lease_process {
 	int64_t renew_at, rebind_at, expires_at; /* dhcp_now_ms(), or NEVER */
 	int64_t attempted_at;			 /* when the last attempt began */
 	uint64_t cookie;			 /* netns cookie, 0: unknown */
-	struct err lost;			 /* why the address is not leased; empty: it is */
-	json_t *withdrawn; /* the configuration to restore, see suspend-address.h; NULL: none */
+	struct err loss_reason;			 /* why the address is not leased; empty: it is */
+	json_t *snapshot; /* the configuration to restore, see suspend-address.h; NULL: none */
 	int timer_fd;
 };
 
@@ -51,16 +51,16 @@ struct lease_process {
 static int append_dhcp_option(struct lease_process *proc, uint8_t code, const char *data,
 			      size_t len, struct err *e)
 {
-	uint8_t *at = proc->extras + proc->client.extras_len;
+	uint8_t *pos = proc->extras + proc->client.extras_len;
 
 	if (len > 255 || proc->client.extras_len + 2 + len > sizeof(proc->extras))
 		return err_msg(e, E2BIG,
 			       "provide: option %u has %zu bytes; the limits are 255 per option "
 			       "and %d in total",
 			       code, len, DHCP_EXTRAS_MAX);
-	at[0] = code;
-	at[1] = (uint8_t)len;
-	memcpy(at + 2, data, len);
+	pos[0] = code;
+	pos[1] = (uint8_t)len;
+	memcpy(pos + 2, data, len);
 	proc->client.extras_len += 2 + len;
 
 	return 0;
@@ -74,10 +74,10 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 	size_t i;
 	int r;
 
-	json_array_foreach(proc->call.options, i, item)
+	json_array_foreach(proc->request.options, i, item)
 		if (proc->client.n_options < sizeof(proc->options))
 			proc->options[proc->client.n_options++] = (uint8_t)json_integer_value(item);
-	json_array_foreach(proc->call.provide, i, item) {
+	json_array_foreach(proc->request.provide, i, item) {
 		const json_t *value = json_array_get(item, 1);
 		uint8_t code = (uint8_t)json_integer_value(json_array_get(item, 0));
 
@@ -94,8 +94,8 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 		return 0;
 
 	/* As upstream, the client ID is a zero byte followed by the attachment's names. */
-	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", proc->call.container, proc->call.network,
-		     proc->call.ifname);
+	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", proc->request.container,
+		     proc->request.network, proc->request.ifname);
 	/* A truncated ID could be equal to another one. */
 	if (r >= (int)sizeof(id) - 1)
 		return err_msg(e, ENAMETOOLONG,
@@ -128,14 +128,15 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 	(void)json_object_set_new(doc, "renew", json_integer(proc->renew_at));
 	(void)json_object_set_new(doc, "rebind", json_integer(proc->rebind_at));
 	(void)json_object_set_new(doc, "expires", json_integer(proc->expires_at));
-	if (proc->lost.msg[0])
+	if (proc->loss_reason.msg[0])
 		(void)json_object_set_new(doc, "lost",
-					  json_string(proc->lost.msg)
+					  json_string(proc->loss_reason.msg)
 						  ?: json_string("it is not leased"));
-	if (proc->withdrawn)
-		(void)json_object_set(doc, "withdrawn", proc->withdrawn);
+	if (proc->snapshot)
+		(void)json_object_set(doc, "withdrawn", proc->snapshot);
 	r = json_file_save(AT_FDCWD, doc, JSON_COMPACT,
-			   (struct file_new){ .name = proc->file, .temp = temp, .mode = 0600 });
+			   (struct file_new){
+				   .name = proc->file, .temp_name = temp, .mode = 0600 });
 
 	return r < 0 ? err_sys(e, -r, "save a lease as %s", proc->file) : 0;
 }
@@ -144,30 +145,31 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 
 static int64_t lease_deadline(const struct dhcp_lease *lease, uint32_t seconds)
 {
-	return seconds == UINT32_MAX ? NEVER : lease->begin + 1000 * (int64_t)seconds;
+	return seconds == UINT32_MAX ? NEVER : lease->start_ms + 1000 * (int64_t)seconds;
 }
 
 static void enter_dhcp_bound_state(struct lease_process *proc, const struct dhcp_lease *lease)
 {
 	proc->lease = *lease;
-	proc->renew_at = lease_deadline(lease, lease->renew);
-	proc->rebind_at = lease_deadline(lease, lease->rebind);
-	proc->expires_at = lease_deadline(lease, lease->seconds);
-	proc->lost = (struct err){ 0 };
+	proc->renew_at = lease_deadline(lease, lease->t1_s);
+	proc->rebind_at = lease_deadline(lease, lease->t2_s);
+	proc->expires_at = lease_deadline(lease, lease->lease_time_s);
+	proc->loss_reason = (struct err){ 0 };
 }
 
 /* REPAIR names the address that it wants, and gets one attempt: its caller retries. */
 static int acquire_initial_lease(void *data, struct err *e)
 {
 	struct lease_process *proc = data;
-	struct ip_addr had = { 0 };
+	struct ip_addr previous = { 0 };
 	struct dhcp_lease lease;
 	int r;
 
-	(void)ip_parse(proc->call.address, &had);
-	r = dhcp_confined_acquire(&proc->client, &had,
-				  ip_is_set(&had) ? MIN(proc->o->timeout, proc->o->resend_timeout)
-						  : proc->o->resend_timeout,
+	(void)ip_parse(proc->request.address, &previous);
+	r = dhcp_confined_acquire(&proc->client, &previous,
+				  ip_is_set(&previous) ? MIN(proc->settings->timeout_ms,
+							     proc->settings->add_timeout_ms)
+						       : proc->settings->add_timeout_ms,
 				  &lease, e);
 	if (r == 0)
 		enter_dhcp_bound_state(proc, &lease);
@@ -204,24 +206,25 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	struct lease_process *proc = data;
 	const struct ip_addr address = proc->lease.address.addr;
 	struct dhcp_lease next;
-	int r = proc->withdrawn
+	int r = proc->snapshot
 			? 0
-			: dhcp_address_snapshot(proc->call.ifname, &address, &proc->withdrawn, e);
+			: dhcp_address_snapshot(proc->request.ifname, &address, &proc->snapshot, e);
 
 	if (r < 0)
 		return r;
 	/* Saved first, so that the next daemon can restore the routes if this one is killed. */
 	(void)save_lease_file(proc, NULL);
-	if ((r = dhcp_address_remove(proc->call.ifname, &address, e)) < 0 ||
-	    (r = dhcp_confined_acquire(&proc->client, &address, proc->o->timeout, &next, e)) < 0)
+	if ((r = dhcp_address_remove(proc->request.ifname, &address, e)) < 0 ||
+	    (r = dhcp_confined_acquire(&proc->client, &address, proc->settings->timeout_ms, &next,
+				       e)) < 0)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
 		(void)dhcp_client_release(&proc->client, &next, NULL);
 		return dhcp_client_report_other_address(&next.address.addr, e);
 	}
 	enter_dhcp_bound_state(proc, &next);
-	r = proc->withdrawn ? dhcp_address_restore(proc->call.ifname, proc->withdrawn, e) : 0;
-	json_decref(MOVE_PTR(proc->withdrawn));
+	r = proc->snapshot ? dhcp_address_restore(proc->request.ifname, proc->snapshot, e) : 0;
+	json_decref(MOVE_PTR(proc->snapshot));
 
 	return r;
 }
@@ -238,7 +241,7 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 	uint64_t cookie;
 	int r;
 
-	snprintf(path, sizeof(path), "%s%s", proc->o->host_prefix, proc->call.netns);
+	snprintf(path, sizeof(path), "%s%s", proc->settings->host_prefix, proc->request.netns);
 	fd = netns_open(path, e);
 	if (fd < 0 || (r = netns_cookie(fd, &cookie, e)) < 0)
 		return fd < 0 ? fd : r;
@@ -269,7 +272,7 @@ static int send_lease_result(const struct lease_process *proc, int conn, struct 
 	for (size_t i = 0; i < l->n_routes; i++) {
 		struct cni_route route = { .dst = l->routes[i].dst,
 					   .gw = l->routes[i].gw,
-					   .priority = proc->call.priority,
+					   .priority = proc->request.priority,
 					   .scope = -1 };
 
 		cni_result_add_route(&res, &route);
@@ -321,7 +324,7 @@ static int resume_saved_lease(struct lease_process *proc, struct err *e)
 	const char *server = json_string_value(json_object_get(proc->doc, "server"));
 	const int64_t now = dhcp_now_ms();
 
-	if (ip_parse(proc->call.address, &proc->lease.address.addr) < 0 || !server ||
+	if (ip_parse(proc->request.address, &proc->lease.address.addr) < 0 || !server ||
 	    ip_parse(server, &proc->lease.server) < 0)
 		return err_msg(e, EINVAL, "%s: not a valid lease file", proc->file);
 	proc->expires_at = get_saved_time(proc, "expires", now + UNKNOWN_MS);
@@ -330,8 +333,8 @@ static int resume_saved_lease(struct lease_process *proc, struct err *e)
 		get_saved_time(proc, "rebind", proc->expires_at - (proc->expires_at - now) / 4);
 	proc->cookie = (uint64_t)json_integer_value(json_object_get(proc->doc, "cookie"));
 	if (json_object_get(proc->doc, "lost"))
-		err_msg(&proc->lost, EADDRNOTAVAIL, "%s", json_text(proc->doc, "lost"));
-	proc->withdrawn = json_incref(json_object_get(proc->doc, "withdrawn"));
+		err_msg(&proc->loss_reason, EADDRNOTAVAIL, "%s", json_text(proc->doc, "lost"));
+	proc->snapshot = json_incref(json_object_get(proc->doc, "withdrawn"));
 
 	return 0;
 }
@@ -344,23 +347,23 @@ static void log_lease_error(const struct lease_process *proc, const struct err *
 
 	if (ip_is_set(&proc->lease.address.addr))
 		ip_str(&proc->lease.address.addr, text);
-	fprintf(stderr, "dhcp: %s %s of %s: %s\n", proc->call.ifname, text, proc->call.container,
-		e->msg);
+	fprintf(stderr, "dhcp: %s %s of %s: %s\n", proc->request.ifname, text,
+		proc->request.container, e->msg);
 }
 
 /* Sleep until dhcp_now_ms() reaches @when.  Return: the signal that interrupted it, or 0. */
 static uint32_t sleep_until(const struct lease_process *proc, int64_t when)
 {
 	/* All zeros would disarm the timer. */
-	const struct itimerspec at = { .it_value = { .tv_sec = (time_t)MIN(when / 1000, INT32_MAX),
-						     .tv_nsec =
-							     (long)(when % 1000) * 1000000 + 1 } };
-	struct pollfd in[] = { { .fd = proc->client.cancel_fd, .events = POLLIN },
-			       { .fd = proc->timer_fd, .events = POLLIN } };
+	const struct itimerspec timer = { .it_value = {
+						  .tv_sec = (time_t)MIN(when / 1000, INT32_MAX),
+						  .tv_nsec = (long)(when % 1000) * 1000000 + 1 } };
+	struct pollfd fds[] = { { .fd = proc->client.cancel_fd, .events = POLLIN },
+				{ .fd = proc->timer_fd, .events = POLLIN } };
 	struct signalfd_siginfo info;
 
-	timerfd_settime(proc->timer_fd, TFD_TIMER_ABSTIME, &at, NULL);
-	(void)TEMP_FAILURE_RETRY(poll(in, ARRAY_SIZE(in), -1));
+	timerfd_settime(proc->timer_fd, TFD_TIMER_ABSTIME, &timer, NULL);
+	(void)TEMP_FAILURE_RETRY(poll(fds, ARRAY_SIZE(fds), -1));
 
 	return read(proc->client.cancel_fd, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo
 										 : 0;
@@ -371,20 +374,20 @@ static int advance_lease_state(struct lease_process *proc, struct err *e)
 {
 	int r;
 
-	if (!proc->lost.msg[0] && dhcp_now_ms() >= proc->expires_at) {
-		err_msg(&proc->lost, ETIMEDOUT, "the lease has expired");
-		log_lease_error(proc, &proc->lost);
+	if (!proc->loss_reason.msg[0] && dhcp_now_ms() >= proc->expires_at) {
+		err_msg(&proc->loss_reason, ETIMEDOUT, "the lease has expired");
+		log_lease_error(proc, &proc->loss_reason);
 	}
-	if (!proc->lost.msg[0]) {
+	if (!proc->loss_reason.msg[0]) {
 		r = run_in_container_netns(proc, renew_dhcp_lease, e);
 		if (r != -EADDRNOTAVAIL)
 			return r;
-		proc->lost = *e;
+		proc->loss_reason = *e;
 		log_lease_error(proc, e);
 	}
 	r = run_in_container_netns(proc, reacquire_lost_lease, e);
-	if (r < 0 && r != -ECANCELED && proc->lost.msg[0])
-		proc->lost = *e;
+	if (r < 0 && r != -ECANCELED && proc->loss_reason.msg[0])
+		proc->loss_reason = *e;
 
 	return r;
 }
@@ -400,10 +403,11 @@ static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 				      ? MIN(proc->rebind_at, proc->expires_at)
 				      : proc->expires_at;
 
-	if (proc->lost.msg[0])
-		return now + (r == -ETIMEDOUT || r == -EADDRNOTAVAIL
-				      ? MIN(proc->o->timeout, proc->o->resend_max)
-				      : RETRY_MS);
+	if (proc->loss_reason.msg[0])
+		return now +
+		       (r == -ETIMEDOUT || r == -EADDRNOTAVAIL
+				? MIN(proc->settings->timeout_ms, proc->settings->max_backoff_ms)
+				: RETRY_MS);
 	if (r == 0 || proc->renew_at > now)
 		return MIN(MAX(proc->renew_at, proc->attempted_at + 1000), proc->expires_at);
 
@@ -413,7 +417,7 @@ static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 static int run_dhcp_renewal_loop(struct lease_process *proc)
 {
 	struct err last = { 0 };
-	int64_t when = proc->lost.msg[0] ? 0 : next_dhcp_attempt_time(proc, 0);
+	int64_t when = proc->loss_reason.msg[0] ? 0 : next_dhcp_attempt_time(proc, 0);
 	uint32_t signal;
 
 	/* The container of a resumed lease may have ended while no daemon ran. */
@@ -440,7 +444,7 @@ static int run_dhcp_renewal_loop(struct lease_process *proc)
 		when = next_dhcp_attempt_time(proc, r);
 	}
 	if (signal == SIGUSR1) {
-		if (!proc->lost.msg[0])
+		if (!proc->loss_reason.msg[0])
 			(void)run_in_container_netns(proc, release_dhcp_lease, NULL);
 		remove(proc->file);
 	}
@@ -466,17 +470,17 @@ static int open_signal_and_timer_fds(struct lease_process *proc, struct err *e)
 
 int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, const char *file)
 {
-	struct lease_process proc = { .o = o, .doc = doc, .file = file };
+	struct lease_process proc = { .settings = o, .doc = doc, .file = file };
 	struct err e = { 0 };
-	int r = dhcp_rpc_decode_request(doc, &proc.call, &e);
+	int r = dhcp_rpc_decode_request(doc, &proc.request, &e);
 
 	proc.client = (struct dhcp_client){
-		.ifname = proc.call.ifname,
+		.ifname = proc.request.ifname,
 		.extras = proc.extras,
 		.options = proc.options,
 		.broadcast = o->broadcast,
-		.timeout = o->timeout,
-		.resend_max = o->resend_max,
+		.timeout_ms = o->timeout_ms,
+		.max_backoff_ms = o->max_backoff_ms,
 		.caller_fd = conn,
 	};
 	if (r == 0)

@@ -17,9 +17,9 @@
 #define DHCP_RESEND_TIMEOUT_MS 208000 /* upstream's default */
 
 struct dhcp_options {
-	const char *host_prefix; /* prepended to netns paths */
-	int timeout, resend_max; /* ms, as in struct dhcp_client */
-	int resend_timeout;	 /* ms for all attempts of an ADD */
+	const char *host_prefix;	/* prepended to netns paths */
+	int timeout_ms, max_backoff_ms; /* ms, as in struct dhcp_client */
+	int add_timeout_ms;		/* ms for all attempts of an ADD */
 	bool broadcast;
 };
 

@@ -63,10 +63,10 @@ struct dhcp_route {
 struct dhcp_lease {
 	struct ip_net address;
 	struct ip_addr server;
-	struct ip_addr router;	/* unset: none */
-	uint32_t seconds;	/* lease time; UINT32_MAX: infinite, also for T1 and T2 */
-	uint32_t renew, rebind; /* T1 and T2, in seconds after @begin */
-	int64_t begin;		/* dhcp_now_ms() of the REQUEST; set by the client */
+	struct ip_addr router; /* unset: none */
+	uint32_t lease_time_s; /* lease time; UINT32_MAX: infinite, also for T1 and T2 */
+	uint32_t t1_s, t2_s;   /* T1 and T2, in seconds after @start_ms */
+	int64_t start_ms;      /* dhcp_now_ms() of the REQUEST; set by the client */
 	struct dhcp_route routes[DHCP_ROUTES];
 	struct ip_addr dns[DHCP_DNS];
 	size_t n_routes, n_dns;
@@ -78,13 +78,13 @@ struct dhcp_client_message {
 	enum dhcp_type type;
 	uint32_t id; /* transaction ID (xid) */
 	uint8_t mac[MAC_LEN];
-	bool broadcast;		       /* ask for a broadcast reply */
-	struct ip_addr own;	       /* ciaddr, unset: none */
-	struct ip_addr wanted, server; /* unset: not sent */
-	const uint8_t *extras;	       /* further options, each with code and length */
-	size_t extras_len;	       /* at most DHCP_EXTRAS_MAX */
-	const uint8_t *options;	       /* codes of the requested options */
-	size_t n_options;	       /* at most 255 */
+	bool broadcast;			     /* ask for a broadcast reply */
+	struct ip_addr ciaddr;		     /* ciaddr, unset: none */
+	struct ip_addr requested_ip, server; /* unset: not sent */
+	const uint8_t *extras;		     /* further options, each with code and length */
+	size_t extras_len;		     /* at most DHCP_EXTRAS_MAX */
+	const uint8_t *options;		     /* codes of the requested options */
+	size_t n_options;		     /* at most 255 */
 };
 
 /* Return: length of the message in @buf. */

@@ -12,13 +12,13 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 
-json_t *dhcp_rpc_encode_request(const struct dhcp_rpc_request *c)
+json_t *dhcp_rpc_encode_request(const struct dhcp_rpc_request *call)
 {
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:O*, s:O*, s:O*}", "verb", c->verb,
-			 "network", c->network, "container", c->container, "ifname", c->ifname,
-			 "netns", c->netns, "address", c->address, "priority",
-			 (json_int_t)c->priority, "options", c->options, "provide", c->provide,
-			 "valid", c->valid);
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:O*, s:O*, s:O*}", "verb",
+			 call->verb, "network", call->network, "container", call->container,
+			 "ifname", call->ifname, "netns", call->netns, "address", call->address,
+			 "priority", (json_int_t)call->priority, "options", call->options,
+			 "provide", call->provide, "valid", call->valid);
 }
 
 static int read_json_array_member(const struct jnode *obj, const char *key, json_t **ret,

@@ -33,7 +33,7 @@ static int find_address_on_link(struct nl *nl, int index, const struct ip_addr *
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	int r = addr_list_all(nl, index, &all, e);
 
-	for (size_t i = 0; r == 0 && i < all.n; i++) {
+	for (size_t i = 0; r == 0 && i < all.count; i++) {
 		if (ip_equal(&all.list[i].net.addr, address)) {
 			*ret = all.list[i];
 			return 1;
@@ -123,7 +123,7 @@ static int restore_route_from_json(struct nl *nl, int index, const json_t *item,
 
 int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 {
-	const bool bare = json_is_true(json_object_get(snapshot, "noPrefixRoute"));
+	const bool no_prefix_route = json_is_true(json_object_get(snapshot, "noPrefixRoute"));
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int index = open_rtnetlink_for_link(ifname, &nl, e);
 	struct err next = { 0 };
@@ -137,7 +137,7 @@ int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 	if (ip_net_parse(json_text(snapshot, "address"), &net) < 0)
 		return err_msg(e, EBADMSG, "cannot restore the address of %s: none was saved",
 			       ifname);
-	addr_put_add(nl, index, &net, bare ? IFA_F_NOPREFIXROUTE : 0);
+	addr_put_add(nl, index, &net, no_prefix_route ? IFA_F_NOPREFIXROUTE : 0);
 	r = nl_commit(nl, e);
 	if (r < 0 && r != -EEXIST)
 		return r;

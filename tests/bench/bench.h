@@ -159,7 +159,7 @@ struct sample {
 struct series {
 	struct series_key key;
 	struct sample *samples;
-	size_t n, room;
+	size_t count, room;
 };
 
 struct series *series_get(const struct series_key *key);	/* made if it isn't there */

@@ -20,7 +20,7 @@
 struct lanes {
 	struct lane lane[MAX_LANES];
 	size_t order[MAX_LANES];
-	size_t n; /* those whose contenders take part */
+	size_t count; /* those whose contenders take part */
 };
 
 static struct series *series_of(const struct lane *lane, const char *step)
@@ -51,19 +51,19 @@ static void lanes_open(struct lanes *l, const struct scenario *sc)
 {
 	if (sc->n_lanes > MAX_LANES || sc->width > MAX_WIDTH)
 		die("%s: raise MAX_LANES or MAX_WIDTH", sc->name);
-	l->n = 0;
+	l->count = 0;
 	for (size_t i = 0; i < sc->n_lanes; i++) {
 		if (!contenders[sc->lanes[i].who].dir)
 			continue;
-		lane_open(&l->lane[l->n], sc, i);
-		l->order[l->n] = l->n;
-		l->n++;
+		lane_open(&l->lane[l->count], sc, i);
+		l->order[l->count] = l->count;
+		l->count++;
 	}
 	for (size_t k = 0; k < sc->n_steps; k++) {
-		for (size_t i = 0; i < l->n; i++)
+		for (size_t i = 0; i < l->count; i++)
 			if (lane_records(&l->lane[i], &sc->steps[k]))
 				series_of(&l->lane[i], sc->steps[k].label);
-		for (size_t i = 0; i < l->n; i++)
+		for (size_t i = 0; i < l->count; i++)
 			if (sc->width && is_del(sc->steps[k].op))
 				series_of(&l->lane[i], STEP_TO_END);
 	}
@@ -71,7 +71,7 @@ static void lanes_open(struct lanes *l, const struct scenario *sc)
 
 static void lanes_close(struct lanes *l)
 {
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->count; i++)
 		lane_close(&l->lane[i]);
 }
 
@@ -81,7 +81,7 @@ static void lanes_shuffle(struct lanes *l)
 
 	if (!state)
 		state = options.seed;
-	for (size_t i = l->n - 1; i > 0; i--) {
+	for (size_t i = l->count - 1; i > 0; i--) {
 		size_t k, kept = l->order[i];
 
 		state ^= state << 13; /* xorshift64 */
@@ -199,7 +199,7 @@ static void run(const struct scenario *sc, unsigned int rounds,
 	for (unsigned int r = 0; r < WARM_UP + rounds; r++) {
 		for (size_t k = 0; k < sc->n_steps; k++) {
 			lanes_shuffle(&l);
-			for (size_t i = 0; i < l.n; i++)
+			for (size_t i = 0; i < l.count; i++)
 				do_step(&l.lane[l.order[i]], &sc->steps[k], r >= WARM_UP);
 		}
 	}

@@ -53,11 +53,11 @@ const struct series *series_at(size_t i)
 
 void series_add(struct series *s, const struct sample *sample)
 {
-	if (s->n == s->room) {
+	if (s->count == s->room) {
 		s->room = s->room ? 2 * s->room : 64;
 		s->samples = grow(s->samples, s->room * sizeof(*s->samples));
 	}
-	s->samples[s->n++] = *sample;
+	s->samples[s->count++] = *sample;
 }
 
 static double value(const struct sample *s, enum measure m)
@@ -89,9 +89,9 @@ static double median(double *v, size_t n)
 
 static double *values(const struct series *s, enum measure m)
 {
-	double *v = grow(NULL, s->n * sizeof(*v));
+	double *v = grow(NULL, s->count * sizeof(*v));
 
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->count; i++)
 		v[i] = value(&s->samples[i], m);
 
 	return v;
@@ -100,7 +100,7 @@ static double *values(const struct series *s, enum measure m)
 double series_percentile(const struct series *s, enum measure m, double percent)
 {
 	double *v = values(s, m);
-	double r = percentile(v, s->n, percent);
+	double r = percentile(v, s->count, percent);
 
 	free(v);
 	return r;
@@ -109,7 +109,7 @@ double series_percentile(const struct series *s, enum measure m, double percent)
 double series_median(const struct series *s, enum measure m)
 {
 	double *v = values(s, m);
-	double r = median(v, s->n);
+	double r = median(v, s->count);
 
 	free(v);
 	return r;
@@ -123,7 +123,7 @@ static double relate(enum goal_kind kind, double over, double under)
 static double median_of_pairs(const struct goal *g, const struct series *over,
 			      const struct series *under)
 {
-	size_t n = over->n < under->n ? over->n : under->n;
+	size_t n = over->count < under->count ? over->count : under->count;
 	double *v = grow(NULL, n * sizeof(*v));
 	double r;
 

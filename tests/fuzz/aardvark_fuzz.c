@@ -18,10 +18,12 @@ static void check_entry(const struct dns_zone *net, const struct zone_entry *ent
 {
 	size_t at = 0;
 
-	MUST(entry->internal == internal && !entry->service && !entry->draining);
-	MUST(strcmp(entry->device, "-") == 0 && !(entry->links && entry->links[0]));
-	MUST(!ip_is_set(&entry->host[0]) && !ip_is_set(&entry->host[1]));
-	MUST(*entry->container && zone_find_entry(net, NAMES_CONTAINER, entry->container, &at));
+	MUST(entry->internal == internal && !entry->is_service && !entry->draining);
+	MUST(strcmp(entry->query_ifname, "-") == 0 &&
+	     !(entry->link_aliases && entry->link_aliases[0]));
+	MUST(!ip_is_set(&entry->host_addrs[0]) && !ip_is_set(&entry->host_addrs[1]));
+	MUST(*entry->container_id &&
+	     zone_find_entry(net, NAMES_CONTAINER, entry->container_id, &at));
 	for (size_t i = 0; entry->names[i]; i++) {
 		at = 0;
 		MUST(dns_name_is_valid(entry->names[i]));
@@ -31,7 +33,7 @@ static void check_entry(const struct dns_zone *net, const struct zone_entry *ent
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	AUTO(zone_clear) struct dns_zone net = { .n = 0 };
+	AUTO(zone_clear) struct dns_zone net = { .n_entries = 0 };
 	AUTO_FREE char *text = NULL;
 	size_t lines = 0;
 	bool internal;
@@ -46,8 +48,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(aardvark_file_parse(text, internal ? "web%int" : "web", &net) == 0);
 	MUST(strcmp(net.name, "web") == 0 && strcmp(net.domain, NAMES_PODMAN_DOMAIN) == 0);
 	/* Neither the first line nor an unterminated one describes a container. */
-	MUST(net.n == 0 || net.n < lines);
-	for (size_t i = 0; i < net.n; i++)
+	MUST(net.n_entries == 0 || net.n_entries < lines);
+	for (size_t i = 0; i < net.n_entries; i++)
 		check_entry(&net, &net.entries[i], internal);
 
 	return 0;

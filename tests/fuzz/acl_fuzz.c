@@ -18,20 +18,21 @@ static bool are_disjoint(const struct acl_box *a, const struct acl_box *b)
 	bool apart = a->family != b->family;
 
 	for (int i = 0; i < ACL_DIMENSIONS; i++)
-		apart = apart || memcmp(a->side[i].from, b->side[i].to, 16) > 0 ||
-			memcmp(b->side[i].from, a->side[i].to, 16) > 0;
+		apart = apart || memcmp(a->ranges[i].from, b->ranges[i].to, 16) > 0 ||
+			memcmp(b->ranges[i].from, a->ranges[i].to, 16) > 0;
 
 	return apart;
 }
 
 static void check_invariants(const struct acl *a)
 {
-	MUST(acl_is_set(a) && a->n <= ACL_MAX);
-	for (size_t i = 0; i < a->n; i++) {
+	MUST(acl_is_set(a) && a->n_boxes <= ACL_MAX);
+	for (size_t i = 0; i < a->n_boxes; i++) {
 		for (int side = 0; side < ACL_DIMENSIONS; side++)
-			MUST(memcmp(a->list[i].side[side].from, a->list[i].side[side].to, 16) <= 0);
+			MUST(memcmp(a->boxes[i].ranges[side].from, a->boxes[i].ranges[side].to,
+				    16) <= 0);
 		for (size_t j = 0; j < i; j++)
-			MUST(are_disjoint(&a->list[i], &a->list[j]));
+			MUST(are_disjoint(&a->boxes[i], &a->boxes[j]));
 	}
 }
 
@@ -46,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	root = jn_root(doc);
 	if (acl_parse(&root, "network", ACL_INGRESS, &a, &e) < 0)
-		MUST(e.cni != 0 && *e.msg && !acl_is_set(&a));
+		MUST(e.cni_code != 0 && *e.msg && !acl_is_set(&a));
 	else
 		check_invariants(&a);
 

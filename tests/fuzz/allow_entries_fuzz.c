@@ -20,7 +20,7 @@ static void check_round_trips(const struct allow_list *list, enum allow_directio
 	AUTO_FREE char *text = allow_list_format(list), *after_text = NULL, *after_json = NULL;
 	AUTO_JSON json_t *rules = allow_list_to_json(list, direction);
 
-	MUST(list->n <= ALLOW_MAX_ENTRIES);
+	MUST(list->count <= ALLOW_MAX_ENTRIES);
 	MUST(allow_list_parse(text, direction, &of_text, NULL) == 0);
 	MUST(allow_list_from_json(rules, direction, &of_json, NULL) == 0);
 	after_text = allow_list_format(&of_text);
@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		if ((rules ? allow_list_from_json(rules, direction, &list, &e)
 			   : allow_list_parse(text, direction, &list, &e)) < 0)
-			MUST(e.cni && *e.msg);
+			MUST(e.cni_code && *e.msg);
 		else
 			check_round_trips(&list, direction);
 	}

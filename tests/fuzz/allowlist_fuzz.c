@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		struct err e = { 0 };
 		int r = allowlist_permits_sysctl(text, keys[i], &e);
 
-		MUST(r >= 0 || (e.cni && strstr(e.msg, "line ")));
+		MUST(r >= 0 || (e.cni_code && strstr(e.msg, "line ")));
 	}
 
 	return 0;

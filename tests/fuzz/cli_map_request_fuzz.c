@@ -22,9 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(error || (strncmp(first, "GET /", 5) == 0 && strcasestr(first, "\r\nHost:") &&
 		       !strcasestr(first, "\r\nOrigin:")));
 	MUST(error || strcmp(rq.path, "/") == 0 || strstr(first, KEY));
-	MUST(rq.n_words >= 0 && rq.n_words <= REQUEST_WORDS);
-	for (int i = 0; i < rq.n_words; i++)
-		MUST(strlen(rq.words[i]) <= size);
+	MUST(rq.n_args >= 0 && rq.n_args <= REQUEST_WORDS);
+	for (int i = 0; i < rq.n_args; i++)
+		MUST(strlen(rq.args[i]) <= size);
 
 	return 0;
 }

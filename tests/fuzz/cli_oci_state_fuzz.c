@@ -25,11 +25,11 @@ static void try_options(const struct oci_state *state)
 		MUST(*e.msg);
 		return;
 	}
-	MUST(name && wish.networks->n > 0);
-	for (size_t i = 0; i < wish.networks->n; i++)
-		MUST(*wish.networks->v[i].network);
+	MUST(name && wish.networks->count > 0);
+	for (size_t i = 0; i < wish.networks->count; i++)
+		MUST(*wish.networks->items[i].network);
 	for (size_t i = 0; i < wish.n_ports; i++)
-		MUST(wish.ports[i].port > 0 && wish.ports[i].port <= wish.ports[i].last);
+		MUST(wish.ports[i].port > 0 && wish.ports[i].port <= wish.ports[i].last_port);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

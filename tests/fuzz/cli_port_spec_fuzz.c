@@ -25,9 +25,10 @@ static void try_port(const char *text)
 		MUST(*e.msg);
 		return;
 	}
-	MUST(spec.port > 0 && spec.port <= spec.last);
-	MUST(spec.host_port <= spec.host_last);
-	MUST(spec.host_port == 0 || spec.port == spec.last || !port_spec_needs_host_port(&spec));
+	MUST(spec.port > 0 && spec.port <= spec.last_port);
+	MUST(spec.host_port <= spec.last_host_port);
+	MUST(spec.host_port == 0 || spec.port == spec.last_port ||
+	     !port_spec_needs_host_port(&spec));
 }
 
 static void try_network(const char *text)

@@ -26,12 +26,12 @@ static void try_addresses(const struct cni_args *a)
 
 	for (int need_len = 0; need_len < 2; need_len++) {
 		if (requested_ips_from_env(a, need_len, &list, &e) == 0) {
-			for (size_t i = 0; i < list.n; i++)
+			for (size_t i = 0; i < list.count; i++)
 				MUST(ip_is_set(&list.ips[i].address.addr) &&
 				     list.ips[i].address.len <=
 					     ip_bits(list.ips[i].address.addr.family));
 		} else {
-			MUST(e.cni == CNI_E_ENV && *e.msg);
+			MUST(e.cni_code == CNI_E_ENV && *e.msg);
 		}
 		requested_ips_clear(&list);
 		list = (struct requested){ 0 };
@@ -46,7 +46,7 @@ static void try_mac(const char *text)
 	struct err e;
 
 	if (cni_get_requested_mac(&rq, mac, &given, &e) < 0)
-		MUST(e.cni == CNI_E_ENV && *e.msg);
+		MUST(e.cni_code == CNI_E_ENV && *e.msg);
 	else if (given)
 		MUST(!(mac[0] & 1));
 }
@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err e;
 
 	if (cni_args_parse(text, &a, &e) < 0) {
-		MUST(e.cni == CNI_E_ENV && *e.msg && strcmp(a.ip, "untouched") == 0);
+		MUST(e.cni_code == CNI_E_ENV && *e.msg && strcmp(a.ip, "untouched") == 0);
 	} else {
 		must_be_inside(&a, a.ip, size);
 		must_be_inside(&a, a.mac, size);

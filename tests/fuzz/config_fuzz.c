@@ -55,7 +55,7 @@ static int read_host_local(const struct cni_request *rq, struct err *e)
 	char text[64];
 	int r = host_local_conf_read(rq, &conf, e);
 
-	for (size_t i = 0; r == 0 && i < conf.n; i++) {
+	for (size_t i = 0; r == 0 && i < conf.n_sets; i++) {
 		struct ip_addr none = { 0 }, ip;
 		const struct range *range;
 
@@ -89,15 +89,16 @@ static int check(const struct cni_request *rq, struct err *e)
 static int gc(const struct cni_request *rq, struct err *e)
 {
 	(void)e;
-	for (size_t i = 0; i < rq->n_valid; i++)
-		MUST(cni_is_valid_attachment(rq, rq->valid[i].container_id, rq->valid[i].ifname));
+	for (size_t i = 0; i < rq->n_gc_valid; i++)
+		MUST(cni_is_valid_attachment(rq, rq->gc_valid[i].container_id,
+					     rq->gc_valid[i].ifname));
 
 	return 0;
 }
 
 static const struct cni_plugin plugin = {
 	.name = "fuzzed",
-	.own_netns = true,
+	.allows_host_netns = true,
 	.add = add,
 	.del = read_conf,
 	.check = check,

@@ -21,7 +21,7 @@ static void parse_as_daemon(json_t *doc)
 
 	k.client.extras = k.extras;
 	k.client.options = k.options;
-	if (dhcp_rpc_decode_request(doc, &k.call, &e) < 0 || build_dhcp_options(&k, &e) < 0) {
+	if (dhcp_rpc_decode_request(doc, &k.request, &e) < 0 || build_dhcp_options(&k, &e) < 0) {
 		MUST(*e.msg);
 		return;
 	}

@@ -14,7 +14,7 @@
 static void check_invariants(const struct dhcp_lease *l)
 {
 	MUST(l->address.len >= 1 && l->address.len <= 32 && !ip_is_unspecified(&l->address.addr));
-	MUST(ip_is_set(&l->server) && l->renew <= l->rebind && l->rebind <= l->seconds);
+	MUST(ip_is_set(&l->server) && l->t1_s <= l->t2_s && l->t2_s <= l->lease_time_s);
 	MUST(l->n_routes <= DHCP_ROUTES && l->n_dns <= DHCP_DNS);
 	for (size_t i = 0; i < l->n_routes; i++)
 		MUST(l->routes[i].dst.len <= 32 && !ip_net_has_host_bits(&l->routes[i].dst));

@@ -25,12 +25,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(memcmp(copy, data, size < DNS_HEADER ? size : DNS_HEADER) == 0);
 	if (dns_answer_parse(data, size, &answer) < 0)
 		return 0;
-	MUST(answer.n <= DNS_ANSWER_ADDRESSES && (answer.n == 0 || dns_rcode(data) == DNS_OK));
-	for (size_t i = 0; i < answer.n; i++) {
+	MUST(answer.n_addresses <= DNS_ANSWER_ADDRESSES &&
+	     (answer.n_addresses == 0 || dns_rcode(data) == DNS_OK));
+	for (size_t i = 0; i < answer.n_addresses; i++) {
 		const size_t len = ip_size(answer.addresses[i].family);
 		uint8_t field[2 + 16] = { 0, (uint8_t)len };
 
-		memcpy(field + 2, answer.addresses[i].b, len);
+		memcpy(field + 2, answer.addresses[i].bytes, len);
 		MUST(memmem(data, size, field, 2 + len));
 	}
 

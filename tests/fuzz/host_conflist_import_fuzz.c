@@ -99,7 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (jn_parse((const char *)data, size, &doc, NULL) < 0)
 		return 0;
 	if (network_from_conflist(doc, FILE_NAME, &net, &e) < 0) {
-		MUST(e.sys == EINVAL && *e.msg && !net.name);
+		MUST(e.errnum == EINVAL && *e.msg && !net.name);
 		return 0;
 	}
 	must_be_a_network(&net);

@@ -31,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	(void)netavark_get_joined_network(doc);
 	if (netavark_parse_network(doc, "/leases", &net, &e) < 0) {
-		MUST(e.sys == EINVAL && *e.msg && !net.name);
+		MUST(e.errnum == EINVAL && *e.msg && !net.name);
 		return 0;
 	}
 	must_be_a_network(&net);

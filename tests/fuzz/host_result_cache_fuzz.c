@@ -52,7 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	close(fd);
 	if (cache_load_attachments(&env, NULL, NULL, &c, &e) < 0)
 		MUST(*e.msg);
-	for (size_t i = 0; i < c.n; i++) {
+	for (size_t i = 0; i < c.count; i++) {
 		MUST(c.entries[i].network && c.entries[i].container_id && c.entries[i].ifname);
 		MUST(cache_entry_netns(&c.entries[i]));
 	}

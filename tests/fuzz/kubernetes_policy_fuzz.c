@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		"{\"metadata\": {\"namespace\": \"a\", \"name\": \"a-policy\"}, \"spec\": "
 		"{\"podSelector\": {}, \"ingress\": [{\"from\": [{\"namespaceSelector\": {}}]}]}}");
 	policy_finish_initial_sync(p);
-	before = p->elements.wanted;
+	before = p->elements.n_desired;
 	if (policy_update_kube_object(p, kind, object, &e) < 0)
 		MUST(*e.msg);
 	/* Unless the input replaced one of the two existing objects. */
@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    (kind == POLICY_NAMESPACE || fuzz_name(object, "namespace"))) {
 		policy_remove_kube_object(p, kind, fuzz_name(object, "namespace"),
 					  fuzz_name(object, "name"));
-		MUST(p->elements.wanted == before);
+		MUST(p->elements.n_desired == before);
 	}
 	policy_model_free(p);
 

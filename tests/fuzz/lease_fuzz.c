@@ -86,18 +86,18 @@ static void read_content(const uint8_t *data, size_t size)
 	MUST(strlen(lease.container_id) <= size);
 	MUST(!lease.ifname || strlen(lease.ifname) <= size);
 	MUST((match == LEASE_OWN) <= (lease.key == mine.key));
-	MUST((match == LEASE_OLD) <= (lease.key == mine.old_key));
+	MUST((match == LEASE_OLD) <= (lease.key == mine.legacy_key));
 }
 
 static void read_stamp(const uint8_t *data, size_t size)
 {
 	const struct lease_host host = {
-		.machine = "3d1219c7c4c5404aaa1f6d2a48adfda4",
-		.boot = "0b74c5a3-cd2a-4c66-a9a7-1cd03994e984",
+		.machine_id = "3d1219c7c4c5404aaa1f6d2a48adfda4",
+		.boot_id = "0b74c5a3-cd2a-4c66-a9a7-1cd03994e984",
 	};
 
 	if (lease_stamp_is_stale(&host, (const char *)data, size))
-		MUST(size == LEASE_STAMP_LEN && memcmp(data, host.machine, 32) == 0);
+		MUST(size == LEASE_STAMP_LEN && memcmp(data, host.machine_id, 32) == 0);
 }
 
 static void read_resolv_conf(const uint8_t *data, size_t size)
@@ -157,7 +157,7 @@ static void use_list(void)
 	char text[64];
 	size_t n;
 
-	MUST(s.index.complete);
+	MUST(s.index.is_complete);
 	last = lease_get_last_reserved(&s, 0);
 	MUST(!ip_is_set(&last) || *ip_str(&last, text));
 	MUST(lease_find_by_owner(&s, &mine, &list, &n, NULL) == 0);

@@ -21,7 +21,7 @@ static bool is_alive(const struct zone_entry *entry, void *data)
 {
 	(void)data;
 
-	return *entry->link != 'x';
+	return *entry->host_ifname != 'x';
 }
 
 static void fuzz_query(const struct dns_zone *net, const uint8_t *data, size_t size, bool by_tcp)
@@ -30,7 +30,7 @@ static void fuzz_query(const struct dns_zone *net, const uint8_t *data, size_t s
 	const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
 					  .device = "br0",
 					  .by_tcp = by_tcp };
-	const struct dns_zone_view view = { .nets = net, .n = 1, .is_alive = is_alive };
+	const struct dns_zone_view view = { .zones = net, .n_zones = 1, .is_alive = is_alive };
 	struct dns_query q = { .max_response = DNS_UDP_SIZE };
 	size_t len = 0;
 
@@ -47,11 +47,11 @@ static void fuzz_zone_file(const uint8_t *data, size_t size)
 
 	if (zone_parse(strndup((const char *)data, size), "n", &net, NULL) < 0)
 		return;
-	for (size_t i = 0; i < net.n; i++) {
+	for (size_t i = 0; i < net.n_entries; i++) {
 		const struct zone_entry *entry = &net.entries[i];
 		size_t at = 0;
 
-		MUST(zone_find_entry(&net, NAMES_CONTAINER, entry->container, &at));
+		MUST(zone_find_entry(&net, NAMES_CONTAINER, entry->container_id, &at));
 		for (size_t k = 0; entry->names[k]; k++) {
 			at = 0;
 			MUST(zone_find_entry(&net, NAMES_NAME, entry->names[k], &at));
@@ -62,7 +62,7 @@ static void fuzz_zone_file(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	AUTO(zone_clear) struct dns_zone net = { .n = 0 };
+	AUTO(zone_clear) struct dns_zone net = { .n_entries = 0 };
 
 	if (size == 0)
 		return 0;

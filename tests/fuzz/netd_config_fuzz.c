@@ -21,8 +21,8 @@ static void check_refusal(int r, const struct err *e)
 
 static void check_config(const struct config *c)
 {
-	MUST(c->listen.n > 0 && c->listen.n <= CONFIG_LISTEN_MAX);
-	MUST(c->seeds.n <= CONFIG_SEEDS_MAX);
+	MUST(c->listen.count > 0 && c->listen.count <= CONFIG_LISTEN_MAX);
+	MUST(c->seeds.count <= CONFIG_SEEDS_MAX);
 	MUST(c->n_pools <= CONFIG_POOLS_MAX);
 	MUST(c->vni_min >= 1 && c->vni_min <= c->vni_max && c->vni_max <= CONFIG_VNI_MAX);
 	MUST(c->vxlan_port > 0);

@@ -90,8 +90,8 @@ static const struct conn_ops ops = {
 };
 
 static const struct conn_role role = {
-	.kind = CONN_ENGINE,
-	.limit = LIMIT,
+	.kind = CONN_GOSSIP,
+	.max_message_len = LIMIT,
 	.idle_s = 60,
 	.ops = &ops,
 };
@@ -99,7 +99,7 @@ static const struct conn_role role = {
 /* ---- both ends ------------------------------------------------------------------------ */
 
 static struct ev_loop *loop;
-static struct node_addr listener_at = { .ip = { .family = AF_INET, .b = { 127, 0, 0, 1 } } };
+static struct node_addr listener_at = { .ip = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } } };
 
 static int make_listener(void)
 {
@@ -146,7 +146,7 @@ static int connect_one(struct end *e)
 static int accept_one(struct end *e)
 {
 	static const struct packet_addrs path = {
-		.from = { .ip = { .family = AF_INET, .b = { 192, 0, 2, 7 } }, .port = 5555 },
+		.from = { .ip = { .family = AF_INET, .bytes = { 192, 0, 2, 7 } }, .port = 5555 },
 	};
 	int fds[2];
 

@@ -17,7 +17,7 @@
 #define NOW 1000000
 
 static struct keyring ring;
-static struct path_prober self = { .id = { { 1 } }, .ring = &ring, .secret = "secret" };
+static struct path_prober self = { .id = { { 1 } }, .keyring = &ring, .secret = "secret" };
 
 static void set_up(void)
 {
@@ -38,14 +38,14 @@ static void read_advert(const uint8_t *data, size_t size)
 
 	if (advert_parse(data, size, &c) < 0)
 		return;
-	MUST(c.n <= ADVERT_ADDRS && c.own <= c.n && c.port);
+	MUST(c.n_addrs <= ADVERT_ADDRS && c.n_local <= c.n_addrs && c.port);
 	MUST(advert_parse(text, advert_serialize(&c, text), &again) == 0 &&
 	     advert_equal(&c, &again));
 }
 
 static void read_frame(const uint8_t *frame, size_t len)
 {
-	const struct node_addr from = { { .family = 2, .b = { 192, 0, 2, 7 } }, 51840 };
+	const struct node_addr from = { { .family = 2, .bytes = { 192, 0, 2, 7 } }, 51840 };
 	uint8_t answer[PATH_PROBE_MAX];
 	int r;
 	struct path_probe h;

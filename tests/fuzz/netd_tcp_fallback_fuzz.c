@@ -57,7 +57,7 @@ static void run_loop(void)
 
 static int make_wireguard(uint16_t *ret_port)
 {
-	struct node_addr at = { .ip = { .family = AF_INET, .b = { 127, 0, 0, 1 } } };
+	struct node_addr at = { .ip = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } } };
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct sockaddr_storage s;
 	socklen_t len = node_addr_to_sockaddr(&at, &s);
@@ -72,7 +72,7 @@ static int make_wireguard(uint16_t *ret_port)
 static int connect_one(void)
 {
 	static const struct packet_addrs path = {
-		.from = { .ip = { .family = AF_INET, .b = { 192, 0, 2, 7 } }, .port = 5555 },
+		.from = { .ip = { .family = AF_INET, .bytes = { 192, 0, 2, 7 } }, .port = 5555 },
 	};
 	static const uint8_t ask[8] = { 'h', 'd', 'l', '1', CONN_TCP_FALLBACK, 0, 0xba, 0x12 };
 	int fds[2];

@@ -22,10 +22,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(packet.source.family == AF_INET || packet.source.family == AF_INET6);
 	MUST(packet.destination.family == packet.source.family && packet.time_us >= 0);
 	MUST(memchr(packet.prefix, 0, sizeof(packet.prefix)));
-	MUST(ip_protocol_has_ports(packet.protocol) || (!packet.port && !packet.source_port));
+	MUST(ip_protocol_has_ports(packet.protocol) ||
+	     (!packet.destination_port && !packet.source_port));
 	len = ip_size(packet.source.family);
-	memcpy(both, packet.source.b, len);
-	memcpy(both + len, packet.destination.b, len);
+	memcpy(both, packet.source.bytes, len);
+	memcpy(both + len, packet.destination.bytes, len);
 	MUST(memmem(data, size, both, 2 * len));
 
 	return 0;

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "overlay/definitions/private.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/private.h"
 #include "overlay/rows/dataplane-ack.h"
@@ -45,7 +45,7 @@ struct kept {
 };
 
 struct node {
-	struct gossip_engine *engine;
+	struct gossip *gossip;
 	struct rows *rows;
 	struct definitions *definitions;
 	struct dataplane_acks *programmed;
@@ -105,49 +105,49 @@ static int store_record(void *ctx, const struct record *r, enum durability how, 
 
 static void on_event(void *ctx, const struct event *ev)
 {
-	const struct definition *of = ev->more;
+	const struct definition *of = ev->payload;
 
 	(void)ctx;
 	if (ev->kind >= EVENT_DEFINED && ev->kind <= EVENT_NAME_WON)
 		MUST(of && of->body && strlen(of->name) <= DEFINITION_NAME_MAX);
 	if (ev->kind == EVENT_NAME_LOST)
-		MUST(!of->wins);
+		MUST(!of->holds_name);
 	if (ev->kind == EVENT_NAME_WON)
-		MUST(of->wins);
+		MUST(of->holds_name);
 }
 
 static const struct env_ops ops = { .random = fill,
 				    .send = check_datagram,
-				    .stream = check_stream,
+				    .send_stream = check_stream,
 				    .store = store_record,
 				    .sign = lax_sign,
 				    .verify = lax_verify,
-				    .admitted = lax_admitted,
+				    .is_admitted = lax_admitted,
 				    .event = on_event };
 
-/* Create an engine with the rows module that has joined the network. */
-static struct gossip_engine *make_engine(uint8_t key, struct rows **rows)
+/* Create a gossip core with the rows module that has joined the network. */
+static struct gossip *make_gossip(uint8_t key, struct rows **rows)
 {
 	const struct env env = { .ops = &ops };
-	struct engine_self self = {
-		.key = { key }, .name = "node", .generation = 1, .admission = { 1 }
+	struct gossip_self self = {
+		.key = { key }, .name = "node", .generation = 1, .certificate = { 1 }
 	};
-	struct gossip_engine *e;
+	struct gossip *gossip;
 
 	self.addr = (struct node_addr){ { AF_INET, { 192, 0, 2, key } }, 7946 };
-	e = engine_new_gossip(&env, NULL, &self);
-	MUST(e);
-	*rows = rows_new(e);
-	MUST(*rows && engine_attach_module(e, &rows_ops, *rows, NULL) == 0);
+	gossip = gossip_new(&env, NULL, &self);
+	MUST(gossip);
+	*rows = rows_new(gossip);
+	MUST(*rows && gossip_attach_module(gossip, &rows_ops, *rows, NULL) == 0);
 
-	return e;
+	return gossip;
 }
 
 static struct origin origin_of(bool stream)
 {
 	static const uint8_t key[NODE_KEY_LEN] = { 2 };
 	struct origin o = { .from.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 },
-			    .stream = stream };
+			    .is_stream = stream };
 
 	node_id_of_key(key, &o.from.id);
 
@@ -155,22 +155,22 @@ static struct origin origin_of(bool stream)
 }
 
 /* Add a member that is also in the network. */
-static void introduce_member(struct gossip_engine *to, ms_t now)
+static void introduce_member(struct gossip *to, ms_t now)
 {
 	const struct origin o = origin_of(false);
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 	struct rows *rows;
-	struct gossip_engine *member = make_engine(2, &rows);
+	struct gossip *member = make_gossip(2, &rows);
 
-	engine_start_gossip(member, now);
+	gossip_start(member, now);
 	rows_start_replication(rows, now);
-	members_broadcast_own_profile(engine_members(member), now);
+	members_broadcast_own_profile(gossip_members(member), now);
 	MUST(rows_join_network(rows, &network, now, NULL) == 0);
-	broadcast_piggyback(engine_broadcast_queue(member), 0, &w);
-	engine_receive_gossip(to, &o, buf, w.len, now);
+	broadcast_piggyback(gossip_broadcast_queue(member), 0, &w);
+	gossip_receive(to, &o, buf, w.len, now);
 	rows_free(rows);
-	engine_free_gossip(member);
+	gossip_free(member);
 }
 
 /* Publish a row that the member can acknowledge. */
@@ -183,28 +183,28 @@ static void begin_rows(struct node *n, ms_t now)
 	rows_start_replication(n->rows, now);
 	MUST(rows_join_network(n->rows, &network, now, NULL) == 0);
 	MUST(rows_put_own(n->rows, &network, &text, now, NULL) == 0);
-	introduce_member(n->engine, now);
+	introduce_member(n->gossip, now);
 	MUST(rows_member_count(n->rows, &network) == 2);
 }
 
 static void start(struct node *n, ms_t now)
 {
-	n->engine = make_engine(1, &n->rows);
-	n->definitions = definitions_new(n->engine);
-	n->programmed = dataplane_ack_new(n->engine, n->rows);
+	n->gossip = make_gossip(1, &n->rows);
+	n->definitions = definitions_new(n->gossip);
+	n->programmed = dataplane_ack_new(n->gossip, n->rows);
 	MUST(n->definitions && n->programmed);
 	definitions_set_cluster_key(n->definitions, cluster.key);
-	MUST(engine_attach_module(n->engine, &definitions_ops, n->definitions, NULL) == 0);
-	MUST(engine_attach_module(n->engine, &dataplane_ack_ops, n->programmed, NULL) == 0);
+	MUST(gossip_attach_module(n->gossip, &definitions_ops, n->definitions, NULL) == 0);
+	MUST(gossip_attach_module(n->gossip, &dataplane_ack_ops, n->programmed, NULL) == 0);
 	for (unsigned int i = 0; i < n_kept; i++)
 		if (disk[i].len > 0)
-			engine_restore_record(n->engine,
+			gossip_restore_record(n->gossip,
 					      &(struct record){ .kind = disk[i].kind,
 								.key = disk[i].key,
 								.key_len = DEFINITION_ID_LEN,
 								.value = disk[i].value,
 								.len = disk[i].len });
-	engine_start_gossip(n->engine, now);
+	gossip_start(n->gossip, now);
 	begin_rows(n, now);
 }
 
@@ -213,7 +213,7 @@ static void stop(struct node *n)
 	dataplane_ack_free(n->programmed);
 	definitions_free(n->definitions);
 	rows_free(n->rows);
-	engine_free_gossip(n->engine);
+	gossip_free(n->gossip);
 }
 
 /* ---- invariants ------------------------------------------------------------ */
@@ -224,13 +224,13 @@ static void must_have_one_winner(const struct definitions *d, const struct signe
 	unsigned int winners = 0;
 
 	MUST(definitions_find_by_name(d, of->def.kind, of->def.name, &winner));
-	for (uint32_t i = 0; i < d->n; i++) {
+	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct signed_definition *other = d->entries[i].live;
 
 		if (!other || other->def.kind != of->def.kind ||
 		    strcmp(other->def.name, of->def.name) != 0)
 			continue;
-		winners += definitions_get_by_handle(d, i).wins;
+		winners += definitions_get_by_handle(d, i).holds_name;
 		MUST(winner.created <= other->def.created);
 	}
 	MUST(winners == 1);
@@ -242,20 +242,20 @@ static void check_invariants(const struct definitions *d)
 	uint64_t root = 0;
 	size_t bytes = 0;
 
-	for (uint32_t i = 0; i < d->n; i++) {
+	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct definitions_entry *e = &d->entries[i];
 
-		MUST(!e->live || !e->removed);
+		MUST(!e->live || !e->tombstone);
 		live += e->live != NULL;
-		removed += e->removed != NULL;
+		removed += e->tombstone != NULL;
 		bytes += e->live ? e->live->len : 0;
-		if (e->live || e->removed)
-			root ^= d->digests.digest[i];
+		if (e->live || e->tombstone)
+			root ^= d->digests.digests[i];
 		orders += e->live && e->live->def.kind == DEFINITION_KEY_ORDER;
 		if (e->live && definition_has_name(e->live->def.kind))
 			must_have_one_winner(d, e->live);
 	}
-	MUST(live == d->counters.live && removed == d->counters.removed && bytes == d->bytes);
+	MUST(live == d->counters.live && removed == d->counters.removed && bytes == d->live_bytes);
 	MUST(root == definitions_root_hash(d) && orders <= 1);
 }
 
@@ -278,7 +278,7 @@ static void send_tlv(struct node *n, uint8_t kind, bool stream, const uint8_t *d
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 	MUST(tlv_put(&w, kind, data, len));
-	engine_receive_gossip(n->engine, &o, buf, w.len, now);
+	gossip_receive(n->gossip, &o, buf, w.len, now);
 }
 
 /* Receive a fuzzed acknowledgement from the member, and send it one in return. */
@@ -297,13 +297,14 @@ static void acknowledge(struct node *n, const uint8_t *data, size_t len, ms_t no
 static void remove_one(struct node *n, uint8_t which, ms_t now)
 {
 	const struct definitions *d = n->definitions;
-	const struct definitions_entry *e = d->n > 0 ? &d->entries[which % d->n] : NULL;
+	const struct definitions_entry *e = d->n_entries > 0 ? &d->entries[which % d->n_entries]
+							     : NULL;
 	struct definition_id id;
 
 	if (!e || !e->live)
 		return;
 	id = e->live->def.id;
-	MUST((definitions_remove(n->definitions, &id, now, NULL) == 0) == (e->removed != NULL));
+	MUST((definitions_remove(n->definitions, &id, now, NULL) == 0) == (e->tombstone != NULL));
 }
 
 /* Build the gossip that is piggybacked on a ping. */
@@ -312,8 +313,8 @@ static void fill_datagram(struct node *n)
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	MUST(engine_write_digests(n->engine, engine_id(n->engine), buf, sizeof(buf)) > 0);
-	broadcast_piggyback(engine_broadcast_queue(n->engine), 0, &w);
+	MUST(gossip_write_digests(n->gossip, gossip_node_id(n->gossip), buf, sizeof(buf)) > 0);
+	broadcast_piggyback(gossip_broadcast_queue(n->gossip), 0, &w);
 }
 
 /* The content comes from the fuzzer, but the signature is valid. */
@@ -345,12 +346,12 @@ static void step(struct node *n, uint8_t what, const uint8_t *data, size_t len, 
 	else if (kind == STEP_ORDER)
 		add_keyring_version(n, data, len, now);
 	else if (kind == STEP_GREETED)
-		engine_compare_digests(n->engine, &o, data, len, now);
+		gossip_compare_digests(n->gossip, &o, data, len, now);
 	else
 		remove_one(n, len ? data[0] : 0, now);
 	fill_datagram(n);
-	if (engine_next_gossip_deadline(n->engine) <= now)
-		engine_run_gossip_timers(n->engine, now);
+	if (gossip_next_deadline(n->gossip) <= now)
+		gossip_run_timers(n->gossip, now);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

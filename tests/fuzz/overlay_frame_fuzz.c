@@ -109,7 +109,7 @@ static void deliver(struct story *s, const uint8_t *frame, size_t len)
 	}
 	MUST(in.plain >= buf && in.plain + in.len <= buf + sizeof(buf) && in.len < len);
 	MUST(frame_parse_header(frame, len, FRAME_VERSION, &h) == 0);
-	if (boot_id_equal(&h.boot, &s->theirs.self.boot))
+	if (boot_id_equal(&h.boot_id, &s->theirs.self.boot_id))
 		must_be_new(s, &in, h.counter);
 }
 
@@ -130,7 +130,7 @@ static void make_hello(struct story *s, const uint8_t *data, size_t len)
 	struct frame_head h = { .version = FRAME_VERSION, .kind = FRAME_HELLO, .counter = 5 };
 	const uint8_t *key = keyring_get_primary_key(&ring, &h.key_id);
 
-	h.boot.b[0] = len > 0 ? data[0] : 0;
+	h.boot_id.bytes[0] = len > 0 ? data[0] : 0;
 	s->genuine_len = frame_encrypt(&h, key, &anyone, data, len, s->genuine);
 	deliver(s, s->genuine, s->genuine_len);
 }

@@ -38,12 +38,12 @@ static void set_up(void)
 	MUST(keyring_apply_version(&ring, &order) == 1 && keyring_install_key(&ring, seed[0]) == 0);
 	admitter = (struct handshake_self){ .identity = &member,
 					    .name = "member",
-					    .admission = admissions[0],
+					    .certificate = admissions[0],
 					    .cluster_key = cluster.key,
-					    .cluster = &cluster };
+					    .cluster_identity = &cluster };
 	node = (struct handshake_self){ .identity = &joiner,
 					.name = "joiner",
-					.admission = admissions[1],
+					.certificate = admissions[1],
 					.cluster_key = cluster.key };
 }
 

@@ -23,7 +23,7 @@ static void apply_version(struct keyring *r, const struct keyring_version *o)
 
 	MUST((missing < 0) == (keyring_version_cmp(o, &before) <= 0));
 	MUST(keyring_version_cmp(&r->version, &before) >= 0);
-	MUST(missing <= KEYRING_MAX && r->version.n >= 1 && r->version.n <= KEYRING_MAX);
+	MUST(missing <= KEYRING_MAX && r->version.n_keys >= 1 && r->version.n_keys <= KEYRING_MAX);
 	if (keyring_get_primary_key(r, &id))
 		MUST(keyring_find_key_by_id(r, id));
 }

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/members/private.h"
 #include "overlay/members/member-profile.h"
 #include "tests/fuzz/overlay_sent.h"
@@ -59,11 +59,11 @@ static void fuzz_event(void *ctx, const struct event *ev)
 static const struct env_ops ops = {
 	.random = fuzz_random,
 	.send = check_datagram,
-	.stream = check_stream,
+	.send_stream = check_stream,
 	.store = fuzz_store,
 	.sign = lax_sign,
 	.verify = lax_verify,
-	.admitted = fuzz_admitted,
+	.is_admitted = fuzz_admitted,
 	.event = fuzz_event,
 };
 
@@ -72,19 +72,19 @@ static void check_counts(const struct members *t)
 	uint32_t alive = 0, dead = 0, count = 0, suspicions = 0;
 
 	for (uint32_t i = 0; i < t->n_slots; i++) {
-		if (!t->m[i].profile)
+		if (!t->slots[i].profile)
 			continue;
 		count++;
-		alive += t->m[i].state <= MEMBER_SUSPECT;
-		dead += t->m[i].state == MEMBER_DEAD;
-		suspicions += t->m[i].suspicion != 0;
-		MUST(members_find(t, &t->m[i].profile->id) == i);
-		MUST(t->m[i].generation == t->m[i].profile->generation);
-		MUST((t->m[i].suspicion != 0) == (t->m[i].state == MEMBER_SUSPECT));
+		alive += t->slots[i].state <= MEMBER_SUSPECT;
+		dead += t->slots[i].state == MEMBER_DEAD;
+		suspicions += t->slots[i].suspicion != 0;
+		MUST(members_find(t, &t->slots[i].profile->id) == i);
+		MUST(t->slots[i].generation == t->slots[i].profile->generation);
+		MUST((t->slots[i].suspicion != 0) == (t->slots[i].state == MEMBER_SUSPECT));
 	}
-	MUST(count == t->count && alive == t->alive && dead == t->dead);
-	MUST(suspicions == t->suspicions.n);
-	MUST(t->m[MEMBER_SELF].state == MEMBER_ALIVE);
+	MUST(count == t->count && alive == t->n_alive && dead == t->n_dead);
+	MUST(suspicions == t->suspicions.count);
+	MUST(t->slots[MEMBER_SELF].state == MEMBER_ALIVE);
 }
 
 /* Removing every member from the root must leave zero. */
@@ -93,35 +93,35 @@ static void check_root(struct members *t)
 	uint64_t root = t->root;
 
 	for (uint32_t i = 0; i < t->n_slots; i++)
-		if (t->m[i].profile)
+		if (t->slots[i].profile)
 			members_toggle_in_root_hash(t, i);
 	MUST(t->root == 0);
 	for (uint32_t i = 0; i < t->n_slots; i++)
-		if (t->m[i].profile)
+		if (t->slots[i].profile)
 			members_toggle_in_root_hash(t, i);
 	MUST(t->root == root);
 }
 
-static struct gossip_engine *make_engine(void)
+static struct gossip *make_gossip(void)
 {
-	struct engine_self self = { .name = "self",
+	struct gossip_self self = { .name = "self",
 				    .generation = 1,
-				    .addr = { .ip = { .family = AF_INET, .b = { 10, 0, 0, 1 } },
+				    .addr = { .ip = { .family = AF_INET, .bytes = { 10, 0, 0, 1 } },
 					      .port = 7946 } };
 	struct env env = { .ops = &ops };
-	struct gossip_engine *e;
+	struct gossip *gossip;
 
 	dice = 1;
-	e = engine_new_gossip(&env, NULL, &self);
-	MUST(e);
-	engine_start_gossip(e, 0);
-	return e;
+	gossip = gossip_new(&env, NULL, &self);
+	MUST(gossip);
+	gossip_start(gossip, 0);
+	return gossip;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct gossip_engine *e = make_engine();
-	struct origin o = { .from.addr = { .ip = { .family = AF_INET, .b = { 10, 0, 0, 2 } },
+	struct gossip *gossip = make_gossip();
+	struct origin o = { .from.addr = { .ip = { .family = AF_INET, .bytes = { 10, 0, 0, 2 } },
 					   .port = 1 } };
 	ms_t now = 0;
 
@@ -130,17 +130,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		if (len > size - 3)
 			len = size - 3;
-		o.from.id.b[0] = data[2] & 3;
-		o.stream = data[2] & 4;
+		o.from.id.bytes[0] = data[2] & 3;
+		o.is_stream = data[2] & 4;
 		now += (ms_t)(data[2] >> 3) * 400;
-		engine_run_gossip_timers(e, now);
-		engine_receive_gossip(e, &o, data + 3, len, now);
-		MUST(engine_next_gossip_deadline(e) != MS_NEVER);
+		gossip_run_timers(gossip, now);
+		gossip_receive(gossip, &o, data + 3, len, now);
+		MUST(gossip_next_deadline(gossip) != MS_NEVER);
 		data += 3 + len;
 		size -= 3 + len;
 	}
-	check_counts(engine_members(e));
-	check_root(engine_members(e));
-	engine_free_gossip(e);
+	check_counts(gossip_members(gossip));
+	check_root(gossip_members(gossip));
+	gossip_free(gossip);
 	return 0;
 }

@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/private.h"
 #include "overlay/rows/private.h"
@@ -37,48 +37,48 @@ static int store_record(void *ctx, const struct record *r, enum durability how, 
 static void on_event(void *ctx, const struct event *ev)
 {
 	(void)ctx;
-	MUST(ev->kind != EVENT_ROW || ((const struct row_event *)ev->more)->row != NULL);
+	MUST(ev->kind != EVENT_ROW || ((const struct row_event *)ev->payload)->row != NULL);
 }
 
 static const struct env_ops ops = { .random = fill,
 				    .send = check_datagram,
-				    .stream = check_stream,
+				    .send_stream = check_stream,
 				    .store = store_record,
 				    .sign = lax_sign,
 				    .verify = lax_verify,
-				    .admitted = lax_admitted,
+				    .is_admitted = lax_admitted,
 				    .event = on_event };
 
-static struct gossip_engine *make_engine(uint8_t key, struct rows **rows, ms_t now)
+static struct gossip *make_gossip(uint8_t key, struct rows **rows, ms_t now)
 {
 	const struct env env = { .ops = &ops };
-	struct engine_self self = {
-		.key = { key }, .name = "node", .admission = { LAX_SIGNED }, .generation = 1
+	struct gossip_self self = {
+		.key = { key }, .name = "node", .certificate = { LAX_SIGNED }, .generation = 1
 	};
-	struct gossip_engine *e;
+	struct gossip *gossip;
 
 	self.addr = (struct node_addr){ { AF_INET, { 192, 0, 2, key } }, 7946 };
-	e = engine_new_gossip(&env, NULL, &self);
-	MUST(e);
-	*rows = rows_new(e);
-	MUST(*rows && engine_attach_module(e, &rows_ops, *rows, NULL) == 0);
-	engine_start_gossip(e, now);
+	gossip = gossip_new(&env, NULL, &self);
+	MUST(gossip);
+	*rows = rows_new(gossip);
+	MUST(*rows && gossip_attach_module(gossip, &rows_ops, *rows, NULL) == 0);
+	gossip_start(gossip, now);
 	rows_start_replication(*rows, now);
 
-	return e;
+	return gossip;
 }
 
 /* The member is known, and is in the network. */
-static void introduce_member(struct gossip_engine *to, struct gossip_engine *from,
-			     struct rows *of_from, const struct origin *o, ms_t now)
+static void introduce_member(struct gossip *to, struct gossip *from, struct rows *of_from,
+			     const struct origin *o, ms_t now)
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	members_broadcast_own_profile(engine_members(from), now);
+	members_broadcast_own_profile(gossip_members(from), now);
 	MUST(rows_join_network(of_from, &network, now, NULL) == 0);
-	broadcast_piggyback(engine_broadcast_queue(from), 0, &w);
-	engine_receive_gossip(to, o, buf, w.len, now);
+	broadcast_piggyback(gossip_broadcast_queue(from), 0, &w);
+	gossip_receive(to, o, buf, w.len, now);
 }
 
 static void put_some(struct rows *r, ms_t now)
@@ -99,15 +99,15 @@ static void check_invariants(const struct rows *r)
 		const struct row_network *n = &r->networks[i];
 		uint64_t root = 0;
 
-		for (uint32_t at = 0; at < n->n; at++) {
+		for (uint32_t at = 0; at < n->n_owners; at++) {
 			const struct row_table *t = &n->owners[at].owner->table;
 
-			MUST(t->n <= TABLE_ROWS && t->bytes <= TABLE_BYTES);
+			MUST(t->n_rows <= TABLE_ROWS && t->n_bytes <= TABLE_BYTES);
 			MUST(t->n_out_of_order <= TABLE_PENDING_LIMIT);
 			MUST(n->owners[at].digest == (t->head ? hash_mix64(t->head->digest) : 0));
 			root ^= n->owners[at].digest;
 		}
-		MUST(n->n <= 2 && root == n->root);
+		MUST(n->n_owners <= 2 && root == n->root);
 	}
 }
 
@@ -116,12 +116,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct origin o = { .from.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 } };
 	struct rows *rows, *of_member;
 	ms_t now = 1000;
-	struct gossip_engine *e = make_engine(1, &rows, now);
-	struct gossip_engine *member = make_engine(2, &of_member, now);
+	struct gossip *gossip = make_gossip(1, &rows, now);
+	struct gossip *member = make_gossip(2, &of_member, now);
 
-	o.from.id = *engine_id(member);
+	o.from.id = *gossip_node_id(member);
 	MUST(rows_join_network(rows, &network, now, NULL) == 0);
-	introduce_member(e, member, of_member, &o, now);
+	introduce_member(gossip, member, of_member, &o, now);
 	MUST(rows_member_count(rows, &network) == 2);
 	put_some(rows, now);
 	while (size >= 2) {
@@ -130,17 +130,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size_t len = data[1] < size - 2 ? data[1] : size - 2;
 
 		MUST(tlv_put(&w, (uint8_t)(TLV_ROW + data[0] % 6), data + 2, len));
-		engine_receive_gossip(e, &o, buf, w.len, now += 50);
-		if (engine_next_gossip_deadline(e) <= now)
-			engine_run_gossip_timers(e, now);
+		gossip_receive(gossip, &o, buf, w.len, now += 50);
+		if (gossip_next_deadline(gossip) <= now)
+			gossip_run_timers(gossip, now);
 		check_invariants(rows);
 		data += 2 + len;
 		size -= 2 + len;
 	}
 	rows_free(rows);
 	rows_free(of_member);
-	engine_free_gossip(e);
-	engine_free_gossip(member);
+	gossip_free(gossip);
+	gossip_free(member);
 
 	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* overlay_sent - send callbacks for fuzzers, which check an engine's output and discard it */
+/* overlay_sent - send callbacks for fuzzers, which check a gossip core's output and discard it */
 #ifndef OVERLAY_SENT_H
 #define OVERLAY_SENT_H
 

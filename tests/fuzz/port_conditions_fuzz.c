@@ -24,17 +24,18 @@ static void must_make_rules(const struct port_conditions *g)
 
 	nft_begin_counting_rules(&b, &use, 1);
 	port_conditions_put_rules(&b, &c);
-	MUST(use.n == 2 * port_conditions_count_alternatives(g));
+	MUST(use.count == 2 * port_conditions_count_alternatives(g));
 }
 
 static void check_invariants(const struct port_conditions *g)
 {
 	size_t next = 0;
 
-	MUST(g->n <= CONDITION_MATCHES);
-	for (size_t i = 0; i < g->n; i++) {
-		MUST(*g->matches[i].field && g->matches[i].n > 0 && g->matches[i].first == next);
-		next += g->matches[i].n;
+	MUST(g->n_matches <= CONDITION_MATCHES);
+	for (size_t i = 0; i < g->n_matches; i++) {
+		MUST(*g->matches[i].field && g->matches[i].n_values > 0 &&
+		     g->matches[i].first_value == next);
+		next += g->matches[i].n_values;
 	}
 	MUST(next <= CONDITION_VALUES &&
 	     port_conditions_count_alternatives(g) <= CONDITION_ALTERNATIVES);
@@ -50,7 +51,7 @@ static void parse_conditions(const struct jnode *root, const char *key, uint8_t 
 	if (!jn_get(root, key, &list))
 		return;
 	if (port_conditions_parse(&list, "net", family, &g, &e) < 0)
-		MUST(e.cni != 0 && *e.msg);
+		MUST(e.cni_code != 0 && *e.msg);
 	else
 		check_invariants(&g);
 }

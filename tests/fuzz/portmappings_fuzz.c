@@ -16,7 +16,7 @@ static void check_invariants(const struct publish_port *ports, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		const struct publish_port *p = &ports[i], *last = i ? &ports[i - 1] : NULL;
 
-		MUST(p->host_port > 0 && p->port > 0 && ip_is_set(&p->host_ip));
+		MUST(p->host_port > 0 && p->container_port > 0 && ip_is_set(&p->host_ip));
 		MUST(*portmappings_proto_name(p->proto) != '?');
 		if (last && last->proto == p->proto && last->host_port == p->host_port)
 			MUST(ip_cmp(&last->host_ip, &p->host_ip) < 0);
@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	root = jn_root(doc);
 	if (portmappings_parse(&root, &every, &ports, &n, &e) < 0)
-		MUST(e.cni != 0 && *e.msg && !ports);
+		MUST(e.cni_code != 0 && *e.msg && !ports);
 	else
 		check_invariants(ports, n);
 

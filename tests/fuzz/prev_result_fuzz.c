@@ -20,7 +20,7 @@ static json_t *serialize(const struct cni_result *res, enum cni_version version)
 	struct err e;
 
 	if (cni_result_to_json(res, version, &obj, &e) < 0)
-		MUST(version < CNI_0_3_0 && res->n_ips == 0 && e.cni == CNI_E_CONFIG);
+		MUST(version < CNI_0_3_0 && res->n_ips == 0 && e.cni_code == CNI_E_CONFIG);
 
 	return obj;
 }
@@ -57,7 +57,7 @@ static void try_version(json_t *doc, enum cni_version version)
 	struct err e;
 
 	if (cni_result_from_json(&n, version, &res, &e) < 0) {
-		MUST(e.sys == EINVAL && e.cni == CNI_E_CONFIG && *e.msg);
+		MUST(e.errnum == EINVAL && e.cni_code == CNI_E_CONFIG && *e.msg);
 		return;
 	}
 	for (int to = 0; to < CNI_N_VERSIONS; to++) {

@@ -15,7 +15,7 @@
 #define METRICS_MAX 24
 
 struct run {
-	const struct experiment *e;
+	const struct experiment *experiment;
 	unsigned int point;
 	uint64_t seed;
 	bool full;
@@ -23,11 +23,11 @@ struct run {
 };
 
 struct results {
-	const struct experiment *e;
+	const struct experiment *experiment;
 	unsigned int points, seeds;
 	uint64_t first_seed;
 	bool full;
-	double *v; /* [point][seed][METRICS_MAX] */
+	double *values; /* [point][seed][METRICS_MAX] */
 };
 
 struct experiment {
@@ -92,8 +92,8 @@ bool check_at_most(FILE *out, const char *what, double value, double most);
 
 struct plot_series {
 	const char *name;
-	const double *x, *y;
-	unsigned int n;
+	const double *x_values, *y_values;
+	unsigned int n_points;
 	bool reference; /* another system's figures: dashed */
 };
 
@@ -101,7 +101,7 @@ struct plot {
 	const char *title, *x_label, *y_label;
 	bool log_x, log_y;
 	const struct plot_series *series;
-	unsigned int n;
+	unsigned int n_series;
 };
 
 /* Write @p to DIR/NAME.svg. */

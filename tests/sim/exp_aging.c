@@ -111,7 +111,7 @@ static ssize_t list_used_spaces(void *ctx, struct grant_id **ret)
 	for (uint32_t at = 0;
 	     definitions_next_of_kind(h->definitions, DEFINITION_NETWORK, &at, &d);) {
 		*ret = xreallocarray(*ret, n + 1, sizeof(**ret));
-		memcpy((*ret)[n++].b, d.body, GRANT_ID_LEN);
+		memcpy((*ret)[n++].bytes, d.body, GRANT_ID_LEN);
 	}
 
 	return (ssize_t)n;
@@ -121,10 +121,10 @@ static void attach_modules(struct sim *s, struct sim_node *n)
 {
 	struct host *h = host_of(s, n->index);
 
-	h->blocks = blocks_new(n->engine);
-	h->definitions = definitions_new(n->engine);
-	if (engine_attach_module(n->engine, &blocks_ops, h->blocks, NULL) < 0 ||
-	    engine_attach_module(n->engine, &definitions_ops, h->definitions, NULL) < 0)
+	h->blocks = blocks_new(n->gossip);
+	h->definitions = definitions_new(n->gossip);
+	if (gossip_attach_module(n->gossip, &blocks_ops, h->blocks, NULL) < 0 ||
+	    gossip_attach_module(n->gossip, &definitions_ops, h->definitions, NULL) < 0)
 		abort();
 	blocks_set_space_lister(h->blocks, (struct blocks_space_lister){ list_used_spaces, h });
 	definitions_set_cluster_key(h->definitions, world_of(s)->cluster.key);
@@ -156,7 +156,7 @@ static bool all_agree(struct sim *s)
 		const struct host *h = host_of(s, w->up[i]);
 
 		if (!blocks_recovery_is_done(h->blocks) ||
-		    members_alive_count(engine_members(s->nodes[w->up[i]].engine)) != w->n_up ||
+		    members_alive_count(gossip_members(s->nodes[w->up[i]].gossip)) != w->n_up ||
 		    definitions_root_hash(h->definitions) !=
 			    definitions_root_hash(first->definitions) ||
 		    blocks_get_grant_ledger(h->blocks)->digests.root !=
@@ -206,7 +206,7 @@ static void create_network(struct sim *s, uint32_t node, struct network *n)
 	       blocks_create_address_space(host_of(s, node)->blocks, ADDRESSES, &n->space,
 					   now_of(s, node), NULL) == 0,
 	       "a network cannot be created");
-	n->id = define(s, node, DEFINITION_NETWORK, n->space.b, GRANT_ID_LEN);
+	n->id = define(s, node, DEFINITION_NETWORK, n->space.bytes, GRANT_ID_LEN);
 }
 
 /* Return: whether @node got an address, which is then in @ret. */
@@ -327,8 +327,8 @@ static bool owns_range_of(const struct sim *s, uint32_t node, const struct netwo
 	const struct blocks *any = host_of(s, world_of(s)->up[0])->blocks;
 	const struct range_map *map = ledger_get_range_map(blocks_get_grant_ledger(any), &n->space);
 
-	for (uint32_t i = 0; i < map->n_runs; i++)
-		if (node_id_equal(range_owner(&map->runs[i]), &s->nodes[node].id))
+	for (uint32_t i = 0; i < map->n_ranges; i++)
+		if (node_id_equal(range_owner(&map->ranges[i]), &s->nodes[node].id))
 			return true;
 
 	return false;
@@ -355,9 +355,9 @@ static void retire_host(struct sim *s)
 	if (sim_random_below(s, 4) > 0) {
 		host_of(s, node)->is_leaving = true;
 		(void)blocks_donate_all_ranges(host_of(s, node)->blocks, now_of(s, node));
-		engine_leave_cluster(s->nodes[node].engine, now_of(s, node));
+		gossip_leave_cluster(s->nodes[node].gossip, now_of(s, node));
 		node_schedule_tick(&s->nodes[node]);
-		while (!engine_has_left_cluster(s->nodes[node].engine))
+		while (!gossip_has_left_cluster(s->nodes[node].gossip))
 			sim_run_until(s, s->now + MS(100));
 		power_off(s, node);
 		w->n_left++;
@@ -488,7 +488,7 @@ static void check_new_host(struct run *r, struct sim *s)
 	r->metric[LEFT] = w->n_left;
 	r->metric[FORGOTTEN] = w->n_forgotten;
 	r->metric[SPACES] = l->n_spaces;
-	r->metric[ENTRIES] = l->n;
+	r->metric[ENTRIES] = l->n_entries;
 }
 
 static int run(struct run *r)
@@ -508,7 +508,7 @@ static int run(struct run *r)
 				       .free_modules = free_modules,
 				       .event = on_event };
 	/* Even the short history reaches this. */
-	s->settings.evidence_grants = 100;
+	s->settings.evidence_grants_max = 100;
 	identity_init(&w.cluster, seed);
 	keyring_version_init(&w.keyring, &w.cluster, key);
 	sim_add(s, hosts + 1);

@@ -21,7 +21,7 @@ static uint32_t complete(const struct sim *s)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		n += members_alive_count(engine_members(s->nodes[i].engine)) == s->n_nodes;
+		n += members_alive_count(gossip_members(s->nodes[i].gossip)) == s->n_nodes;
 	return n;
 }
 

@@ -23,9 +23,9 @@ static int run(struct run *r)
 	sim_start_known(s);
 	sim_run_until(s, SECONDS(points[r->point].seconds));
 	for (uint32_t i = 0; i < n; i++)
-		if (members_alive_count(engine_members(s->nodes[i].engine)) != n)
+		if (members_alive_count(gossip_members(s->nodes[i].gossip)) != n)
 			return run_fail(r, s, "node %u sees %u of %u alive", i,
-					members_alive_count(engine_members(s->nodes[i].engine)), n);
+					members_alive_count(gossip_members(s->nodes[i].gossip)), n);
 
 	getrusage(RUSAGE_SELF, &use);
 	r->metric[CPU_S] = (double)use.ru_utime.tv_sec + (double)use.ru_utime.tv_usec / 1e6 +
@@ -33,7 +33,7 @@ static int run(struct run *r)
 	r->metric[PEAK_MIB] = (double)use.ru_maxrss / 1024;
 	r->metric[EVENTS] = (double)s->events;
 	r->metric[MEMBER_SIZE] =
-		(double)members_memory_size(engine_members(s->nodes[0].engine)) / (double)n;
+		(double)members_memory_size(gossip_members(s->nodes[0].gossip)) / (double)n;
 	sim_free(s);
 	return 0;
 }

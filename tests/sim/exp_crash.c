@@ -11,9 +11,9 @@ static const struct {
 	uint32_t nodes;
 	bool others;
 } points[] = {
-	{ "heddle", 10, false },   { "memberlist's defaults, on our engine", 10, true },
-	{ "heddle", 100, false },  { "memberlist's defaults, on our engine", 100, true },
-	{ "heddle", 1000, false }, { "memberlist's defaults, on our engine", 1000, true },
+	{ "heddle", 10, false },   { "memberlist's defaults, on our gossip core", 10, true },
+	{ "heddle", 100, false },  { "memberlist's defaults, on our gossip core", 100, true },
+	{ "heddle", 1000, false }, { "memberlist's defaults, on our gossip core", 1000, true },
 };
 
 struct watch {

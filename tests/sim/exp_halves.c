@@ -33,7 +33,7 @@ static double partition_loss(struct sim *s, uint32_t from, uint32_t to)
 static bool all_alive(struct sim *s)
 {
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		if (members_alive_count(engine_members(s->nodes[i].engine)) != s->n_nodes)
+		if (members_alive_count(gossip_members(s->nodes[i].gossip)) != s->n_nodes)
 			return false;
 	return true;
 }
@@ -41,8 +41,8 @@ static bool all_alive(struct sim *s)
 static bool roots_equal(struct sim *s)
 {
 	for (uint32_t i = 1; i < s->n_nodes; i++)
-		if (members_root_hash(engine_members(s->nodes[i].engine)) !=
-		    members_root_hash(engine_members(s->nodes[0].engine)))
+		if (members_root_hash(gossip_members(s->nodes[i].gossip)) !=
+		    members_root_hash(gossip_members(s->nodes[0].gossip)))
 			return false;
 	return true;
 }

@@ -63,7 +63,7 @@ static void report(const struct results *r, FILE *md, const char *dir)
 		FRAME_OVERHEAD);
 	for (unsigned int p = 0; p < r->points; p++)
 		fprintf(md, "| %s | %.0f | %.0f | %.0f | %.1f | %.2f |\n",
-			points[p].others ? "memberlist's defaults, on our engine" : "heddle",
+			points[p].others ? "memberlist's defaults, on our gossip core" : "heddle",
 			results_mean(r, p, BYTES_IN), results_mean(r, p, BYTES_OUT),
 			results_max(r, p, MOST_OUT), results_mean(r, p, STREAMED),
 			results_mean(r, p, DATAGRAMS));

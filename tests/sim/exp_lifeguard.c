@@ -31,8 +31,8 @@ static const uint32_t quick_intervals[] = { 64, 1024 };
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
 
 struct grid {
-	const uint32_t *c, *d, *i;
-	size_t n_c, n_d, n_i;
+	const uint32_t *stopped_counts, *durations_ms, *intervals_ms;
+	size_t n_counts, n_durations, n_intervals;
 };
 
 static const struct grid grids[2] = {
@@ -64,7 +64,7 @@ static struct settings settings_at(unsigned int point)
 		return settings_default;
 	set.local_health = point == PROBE || point == LIFEGUARD;
 	set.dynamic_suspicion = point == SUSPICION || point == LIFEGUARD;
-	set.buddy = point == BUDDY || point == LIFEGUARD;
+	set.buddy_system = point == BUDDY || point == LIFEGUARD;
 	return set;
 }
 
@@ -134,11 +134,12 @@ static int run(struct run *r)
 
 	for (unsigned int i = 0; i < METRICS; i++)
 		r->metric[i] = 0;
-	for (size_t i = 0; i < g->n_c * g->n_d * g->n_i; i++) {
-		size_t nth = i / (g->n_d * g->n_i);
-		struct cell c = { .stopped = g->c[nth],
-				  .duration = MS(g->d[i / g->n_i % g->n_d]),
-				  .interval = MS(g->i[i % g->n_i]) };
+	for (size_t i = 0; i < g->n_counts * g->n_durations * g->n_intervals; i++) {
+		size_t nth = i / (g->n_durations * g->n_intervals);
+		struct cell c = { .stopped = g->stopped_counts[nth],
+				  .duration =
+					  MS(g->durations_ms[i / g->n_intervals % g->n_durations]),
+				  .interval = MS(g->intervals_ms[i % g->n_intervals]) };
 
 		run_cell(r, &c);
 		r->metric[FP] += (double)c.fp;
@@ -167,12 +168,12 @@ static void print_grid(FILE *md, const struct grid *g)
 {
 	fprintf(md, "An anomaly blocks all messages of one member. The number of concurrent "
 		    "anomalies is C = ");
-	print_values(md, g->c, g->n_c);
+	print_values(md, g->stopped_counts, g->n_counts);
 	fprintf(md, ". Each anomaly lasts D = ");
-	print_values(md, g->d, g->n_d);
+	print_values(md, g->durations_ms, g->n_durations);
 	fprintf(md, " ms, and repeats after I = ");
-	print_values(md, g->i, g->n_i);
-	fprintf(md, about_grid, FAULT_S, g->n_c * g->n_d * g->n_i, NODES);
+	print_values(md, g->intervals_ms, g->n_intervals);
+	fprintf(md, about_grid, FAULT_S, g->n_counts * g->n_durations * g->n_intervals, NODES);
 }
 
 static void print_ratio(const struct results *r, FILE *md, unsigned int point, unsigned int metric,
@@ -217,16 +218,17 @@ static void plot(const struct results *r, const char *dir)
 			x[c] = concurrent[c];
 			y[p][c] = results_sum(r, p, FP_BY_CONCURRENCY + c);
 		}
-		series[p] = (struct plot_series){
-			.name = points[p].name, .x = x, .y = y[p], .n = LENGTH(concurrent)
-		};
+		series[p] = (struct plot_series){ .name = points[p].name,
+						  .x_values = x,
+						  .y_values = y[p],
+						  .n_points = LENGTH(concurrent) };
 	}
 	plot_write(&(struct plot){ .title = "False positives by concurrent anomalies, all seeds",
 				   .x_label = "members that stand still",
 				   .y_label = "false positives",
 				   .log_y = true,
 				   .series = series,
-				   .n = POINTS },
+				   .n_series = POINTS },
 		   dir, "lifeguard");
 }
 

@@ -13,8 +13,8 @@ static const struct {
 } points[] = {
 	{ "heddle, 1 %", 0.01, false },
 	{ "heddle, 10 %", 0.10, false },
-	{ "memberlist's defaults, on our engine, 1 %", 0.01, true },
-	{ "memberlist's defaults, on our engine, 10 %", 0.10, true },
+	{ "memberlist's defaults, on our gossip core, 1 %", 0.01, true },
+	{ "memberlist's defaults, on our gossip core, 10 %", 0.10, true },
 };
 
 struct count {
@@ -28,7 +28,7 @@ static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, 
 	(void)subject;
 	c->dead += ev->kind == EVENT_MEMBER_DEAD;
 	/* Each suspicion once: at who began it. */
-	c->suspect += ev->kind == EVENT_MEMBER_SUSPECT && ev->from == node_id_short(&n->id);
+	c->suspect += ev->kind == EVENT_MEMBER_SUSPECT && ev->reporter == node_id_short(&n->id);
 }
 
 static uint32_t nodes_of(bool full)

@@ -84,9 +84,9 @@ static uint64_t wall(struct sim *s, uint32_t node)
 static void attach_modules(struct sim *s, struct sim_node *n)
 {
 	struct world *w = world_of(s);
-	struct definitions *d = definitions_new(n->engine);
+	struct definitions *d = definitions_new(n->gossip);
 
-	if (!d || engine_attach_module(n->engine, &definitions_ops, d, NULL) < 0)
+	if (!d || gossip_attach_module(n->gossip, &definitions_ops, d, NULL) < 0)
 		abort();
 	definitions_set_cluster_key(d, w->cluster.key);
 	definitions_set_clock(d, wall(s, n->index), sim_clock(n));
@@ -114,7 +114,7 @@ static unsigned int number_of(const struct definition *of)
 static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, uint32_t subject)
 {
 	struct world *w = world_of(s);
-	const struct definition *of = ev->more;
+	const struct definition *of = ev->payload;
 
 	(void)subject;
 	if (ev->kind == EVENT_NAME_LOST && w->has_name[n->index][number_of(of)] &&
@@ -124,12 +124,12 @@ static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, 
 
 /* ---- what nodes do --------------------------------------------------------------- */
 
-/* After each call of the experiment's into an engine. */
+/* After each call of the experiment's into a gossip core. */
 static void settle_node(struct sim *s, uint32_t node)
 {
 	if (s->nodes[node].doomed)
-		node_destroy_engine(&s->nodes[node]);
-	else if (s->nodes[node].engine)
+		node_destroy_gossip(&s->nodes[node]);
+	else if (s->nodes[node].gossip)
 		node_schedule_tick(&s->nodes[node]);
 }
 
@@ -370,7 +370,7 @@ static unsigned int names_twice(struct sim *s)
 		struct definition of;
 
 		losers += definitions_find_by_id(w->definitions[0], &w->facts[i].id, &of) &&
-			  !of.wins;
+			  !of.holds_name;
 	}
 
 	return losers;

@@ -27,11 +27,11 @@ static const struct {
 	uint32_t seconds;
 } points[] = {
 	{ "10 crash, heddle", CRASHES, false, 120 },
-	{ "10 crash, memberlist's defaults on our engine", CRASHES, true, 120 },
+	{ "10 crash, memberlist's defaults on our gossip core", CRASHES, true, 120 },
 	{ "one-way loss for 20 s in every 40, heddle", FLIP_FLOP, false, 300 },
-	{ "one-way loss, memberlist's defaults on our engine", FLIP_FLOP, true, 300 },
+	{ "one-way loss, memberlist's defaults on our gossip core", FLIP_FLOP, true, 300 },
 	{ "80 % loss, heddle", LOSS, false, 300 },
-	{ "80 % loss, memberlist's defaults on our engine", LOSS, true, 300 },
+	{ "80 % loss, memberlist's defaults on our gossip core", LOSS, true, 300 },
 };
 
 /* The first ten nodes are the faulty ones. */
@@ -51,7 +51,7 @@ static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, 
 	if (ev->kind == EVENT_MEMBER_DEAD && subject >= FAULTY)
 		w->healthy_dead++;
 	if (ev->kind == EVENT_MEMBER_DEAD || ev->kind == EVENT_MEMBER_JOINED)
-		w->seen[members_alive_count(engine_members(n->engine))] = true;
+		w->seen[members_alive_count(gossip_members(n->gossip))] = true;
 }
 
 static double loss_between(struct sim *s, uint32_t from, uint32_t to)

@@ -40,7 +40,7 @@ static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, 
 {
 	struct rows_world *w = s->user;
 	struct scenario *story = w->user;
-	const struct row_event *more = ev->more;
+	const struct row_event *more = ev->payload;
 	uint32_t number;
 	uint64_t bit, ms;
 
@@ -82,7 +82,7 @@ static void note_backlog(struct sim *s)
 	struct scenario *story = w->user;
 
 	for (uint32_t i = 0; i < s->n_nodes; i++) {
-		size_t n = broadcast_queue_length(engine_broadcast_queue(s->nodes[i].engine));
+		size_t n = broadcast_queue_length(gossip_broadcast_queue(s->nodes[i].gossip));
 
 		if (n > story->backlog)
 			story->backlog = n;

@@ -125,7 +125,7 @@ static bool all_seen(struct sim *s)
 static bool all_alive(struct sim *s)
 {
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		if (members_alive_count(engine_members(s->nodes[i].engine)) != s->n_nodes)
+		if (members_alive_count(gossip_members(s->nodes[i].gossip)) != s->n_nodes)
 			return false;
 
 	return true;

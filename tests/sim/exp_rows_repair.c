@@ -58,8 +58,8 @@ static struct message_of_owner count_sent_message(struct sim_node *n)
 	struct tlv p;
 	struct message_of_owner m;
 
-	broadcast_piggyback(engine_broadcast_queue(n->engine), 0, &w);
-	reader = (struct tlv_reader){ .at = buf, .end = buf + w.len };
+	broadcast_piggyback(gossip_broadcast_queue(n->gossip), 0, &w);
+	reader = (struct tlv_reader){ .pos = buf, .end = buf + w.len };
 	/* The youngest comes first. */
 	while (tlv_next(&reader, &p) > 0 && p.kind != TLV_ROW)
 		;
@@ -78,7 +78,7 @@ static void live_and_go(struct sim *s, struct scenario *story, uint32_t owner, u
 	struct sim_node *n = &s->nodes[2 + owner];
 
 	rows_world_start(s, 2 + owner);
-	story->profiles[owner] = members_at(engine_members(n->engine), 0)->profile;
+	story->profiles[owner] = members_at(gossip_members(n->gossip), 0)->profile;
 	for (uint32_t i = 0; i < rows; i++) {
 		rows_world_put(s, 2 + owner, NULL, i, VALUE);
 		story->said[owner * rows + i] = count_sent_message(n);
@@ -97,8 +97,7 @@ static void tell(struct sim *s, uint32_t node, uint32_t owner, const struct mess
 	const struct origin o = { .from = { .id = s->nodes[2 + owner].id,
 					    .addr = s->nodes[2 + owner].self.addr } };
 
-	engine_receive_gossip(s->nodes[node].engine, &o, m->bytes, m->len,
-			      sim_clock(&s->nodes[node]));
+	gossip_receive(s->nodes[node].gossip, &o, m->bytes, m->len, sim_clock(&s->nodes[node]));
 	node_schedule_tick(&s->nodes[node]);
 }
 
@@ -109,9 +108,9 @@ static void attach_modules_and_members(struct sim *s, struct sim_node *n)
 
 	rows_world_attach_modules(s, n);
 	for (uint32_t i = 0; i < OWNERS; i++)
-		engine_restore_record(n->engine,
+		gossip_restore_record(n->gossip,
 				      &(struct record){ .kind = RECORD_MEMBER,
-							.key = story->profiles[i]->id.b,
+							.key = story->profiles[i]->id.bytes,
 							.key_len = NODE_ID_LEN,
 							.value = story->profiles[i]->bytes,
 							.len = story->profiles[i]->len });
@@ -120,7 +119,7 @@ static void attach_modules_and_members(struct sim *s, struct sim_node *n)
 /* Use up what gossip would say, so that only a comparison can find it. */
 static void be_silent(struct sim *s)
 {
-	struct broadcast_queue *queue = engine_broadcast_queue(s->nodes[0].engine);
+	struct broadcast_queue *queue = gossip_broadcast_queue(s->nodes[0].gossip);
 
 	while (broadcast_queue_length(queue) > 0) {
 		uint8_t buf[DATAGRAM_PAYLOAD];
@@ -145,9 +144,9 @@ static void exchange_digests(struct sim *s, uint32_t to, uint32_t from)
 	struct sim_node *n = &s->nodes[to], *other = &s->nodes[from];
 	const struct origin o = { .from = { .id = other->id, .addr = other->self.addr } };
 	uint8_t greeting[64];
-	size_t len = engine_write_digests(other->engine, &n->id, greeting, sizeof(greeting));
+	size_t len = gossip_write_digests(other->gossip, &n->id, greeting, sizeof(greeting));
 
-	engine_compare_digests(n->engine, &o, greeting, len, sim_clock(n));
+	gossip_compare_digests(n->gossip, &o, greeting, len, sim_clock(n));
 	node_schedule_tick(n);
 }
 
@@ -410,7 +409,7 @@ static int run_memory(struct run *r)
 		return run_fail(r, s, "the two differ, or do not know each other");
 	profiles = profiles_kb(&story);
 	r->metric[MEMBERS_KB] =
-		(double)members_memory_size(engine_members(s->nodes[0].engine)) / 1024 + profiles;
+		(double)members_memory_size(gossip_members(s->nodes[0].gossip)) / 1024 + profiles;
 	before = heap_kb();
 	sim_crash(s, 0);
 	r->metric[ALL_KB] = before - heap_kb() + profiles;
@@ -437,7 +436,7 @@ static void report_memory(const struct results *r, FILE *md, const char *dir)
 		"|---|---|\n"
 		"| %.0f | %.0f |\n\n"
 		"The total excludes encryption sessions, and whatever netd stores outside the "
-		"protocol engine.\n",
+		"gossip core.\n",
 		OWNERS, OWNERS * MEMORY_ROWS, VALUE, results_max(r, 0, MEMBERS_KB),
 		results_max(r, 0, ALL_KB));
 }

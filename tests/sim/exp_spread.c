@@ -54,17 +54,18 @@ static int render(void *self, uint32_t key, struct tlv_writer *w)
 
 static void hear(struct rumour *u, ms_t now)
 {
-	struct gossip_engine *e = u->node->engine;
-	uint32_t alive = members_alive_count(engine_members(e));
+	struct gossip *gossip = u->node->gossip;
+	uint32_t alive = members_alive_count(gossip_members(gossip));
 
 	if (u->heard)
 		return;
 	u->heard = true;
 	u->at = u->node->sim->now;
 	/* As a claim of the membership: 4 * ceil(log10(n + 1)). */
-	broadcast_enqueue(engine_broadcast_queue(e), 0, CLASS_RUMOUR, 0,
-			  engine_settings(e)->retransmit * (unsigned int)ceil(log10(alive + 1.0)),
-			  engine_settings(e)->gossip_fanout, now);
+	broadcast_enqueue(gossip_broadcast_queue(gossip), 0, CLASS_RUMOUR, 0,
+			  gossip_settings(gossip)->retransmit_mult *
+				  (unsigned int)ceil(log10(alive + 1.0)),
+			  gossip_settings(gossip)->gossip_fanout, now);
 }
 
 static void receive(void *self, const struct origin *o, const struct tlv *p, ms_t now)
@@ -86,9 +87,9 @@ static void attach_modules(struct sim *s, struct sim_node *n)
 	struct rumour *all = s->user, *u = &all[n->index];
 
 	*u = (struct rumour){ .node = n };
-	if (engine_attach_module(n->engine, &rumour_ops, u, NULL) < 0)
+	if (gossip_attach_module(n->gossip, &rumour_ops, u, NULL) < 0)
 		abort();
-	broadcast_set_source(engine_broadcast_queue(n->engine), CLASS_RUMOUR,
+	broadcast_set_source(gossip_broadcast_queue(n->gossip), CLASS_RUMOUR,
 			     (struct broadcast_source){ .render = render, .self = u });
 }
 
@@ -172,7 +173,7 @@ static void plot(const struct results *r, const char *dir)
 						   { "on a 200 ms tick", x, tick, 3, false },
 						   { "memberlist's push", x, push, 3, true },
 					   },
-				   .n = 3 },
+				   .n_series = 3 },
 		   dir, "spread");
 }
 

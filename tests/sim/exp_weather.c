@@ -102,10 +102,10 @@ static void heal_faults(struct sim *s)
 static bool all_equal(struct sim *s)
 {
 	for (uint32_t i = 0; i < NODES; i++) {
-		struct members *t = engine_members(s->nodes[i].engine);
+		struct members *t = gossip_members(s->nodes[i].gossip);
 
 		if (members_alive_count(t) != NODES ||
-		    members_root_hash(t) != members_root_hash(engine_members(s->nodes[0].engine)))
+		    members_root_hash(t) != members_root_hash(gossip_members(s->nodes[0].gossip)))
 			return false;
 	}
 	return true;
@@ -114,7 +114,7 @@ static bool all_equal(struct sim *s)
 static int check_counters(struct run *r, struct sim *s)
 {
 	for (uint32_t i = 0; i < NODES; i++) {
-		const struct engine_counters *c = engine_counters(s->nodes[i].engine);
+		const struct gossip_counters *c = gossip_counters(s->nodes[i].gossip);
 
 		if (c->bad_message || c->bad_tlv || c->forged || c->unknown_tlv)
 			return run_fail(r, s, "node %u refused what an honest node sent", i);
@@ -148,7 +148,7 @@ static int run(struct run *r)
 		return run_fail(r, s, "tables still differ two minutes after the storm");
 	status = check_counters(r, s);
 	for (uint32_t i = 0; i < NODES; i++)
-		refuted += members_at(engine_members(s->nodes[i].engine), 0)->incarnation;
+		refuted += members_at(gossip_members(s->nodes[i].gossip), 0)->incarnation;
 	r->metric[SETTLE_S] = (double)(s->now - calm) / 1e6;
 	r->metric[REFUTED] = refuted;
 	sim_free(s);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * memberlist-settings - settings that make the engine behave like memberlist
+ * memberlist-settings - settings that make the gossip core behave like memberlist
  *
  * These are memberlist's default parameters and rules, not its code, with all of heddle's
  * extensions off.  Its full state exchange every 30 s is not modelled; tables are still compared by
@@ -19,7 +19,7 @@ static inline struct settings settings_of_memberlist(void)
 	set.suspicion_mult = 4;
 	set.local_health = true;
 	set.dynamic_suspicion = true;
-	set.buddy = true;
+	set.buddy_system = true;
 	set.confirm_sends = 16; /* as often as the first suspicion, among 1,000 */
 	return set;
 }

@@ -218,7 +218,7 @@ void net_release_sent(struct sim_node *n)
 	while (n->stuck) {
 		struct message *m = release(&n->stuck);
 
-		if (n->engine)
+		if (n->gossip)
 			put_on_link(n, m);
 		else
 			free(m);
@@ -238,12 +238,12 @@ static void wait_in_socket(struct sim_node *n, struct message *m)
 	n->n_held++;
 }
 
-static void deliver_to_engine(struct sim_node *n, struct message *m)
+static void deliver_to_gossip(struct sim_node *n, struct message *m)
 {
 	struct sim *s = n->sim;
 	struct origin o = { .from = { .id = s->nodes[m->from].id,
 				      .addr = s->nodes[m->from].self.addr },
-			    .stream = m->stream };
+			    .is_stream = m->stream };
 
 	if (m->stream) {
 		n->traffic.stream_in += m->len + FRAME_OVERHEAD;
@@ -252,10 +252,10 @@ static void deliver_to_engine(struct sim_node *n, struct message *m)
 		n->traffic.bytes_in += m->len + FRAME_OVERHEAD;
 	}
 	trace_add(s, TRACE_RECEIVE, n->index, m->from, m->plain[0]);
-	engine_receive_gossip(n->engine, &o, m->plain, m->len, sim_clock(n));
+	gossip_receive(n->gossip, &o, m->plain, m->len, sim_clock(n));
 	free(m);
 	if (n->doomed)
-		node_destroy_engine(n);
+		node_destroy_gossip(n);
 }
 
 void net_deliver(struct sim *s, struct message *m)
@@ -263,7 +263,7 @@ void net_deliver(struct sim *s, struct message *m)
 	struct sim_node *n = &s->nodes[m->to];
 
 	/* A frame is sealed to the receiver's boot id, and a connection ends with the process. */
-	if (!n->engine || n->life != m->life) {
+	if (!n->gossip || n->life != m->life) {
 		free(m);
 	} else if (n->paused || n->blocked) {
 		wait_in_socket(n, m);
@@ -273,8 +273,8 @@ void net_deliver(struct sim *s, struct message *m)
 	} else {
 		if (!m->through)
 			carry(s, &n->link_in, s->now, m->len);
-		deliver_to_engine(n, m);
-		if (n->engine)
+		deliver_to_gossip(n, m);
+		if (n->gossip)
 			node_schedule_tick(n);
 	}
 }
@@ -285,8 +285,8 @@ void net_release(struct sim_node *n)
 		struct message *m = release(&n->held);
 
 		n->n_held--;
-		if (n->engine)
-			deliver_to_engine(n, m);
+		if (n->gossip)
+			deliver_to_gossip(n, m);
 		else
 			free(m);
 	}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * node - one simulated node: an engine and its environment
+ * node - one simulated node: a gossip core and its environment
  *
  * Signatures are hashes over the key and the message.  They are forgeable, but detect modified
  * messages like real ones.
@@ -143,11 +143,11 @@ static void env_event(void *ctx, const struct event *ev)
 const struct env_ops sim_env = {
 	.random = env_random,
 	.send = env_send,
-	.stream = env_stream,
+	.send_stream = env_stream,
 	.store = env_store,
 	.sign = env_sign,
 	.verify = env_verify,
-	.admitted = env_admitted,
+	.is_admitted = env_admitted,
 	.profile_find = env_profile_find,
 	.profile_intern = env_profile_intern,
 	.profile_release = env_profile_release,
@@ -158,7 +158,7 @@ const struct env_ops sim_env = {
 
 void node_schedule_tick(struct sim_node *n)
 {
-	ms_t due = engine_next_gossip_deadline(n->engine);
+	ms_t due = gossip_next_deadline(n->gossip);
 	int64_t at = (int64_t)due - n->clock_ahead;
 	us_t when;
 
@@ -176,24 +176,24 @@ void node_schedule_tick(struct sim_node *n)
 
 void node_tick(struct sim_node *n)
 {
-	if (!n->engine || n->paused || n->tick_at != n->sim->now)
+	if (!n->gossip || n->paused || n->tick_at != n->sim->now)
 		return; /* of an earlier life, or overtaken by an earlier tick */
 
 	n->tick_at = UINT64_MAX;
-	if (engine_next_gossip_deadline(n->engine) <= sim_clock(n))
-		engine_run_gossip_timers(n->engine, sim_clock(n));
+	if (gossip_next_deadline(n->gossip) <= sim_clock(n))
+		gossip_run_timers(n->gossip, sim_clock(n));
 	if (n->doomed)
-		node_destroy_engine(n);
+		node_destroy_gossip(n);
 	else
 		node_schedule_tick(n);
 }
 
-void node_destroy_engine(struct sim_node *n)
+void node_destroy_gossip(struct sim_node *n)
 {
 	if (n->sim->hooks.free_modules)
 		n->sim->hooks.free_modules(n->sim, n);
-	engine_free_gossip(n->engine);
-	n->engine = NULL;
+	gossip_free(n->gossip);
+	n->gossip = NULL;
 	n->doomed = n->paused = n->blocked = false;
 	n->tick_at = UINT64_MAX;
 	n->crash_in = 0;
@@ -204,61 +204,61 @@ void node_destroy_engine(struct sim_node *n)
 
 static void restore_record(void *ctx, const struct record *r)
 {
-	engine_restore_record(ctx, r);
+	gossip_restore_record(ctx, r);
 }
 
-/* Out of a copy, as an engine may store while it is restored. */
+/* Out of a copy, as a gossip core may store while it is restored. */
 static void restore_all(struct sim_node *n)
 {
 	struct store *copy = store_new();
 
 	store_copy(copy, n->store);
-	store_each(copy, restore_record, n->engine);
+	store_each(copy, restore_record, n->gossip);
 	store_free(copy);
 }
 
-static void make_engine(struct sim_node *n)
+static void create_gossip(struct sim_node *n)
 {
 	struct env env = { .ops = &sim_env, .ctx = n };
 
-	assert(!n->engine);
+	assert(!n->gossip);
 	n->self.generation++;
 	n->life++;
-	n->engine = engine_new_gossip(&env, &n->sim->settings, &n->self);
-	if (!n->engine)
+	n->gossip = gossip_new(&env, &n->sim->settings, &n->self);
+	if (!n->gossip)
 		abort();
 	if (n->sim->hooks.attach_modules)
 		n->sim->hooks.attach_modules(n->sim, n);
 	restore_all(n);
 }
 
-static void start_engine(struct sim_node *n)
+static void start_gossip(struct sim_node *n)
 {
-	engine_start_gossip(n->engine, sim_clock(n));
+	gossip_start(n->gossip, sim_clock(n));
 	node_schedule_tick(n);
 }
 
 void sim_start(struct sim *s, uint32_t node)
 {
 	trace_add(s, TRACE_DO, node, node, 's');
-	make_engine(&s->nodes[node]);
-	start_engine(&s->nodes[node]);
+	create_gossip(&s->nodes[node]);
+	start_gossip(&s->nodes[node]);
 }
 
 void sim_join(struct sim *s, uint32_t node, uint32_t seed_node)
 {
 	struct sim_node *n = &s->nodes[node];
 
-	engine_join_cluster(n->engine, &s->nodes[seed_node].self.addr, 1, sim_clock(n));
+	gossip_join_cluster(n->gossip, &s->nodes[seed_node].self.addr, 1, sim_clock(n));
 	node_schedule_tick(n);
 }
 
 static void add_known_member(struct sim_node *n, const struct sim_node *other)
 {
-	const struct profile *p = members_at(engine_members(other->engine), 0)->profile;
+	const struct profile *p = members_at(gossip_members(other->gossip), 0)->profile;
 
-	engine_restore_record(n->engine, &(struct record){ .kind = RECORD_MEMBER,
-							   .key = p->id.b,
+	gossip_restore_record(n->gossip, &(struct record){ .kind = RECORD_MEMBER,
+							   .key = p->id.bytes,
 							   .key_len = NODE_ID_LEN,
 							   .value = p->bytes,
 							   .len = p->len });
@@ -267,19 +267,19 @@ static void add_known_member(struct sim_node *n, const struct sim_node *other)
 void sim_start_known(struct sim *s)
 {
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		make_engine(&s->nodes[i]);
+		create_gossip(&s->nodes[i]);
 	for (uint32_t i = 0; i < s->n_nodes; i++)
 		for (uint32_t j = 0; j < s->n_nodes; j++)
 			if (i != j)
 				add_known_member(&s->nodes[i], &s->nodes[j]);
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		start_engine(&s->nodes[i]);
+		start_gossip(&s->nodes[i]);
 }
 
 void sim_crash(struct sim *s, uint32_t node)
 {
 	trace_add(s, TRACE_DO, node, node, 'c');
-	node_destroy_engine(&s->nodes[node]);
+	node_destroy_gossip(&s->nodes[node]);
 }
 
 void sim_crash_in_write(struct sim *s, uint32_t node, uint32_t n)
@@ -295,12 +295,12 @@ void sim_pause(struct sim *s, uint32_t node)
 
 static void tick_after_pause(struct sim_node *n)
 {
-	if (!n->engine)
+	if (!n->gossip)
 		return;
-	if (engine_next_gossip_deadline(n->engine) <= sim_clock(n))
-		engine_run_gossip_timers(n->engine, sim_clock(n));
+	if (gossip_next_deadline(n->gossip) <= sim_clock(n))
+		gossip_run_timers(n->gossip, sim_clock(n));
 	if (n->doomed)
-		node_destroy_engine(n);
+		node_destroy_gossip(n);
 }
 
 static void resume_process(struct sim_node *n)
@@ -312,7 +312,7 @@ static void resume_process(struct sim_node *n)
 	net_release(n);
 	if (!n->sim->timers_first)
 		tick_after_pause(n);
-	if (n->engine)
+	if (n->gossip)
 		node_schedule_tick(n);
 }
 
@@ -342,7 +342,7 @@ void sim_jump_clock(struct sim *s, uint32_t node, uint32_t ms)
 	s->nodes[node].clock_ahead += ms;
 	s->nodes[node].tick_at = UINT64_MAX;
 	trace_add(s, TRACE_DO, node, node, 'j');
-	if (s->nodes[node].engine)
+	if (s->nodes[node].gossip)
 		node_schedule_tick(&s->nodes[node]);
 }
 
@@ -354,7 +354,7 @@ void sim_copy_disk(struct sim *s, uint32_t from, uint32_t to)
 
 int sim_view(struct sim *s, uint32_t observer, uint32_t subject)
 {
-	struct members *t = engine_members(s->nodes[observer].engine);
+	struct members *t = gossip_members(s->nodes[observer].gossip);
 	uint32_t slot = members_find(t, &s->nodes[subject].id);
 
 	return slot == MEMBER_NONE ? -1 : members_at(t, slot)->state;

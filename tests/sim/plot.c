@@ -120,14 +120,14 @@ static void draw_series(FILE *f, const struct plot_series *s, const struct axis 
 	double key = TOP + 12 + 18.0 * nth;
 
 	fprintf(f, "<polyline fill='none' stroke='%s' stroke-width='1.8'%s points='", colour, dash);
-	for (unsigned int i = 0; i < s->n; i++)
-		if (can_show(x, s->x[i]) && can_show(y, s->y[i]))
-			fprintf(f, "%.1f,%.1f ", x_of(x, s->x[i]), y_of(y, s->y[i]));
+	for (unsigned int i = 0; i < s->n_points; i++)
+		if (can_show(x, s->x_values[i]) && can_show(y, s->y_values[i]))
+			fprintf(f, "%.1f,%.1f ", x_of(x, s->x_values[i]), y_of(y, s->y_values[i]));
 	fprintf(f, "'/>\n");
-	for (unsigned int i = 0; i < s->n; i++)
-		if (can_show(x, s->x[i]) && can_show(y, s->y[i]))
+	for (unsigned int i = 0; i < s->n_points; i++)
+		if (can_show(x, s->x_values[i]) && can_show(y, s->y_values[i]))
 			fprintf(f, "<circle cx='%.1f' cy='%.1f' r='2.8' fill='%s'/>\n",
-				x_of(x, s->x[i]), y_of(y, s->y[i]), colour);
+				x_of(x, s->x_values[i]), y_of(y, s->y_values[i]), colour);
 	fprintf(f,
 		"<line x1='%d' y1='%.1f' x2='%d' y2='%.1f' stroke='%s' stroke-width='1.8'%s/>"
 		"<text x='%d' y='%.1f'>%s</text>\n",
@@ -154,9 +154,9 @@ void plot_write(const struct plot *p, const char *dir, const char *name)
 	char path[PATH_MAX];
 	FILE *f;
 
-	for (unsigned int i = 0; i < p->n; i++) {
-		widen(&x, p->series[i].x, p->series[i].n);
-		widen(&y, p->series[i].y, p->series[i].n);
+	for (unsigned int i = 0; i < p->n_series; i++) {
+		widen(&x, p->series[i].x_values, p->series[i].n_points);
+		widen(&y, p->series[i].y_values, p->series[i].n_points);
 	}
 	if (!p->log_y)
 		y.low = fmin(y.low, 0);
@@ -172,7 +172,7 @@ void plot_write(const struct plot *p, const char *dir, const char *name)
 	draw_frame(f, p);
 	draw_ticks(f, &x, true);
 	draw_ticks(f, &y, false);
-	for (unsigned int i = 0; i < p->n; i++)
+	for (unsigned int i = 0; i < p->n_series; i++)
 		draw_series(f, &p->series[i], &x, &y, i);
 	fprintf(f, "</svg>\n");
 	if (fclose(f) != 0) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* profiles - one copy of each member's profile, shared by every engine of a simulation */
+/* profiles - one copy of each member's profile, shared by every gossip core of a simulation */
 #include "tests/sim/sim.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 struct profiles {
 	struct profile **slot; /* hash of the signed bytes */
-	size_t n, cap;
+	size_t count, cap;
 };
 
 struct profiles *profiles_new(void)
@@ -51,7 +51,7 @@ const struct profile *profiles_find(struct profiles *p, const uint8_t *bytes, si
 
 static void grow(struct profiles *p)
 {
-	struct profiles bigger = { .cap = p->cap ? p->cap * 2 : 64, .n = p->n };
+	struct profiles bigger = { .cap = p->cap ? p->cap * 2 : 64, .count = p->count };
 
 	bigger.slot = calloc(bigger.cap, sizeof(struct profile *));
 	if (!bigger.slot)
@@ -67,13 +67,13 @@ const struct profile *profiles_intern(struct profiles *p, struct profile *mine)
 {
 	struct profile **at;
 
-	if (p->n * 2 >= p->cap)
+	if (p->count * 2 >= p->cap)
 		grow(p);
 	at = find(p, mine->bytes, mine->len);
 	if (*at) {
 		member_profile_free(mine);
 		return *at;
 	}
-	p->n++;
+	p->count++;
 	return *at = mine;
 }

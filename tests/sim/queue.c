@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 struct queue {
-	struct sim_event *h;
-	size_t n, cap;
+	struct sim_event *heap;
+	size_t count, cap;
 	uint64_t order;
 };
 
@@ -17,10 +17,10 @@ struct queue *queue_new(void)
 
 void queue_free(struct queue *q)
 {
-	for (size_t i = 0; i < q->n; i++)
-		if (q->h[i].what == SIM_EVENT_DELIVER)
-			free(q->h[i].message);
-	free(q->h);
+	for (size_t i = 0; i < q->count; i++)
+		if (q->heap[i].what == SIM_EVENT_DELIVER)
+			free(q->heap[i].message);
+	free(q->heap);
 	free(q);
 }
 
@@ -34,25 +34,25 @@ void queue_put(struct queue *q, const struct sim_event *h)
 	struct sim_event it = *h;
 	size_t i;
 
-	if (q->n == q->cap) {
+	if (q->count == q->cap) {
 		q->cap = q->cap ? q->cap * 2 : 1024;
-		q->h = realloc(q->h, q->cap * sizeof(*q->h));
-		if (!q->h)
+		q->heap = realloc(q->heap, q->cap * sizeof(*q->heap));
+		if (!q->heap)
 			abort();
 	}
 	it.order = q->order++;
 	/* Four children a parent: half as many levels, and they share cache lines. */
-	for (i = q->n++; i > 0 && sooner(&it, &q->h[(i - 1) / 4]); i = (i - 1) / 4)
-		q->h[i] = q->h[(i - 1) / 4];
-	q->h[i] = it;
+	for (i = q->count++; i > 0 && sooner(&it, &q->heap[(i - 1) / 4]); i = (i - 1) / 4)
+		q->heap[i] = q->heap[(i - 1) / 4];
+	q->heap[i] = it;
 }
 
 static size_t soonest_child(const struct queue *q, size_t parent)
 {
 	size_t first = 4 * parent + 1, best = first;
 
-	for (size_t i = first + 1; i < first + 4 && i < q->n; i++)
-		if (sooner(&q->h[i], &q->h[best]))
+	for (size_t i = first + 1; i < first + 4 && i < q->count; i++)
+		if (sooner(&q->heap[i], &q->heap[best]))
 			best = i;
 	return best;
 }
@@ -62,19 +62,19 @@ bool queue_take(struct queue *q, us_t until, struct sim_event *ret)
 	struct sim_event last;
 	size_t i = 0;
 
-	if (q->n == 0 || q->h[0].at > until)
+	if (q->count == 0 || q->heap[0].at > until)
 		return false;
 
-	*ret = q->h[0];
-	last = q->h[--q->n];
-	while (4 * i + 1 < q->n) {
+	*ret = q->heap[0];
+	last = q->heap[--q->count];
+	while (4 * i + 1 < q->count) {
 		size_t child = soonest_child(q, i);
 
-		if (!sooner(&q->h[child], &last))
+		if (!sooner(&q->heap[child], &last))
 			break;
-		q->h[i] = q->h[child];
+		q->heap[i] = q->heap[child];
 		i = child;
 	}
-	q->h[i] = last;
+	q->heap[i] = last;
 	return true;
 }

@@ -12,9 +12,9 @@ void rows_world_attach_modules(struct sim *s, struct sim_node *n)
 {
 	struct rows_world *w = s->user;
 
-	w->rows[n->index] = rows_new(n->engine);
+	w->rows[n->index] = rows_new(n->gossip);
 	if (!w->rows[n->index] ||
-	    engine_attach_module(n->engine, &rows_ops, w->rows[n->index], NULL) < 0)
+	    gossip_attach_module(n->gossip, &rows_ops, w->rows[n->index], NULL) < 0)
 		abort();
 }
 
@@ -36,7 +36,7 @@ static double loss(struct sim *s, uint32_t from, uint32_t to)
 static void on_event(struct sim *s, struct sim_node *n, const struct event *ev, uint32_t subject)
 {
 	struct rows_world *w = s->user;
-	const struct row_event *more = ev->more;
+	const struct row_event *more = ev->payload;
 
 	(void)subject;
 	if (ev->kind != EVENT_ROW || w->heard[n->index] ||

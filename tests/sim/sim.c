@@ -45,8 +45,8 @@ struct sim *sim_new(uint64_t seed, const struct settings *settings, const struct
 void sim_free(struct sim *s)
 {
 	for (uint32_t i = 0; i < s->n_nodes; i++) {
-		if (s->nodes[i].engine)
-			node_destroy_engine(&s->nodes[i]);
+		if (s->nodes[i].gossip)
+			node_destroy_gossip(&s->nodes[i]);
 		store_free(s->nodes[i].store);
 	}
 	free(s->nodes);
@@ -69,12 +69,12 @@ static void name_node(struct sim *s, struct sim_node *n, uint32_t i)
 		n->self.key[at] = (uint8_t)sim_random(s);
 	memcpy(n->self.key, &i, sizeof(i));
 	(void)snprintf(n->self.name, sizeof(n->self.name), "node-%u", i);
-	n->self.addr.ip =
-		(struct ip_addr){ .family = AF_INET,
-				  .b = { 10, (uint8_t)(i >> 16), (uint8_t)(i >> 8), (uint8_t)i } };
+	n->self.addr.ip = (struct ip_addr){ .family = AF_INET,
+					    .bytes = { 10, (uint8_t)(i >> 16), (uint8_t)(i >> 8),
+						       (uint8_t)i } };
 	n->self.addr.port = 7946;
 	node_id_of_key(n->self.key, &n->id);
-	sim_env.sign(n, (const uint8_t *)n->self.name, strlen(n->self.name), n->self.admission);
+	sim_env.sign(n, (const uint8_t *)n->self.name, strlen(n->self.name), n->self.certificate);
 	for (size_t at = 0; at < sizeof(n->streams) / sizeof(n->streams[0]); at++)
 		n->streams[at].to = UINT32_MAX;
 }
@@ -92,7 +92,8 @@ void sim_add(struct sim *s, uint32_t n)
 
 uint32_t sim_index_of(const struct sim *s, const struct node_addr *addr)
 {
-	uint32_t index = (uint32_t)(addr->ip.b[1] << 16 | addr->ip.b[2] << 8 | addr->ip.b[3]);
+	uint32_t index =
+		(uint32_t)(addr->ip.bytes[1] << 16 | addr->ip.bytes[2] << 8 | addr->ip.bytes[3]);
 
 	return index < s->n_nodes ? index : UINT32_MAX;
 }

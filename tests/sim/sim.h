@@ -2,7 +2,7 @@
 /*
  * sim - a deterministic discrete-event simulator of a cluster, with fault injection
  *
- * Every node is a real engine (overlay/members/gossip-engine.h) in a simulated environment: a virtual
+ * Every node is a real gossip core (overlay/members/gossip-core.h) in a simulated environment: a virtual
  * clock, datagrams as events in one queue, and an in-memory disk.  The same seed reproduces a run
  * byte for byte.
  *
@@ -19,7 +19,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 
 typedef uint64_t us_t; /* virtual time in microseconds since the simulation began */
@@ -42,7 +42,7 @@ extern const struct net net_lan; /* 0.5 to 1.5 ms, no loss, 100 Mbit/s */
 
 /* Traffic counters of a node. */
 struct traffic {
-	uint64_t datagrams_out, datagrams_in; /* in: delivered to the engine */
+	uint64_t datagrams_out, datagrams_in; /* in: delivered to the gossip core */
 	uint64_t bytes_out, bytes_in;	      /* UDP payload with the frame */
 	uint64_t stream_out, stream_in;	      /* bytes over streams */
 	uint64_t streams_out;		      /* messages over streams */
@@ -56,15 +56,15 @@ struct held; /* a message queued for a paused process */
 struct sim_node {
 	struct sim *sim;
 	uint32_t index;
-	struct gossip_engine *engine; /* NULL: not running */
-	struct engine_self self;
+	struct gossip *gossip; /* NULL: not running */
+	struct gossip_self self;
 	struct node_id id;
 	int64_t clock_ahead;	/* ms by which its clock differs from the simulation's */
 	us_t tick_at;		/* of the tick event that counts; others are stale */
 	us_t link_out, link_in; /* when the link is free again */
 	bool paused;
 	bool blocked; /* its network is blocked: its first send pauses it */
-	bool doomed;  /* crashed inside an engine call: it sends nothing more */
+	bool doomed;  /* crashed inside a gossip call: it sends nothing more */
 	bool started;
 	uint32_t life;			 /* number of starts */
 	uint32_t crash_in;		 /* durable writes until it crashes in one; 0: never */
@@ -89,7 +89,7 @@ struct sim_hooks {
 	double (*loss)(struct sim *s, uint32_t from, uint32_t to);
 	/* Each message, as its sender gives it to the network. */
 	void (*sent)(struct sim *s, uint32_t from, uint32_t to, const uint8_t *plain, size_t len);
-	/* Attach the experiment's modules before the engine starts. */
+	/* Attach the experiment's modules before the gossip core starts. */
 	void (*attach_modules)(struct sim *s, struct sim_node *n);
 	/* Free what attach_modules() made. */
 	void (*free_modules)(struct sim *s, struct sim_node *n);
@@ -153,7 +153,7 @@ void sim_at(struct sim *s, us_t at, void (*fn)(struct sim *s, uint32_t arg), uin
 
 static inline bool sim_is_up(const struct sim *s, uint32_t node)
 {
-	return s->nodes[node].engine != NULL;
+	return s->nodes[node].gossip != NULL;
 }
 
 ms_t sim_clock(const struct sim_node *n);
@@ -212,7 +212,7 @@ void net_release_sent(struct sim_node *n); /* send what was held while blocked *
 extern const struct env_ops sim_env;
 void node_schedule_tick(struct sim_node *n); /* make sure that its next tick is queued */
 void node_tick(struct sim_node *n);
-void node_destroy_engine(struct sim_node *n);
+void node_destroy_gossip(struct sim_node *n);
 
 struct profiles *profiles_new(void);
 void profiles_free(struct profiles *p);

@@ -11,7 +11,7 @@ unsigned int results_of(const struct results *r, unsigned int point, unsigned in
 	unsigned int n = 0;
 
 	for (unsigned int i = 0; i < r->seeds; i++) {
-		double v = r->v[((size_t)point * r->seeds + i) * METRICS_MAX + metric];
+		double v = r->values[((size_t)point * r->seeds + i) * METRICS_MAX + metric];
 
 		if (!isnan(v))
 			ret[n++] = v;
@@ -101,8 +101,8 @@ static double one_draw(const struct results *r, unsigned int point, unsigned int
 	for (unsigned int i = 0; i < r->seeds; i++) {
 		unsigned int at = sim_random_below(dice, r->seeds);
 
-		over += r->v[((size_t)point * r->seeds + at) * METRICS_MAX + metric];
-		under += r->v[((size_t)base * r->seeds + at) * METRICS_MAX + metric];
+		over += r->values[((size_t)point * r->seeds + at) * METRICS_MAX + metric];
+		under += r->values[((size_t)base * r->seeds + at) * METRICS_MAX + metric];
 	}
 	return over / under;
 }

@@ -23,7 +23,7 @@ struct entry {
 
 struct store {
 	struct entry **bucket;
-	size_t n_buckets, n;
+	size_t n_buckets, count;
 	uint64_t order, durable; /* of the last record; of the last that was durable */
 };
 
@@ -94,7 +94,7 @@ static void drop(struct store *st, struct entry **at)
 	*at = e->next;
 	free(e->older);
 	free(e);
-	st->n--;
+	st->count--;
 }
 
 static bool would_stay(const struct store *st, const struct entry *e, us_t now)
@@ -110,7 +110,7 @@ static struct entry *remove_record(struct store *st, struct entry **at, us_t now
 	if (!e)
 		return NULL;
 	*at = e->next;
-	st->n--;
+	st->count--;
 	older = e->older;
 	if (would_stay(st, e, now)) {
 		free(older);
@@ -126,7 +126,7 @@ int store_put(struct store *st, const struct record *r, bool durable, us_t now)
 {
 	struct entry **at, *e, *older;
 
-	if (st->n >= st->n_buckets)
+	if (st->count >= st->n_buckets)
 		grow(st);
 	e = malloc(sizeof(*e) + r->key_len + r->len);
 	if (!e)
@@ -150,7 +150,7 @@ int store_put(struct store *st, const struct record *r, bool durable, us_t now)
 	if (r->len > 0)
 		memcpy(e->bytes + r->key_len, r->value, r->len);
 	*at = e;
-	st->n++;
+	st->count++;
 
 	return 0;
 }

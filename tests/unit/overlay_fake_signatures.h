@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * overlay_fake_signatures - an engine environment with fake signatures that anyone can forge
+ * overlay_fake_signatures - a gossip environment with fake signatures that anyone can forge
  *
  * Only a signature's first byte decides whether it is valid.  This serves tests of the code behind
  * verification, and fuzzers, which can guess a byte but not an Ed25519 signature.

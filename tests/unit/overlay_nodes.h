@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/row-replication.h"
@@ -33,8 +33,8 @@ struct letter {
 
 struct node {
 	int index;
-	struct engine_self self;
-	struct gossip_engine *engine; /* NULL: not running */
+	struct gossip_self self;
+	struct gossip *gossip; /* NULL: not running */
 	struct rows *rows;
 	void *more;		    /* the module that the test attached */
 	unsigned int heard[EVENTS]; /* event counts by kind since the start */
@@ -114,11 +114,11 @@ static inline void on_event(void *ctx, const struct event *ev)
 
 static const struct env_ops ops = { .random = fill_random,
 				    .send = send_datagram,
-				    .stream = send_stream,
+				    .send_stream = send_stream,
 				    .store = keep,
 				    .sign = lax_sign,
 				    .verify = lax_verify,
-				    .admitted = lax_admitted,
+				    .is_admitted = lax_admitted,
 				    .event = on_event };
 
 static inline void start(int i)
@@ -129,21 +129,21 @@ static inline void start(int i)
 
 	n->index = i;
 	n->self.key[0] = (uint8_t)(i + 1);
-	n->self.admission[0] = LAX_SIGNED;
+	n->self.certificate[0] = LAX_SIGNED;
 	(void)snprintf(n->self.name, sizeof(n->self.name), "node-%d", i);
 	n->self.addr = (struct node_addr){ { AF_INET, { 192, 0, 2, 1 } }, (uint16_t)(PORT + i) };
 	n->self.generation++;
 	memset(n->heard, 0, sizeof(n->heard));
-	n->engine = engine_new_gossip(&env, NULL, &n->self);
-	assert_non_null(n->engine);
-	n->rows = rows_new(n->engine);
+	n->gossip = gossip_new(&env, NULL, &n->self);
+	assert_non_null(n->gossip);
+	n->rows = rows_new(n->gossip);
 	assert_non_null(n->rows);
-	assert_int_equal(engine_attach_module(n->engine, &rows_ops, n->rows, NULL), 0);
+	assert_int_equal(gossip_attach_module(n->gossip, &rows_ops, n->rows, NULL), 0);
 	if (plug.in)
 		plug.in(n);
-	engine_start_gossip(n->engine, now);
+	gossip_start(n->gossip, now);
 	rows_start_replication(n->rows, now);
-	engine_join_cluster(n->engine, seeds, 1, now);
+	gossip_join_cluster(n->gossip, seeds, 1, now);
 }
 
 static inline void stop_node(int i)
@@ -151,8 +151,8 @@ static inline void stop_node(int i)
 	if (plug.out)
 		plug.out(&nodes[i]);
 	rows_free(nodes[i].rows);
-	engine_free_gossip(nodes[i].engine);
-	nodes[i].engine = NULL;
+	gossip_free(nodes[i].gossip);
+	nodes[i].gossip = NULL;
 }
 
 static inline void deliver_all(void)
@@ -160,11 +160,11 @@ static inline void deliver_all(void)
 	for (unsigned int i = 0; i < n_wire; i++) {
 		struct letter l = wire[i];
 		struct node *to = &nodes[l.to], *from = &nodes[l.from];
-		struct origin o = { .stream = l.stream, .from.addr = from->self.addr };
+		struct origin o = { .is_stream = l.stream, .from.addr = from->self.addr };
 
 		node_id_of_key(from->self.key, &o.from.id);
-		if (to->engine && !to->drops_input)
-			engine_receive_gossip(to->engine, &o, l.plain, l.len, now);
+		if (to->gossip && !to->drops_input)
+			gossip_receive(to->gossip, &o, l.plain, l.len, now);
 		free(l.plain);
 	}
 	n_wire = 0;
@@ -174,8 +174,8 @@ static inline void run(ms_t time)
 {
 	for (ms_t end = now + time; now < end; now += STEP) {
 		for (int i = 0; i < NODES; i++)
-			if (nodes[i].engine && engine_next_gossip_deadline(nodes[i].engine) <= now)
-				engine_run_gossip_timers(nodes[i].engine, now);
+			if (nodes[i].gossip && gossip_next_deadline(nodes[i].gossip) <= now)
+				gossip_run_timers(nodes[i].gossip, now);
 		deliver_all();
 	}
 }
@@ -193,7 +193,7 @@ static inline int set_up(void **state)
 		start(i);
 	run(5000);
 	for (int i = 0; i < NODES; i++)
-		assert_int_equal(members_alive_count(engine_members(nodes[i].engine)), NODES);
+		assert_int_equal(members_alive_count(gossip_members(nodes[i].gossip)), NODES);
 
 	return 0;
 }
@@ -202,7 +202,7 @@ static inline int tear_down(void **state)
 {
 	(void)state;
 	for (int i = 0; i < NODES; i++)
-		if (nodes[i].engine)
+		if (nodes[i].gossip)
 			stop_node(i);
 	for (unsigned int i = 0; i < n_wire; i++)
 		free(wire[i].plain);

@@ -26,8 +26,8 @@ static inline bool packets_in_range(const struct element *el, const struct nft_v
 	for (size_t i = 0; i < NFT_FIELDS && types[i] != NFT_TYPE_NONE; i++) {
 		const size_t len = types[i] == NFT_TYPE_IPV6 ? 16 : 4;
 
-		if (memcmp(key->b + at, el->key + at, len) < 0 ||
-		    memcmp(key->b + at, el->key + key->len + at, len) > 0)
+		if (memcmp(key->bytes + at, el->key + at, len) < 0 ||
+		    memcmp(key->bytes + at, el->key + key->len + at, len) > 0)
 			return false;
 		at += len;
 	}
@@ -55,8 +55,8 @@ static inline bool packets_in_set(const struct policy *p, const struct policy_se
 	}
 	if (s->kind == POLICY_PODS || s->kind == POLICY_NAMED)
 		return elements_find_desired(&p->elements, s->id + v6, &key);
-	for (size_t i = 0; i < s->elements.n; i++)
-		if ((s->kind == POLICY_PORTS || s->elements.list[i]->map == s->id + v6) &&
+	for (size_t i = 0; i < s->elements.count; i++)
+		if ((s->kind == POLICY_PORTS || s->elements.list[i]->map_id == s->id + v6) &&
 		    packets_in_range(s->elements.list[i], &key, s->nft[v6].key))
 			return true;
 
@@ -70,12 +70,12 @@ static inline bool packets_pass_chain(const struct policy *p, const char *name,
 
 	while (c && strcmp(c->name, name) != 0)
 		c = c->next;
-	for (size_t i = 0; c && i < c->lines.n; i++) {
-		const struct policy_rule *l = &c->lines.list[i];
+	for (size_t i = 0; c && i < c->allow_rules.count; i++) {
+		const struct policy_rule *l = &c->allow_rules.list[i];
 
 		if ((!l->peers || packets_in_set(p, l->peers, c->direction, packet)) &&
 		    (!l->ports || packets_in_set(p, l->ports, c->direction, packet)) &&
-		    (!l->named || packets_in_set(p, l->named, c->direction, packet)))
+		    (!l->named_ports || packets_in_set(p, l->named_ports, c->direction, packet)))
 			return true;
 	}
 

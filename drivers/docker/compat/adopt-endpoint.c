@@ -147,11 +147,11 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 		.capability_args =
 			json_pack("{s:O*}", "portMappings", json_object_get(ports, "ports")),
 		.result = format_adopted_cni_result(net, record, owner, inside.ifname),
-		.heddle = cache_make_metadata(*name ? name : id, netns, e),
+		.metadata = cache_make_metadata(*name ? name : id, netns, e),
 	};
-	if (!entry.heddle)
+	if (!entry.metadata)
 		return -EIO;
-	json_object_set_new(entry.heddle, "inside", json_string(inside.ifname));
+	json_object_set_new(entry.metadata, "inside", json_string(inside.ifname));
 
 	r = cache_write_attachment(&env, &entry, e);
 	if (r < 0)
@@ -187,7 +187,7 @@ static struct docker_endpoint *convert_netd_record(const struct network *net, co
 	record->mac = json_text(old, "mac");
 	(void)ip_net_parse(json_text(old, "ipv4"), &record->ipv4);
 	(void)ip_net_parse(json_text(old, "ipv6"), &record->ipv6);
-	record->gateway = has_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
+	record->gateway_state = has_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
 	record->in_cluster = net->scope == NETWORK_SWARM;
 	record->is_adopted = true;
 	json_object_foreach(json_object_get(entry, "Containers"), key, container)

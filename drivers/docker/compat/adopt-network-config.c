@@ -101,7 +101,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 		complete_adopted_subnet(net, value);
 	json_object_foreach(json_object_get(entry, "Labels"), key, value)
 		network_pairs_set(&net->labels, key, json_string_value(value) ?: "");
-	net->from_top = strcmp(json_text(ipam, "Driver"), "default") == 0;
+	net->allocates_from_top = strcmp(json_text(ipam, "Driver"), "default") == 0;
 	r = network_build_conflist(net, leases, e);
 	if (r < 0)
 		return r;

@@ -89,7 +89,7 @@ static bool has_endpoint_with_ip(const json_t *records, const char *family, cons
  * --aux-address.
  */
 static void add_aux_addresses(const json_t *records, const char *family, const json_t *subnet,
-			      struct network_request *n)
+			      struct network_request *request)
 {
 	const char *net = json_text(subnet, "net"), *key;
 	const json_t *unused;
@@ -101,12 +101,12 @@ static void add_aux_addresses(const json_t *records, const char *family, const j
 		    strncmp(key, net, strlen(net)) == 0 &&
 		    strcmp(ip, json_text(subnet, "gateway")) != 0 &&
 		    !has_endpoint_with_ip(records, family, ip))
-			network_pairs_add(&n->ipam.aux, ip, ip);
+			network_pairs_add(&request->ipam.aux, ip, ip);
 	}
 }
 
 static void add_adopted_subnet(const json_t *records, const char *family, const json_t *subnet,
-			       const json_t *entry, struct network_request *n)
+			       const json_t *entry, struct network_request *request)
 {
 	const json_t *pool = find_network_ipam_pool(records, json_text(subnet, "net")), *ip;
 	const json_t *config = find_docker_ipam_config(entry, json_text(subnet, "net"));
@@ -114,48 +114,48 @@ static void add_adopted_subnet(const json_t *records, const char *family, const 
 	char text[IP_NET_STRLEN];
 	struct ip_net parsed;
 
-	strlist_add_csv(&n->ipam.subnets, json_text(subnet, "net"));
+	strlist_add_csv(&request->ipam.subnets, json_text(subnet, "net"));
 	if (*json_text(subnet, "gateway"))
-		strlist_add_csv(&n->ipam.gateways, json_text(subnet, "gateway"));
+		strlist_add_csv(&request->ipam.gateways, json_text(subnet, "gateway"));
 	if (ip_net_parse(range, &parsed) == 0) {
 		parsed.addr = ip_net_first(&parsed);
-		strlist_add_csv(&n->ipam.ranges, ip_net_str(&parsed, text));
+		strlist_add_csv(&request->ipam.ranges, ip_net_str(&parsed, text));
 	}
 	/* Without a pool the addresses are chosen by Docker's own IPAM. */
-	n->net.from_top |= !pool;
+	request->net.allocates_from_top |= !pool;
 	if (!config)
-		add_aux_addresses(records, family, subnet, n);
+		add_aux_addresses(records, family, subnet, request);
 	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, ip)
 		if (json_string_length(ip) > 0)
-			network_pairs_set(&n->ipam.aux, name, json_string_value(ip));
+			network_pairs_set(&request->ipam.aux, name, json_string_value(ip));
 }
 
 /* @entry: dockerd's description of the network, or NULL */
 static void describe_legacy_network(const json_t *records, const json_t *record,
-				    const json_t *entry, struct network_request *n)
+				    const json_t *entry, struct network_request *request)
 {
 	const json_int_t mtu = json_integer_value(json_object_get(record, "mtu"));
 	AUTO_FREE char *mtu_text = xasprintf("%d", (int)mtu);
 	const json_t *value;
 	const char *key;
 
-	n->net.ipv4 = json_object_get(record, "ipv4");
-	n->net.ipv6 = json_object_get(record, "ipv6");
-	n->net.internal = json_is_true(json_object_get(record, "internal"));
-	n->names_default = n->force = n->is_in_use = true;
-	n->has_bridge = !json_is_true(json_object_get(record, "adopted"));
+	request->net.ipv4 = json_object_get(record, "ipv4");
+	request->net.ipv6 = json_object_get(record, "ipv6");
+	request->net.internal = json_is_true(json_object_get(record, "internal"));
+	request->dns_by_default = request->force = request->is_in_use = true;
+	request->has_bridge = !json_is_true(json_object_get(record, "adopted"));
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		if (json_object_get(record, families[i]))
 			add_adopted_subnet(records, families[i],
-					   json_object_get(record, families[i]), entry, n);
-	network_pairs_add(&n->net.options, "com.docker.network.bridge.name",
+					   json_object_get(record, families[i]), entry, request);
+	network_pairs_add(&request->net.options, "com.docker.network.bridge.name",
 			  json_text(record, "bridge"));
 	if (json_is_true(json_object_get(record, "ports")))
-		network_pairs_add(&n->net.options, "ports", "heddle");
+		network_pairs_add(&request->net.options, "ports", "heddle");
 	if (mtu > 0)
-		network_pairs_add(&n->net.options, "mtu", mtu_text);
+		network_pairs_add(&request->net.options, "mtu", mtu_text);
 	json_object_foreach(json_object_get(entry, "Labels"), key, value)
-		network_pairs_add(&n->net.labels, key, json_string_value(value) ?: "");
+		network_pairs_add(&request->net.labels, key, json_string_value(value) ?: "");
 }
 
 /* ---- one network --------------------------------------------------------------- */
@@ -168,7 +168,7 @@ static const struct network *find_adopted_network(const struct driver *d, const 
 
 	if (linked || *json_text(record, "shared"))
 		return store_network_by_name(s, linked ?: json_text(record, "shared"));
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		if (strcmp(ownership_get_docker_id(&s->networks[i]), id) == 0)
 			return &s->networks[i];
 
@@ -178,29 +178,29 @@ static const struct network *find_adopted_network(const struct driver *d, const 
 /* The network gets its Docker name, unless that is unknown, invalid in heddle, or taken. */
 static int create_adopted_network(const struct driver *d, const struct store *s, const char *id,
 				  const json_t *records, const json_t *entry,
-				  struct network_request *n, struct err *e)
+				  struct network_request *request, struct err *e)
 {
 	const char *name = json_text(entry, "Name");
 	struct err why = { 0 };
 	int r;
 
-	n->net.name = network_check_name(name, NULL) == 0 &&
-				      !store_network_by_name_or_alias(s, name)
-			      ? xstrdup(name)
-			      : xasprintf("docker-%.12s", id);
-	n->creator = CREATOR_DOCKER;
-	n->docker_id = id;
+	request->net.name = network_check_name(name, NULL) == 0 &&
+					    !store_network_by_name_or_alias(s, name)
+				    ? xstrdup(name)
+				    : xasprintf("docker-%.12s", id);
+	request->creator = CREATOR_DOCKER;
+	request->docker_id = id;
 	describe_legacy_network(records, json_object_get(json_object_get(records, "networks"), id),
-				entry, n);
-	r = network_create_and_save(d->env, n, e);
+				entry, request);
+	r = network_create_and_save(d->env, request, e);
 	if (r < 0)
 		return r;
-	if (network_check_overlap(&n->net, s, &why) < 0)
+	if (network_check_overlap(&request->net, s, &why) < 0)
 		escape_print_line(
 			stderr,
 			"Docker's network %s conflicts with another one (%s): remove one of them",
-			n->net.name, *why.details ? why.details : why.msg);
-	podman_mirror_add_network(d->env, &n->net);
+			request->net.name, *why.details ? why.details : why.msg);
+	podman_mirror_add_network(d->env, &request->net);
 
 	return 0;
 }
@@ -215,7 +215,7 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 	const json_t *record = json_object_get(json_object_get(records, "networks"), id), *endpoint;
 	const char *shared = json_text(record, "shared"), *endpoint_id;
 	AUTO_FREE char *linked = docker_ids_resolve_nowait(d->env, id);
-	AUTO(network_request_clear) struct network_request n = { .force = false };
+	AUTO(network_request_clear) struct network_request request = { .force = false };
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	int r = store_load_skip_bridge_subnet(d->env, &s, e);
@@ -227,9 +227,9 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 		return 0;
 	net = find_adopted_network(d, &s, id, record);
 	if (!net && !linked && !*shared) {
-		if ((r = create_adopted_network(d, &s, id, records, entry, &n, e)) < 0)
+		if ((r = create_adopted_network(d, &s, id, records, entry, &request, e)) < 0)
 			return r;
-		net = &n.net;
+		net = &request.net;
 	}
 	json_object_foreach(json_object_get(records, "endpoints"), endpoint_id, endpoint)
 		if (net && strcmp(json_text(endpoint, "network"), id) == 0 &&
@@ -286,8 +286,9 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 {
 	struct err e = { 0 };
 	AUTO_FD int lock = lock_adoption(d, &e);
-	AUTO_FREE char *done = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
-	const bool is_first = !done || strcmp(done, json_text(records, "number")) != 0;
+	AUTO_FREE char *adopted_number = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
+	const bool is_first = !adopted_number ||
+			      strcmp(adopted_number, json_text(records, "number")) != 0;
 	const json_t *record;
 	const char *id;
 
@@ -334,9 +335,9 @@ static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
  */
 static json_t *inspect_docker_network(const struct driver *d, const char *id, const json_t *records)
 {
-	AUTO_FREE char *what = xasprintf("/networks/%s", id),
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", id),
 		       *linked = docker_ids_resolve_nowait(d->env, id);
-	json_t *entry = dockerd_get_json(d->dockerd, what), *container;
+	json_t *entry = dockerd_get_json(d->dockerd_socket, api_path), *container;
 	const char *key;
 
 	json_object_set_new(entry, WAS_LINKED, json_boolean(linked));
@@ -347,7 +348,7 @@ static json_t *inspect_docker_network(const struct driver *d, const char *id, co
 		if (!json_object_get(json_object_get(records, "endpoints"),
 				     json_text(container, "EndpointID")))
 			continue;
-		details = dockerd_get_json(d->dockerd, inspect);
+		details = dockerd_get_json(d->dockerd_socket, inspect);
 		json_object_set(container, "SandboxKey",
 				json_object_get(json_object_get(details, "NetworkSettings"),
 						"SandboxKey"));
@@ -359,7 +360,7 @@ static json_t *inspect_docker_network(const struct driver *d, const char *id, co
 bool adopt_all_docker_networks(const struct driver *d)
 {
 	AUTO_JSON json_t *records = NULL, *entries = json_object();
-	AUTO_JSON json_t *list = dockerd_get_json(d->dockerd, "/networks");
+	AUTO_JSON json_t *list = dockerd_get_json(d->dockerd_socket, "/networks");
 	const int r = fetch_netd_docker_records(d, &records);
 	json_t *entry;
 	size_t i;

@@ -24,19 +24,19 @@
 /* Whether the rule is `-o NAME -j DOCKER` with a complete name, not a wildcard. */
 static bool parse_docker_bridge_rule(const struct nft_dumped_rule *rule, char ret[IFNAMSIZ])
 {
-	const struct nftnl_expr *const *x = rule->list;
+	const struct nftnl_expr *const *exprs = rule->exprs;
 	const char *name, *chain;
 	uint32_t len;
 
-	if (rule->n != 3 || !nft_expr_is(x[0], "meta") ||
-	    !nftnl_expr_is_set(x[0], NFTNL_EXPR_META_DREG) ||
-	    nftnl_expr_get_u32(x[0], NFTNL_EXPR_META_KEY) != NFT_META_OIFNAME ||
-	    !nft_expr_is(x[1], "cmp") ||
-	    nftnl_expr_get_u32(x[1], NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ ||
-	    !nft_expr_is(x[2], "immediate"))
+	if (rule->n_exprs != 3 || !nft_expr_is(exprs[0], "meta") ||
+	    !nftnl_expr_is_set(exprs[0], NFTNL_EXPR_META_DREG) ||
+	    nftnl_expr_get_u32(exprs[0], NFTNL_EXPR_META_KEY) != NFT_META_OIFNAME ||
+	    !nft_expr_is(exprs[1], "cmp") ||
+	    nftnl_expr_get_u32(exprs[1], NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ ||
+	    !nft_expr_is(exprs[2], "immediate"))
 		return false;
-	name = nftnl_expr_get(x[1], NFTNL_EXPR_CMP_DATA, &len);
-	chain = nftnl_expr_get_str(x[2], NFTNL_EXPR_IMM_CHAIN);
+	name = nftnl_expr_get(exprs[1], NFTNL_EXPR_CMP_DATA, &len);
+	chain = nftnl_expr_get_str(exprs[2], NFTNL_EXPR_IMM_CHAIN);
 	if (!name || len > IFNAMSIZ || !memchr(name, '\0', len) || !chain ||
 	    strcmp(chain, "DOCKER") != 0)
 		return false;
@@ -47,55 +47,55 @@ static bool parse_docker_bridge_rule(const struct nft_dumped_rule *rule, char re
 
 struct docker_bridges {
 	const struct nft_set *set;
-	struct owned_elements named; /* in Docker's rules; sorted by name */
-	struct owned_elements gone;  /* only in our set */
+	struct owned_elements wanted; /* in Docker's rules; sorted by name */
+	struct owned_elements stale;  /* only in our set */
 };
 
-static void docker_bridges_clear(struct docker_bridges *b)
+static void docker_bridges_clear(struct docker_bridges *bridges)
 {
-	owned_elements_clear(&b->named);
-	owned_elements_clear(&b->gone);
+	owned_elements_clear(&bridges->wanted);
+	owned_elements_clear(&bridges->stale);
 }
 
 static int compare_bridge_names(const void *a, const void *b)
 {
 	const struct owned_element *x = a, *y = b;
 
-	return memcmp(x->key.b, y->key.b, IFNAMSIZ);
+	return memcmp(x->key.bytes, y->key.bytes, IFNAMSIZ);
 }
 
 static int collect_docker_bridge(const struct nft_dumped_rule *rule, void *data)
 {
-	struct docker_bridges *b = data;
+	struct docker_bridges *bridges = data;
 	char name[IFNAMSIZ] = "";
 
 	if (parse_docker_bridge_rule(rule, name))
-		owned_elements_append(&b->named, b->set, name);
+		owned_elements_append(&bridges->wanted, bridges->set, name);
 
 	return 0;
 }
 
-static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *b,
+static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *bridges,
 			       struct err *e)
 {
 	const struct nft_table filter = { .family = family, .name = "filter" };
 	const struct nft_chain docker = { .table = &filter, .name = "DOCKER" };
 	const struct nft_chain forward = { .table = &filter, .name = "FORWARD" };
-	struct owned_elements *owned = &b->named;
+	struct owned_elements *owned = &bridges->wanted;
 	struct nft_chain_state state;
 	int r = nft_get_chain(nl, &docker, &state, e);
 	size_t n = 0;
 
 	if (r > 0)
-		r = nft_each_rule(nl, &forward, collect_docker_bridge, b, e);
-	if (owned->n > 0)
-		qsort(owned->list, owned->n, sizeof(*owned->list), compare_bridge_names);
+		r = nft_each_rule(nl, &forward, collect_docker_bridge, bridges, e);
+	if (owned->count > 0)
+		qsort(owned->list, owned->count, sizeof(*owned->list), compare_bridge_names);
 
 	/* A rule appears twice if the dump was restarted. */
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		if (n == 0 || compare_bridge_names(&owned->list[n - 1], &owned->list[i]) != 0)
 			owned->list[n++] = owned->list[i];
-	owned->n = n;
+	owned->count = n;
 
 	return r;
 }
@@ -105,14 +105,14 @@ static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 static int match_docker_bridge_element(const struct nft_elem *elem, void *data)
 {
 	const struct owned_element key = { .key = elem->key };
-	struct docker_bridges *b = data;
-	struct owned_element *found =
-		bsearch(&key, b->named.list, b->named.n, sizeof(key), compare_bridge_names);
+	struct docker_bridges *bridges = data;
+	struct owned_element *found = bsearch(&key, bridges->wanted.list, bridges->wanted.count,
+					      sizeof(key), compare_bridge_names);
 
 	if (found)
 		found->state = OWNERSHIP_OURS;
 	else
-		owned_elements_append_value(&b->gone, b->set, &elem->key, NULL);
+		owned_elements_append_value(&bridges->stale, bridges->set, &elem->key, NULL);
 
 	return 0;
 }
@@ -124,18 +124,18 @@ static int match_docker_bridge_element(const struct nft_elem *elem, void *data)
 static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *ret,
 			       struct err *e)
 {
-	const struct nft_chain marking = { .table = &ruleset_inet_table, .name = "forward" };
+	const struct nft_chain mark_chain = { .table = &ruleset_inet_table, .name = "forward" };
 	struct nft_chain_state state;
 	int r, n;
 
 	ret->set = family == AF_INET ? &ruleset_foreign4 : &ruleset_foreign6;
 	r = list_docker_bridges(nl, family, ret, e);
-	if (r < 0 || ret->named.n == 0 || (r = nft_get_chain(nl, &marking, &state, e)) <= 0)
+	if (r < 0 || ret->wanted.count == 0 || (r = nft_get_chain(nl, &mark_chain, &state, e)) <= 0)
 		return r;
 	r = nft_dump_elems(nl, ret->set, match_docker_bridge_element, ret, e);
-	n = (int)ret->gone.n;
-	for (size_t i = 0; i < ret->named.n; i++)
-		n += ret->named.list[i].state != OWNERSHIP_OURS;
+	n = (int)ret->stale.count;
+	for (size_t i = 0; i < ret->wanted.count; i++)
+		n += ret->wanted.list[i].state != OWNERSHIP_OURS;
 
 	return r < 0 ? r : n;
 }
@@ -143,23 +143,24 @@ static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 /* Return: 0; -ERESTART or -EINTR to retry; or another errno. */
 static int try_sync_docker_bridges(struct nl *nl, uint8_t family, struct err *e)
 {
-	AUTO(docker_bridges_clear) struct docker_bridges all = { 0 };
-	struct ruleset_state view = { 0 };
+	AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
+	struct ruleset_state state = { 0 };
 	struct nft_batch b;
 	uint32_t genid;
 	int r;
 
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = diff_docker_bridges(nl, family, &all, e)) <= 0 ||
-	    (r = ruleset_probe_installed(nl, &ruleset_inet, &view, e)) < 0)
+	    (r = diff_docker_bridges(nl, family, &bridges, e)) <= 0 ||
+	    (r = ruleset_probe_installed(nl, &ruleset_inet, &state, e)) < 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
-	ruleset_build(&b, &ruleset_inet, &view);
-	for (size_t i = 0; i < all.named.n; i++)
-		if (all.named.list[i].state != OWNERSHIP_OURS)
-			nft_add_elem(&b, all.set, &all.named.list[i].key, NULL, "Docker's");
-	for (size_t i = 0; i < all.gone.n; i++)
-		nft_del_elem(&b, all.set, &all.gone.list[i].key);
+	ruleset_build(&b, &ruleset_inet, &state);
+	for (size_t i = 0; i < bridges.wanted.count; i++)
+		if (bridges.wanted.list[i].state != OWNERSHIP_OURS)
+			nft_add_elem(&b, bridges.set, &bridges.wanted.list[i].key, NULL,
+				     "Docker's");
+	for (size_t i = 0; i < bridges.stale.count; i++)
+		nft_del_elem(&b, bridges.set, &bridges.stale.list[i].key);
 
 	return nft_commit(&b, e);
 }
@@ -176,8 +177,8 @@ int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
 
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
 {
-	AUTO(docker_bridges_clear) struct docker_bridges all = { 0 };
-	int r = diff_docker_bridges(nl, family, &all, e);
+	AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
+	int r = diff_docker_bridges(nl, family, &bridges, e);
 
 	/* -EINTR: the set is being changed, so another notification will follow. */
 	return r == -EINTR ? 0 : r < 0 ? r : r == 0;

@@ -34,21 +34,21 @@ enum rule_kind {
 	KIND_OURS,
 	KIND_ACCEPT, /* accepts every packet */
 	KIND_DROP,   /* drops or rejects every packet */
-	KIND_JUMP,   /* sends every packet to the chain @to */
+	KIND_JUMP,   /* sends every packet to the chain @target */
 	KIND_RETURN, /* returns for every packet */
 };
 
 struct parsed_rule {
 	uint64_t handle;
 	enum rule_kind kind;
-	char to[COEXIST_NAME_SIZE];
+	char target[COEXIST_NAME_SIZE];
 };
 
 struct parsed_rules {
 	struct parsed_rule *list;
-	size_t n, capacity;
+	size_t count, capacity;
 	uint32_t mark;
-	bool input; /* the chain sees packets addressed to the host */
+	bool is_input; /* the chain sees packets addressed to the host */
 };
 
 static void parsed_chain_rules_clear(struct parsed_rules *rules)
@@ -85,24 +85,25 @@ static const void *get_xt_match_info(const struct nftnl_expr *expr, const char *
 /* iptables before 1.8.8 writes the mark match as one xtables expression, later ones as three. */
 static bool is_mark_accept_rule(const struct nft_dumped_rule *rule, uint32_t mark)
 {
-	const struct nftnl_expr *const *x = rule->list;
+	const struct nftnl_expr *const *exprs = rule->exprs;
 	const struct xt_mark_mtinfo1 *info =
-		rule->n == 2 ? get_xt_match_info(x[0], "mark", sizeof(*info)) : NULL;
+		rule->n_exprs == 2 ? get_xt_match_info(exprs[0], "mark", sizeof(*info)) : NULL;
 
-	if (rule->n == 4 ? !(nft_expr_is(x[0], "meta") &&
-			     nft_expr_u32_equals(x[0], NFTNL_EXPR_META_KEY, NFT_META_MARK) &&
-			     nftnl_expr_is_set(x[0], NFTNL_EXPR_META_DREG) &&
-			     nft_expr_is(x[1], "bitwise") &&
-			     nft_expr_data_equals(x[1], NFTNL_EXPR_BITWISE_MASK, mark) &&
-			     nft_expr_data_equals(x[1], NFTNL_EXPR_BITWISE_XOR, 0) &&
-			     nft_expr_is(x[2], "cmp") &&
-			     nft_expr_u32_equals(x[2], NFTNL_EXPR_CMP_OP, NFT_CMP_EQ) &&
-			     nft_expr_data_equals(x[2], NFTNL_EXPR_CMP_DATA, mark))
-			 : !(info && info->mark == mark && info->mask == mark && !info->invert))
+	if (rule->n_exprs == 4
+		    ? !(nft_expr_is(exprs[0], "meta") &&
+			nft_expr_u32_equals(exprs[0], NFTNL_EXPR_META_KEY, NFT_META_MARK) &&
+			nftnl_expr_is_set(exprs[0], NFTNL_EXPR_META_DREG) &&
+			nft_expr_is(exprs[1], "bitwise") &&
+			nft_expr_data_equals(exprs[1], NFTNL_EXPR_BITWISE_MASK, mark) &&
+			nft_expr_data_equals(exprs[1], NFTNL_EXPR_BITWISE_XOR, 0) &&
+			nft_expr_is(exprs[2], "cmp") &&
+			nft_expr_u32_equals(exprs[2], NFTNL_EXPR_CMP_OP, NFT_CMP_EQ) &&
+			nft_expr_data_equals(exprs[2], NFTNL_EXPR_CMP_DATA, mark))
+		    : !(info && info->mark == mark && info->mask == mark && !info->invert))
 		return false;
 
-	return nft_expr_is(x[rule->n - 1], "immediate") &&
-	       nft_expr_u32_equals(x[rule->n - 1], NFTNL_EXPR_IMM_VERDICT, NF_ACCEPT);
+	return nft_expr_is(exprs[rule->n_exprs - 1], "immediate") &&
+	       nft_expr_u32_equals(exprs[rule->n_exprs - 1], NFTNL_EXPR_IMM_VERDICT, NF_ACCEPT);
 }
 
 /* "--dst-type LOCAL": in ufw-not-local it matches every packet from a container to the host. */
@@ -115,35 +116,35 @@ static bool is_dst_type_local_match(const struct nftnl_expr *expr)
 }
 
 /*
- * A rule is unconditional if only comments precede its verdict.  @input: see struct parsed_rules.
+ * A rule is unconditional if only comments precede its verdict.  @is_input: see struct parsed_rules.
  */
-static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool input,
+static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool is_input,
 					struct parsed_rule *ret)
 {
-	const struct nftnl_expr *x;
+	const struct nftnl_expr *expr;
 	uint32_t verdict;
-	const char *to;
+	const char *target;
 	size_t i = 0;
 
-	while (i < rule->n && i < NFT_MAX_EXPRS &&
-	       (get_xt_match_info(rule->list[i], "comment", 0) ||
-		(input && is_dst_type_local_match(rule->list[i]))))
+	while (i < rule->n_exprs && i < NFT_MAX_EXPRS &&
+	       (get_xt_match_info(rule->exprs[i], "comment", 0) ||
+		(is_input && is_dst_type_local_match(rule->exprs[i]))))
 		i++;
-	if (i == rule->n || i == NFT_MAX_EXPRS)
+	if (i == rule->n_exprs || i == NFT_MAX_EXPRS)
 		return;
-	x = rule->list[i];
-	if (nft_expr_is(x, "reject") ||
-	    (nft_expr_is(x, "target") &&
-	     strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_TG_NAME), "REJECT") == 0))
+	expr = rule->exprs[i];
+	if (nft_expr_is(expr, "reject") ||
+	    (nft_expr_is(expr, "target") &&
+	     strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_TG_NAME), "REJECT") == 0))
 		ret->kind = KIND_DROP;
-	if (!nft_expr_is(x, "immediate") || !nftnl_expr_is_set(x, NFTNL_EXPR_IMM_VERDICT))
+	if (!nft_expr_is(expr, "immediate") || !nftnl_expr_is_set(expr, NFTNL_EXPR_IMM_VERDICT))
 		return;
-	verdict = nftnl_expr_get_u32(x, NFTNL_EXPR_IMM_VERDICT);
-	to = nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN);
-	if ((verdict == (uint32_t)NFT_JUMP || verdict == (uint32_t)NFT_GOTO) && to &&
-	    strlen(to) < sizeof(ret->to)) {
+	verdict = nftnl_expr_get_u32(expr, NFTNL_EXPR_IMM_VERDICT);
+	target = nftnl_expr_get_str(expr, NFTNL_EXPR_IMM_CHAIN);
+	if ((verdict == (uint32_t)NFT_JUMP || verdict == (uint32_t)NFT_GOTO) && target &&
+	    strlen(target) < sizeof(ret->target)) {
 		ret->kind = KIND_JUMP;
-		strcpy(ret->to, to);
+		strcpy(ret->target, target);
 	} else {
 		ret->kind = verdict == NF_ACCEPT	      ? KIND_ACCEPT
 			    : verdict == NF_DROP	      ? KIND_DROP
@@ -160,14 +161,14 @@ static int classify_and_append_rule(const struct nft_dumped_rule *rule, void *da
 	if (is_mark_accept_rule(rule, rules->mark))
 		found.kind = KIND_OURS;
 	else
-		classify_unconditional_rule(rule, rules->input, &found);
+		classify_unconditional_rule(rule, rules->is_input, &found);
 
 	/* An interrupted dump restarts from the first rule, which then appears again. */
-	for (size_t i = 0; i < rules->n; i++)
+	for (size_t i = 0; i < rules->count; i++)
 		if (rules->list[i].handle == found.handle)
-			rules->n = 0;
-	rules->list = array_grow(rules->list, rules->n, &rules->capacity, sizeof(*rules->list));
-	rules->list[rules->n++] = found;
+			rules->count = 0;
+	rules->list = array_grow(rules->list, rules->count, &rules->capacity, sizeof(*rules->list));
+	rules->list[rules->count++] = found;
 
 	return 0;
 }
@@ -177,33 +178,33 @@ static int classify_and_append_rule(const struct nft_dumped_rule *rule, void *da
 /* The verdict for a packet that matches no conditional rule of a chain. */
 enum chain_verdict { END_OPEN, END_ACCEPT, END_DROP };
 
-static void record_mark_rule(struct coexist_view *v, const char *chain)
+static void record_mark_rule(struct coexist_view *view, const char *chain)
 {
-	v->n_ours = strcmp(v->ours, chain) == 0 ? v->n_ours + 1 : 1;
-	snprintf(v->ours, sizeof(v->ours), "%s", chain);
-	v->accepts = v->in_place = true;
+	view->n_mark_rules = strcmp(view->mark_rule_chain, chain) == 0 ? view->n_mark_rules + 1 : 1;
+	snprintf(view->mark_rule_chain, sizeof(view->mark_rule_chain), "%s", chain);
+	view->has_mark_rule = view->rule_in_place = true;
 }
 
-static void set_mark_rule_position(struct coexist_view *v, const char *chain, size_t position)
+static void set_mark_rule_position(struct coexist_view *view, const char *chain, size_t position)
 {
-	snprintf(v->chain, sizeof(v->chain), "%s", chain);
-	v->position = position;
+	snprintf(view->chain, sizeof(view->chain), "%s", chain);
+	view->position = position;
 }
 
 struct chain_walk {
 	struct nl *nl;
 	const struct nft_table *table;
 	uint32_t mark;
-	bool input;
+	bool is_input;
 	struct coexist_view view;
-	struct err *e;
+	struct err *err;
 };
 
 static int read_chain_rules(struct chain_walk *w, const char *name, struct parsed_rules *ret)
 {
 	const struct nft_chain chain = { .table = w->table, .name = name };
 
-	return nft_each_rule(w->nl, &chain, classify_and_append_rule, ret, w->e);
+	return nft_each_rule(w->nl, &chain, classify_and_append_rule, ret, w->err);
 }
 
 /* Our rule counts even after the drop: somebody inserted that drop above it on purpose. */
@@ -212,18 +213,18 @@ static int find_mark_rules_after_drop(struct chain_walk *w, const char *chain,
 {
 	int r = 0;
 
-	for (size_t i = from; r == 0 && i < rules->n; i++) {
+	for (size_t i = from; r == 0 && i < rules->count; i++) {
 		const struct parsed_rule *rule = &rules->list[i];
 		AUTO(parsed_chain_rules_clear)
-		struct parsed_rules next = { .mark = w->mark, .input = w->input };
+		struct parsed_rules next = { .mark = w->mark, .is_input = w->is_input };
 
 		if (rule->kind == KIND_OURS)
 			record_mark_rule(&w->view, chain);
 		if (rule->kind != KIND_JUMP || depth == DEPTH_MAX)
 			continue;
-		r = read_chain_rules(w, rule->to, &next);
+		r = read_chain_rules(w, rule->target, &next);
 		if (r == 0)
-			r = find_mark_rules_after_drop(w, rule->to, &next, 0, depth + 1);
+			r = find_mark_rules_after_drop(w, rule->target, &next, 0, depth + 1);
 	}
 
 	return r;
@@ -238,39 +239,39 @@ static int find_mark_rules_after_drop(struct chain_walk *w, const char *chain,
 static int find_chain_default_verdict(struct chain_walk *w, const char *chain, int depth)
 {
 	AUTO(parsed_chain_rules_clear)
-	struct parsed_rules rules = { .mark = w->mark, .input = w->input };
-	int end = read_chain_rules(w, chain, &rules), r = 0;
-	struct coexist_view *v = &w->view;
+	struct parsed_rules rules = { .mark = w->mark, .is_input = w->is_input };
+	int verdict = read_chain_rules(w, chain, &rules), r = 0;
+	struct coexist_view *view = &w->view;
 	size_t position = 1, i;
 
-	for (i = 0; end == END_OPEN && i < rules.n; i++) {
+	for (i = 0; verdict == END_OPEN && i < rules.count; i++) {
 		const struct parsed_rule *rule = &rules.list[i];
 
 		if (rule->kind == KIND_OURS) {
-			record_mark_rule(v, chain);
+			record_mark_rule(view, chain);
 			continue;
 		}
 		if (rule->kind == KIND_RETURN)
 			break;
 		if (rule->kind == KIND_JUMP && depth < DEPTH_MAX)
-			end = find_chain_default_verdict(w, rule->to, depth + 1);
+			verdict = find_chain_default_verdict(w, rule->target, depth + 1);
 		if (rule->kind == KIND_ACCEPT)
-			end = END_ACCEPT;
-		if (rule->kind == KIND_DROP || (end == END_DROP && v->position == 1)) {
-			set_mark_rule_position(v, chain, position);
-			end = END_DROP;
+			verdict = END_ACCEPT;
+		if (rule->kind == KIND_DROP || (verdict == END_DROP && view->position == 1)) {
+			set_mark_rule_position(view, chain, position);
+			verdict = END_DROP;
 		}
-		if (end != END_OPEN)
+		if (verdict != END_OPEN)
 			break;
-		v->in_place = false;
+		view->rule_in_place = false;
 		position++;
 	}
-	if (end == END_OPEN)
-		set_mark_rule_position(v, chain, position);
-	if (end == END_DROP)
+	if (verdict == END_OPEN)
+		set_mark_rule_position(view, chain, position);
+	if (verdict == END_DROP)
 		r = find_mark_rules_after_drop(w, chain, &rules, i + 1, depth);
 
-	return r < 0 ? r : end;
+	return r < 0 ? r : verdict;
 }
 
 int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint32_t mark,
@@ -280,8 +281,8 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
 		.nl = nl,
 		.table = chain->table,
 		.mark = mark,
-		.input = strcmp(chain->name, "INPUT") == 0,
-		.e = e,
+		.is_input = strcmp(chain->name, "INPUT") == 0,
+		.err = e,
 	};
 	struct nft_chain_state state;
 	int r = nft_get_chain(nl, chain, &state, e);
@@ -292,7 +293,7 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
 		state.policy = NF_ACCEPT;
 	if (r < 0)
 		return r;
-	w.view.drops = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);
+	w.view.drops_by_default = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);
 	if (!*w.view.chain)
 		set_mark_rule_position(&w.view, chain->name, 1);
 	*ret = w.view;
@@ -310,21 +311,21 @@ static int inspect_filter_chain(const struct coexist *c, struct coexist_view *re
 	return coexist_find_default_drop(c->nl, &chain, c->mark, ret, e);
 }
 
-static bool is_mark_rule_missing(const struct coexist_view *v)
+static bool is_mark_rule_missing(const struct coexist_view *view)
 {
-	return v->drops && !v->accepts;
+	return view->drops_by_default && !view->has_mark_rule;
 }
 
 /* Containers would bypass conditional rules that were appended after ours. */
-static bool is_mark_rule_misplaced(const struct coexist_view *v)
+static bool is_mark_rule_misplaced(const struct coexist_view *view)
 {
-	return v->accepts && !v->in_place;
+	return view->has_mark_rule && !view->rule_in_place;
 }
 
 /* ---- inserting the mark rule ----------------------------------------------- */
 
 /* Removes our rules from their chain; with @insert, adds one at the right place. */
-static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view *v, bool insert,
+static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view *view, bool insert,
 			     struct err *e)
 {
 	AUTO_FREE char *script = NULL;
@@ -332,10 +333,10 @@ static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view 
 	FILE *f = xcheck_alloc(open_memstream(&script, &len));
 
 	fputs("*filter\n", f);
-	for (size_t i = 0; i < v->n_ours; i++)
-		fprintf(f, "-D %s " RULE "\n", v->ours, c->mark, c->mark);
+	for (size_t i = 0; i < view->n_mark_rules; i++)
+		fprintf(f, "-D %s " RULE "\n", view->mark_rule_chain, c->mark, c->mark);
 	if (insert)
-		fprintf(f, "-I %s %zu " RULE "\n", v->chain, v->position, c->mark, c->mark);
+		fprintf(f, "-I %s %zu " RULE "\n", view->chain, view->position, c->mark, c->mark);
 	fputs("COMMIT\n", f);
 	fclose(f);
 
@@ -343,11 +344,11 @@ static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view 
 }
 
 /* Verify the result: the program may be iptables-legacy, which has separate chains. */
-static int insert_and_verify_mark_rule(const struct coexist *c, const struct coexist_view *v,
+static int insert_and_verify_mark_rule(const struct coexist *c, const struct coexist_view *view,
 				       struct err *e)
 {
-	struct coexist_view now, inserted = { .n_ours = 1 };
-	int r = rewrite_mark_rule(c, v, true, e);
+	struct coexist_view after, inserted = { .n_mark_rules = 1 };
+	int r = rewrite_mark_rule(c, view, true, e);
 
 	if (r == -ENOENT)
 		return err_sys(e, ENOENT,
@@ -357,10 +358,10 @@ static int insert_and_verify_mark_rule(const struct coexist *c, const struct coe
 			       c->chain, nft_family_name(c->family), c->mark, c->mark);
 	if (r < 0)
 		return r;
-	r = inspect_filter_chain(c, &now, e);
-	if (r < 0 || !is_mark_rule_missing(&now))
+	r = inspect_filter_chain(c, &after, e);
+	if (r < 0 || !is_mark_rule_missing(&after))
 		return r;
-	snprintf(inserted.ours, sizeof(inserted.ours), "%s", c->chain);
+	snprintf(inserted.mark_rule_chain, sizeof(inserted.mark_rule_chain), "%s", c->chain);
 	(void)rewrite_mark_rule(c, &inserted, false, NULL);
 
 	return err_cni(
@@ -380,16 +381,16 @@ static int insert_and_verify_mark_rule(const struct coexist *c, const struct coe
 static int place_mark_rule_locked(const struct coexist *c, struct err *e)
 {
 	AUTO_FD int lock = -1;
-	struct coexist_view v;
+	struct coexist_view view;
 	int r;
 
 	r = iptables_lock_acquire(&lock, e);
 	if (r == 0)
-		r = inspect_filter_chain(c, &v, e);
-	if (r == 0 && is_mark_rule_misplaced(&v))
-		(void)rewrite_mark_rule(c, &v, true, NULL);
+		r = inspect_filter_chain(c, &view, e);
+	if (r == 0 && is_mark_rule_misplaced(&view))
+		(void)rewrite_mark_rule(c, &view, true, NULL);
 
-	return r == 0 && is_mark_rule_missing(&v) ? insert_and_verify_mark_rule(c, &v, e) : r;
+	return r == 0 && is_mark_rule_missing(&view) ? insert_and_verify_mark_rule(c, &view, e) : r;
 }
 
 /* The chain `forward` always marks packets; for INPUT, ruleset_input must be installed. */
@@ -400,12 +401,12 @@ static bool are_packets_marked(const struct coexist *c, struct err *e)
 
 int coexist_mark_rule_is_current(const struct coexist *c, struct err *e)
 {
-	struct coexist_view v;
-	int r = inspect_filter_chain(c, &v, e);
+	struct coexist_view view;
+	int r = inspect_filter_chain(c, &view, e);
 
 	return r < 0 ? r
-		     : !is_mark_rule_missing(&v) && !is_mark_rule_misplaced(&v) &&
-			       (!v.drops || are_packets_marked(c, e));
+		     : !is_mark_rule_missing(&view) && !is_mark_rule_misplaced(&view) &&
+			       (!view.drops_by_default || are_packets_marked(c, e));
 }
 
 int coexist_add_mark_rule(const struct coexist *c, struct err *e)
@@ -423,11 +424,11 @@ int coexist_add_mark_rule(const struct coexist *c, struct err *e)
 
 int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
 {
-	struct coexist_view v;
-	int r = inspect_filter_chain(c, &v, e);
+	struct coexist_view view;
+	int r = inspect_filter_chain(c, &view, e);
 
-	if (r == 0 && v.n_ours > 0)
-		r = rewrite_mark_rule(c, &v, false, e);
+	if (r == 0 && view.n_mark_rules > 0)
+		r = rewrite_mark_rule(c, &view, false, e);
 
 	return r < 0 ? err_wrap(e, r, "delete the rule for heddle's mark from chain %s", c->chain)
 		     : 0;
@@ -435,17 +436,18 @@ int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
 
 int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 {
-	struct coexist_view v;
-	int r = inspect_filter_chain(c, &v, e);
+	struct coexist_view view;
+	int r = inspect_filter_chain(c, &view, e);
 
-	if (r == 0 && is_mark_rule_misplaced(&v) && cni_check_is_strict(NULL))
+	if (r == 0 && is_mark_rule_misplaced(&view) && cni_check_is_strict(NULL))
 		return err_cni(e, CNI_E_CHECK,
 			       "chain %s of " PHRASE_NFT_TABLE
 			       "%s filter has rules that containers bypass, because heddle's rule "
 			       "that accepts the mark 0x%x/0x%x comes before them: the next ADD "
 			       "moves that rule",
 			       c->chain, nft_family_name(c->family), c->mark, c->mark);
-	if (r < 0 || !v.drops || (!is_mark_rule_missing(&v) && are_packets_marked(c, e)))
+	if (r < 0 || !view.drops_by_default ||
+	    (!is_mark_rule_missing(&view) && are_packets_marked(c, e)))
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,

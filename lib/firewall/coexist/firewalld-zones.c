@@ -17,12 +17,12 @@
 json_t *firewalld_zones_read(const char *helper)
 {
 	const char *const argv[] = { helper, "dump", BRIDGE_ZONE, SOURCE_ZONE, NULL };
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	if (subprocess_run(argv, "", &end, NULL) < 0 || end.status != 0)
+	if (subprocess_run(argv, "", &result, NULL) < 0 || result.status != 0)
 		return NULL;
 
-	return json_loads(end.output, 0, NULL);
+	return json_loads(result.output, 0, NULL);
 }
 
 /* ---- interfaces ------------------------------------------------------------ */

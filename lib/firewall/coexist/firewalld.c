@@ -46,20 +46,20 @@ bool firewalld_bus_allowed(void)
 	return initial && geteuid() == 0;
 }
 
-static int firewalld_status_to_error(const struct subprocess_result *end, struct err *e)
+static int firewalld_status_to_error(const struct subprocess_result *result, struct err *e)
 {
-	switch (end->status) {
+	switch (result->status) {
 	case DONE:
 		return 1;
 	case NOT_RUNNING:
 		return 0;
 	case MISSING:
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s" PHRASE_REPAIR_RESTORES,
-			       end->errors);
+			       result->errors);
 	case NO_REPLY:
-		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", end->errors);
+		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", result->errors);
 	default:
-		return err_cni(e, CNI_E_IO, "firewalld: %.400s", end->errors);
+		return err_cni(e, CNI_E_IO, "firewalld: %.400s", result->errors);
 	}
 }
 
@@ -68,7 +68,7 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 {
 	AUTO_FREE char(*texts)[IP_NET_STRLEN] = xcalloc(n + 1, sizeof(*texts));
 	AUTO_FREE const char **argv = xcalloc(n + 4, sizeof(*argv));
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char helper[PATH_MAX];
 	int r = sibling_program_path(FIREWALLD_HELPER, helper, e);
 
@@ -83,7 +83,7 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 		argv[i + 3] = ip_net_str(&host, texts[i]);
 	}
 
-	r = subprocess_run(argv, "", &end, e);
+	r = subprocess_run(argv, "", &result, e);
 	if (r == -ENOENT)
 		return err_sys(
 			e, ENOENT,
@@ -91,7 +91,7 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 			"the plugins, or set backend to \"nftables\"",
 			helper);
 
-	return r < 0 ? r : firewalld_status_to_error(&end, e);
+	return r < 0 ? r : firewalld_status_to_error(&result, e);
 }
 
 int firewalld_add_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)

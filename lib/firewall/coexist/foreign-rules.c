@@ -27,20 +27,21 @@
 
 /* One of heddle's chains, and all its rules in their order. */
 struct own_chain {
-	struct foreign_rule place; /* family, table and chain */
-	uint32_t surplus;	   /* rules beyond the number in its comment */
-	bool is_base, is_list;	   /* the latter: a regular chain of one allow-list or ACL */
+	struct foreign_rule location; /* family, table and chain */
+	uint32_t n_surplus;	      /* rules beyond the number in its comment */
+	bool is_base, is_list;	      /* the latter: a regular chain of one allow-list or ACL */
 	struct listed_rule {
 		struct foreign_rule rule;
 		bool has_comment, returns;
-		char jump[64]; /* the chain that it jumps to, if only that chain could accept */
+		char jump_target
+			[64]; /* the chain that it jumps to, if only that chain could accept */
 	} * rules;
-	size_t n, capacity;
+	size_t n_rules, capacity;
 };
 
 struct own_chains {
 	struct own_chain *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* Return: the text of user data that begins with a comment, else "".  Its type is 0 in rules and chains. */
@@ -61,13 +62,13 @@ static bool is_list_chain(const char *name)
 	       fnmatch(ACL_CHAIN_PATTERN, name, 0) == 0;
 }
 
-static void append_own_chain(struct own_chains *all, const struct nftnl_chain *c)
+static void append_own_chain(struct own_chains *chains, const struct nftnl_chain *c)
 {
 	const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
 	const uint32_t use = nftnl_chain_get_u32(c, NFTNL_CHAIN_USE);
 	uint32_t len = 0, recorded;
 	const char *udata = nftnl_chain_get_data(c, NFTNL_CHAIN_USERDATA, &len);
-	struct own_chain own = { .place.family =
+	struct own_chain own = { .location.family =
 					 (uint8_t)nftnl_chain_get_u32(c, NFTNL_CHAIN_FAMILY) };
 
 	recorded = ruleset_parse_use_count(get_comment(udata, len));
@@ -76,76 +77,79 @@ static void append_own_chain(struct own_chains *all, const struct nftnl_chain *c
 		      is_list_chain(nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
 	if (!is_permanent_host_table(table) || (!recorded && !own.is_base && !own.is_list))
 		return;
-	snprintf(own.place.table, sizeof(own.place.table), "%s", table);
-	snprintf(own.place.chain, sizeof(own.place.chain), "%s",
+	snprintf(own.location.table, sizeof(own.location.table), "%s", table);
+	snprintf(own.location.chain, sizeof(own.location.chain), "%s",
 		 nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
-	own.surplus = recorded && use > recorded ? use - recorded : 0;
-	all->list = array_grow(all->list, all->n, &all->capacity, sizeof(*all->list));
-	all->list[all->n++] = own;
+	own.n_surplus = recorded && use > recorded ? use - recorded : 0;
+	chains->list =
+		array_grow(chains->list, chains->count, &chains->capacity, sizeof(*chains->list));
+	chains->list[chains->count++] = own;
 }
 
-static int parse_chain(const struct nlmsghdr *nlh, void *all)
+static int parse_chain(const struct nlmsghdr *nlh, void *chains)
 {
 	struct nftnl_chain *c = xcheck_alloc(nftnl_chain_alloc());
 
 	if (nftnl_chain_nlmsg_parse(nlh, c) == 0)
-		append_own_chain(all, c);
+		append_own_chain(chains, c);
 	nftnl_chain_free(c);
 
 	return 0;
 }
 
-static bool has_number(const struct nftnl_expr *x, const char *name, uint16_t attr, uint32_t value)
+static bool has_number(const struct nftnl_expr *expr, const char *name, uint16_t attr,
+		       uint32_t value)
 {
-	return x && nft_expr_is(x, name) && nftnl_expr_is_set(x, attr) &&
-	       nftnl_expr_get_u32(x, attr) == value;
+	return expr && nft_expr_is(expr, name) && nftnl_expr_is_set(expr, attr) &&
+	       nftnl_expr_get_u32(expr, attr) == value;
 }
 
 /* Whether three expressions are `ct state established,related`, or one of the two states. */
-static bool matches_only_known_connections(const struct nftnl_expr *const x[3])
+static bool matches_only_known_connections(const struct nftnl_expr *const exprs[3])
 {
-	const uint32_t known = NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED);
+	const uint32_t established_states = NF_CT_STATE_BIT(IP_CT_ESTABLISHED) |
+					    NF_CT_STATE_BIT(IP_CT_RELATED);
 
-	return has_number(x[0], "ct", NFTNL_EXPR_CT_KEY, NFT_CT_STATE) &&
-	       nft_expr_is(x[1], "bitwise") &&
-	       !(nftnl_expr_get_u32(x[1], NFTNL_EXPR_BITWISE_MASK) & ~known) &&
-	       has_number(x[2], "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_NEQ) &&
-	       nftnl_expr_get_u32(x[2], NFTNL_EXPR_CMP_DATA) == 0;
+	return has_number(exprs[0], "ct", NFTNL_EXPR_CT_KEY, NFT_CT_STATE) &&
+	       nft_expr_is(exprs[1], "bitwise") &&
+	       !(nftnl_expr_get_u32(exprs[1], NFTNL_EXPR_BITWISE_MASK) & ~established_states) &&
+	       has_number(exprs[2], "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_NEQ) &&
+	       nftnl_expr_get_u32(exprs[2], NFTNL_EXPR_CMP_DATA) == 0;
 }
 
-/* Whether @x can end the chain other than by a drop.  A jump's target, or a verdict map, may accept. */
-static bool may_accept(const struct nftnl_expr *x)
+/* Whether @expr can end the chain other than by a drop.  A jump's target, or a verdict map, may accept. */
+static bool may_accept(const struct nftnl_expr *expr)
 {
-	return nft_expr_is(x, "queue") ||
-	       has_number(x, "lookup", NFTNL_EXPR_LOOKUP_DREG, NFT_REG_VERDICT) ||
-	       (has_number(x, "immediate", NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT) &&
-		!has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, NF_DROP) &&
-		!has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_CONTINUE));
+	return nft_expr_is(expr, "queue") ||
+	       has_number(expr, "lookup", NFTNL_EXPR_LOOKUP_DREG, NFT_REG_VERDICT) ||
+	       (has_number(expr, "immediate", NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT) &&
+		!has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, NF_DROP) &&
+		!has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_CONTINUE));
 }
 
-static void parse_expressions(const struct nftnl_rule *rule, struct listed_rule *one)
+static void parse_expressions(const struct nftnl_rule *rule, struct listed_rule *listed)
 {
-	struct foreign_rule *ret = &one->rule;
+	struct foreign_rule *ret = &listed->rule;
 	struct nftnl_expr_iter *iter = xcheck_alloc(nftnl_expr_iter_create(rule));
 	const struct nftnl_expr *last[3] = { NULL };
-	bool only_known = false;
+	bool only_established = false;
 
-	for (const struct nftnl_expr *x; (x = nftnl_expr_iter_next(iter));) {
+	for (const struct nftnl_expr *expr; (expr = nftnl_expr_iter_next(iter));) {
 		last[0] = last[1];
 		last[1] = last[2];
-		last[2] = x;
-		only_known |= matches_only_known_connections(last);
-		if (!only_known && !ret->skips_own_rules &&
-		    has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_JUMP))
-			snprintf(one->jump, sizeof(one->jump), "%s",
-				 nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN));
-		one->returns |=
-			has_number(x, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_RETURN);
-		ret->skips_own_rules |= may_accept(x) && !only_known;
+		last[2] = expr;
+		only_established |= matches_only_known_connections(last);
+		if (!only_established && !ret->skips_own_rules &&
+		    has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_JUMP))
+			snprintf(listed->jump_target, sizeof(listed->jump_target), "%s",
+				 nftnl_expr_get_str(expr, NFTNL_EXPR_IMM_CHAIN));
+		listed->returns |=
+			has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_RETURN);
+		ret->skips_own_rules |= may_accept(expr) && !only_established;
 		if (has_number(last[1], "meta", NFTNL_EXPR_META_KEY, NFT_META_IIFNAME) &&
-		    has_number(x, "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_EQ)) {
+		    has_number(expr, "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_EQ)) {
 			uint32_t len = 0;
-			const char *name = nftnl_expr_get(x, NFTNL_EXPR_CMP_DATA, &len);
+			const char *name = nftnl_expr_get(expr, NFTNL_EXPR_CMP_DATA, &len);
 
 			/* Without the terminator it is a prefix. */
 			if (name && memchr(name, '\0', len))
@@ -159,20 +163,20 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
 {
 	struct nftnl_rule *rule = xcheck_alloc(nftnl_rule_alloc());
 	struct own_chain *c = data;
-	struct listed_rule one = { c->place };
+	struct listed_rule listed = { c->location };
 	uint32_t len = 0;
 
 	if (nftnl_rule_nlmsg_parse(nlh, rule) == 0) {
 		const char *udata = nftnl_rule_get_data(rule, NFTNL_RULE_USERDATA, &len);
 
-		one.has_comment = *get_comment(udata, len) != '\0';
-		one.rule.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
-		parse_expressions(rule, &one);
+		listed.has_comment = *get_comment(udata, len) != '\0';
+		listed.rule.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
+		parse_expressions(rule, &listed);
 		/* The dump restarts from the first rule if the ruleset changes meanwhile. */
-		if (c->n > 0 && c->rules[0].rule.handle == one.rule.handle)
-			c->n = 0;
-		c->rules = array_grow(c->rules, c->n, &c->capacity, sizeof(*c->rules));
-		c->rules[c->n++] = one;
+		if (c->n_rules > 0 && c->rules[0].rule.handle == listed.rule.handle)
+			c->n_rules = 0;
+		c->rules = array_grow(c->rules, c->n_rules, &c->capacity, sizeof(*c->rules));
+		c->rules[c->n_rules++] = listed;
 	}
 	nftnl_rule_free(rule);
 
@@ -180,33 +184,33 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
 }
 
 /*
- * Whether heddle did not write @one.  Handles only grow, so the surplus that rules without a comment do
+ * Whether heddle did not write @listed.  Handles only grow, so the surplus that rules without a comment do
  * not explain has the highest.  A regular chain's surplus may also be jumps to it, so there the handle
  * must lie beyond the consecutive ones of heddle's transaction, too.  A list's chain has only that sign.
  */
-static bool is_foreign(const struct own_chain *c, const struct listed_rule *one)
+static bool is_foreign(const struct own_chain *c, const struct listed_rule *listed)
 {
 	bool is_later = c->is_base;
 	size_t explained = 0;
 
-	for (const struct listed_rule *x = c->rules; x < c->rules + c->n; x++) {
-		if (x > one && x->rule.handle < one->rule.handle)
+	for (const struct listed_rule *other = c->rules; other < c->rules + c->n_rules; other++) {
+		if (other > listed && other->rule.handle < listed->rule.handle)
 			return true;
-		explained += !x->has_comment || x->rule.handle > one->rule.handle;
-		is_later |= x->rule.handle + c->n <= one->rule.handle;
+		explained += !other->has_comment || other->rule.handle > listed->rule.handle;
+		is_later |= other->rule.handle + c->n_rules <= listed->rule.handle;
 	}
 
-	return !one->has_comment || (is_later && (c->is_list || explained < c->surplus));
+	return !listed->has_comment || (is_later && (c->is_list || explained < c->n_surplus));
 }
 
 static int list_rules(struct nl *nft, struct own_chain *c, struct err *e)
 {
 	struct nlmsghdr *nlh = nl_put(nft, NFT_MESSAGE(NFT_MSG_GETRULE), NLM_F_DUMP,
-				      "list the rules of nftables chain %s", c->place.chain);
+				      "list the rules of nftables chain %s", c->location.chain);
 
-	nft_put_nfgenmsg(nlh, c->place.family, 0);
-	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, c->place.table);
-	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, c->place.chain);
+	nft_put_nfgenmsg(nlh, c->location.family, 0);
+	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, c->location.table);
+	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, c->location.chain);
 
 	return nl_query(nft, parse_rule, c, e);
 }
@@ -216,23 +220,24 @@ static int list_rules(struct nl *nft, struct own_chain *c, struct err *e)
 /* Whether @from jumps to a chain that, with those that it jumps to, can only drop or return. */
 static bool jumps_only_to_drops(struct nl *nft, const struct listed_rule *from)
 {
-	char chains[JUMPS_MAX][sizeof(from->jump)];
-	bool only_drops = *from->jump;
+	char chains[JUMPS_MAX][sizeof(from->jump_target)];
+	bool only_drops = *from->jump_target;
 	size_t n = 1;
 
-	memcpy(chains[0], from->jump, sizeof(from->jump));
+	memcpy(chains[0], from->jump_target, sizeof(from->jump_target));
 	for (size_t i = 0; only_drops && i < n; i++) {
-		struct own_chain c = { .place = from->rule };
+		struct own_chain c = { .location = from->rule };
 
-		c.place.skips_own_rules = false;
-		memcpy(c.place.chain, chains[i], sizeof(c.place.chain));
+		c.location.skips_own_rules = false;
+		memcpy(c.location.chain, chains[i], sizeof(c.location.chain));
 		/* A name that fills the buffer may have been cut. */
-		only_drops = strlen(chains[i]) < sizeof(from->jump) - 1 &&
+		only_drops = strlen(chains[i]) < sizeof(from->jump_target) - 1 &&
 			     list_rules(nft, &c, NULL) >= 0;
-		for (const struct listed_rule *x = c.rules; x < c.rules + c.n; x++)
-			if (*x->jump && n < JUMPS_MAX)
-				memcpy(chains[n++], x->jump, sizeof(x->jump));
-			else if (x->rule.skips_own_rules && !x->returns)
+		for (const struct listed_rule *other = c.rules; other < c.rules + c.n_rules;
+		     other++)
+			if (*other->jump_target && n < JUMPS_MAX)
+				memcpy(chains[n++], other->jump_target, sizeof(other->jump_target));
+			else if (other->rule.skips_own_rules && !other->returns)
 				only_drops = false;
 		free(c.rules);
 	}
@@ -244,21 +249,21 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 			struct err *e)
 {
 	/* An egress list refuses what returns from its inner chains. */
-	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->place.chain, 0) == 0 &&
-				 !strstr(c->place.chain, "_drop_") &&
-				 !strstr(c->place.chain, "_out") &&
-				 !strstr(c->place.chain, "_second_");
+	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->location.chain, 0) == 0 &&
+				 !strstr(c->location.chain, "_drop_") &&
+				 !strstr(c->location.chain, "_out") &&
+				 !strstr(c->location.chain, "_second_");
 	const int r = list_rules(nft, c, e);
 
-	for (size_t i = c->n; r >= 0 && i-- > 0;) {
+	for (size_t i = c->n_rules; r >= 0 && i-- > 0;) {
 		if (!is_foreign(c, &c->rules[i])) {
 			precedes_own_rule = true;
 			continue;
 		}
 		c->rules[i].rule.skips_own_rules &= precedes_own_rule &&
 						    !jumps_only_to_drops(nft, &c->rules[i]);
-		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
-		ret->list[ret->n++] = c->rules[i].rule;
+		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
+		ret->list[ret->count++] = c->rules[i].rule;
 	}
 	free(c->rules);
 
@@ -267,16 +272,16 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 
 int foreign_rules_find(struct nl *nft, struct foreign_rules *ret, struct err *e)
 {
-	struct own_chains all = { 0 };
+	struct own_chains chains = { 0 };
 	int r;
 
 	nft_put_nfgenmsg(nl_put(nft, NFT_MESSAGE(NFT_MSG_GETCHAIN), NLM_F_DUMP,
 				"list the chains of nftables"),
 			 NFPROTO_UNSPEC, 0);
-	r = nl_query(nft, parse_chain, &all, e);
-	for (size_t i = 0; r >= 0 && i < all.n; i++)
-		r = search_chain(nft, &all.list[i], ret, e);
-	free(all.list);
+	r = nl_query(nft, parse_chain, &chains, e);
+	for (size_t i = 0; r >= 0 && i < chains.count; i++)
+		r = search_chain(nft, &chains.list[i], ret, e);
+	free(chains.list);
 
 	return r < 0 ? r : 0;
 }

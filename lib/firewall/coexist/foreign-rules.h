@@ -34,7 +34,7 @@ struct foreign_rule {
 
 struct foreign_rules {
 	struct foreign_rule *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* Appends them to @ret; the caller frees @ret->list, also on failure.  Return: 0 or a negative errno. */

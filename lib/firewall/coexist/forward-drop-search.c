@@ -80,11 +80,11 @@ struct chain {
 
 struct search {
 	struct chain *chains; /* that the forward hook reaches; grows during the search */
-	size_t n, capacity;
+	size_t n_chains, capacity;
 	enum forward_filter kind;
 	uint32_t mark;
 	struct chain current;
-	bool accepted; /* the rule for heddle's mark has been seen in the current chain */
+	bool saw_mark_rule; /* the rule for heddle's mark has been seen in the current chain */
 };
 
 static void drop_search_clear(struct search *s)
@@ -101,12 +101,12 @@ static void queue_chain_for_drop_search(struct search *s, uint8_t family, const 
 		return;
 	snprintf(chain.table, sizeof(chain.table), "%s", table);
 	snprintf(chain.name, sizeof(chain.name), "%s", name);
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_chains; i++)
 		if (s->chains[i].family == family && strcmp(s->chains[i].table, table) == 0 &&
 		    strcmp(s->chains[i].name, name) == 0)
 			return;
-	s->chains = array_grow(s->chains, s->n, &s->capacity, sizeof(*s->chains));
-	s->chains[s->n++] = chain;
+	s->chains = array_grow(s->chains, s->n_chains, &s->capacity, sizeof(*s->chains));
+	s->chains[s->n_chains++] = chain;
 }
 
 static int queue_forward_base_chain(const struct nlmsghdr *nlh, void *data)
@@ -118,14 +118,14 @@ static int queue_forward_base_chain(const struct nlmsghdr *nlh, void *data)
 		const uint8_t family = (uint8_t)nftnl_chain_get_u32(c, NFTNL_CHAIN_FAMILY);
 		const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
 		const char *name = nftnl_chain_get_str(c, NFTNL_CHAIN_NAME);
-		const bool of_iptables = family != NFPROTO_INET && strcmp(table, "filter") == 0 &&
+		const bool is_iptables = family != NFPROTO_INET && strcmp(table, "filter") == 0 &&
 					 strcmp(name, "FORWARD") == 0;
 
 		if ((family == NFPROTO_IPV4 || family == NFPROTO_IPV6 || family == NFPROTO_INET) &&
 		    !is_container_engine_table(table))
 			queue_chain_for_drop_search(
 				data, family, table, name,
-				!of_iptables &&
+				!is_iptables &&
 					nftnl_chain_get_u32(c, NFTNL_CHAIN_POLICY) == NF_DROP);
 	}
 	nftnl_chain_free(c);
@@ -138,83 +138,88 @@ struct effect {
 	struct search *search;
 	bool drops, accepts;
 	size_t n_conditions;
-	bool tests_mark; /* heddle's */
-	bool only_ipv4;	 /* nft adds this test to every IPv4 match in a table inet */
-	bool is_masked;	 /* the register has been changed since it was loaded */
-	uint32_t loaded; /* NFT_META_* in the register; UINT32_MAX: something else */
-	char in[IFNAMSIZ], out[IFNAMSIZ]; /* the interfaces that it is limited to, or "" */
+	bool tests_mark;      /* heddle's */
+	bool only_ipv4;	      /* nft adds this test to every IPv4 match in a table inet */
+	bool is_masked;	      /* the register has been changed since it was loaded */
+	uint32_t loaded_meta; /* NFT_META_* in the register; UINT32_MAX: something else */
+	char iifname[IFNAMSIZ], oifname[IFNAMSIZ]; /* the interfaces that it is limited to, or "" */
 };
 
-static void parse_nft_cmp_expr(const struct nftnl_expr *x, struct effect *f)
+static void parse_nft_cmp_expr(const struct nftnl_expr *expr, struct effect *effect)
 {
 	uint32_t len = 0;
-	const void *value = nftnl_expr_get(x, NFTNL_EXPR_CMP_DATA, &len);
+	const void *value = nftnl_expr_get(expr, NFTNL_EXPR_CMP_DATA, &len);
 
-	if (nftnl_expr_get_u32(x, NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ || !value)
+	if (nftnl_expr_get_u32(expr, NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ || !value)
 		return;
-	if (f->loaded == NFT_META_MARK && len == sizeof(uint32_t))
-		f->tests_mark = memcmp(value, &f->search->mark, len) == 0;
-	else if (f->loaded == NFT_META_NFPROTO && len == 1 && !f->is_masked)
-		f->only_ipv4 |= *(const uint8_t *)value == NFPROTO_IPV4;
+	if (effect->loaded_meta == NFT_META_MARK && len == sizeof(uint32_t))
+		effect->tests_mark = memcmp(value, &effect->search->mark, len) == 0;
+	else if (effect->loaded_meta == NFT_META_NFPROTO && len == 1 && !effect->is_masked)
+		effect->only_ipv4 |= *(const uint8_t *)value == NFPROTO_IPV4;
 	/* Without the NUL it is a prefix. */
-	else if ((f->loaded == NFT_META_IIFNAME || f->loaded == NFT_META_OIFNAME) &&
+	else if ((effect->loaded_meta == NFT_META_IIFNAME ||
+		  effect->loaded_meta == NFT_META_OIFNAME) &&
 		 len <= IFNAMSIZ && memchr(value, 0, len))
-		memcpy(f->loaded == NFT_META_IIFNAME ? f->in : f->out, value, len);
+		memcpy(effect->loaded_meta == NFT_META_IIFNAME ? effect->iifname : effect->oifname,
+		       value, len);
 }
 
-static void parse_xt_mark_match(const struct nftnl_expr *x, struct effect *f)
+static void parse_xt_mark_match(const struct nftnl_expr *expr, struct effect *effect)
 {
 	struct xt_mark_mtinfo1 info;
 	uint32_t len = 0;
-	const void *data = nftnl_expr_get(x, NFTNL_EXPR_MT_INFO, &len);
+	const void *data = nftnl_expr_get(expr, NFTNL_EXPR_MT_INFO, &len);
 
-	if (strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_MT_NAME), "mark") != 0 || len < sizeof(info))
+	if (strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_MT_NAME), "mark") != 0 || len < sizeof(info))
 		return;
 	memcpy(&info, data, sizeof(info));
-	f->tests_mark = info.mark == f->search->mark && info.mask == info.mark && !info.invert;
+	effect->tests_mark = info.mark == effect->search->mark && info.mask == info.mark &&
+			     !info.invert;
 }
 
-static void parse_nft_verdict_expr(const struct nftnl_expr *x, struct effect *f)
+static void parse_nft_verdict_expr(const struct nftnl_expr *expr, struct effect *effect)
 {
-	const int verdict = (int)nftnl_expr_get_u32(x, NFTNL_EXPR_IMM_VERDICT);
-	struct search *s = f->search;
+	const int verdict = (int)nftnl_expr_get_u32(expr, NFTNL_EXPR_IMM_VERDICT);
+	struct search *s = effect->search;
 
-	f->drops |= verdict == NF_DROP || verdict == NF_QUEUE;
-	f->accepts = verdict == NF_ACCEPT;
+	effect->drops |= verdict == NF_DROP || verdict == NF_QUEUE;
+	effect->accepts = verdict == NF_ACCEPT;
 	if (verdict == NFT_JUMP || verdict == NFT_GOTO)
 		queue_chain_for_drop_search(s, s->current.family, s->current.table,
-					    nftnl_expr_get_str(x, NFTNL_EXPR_IMM_CHAIN), false);
+					    nftnl_expr_get_str(expr, NFTNL_EXPR_IMM_CHAIN), false);
 }
 
-static int scan_nft_expr_for_drop(struct nftnl_expr *x, void *data)
+static int scan_nft_expr_for_drop(struct nftnl_expr *expr, void *data)
 {
-	struct effect *f = data;
+	struct effect *effect = data;
 
-	if (f->only_ipv4 && f->search->kind == FORWARD_FILTER_IPV6)
+	if (effect->only_ipv4 && effect->search->kind == FORWARD_FILTER_IPV6)
 		return 0;
-	if (nft_expr_is(x, "immediate") && nftnl_expr_is_set(x, NFTNL_EXPR_IMM_VERDICT)) {
-		parse_nft_verdict_expr(x, f);
-	} else if (nft_expr_is(x, "reject") || nft_expr_is(x, "queue")) {
-		f->drops = true;
-	} else if (nft_expr_is(x, "target")) {
-		f->drops |= is_dropping_target(nftnl_expr_get_str(x, NFTNL_EXPR_TG_NAME));
-	} else if (nft_expr_is(x, "lookup")) {
+	if (nft_expr_is(expr, "immediate") && nftnl_expr_is_set(expr, NFTNL_EXPR_IMM_VERDICT)) {
+		parse_nft_verdict_expr(expr, effect);
+	} else if (nft_expr_is(expr, "reject") || nft_expr_is(expr, "queue")) {
+		effect->drops = true;
+	} else if (nft_expr_is(expr, "target")) {
+		effect->drops |= is_dropping_target(nftnl_expr_get_str(expr, NFTNL_EXPR_TG_NAME));
+	} else if (nft_expr_is(expr, "lookup")) {
 		/* A verdict map can get an element that drops at any time. */
-		f->drops |= nftnl_expr_is_set(x, NFTNL_EXPR_LOOKUP_DREG) &&
-			    nftnl_expr_get_u32(x, NFTNL_EXPR_LOOKUP_DREG) == NFT_REG_VERDICT;
-		f->n_conditions++;
-	} else if (nft_expr_is(x, "cmp")) {
-		parse_nft_cmp_expr(x, f);
-		f->n_conditions++;
-	} else if (nft_expr_is(x, "match")) {
-		parse_xt_mark_match(x, f);
-		f->n_conditions += strcmp(nftnl_expr_get_str(x, NFTNL_EXPR_MT_NAME), "comment") !=
-				   0;
+		effect->drops |= nftnl_expr_is_set(expr, NFTNL_EXPR_LOOKUP_DREG) &&
+				 nftnl_expr_get_u32(expr, NFTNL_EXPR_LOOKUP_DREG) ==
+					 NFT_REG_VERDICT;
+		effect->n_conditions++;
+	} else if (nft_expr_is(expr, "cmp")) {
+		parse_nft_cmp_expr(expr, effect);
+		effect->n_conditions++;
+	} else if (nft_expr_is(expr, "match")) {
+		parse_xt_mark_match(expr, effect);
+		effect->n_conditions +=
+			strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_MT_NAME), "comment") != 0;
 	}
-	f->is_masked = nft_expr_is(x, "bitwise");
-	if (!f->is_masked)
-		f->loaded = nft_expr_is(x, "meta") ? nftnl_expr_get_u32(x, NFTNL_EXPR_META_KEY)
-						   : UINT32_MAX;
+	effect->is_masked = nft_expr_is(expr, "bitwise");
+	if (!effect->is_masked)
+		effect->loaded_meta = nft_expr_is(expr, "meta")
+					      ? nftnl_expr_get_u32(expr, NFTNL_EXPR_META_KEY)
+					      : UINT32_MAX;
 
 	return 0;
 }
@@ -222,22 +227,22 @@ static int scan_nft_expr_for_drop(struct nftnl_expr *x, void *data)
 static int scan_nft_rule_for_drop(const struct nlmsghdr *nlh, void *data)
 {
 	struct search *s = data;
-	struct effect f = { .search = s, .loaded = UINT32_MAX };
+	struct effect effect = { .search = s, .loaded_meta = UINT32_MAX };
 	struct nftnl_rule *rule;
 
-	if (s->accepted || s->current.drops)
+	if (s->saw_mark_rule || s->current.drops)
 		return 0;
 	rule = xcheck_alloc(nftnl_rule_alloc());
 	/* An expression that this libnftnl does not know may do anything. */
 	if (nftnl_rule_nlmsg_parse(nlh, rule) < 0)
-		f.drops = true;
+		effect.drops = true;
 	else
-		(void)nftnl_expr_foreach(rule, scan_nft_expr_for_drop, &f);
+		(void)nftnl_expr_foreach(rule, scan_nft_expr_for_drop, &effect);
 	nftnl_rule_free(rule);
-	s->accepted = f.accepts && f.tests_mark && f.n_conditions == 1;
+	s->saw_mark_rule = effect.accepts && effect.tests_mark && effect.n_conditions == 1;
 	/* Docker before 28 writes icc=false into FORWARD itself, as `-i BRIDGE -o BRIDGE -j DROP`. */
-	s->current.drops = f.drops && !is_exempt_chain(s->current.name, s->kind) &&
-			   !(*f.in && strcmp(f.in, f.out) == 0);
+	s->current.drops = effect.drops && !is_exempt_chain(s->current.name, s->kind) &&
+			   !(*effect.iifname && strcmp(effect.iifname, effect.oifname) == 0);
 
 	return 0;
 }
@@ -262,15 +267,15 @@ static int find_nft_forward_drop(struct nl *nft, enum forward_filter kind,
 	if (r < 0)
 		return r;
 	queue_chain_for_drop_search(&s, NFPROTO_INET, ruleset_inet_table.name,
-				    ruleset_inet.own->name, false);
+				    ruleset_inet.admin_chain->name, false);
 	(void)put_nft_dump_request(nft, NFT_MSG_GETCHAIN, NFPROTO_UNSPEC);
 	r = nl_query(nft, queue_forward_base_chain, &s, e);
-	for (size_t i = 0; r >= 0 && i < s.n; i++) {
+	for (size_t i = 0; r >= 0 && i < s.n_chains; i++) {
 		struct nlmsghdr *nlh =
 			put_nft_dump_request(nft, NFT_MSG_GETRULE, s.chains[i].family);
 
 		s.current = s.chains[i];
-		s.accepted = false;
+		s.saw_mark_rule = false;
 		mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, s.current.table);
 		mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, s.current.name);
 		r = nl_query(nft, scan_nft_rule_for_drop, &s, e);
@@ -289,7 +294,7 @@ static int find_nft_forward_drop(struct nl *nft, enum forward_filter kind,
 
 /* A table as the kernel hands it out: rules one after the other, and jumps as byte offsets. */
 struct legacy_table {
-	bool v4;
+	bool is_ipv4;
 	const uint8_t *rules;
 	uint32_t size;
 };
@@ -298,31 +303,31 @@ struct legacy_rule {
 	const struct xt_entry_target *target;
 	int verdict; /* of a standard target: -NF_* - 1, or the offset of a chain */
 	bool stays_on_bridge;
-	uint32_t next;
+	uint32_t next_offset;
 };
 
 /* Return: false past the last rule. */
-static bool read_legacy_iptables_rule(const struct legacy_table *t, uint32_t at,
+static bool read_legacy_iptables_rule(const struct legacy_table *t, uint32_t offset,
 				      struct legacy_rule *ret)
 {
-	const struct ipt_entry *e4 = (const void *)(t->rules + at);
-	const struct ip6t_entry *e6 = (const void *)(t->rules + at);
+	const struct ipt_entry *entry4 = (const void *)(t->rules + offset);
+	const struct ip6t_entry *entry6 = (const void *)(t->rules + offset);
 	const char *in, *out;
 
-	if (at >= t->size)
+	if (offset >= t->size)
 		return false;
-	in = t->v4 ? e4->ip.iniface : e6->ipv6.iniface;
-	out = t->v4 ? e4->ip.outiface : e6->ipv6.outiface;
-	ret->target =
-		(const void *)(t->rules + at + (t->v4 ? e4->target_offset : e6->target_offset));
+	in = t->is_ipv4 ? entry4->ip.iniface : entry6->ipv6.iniface;
+	out = t->is_ipv4 ? entry4->ip.outiface : entry6->ipv6.outiface;
+	ret->target = (const void *)(t->rules + offset +
+				     (t->is_ipv4 ? entry4->target_offset : entry6->target_offset));
 	ret->verdict = *ret->target->u.user.name
 			       ? XT_RETURN
 			       : ((const struct xt_standard_target *)ret->target)->verdict;
 	ret->stays_on_bridge = *in && strncmp(in, out, IFNAMSIZ) == 0 &&
-			       !(t->v4 ? e4->ip.invflags : e6->ipv6.invflags);
-	ret->next = at + (t->v4 ? e4->next_offset : e6->next_offset);
+			       !(t->is_ipv4 ? entry4->ip.invflags : entry6->ipv6.invflags);
+	ret->next_offset = offset + (t->is_ipv4 ? entry4->next_offset : entry6->next_offset);
 
-	return ret->next > at;
+	return ret->next_offset > offset;
 }
 
 /* A user's chain begins after an ERROR entry, which holds its name. */
@@ -342,35 +347,37 @@ struct legacy_chain {
 static const char *find_drop_in_legacy_chain(const struct legacy_table *t, uint32_t start,
 					     uint32_t end, enum forward_filter kind)
 {
-	AUTO_FREE struct legacy_chain *all = NULL;
+	AUTO_FREE struct legacy_chain *chains = NULL;
 	size_t n = 0, capacity = 0, n_reached = 1;
 	struct legacy_rule rule;
 
-	all = array_grow(all, n, &capacity, sizeof(*all));
-	all[n++] = (struct legacy_chain){ start, "FORWARD" };
-	for (uint32_t at = 0; read_legacy_iptables_rule(t, at, &rule); at = rule.next) {
+	chains = array_grow(chains, n, &capacity, sizeof(*chains));
+	chains[n++] = (struct legacy_chain){ start, "FORWARD" };
+	for (uint32_t offset = 0; read_legacy_iptables_rule(t, offset, &rule);
+	     offset = rule.next_offset) {
 		if (!legacy_iptables_chain_name(&rule))
 			continue;
-		all = array_grow(all, n, &capacity, sizeof(*all));
-		all[n++] = (struct legacy_chain){ rule.next, legacy_iptables_chain_name(&rule) };
+		chains = array_grow(chains, n, &capacity, sizeof(*chains));
+		chains[n++] = (struct legacy_chain){ rule.next_offset,
+						     legacy_iptables_chain_name(&rule) };
 	}
 	/* Chains that are reached move to the front. */
 	for (size_t i = 0; i < n_reached; i++) {
-		for (uint32_t at = all[i].start;
-		     at != end && read_legacy_iptables_rule(t, at, &rule) &&
+		for (uint32_t offset = chains[i].start;
+		     offset != end && read_legacy_iptables_rule(t, offset, &rule) &&
 		     !legacy_iptables_chain_name(&rule);
-		     at = rule.next) {
+		     offset = rule.next_offset) {
 			if ((rule.verdict == -NF_DROP - 1 ||
 			     is_dropping_target(rule.target->u.user.name)) &&
-			    !rule.stays_on_bridge && !is_exempt_chain(all[i].name, kind))
-				return all[i].name;
+			    !rule.stays_on_bridge && !is_exempt_chain(chains[i].name, kind))
+				return chains[i].name;
 			for (size_t k = n_reached; rule.verdict >= 0 && k < n; k++) {
-				const struct legacy_chain chain = all[k];
+				const struct legacy_chain chain = chains[k];
 
 				if (chain.start != (uint32_t)rule.verdict)
 					continue;
-				all[k] = all[n_reached];
-				all[n_reached++] = chain;
+				chains[k] = chains[n_reached];
+				chains[n_reached++] = chain;
 			}
 		}
 	}

@@ -54,37 +54,38 @@ static unsigned int base_chain_filter_kind(uint8_t family, const char *table, ui
 static int classify_base_chain(const struct nlmsghdr *nlh, void *data)
 {
 	const uint8_t family = ((const struct nfgenmsg *)mnl_nlmsg_get_payload(nlh))->nfgen_family;
-	const char *of = "", *name = "", *type = "";
+	const char *table = "", *name = "", *type = "";
 	uint32_t hook = 0, n_rules = 0, policy = NF_ACCEPT;
-	struct fastpath_filters *s = data;
+	struct fastpath_filters *filters = data;
 	unsigned int kind;
-	const struct nlattr *attr, *each;
+	const struct nlattr *attr, *nested;
 
 	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg)) {
-		const uint16_t what = mnl_attr_get_type(attr);
+		const uint16_t attr_type = mnl_attr_get_type(attr);
 
-		if (what == NFTA_CHAIN_TABLE)
-			of = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_NAME)
+		if (attr_type == NFTA_CHAIN_TABLE)
+			table = mnl_attr_get_str(attr);
+		else if (attr_type == NFTA_CHAIN_NAME)
 			name = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_TYPE)
+		else if (attr_type == NFTA_CHAIN_TYPE)
 			type = mnl_attr_get_str(attr);
-		else if (what == NFTA_CHAIN_USE)
+		else if (attr_type == NFTA_CHAIN_USE)
 			n_rules = ntohl(mnl_attr_get_u32(attr));
-		else if (what == NFTA_CHAIN_POLICY)
+		else if (attr_type == NFTA_CHAIN_POLICY)
 			policy = ntohl(mnl_attr_get_u32(attr));
-		else if (what == NFTA_CHAIN_HOOK)
-			mnl_attr_for_each_nested(each, attr)
-				if (mnl_attr_get_type(each) == NFTA_HOOK_HOOKNUM)
-					hook = ntohl(mnl_attr_get_u32(each));
+		else if (attr_type == NFTA_CHAIN_HOOK)
+			mnl_attr_for_each_nested(nested, attr)
+				if (mnl_attr_get_type(nested) == NFTA_HOOK_HOOKNUM)
+					hook = ntohl(mnl_attr_get_u32(nested));
 	}
-	if (is_own_table(of) || (strcmp(type, "filter") != 0 && strcmp(type, "route") != 0) ||
+	if (is_own_table(table) || (strcmp(type, "filter") != 0 && strcmp(type, "route") != 0) ||
 	    (n_rules == 0 && policy != NF_DROP))
 		return 0;
-	kind = base_chain_filter_kind(family, of, hook);
-	if (kind & FILTERS_NEIGHBOURS && !(s->kinds & FILTERS_FLOWTABLE))
-		snprintf(s->name, sizeof(s->name), "%s %s %s", nft_family_name(family), of, name);
-	s->kinds |= kind;
+	kind = base_chain_filter_kind(family, table, hook);
+	if (kind & FILTERS_NEIGHBOURS && !(filters->kinds & FILTERS_FLOWTABLE))
+		snprintf(filters->name, sizeof(filters->name), "%s %s %s", nft_family_name(family),
+			 table, name);
+	filters->kinds |= kind;
 
 	return 0;
 }
@@ -116,8 +117,8 @@ static bool find_legacy_filter_table(const char *file, char *ret, size_t size)
  */
 int fastpath_find_packet_filters(struct nl *nl, struct fastpath_filters *ret, struct err *e)
 {
-	int r = nft_count_rules(nl, ruleset_inet.own, e);
-	struct fastpath_filters s = { r > 0 ? FILTER_OWN : 0, "inet heddle admin" };
+	int r = nft_count_rules(nl, ruleset_inet.admin_chain, e);
+	struct fastpath_filters filters = { r > 0 ? FILTER_OWN : 0, "inet heddle admin" };
 	struct nlmsghdr *nlh;
 	struct nfgenmsg *nfg;
 
@@ -127,15 +128,15 @@ int fastpath_find_packet_filters(struct nl *nl, struct fastpath_filters *ret, st
 		     "list the chains of nftables");
 	nfg = mnl_nlmsg_put_extra_header(nlh, sizeof(*nfg));
 	nfg->nfgen_family = NFPROTO_UNSPEC;
-	r = nl_query(nl, classify_base_chain, &s, e);
+	r = nl_query(nl, classify_base_chain, &filters, e);
 	if (r < 0)
 		return r;
-	if (find_legacy_filter_table("/proc/thread-self/net/ip_tables_names", s.name,
-				     sizeof(s.name)) ||
-	    find_legacy_filter_table("/proc/thread-self/net/ip6_tables_names", s.name,
-				     sizeof(s.name)))
-		s.kinds |= FILTER_FORWARD;
-	*ret = s;
+	if (find_legacy_filter_table("/proc/thread-self/net/ip_tables_names", filters.name,
+				     sizeof(filters.name)) ||
+	    find_legacy_filter_table("/proc/thread-self/net/ip6_tables_names", filters.name,
+				     sizeof(filters.name)))
+		filters.kinds |= FILTER_FORWARD;
+	*ret = filters;
 
 	return 0;
 }
@@ -173,6 +174,6 @@ bool fastpath_is_filter_event(const struct nlmsghdr *nlh)
 	table = get_string_attr(nlh, header, NFTA_TABLE_NAME);
 
 	return !is_own_table(table) ||
-	       (is_rule &&
-		strcmp(get_string_attr(nlh, header, NFTA_RULE_CHAIN), ruleset_inet.own->name) == 0);
+	       (is_rule && strcmp(get_string_attr(nlh, header, NFTA_RULE_CHAIN),
+				  ruleset_inet.admin_chain->name) == 0);
 }

@@ -76,14 +76,14 @@ static const struct nft_rule without_tcp[] = {
 
 void ifname_list_add(struct ifname_list *names, const char *name)
 {
-	names->list = array_grow(names->list, names->n, &names->capacity, sizeof(*names->list));
-	memset(names->list[names->n], 0, IFNAMSIZ);
-	snprintf(names->list[names->n++], IFNAMSIZ, "%s", name);
+	names->list = array_grow(names->list, names->count, &names->capacity, sizeof(*names->list));
+	memset(names->list[names->count], 0, IFNAMSIZ);
+	snprintf(names->list[names->count++], IFNAMSIZ, "%s", name);
 }
 
 bool ifname_list_contains(const struct ifname_list *names, const char *name)
 {
-	for (size_t i = 0; i < names->n; i++)
+	for (size_t i = 0; i < names->count; i++)
 		if (strcmp(names->list[i], name) == 0)
 			return true;
 
@@ -92,17 +92,17 @@ bool ifname_list_contains(const struct ifname_list *names, const char *name)
 
 static bool ifname_lists_equal(const struct ifname_list *a, const struct ifname_list *b)
 {
-	for (size_t i = 0; i < a->n; i++)
+	for (size_t i = 0; i < a->count; i++)
 		if (!ifname_list_contains(b, a->list[i]))
 			return false;
 
-	return a->n == b->n;
+	return a->count == b->count;
 }
 
 /* Never 0. */
 static uint32_t ifname_list_hash(const struct ifname_list *names)
 {
-	return hash_table_fnv1a(names->list, names->n * IFNAMSIZ) | 1;
+	return hash_table_fnv1a(names->list, names->count * IFNAMSIZ) | 1;
 }
 
 void fastpath_table_clear(struct fastpath_table *t)
@@ -116,7 +116,7 @@ static int collect_bridge_name(const struct nft_elem *elem, void *data)
 {
 	char name[IFNAMSIZ] = "";
 
-	memcpy(name, elem->key.b, IFNAMSIZ - 1);
+	memcpy(name, elem->key.bytes, IFNAMSIZ - 1);
 	ifname_list_add(data, name);
 
 	return 0;
@@ -180,22 +180,22 @@ bool fastpath_table_matches(const struct fastpath_table *actual,
 static void put_set(struct nft_batch *b, const struct nft_set *set, const struct ifname_list *names)
 {
 	nft_add_set(b, set);
-	for (size_t i = 0; i < names->n; i++)
+	for (size_t i = 0; i < names->count; i++)
 		nft_add_elem_fields(b, set, NULL, names->list[i]);
 }
 
 static void put_flowtable(struct nft_batch *b, const struct fastpath_table *t)
 {
-	AUTO_FREE const char **names = xcalloc(t->devices.n, sizeof(*names));
+	AUTO_FREE const char **names = xcalloc(t->devices.count, sizeof(*names));
 	const bool has_tcp = t->flowtable == FLOWTABLE_ON;
 	char comment[NFT_COMMENT_SIZE];
 
-	for (size_t i = 0; i < t->devices.n; i++)
+	for (size_t i = 0; i < t->devices.count; i++)
 		names[i] = t->devices.list[i];
 	snprintf(comment, sizeof(comment), COMMENT_START "%s%s, for %zu interfaces: %08x",
-		 t->only_forced ? COMMENT_FORCED : "", has_tcp ? "" : COMMENT_NO_TCP, t->devices.n,
-		 ifname_list_hash(&t->devices));
-	nft_add_flowtable(b, &table, FLOWTABLE, names, t->devices.n);
+		 t->only_forced ? COMMENT_FORCED : "", has_tcp ? "" : COMMENT_NO_TCP,
+		 t->devices.count, ifname_list_hash(&t->devices));
+	nft_add_flowtable(b, &table, FLOWTABLE, names, t->devices.count);
 	nft_add_chain(b, &forward, comment);
 	if (!has_tcp)
 		nft_add_rules(b, &forward, without_tcp, 0);
@@ -211,7 +211,7 @@ int fastpath_table_replace(struct nl *nft, uint32_t genid, const struct fastpath
 	nft_begin_batch(&b, nft, genid);
 	nft_add_table(&b, &table, comment); /* deleting a missing table would fail */
 	nft_del_table(&b, &table);
-	if (t->bridges.n > 0) {
+	if (t->bridges.count > 0) {
 		nft_add_table(&b, &table, comment);
 		put_set(&b, &bridges, &t->bridges);
 		put_set(&b, &forced, &t->forced);

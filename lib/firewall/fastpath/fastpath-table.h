@@ -28,7 +28,7 @@ struct nl;
 
 struct ifname_list {
 	char (*list)[IFNAMSIZ];
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 void ifname_list_add(struct ifname_list *names, const char *name);

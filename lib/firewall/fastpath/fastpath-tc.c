@@ -33,7 +33,7 @@
 #define BUILD_SIZE    sizeof("01234567")
 #define NAME_SIZE     (sizeof(FASTPATH_LOADER FOREIGN_QDISC) + BUILD_SIZE)
 #define PRIORITY      0xfff0u
-#define HELD_CHAIN    104
+#define STORAGE_CHAIN 104
 
 /* A filter's handle is its slot + 1.  The slot is the program's number, + HELD on a bridge. */
 #define HELD  FASTPATH_PROGRAMS
@@ -42,10 +42,10 @@
 /* ---- one interface's filters --------------------------------------------------------------- */
 
 struct filters {
-	uint32_t ids[SLOTS];	/* of programs; 0: none */
-	char build[BUILD_SIZE]; /* of the held programs; "" before heddle 2.1.0 */
-	bool has_ours, has_foreign_qdisc;
-	bool any; /* of any tool */
+	uint32_t prog_ids[SLOTS]; /* of programs; 0: none */
+	char build[BUILD_SIZE];	  /* of the held programs; "" before heddle 2.1.0 */
+	bool has_own_filter, has_foreign_qdisc;
+	bool has_any; /* of any tool */
 };
 
 static struct nlmsghdr *put_tc_request(struct nl *nl, uint16_t type, uint16_t flags, int index,
@@ -83,7 +83,7 @@ static void put_tc_bpf_filter(struct nl *nl, int index, unsigned int slot, int f
 	tcm->tcm_handle = slot + 1;
 	tcm->tcm_info = TC_H_MAKE(PRIORITY << 16, htons(ETH_P_ALL));
 	mnl_attr_put_strz(req, TCA_KIND, "bpf");
-	mnl_attr_put_u32(req, TCA_CHAIN, slot < HELD ? 0 : HELD_CHAIN);
+	mnl_attr_put_u32(req, TCA_CHAIN, slot < HELD ? 0 : STORAGE_CHAIN);
 	if (fd < 0)
 		return;
 	options = mnl_attr_nest_start(req, TCA_OPTIONS);
@@ -109,15 +109,15 @@ static int parse_tc_bpf_filter(const struct nlmsghdr *nlh, void *data)
 	const struct nlattr *attr;
 	struct filters *f = data;
 
-	f->any = true;
+	f->has_any = true;
 	mnl_attr_for_each(attr, nlh, sizeof(*tcm))
 		if (mnl_attr_get_type(attr) == TCA_OPTIONS)
 			nl_nest_store_fields(attr, fields, &bpf);
 	if (strncmp(bpf.name, FASTPATH_LOADER, strlen(FASTPATH_LOADER)) != 0 ||
 	    tcm->tcm_handle - 1 >= SLOTS)
 		return 0;
-	f->ids[tcm->tcm_handle - 1] = bpf.id;
-	f->has_ours = true;
+	f->prog_ids[tcm->tcm_handle - 1] = bpf.id;
+	f->has_own_filter = true;
 	f->has_foreign_qdisc |= strstr(bpf.name, FOREIGN_QDISC) != NULL;
 	if (tcm->tcm_handle - 1 >= HELD &&
 	    sscanf(bpf.name, FASTPATH_LOADER "-%8[0-9a-f]", f->build) != 1)
@@ -129,12 +129,12 @@ static int parse_tc_bpf_filter(const struct nlmsghdr *nlh, void *data)
 static struct filters get_filters(struct nl *nl, int index)
 {
 	static const uint32_t parents[] = { TC_H_MIN_INGRESS, TC_H_MIN_EGRESS };
-	struct filters f = { .any = false };
+	struct filters f = { .has_any = false };
 
 	for (size_t i = 0; i < ARRAY_SIZE(parents); i++) {
 		(void)put_tc_request(nl, RTM_GETTFILTER, NLM_F_DUMP, index, parents[i]);
 		if (nl_query(nl, parse_tc_bpf_filter, &f, NULL) < 0)
-			f.any = true;
+			f.has_any = true;
 	}
 
 	return f;
@@ -154,7 +154,7 @@ static int set_filters(struct nl *nl, int index, unsigned int first, unsigned in
 	if (r == -EEXIST && tc_get_ingress(nl, index, NULL) == TC_CLSACT) {
 		const struct filters old = get_filters(nl, index);
 
-		is_foreign = !old.has_ours || old.has_foreign_qdisc;
+		is_foreign = !old.has_own_filter || old.has_foreign_qdisc;
 	} else if (r < 0) {
 		return r;
 	}
@@ -168,21 +168,24 @@ static int set_filters(struct nl *nl, int index, unsigned int first, unsigned in
 
 /* As set_filters(), with the programs that a bridge holds.  Return: whether that succeeded. */
 static bool copy_filters(struct nl *nl, int index, unsigned int first, unsigned int n,
-			 const struct filters *held)
+			 const struct filters *bridge_filters)
 {
 	int fds[FASTPATH_PROGRAMS];
 	unsigned int opened = 0;
 	bool is_done;
 
 	for (; opened < n; opened++) {
-		union bpf_attr attr = { .prog_id = held->ids[HELD + first % HELD + opened] };
+		union bpf_attr attr = {
+			.prog_id = bridge_filters->prog_ids[HELD + first % HELD + opened]
+		};
 
 		fds[opened] = (int)syscall(SYS_bpf, BPF_PROG_GET_FD_BY_ID, &attr,
 					   offsetof(union bpf_attr, next_id));
 		if (fds[opened] < 0)
 			break;
 	}
-	is_done = opened == n && set_filters(nl, index, first, n, fds, held->build, NULL) == 0;
+	is_done = opened == n &&
+		  set_filters(nl, index, first, n, fds, bridge_filters->build, NULL) == 0;
 	while (opened > 0)
 		close(fds[--opened]);
 
@@ -190,9 +193,10 @@ static bool copy_filters(struct nl *nl, int index, unsigned int first, unsigned 
 }
 
 static bool has_same_programs(const struct filters *f, unsigned int first, unsigned int n,
-			      const struct filters *held)
+			      const struct filters *bridge_filters)
 {
-	return memcmp(f->ids + first, held->ids + HELD + first % HELD, n * sizeof(*f->ids)) == 0;
+	return memcmp(f->prog_ids + first, bridge_filters->prog_ids + HELD + first % HELD,
+		      n * sizeof(*f->prog_ids)) == 0;
 }
 
 static unsigned int count_programs(const struct filters *f, unsigned int first, unsigned int n)
@@ -200,7 +204,7 @@ static unsigned int count_programs(const struct filters *f, unsigned int first, 
 	unsigned int count = 0;
 
 	for (unsigned int slot = first; slot < first + n; slot++)
-		count += f->ids[slot] != 0;
+		count += f->prog_ids[slot] != 0;
 
 	return count;
 }
@@ -210,10 +214,10 @@ static void remove_filters(struct nl *nl, int index, unsigned int first, unsigne
 			   const struct filters *f)
 {
 	for (unsigned int slot = first; slot < first + n; slot++)
-		if (f->ids[slot])
+		if (f->prog_ids[slot])
 			put_tc_bpf_filter(nl, index, slot, -1, NULL);
 	(void)nl_commit(nl, NULL);
-	if (!f->has_foreign_qdisc && !get_filters(nl, index).any)
+	if (!f->has_foreign_qdisc && !get_filters(nl, index).has_any)
 		(void)commit_clsact_qdisc(nl, RTM_DELQDISC, 0, index, NULL);
 }
 
@@ -253,7 +257,7 @@ enum fastpath_programs fastpath_tc_get_programs(struct nl *route, int bridge, co
 	const struct filters f = get_filters(route, bridge);
 	char build[BUILD_SIZE];
 
-	read_loader_build(f.has_ours ? loader : NULL, build);
+	read_loader_build(f.has_own_filter ? loader : NULL, build);
 
 	return classify_programs(&f, build);
 }
@@ -268,18 +272,18 @@ static bool has_loader_failed(const char *loader)
 
 static void run_loader(const char *loader, const char *bridge, const char *build)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	const int r = subprocess_run((const char *const[]){ loader, bridge, build, NULL }, "", &end,
-				     NULL);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	const int r = subprocess_run((const char *const[]){ loader, bridge, build, NULL }, "",
+				     &result, NULL);
 	AUTO_FD int fd = -1;
 
-	if (r == -ENOENT || (r == 0 && end.status == 1))
+	if (r == -ENOENT || (r == 0 && result.status == 1))
 		fd = open(FASTPATH_ERROR_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-	else if (r == 0 && end.status == 0)
+	else if (r == 0 && result.status == 0)
 		(void)unlink(FASTPATH_ERROR_FILE);
 	if (fd >= 0)
 		dprintf(fd, "%s",
-			r == 0 ? end.errors
+			r == 0 ? result.errors
 			       : "heddle-fastpath is not installed: building it needs clang and "
 				 "libbpf\n");
 }
@@ -305,7 +309,7 @@ struct qdisc_list {
 		int index;
 		enum qdisc_kind kind;
 	} * list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static void qdisc_list_clear(struct qdisc_list *q)
@@ -325,8 +329,8 @@ static int parse_qdisc(const struct nlmsghdr *nlh, void *data)
 			kind = mnl_attr_get_str(attr);
 	if (strcmp(kind, "noqueue") == 0)
 		return 0;
-	q->list = array_grow(q->list, q->n, &q->capacity, sizeof(*q->list));
-	q->list[q->n++] =
+	q->list = array_grow(q->list, q->count, &q->capacity, sizeof(*q->list));
+	q->list[q->count++] =
 		(struct qdisc){ tcm->tcm_ifindex, strcmp(kind, "clsact") == 0	    ? QDISC_CLSACT
 						  : tcm->tcm_parent == TC_H_INGRESS ? QDISC_INGRESS
 										    : QDISC_ROOT };
@@ -345,7 +349,7 @@ static int list_qdiscs(struct nl *nl, struct qdisc_list *ret, struct err *e)
 /* Whether the interface @index, or any interface for 0, has one of the qdiscs in @kinds. */
 static bool has_qdisc(const struct qdisc_list *q, int index, unsigned int kinds)
 {
-	for (size_t i = 0; i < q->n; i++)
+	for (size_t i = 0; i < q->count; i++)
 		if ((!index || q->list[i].index == index) && q->list[i].kind & kinds)
 			return true;
 
@@ -361,19 +365,19 @@ bool fastpath_tc_has_any_clsact(struct nl *route)
 
 /* ---- reconciliation ------------------------------------------------------------------------ */
 
-struct pass {
+struct tc_sync {
 	struct nl *nl;
-	const struct link_list *all;
+	const struct link_list *links;
 	struct fastpath_tc_request *rq;
 	struct qdisc_list qdiscs;
 	char build[BUILD_SIZE];
 	/* All bridges share one set of programs, since they share the uplink. */
-	struct filters held;
+	struct filters bridge_filters;
 };
 
-static void pass_clear(struct pass *p)
+static void tc_sync_clear(struct tc_sync *sync)
 {
-	qdisc_list_clear(&p->qdiscs);
+	qdisc_list_clear(&sync->qdiscs);
 }
 
 static bool is_bridge(const struct link *l)
@@ -388,126 +392,135 @@ static bool is_container_port(const struct link *l)
 
 bool fastpath_tc_port_lacks_programs(struct nl *route, const struct link *port)
 {
-	struct filters held, f;
+	struct filters bridge_filters, f;
 
 	if (!is_container_port(port) || !port->master)
 		return false;
-	held = get_filters(route, port->master);
+	bridge_filters = get_filters(route, port->master);
 	f = get_filters(route, port->index);
 
-	return held.has_ours && !has_same_programs(&f, PORT_INGRESS, 2, &held) &&
+	return bridge_filters.has_own_filter &&
+	       !has_same_programs(&f, PORT_INGRESS, 2, &bridge_filters) &&
 	       tc_get_ingress(route, port->index, NULL) != TC_INGRESS;
 }
 
-static struct filters get_link_filters(const struct pass *p, const struct link *l)
+static struct filters get_link_filters(const struct tc_sync *sync, const struct link *l)
 {
-	return has_qdisc(&p->qdiscs, l->index, QDISC_CLSACT) ? get_filters(p->nl, l->index)
-							     : (struct filters){ .any = false };
+	return has_qdisc(&sync->qdiscs, l->index, QDISC_CLSACT)
+		       ? get_filters(sync->nl, l->index)
+		       : (struct filters){ .has_any = false };
 }
 
-static void record_change(struct pass *p, const struct link *l, const char *what)
+static void record_change(struct tc_sync *sync, const struct link *l, const char *what)
 {
-	if (!*p->rq->change)
-		snprintf(p->rq->change, sizeof(p->rq->change), "%s %s", l->name, what);
+	if (!*sync->rq->first_change)
+		snprintf(sync->rq->first_change, sizeof(sync->rq->first_change), "%s %s", l->name,
+			 what);
 }
 
-static void record_attachment(struct pass *p, const struct link *l, const struct filters *old)
+static void record_attachment(struct tc_sync *sync, const struct link *l, const struct filters *old)
 {
-	record_change(p, l, old->has_ours ? "has outdated BPF programs" : "lacks the BPF programs");
+	record_change(sync, l,
+		      old->has_own_filter ? "has outdated BPF programs" : "lacks the BPF programs");
 }
 
-static void detach_link(struct pass *p, const struct link *l, unsigned int first, unsigned int n)
+static void detach_link(struct tc_sync *sync, const struct link *l, unsigned int first,
+			unsigned int n)
 {
-	const struct filters f = get_link_filters(p, l);
+	const struct filters f = get_link_filters(sync, l);
 
 	if (count_programs(&f, first, n) == 0)
 		return;
-	record_change(p, l, "has BPF programs that must be off");
-	if (!p->rq->dry_run)
-		remove_filters(p->nl, l->index, first, n, &f);
+	record_change(sync, l, "has BPF programs that must be off");
+	if (!sync->rq->dry_run)
+		remove_filters(sync->nl, l->index, first, n, &f);
 }
 
 /* For a port or an uplink. */
-static void attach_link(struct pass *p, const struct link *l, unsigned int first)
+static void attach_link(struct tc_sync *sync, const struct link *l, unsigned int first)
 {
-	const struct filters f = get_link_filters(p, l);
+	const struct filters f = get_link_filters(sync, l);
 
-	if (!has_same_programs(&f, first, 2, &p->held) &&
-	    !has_qdisc(&p->qdiscs, l->index, QDISC_INGRESS) &&
-	    (p->rq->dry_run || copy_filters(p->nl, l->index, first, 2, &p->held)))
-		record_attachment(p, l, &f);
+	if (!has_same_programs(&f, first, 2, &sync->bridge_filters) &&
+	    !has_qdisc(&sync->qdiscs, l->index, QDISC_INGRESS) &&
+	    (sync->rq->dry_run ||
+	     copy_filters(sync->nl, l->index, first, 2, &sync->bridge_filters)))
+		record_attachment(sync, l, &f);
 }
 
 /* Return: whether @bridge holds the current programs afterwards. */
-static bool load_or_share_programs(struct pass *p, const struct link *bridge)
+static bool load_or_share_programs(struct tc_sync *sync, const struct link *bridge)
 {
 	struct filters f;
 
-	if (has_qdisc(&p->qdiscs, bridge->index, QDISC_INGRESS))
+	if (has_qdisc(&sync->qdiscs, bridge->index, QDISC_INGRESS))
 		return false;
-	if (p->held.has_ours)
-		return p->rq->dry_run || copy_filters(p->nl, bridge->index, HELD, HELD, &p->held);
-	if (has_loader_failed(p->rq->loader))
+	if (sync->bridge_filters.has_own_filter)
+		return sync->rq->dry_run ||
+		       copy_filters(sync->nl, bridge->index, HELD, HELD, &sync->bridge_filters);
+	if (has_loader_failed(sync->rq->loader))
 		return false;
-	if (p->rq->dry_run)
+	if (sync->rq->dry_run)
 		return true;
-	run_loader(p->rq->loader, bridge->name, p->build);
-	f = get_filters(p->nl, bridge->index);
-	if (classify_programs(&f, p->build) == PROGRAMS_CURRENT)
-		p->held = f;
+	run_loader(sync->rq->loader, bridge->name, sync->build);
+	f = get_filters(sync->nl, bridge->index);
+	if (classify_programs(&f, sync->build) == PROGRAMS_CURRENT)
+		sync->bridge_filters = f;
 
-	return p->held.has_ours;
+	return sync->bridge_filters.has_own_filter;
 }
 
-static struct fastpath_tc_bridge *find_requested_bridge(const struct pass *p, int index)
+static struct fastpath_tc_bridge *find_requested_bridge(const struct tc_sync *sync, int index)
 {
-	for (size_t i = 0; i < p->rq->n; i++)
-		if (p->rq->bridges[i].link->index == index)
-			return &p->rq->bridges[i];
+	for (size_t i = 0; i < sync->rq->n_bridges; i++)
+		if (sync->rq->bridges[i].link->index == index)
+			return &sync->rq->bridges[i];
 
 	return NULL;
 }
 
-static void reconcile_bridge(struct pass *p, const struct link *bridge)
+static void reconcile_bridge(struct tc_sync *sync, const struct link *bridge)
 {
-	struct fastpath_tc_bridge *want = find_requested_bridge(p, bridge->index);
-	const bool attaches = want && want->can_attach && p->rq->loader;
-	const struct filters f = get_link_filters(p, bridge);
-	const enum fastpath_programs had = classify_programs(&f, p->build);
-	bool is_active = want && had == PROGRAMS_CURRENT;
-	bool has_changed = had != PROGRAMS_NONE && !is_active;
+	struct fastpath_tc_bridge *want = find_requested_bridge(sync, bridge->index);
+	const bool attaches = want && want->can_attach && sync->rq->loader;
+	const struct filters f = get_link_filters(sync, bridge);
+	const enum fastpath_programs old_programs = classify_programs(&f, sync->build);
+	bool is_active = want && old_programs == PROGRAMS_CURRENT;
+	bool has_changed = old_programs != PROGRAMS_NONE && !is_active;
 
-	if (attaches && !(is_active && has_same_programs(&f, HELD, HELD, &p->held))) {
-		is_active = load_or_share_programs(p, bridge);
-		has_changed = is_active || had != PROGRAMS_NONE;
+	if (attaches && !(is_active && has_same_programs(&f, HELD, HELD, &sync->bridge_filters))) {
+		is_active = load_or_share_programs(sync, bridge);
+		has_changed = is_active || old_programs != PROGRAMS_NONE;
 		if (is_active)
-			record_attachment(p, bridge, &f);
+			record_attachment(sync, bridge, &f);
 	}
-	for (const struct link *l = p->all->list; l < p->all->list + p->all->n; l++) {
+	for (const struct link *l = sync->links->list; l < sync->links->list + sync->links->count;
+	     l++) {
 		if (l->master != bridge->index || !is_container_port(l) ||
-		    (!has_changed && p->rq->port && strcmp(l->name, p->rq->port) != 0))
+		    (!has_changed && sync->rq->port && strcmp(l->name, sync->rq->port) != 0))
 			continue;
 		if (!is_active)
-			detach_link(p, l, PORT_INGRESS, 2);
+			detach_link(sync, l, PORT_INGRESS, 2);
 		else if (attaches)
-			attach_link(p, l, PORT_INGRESS);
+			attach_link(sync, l, PORT_INGRESS);
 	}
-	if (!is_active && had != PROGRAMS_NONE)
-		detach_link(p, bridge, HELD, HELD);
+	if (!is_active && old_programs != PROGRAMS_NONE)
+		detach_link(sync, bridge, HELD, HELD);
 	if (want)
 		want->is_active = is_active;
 }
 
 /* The Ethernet interface with the VXLAN device's IPv4 address, or 0. */
-static int find_vxlan_uplink(struct nl *nl, const struct link_list *all, const struct link *vxlan)
+static int find_vxlan_uplink(struct nl *nl, const struct link_list *links, const struct link *vxlan)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 
 	if (vxlan->vxlan.local.family != AF_INET || addr_list_all(nl, 0, &addrs, NULL) < 0)
 		return 0;
-	for (const struct addr *a = addrs.list; a < addrs.list + addrs.n; a++)
-		for (size_t i = 0; ip_equal(&a->net.addr, &vxlan->vxlan.local) && i < all->n; i++)
-			if (all->list[i].index == a->index && all->list[i].type == ARPHRD_ETHER)
+	for (const struct addr *a = addrs.list; a < addrs.list + addrs.count; a++)
+		for (size_t i = 0; ip_equal(&a->net.addr, &vxlan->vxlan.local) && i < links->count;
+		     i++)
+			if (links->list[i].index == a->index && links->list[i].type == ARPHRD_ETHER)
 				return a->index;
 
 	return 0;
@@ -516,62 +529,63 @@ static int find_vxlan_uplink(struct nl *nl, const struct link_list *all, const s
 /* What the overlays on an interface ask for; the highest value wins. */
 enum uplink_vote { UPLINK_UNUSED, UPLINK_KEEP, UPLINK_ATTACH, UPLINK_DETACH };
 
-static enum uplink_vote get_uplink_vote(const struct pass *p, const struct link *vxlan)
+static enum uplink_vote get_uplink_vote(const struct tc_sync *sync, const struct link *vxlan)
 {
-	const struct fastpath_tc_bridge *bridge = find_requested_bridge(p, vxlan->master);
+	const struct fastpath_tc_bridge *bridge = find_requested_bridge(sync, vxlan->master);
 
 	if (!bridge || !bridge->is_active)
 		return UPLINK_UNUSED;
 	/* Redirected packets would skip the VXLAN device's qdiscs and filters, such as a rate limit. */
-	if (!bridge->uplink || has_qdisc(&p->qdiscs, vxlan->index, ~0u))
+	if (!bridge->bypasses_uplink || has_qdisc(&sync->qdiscs, vxlan->index, ~0u))
 		return UPLINK_DETACH;
 
-	return bridge->can_attach && p->rq->loader ? UPLINK_ATTACH : UPLINK_KEEP;
+	return bridge->can_attach && sync->rq->loader ? UPLINK_ATTACH : UPLINK_KEEP;
 }
 
-static void reconcile_uplinks(struct pass *p)
+static void reconcile_uplinks(struct tc_sync *sync)
 {
-	const struct link *links = p->all->list;
-	AUTO_FREE enum uplink_vote *votes = xcalloc(p->all->n + 1, sizeof(*votes));
+	const struct link *links = sync->links->list;
+	AUTO_FREE enum uplink_vote *votes = xcalloc(sync->links->count + 1, sizeof(*votes));
 
-	for (const struct link *l = links; l < links + p->all->n; l++) {
-		const enum uplink_vote vote = strcmp(l->kind, "vxlan") == 0 ? get_uplink_vote(p, l)
-									    : UPLINK_UNUSED;
-		const int uplink = vote == UPLINK_UNUSED ? 0 : find_vxlan_uplink(p->nl, p->all, l);
+	for (const struct link *l = links; l < links + sync->links->count; l++) {
+		const enum uplink_vote vote =
+			strcmp(l->kind, "vxlan") == 0 ? get_uplink_vote(sync, l) : UPLINK_UNUSED;
+		const int uplink =
+			vote == UPLINK_UNUSED ? 0 : find_vxlan_uplink(sync->nl, sync->links, l);
 
-		for (size_t i = 0; uplink && i < p->all->n; i++)
+		for (size_t i = 0; uplink && i < sync->links->count; i++)
 			if (links[i].index == uplink && vote > votes[i])
 				votes[i] = vote;
 	}
-	for (size_t i = 0; i < p->all->n; i++) {
+	for (size_t i = 0; i < sync->links->count; i++) {
 		if (is_container_port(&links[i]))
 			continue;
 		if (votes[i] == UPLINK_ATTACH)
-			attach_link(p, &links[i], UPLINK_INGRESS);
+			attach_link(sync, &links[i], UPLINK_INGRESS);
 		else if (votes[i] != UPLINK_KEEP)
-			detach_link(p, &links[i], UPLINK_INGRESS, 2);
+			detach_link(sync, &links[i], UPLINK_INGRESS, 2);
 	}
 }
 
-int fastpath_tc_reconcile(struct nl *route, const struct link_list *all,
+int fastpath_tc_reconcile(struct nl *route, const struct link_list *links,
 			  struct fastpath_tc_request *rq, struct err *e)
 {
-	AUTO(pass_clear) struct pass p = { .nl = route, .all = all, .rq = rq };
-	int r = list_qdiscs(route, &p.qdiscs, e);
+	AUTO(tc_sync_clear) struct tc_sync sync = { .nl = route, .links = links, .rq = rq };
+	int r = list_qdiscs(route, &sync.qdiscs, e);
 
 	if (r < 0)
 		return r;
-	read_loader_build(rq->loader, p.build);
-	for (size_t i = 0; i < rq->n && !p.held.has_ours; i++) {
-		const struct filters f = get_link_filters(&p, rq->bridges[i].link);
+	read_loader_build(rq->loader, sync.build);
+	for (size_t i = 0; i < rq->n_bridges && !sync.bridge_filters.has_own_filter; i++) {
+		const struct filters f = get_link_filters(&sync, rq->bridges[i].link);
 
-		if (classify_programs(&f, p.build) == PROGRAMS_CURRENT)
-			p.held = f;
+		if (classify_programs(&f, sync.build) == PROGRAMS_CURRENT)
+			sync.bridge_filters = f;
 	}
-	for (const struct link *l = all->list; l < all->list + all->n; l++)
+	for (const struct link *l = links->list; l < links->list + links->count; l++)
 		if (is_bridge(l))
-			reconcile_bridge(&p, l);
-	reconcile_uplinks(&p);
+			reconcile_bridge(&sync, l);
+	reconcile_uplinks(&sync);
 
 	return 0;
 }

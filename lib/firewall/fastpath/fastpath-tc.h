@@ -52,31 +52,31 @@ bool fastpath_tc_has_any_clsact(struct nl *route);
 /* A bridge that is to have the programs. */
 struct fastpath_tc_bridge {
 	const struct link *link;
-	bool can_attach; /* otherwise it keeps current programs, but gets no new filters */
-	bool uplink;	 /* its packets may bypass the uplink's input and output rules */
-	bool is_active;	 /* out: it holds the programs */
+	bool can_attach;      /* otherwise it keeps current programs, but gets no new filters */
+	bool bypasses_uplink; /* its packets may bypass the uplink's input and output rules */
+	bool is_active;	      /* out: it holds the programs */
 };
 
 struct fastpath_tc_request {
 	struct fastpath_tc_bridge *bridges; /* all other bridges lose the programs */
-	size_t n;
+	size_t n_bridges;
 	const char *loader; /* its path; NULL: programs are only detached */
 	/* Only this port is compared, unless a bridge's programs change.  NULL: all ports. */
 	const char *port;
 	bool dry_run;
-	char change[96]; /* out: the first difference, or "" */
+	char first_change[96]; /* out: the first difference, or "" */
 };
 
 /**
  * fastpath_tc_reconcile() - attach, replace and detach programs until the filters are as requested
- * @all:	the host's interfaces
+ * @links:	the host's interfaces
  *
  * An interface that refuses a filter is no error: its packets take the normal path.  An uplink has no
  * programs while one of its overlays objects, or has a qdisc on its VXLAN device.
  *
  * Return: 0, or a negative errno if the qdiscs cannot be listed.
  */
-int fastpath_tc_reconcile(struct nl *route, const struct link_list *all,
+int fastpath_tc_reconcile(struct nl *route, const struct link_list *links,
 			  struct fastpath_tc_request *rq, struct err *e);
 
 /*

@@ -34,17 +34,17 @@ enum operation { RECONCILE_ALL, FLUSH_FLOWTABLE, PAUSE_FLOWTABLE };
 
 struct fastpath_state {
 	struct fastpath_table actual, wanted;
-	struct nl *route;
-	struct link_list all;
+	struct nl *rtnl;
+	struct link_list links;
 	struct fastpath_filters filters;
 };
 
-static void fastpath_state_clear(struct fastpath_state *v)
+static void fastpath_state_clear(struct fastpath_state *state)
 {
-	fastpath_table_clear(&v->actual);
-	fastpath_table_clear(&v->wanted);
-	nl_close(v->route);
-	link_list_clear(&v->all);
+	fastpath_table_clear(&state->actual);
+	fastpath_table_clear(&state->wanted);
+	nl_close(state->rtnl);
+	link_list_clear(&state->links);
 }
 
 /* ---- conntrack ----------------------------------------------------------------------------- */
@@ -59,7 +59,7 @@ static bool is_sysctl_on(const char *name)
 /* Whether conntrack sees connections within @bridge.  ACLs turn that on for their bridge. */
 static bool is_tracked(const struct link *bridge)
 {
-	return bridge->filters_ip || is_sysctl_on("net/bridge/bridge-nf-call-iptables") ||
+	return bridge->nf_call_iptables || is_sysctl_on("net/bridge/bridge-nf-call-iptables") ||
 	       is_sysctl_on("net/bridge/bridge-nf-call-ip6tables");
 }
 
@@ -68,8 +68,8 @@ enum fastpath_conntrack fastpath_check_conntrack(const struct link *bridge)
 	if (is_tracked(bridge) && !is_sysctl_on(BE_LIBERAL))
 		return CONNTRACK_CHECKS_WINDOWS;
 
-	return bridge->filters_ip && !is_sysctl_on(IGNORE_INVALID_RST) ? CONNTRACK_CHECKS_RST
-								       : CONNTRACK_ALLOWS;
+	return bridge->nf_call_iptables && !is_sysctl_on(IGNORE_INVALID_RST) ? CONNTRACK_CHECKS_RST
+									     : CONNTRACK_ALLOWS;
 }
 
 /* These sysctls relax conntrack for the whole host, so only "force" sets them. */
@@ -85,7 +85,7 @@ static void relax_conntrack(void)
 
 static bool is_requested(const struct fastpath_request *req, const char *name)
 {
-	for (size_t i = 0; i < req->n; i++)
+	for (size_t i = 0; i < req->n_bridges; i++)
 		if (strcmp(req->bridges[i], name) == 0)
 			return true;
 
@@ -99,21 +99,22 @@ static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *n
 							 : FASTPATH_DISABLED;
 }
 
-static void derive_modes_and_devices(struct fastpath_state *v, const struct fastpath_request *req)
+static void derive_modes_and_devices(struct fastpath_state *state,
+				     const struct fastpath_request *req)
 {
-	for (struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+	for (struct link *l = state->links.list; l < state->links.list + state->links.count; l++) {
 		const bool requested = is_requested(req, l->name);
 		const enum fastpath_mode mode = requested ? req->mode
-							  : get_mode(&v->actual, l->name);
+							  : get_mode(&state->actual, l->name);
 
-		l->filters_ip |= requested && req->has_acls;
+		l->nf_call_iptables |= requested && req->has_acls;
 		if (mode != FASTPATH_DISABLED)
-			ifname_list_add(&v->wanted.bridges, l->name);
+			ifname_list_add(&state->wanted.bridges, l->name);
 		if (mode == FASTPATH_FORCED)
-			ifname_list_add(&v->wanted.forced, l->name);
+			ifname_list_add(&state->wanted.forced, l->name);
 		if (!l->master && l->flags & IFF_UP && l->type == ARPHRD_ETHER &&
 		    strcmp(l->name, RULESET_MESH) != 0)
-			ifname_list_add(&v->wanted.devices, l->name);
+			ifname_list_add(&state->wanted.devices, l->name);
 	}
 }
 
@@ -121,23 +122,23 @@ static void derive_modes_and_devices(struct fastpath_state *v, const struct fast
  * Offloaded connections never pass a rule again, so even "force" leaves the flowtable off beside
  * NetworkPolicies and the chain admin.
  */
-static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *req)
+static void derive_flowtable(struct fastpath_state *state, struct fastpath_request *req)
 {
-	struct fastpath_table *t = &v->wanted;
+	struct fastpath_table *t = &state->wanted;
 	const struct ifname_list *users;
 
-	req->no_flowtables |= v->actual.no_flowtables;
-	t->no_flowtables = req->no_flowtables && t->bridges.n > 0;
-	t->only_forced = v->filters.kinds & FILTERS_FLOWTABLE;
+	req->no_flowtables |= state->actual.no_flowtables;
+	t->no_flowtables = req->no_flowtables && t->bridges.count > 0;
+	t->only_forced = state->filters.kinds & FILTERS_FLOWTABLE;
 	if (t->only_forced)
-		snprintf(req->why, sizeof(req->why), "%s may need to see every packet",
-			 v->filters.name);
+		snprintf(req->off_reason, sizeof(req->off_reason),
+			 "%s may need to see every packet", state->filters.name);
 	else if (req->no_flowtables)
-		snprintf(req->why, sizeof(req->why), "this kernel has no flowtables");
-	if (req->no_flowtables || v->filters.kinds & FILTER_OWN)
+		snprintf(req->off_reason, sizeof(req->off_reason), "this kernel has no flowtables");
+	if (req->no_flowtables || state->filters.kinds & FILTER_OWN)
 		return;
 	users = t->only_forced ? &t->forced : &t->bridges;
-	for (size_t i = 0; i < users->n && t->flowtable == FLOWTABLE_OFF; i++)
+	for (size_t i = 0; i < users->count && t->flowtable == FLOWTABLE_OFF; i++)
 		if (ifname_list_contains(&t->devices, users->list[i]))
 			t->flowtable = is_sysctl_on(IGNORE_INVALID_RST) ? FLOWTABLE_ON
 									: FLOWTABLE_WITHOUT_TCP;
@@ -145,83 +146,87 @@ static void derive_flowtable(struct fastpath_state *v, struct fastpath_request *
 
 /* Return: 1, 0 if there is nothing to do, or a negative errno. */
 static int read_fastpath_state(struct nl *nft, struct fastpath_request *req, enum operation op,
-			       struct fastpath_state *v, struct err *e)
+			       struct fastpath_state *state, struct err *e)
 {
-	int r = fastpath_table_read(nft, &v->actual, e);
+	int r = fastpath_table_read(nft, &state->actual, e);
 
-	if (r < 0 || (op != RECONCILE_ALL && v->actual.flowtable == FLOWTABLE_OFF))
+	if (r < 0 || (op != RECONCILE_ALL && state->actual.flowtable == FLOWTABLE_OFF))
 		return r;
-	if ((r = nl_open(NETLINK_ROUTE, &v->route, e)) < 0)
+	if ((r = nl_open(NETLINK_ROUTE, &state->rtnl, e)) < 0)
 		return r;
 	/* After `nft flush ruleset` there are programs without a table. */
-	if (req->mode == FASTPATH_DISABLED && fastpath_table_matches(&v->actual, &v->wanted) &&
-	    !fastpath_tc_has_any_clsact(v->route))
+	if (req->mode == FASTPATH_DISABLED &&
+	    fastpath_table_matches(&state->actual, &state->wanted) &&
+	    !fastpath_tc_has_any_clsact(state->rtnl))
 		return 0;
-	if ((r = fastpath_find_packet_filters(nft, &v->filters, e)) < 0 ||
-	    (r = link_list_all(v->route, &v->all, e)) < 0)
+	if ((r = fastpath_find_packet_filters(nft, &state->filters, e)) < 0 ||
+	    (r = link_list_all(state->rtnl, &state->links, e)) < 0)
 		return r;
-	derive_modes_and_devices(v, req);
+	derive_modes_and_devices(state, req);
 	if (op != PAUSE_FLOWTABLE)
-		derive_flowtable(v, req);
+		derive_flowtable(state, req);
 
 	return 1;
 }
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
-static int reconcile_programs(const struct fastpath_state *v, struct fastpath_request *req,
+static int reconcile_programs(const struct fastpath_state *state, struct fastpath_request *req,
 			      struct err *e)
 {
-	AUTO_FREE struct fastpath_tc_bridge *list = xcalloc(v->wanted.bridges.n + 1, sizeof(*list));
+	AUTO_FREE struct fastpath_tc_bridge *list =
+		xcalloc(state->wanted.bridges.count + 1, sizeof(*list));
 	struct fastpath_tc_request rq = {
 		.bridges = list, .loader = req->loader, .port = req->port, .dry_run = req->dry_run
 	};
 	char plugin[PATH_MAX];
 	int r;
 
-	for (const struct link *l = v->all.list; l < v->all.list + v->all.n; l++) {
+	for (const struct link *l = state->links.list; l < state->links.list + state->links.count;
+	     l++) {
 		const enum fastpath_mode mode = strcmp(l->kind, "bridge") == 0
-							? get_mode(&v->wanted, l->name)
+							? get_mode(&state->wanted, l->name)
 							: FASTPATH_DISABLED;
 
 		if (mode == FASTPATH_FORCED)
-			list[rq.n++] = (struct fastpath_tc_bridge){ l, true, true };
-		else if (mode == FASTPATH_ENABLED && !(v->filters.kinds & FILTERS_NEIGHBOURS) &&
+			list[rq.n_bridges++] = (struct fastpath_tc_bridge){ l, true, true };
+		else if (mode == FASTPATH_ENABLED && !(state->filters.kinds & FILTERS_NEIGHBOURS) &&
 			 fastpath_check_conntrack(l) == CONNTRACK_ALLOWS)
-			list[rq.n++] = (struct fastpath_tc_bridge){
+			list[rq.n_bridges++] = (struct fastpath_tc_bridge){
 				l, !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin),
-				!(v->filters.kinds & FILTER_LOCAL)
+				!(state->filters.kinds & FILTER_LOCAL)
 			};
 	}
-	r = fastpath_tc_reconcile(v->route, &v->all, &rq, e);
-	if (!*req->change)
-		memcpy(req->change, rq.change, sizeof(req->change));
-	for (size_t i = 0; i < rq.n && !req->dry_run; i++)
+	r = fastpath_tc_reconcile(state->rtnl, &state->links, &rq, e);
+	if (!*req->first_change)
+		memcpy(req->first_change, rq.first_change, sizeof(req->first_change));
+	for (size_t i = 0; i < rq.n_bridges && !req->dry_run; i++)
 		if (list[i].is_active && is_tracked(list[i].link) &&
-		    get_mode(&v->wanted, list[i].link->name) == FASTPATH_FORCED)
+		    get_mode(&state->wanted, list[i].link->name) == FASTPATH_FORCED)
 			relax_conntrack();
 
 	return r;
 }
 
-static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath_state *v,
+static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath_state *state,
 			   struct fastpath_request *req, enum operation op, struct err *e)
 {
-	const bool differs = !fastpath_table_matches(&v->actual, &v->wanted);
+	const bool differs = !fastpath_table_matches(&state->actual, &state->wanted);
 	int r = 0;
 
-	if (differs && !*req->change)
-		snprintf(req->change, sizeof(req->change), "%s",
-			 v->wanted.flowtable == FLOWTABLE_OFF &&
-					 v->actual.flowtable != FLOWTABLE_OFF
+	if (differs && !*req->first_change)
+		snprintf(req->first_change, sizeof(req->first_change), "%s",
+			 state->wanted.flowtable == FLOWTABLE_OFF &&
+					 state->actual.flowtable != FLOWTABLE_OFF
 				 ? "the flowtable is on, and must be off"
 				 : "the table " FASTPATH_TABLE " is outdated");
 	if (req->dry_run)
 		return 0;
 	if (differs || op != RECONCILE_ALL)
-		r = fastpath_table_replace(nft, genid, &v->wanted, e);
+		r = fastpath_table_replace(nft, genid, &state->wanted, e);
 	/* Only now is it known that the kernel has flowtables, and so that the sysctl is of use. */
-	if (r == 0 && v->wanted.flowtable == FLOWTABLE_WITHOUT_TCP && v->wanted.forced.n > 0 &&
+	if (r == 0 && state->wanted.flowtable == FLOWTABLE_WITHOUT_TCP &&
+	    state->wanted.forced.count > 0 &&
 	    host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL) == 0 &&
 	    is_sysctl_on(IGNORE_INVALID_RST))
 		return -ERESTART;
@@ -233,18 +238,18 @@ static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath
 static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum operation op,
 			 struct err *e)
 {
-	AUTO(fastpath_state_clear) struct fastpath_state v = { 0 };
+	AUTO(fastpath_state_clear) struct fastpath_state state = { 0 };
 	uint32_t genid;
 	int r;
 
-	snprintf(req->why, sizeof(req->why), "no network has it");
+	snprintf(req->off_reason, sizeof(req->off_reason), "no network has it");
 	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = read_fastpath_state(nft, req, op, &v, e)) <= 0 ||
-	    (r = reconcile_table(nft, genid, &v, req, op, e)) < 0 ||
-	    (op == RECONCILE_ALL && (r = reconcile_programs(&v, req, e)) < 0))
+	    (r = read_fastpath_state(nft, req, op, &state, e)) <= 0 ||
+	    (r = reconcile_table(nft, genid, &state, req, op, e)) < 0 ||
+	    (op == RECONCILE_ALL && (r = reconcile_programs(&state, req, e)) < 0))
 		return r;
 
-	return op == PAUSE_FLOWTABLE ? 1 : (int)v.wanted.flowtable;
+	return op == PAUSE_FLOWTABLE ? 1 : (int)state.wanted.flowtable;
 }
 
 static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, enum operation op,
@@ -277,7 +282,9 @@ int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err 
 
 int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)
 {
-	struct fastpath_request req = { .bridges = &bridge, .n = 1, .mode = FASTPATH_DISABLED };
+	struct fastpath_request req = { .bridges = &bridge,
+					.n_bridges = 1,
+					.mode = FASTPATH_DISABLED };
 	int r = fastpath_reconcile(nft, &req, e);
 
 	return r < 0 ? r : 0;
@@ -285,16 +292,16 @@ int fastpath_unset_mode(struct nl *nft, const char *bridge, struct err *e)
 
 int fastpath_flush_flowtable(struct nl *nft, struct err *e)
 {
-	int r = reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, FLUSH_FLOWTABLE,
-				       e);
+	int r = reconcile_with_retries(nft, &(struct fastpath_request){ .n_bridges = 0 },
+				       FLUSH_FLOWTABLE, e);
 
 	return r < 0 ? r : 0;
 }
 
 int fastpath_pause_flowtable(struct nl *nft, struct err *e)
 {
-	return reconcile_with_retries(nft, &(struct fastpath_request){ .n = 0 }, PAUSE_FLOWTABLE,
-				      e);
+	return reconcile_with_retries(nft, &(struct fastpath_request){ .n_bridges = 0 },
+				      PAUSE_FLOWTABLE, e);
 }
 
 /* ---- queries ------------------------------------------------------------------------------- */
@@ -305,7 +312,7 @@ bool fastpath_is_in_use(void)
 	AUTO(nl_closep) struct nl *nft = NULL;
 
 	return nl_open(NETLINK_NETFILTER, &nft, NULL) == 0 &&
-	       (fastpath_table_read(nft, &t, NULL) == -EINTR || t.bridges.n > 0);
+	       (fastpath_table_read(nft, &t, NULL) == -EINTR || t.bridges.count > 0);
 }
 
 static int check_programs(const struct fastpath_request *req, struct err *e)
@@ -339,9 +346,9 @@ static int check_programs(const struct fastpath_request *req, struct err *e)
 
 int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct err *e)
 {
-	static const char *const words[] = { [FASTPATH_DISABLED] = "false",
-					     [FASTPATH_ENABLED] = "true",
-					     [FASTPATH_FORCED] = "force" };
+	static const char *const mode_names[] = { [FASTPATH_DISABLED] = "false",
+						  [FASTPATH_ENABLED] = "true",
+						  [FASTPATH_FORCED] = "force" };
 	const int mode = fastpath_table_get_mode(nft, req->bridges[0], e);
 
 	/* The iptables backend works on a kernel without nftables. */
@@ -349,7 +356,7 @@ int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct er
 		return req->mode == FASTPATH_DISABLED ? 0 : mode;
 	if (mode != (int)req->mode)
 		return err_cni(e, CNI_E_CHECK, "fastpath is %s for %s, and should be %s",
-			       words[mode], req->bridges[0], words[req->mode]);
+			       mode_names[mode], req->bridges[0], mode_names[req->mode]);
 
 	return check_programs(req, e);
 }

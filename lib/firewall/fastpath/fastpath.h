@@ -31,7 +31,7 @@ enum fastpath_flowtable { FLOWTABLE_OFF, FLOWTABLE_WITHOUT_TCP, FLOWTABLE_ON };
 
 struct fastpath_request {
 	const char *const *bridges; /* the host interfaces of the networks that get @mode */
-	size_t n;		    /* 0: all networks keep their modes */
+	size_t n_bridges;	    /* 0: all networks keep their modes */
 	enum fastpath_mode mode;
 	bool has_acls; /* they are about to get ACLs */
 	/* The new port of an ADD: the other ports are taken to be in order.  NULL: all are compared. */
@@ -39,9 +39,9 @@ struct fastpath_request {
 	const char *loader;   /* the path of heddle-fastpath; NULL: programs are only detached */
 	const char *cni_path; /* the runtime's plugin directories, or NULL */
 	bool dry_run;
-	bool no_flowtables; /* out: the kernel has none */
-	char why[192];	    /* out: why the flowtable is off */
-	char change[96];    /* out: the first difference that was found, or "" */
+	bool no_flowtables;    /* out: the kernel has none */
+	char off_reason[192];  /* out: why the flowtable is off */
+	char first_change[96]; /* out: the first difference that was found, or "" */
 };
 
 /**

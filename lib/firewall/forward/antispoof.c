@@ -60,7 +60,7 @@ int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct
 		      const uint8_t *mac, struct err *e)
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(res->n_ips + 1, sizeof(*addrs));
-	const struct antispoof pin = {
+	const struct antispoof spoof = {
 		.port = rq->owner.host_ifname, .mac = mac, .addrs = addrs, .n_addrs = res->n_ips
 	};
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
@@ -68,7 +68,7 @@ int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct
 
 	for (size_t i = 0; i < res->n_ips; i++)
 		addrs[i] = res->ips[i].address.addr;
-	antispoof_list_elements(&owned, &pin);
+	antispoof_list_elements(&owned, &spoof);
 	r = owned_elements_acquire(nft, &ruleset_bridge, &owned, &rq->owner, e);
 	if (r == 0)
 		r = owned_elements_prune(nft, &owned, antispoof_sets, &rq->owner, e);
@@ -92,76 +92,76 @@ int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uin
 
 static const struct nft_set *const spoof_sets[] = { &ruleset_guarded, &ruleset_allowed_mac, NULL };
 
-static void list_macspoof_elements(struct owned_elements *ret, const struct macspoof *s)
+static void list_macspoof_elements(struct owned_elements *ret, const struct macspoof *spoof)
 {
-	owned_elements_append(ret, &ruleset_guarded, s->port);
-	owned_elements_append(ret, &ruleset_allowed_mac, s->port, s->mac);
+	owned_elements_append(ret, &ruleset_guarded, spoof->port);
+	owned_elements_append(ret, &ruleset_allowed_mac, spoof->port, spoof->mac);
 }
 
-int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e)
+int macspoof_add(struct nl *nl, const struct macspoof *spoof, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	list_macspoof_elements(&owned, s);
-	r = owned_elements_acquire(nl, &ruleset_antispoof, &owned, s->owner, e);
+	list_macspoof_elements(&owned, spoof);
+	r = owned_elements_acquire(nl, &ruleset_antispoof, &owned, spoof->owner, e);
 	if (r == 0)
-		r = owned_elements_prune(nl, &owned, spoof_sets, s->owner, e);
+		r = owned_elements_prune(nl, &owned, spoof_sets, spoof->owner, e);
 
-	return r < 0 ? err_wrap(e, r, "enable macspoofchk on port %s", s->port) : 0;
+	return r < 0 ? err_wrap(e, r, "enable macspoofchk on port %s", spoof->port) : 0;
 }
 
 /*
  * Whether the attachment's port has macspoofchk: 1, 0, or a negative errno.  This one lookup saves
  * the search for most ports, which have no MAC check.
  */
-static int port_has_macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e)
+static int port_has_macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	owned_elements_append(&owned, &ruleset_guarded, s->port);
+	owned_elements_append(&owned, &ruleset_guarded, spoof->port);
 
-	return owned_elements_match(nl, &owned, element_filter_by_owner(s->owner), e);
+	return owned_elements_match(nl, &owned, element_filter_by_owner(spoof->owner), e);
 }
 
-int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e)
+int macspoof_update_mac(struct nl *nl, const struct macspoof *spoof, struct err *e)
 {
-	int r = port_has_macspoof_check(nl, s, e);
+	int r = port_has_macspoof_check(nl, spoof, e);
 
-	return r <= 0 ? r : macspoof_add(nl, s, e);
+	return r <= 0 ? r : macspoof_add(nl, spoof, e);
 }
 
 /*
  * Delete the port's elements, whatever MAC address they have: a later plugin of the chain (tuning)
  * may have changed the one in the result.
  */
-int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e)
+int macspoof_del(struct nl *nl, const struct macspoof *spoof, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	int r = port_has_macspoof_check(nl, s, e);
+	int r = port_has_macspoof_check(nl, spoof, e);
 
-	if (r > 0 && s->mac) {
-		list_macspoof_elements(&owned, s);
-		r = owned_elements_release(nl, &owned, element_filter_by_owner(s->owner), e);
+	if (r > 0 && spoof->mac) {
+		list_macspoof_elements(&owned, spoof);
+		r = owned_elements_release(nl, &owned, element_filter_by_owner(spoof->owner), e);
 		if (r >= 0)
-			r = owned_elements_prune(nl, &owned, spoof_sets, s->owner, e);
+			r = owned_elements_prune(nl, &owned, spoof_sets, spoof->owner, e);
 	} else if (r > 0) {
 		r = owned_elements_delete_matching(nl, spoof_sets,
-						   element_filter_by_owner(s->owner), e);
+						   element_filter_by_owner(spoof->owner), e);
 	}
 
-	return r < 0 ? err_wrap(e, r, "disable macspoofchk on port %s", s->port) : 0;
+	return r < 0 ? err_wrap(e, r, "disable macspoofchk on port %s", spoof->port) : 0;
 }
 
-int macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e)
+int macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { .list = NULL };
 	int r;
 
-	list_macspoof_elements(&owned, s);
-	r = owned_elements_check(nl, &ruleset_antispoof, &owned, s->owner, e);
+	list_macspoof_elements(&owned, spoof);
+	r = owned_elements_check(nl, &ruleset_antispoof, &owned, spoof->owner, e);
 
-	return r < 0 ? err_wrap(e, r, "macspoofchk of port %s", s->port) : 0;
+	return r < 0 ? err_wrap(e, r, "macspoofchk of port %s", spoof->port) : 0;
 }
 
 int macspoof_gc(struct nl *nl, const struct gc *gc, struct err *e)

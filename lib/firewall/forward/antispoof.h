@@ -77,27 +77,27 @@ struct macspoof {
 /**
  * macspoof_add() - guard a port
  * @nl:		open NETLINK_NETFILTER socket of the host's namespace
- * @s:		the attachment; the port need not exist yet
+ * @spoof:		the attachment; the port need not exist yet
  *
  * Return: 0; -EEXIST if another attachment guards the port; -EAGAIN with
  * CNI_E_AGAIN; or another errno.  On failure nothing was added.
  */
-int macspoof_add(struct nl *nl, const struct macspoof *s, struct err *e);
+int macspoof_add(struct nl *nl, const struct macspoof *spoof, struct err *e);
 
 /*
  * Allow the container's new MAC address instead of the old one, if its port is guarded.
  * Return: 0 or a negative errno.
  */
-int macspoof_update_mac(struct nl *nl, const struct macspoof *s, struct err *e);
+int macspoof_update_mac(struct nl *nl, const struct macspoof *spoof, struct err *e);
 
 /* Undo macspoof_add().  Return: 0, also if the port was not guarded; or a negative errno. */
-int macspoof_del(struct nl *nl, const struct macspoof *s, struct err *e);
+int macspoof_del(struct nl *nl, const struct macspoof *spoof, struct err *e);
 
 /*
  * CHECK that the port is guarded as macspoof_add() would do it.
  * Return: 0; -ESTALE with CNI_E_CHECK if it is not.
  */
-int macspoof_check(struct nl *nl, const struct macspoof *s, struct err *e);
+int macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: 0 or a negative errno. */
 int macspoof_gc(struct nl *nl, const struct gc *gc, struct err *e);

@@ -28,7 +28,7 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->network = rq->network;
 	policy->has_own_bridge = rq->has_foreign_bridge && !*rq->has_foreign_bridge;
 	policy->container_id = rq->container_id;
-	owner_init_attachment_tags(&policy->of_network, rq->network, "", "");
+	owner_init_attachment_tags(&policy->network_owner, rq->network, "", "");
 	policy->ifname = prev ? attachment_host_ifname(prev) : "";
 	policy->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
 	policy->port = *policy->ifname ? attachment_nth_host_ifname(prev, 1) : "";
@@ -44,10 +44,10 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->n_addrs = 0;
 	/* An address may belong to another interface of the result. */
 	for (size_t i = 0; prev && i < prev->n_ips; i++) {
-		const int at = prev->ips[i].iface;
+		const int iface_index = prev->ips[i].iface;
 
-		if (at < 0 || (size_t)at >= prev->n_ifaces ||
-		    strcmp(prev->ifaces[at].name, rq->ifname) == 0) {
+		if (iface_index < 0 || (size_t)iface_index >= prev->n_ifaces ||
+		    strcmp(prev->ifaces[iface_index].name, rq->ifname) == 0) {
 			policy->prefix_lens[policy->n_addrs] = prev->ips[i].address.len;
 			policy->addrs[policy->n_addrs++] = prev->ips[i].address.addr;
 		}
@@ -126,9 +126,9 @@ bool forward_policy_has_icc_except(const struct forward_policy *policy)
 	if (!ip_is_set(&policy->icc_except[0]) && !ip_is_set(&policy->icc_except[1]))
 		return false;
 
-	return policy->policy == INGRESS_ISOLATED && policy->backend != FORWARD_BACKEND_IPTABLES &&
-	       !policy->on_lan_bridge && strcmp(policy->ifname, policy->bridge) == 0 &&
-	       ifname_is_plain(policy->bridge);
+	return policy->ingress_policy == INGRESS_ISOLATED &&
+	       policy->backend != FORWARD_BACKEND_IPTABLES && !policy->on_lan_bridge &&
+	       strcmp(policy->ifname, policy->bridge) == 0 && ifname_is_plain(policy->bridge);
 }
 
 bool forward_policy_is_icc_exempt(const struct forward_policy *policy)
@@ -151,7 +151,7 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 			       "blockRoutedExcept: not supported with backend iptables: omit the "
 			       "key backend");
 	if (policy->strict &&
-	    (policy->policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
+	    (policy->ingress_policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
 		return err_cni(e, CNI_E_FIELD,
 			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
 			       "and a backend other than iptables");

@@ -63,15 +63,16 @@ static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isola
 
 static bool has_hairpin(const struct forward_policy *policy)
 {
-	return policy->hairpin && policy->policy == INGRESS_ISOLATED &&
+	return policy->hairpin && policy->ingress_policy == INGRESS_ISOLATED &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES;
 }
 
 static bool may_route_sources(const struct forward_policy *policy)
 {
 	return policy->routed_sources && policy->has_mac &&
-	       policy->backend != FORWARD_BACKEND_IPTABLES && policy->policy != INGRESS_ISOLATED &&
-	       !policy->internal && !policy->spoofchk && !has_acls(policy);
+	       policy->backend != FORWARD_BACKEND_IPTABLES &&
+	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
+	       !policy->spoofchk && !has_acls(policy);
 }
 
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set);
@@ -81,11 +82,11 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
  * no LAN, so its containers are spared these interval elements, which are slow to add.
  */
 static void list_lan_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			      bool all)
+			      bool all_keys)
 {
 	if (is_heddle_ifname(policy->ifname) ||
-	    (!all && (policy->backend == FORWARD_BACKEND_IPTABLES ||
-		      !bridge_belongs_in_set(policy, &ruleset_shut_own))))
+	    (!all_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
+			   !bridge_belongs_in_set(policy, &ruleset_shut_own))))
 		return;
 	for (size_t i = 0; i < policy->n_addrs; i++) {
 		const struct ip_net subnet = { policy->addrs[i], policy->prefix_lens[i] };
@@ -106,10 +107,10 @@ static void list_lan_elements(struct owned_elements *ret, const struct forward_p
 
 /*
  * Append the elements keyed by address and host interface, which identify a container's packets.
- * @all: every key that the attachment may have had, not only those of its current config.
+ * @all_keys: every key that the attachment may have had, not only those of its current config.
  */
 static void list_container_address_elements(struct owned_elements *ret,
-					    const struct forward_policy *policy, bool all)
+					    const struct forward_policy *policy, bool all_keys)
 {
 	/* Neighbours also reach the container at its IPv6 link-local address. */
 	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
@@ -121,61 +122,63 @@ static void list_container_address_elements(struct owned_elements *ret,
 	const size_t n_ifnames = strcmp(policy->bridge, policy->ifname) != 0 ? 2 : 1;
 
 	for (size_t i = 0; i < (policy->n_addrs + policy->has_mac) * n_ifnames; i++) {
-		const bool own = i / n_ifnames < policy->n_addrs;
-		const struct ip_addr *ip = own ? &policy->addrs[i / n_ifnames] : &link_local;
+		const bool is_assigned = i / n_ifnames < policy->n_addrs;
+		const struct ip_addr *ip = is_assigned ? &policy->addrs[i / n_ifnames]
+						       : &link_local;
 		const char *host_ifname = ifnames[i % n_ifnames];
 		const bool v4 = ip->family == AF_INET;
 
 		/* With the iptables backend, its chains accept the traffic instead. */
-		if (own && (all || policy->backend != FORWARD_BACKEND_IPTABLES))
+		if (is_assigned && (all_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
 			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
 					      host_ifname);
-		if (all || acl_is_set(&policy->ingress)) {
+		if (all_keys || acl_is_set(&policy->ingress)) {
 			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
 					      host_ifname);
 			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
 					      host_ifname, policy->ingress.name);
 		}
-		if (all || acl_is_set(&policy->egress))
+		if (all_keys || acl_is_set(&policy->egress))
 			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
 					      host_ifname, policy->egress.name);
 	}
-	if (policy->has_mac && (all || acl_is_set(&policy->egress)))
+	if (policy->has_mac && (all_keys || acl_is_set(&policy->egress)))
 		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
 				      policy->egress.name);
-	list_lan_elements(ret, policy, all);
+	list_lan_elements(ret, policy, all_keys);
 }
 
 /* Append the element for routed sources.  Containers of a bridge with the same MAC share one. */
 static void list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
-				bool all)
+				bool all_keys)
 {
-	if (all ? policy->has_mac : may_route_sources(policy))
+	if (all_keys ? policy->has_mac : may_route_sources(policy))
 		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
 }
 
 /* Append the elements keyed by the attachment's bridge port. */
 static void list_bridge_port_elements(struct owned_elements *ret,
-				      const struct forward_policy *policy, bool all)
+				      const struct forward_policy *policy, bool all_keys)
 {
-	const struct antispoof pin = { policy->port, policy->mac, policy->addrs, policy->n_addrs };
+	const struct antispoof spoof = { policy->port, policy->mac, policy->addrs,
+					 policy->n_addrs };
 
-	if (*policy->port && (all || policy->spoofchk))
-		antispoof_list_elements(ret, &pin);
-	if (*policy->port &&
-	    (all || (policy->backend != FORWARD_BACKEND_IPTABLES &&
-		     policy->policy == INGRESS_ISOLATED && !forward_policy_is_icc_exempt(policy))))
+	if (*policy->port && (all_keys || policy->spoofchk))
+		antispoof_list_elements(ret, &spoof);
+	if (*policy->port && (all_keys || (policy->backend != FORWARD_BACKEND_IPTABLES &&
+					   policy->ingress_policy == INGRESS_ISOLATED &&
+					   !forward_policy_is_icc_exempt(policy))))
 		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
-	if (*policy->port && policy->has_mac && (all || has_hairpin(policy)))
+	if (*policy->port && policy->has_mac && (all_keys || has_hairpin(policy)))
 		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
 }
 
 /* Append the elements that record which of its addresses are sources of a firewalld zone. */
 static void list_firewalld_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				    bool all)
+				    bool all_keys)
 {
 	for (size_t i = 0;
-	     (all || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
+	     (all_keys || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
 		owned_elements_append(ret,
 				      policy->addrs[i].family == AF_INET ? &ruleset_zoned4
 									 : &ruleset_zoned6,
@@ -209,31 +212,32 @@ static const struct nft_set *get_routed_acl_map(const struct forward_policy *pol
 /* Whether the policy puts its bridge into @set, which is one of shared_sets. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
-	const bool open = policy->policy == INGRESS_OPEN;
-	const bool isolated = policy->policy == INGRESS_ISOLATED &&
+	const bool open = policy->ingress_policy == INGRESS_OPEN;
+	const bool isolated = policy->ingress_policy == INGRESS_ISOLATED &&
 			      !forward_policy_has_icc_except(policy);
-	const bool whole = !policy->on_lan_bridge; /* restrictions may name the whole interface */
+	const bool is_bridge_wide =
+		!policy->on_lan_bridge; /* restrictions may name the whole interface */
 	/* The set shut blocks unpublished ports already. */
-	const bool closed = open ? policy->unpublished == UNPUBLISHED_CLOSED
-				 : !whole && policy->unpublished != UNPUBLISHED_OPEN;
+	const bool closed = open ? policy->unpublished_ports == UNPUBLISHED_CLOSED
+				 : !is_bridge_wide && policy->unpublished_ports != UNPUBLISHED_OPEN;
 	const struct {
 		const struct nft_set *set;
 		bool belongs;
 	} rows[] = {
-		{ &ruleset_shut, whole && !open },
+		{ &ruleset_shut, is_bridge_wide && !open },
 		/* This also permits traffic between the containers of an internal network. */
 		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
-		{ &ruleset_isolated, whole && isolated },
-		{ &ruleset_internal, whole && policy->internal },
+		{ &ruleset_isolated, is_bridge_wide && isolated },
+		{ &ruleset_internal, is_bridge_wide && policy->internal },
 		{ &ruleset_strict, policy->strict },
-		{ &ruleset_reached, !open && policy->unpublished == UNPUBLISHED_OPEN },
+		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
 		{ &ruleset_closed, closed },
 		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
 		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
 		{ get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
 		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
-		{ &ruleset_lan_with_internal, !whole && policy->internal },
-		{ &ruleset_lan_with_isolated, !whole && isolated },
+		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
+		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
@@ -261,13 +265,13 @@ static bool is_left_to_lan_isolation(const struct forward_policy *policy, const 
 static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				 bool wanted)
 {
-	ret->network = &policy->of_network;
+	ret->shared_owner = &policy->network_owner;
 	for (size_t i = 0;
 	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && shared_sets[i]; i++)
 		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted &&
 		    !is_left_to_lan_isolation(policy, shared_sets[i]))
 			append_bridge_element(ret, shared_sets[i], policy);
-	ret->network = NULL;
+	ret->shared_owner = NULL;
 }
 
 /* Whether @tag is heddle's, not the administrator's, and of @network (an owner; NULL: any). */
@@ -295,10 +299,10 @@ static bool tag_matches_other_attachment(const char *tag, size_t len, const void
 static bool nft_keys_share_bridge(const struct nft_value *admitted, const struct nft_value *shared)
 {
 	return admitted->len >= IFNAMSIZ &&
-	       memcmp(shared->b, admitted->b + admitted->len - IFNAMSIZ, IFNAMSIZ) == 0;
+	       memcmp(shared->bytes, admitted->bytes + admitted->len - IFNAMSIZ, IFNAMSIZ) == 0;
 }
 
-static const struct element_filter of_any_network = { .match = tag_matches_network };
+static const struct element_filter any_network_filter = { .match = tag_matches_network };
 
 /*
  * After a config change, find the bridge's elements that no longer apply.  There are none if the
@@ -310,18 +314,18 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 					 struct owned_elements *ret, struct err *e)
 {
 	static const struct nft_set *const admitted[] = { TWINS(admitted), NULL };
-	const struct element_filter others = { .match = tag_matches_other_network,
-					       .data = policy->owner };
-	AUTO(owned_elements_clear) struct owned_elements all = { 0 };
+	const struct element_filter others_filter = { .match = tag_matches_other_network,
+						      .data = policy->owner };
+	AUTO(owned_elements_clear) struct owned_elements foreign = { 0 };
 	int n, r;
 
 	list_bridge_elements(ret, policy, false);
-	n = owned_elements_match(nl, ret, of_any_network, e);
+	n = owned_elements_match(nl, ret, any_network_filter, e);
 	if (n <= 0 || (policy->prune && plugin_env_prunes("shared-bridge")))
 		return n;
-	r = owned_elements_find(nl, admitted, others, &all, e);
-	for (size_t i = 0; r == 0 && i < all.n; i++)
-		if (nft_keys_share_bridge(&all.list[i].key, &ret->list[0].key))
+	r = owned_elements_find(nl, admitted, others_filter, &foreign, e);
+	for (size_t i = 0; r == 0 && i < foreign.count; i++)
+		if (nft_keys_share_bridge(&foreign.list[i].key, &ret->list[0].key))
 			return 0;
 
 	return r < 0 ? r : n;
@@ -334,9 +338,9 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 	int r = policy->keep_surplus ? 0 : find_obsolete_bridge_elements(nl, policy, &owned, e);
 
 	if (r > 0)
-		r = owned_elements_release(nl, &owned, of_any_network, e);
+		r = owned_elements_release(nl, &owned, any_network_filter, e);
 	if (r > 0)
-		r = shared_chain_prune(nl, &policy->of_network, ROUTED_ACLS, e);
+		r = shared_chain_prune(nl, &policy->network_owner, ROUTED_ACLS, e);
 
 	return r < 0 ? r : 0;
 }
@@ -348,23 +352,23 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
-	const struct owned_element *one;
+	const struct owned_element *element;
 	struct nft_elem elem;
 	struct nft_batch b;
 	uint32_t genid;
 	int r;
 
 	append_bridge_element(&wanted, get_routed_acl_map(policy), policy);
-	one = wanted.list;
+	element = wanted.list;
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = nft_get_elem(nl, one->set, &one->key, &elem, e)) <= 0)
+	    (r = nft_get_elem(nl, element->set, &element->key, &elem, e)) <= 0)
 		return r;
-	if (nft_value_equal(&one->data, &elem.data) ||
-	    !tag_matches_network(elem.comment, strlen(elem.comment), &policy->of_network))
+	if (nft_value_equal(&element->data, &elem.data) ||
+	    !tag_matches_network(elem.comment, strlen(elem.comment), &policy->network_owner))
 		return 0;
 	nft_begin_batch(&b, nl, genid);
-	nft_del_elem(&b, one->set, &one->key);
-	nft_add_elem(&b, one->set, &one->key, &one->data, policy->of_network.tag);
+	nft_del_elem(&b, element->set, &element->key);
+	nft_add_elem(&b, element->set, &element->key, &element->data, policy->network_owner.tag);
 	r = nft_commit(&b, e);
 
 	return r < 0 ? r : 1;
@@ -376,7 +380,7 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
  */
 static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	int r = acl_install_chain(nl, &policy->routed_exempt, &policy->of_network, e), tries = 0;
+	int r = acl_install_chain(nl, &policy->routed_exempt, &policy->network_owner, e), tries = 0;
 
 	if (r < 0 || !acl_is_set(&policy->routed_exempt) || policy->keep_surplus)
 		return r;
@@ -384,7 +388,7 @@ static int install_routed_acl(struct nl *nl, const struct forward_policy *policy
 	while (nft_should_retry(&r, &tries, e))
 		r = try_replace_routed_acl(nl, policy, e);
 	if (r > 0)
-		r = shared_chain_prune(nl, &policy->of_network, ROUTED_ACLS, e);
+		r = shared_chain_prune(nl, &policy->network_owner, ROUTED_ACLS, e);
 
 	return r < 0 ? r : 0;
 }
@@ -419,7 +423,7 @@ static int check_surplus_elements(struct nl *nl, const struct forward_policy *po
 	struct err next;
 
 	if (r > 0)
-		r = surplus_elements_check(nl, &shared, of_any_network, e);
+		r = surplus_elements_check(nl, &shared, any_network_filter, e);
 	list_surplus_elements(&own, policy);
 
 	return err_keep_first(r, e,
@@ -438,7 +442,7 @@ static int remove_surplus_elements(struct nl *nl, const struct forward_policy *p
 	list_surplus_elements(&owned, policy);
 	r = surplus_elements_remove(nl, &owned, element_filter_by_owner(policy->owner), e);
 	if (r == 0)
-		r = shared_chain_prune(nl, &policy->of_network, SHARED_CHAIN_ACLS, e);
+		r = shared_chain_prune(nl, &policy->network_owner, SHARED_CHAIN_ACLS, e);
 
 	return r < 0 ? r : 0;
 }
@@ -452,12 +456,13 @@ static int mark_bridge_in_use(const struct nft_elem *elem, void *data)
 {
 	struct bridge_usage *u = data;
 
-	for (size_t i = 0; i < u->elements->n; i++) {
-		struct owned_element *el = &u->elements->list[i];
+	for (size_t i = 0; i < u->elements->count; i++) {
+		struct owned_element *element = &u->elements->list[i];
 
-		if (el->state == OWNERSHIP_OTHER || !nft_keys_share_bridge(&elem->key, &el->key))
+		if (element->state == OWNERSHIP_OTHER ||
+		    !nft_keys_share_bridge(&elem->key, &element->key))
 			continue;
-		el->state = OWNERSHIP_OTHER;
+		element->state = OWNERSHIP_OTHER;
 		u->n_unused--;
 	}
 
@@ -474,7 +479,7 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
 }
 
 /*
- * Delete the shared elements of bridges without containers: of @on's bridge, or if @on is NULL, all
+ * Delete the shared elements of bridges without containers: of @policy's bridge, or if @policy is NULL, all
  * that @network (NULL: any) owns.
  *
  * The dump stops as soon as every bridge is known to be in use, so the socket cannot be used for
@@ -483,11 +488,11 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
  *
  * Return: the number deleted, -ERESTART or -EINTR to retry, or another errno.
  */
-static int try_release_unused_bridges(struct nl *nl, const struct forward_policy *on,
+static int try_release_unused_bridges(struct nl *nl, const struct forward_policy *policy,
 				      const struct owner *network, struct err *e)
 {
-	const struct element_filter ours = { .match = tag_matches_network,
-					     .data = on ? NULL : network };
+	const struct element_filter own_filter = { .match = tag_matches_network,
+						   .data = policy ? NULL : network };
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	struct bridge_usage u = { .elements = &owned };
 	struct nft_batch b;
@@ -495,16 +500,16 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	uint32_t genid;
 	int n = 0, r;
 
-	for (size_t i = 0; on && shared_sets[i]; i++)
-		append_bridge_element(&owned, shared_sets[i], on);
+	for (size_t i = 0; policy && shared_sets[i]; i++)
+		append_bridge_element(&owned, shared_sets[i], policy);
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = on ? owned_elements_match(nl, &owned, ours, e)
-		    : owned_elements_find(nl, shared_sets, ours, &owned, e)) < 0)
+	    (r = policy ? owned_elements_match(nl, &owned, own_filter, e)
+			: owned_elements_find(nl, shared_sets, own_filter, &owned, e)) < 0)
 		return r;
-	for (size_t i = 0; i < owned.n; i++)
-		if (!on || owned.list[i].state == OWNERSHIP_OURS)
+	for (size_t i = 0; i < owned.count; i++)
+		if (!policy || owned.list[i].state == OWNERSHIP_OURS)
 			owned.list[u.n_unused++] = owned.list[i];
-	if ((owned.n = u.n_unused) == 0)
+	if ((owned.count = u.n_unused) == 0)
 		return 0;
 	r = nft_dump_elems(nl, &ruleset_admitted4, mark_bridge_in_use, &u, e);
 	if (r == 0)
@@ -513,7 +518,7 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 		return r;
 
 	nft_begin_batch(&b, nl, genid);
-	for (size_t i = 0; i < owned.n; i++) {
+	for (size_t i = 0; i < owned.count; i++) {
 		if (owned.list[i].state == OWNERSHIP_OTHER)
 			continue;
 		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
@@ -527,26 +532,26 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	return r < 0 ? r : n;
 }
 
-static int release_unused_bridges(struct nl *nl, const struct forward_policy *on,
+static int release_unused_bridges(struct nl *nl, const struct forward_policy *policy,
 				  const struct owner *network, struct err *e)
 {
 	int r = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
-		r = try_release_unused_bridges(nl, on, network, e);
+		r = try_release_unused_bridges(nl, policy, network, e);
 
 	return r == -EOPNOTSUPP ? 0 : r;
 }
 
 int forward_policy_prune_unused(struct nl *nl, struct err *e)
 {
-	int lists = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e), shared;
+	int n_acls = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e), n_shared;
 
-	if (lists < 0)
-		return lists;
-	shared = release_unused_bridges(nl, NULL, NULL, e);
+	if (n_acls < 0)
+		return n_acls;
+	n_shared = release_unused_bridges(nl, NULL, NULL, e);
 
-	return shared < 0 ? shared : lists + shared;
+	return n_shared < 0 ? n_shared : n_acls + n_shared;
 }
 
 /* ---- add -------------------------------------------------------------------------- */
@@ -576,13 +581,13 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 static int list_router_element_if_free(struct nl *nl, const struct forward_policy *policy,
 				       struct owned_elements *own, struct err *e)
 {
-	const struct element_filter others = { .match = tag_matches_other_attachment,
-					       .data = policy->owner };
+	const struct element_filter others_filter = { .match = tag_matches_other_attachment,
+						      .data = policy->owner };
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
 	list_router_element(&owned, policy, false);
-	r = owned.n > 0 ? owned_elements_match(nl, &owned, others, e) : 0;
+	r = owned.count > 0 ? owned_elements_match(nl, &owned, others_filter, e) : 0;
 	if (r == 0)
 		list_router_element(own, policy, false);
 
@@ -596,7 +601,9 @@ static int list_router_element_if_free(struct nl *nl, const struct forward_polic
  */
 static int add_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements port = { 0 }, own = { 0 }, zoned = { 0 };
+	AUTO(owned_elements_clear)
+	struct owned_elements port = { 0 },
+			      own = { 0 }, zone_sources = { 0 };
 	struct ruleset rs = ruleset_inet;
 	int r = 0;
 
@@ -604,13 +611,13 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	list_bridge_port_elements(&port, policy, false);
 	list_container_address_elements(&own, policy, false);
 	list_bridge_elements(&own, policy, true);
-	list_firewalld_elements(&zoned, policy, false);
+	list_firewalld_elements(&zone_sources, policy, false);
 	if (forward_policy_has_icc_except(policy))
 		r = icc_chain_add(nl, policy->bridge, e);
 	if (r < 0)
 		return r;
 	/* A container that starts again without a DEL may have another MAC address. */
-	if (port.n > 0 &&
+	if (port.count > 0 &&
 	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e)) < 0 ||
 	     (r = owned_elements_prune(nl, &port, antispoof_sets, policy->owner, e)) < 0))
 		return r;
@@ -619,9 +626,9 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	    (r = owned_elements_acquire(nl, &rs, &own, policy->owner, e)) < 0 ||
 	    (!policy->prune && !policy->keep_surplus &&
 	     (r = owned_elements_prune(nl, &own, own_sets, policy->owner, e)) < 0) ||
-	    zoned.n == 0)
+	    zone_sources.count == 0)
 		return r < 0 ? r : 0;
-	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zoned, policy->owner, e)) < 0 ||
+	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e)) < 0 ||
 	    (r = firewalld_add_sources(policy->zone, policy->addrs, policy->n_addrs, e)) < 0)
 		return r;
 
@@ -641,11 +648,11 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *p
 /* Refuses settings that could not be enforced. */
 static int validate_forward_policy(const struct forward_policy *policy, struct err *e)
 {
-	const char *key = policy->policy != INGRESS_OPEN ? "ingressPolicy"
-			  : policy->internal		 ? "internal"
-			  : acl_is_set(&policy->ingress) ? "ingress"
-			  : acl_is_set(&policy->egress)	 ? "egress"
-							 : NULL;
+	const char *key = policy->ingress_policy != INGRESS_OPEN ? "ingressPolicy"
+			  : policy->internal			 ? "internal"
+			  : acl_is_set(&policy->ingress)	 ? "ingress"
+			  : acl_is_set(&policy->egress)		 ? "egress"
+								 : NULL;
 
 	if (!*policy->ifname && key)
 		return err_cni(e, CNI_E_CONFIG,
@@ -660,7 +667,7 @@ static int validate_forward_policy(const struct forward_policy *policy, struct e
 	return forward_policy_validate_config(policy, e);
 }
 
-static int delete_forward_elements(struct nl *nl, const void *what, struct err *e);
+static int delete_forward_elements(struct nl *nl, const void *subject, struct err *e);
 
 int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
@@ -672,8 +679,8 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	if (nftables)
 		r = enable_br_netfilter_for_acls(policy, e);
 	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES); try++)
-		if ((r = acl_install_chain(nl, &policy->ingress, &policy->of_network, e)) == 0 &&
-		    (r = acl_install_chain(nl, &policy->egress, &policy->of_network, e)) == 0 &&
+		if ((r = acl_install_chain(nl, &policy->ingress, &policy->network_owner, e)) == 0 &&
+		    (r = acl_install_chain(nl, &policy->egress, &policy->network_owner, e)) == 0 &&
 		    (r = install_routed_acl(nl, policy, e)) == 0)
 			r = add_forward_elements(nl, policy, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
@@ -718,18 +725,18 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 					     struct owned_elements *owned,
 					     struct element_filter filter, struct err *e)
 {
-	AUTO_FREE struct ip_addr *addrs = xcalloc(owned->n + 1, sizeof(*addrs));
+	AUTO_FREE struct ip_addr *addrs = xcalloc(owned->count + 1, sizeof(*addrs));
 	size_t n = 0;
 	int r = 0;
 
-	for (size_t i = 0; i < owned->n; i++) {
-		const struct owned_element *one = &owned->list[i];
+	for (size_t i = 0; i < owned->count; i++) {
+		const struct owned_element *element = &owned->list[i];
 
-		if (one->state != OWNERSHIP_OURS ||
-		    (one->set != &ruleset_zoned4 && one->set != &ruleset_zoned6))
+		if (element->state != OWNERSHIP_OURS ||
+		    (element->set != &ruleset_zoned4 && element->set != &ruleset_zoned6))
 			continue;
-		addrs[n].family = one->set == &ruleset_zoned4 ? AF_INET : AF_INET6;
-		memcpy(addrs[n].b, one->key.b, ip_size(addrs[n].family));
+		addrs[n].family = element->set == &ruleset_zoned4 ? AF_INET : AF_INET6;
+		memcpy(addrs[n].bytes, element->key.bytes, ip_size(addrs[n].family));
 		n++;
 	}
 	if (n > 0 && firewalld_bus_allowed())
@@ -742,12 +749,12 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
  * Delete the attachment's elements, and the ACL chains and bridge elements that become unused.
  * They are found by the keys in prevResult or, without a host interface, by owner tag.
  */
-static int delete_forward_elements(struct nl *nl, const void *what, struct err *e)
+static int delete_forward_elements(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct forward_policy *policy = what;
-	int own, lists = 0, r = 0;
-	bool listed = false;
+	const struct forward_policy *policy = subject;
+	int n_deleted, n_acls = 0, r = 0;
+	bool had_acl = false;
 
 	if (*policy->ifname) {
 		list_firewalld_elements(&owned, policy, true);
@@ -764,57 +771,59 @@ static int delete_forward_elements(struct nl *nl, const void *what, struct err *
 		return r;
 	if (policy->may_set_port_down)
 		lan_isolation_set_port_down(&owned);
-	own = release_elements_and_zone_sources(nl, policy->zone, &owned,
-						element_filter_by_owner(policy->owner), e);
+	n_deleted = release_elements_and_zone_sources(nl, policy->zone, &owned,
+						      element_filter_by_owner(policy->owner), e);
 	/* Anti-spoofing elements with another MAC: a later plugin of the chain has changed it. */
-	if (own < 0 || (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
-		return own < 0 ? own : r;
-	own += r;
+	if (n_deleted < 0 ||
+	    (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
+		return n_deleted < 0 ? n_deleted : r;
+	n_deleted += r;
 	if ((r = owned_elements_prune(nl, &owned, lan_isolation_sets, policy->owner, e)) < 0)
 		return r;
 
-	for (const struct acl *list = &policy->ingress; list;
-	     list = list == &policy->ingress ? &policy->egress : NULL) {
-		r = acl_is_set(list) ? shared_chain_release(nl, list->name, e) : 0;
+	for (const struct acl *acl = &policy->ingress; acl;
+	     acl = acl == &policy->ingress ? &policy->egress : NULL) {
+		r = acl_is_set(acl) ? shared_chain_release(nl, acl->name, e) : 0;
 		if (r < 0)
 			return r;
-		lists += r;
+		n_acls += r;
 	}
 	/* The config may have changed since ADD. */
-	for (size_t i = 0; i < owned.n; i++)
-		listed |= owned.list[i].state == OWNERSHIP_OURS && owned.list[i].data.len > 0;
-	if (lists == 0 && listed &&
-	    (lists = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e)) < 0)
-		return lists;
+	for (size_t i = 0; i < owned.count; i++)
+		had_acl |= owned.list[i].state == OWNERSHIP_OURS && owned.list[i].data.len > 0;
+	if (n_acls == 0 && had_acl &&
+	    (n_acls = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e)) < 0)
+		return n_acls;
 
-	if (*policy->ifname ? policy->n_addrs > 0 : own > 0)
-		r = release_unused_bridges(nl, *policy->ifname ? policy : NULL, &policy->of_network,
-					   e);
+	if (*policy->ifname ? policy->n_addrs > 0 : n_deleted > 0)
+		r = release_unused_bridges(nl, *policy->ifname ? policy : NULL,
+					   &policy->network_owner, e);
 
-	return r < 0 ? r : own + lists + r;
+	return r < 0 ? r : n_deleted + n_acls + r;
 }
 
-static int gc_forward_elements(struct nl *nl, const void *what, struct err *e)
+static int gc_forward_elements(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct gc *gc = what;
-	int own = find_forward_elements(nl, element_filter_garbage(gc), &owned, e), lists,
-	    shared = 0;
+	const struct gc *gc = subject;
+	int n_deleted = find_forward_elements(nl, element_filter_garbage(gc), &owned, e), n_acls,
+	    n_shared = 0;
 
-	if (own == 0)
-		own = owned_elements_match(nl, &owned, element_filter_garbage(gc), e);
-	if (own >= 0)
-		own = release_elements_and_zone_sources(nl, gc->zone, &owned,
-							element_filter_garbage(gc), e);
-	if (own < 0 || (lists = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e)) < 0)
-		return own < 0 ? own : lists;
+	if (n_deleted == 0)
+		n_deleted = owned_elements_match(nl, &owned, element_filter_garbage(gc), e);
+	if (n_deleted >= 0)
+		n_deleted = release_elements_and_zone_sources(nl, gc->firewalld_zone, &owned,
+							      element_filter_garbage(gc), e);
+	if (n_deleted < 0 ||
+	    (n_acls = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e)) < 0)
+		return n_deleted < 0 ? n_deleted : n_acls;
 	if (gc->n_valid == 0)
-		shared = release_unused_bridges(nl, NULL, &gc->owner, e);
+		n_shared = release_unused_bridges(nl, NULL, &gc->owner, e);
 
-	return shared < 0 ? shared : own + lists + shared;
+	return n_shared < 0 ? n_shared : n_deleted + n_acls + n_shared;
 }
 
-static const struct firewall_ops part = {
+static const struct firewall_ops forward_ops = {
 	.error_prefix = { [FIREWALL_DEL] = "delete forwarding rules",
 			  [FIREWALL_GC] = "delete stale forwarding rules" },
 	.nftables = { [FIREWALL_DEL] = delete_forward_elements,
@@ -825,14 +834,14 @@ static const struct firewall_ops part = {
 
 int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_DEL,
+	return firewall_dispatch_to_backend(nl, &forward_ops, FIREWALL_DEL,
 					    policy->backend == FORWARD_BACKEND_IPTABLES, policy, e);
 }
 
 int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct gc *gc,
 		      struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_GC,
+	return firewall_dispatch_to_backend(nl, &forward_ops, FIREWALL_GC,
 					    backend == FORWARD_BACKEND_IPTABLES, gc, e);
 }
 
@@ -842,14 +851,14 @@ int forward_policy_gc(struct nl *nl, enum forward_backend backend, const struct 
 static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 			      const struct forward_policy *policy, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements zoned = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements zone_sources = { 0 };
 	const int r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
 
 	if (r == 0)
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
-	list_firewalld_elements(&zoned, policy, false);
+	list_firewalld_elements(&zone_sources, policy, false);
 
-	return r < 0 ? r : owned_elements_check(nl, rs, &zoned, policy->owner, e);
+	return r < 0 ? r : owned_elements_check(nl, rs, &zone_sources, policy->owner, e);
 }
 
 static int check_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -866,7 +875,7 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	r = list_router_element_if_free(nl, policy, &own, e);
 	if (r == 0)
 		r = owned_elements_check(nl, &rs, &own, policy->owner, e);
-	if (port.n > 0)
+	if (port.count > 0)
 		r = err_keep_first(r, e,
 				   owned_elements_check(nl, &ruleset_bridge, &port, policy->owner,
 							&next),
@@ -893,7 +902,7 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 	    (r = link_get(nl, policy->bridge, &bridge, e)) < 0)
 		return r;
 
-	return bridge.filters_ip
+	return bridge.nf_call_iptables
 		       ? 0
 		       : cni_check_report_mismatch(e,
 						   "bridge %s" PHRASE_NF_CALL_OFF
@@ -947,10 +956,10 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 			return false;
 
 	return (!batch->masq || batch->masq->backend != MASQ_IPTABLES) &&
-	       (!p || (!p->iptables && !port_conditions_are_set(p->conditions4) &&
+	       (!p || (!p->uses_iptables && !port_conditions_are_set(p->conditions4) &&
 		       !port_conditions_are_set(p->conditions6))) &&
 	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
-			    policy->policy != INGRESS_ISOLATED && !policy->spoofchk &&
+			    policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
 			    !policy->on_lan_bridge && !has_acls(policy) &&
 			    !acl_is_set(&policy->routed_exempt)));
 }

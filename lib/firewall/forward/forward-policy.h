@@ -69,8 +69,8 @@ enum unpublished_ports { UNPUBLISHED_BY_POLICY, UNPUBLISHED_OPEN, UNPUBLISHED_CL
 /* The policy for one attachment.  It owns the ACLs and both arrays; the rest is borrowed. */
 struct forward_policy {
 	enum forward_backend backend;
-	enum ingress_policy policy;
-	enum unpublished_ports unpublished;
+	enum ingress_policy ingress_policy;
+	enum unpublished_ports unpublished_ports;
 	bool internal; /* nothing is routed into or out of its bridge */
 	bool strict;
 	bool hairpin;
@@ -87,7 +87,7 @@ struct forward_policy {
 	struct acl ingress, egress, routed_exempt;
 	const struct owner *owner;
 	const char *network;
-	struct owner of_network;
+	struct owner network_owner;
 	const char *container_id;
 	const char *admin_chain; /* the administrator's iptables chain */
 	const char *ifname;	 /* host interface that routes to it; "" if there is none */

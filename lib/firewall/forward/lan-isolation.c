@@ -39,7 +39,7 @@ const struct nft_set *const lan_isolation_sets[] = {
 
 static bool is_restricted(const struct forward_policy *policy)
 {
-	return policy->policy != INGRESS_OPEN || policy->internal;
+	return policy->ingress_policy != INGRESS_OPEN || policy->internal;
 }
 
 /* Warns if the kernel lacks it.  Any other failure is left to the transaction that needs it. */
@@ -133,46 +133,46 @@ static void list_next_hop_element(struct owned_elements *ret, const struct forwa
 {
 	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
 
-	ret->network = policy->owner;
+	ret->shared_owner = policy->owner;
 	owned_elements_append(ret, &ruleset_lan_next_hops6, &link_local, policy->ifname);
-	ret->network = NULL;
+	ret->shared_owner = NULL;
 }
 
 static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			       bool all)
+			       bool all_keys)
 {
-	if (all || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt)))
+	if (all_keys || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt)))
 		list_next_hop_element(ret, policy);
-	if (!all && !lan_isolation_applies(policy))
+	if (!all_keys && !lan_isolation_applies(policy))
 		return;
 	/* Another container may have the same MAC.  That is refused only if it would lift a restriction. */
-	ret->network = policy->owner;
+	ret->shared_owner = policy->owner;
 	owned_elements_append(ret, &ruleset_lan_members, policy->mac, policy->ifname);
-	ret->network = NULL;
-	if (all || policy->internal)
+	ret->shared_owner = NULL;
+	if (all_keys || policy->internal)
 		list_restriction_elements(ret, policy, &internal);
-	if (all || policy->policy == INGRESS_ISOLATED)
+	if (all_keys || policy->ingress_policy == INGRESS_ISOLATED)
 		list_restriction_elements(ret, policy, &isolated);
 }
 
 static void list_port_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			       bool all)
+			       bool all_keys)
 {
-	if (!all && !lan_isolation_applies(policy))
+	if (!all_keys && !lan_isolation_applies(policy))
 		return;
 	owned_elements_append(ret, &ruleset_lan_ports, policy->port);
 	owned_elements_append(ret, &ruleset_lan_macs, policy->port, policy->mac);
-	if (all || policy->internal)
+	if (all_keys || policy->internal)
 		owned_elements_append(ret, &ruleset_lan_internal_ports, policy->port);
 }
 
 void lan_isolation_list_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool all)
+				 bool all_keys)
 {
 	if (!*policy->port || !policy->has_mac)
 		return;
-	list_inet_elements(ret, policy, all);
-	list_port_elements(ret, policy, all);
+	list_inet_elements(ret, policy, all_keys);
+	list_port_elements(ret, policy, all_keys);
 }
 
 static bool is_heddle_tag(const char *tag, size_t len, const void *)
@@ -182,19 +182,19 @@ static bool is_heddle_tag(const char *tag, size_t len, const void *)
 	return owner_tag_to_ifname(tag, len, link);
 }
 
-static const struct element_filter ours = { .match = is_heddle_tag };
+static const struct element_filter heddle_filter = { .match = is_heddle_tag };
 
 /* Returns the interface name with which the element's key ends. */
-static const char *get_key_ifname(const struct owned_element *el)
+static const char *get_key_ifname(const struct owned_element *element)
 {
-	return (const char *)el->key.b + el->key.len - IFNAMSIZ;
+	return (const char *)element->key.bytes + element->key.len - IFNAMSIZ;
 }
 
 /* Returns the first element that has the same owner as @tag, or NULL. */
 static const struct owned_element *find_element_of(const struct owned_elements *owned,
 						   const char *tag)
 {
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		if (strncmp(owned->list[i].tag, tag, OWNER_KEY_LEN) == 0)
 			return &owned->list[i];
 
@@ -208,15 +208,15 @@ static void refill_address_sets(struct nft_batch *b, const struct restriction *s
 {
 	nft_flush_set(b, sets->addresses4);
 	nft_flush_set(b, sets->addresses6);
-	for (size_t i = 0; i < macs->n; i++) {
+	for (size_t i = 0; i < macs->count; i++) {
 		const struct owned_element *mac = &macs->list[i];
-		const struct ip_addr link_local = ip_link_local_from_mac(mac->key.b);
+		const struct ip_addr link_local = ip_link_local_from_mac(mac->key.bytes);
 		const struct nft_value key =
 			nft_build_key(sets->addresses6, &link_local, get_key_ifname(mac));
 
 		nft_add_elem(b, sets->addresses6, &key, NULL, mac->tag);
 	}
-	for (size_t i = 0; i < admitted->n; i++) {
+	for (size_t i = 0; i < admitted->count; i++) {
 		const struct owned_element *address = &admitted->list[i];
 		const struct owned_element *mac = find_element_of(macs, address->tag);
 
@@ -234,11 +234,11 @@ static void refill_bridge_set(struct nft_batch *b, const struct restriction *set
 			      const struct owned_elements *bridges)
 {
 	nft_flush_set(b, sets->bridges);
-	for (size_t i = 0; i < bridges->n; i++) {
+	for (size_t i = 0; i < bridges->count; i++) {
 		const char *ifname = get_key_ifname(&bridges->list[i]);
 		const struct nft_value key = nft_build_key(sets->bridges, ifname);
 
-		for (size_t k = 0; k < macs->n; k++)
+		for (size_t k = 0; k < macs->count; k++)
 			if (strcmp(get_key_ifname(&macs->list[k]), ifname) == 0) {
 				nft_add_elem(b, sets->bridges, &key, NULL, bridges->list[i].tag);
 				break;
@@ -255,7 +255,7 @@ static void refill_bridge_set(struct nft_batch *b, const struct restriction *set
  */
 static int try_upgrade_chains(struct nl *nl, struct err *e)
 {
-	static const struct nft_chain former = { &ruleset_inet_table, "lan_networks" };
+	static const struct nft_chain old_chain = { &ruleset_inet_table, "lan_networks" };
 	AUTO(owned_elements_clear)
 	struct owned_elements admitted = { 0 }, internal_macs = { 0 }, isolated_macs = { 0 };
 	AUTO(owned_elements_clear) struct owned_elements bridges = { 0 };
@@ -269,18 +269,18 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 	int r = nft_get_genid(nl, &genid, e);
 
 	if (r == 0)
-		r = nft_get_chain(nl, &former, &state, e);
+		r = nft_get_chain(nl, &old_chain, &state, e);
 	if (r <= 0)
 		return r;
 	r = ruleset_probe_installed(nl, &ruleset_lan_inet, &view, e);
 	if (r == 0)
-		r = owned_elements_find(nl, admitted_sets, ours, &admitted, e);
+		r = owned_elements_find(nl, admitted_sets, heddle_filter, &admitted, e);
 	if (r == 0)
-		r = owned_elements_find(nl, internal_set, ours, &internal_macs, e);
+		r = owned_elements_find(nl, internal_set, heddle_filter, &internal_macs, e);
 	if (r == 0)
-		r = owned_elements_find(nl, isolated_set, ours, &isolated_macs, e);
+		r = owned_elements_find(nl, isolated_set, heddle_filter, &isolated_macs, e);
 	if (r == 0)
-		r = owned_elements_find(nl, bridge_set, ours, &bridges, e);
+		r = owned_elements_find(nl, bridge_set, heddle_filter, &bridges, e);
 	if (r < 0)
 		return r;
 
@@ -288,7 +288,7 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 	view.installed = false;
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, &ruleset_lan_inet, &view);
-	nft_del_chain(&b, &former);
+	nft_del_chain(&b, &old_chain);
 	refill_address_sets(&b, &internal, &internal_macs, &admitted);
 	refill_address_sets(&b, &isolated, &isolated_macs, &admitted);
 	refill_bridge_set(&b, &internal, &internal_macs, &bridges);
@@ -299,7 +299,7 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 
 static const struct ruleset *get_bridge_ruleset(const struct forward_policy *policy)
 {
-	const bool has_tags = policy->internal || policy->policy == INGRESS_ISOLATED;
+	const bool has_tags = policy->internal || policy->ingress_policy == INGRESS_ISOLATED;
 
 	return has_tags ? &ruleset_lan_bridge_tags : &ruleset_lan_bridge;
 }
@@ -317,12 +317,12 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 		return r;
 	list_inet_elements(&inet, policy, false);
 	list_port_elements(&ports, policy, false);
-	inet.network = &policy->of_network;
+	inet.shared_owner = &policy->network_owner;
 	if (is_restricted(policy))
 		owned_elements_append(&inet, &ruleset_lan_bridges, policy->ifname, policy->ifname);
 	if (policy->internal)
 		owned_elements_append(&inet, internal.bridges, policy->ifname);
-	if (policy->policy == INGRESS_ISOLATED)
+	if (policy->ingress_policy == INGRESS_ISOLATED)
 		owned_elements_append(&inet, isolated.bridges, policy->ifname);
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
@@ -363,14 +363,14 @@ int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, stru
 
 void lan_isolation_set_port_down(const struct owned_elements *owned)
 {
-	for (size_t i = 0; i < owned->n; i++) {
-		const struct owned_element *el = &owned->list[i];
+	for (size_t i = 0; i < owned->count; i++) {
+		const struct owned_element *element = &owned->list[i];
 		AUTO(nl_closep) struct nl *route = NULL;
 		struct link port;
 
-		if (el->set != &ruleset_lan_ports || el->state != OWNERSHIP_OURS ||
+		if (element->set != &ruleset_lan_ports || element->state != OWNERSHIP_OURS ||
 		    nl_open(NETLINK_ROUTE, &route, NULL) < 0 ||
-		    link_find(route, get_key_ifname(el), &port, NULL) <= 0)
+		    link_find(route, get_key_ifname(element), &port, NULL) <= 0)
 			continue;
 		link_put_flags(route, port.index, 0, IFF_UP);
 		(void)nl_commit(route, NULL);
@@ -381,13 +381,15 @@ void lan_isolation_set_port_down(const struct owned_elements *owned)
 static int find_unconverted_container(struct nl *nl, const char *bridge, struct err *e)
 {
 	static const struct nft_set *const converted[] = { &ruleset_lan_ports, NULL };
-	AUTO(owned_elements_clear) struct owned_elements all = { 0 }, ports = { 0 };
-	int r = owned_elements_find(nl, admitted_sets, ours, &all, e);
+	AUTO(owned_elements_clear) struct owned_elements admitted = { 0 }, ports = { 0 };
+	int r = owned_elements_find(nl, admitted_sets, heddle_filter, &admitted, e);
 
 	if (r == 0)
-		r = owned_elements_find(nl, converted, ours, &ports, e);
-	for (const struct owned_element *el = all.list; r == 0 && el < all.list + all.n; el++)
-		r = strcmp(get_key_ifname(el), bridge) == 0 && !find_element_of(&ports, el->tag);
+		r = owned_elements_find(nl, converted, heddle_filter, &ports, e);
+	for (const struct owned_element *element = admitted.list;
+	     r == 0 && element < admitted.list + admitted.count; element++)
+		r = strcmp(get_key_ifname(element), bridge) == 0 &&
+		    !find_element_of(&ports, element->tag);
 
 	return r;
 }
@@ -395,22 +397,22 @@ static int find_unconverted_container(struct nl *nl, const char *bridge, struct 
 int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy *policy,
 				     struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements wide = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements bridge_wide = { 0 };
 	const char *bridge = policy->ifname;
 	int r;
 
 	if (!policy->on_lan_bridge)
 		return 0;
 	if (acl_is_set(&policy->routed_exempt))
-		owned_elements_append(&wide, &ruleset_routed_exempt, bridge, bridge, "");
+		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
 	if (is_restricted(policy) && (r = find_unconverted_container(nl, bridge, e)) <= 0) {
 		if (r < 0)
 			return r;
-		owned_elements_append(&wide, &ruleset_shut, bridge);
-		owned_elements_append(&wide, &ruleset_internal, bridge);
-		owned_elements_append(&wide, &ruleset_isolated, bridge, bridge);
+		owned_elements_append(&bridge_wide, &ruleset_shut, bridge);
+		owned_elements_append(&bridge_wide, &ruleset_internal, bridge);
+		owned_elements_append(&bridge_wide, &ruleset_isolated, bridge, bridge);
 	}
-	r = owned_elements_release(nl, &wide, ours, e);
+	r = owned_elements_release(nl, &bridge_wide, heddle_filter, e);
 
 	return r < 0 ? r : 0;
 }

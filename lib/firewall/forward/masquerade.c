@@ -73,15 +73,15 @@ static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(masq),
 
 /*
  * Append the elements for the attachment's assigned addresses.
- * @all: every key that the attachment may have, whatever its config is now
+ * @all_keys: every key that the attachment may have, whatever its config is now
  */
 static void list_assigned_address_elements(struct owned_elements *ret, const struct masq *m,
-					   bool all)
+					   bool all_keys)
 {
 	for (size_t i = 0; i < m->n_addrs; i++) {
 		const struct ip_addr *ip = &m->addrs[i].addr;
 		const bool ipv4 = ip->family == AF_INET;
-		const struct ip_addr *source = &m->source[!ipv4];
+		const struct ip_addr *source = &m->snat_source[!ipv4];
 
 		owned_elements_append(ret, ipv4 ? &ruleset_masq4 : &ruleset_masq6, ip, m->ifname);
 		/*
@@ -91,9 +91,9 @@ static void list_assigned_address_elements(struct owned_elements *ret, const str
 			owned_elements_append(ret, ipv4 ? &ruleset_routed4 : &ruleset_routed6, ip,
 					      m->owner->group);
 		/* A release ignores the data. */
-		if (all || ip_is_set(source))
+		if (all_keys || ip_is_set(source))
 			owned_elements_append(ret, ipv4 ? &ruleset_snat4 : &ruleset_snat6, ip,
-					      m->ifname, all ? ip : source);
+					      m->ifname, all_keys ? ip : source);
 	}
 }
 
@@ -107,13 +107,13 @@ static bool address_repeats_subnet(const struct masq *m, size_t i)
 	return false;
 }
 
-void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all)
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys)
 {
-	for (size_t i = 0; (all || m->floating) && m->has_mac && i < m->n_addrs; i++) {
+	for (size_t i = 0; (all_keys || m->covers_floating) && m->has_mac && i < m->n_addrs; i++) {
 		const struct ip_addr ends[] = { ip_net_first(&m->addrs[i]),
 						ip_net_last(&m->addrs[i]) };
 		const bool ipv4 = ends[0].family == AF_INET;
-		const struct ip_addr *source = &m->source[!ipv4];
+		const struct ip_addr *source = &m->snat_source[!ipv4];
 		struct nft_value key = { 0 }, data = { 0 };
 
 		if (address_repeats_subnet(m, i))
@@ -125,9 +125,9 @@ void masq_list_floating_elements(struct owned_elements *ret, const struct masq *
 		}
 		owned_elements_append_value(ret, ipv4 ? &ruleset_floating4 : &ruleset_floating6,
 					    &key, NULL);
-		if (!all && !ip_is_set(source))
+		if (!all_keys && !ip_is_set(source))
 			continue;
-		nft_value_append_ip(&data, all ? &ends[0] : source);
+		nft_value_append_ip(&data, all_keys ? &ends[0] : source);
 		owned_elements_append_value(ret,
 					    ipv4 ? &ruleset_floating_snat4
 						 : &ruleset_floating_snat6,
@@ -142,26 +142,26 @@ void masq_list_elements(struct owned_elements *ret, const struct masq *m)
 }
 
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
-			     const struct owned_elements *taken, struct err *e)
+			     const struct owned_elements *acquired, struct err *e)
 {
 	/* A REPAIR has the MAC of the ADD, and the search would read all containers' elements. */
-	const int r = m->floating && !m->is_repair
-			      ? owned_elements_prune(nl, taken, sets, m->owner, e)
+	const int r = m->covers_floating && !m->is_repair
+			      ? owned_elements_prune(nl, acquired, sets, m->owner, e)
 			      : 0;
 
 	return r < 0 ? r : 0;
 }
 
-static int add_masq_elements(struct nl *nl, const void *what, struct err *e)
+static int add_masq_elements(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct masq *m = what;
+	const struct masq *m = subject;
 	int r;
 
 	masq_list_elements(&owned, m);
 	r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
 	/* Another container of the bridge may have the same MAC.  Its elements match both. */
-	if (r == -EEXIST && m->floating) {
+	if (r == -EEXIST && m->covers_floating) {
 		owned_elements_clear(&owned);
 		list_assigned_address_elements(&owned, m, false);
 		r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
@@ -170,12 +170,12 @@ static int add_masq_elements(struct nl *nl, const void *what, struct err *e)
 	return r < 0 ? r : masq_drop_stale_floating(nl, m, &owned, e);
 }
 
-static int delete_masq_elements(struct nl *nl, const void *what, struct err *e)
+static int delete_masq_elements(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct masq *m = what;
+	const struct masq *m = subject;
 	bool found = false;
-	int r, more;
+	int r, n_floating;
 
 	if (m->n_addrs == 0 || !m->ifname)
 		return owned_elements_delete_matching(nl, sets, element_filter_by_owner(m->owner),
@@ -183,15 +183,15 @@ static int delete_masq_elements(struct nl *nl, const void *what, struct err *e)
 	list_assigned_address_elements(&owned, m, true);
 	masq_list_floating_elements(&owned, m, true);
 	r = owned_elements_release(nl, &owned, element_filter_by_owner(m->owner), e);
-	for (size_t i = 0; i < owned.n; i++)
-		found |= owned.list[i].set->ranges && owned.list[i].state == OWNERSHIP_OURS;
-	if (r <= 0 || found || !m->floating)
+	for (size_t i = 0; i < owned.count; i++)
+		found |= owned.list[i].set->is_interval && owned.list[i].state == OWNERSHIP_OURS;
+	if (r <= 0 || found || !m->covers_floating)
 		return r;
 	/* The MAC in the result has changed since ADD, for example by the tuning plugin. */
-	more = owned_elements_delete_matching(nl, floating_sets, element_filter_by_owner(m->owner),
-					      e);
+	n_floating = owned_elements_delete_matching(nl, floating_sets,
+						    element_filter_by_owner(m->owner), e);
 
-	return more < 0 ? more : r + more;
+	return n_floating < 0 ? n_floating : r + n_floating;
 }
 
 static bool match_any_owner_tag(const char *, size_t, const void *)
@@ -211,19 +211,19 @@ static int check_floating_masq_elements(struct nl *nl, const struct masq *m, str
 	masq_list_floating_elements(&wanted, m, false);
 	r = owned_elements_match(nl, &wanted,
 				 (struct element_filter){ .match = match_any_owner_tag }, e);
-	if (r < 0 || (size_t)r == wanted.n)
+	if (r < 0 || (size_t)r == wanted.count)
 		return r < 0 ? r : 0;
 	r = owned_elements_find(nl, floating_sets, element_filter_by_owner(m->owner), &own, e);
-	if (r < 0 || own.n >= wanted.n)
+	if (r < 0 || own.count >= wanted.count)
 		return r;
 
 	return owned_elements_check(nl, &ruleset_masq, &wanted, m->owner, e);
 }
 
-static int check_masq_elements(struct nl *nl, const void *what, struct err *e)
+static int check_masq_elements(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct masq *m = what;
+	const struct masq *m = subject;
 	int r;
 
 	list_assigned_address_elements(&owned, m, false);
@@ -285,9 +285,9 @@ static int gc_masq_elements(struct nl *nl, const void *gc, struct err *e)
  * one container to one network share it.
  */
 
-static bool masq_has_family(const void *what, uint8_t family)
+static bool masq_has_family(const void *subject, uint8_t family)
 {
-	const struct masq *m = what;
+	const struct masq *m = subject;
 
 	for (size_t i = 0; i < m->n_addrs; i++)
 		if (m->addrs[i].addr.family == family)
@@ -296,37 +296,37 @@ static bool masq_has_family(const void *what, uint8_t family)
 	return false;
 }
 
-static bool masq_may_have_family(const void *what, uint8_t family)
+static bool masq_may_have_family(const void *subject, uint8_t family)
 {
-	return ((const struct masq *)what)->n_addrs == 0 || masq_has_family(what, family);
+	return ((const struct masq *)subject)->n_addrs == 0 || masq_has_family(subject, family);
 }
 
 /*
  * Write the iptables commands that add the attachment's chain and the jumps to it.  The rules are
  * upstream's, except that all subnets are exempted before the MASQUERADE rule.
  */
-static int add_masq_rules(const struct iptables_edit *ed, struct err *)
+static int add_masq_rules(const struct iptables_edit *edit, struct err *)
 {
 	char chain[IPTABLES_CHAIN_SIZE], comment[2 * IPTABLES_COMMENT_SIZE], text[IP_NET_STRLEN];
-	const struct masq *m = ed->what;
-	const struct ip_addr *source = &m->source[ed->family == AF_INET6];
+	const struct masq *m = edit->subject;
+	const struct ip_addr *source = &m->snat_source[edit->family == AF_INET6];
 
 	iptables_chain_name(chain, "", m->network, m->container_id);
 	iptables_format_comment(comment, m->network, m->container_id);
-	fprintf(ed->script, ":%s - [0:0]\n", chain);
+	fprintf(edit->script, ":%s - [0:0]\n", chain);
 	for (size_t i = 0; i < m->n_addrs; i++)
-		if (m->addrs[i].addr.family == ed->family)
-			fprintf(ed->script, "-A %s -d %s -m comment --comment \"%s\" -j ACCEPT\n",
+		if (m->addrs[i].addr.family == edit->family)
+			fprintf(edit->script, "-A %s -d %s -m comment --comment \"%s\" -j ACCEPT\n",
 				chain, ip_net_str(&m->addrs[i], text), comment);
-	fprintf(ed->script, "-A %s ! -d %s -m comment --comment \"%s\" -j ", chain,
-		ed->family == AF_INET ? "224.0.0.0/4" : "ff00::/8", comment);
+	fprintf(edit->script, "-A %s ! -d %s -m comment --comment \"%s\" -j ", chain,
+		edit->family == AF_INET ? "224.0.0.0/4" : "ff00::/8", comment);
 	if (ip_is_set(source))
-		fprintf(ed->script, "SNAT --to-source %s\n", ip_str(source, text));
+		fprintf(edit->script, "SNAT --to-source %s\n", ip_str(source, text));
 	else
-		fputs("MASQUERADE\n", ed->script);
+		fputs("MASQUERADE\n", edit->script);
 	for (size_t i = 0; i < m->n_addrs; i++)
-		if (m->addrs[i].addr.family == ed->family)
-			fprintf(ed->script,
+		if (m->addrs[i].addr.family == edit->family)
+			fprintf(edit->script,
 				"-A POSTROUTING -s %s -m comment --comment \"%s\" -j %s\n",
 				ip_str(&m->addrs[i].addr, text), comment, chain);
 
@@ -348,55 +348,56 @@ static const char *format_source_match(const struct ip_addr *ip, char ret[IP_NET
  * Write the iptables commands that delete the attachment's chain.  If another attachment of the
  * container shares the chain, delete only our jumps to it.
  */
-static int delete_masq_rules(const struct iptables_edit *ed, struct err *)
+static int delete_masq_rules(const struct iptables_edit *edit, struct err *)
 {
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
-	char chain[IPTABLES_CHAIN_SIZE], from[IP_NET_STRLEN + 8];
-	const struct masq *m = ed->what;
+	char chain[IPTABLES_CHAIN_SIZE], source_match[IP_NET_STRLEN + 8];
+	const struct masq *m = edit->subject;
 	struct iptables_line line;
 	bool shared = false;
 
 	iptables_chain_name(chain, "", m->network, m->container_id);
-	for (int put = 0; put <= (shared ? 1 : 0); put++)
-		for (const char *at = ed->listing; iptables_next_line(&at, &line);) {
-			bool ours = m->n_addrs == 0;
+	for (int emit = 0; emit <= (shared ? 1 : 0); emit++)
+		for (const char *at = edit->dump; iptables_next_line(&at, &line);) {
+			bool is_own_rule = m->n_addrs == 0;
 
 			for (size_t i = 0; i < m->n_addrs; i++)
-				ours |= iptables_line_contains(
-					&line, format_source_match(&m->addrs[i].addr, from));
+				is_own_rule |= iptables_line_contains(
+					&line,
+					format_source_match(&m->addrs[i].addr, source_match));
 			if (!iptables_rule_matches(&line, NULL, chain))
 				continue;
-			shared |= !ours;
-			if (put && ours)
-				iptables_put_delete_rule(ed->script, &line);
+			shared |= !is_own_rule;
+			if (emit && is_own_rule)
+				iptables_put_delete_rule(edit->script, &line);
 		}
 	if (!shared)
 		iptables_chains_add(&c, chain);
-	iptables_put_delete_chains(ed->script, ed->listing, &c);
+	iptables_put_delete_chains(edit->script, edit->dump, &c);
 
 	return 0;
 }
 
-static int check_masq_rules(const struct iptables_edit *ed, struct err *e)
+static int check_masq_rules(const struct iptables_edit *edit, struct err *e)
 {
-	char chain[IPTABLES_CHAIN_SIZE], from[IP_NET_STRLEN + 8], text[IP_STRLEN];
-	const struct masq *m = ed->what;
+	char chain[IPTABLES_CHAIN_SIZE], source_match[IP_NET_STRLEN + 8], text[IP_STRLEN];
+	const struct masq *m = edit->subject;
 
 	iptables_chain_name(chain, "", m->network, m->container_id);
 	for (size_t i = 0; i < m->n_addrs; i++) {
 		const struct ip_addr *ip = &m->addrs[i].addr;
 
-		if (ip->family == ed->family &&
-		    !iptables_has_rule(ed->listing, "POSTROUTING", chain,
-				       format_source_match(ip, from)))
+		if (ip->family == edit->family &&
+		    !iptables_has_rule(edit->dump, "POSTROUTING", chain,
+				       format_source_match(ip, source_match)))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: no rule in POSTROUTING of table nat sends %s to "
 				       "chain %s",
 				       ip_str(ip, text), chain);
 	}
-	if (!iptables_has_rule(ed->listing, chain,
-			       ip_is_set(&m->source[ed->family == AF_INET6]) ? "SNAT"
-									     : "MASQUERADE",
+	if (!iptables_has_rule(edit->dump, chain,
+			       ip_is_set(&m->snat_source[edit->family == AF_INET6]) ? "SNAT"
+										    : "MASQUERADE",
 			       ""))
 		return err_cni(e, CNI_E_CHECK,
 			       "iptables: chain %s of table nat does not masquerade", chain);
@@ -408,26 +409,26 @@ static int check_masq_rules(const struct iptables_edit *ed, struct err *e)
  * Write the iptables commands that delete the chains of stale containers.  A chain's name is a
  * hash, so the comments of its rules identify its owner.
  */
-static int gc_masq_rules(const struct iptables_edit *ed, struct err *)
+static int gc_masq_rules(const struct iptables_edit *edit, struct err *)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE], chain[IPTABLES_CHAIN_SIZE];
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 	struct iptables_line line;
 
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);) {
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);) {
 		if (!line.is_rule || !iptables_parse_comment(&line, "", network, id) ||
-		    !gc_is_garbage_id(ed->what, network, id))
+		    !gc_is_garbage_id(edit->subject, network, id))
 			continue;
 		iptables_chain_name(chain, "", network, id);
 		iptables_chains_add(&c, chain);
 	}
-	iptables_put_delete_chains(ed->script, ed->listing, &c);
+	iptables_put_delete_chains(edit->script, edit->dump, &c);
 
 	return 0;
 }
 
 const struct iptables_verb masq_iptables[FIREWALL_VERBS] = {
-	[FIREWALL_ADD] = { "nat", add_masq_rules, masq_has_family, .skips_listing = true },
+	[FIREWALL_ADD] = { "nat", add_masq_rules, masq_has_family, .skips_dump = true },
 	[FIREWALL_DEL] = { "nat", delete_masq_rules, masq_may_have_family },
 	[FIREWALL_CHECK] = { "nat", check_masq_rules, masq_has_family },
 	[FIREWALL_GC] = { "nat", gc_masq_rules },
@@ -442,11 +443,11 @@ static int detect_cni_masq_chain(const char *name, const struct nft_chain_state 
 	return 0;
 }
 
-static bool has_iptables_masq_chains(struct nl *nft, enum firewall_verb verb, const void *what)
+static bool has_iptables_masq_chains(struct nl *nft, enum firewall_verb verb, const void *subject)
 {
 	const struct nft_table nat[] = { { AF_INET, "nat" }, { AF_INET6, "nat" } };
 	char chain[IPTABLES_CHAIN_SIZE];
-	const struct masq *m = what;
+	const struct masq *m = subject;
 	bool found = false;
 
 	for (size_t i = 0; verb == FIREWALL_GC && i < ARRAY_SIZE(nat); i++)
@@ -462,7 +463,7 @@ static bool has_iptables_masq_chains(struct nl *nft, enum firewall_verb verb, co
 
 /* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
 
-static const struct firewall_ops part = {
+static const struct firewall_ops masq_ops = {
 	.error_prefix = { "masquerade (ipMasq)", "delete masquerading rules (ipMasq)",
 			  "masquerade (ipMasq)", "delete stale masquerading rules" },
 	.nftables = { add_masq_elements, delete_masq_elements, check_masq_elements,
@@ -473,22 +474,22 @@ static const struct firewall_ops part = {
 
 int masq_add(struct nl *nl, const struct masq *m, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_ADD, m->backend == MASQ_IPTABLES, m,
-					    e);
+	return firewall_dispatch_to_backend(nl, &masq_ops, FIREWALL_ADD,
+					    m->backend == MASQ_IPTABLES, m, e);
 }
 
 int masq_del(struct nl *nl, const struct masq *m, struct err *e)
 {
-	int r = firewall_dispatch_to_backend(nl, &part, FIREWALL_DEL, m->backend == MASQ_IPTABLES,
-					     m, e);
+	int r = firewall_dispatch_to_backend(nl, &masq_ops, FIREWALL_DEL,
+					     m->backend == MASQ_IPTABLES, m, e);
 
 	return r < 0 ? r : 0;
 }
 
 int masq_check(struct nl *nl, const struct masq *m, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_CHECK, m->backend == MASQ_IPTABLES,
-					    m, e);
+	return firewall_dispatch_to_backend(nl, &masq_ops, FIREWALL_CHECK,
+					    m->backend == MASQ_IPTABLES, m, e);
 }
 
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e)
@@ -504,8 +505,8 @@ int masq_repair(struct nl *nl, const struct masq *m, struct err *e)
 
 int masq_gc(struct nl *nl, enum masq_backend backend, const struct gc *gc, struct err *e)
 {
-	int r = firewall_dispatch_to_backend(nl, &part, FIREWALL_GC, backend == MASQ_IPTABLES, gc,
-					     e);
+	int r = firewall_dispatch_to_backend(nl, &masq_ops, FIREWALL_GC, backend == MASQ_IPTABLES,
+					     gc, e);
 
 	return r < 0 ? r : 0;
 }

@@ -45,8 +45,8 @@ struct masq {
 	bool routed;		    /* its network is all interfaces of the owner's group */
 	const struct ip_net *addrs; /* its addresses, with their subnet's length */
 	size_t n_addrs;
-	struct ip_addr source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
-	bool floating;		  /* floating addresses too; needs @mac, and nftables */
+	struct ip_addr snat_source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
+	bool covers_floating;	       /* floating addresses too; needs @mac, and nftables */
 	bool is_repair;
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
@@ -96,16 +96,16 @@ int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 /* Append the nftables elements of masq_add(), for a combined transaction (forward-policy.h). */
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
-/* Append only those of floating addresses.  @all: every key that it may have, whatever its config is now */
-void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all);
+/* Append only those of floating addresses.  @all_keys: every key that it may have, whatever its config is now */
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys);
 
 /*
  * Delete the floating elements of an earlier ADD with another MAC.  Call it after
- * owned_elements_acquire() of @taken, which includes the elements of masq_list_elements().  Sends
+ * owned_elements_acquire() of @acquired, which includes the elements of masq_list_elements().  Sends
  * nothing after a first ADD.  Return: 0, or a negative errno.
  */
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
-			     const struct owned_elements *taken, struct err *e);
+			     const struct owned_elements *acquired, struct err *e);
 
 /* Call masq_add() if masq_check() finds a difference.  Return: as masq_add(). */
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e);

@@ -75,15 +75,15 @@ struct guarded_link {
 
 struct guarded_links {
 	struct guarded_link *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 struct transit_filter {
-	struct nl *route, *nft;
-	int link_events;				/* netlink socket for RTMGRP_LINK */
-	bool changed[ARRAY_SIZE(rules)];		/* since the interfaces were listed */
-	struct guarded_links closed[ARRAY_SIZE(rules)]; /* as of the last sync */
-	int64_t renewed_ms[ARRAY_SIZE(rules)];
+	struct nl *rtnl, *nft;
+	int link_events;		       /* netlink socket for RTMGRP_LINK */
+	bool links_changed[ARRAY_SIZE(rules)]; /* since the interfaces were listed */
+	struct guarded_links blocked_links[ARRAY_SIZE(rules)]; /* as of the last sync */
+	int64_t renewed_at_ms[ARRAY_SIZE(rules)];
 	struct drop_count {
 		uint64_t packets;
 		int64_t since_ms; /* when the counter was first read with that value */
@@ -95,7 +95,7 @@ struct transit_filter {
 static const struct guarded_link *find_link_by_name(const struct guarded_links *links,
 						    const char *name)
 {
-	for (size_t i = 0; i < links->n; i++)
+	for (size_t i = 0; i < links->count; i++)
 		if (strcmp(links->list[i].name, name) == 0)
 			return &links->list[i];
 
@@ -116,49 +116,49 @@ static bool is_source(uint8_t family, const struct link *link)
  * List the interfaces that are up and that the filter must cover.  Skips bridge ports, which do not
  * route, and heddle's own bridges and veth ends.
  */
-static int list_links_to_guard(struct nl *route, const struct guard_rules *guard,
-			       const struct guarded_links *before, struct guarded_links *ret,
+static int list_links_to_guard(struct nl *route, const struct guard_rules *objects,
+			       const struct guarded_links *previous, struct guarded_links *ret,
 			       struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
-	int r = link_list_all(route, &all, e);
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int r = link_list_all(route, &links, e);
 
-	for (const struct link *link = all.list; link < all.list + all.n; link++) {
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct guarded_link *new;
-		bool unasked;
+		bool is_side_effect;
 
 		if (link->master || !(link->flags & IFF_UP) || link->flags & IFF_LOOPBACK ||
 		    is_heddle_ifname(link->name))
 			continue;
-		unasked = forwarding_is_side_effect(guard->family, link->name);
-		if (!unasked && !is_source(guard->family, link))
+		is_side_effect = forwarding_is_side_effect(objects->family, link->name);
+		if (!is_side_effect && !is_source(objects->family, link))
 			continue;
-		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
-		new = &ret->list[ret->n++];
+		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
+		new = &ret->list[ret->count++];
 		memset(new, 0, sizeof(*new));
 		memcpy(new->name, link->name, IFNAMSIZ);
 		new->is_bridge = strcmp(link->kind, "bridge") == 0;
-		new->is_source = !unasked;
-		new->was_seen_before = find_link_by_name(before, link->name) != NULL;
+		new->is_source = !is_side_effect;
+		new->was_seen_before = find_link_by_name(previous, link->name) != NULL;
 	}
 
 	return r;
 }
 
 /* Whether the set of interfaces to block differs from that of the last sync. */
-static bool have_guarded_links_changed(const struct guarded_links *now,
-				       const struct guarded_links *before)
+static bool have_guarded_links_changed(const struct guarded_links *current,
+				       const struct guarded_links *previous)
 {
-	for (size_t i = 0; i < now->n; i++) {
-		const struct guarded_link *old = find_link_by_name(before, now->list[i].name);
+	for (size_t i = 0; i < current->count; i++) {
+		const struct guarded_link *old = find_link_by_name(previous, current->list[i].name);
 
-		if (now->list[i].was_seen_before != (old && old->was_seen_before) ||
-		    (old && old->is_source != now->list[i].is_source))
+		if (current->list[i].was_seen_before != (old && old->was_seen_before) ||
+		    (old && old->is_source != current->list[i].is_source))
 			return true;
 	}
-	for (size_t i = 0; i < before->n; i++)
-		if (before->list[i].was_seen_before &&
-		    !find_link_by_name(now, before->list[i].name))
+	for (size_t i = 0; i < previous->count; i++)
+		if (previous->list[i].was_seen_before &&
+		    !find_link_by_name(current, previous->list[i].name))
 			return true;
 
 	return false;
@@ -174,62 +174,63 @@ static const struct nft_rule forward_rules[] = {
 	{ 0 },
 };
 
-static void put_transit_filter_table(struct nft_batch *b, const struct guard_rules *r,
+static void put_transit_filter_table(struct nft_batch *b, const struct guard_rules *objects,
 				     uint32_t mark)
 {
-	nft_add_table(b, &r->table,
+	nft_add_table(b, &objects->table,
 		      "this host forwards for containers alone: see docs/nftables.md");
-	nft_add_set(b, &r->closed);
-	nft_add_set(b, &r->bridges);
-	nft_add_set(b, &r->sources);
-	nft_add_chain(b, &r->forward, NULL);
-	nft_add_rules(b, &r->forward, forward_rules, mark);
+	nft_add_set(b, &objects->closed);
+	nft_add_set(b, &objects->bridges);
+	nft_add_set(b, &objects->sources);
+	nft_add_chain(b, &objects->forward, NULL);
+	nft_add_rules(b, &objects->forward, forward_rules, mark);
 }
 
 /* Reset the counter once drops have ceased, such as the strays to an address that has moved away. */
-static void put_counter_reset(struct transit_filter *guard, struct nft_batch *b,
-			      const struct guard_rules *r, uint64_t packets, uint32_t mark)
+static void put_counter_reset(struct transit_filter *filter, struct nft_batch *b,
+			      const struct guard_rules *objects, uint64_t packets, uint32_t mark)
 {
-	struct drop_count *drops = &guard->drops[r - rules];
+	struct drop_count *drops = &filter->drops[objects - rules];
 
 	if (packets != drops->packets) {
 		*drops = (struct drop_count){ packets, clock_ms() };
 	} else if (packets > 0 && clock_ms() - drops->since_ms >= QUIET_MS) {
-		nft_flush_chain(b, &r->forward);
-		nft_add_rules(b, &r->forward, forward_rules, mark);
+		nft_flush_chain(b, &objects->forward);
+		nft_add_rules(b, &objects->forward, forward_rules, mark);
 		drops->packets = 0;
 	}
 }
 
-static int refresh_transit_filter_sets(struct transit_filter *guard, const struct guard_rules *r,
-				       const struct guarded_links *now, bool is_installed,
+static int refresh_transit_filter_sets(struct transit_filter *filter,
+				       const struct guard_rules *objects,
+				       const struct guarded_links *current, bool is_installed,
 				       struct err *e)
 {
 	struct nft_batch b;
 	uint64_t packets = 0;
 	uint32_t mark;
-	int ret = ruleset_get_mark(guard->nft, 0, &mark, e);
+	int ret = ruleset_get_mark(filter->nft, 0, &mark, e);
 
 	if (ret < 0)
 		return ret;
 	if (is_installed)
-		(void)transit_filter_count_drops(guard->nft, r->family, &packets, NULL);
-	nft_begin_batch(&b, guard->nft, 0);
+		(void)transit_filter_count_drops(filter->nft, objects->family, &packets, NULL);
+	nft_begin_batch(&b, filter->nft, 0);
 	if (!is_installed)
-		put_transit_filter_table(&b, r, mark);
-	put_counter_reset(guard, &b, r, packets, mark);
-	nft_flush_set(&b, &r->closed);
-	nft_flush_set(&b, &r->bridges);
-	nft_flush_set(&b, &r->sources);
-	for (size_t i = 0; i < now->n; i++) {
-		const struct guarded_link *link = &now->list[i];
+		put_transit_filter_table(&b, objects, mark);
+	put_counter_reset(filter, &b, objects, packets, mark);
+	nft_flush_set(&b, &objects->closed);
+	nft_flush_set(&b, &objects->bridges);
+	nft_flush_set(&b, &objects->sources);
+	for (size_t i = 0; i < current->count; i++) {
+		const struct guarded_link *link = &current->list[i];
 
 		if (link->was_seen_before)
-			nft_add_elem_fields(&b, &r->closed, NULL, link->name);
+			nft_add_elem_fields(&b, &objects->closed, NULL, link->name);
 		if (link->was_seen_before && link->is_source)
-			nft_add_elem_fields(&b, &r->sources, NULL, link->name);
+			nft_add_elem_fields(&b, &objects->sources, NULL, link->name);
 		if (link->was_seen_before && link->is_bridge)
-			nft_add_elem_fields(&b, &r->bridges, NULL, link->name, link->name);
+			nft_add_elem_fields(&b, &objects->bridges, NULL, link->name, link->name);
 	}
 
 	return nft_commit(&b, e);
@@ -242,13 +243,13 @@ static int refresh_transit_filter_sets(struct transit_filter *guard, const struc
  * are dumped only after a change.  The sysctls are polled, since enabling IPv6 forwarding on an
  * interface sends no notification.
  */
-static bool is_transit_filter_current(const struct transit_filter *guard, size_t i)
+static bool is_transit_filter_current(const struct transit_filter *filter, size_t i)
 {
-	const struct guarded_links *closed = &guard->closed[i];
+	const struct guarded_links *closed = &filter->blocked_links[i];
 
-	if (guard->changed[i] || clock_ms() - guard->renewed_ms[i] >= RENEW_MS)
+	if (filter->links_changed[i] || clock_ms() - filter->renewed_at_ms[i] >= RENEW_MS)
 		return false;
-	for (size_t k = 0; k < closed->n; k++)
+	for (size_t k = 0; k < closed->count; k++)
 		if (!closed->list[k].was_seen_before ||
 		    forwarding_is_side_effect(rules[i].family, closed->list[k].name) ==
 			    closed->list[k].is_source)
@@ -259,51 +260,52 @@ static bool is_transit_filter_current(const struct transit_filter *guard, size_t
 
 /* ---- synchronisation ------------------------------------------------------- */
 
-static int sync_transit_filter_family(struct transit_filter *guard, size_t i, struct err *e)
+static int sync_transit_filter_family(struct transit_filter *filter, size_t i, struct err *e)
 {
-	struct guarded_links now = { 0 };
+	struct guarded_links current = { 0 };
 	const bool wanted = forwarding_is_by_heddle(rules[i].family);
 	struct nft_chain_state state;
-	int r = nft_get_chain(guard->nft, &rules[i].forward, &state, e);
+	int r = nft_get_chain(filter->nft, &rules[i].forward, &state, e);
 	const bool exists = r > 0;
 	/* Fewer rules: the chain was flushed, or is from an earlier release. */
 	const bool is_installed = exists && state.n_rules >= ARRAY_SIZE(forward_rules) - 1;
 	struct nft_batch b;
 
-	if (is_installed && wanted && is_transit_filter_current(guard, i))
+	if (is_installed && wanted && is_transit_filter_current(filter, i))
 		return 0;
-	guard->changed[i] = false;
+	filter->links_changed[i] = false;
 	if (exists && !(wanted && is_installed)) {
-		nft_begin_batch(&b, guard->nft, 0);
+		nft_begin_batch(&b, filter->nft, 0);
 		nft_del_table(&b, &rules[i].table);
 		r = nft_commit(&b, e);
 	}
 	if (r >= 0 && wanted)
-		r = list_links_to_guard(guard->route, &rules[i], &guard->closed[i], &now, e);
+		r = list_links_to_guard(filter->rtnl, &rules[i], &filter->blocked_links[i],
+					&current, e);
 	if (r >= 0 && wanted &&
-	    (!is_installed || have_guarded_links_changed(&now, &guard->closed[i]) ||
-	     clock_ms() - guard->renewed_ms[i] >= RENEW_MS)) {
-		r = refresh_transit_filter_sets(guard, &rules[i], &now, is_installed, e);
-		guard->renewed_ms[i] = clock_ms();
+	    (!is_installed || have_guarded_links_changed(&current, &filter->blocked_links[i]) ||
+	     clock_ms() - filter->renewed_at_ms[i] >= RENEW_MS)) {
+		r = refresh_transit_filter_sets(filter, &rules[i], &current, is_installed, e);
+		filter->renewed_at_ms[i] = clock_ms();
 	}
-	free(guard->closed[i].list);
-	guard->closed[i] = now;
-	guard->changed[i] |= r < 0;
+	free(filter->blocked_links[i].list);
+	filter->blocked_links[i] = current;
+	filter->links_changed[i] |= r < 0;
 
 	return r < 0 ? r : 0;
 }
 
-int transit_filter_sync(struct transit_filter *guard, struct err *e)
+int transit_filter_sync(struct transit_filter *filter, struct err *e)
 {
 	struct err next;
 	int r = 0;
 
 	/* Any notification counts as a change, also a lost one. */
-	if (nl_drain_events(guard->link_events, NULL, NULL) != 0)
+	if (nl_drain_events(filter->link_events, NULL, NULL) != 0)
 		for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-			guard->changed[i] = true;
+			filter->links_changed[i] = true;
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		r = err_keep_first(r, e, sync_transit_filter_family(guard, i, &next), &next);
+		r = err_keep_first(r, e, sync_transit_filter_family(filter, i, &next), &next);
 
 	return r;
 }
@@ -321,31 +323,31 @@ int transit_filter_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, st
 
 int transit_filter_open(struct transit_filter **ret, struct err *e)
 {
-	AUTO(transit_filter_closep) struct transit_filter *guard = xcalloc(1, sizeof(*guard));
+	AUTO(transit_filter_closep) struct transit_filter *filter = xcalloc(1, sizeof(*filter));
 	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		guard->changed[i] = true;
-	guard->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
-	if (guard->link_events < 0)
-		return err_sys(e, -guard->link_events, "watch the host's interfaces");
-	if ((r = nl_open(NETLINK_ROUTE, &guard->route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &guard->nft, e)) < 0)
+		filter->links_changed[i] = true;
+	filter->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
+	if (filter->link_events < 0)
+		return err_sys(e, -filter->link_events, "watch the host's interfaces");
+	if ((r = nl_open(NETLINK_ROUTE, &filter->rtnl, e)) < 0 ||
+	    (r = nl_open(NETLINK_NETFILTER, &filter->nft, e)) < 0)
 		return r;
-	*ret = MOVE_PTR(guard);
+	*ret = MOVE_PTR(filter);
 
 	return 0;
 }
 
-void transit_filter_closep(struct transit_filter **guard)
+void transit_filter_closep(struct transit_filter **filter)
 {
-	if (!*guard)
+	if (!*filter)
 		return;
-	for (size_t i = 0; i < ARRAY_SIZE((*guard)->closed); i++)
-		free((*guard)->closed[i].list);
-	nl_close((*guard)->route);
-	nl_close((*guard)->nft);
-	if ((*guard)->link_events >= 0)
-		close((*guard)->link_events);
-	free(*guard);
+	for (size_t i = 0; i < ARRAY_SIZE((*filter)->blocked_links); i++)
+		free((*filter)->blocked_links[i].list);
+	nl_close((*filter)->rtnl);
+	nl_close((*filter)->nft);
+	if ((*filter)->link_events >= 0)
+		close((*filter)->link_events);
+	free(*filter);
 }

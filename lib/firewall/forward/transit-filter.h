@@ -31,7 +31,7 @@ struct transit_filter;
  * Return: 0, or a negative errno.
  */
 int transit_filter_open(struct transit_filter **ret, struct err *e);
-void transit_filter_closep(struct transit_filter **guard);
+void transit_filter_closep(struct transit_filter **filter);
 
 /**
  * transit_filter_sync() - reconcile the tables with the forwarding sysctls
@@ -41,7 +41,7 @@ void transit_filter_closep(struct transit_filter **guard);
  *
  * Return: 0, or a negative errno.
  */
-int transit_filter_sync(struct transit_filter *guard, struct err *e);
+int transit_filter_sync(struct transit_filter *filter, struct err *e);
 
 /**
  * transit_filter_count_drops() - packets that were dropped

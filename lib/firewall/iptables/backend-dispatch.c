@@ -7,22 +7,23 @@
 #include "lib/base/err.h"
 #include "lib/cni/gc.h"
 
-int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *part,
-				 enum firewall_verb verb, bool iptables, const void *what,
+int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *ops,
+				 enum firewall_verb verb, bool iptables, const void *subject,
 				 struct err *e)
 {
 	const bool removes = verb == FIREWALL_DEL || verb == FIREWALL_GC;
-	int n = nl && (removes || !iptables) ? part->nftables[verb](nl, what, e) : 0, r = n;
+	int n = nl && (removes || !iptables) ? ops->nftables[verb](nl, subject, e) : 0, r = n;
 	struct err next;
 
 	if (iptables || (removes && nl && (n == 0 || verb == FIREWALL_GC) &&
-			 part->has_chains(nl, verb, what))) {
-		r = err_keep_first(r, e, iptables_run_op(part->iptables, verb, what, &next), &next);
+			 ops->has_chains(nl, verb, subject))) {
+		r = err_keep_first(r, e, iptables_run_op(ops->iptables, verb, subject, &next),
+				   &next);
 		n += removes;
 	}
 	if (r < 0 && verb == FIREWALL_GC)
-		return err_wrap(e, r, "%s of network %s", part->error_prefix[verb],
-				((const struct gc *)what)->network);
+		return err_wrap(e, r, "%s of network %s", ops->error_prefix[verb],
+				((const struct gc *)subject)->network);
 
-	return r < 0 ? err_wrap(e, r, "%s", part->error_prefix[verb]) : n;
+	return r < 0 ? err_wrap(e, r, "%s", ops->error_prefix[verb]) : n;
 }

@@ -38,10 +38,10 @@
 
 /* One address family of an attachment. */
 struct dnat_family {
-	const struct publish *p;
+	const struct publish *publish;
 	uint8_t family;
 	const struct ip_addr *ip; /* the container's, may be unset */
-	const char *listing;	  /* borrowed */
+	const char *dump;	  /* borrowed */
 	/* Upstream's name, and one whose hash includes the interface name. */
 	char chains[2][IPTABLES_CHAIN_SIZE];
 	const char *chain; /* ADD: the one to use */
@@ -49,25 +49,25 @@ struct dnat_family {
 };
 
 static struct dnat_family init_dnat_family(const struct publish *p, uint8_t family,
-					   const char *listing)
+					   const char *dump)
 {
-	struct dnat_family s = { .p = p,
-				 .family = family,
-				 .ip = family == AF_INET ? &p->ip4 : &p->ip6,
-				 .listing = listing };
+	struct dnat_family dnat = { .publish = p,
+				    .family = family,
+				    .ip = family == AF_INET ? &p->ip4 : &p->ip6,
+				    .dump = dump };
 	char id[512];
 
-	snprintf(id, sizeof(id), "%s%s", p->container_id, p->inside);
-	iptables_chain_name(s.chains[0], "DN-", p->network, p->container_id);
-	iptables_chain_name(s.chains[1], "DN-", p->network, id);
-	snprintf(s.mark, sizeof(s.mark), "0x%x", 1u << p->mark_bit);
+	snprintf(id, sizeof(id), "%s%s", p->container_id, p->container_ifname);
+	iptables_chain_name(dnat.chains[0], "DN-", p->network, p->container_id);
+	iptables_chain_name(dnat.chains[1], "DN-", p->network, id);
+	snprintf(dnat.mark, sizeof(dnat.mark), "0x%x", 1u << p->mark_bit);
 
-	return s;
+	return dnat;
 }
 
-static bool has_ports_in_family(const void *what, uint8_t family)
+static bool has_ports_in_family(const void *subject, uint8_t family)
 {
-	const struct publish *p = what;
+	const struct publish *p = subject;
 
 	for (size_t i = 0; ip_is_set(family == AF_INET ? &p->ip4 : &p->ip6) && i < p->n_ports; i++)
 		if (p->ports[i].host_ip.family == family)
@@ -111,12 +111,12 @@ static unsigned int parse_dnat_destination(const struct iptables_line *line, str
 }
 
 /* Find a DNAT address of @chain other than @except.  Return: whether there is one. */
-static bool find_chain_dnat_address(const char *listing, const char *chain,
+static bool find_chain_dnat_address(const char *dump, const char *chain,
 				    const struct ip_addr *except, struct ip_addr *ret)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, chain, "DNAT") &&
 		    parse_dnat_destination(&line, ret) > 0 && !(except && ip_equal(ret, except)))
 			return true;
@@ -129,10 +129,10 @@ static bool find_chain_dnat_address(const char *listing, const char *chain,
 /* The DNAT rules of all containers, sorted by port, since there may be thousands. */
 struct dnat_rules {
 	struct dnat_rule {
-		unsigned int port; /* make_protocol_port_key() */
+		unsigned int port_key; /* make_protocol_port_key() */
 		struct iptables_line line;
 	} * list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* The first letters of tcp, udp and sctp differ. */
@@ -145,27 +145,27 @@ static int compare_dnat_rules_by_port(const void *a, const void *b)
 {
 	const struct dnat_rule *x = a, *y = b;
 
-	return (x->port > y->port) - (x->port < y->port);
+	return (x->port_key > y->port_key) - (x->port_key < y->port_key);
 }
 
-static void index_dnat_rules(const char *listing, struct dnat_rules *ret)
+static void index_dnat_rules(const char *dump, struct dnat_rules *ret)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);) {
+	for (const char *at = dump; iptables_next_line(&at, &line);) {
 		const char *proto = find_iptables_option_value(&line, " -p ");
 		const char *number = find_iptables_option_value(&line, " --dport ");
 
 		if (!iptables_rule_matches(&line, NULL, "DNAT") ||
 		    strncmp(line.chain, "CNI-DN-", 7) != 0 || !proto || !number)
 			continue;
-		ret->list = array_grow(ret->list, ret->n, &ret->capacity, sizeof(*ret->list));
-		ret->list[ret->n++] = (struct dnat_rule){
+		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
+		ret->list[ret->count++] = (struct dnat_rule){
 			make_protocol_port_key(proto, (unsigned int)strtoul(number, NULL, 10)), line
 		};
 	}
-	if (ret->n > 0)
-		qsort(ret->list, ret->n, sizeof(*ret->list), compare_dnat_rules_by_port);
+	if (ret->count > 0)
+		qsort(ret->list, ret->count, sizeof(*ret->list), compare_dnat_rules_by_port);
 }
 
 static void dnat_rules_clear(struct dnat_rules *rules)
@@ -173,25 +173,26 @@ static void dnat_rules_clear(struct dnat_rules *rules)
 	free(rules->list);
 }
 
-/* The next rule for @port.  @at: the cursor, initially 0.  Return: NULL after the last. */
-static const struct iptables_line *
-next_dnat_rule_for_port(const struct dnat_rules *rules, const struct publish_port *port, size_t *at)
+/* The next rule for @port.  @cursor: the cursor, initially 0.  Return: NULL after the last. */
+static const struct iptables_line *next_dnat_rule_for_port(const struct dnat_rules *rules,
+							   const struct publish_port *port,
+							   size_t *cursor)
 {
 	const unsigned int key =
 		make_protocol_port_key(portmappings_proto_name(port->proto), port->host_port);
 	char ip[IP_STRLEN];
-	size_t to = rules->n;
+	size_t end = rules->count;
 
-	while (*at < to && rules->list[*at].port < key) {
-		const size_t middle = *at + (to - *at) / 2;
+	while (*cursor < end && rules->list[*cursor].port_key < key) {
+		const size_t middle = *cursor + (end - *cursor) / 2;
 
-		if (rules->list[middle].port < key)
-			*at = middle + 1;
+		if (rules->list[middle].port_key < key)
+			*cursor = middle + 1;
 		else
-			to = middle;
+			end = middle;
 	}
-	while (*at < rules->n && rules->list[*at].port == key) {
-		const struct iptables_line *line = &rules->list[(*at)++].line;
+	while (*cursor < rules->count && rules->list[*cursor].port_key == key) {
+		const struct iptables_line *line = &rules->list[(*cursor)++].line;
 
 		/* A rule for one host address does not conflict with other addresses. */
 		if (!find_iptables_option_value(line, " -d ") ||
@@ -204,51 +205,51 @@ next_dnat_rule_for_port(const struct dnat_rules *rules, const struct publish_por
 
 /*
  * Two attachments of one container may publish the same port.  Chains of dead containers are
- * deleted by the script @f.  Return: 0; 1 if a restored port of one address must precede another
+ * deleted by the script @script.  Return: 0; 1 if a restored port of one address must precede another
  * container's wildcard mapping; or -EEXIST.
  */
-static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err *e)
+static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, struct err *e)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	AUTO(dnat_rules_clear) struct dnat_rules rules = { 0 };
-	AUTO(iptables_chains_clear) struct iptables_chains gone = { 0 };
+	AUTO(iptables_chains_clear) struct iptables_chains dead_chains = { 0 };
 	const char *holder = ""; /* the last chain examined */
-	bool other = false, precedes = false;
+	bool is_other_container = false, precedes = false;
 
-	index_dnat_rules(s->listing, &rules);
-	for (size_t i = 0; i < s->p->n_ports; i++) {
-		const struct publish_port *port = &s->p->ports[i];
+	index_dnat_rules(dnat->dump, &rules);
+	for (size_t i = 0; i < dnat->publish->n_ports; i++) {
+		const struct publish_port *port = &dnat->publish->ports[i];
 		const struct iptables_line *rule;
 		struct iptables_line line;
 		struct ip_addr ip;
 		const struct liveness_query holder_query = { .container_id = id,
 							     .ip = &ip,
-							     .new_netns = s->p->netns_fd };
+							     .new_netns = dnat->publish->netns_fd };
 		size_t next = 0;
 
-		while (port->host_ip.family == s->family &&
+		while (port->host_ip.family == dnat->family &&
 		       (rule = next_dnat_rule_for_port(&rules, port, &next))) {
-			const char *at = strcmp(holder, rule->chain) == 0 ? "" : s->listing;
+			const char *at = strcmp(holder, rule->chain) == 0 ? "" : dnat->dump;
 
-			other = other && !*at;
+			is_other_container = is_other_container && !*at;
 			holder = rule->chain;
 			while (iptables_next_line(&at, &line)) {
 				if (!iptables_rule_matches(&line, NULL, holder) ||
 				    !iptables_parse_comment(&line, "dnat ", network, id))
 					continue;
-				other = strcmp(id, s->p->container_id) != 0;
+				is_other_container = strcmp(id, dnat->publish->container_id) != 0;
 				break;
 			}
-			if (!other)
+			if (!is_other_container)
 				continue;
-			if (s->p->is_restored && !ip_is_unspecified(&port->host_ip) &&
+			if (dnat->publish->is_restored && !ip_is_unspecified(&port->host_ip) &&
 			    !find_iptables_option_value(rule, " -d ")) {
 				precedes = true;
 				continue;
 			}
-			if (find_chain_dnat_address(s->listing, holder, NULL, &ip) &&
+			if (find_chain_dnat_address(dnat->dump, holder, NULL, &ip) &&
 			    liveness_check(&holder_query, NULL) == LIVENESS_DEAD) {
-				iptables_chains_add(&gone, holder);
+				iptables_chains_add(&dead_chains, holder);
 				continue;
 			}
 			(void)err_cni(
@@ -260,7 +261,7 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 			return -EEXIST;
 		}
 	}
-	iptables_put_delete_chains(f, s->listing, &gone);
+	iptables_put_delete_chains(script, dnat->dump, &dead_chains);
 
 	return precedes;
 }
@@ -270,11 +271,11 @@ static int check_port_conflicts(const struct dnat_family *s, FILE *f, struct err
 #define MATCH_MARK " --mark "
 #define WRITE_MARK " --set-xmark "
 
-static const struct shared {
+static const struct shared_rule {
 	const char *chain, *target;
-	const char *rule;      /* the matches */
+	const char *matches;   /* the matches */
 	const char *mark_flag; /* the option that takes the mark: of the match, or of the target */
-	bool first, masquerades;
+	bool insert_first, masquerades;
 } shared[] = {
 	{ "PREROUTING", DNAT, "-m addrtype --dst-type LOCAL" },
 	{ "OUTPUT", DNAT, "-m addrtype --dst-type LOCAL" },
@@ -282,205 +283,215 @@ static const struct shared {
 	  .masquerades = true },
 	{ MASQ, "MASQUERADE", "-m mark", MATCH_MARK, .masquerades = true },
 	{ "POSTROUTING", MASQ, "-m comment --comment \"CNI portfwd requiring masquerade\"",
-	  .first = true, .masquerades = true },
+	  .insert_first = true, .masquerades = true },
 };
 
 /* Whether a rule that all share is wanted and missing. */
-static bool is_shared_dnat_rule_missing(const struct dnat_family *s, const struct shared *row)
+static bool is_shared_dnat_rule_missing(const struct dnat_family *dnat,
+					const struct shared_rule *row)
 {
 	struct iptables_line line;
 
-	if (row->masquerades && (!s->p->snat || s->p->set_mark_chain))
+	if (row->masquerades && (!dnat->publish->snat || dnat->publish->set_mark_chain))
 		return false;
-	for (const char *at = s->listing; iptables_next_line(&at, &line);)
+	for (const char *at = dnat->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, row->chain, row->target) &&
-		    (!row->mark_flag || iptables_option_has_value(&line, row->mark_flag, s->mark)))
+		    (!row->mark_flag ||
+		     iptables_option_has_value(&line, row->mark_flag, dnat->mark)))
 			return false;
 
 	return true;
 }
 
 /* -N fails if the chain exists, whereas a declaration would flush it. */
-static void write_shared_dnat_chains(FILE *f, const struct dnat_family *s)
+static void write_shared_dnat_chains(FILE *script, const struct dnat_family *dnat)
 {
 	static const char *const chains[] = { DNAT, SET_MARK, MASQ };
-	const bool masquerades = s->p->snat && !s->p->set_mark_chain;
+	const bool masquerades = dnat->publish->snat && !dnat->publish->set_mark_chain;
 
 	for (size_t i = 0; i < (masquerades ? ARRAY_SIZE(chains) : 1); i++)
-		if (!iptables_has_chain(s->listing, chains[i]))
-			fprintf(f, "-N %s\n", chains[i]);
-	for (const struct shared *row = shared; row < shared + ARRAY_SIZE(shared); row++) {
+		if (!iptables_has_chain(dnat->dump, chains[i]))
+			fprintf(script, "-N %s\n", chains[i]);
+	for (const struct shared_rule *row = shared; row < shared + ARRAY_SIZE(shared); row++) {
 		const char *flag = row->mark_flag ? row->mark_flag : "";
 
-		if (!is_shared_dnat_rule_missing(s, row))
+		if (!is_shared_dnat_rule_missing(dnat, row))
 			continue;
-		fprintf(f, "-%c %s %s", row->first ? 'I' : 'A', row->chain, row->rule);
+		fprintf(script, "-%c %s %s", row->insert_first ? 'I' : 'A', row->chain,
+			row->matches);
 		if (strcmp(flag, MATCH_MARK) == 0)
-			fprintf(f, "%s%s/%s", flag, s->mark, s->mark);
-		fprintf(f, " -j %s", row->target);
+			fprintf(script, "%s%s/%s", flag, dnat->mark, dnat->mark);
+		fprintf(script, " -j %s", row->target);
 		if (strcmp(flag, WRITE_MARK) == 0)
-			fprintf(f, "%s%s/%s", flag, s->mark, s->mark);
-		fprintf(f, "\n");
+			fprintf(script, "%s%s/%s", flag, dnat->mark, dnat->mark);
+		fprintf(script, "\n");
 	}
 }
 
 /* ---- the container's chain ----------------------------------------------------- */
 
-static void write_port_dnat_rules(FILE *f, const struct dnat_family *s,
+static void write_port_dnat_rules(FILE *script, const struct dnat_family *dnat,
 				  const struct publish_port *port)
 {
-	const char *target = s->p->set_mark_chain ? s->p->set_mark_chain : SET_MARK;
-	const bool is4 = s->family == AF_INET;
-	const unsigned int prefix_len = is4 ? s->p->prefix_len4 : s->p->prefix_len6;
+	const char *target = dnat->publish->set_mark_chain ? dnat->publish->set_mark_chain
+							   : SET_MARK;
+	const bool is4 = dnat->family == AF_INET;
+	const unsigned int prefix_len = is4 ? dnat->publish->prefix_len4
+					    : dnat->publish->prefix_len6;
 	char text[IP_STRLEN], match[128];
-	int len = snprintf(match, sizeof(match), "-A %s -p %s --dport %u", s->chain,
+	int len = snprintf(match, sizeof(match), "-A %s -p %s --dport %u", dnat->chain,
 			   portmappings_proto_name(port->proto), port->host_port);
 
 	if (!ip_is_unspecified(&port->host_ip))
 		snprintf(match + len, sizeof(match) - (size_t)len, " -d %s",
 			 ip_str(&port->host_ip, text));
-	(void)ip_str(s->ip, text);
-	if (s->p->snat && s->p->masq_all)
-		fprintf(f, "%s -j %s\n", match, target);
-	else if (s->p->snat)
-		fprintf(f, "%s -s %s/%u -j %s\n", match, text, prefix_len, target);
-	if (s->p->snat && is4)
-		fprintf(f, "%s -s 127.0.0.1 -j %s\n", match, target);
-	fprintf(f,
+	(void)ip_str(dnat->ip, text);
+	if (dnat->publish->snat && dnat->publish->masq_all)
+		fprintf(script, "%s -j %s\n", match, target);
+	else if (dnat->publish->snat)
+		fprintf(script, "%s -s %s/%u -j %s\n", match, text, prefix_len, target);
+	if (dnat->publish->snat && is4)
+		fprintf(script, "%s -s 127.0.0.1 -j %s\n", match, target);
+	fprintf(script,
 		is4 ? "%s -j DNAT --to-destination %s:%u\n"
 		    : "%s -j DNAT --to-destination [%s]:%u\n",
-		match, text, port->port);
+		match, text, port->container_port);
 }
 
 /*
  * The container may publish the same ports on another network.  Whether our jump should come first,
  * because our address is reachable from more clients.
  */
-static bool jump_should_precede_siblings(const struct dnat_family *s)
+static bool jump_should_precede_siblings(const struct dnat_family *dnat)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	struct iptables_line line;
 	struct ip_addr ip;
 
-	for (const char *at = s->listing; s->p->netns_fd > 0 && iptables_next_line(&at, &line);)
+	for (const char *at = dnat->dump;
+	     dnat->publish->netns_fd > 0 && iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, DNAT, NULL) &&
-		    strcmp(line.target, s->chain) != 0 &&
+		    strcmp(line.target, dnat->chain) != 0 &&
 		    iptables_parse_comment(&line, "dnat ", network, id) &&
-		    strcmp(id, s->p->container_id) == 0 &&
-		    find_chain_dnat_address(s->listing, line.target, NULL, &ip) &&
-		    address_is_more_reachable(s->p->netns_fd, s->ip, &ip, NULL) > 0)
+		    strcmp(id, dnat->publish->container_id) == 0 &&
+		    find_chain_dnat_address(dnat->dump, line.target, NULL, &ip) &&
+		    address_is_more_reachable(dnat->publish->netns_fd, dnat->ip, &ip, NULL) > 0)
 			return true;
 
 	return false;
 }
 
-static void write_multiport_jump(FILE *f, const struct dnat_family *s, bool first, uint8_t proto,
-				 const char *ports)
+static void write_multiport_jump(FILE *script, const struct dnat_family *dnat, bool insert_first,
+				 uint8_t proto, const char *ports)
 {
-	const struct iptables_args *words = s->family == AF_INET ? &s->p->condition_args4
-								 : &s->p->condition_args6;
+	const struct iptables_args *args = dnat->family == AF_INET
+						   ? &dnat->publish->condition_args4
+						   : &dnat->publish->condition_args6;
 	char comment[2 * IPTABLES_COMMENT_SIZE];
 
-	iptables_format_comment(comment, s->p->network, s->p->container_id);
-	fprintf(f, "-%c " DNAT " -m comment --comment \"dnat %s\" -p %s -m multiport --dports %s",
-		first ? 'I' : 'A', comment, portmappings_proto_name(proto), ports);
+	iptables_format_comment(comment, dnat->publish->network, dnat->publish->container_id);
+	fprintf(script,
+		"-%c " DNAT " -m comment --comment \"dnat %s\" -p %s -m multiport --dports %s",
+		insert_first ? 'I' : 'A', comment, portmappings_proto_name(proto), ports);
 	/* Quote each argument literally; portmap.c has rejected line breaks. */
-	for (size_t i = 0; i < words->n; i++) {
-		fputs(" \"", f);
-		for (const char *at = words->list[i]; *at; at++)
-			fprintf(f, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
-		fputs("\"", f);
+	for (size_t i = 0; i < args->count; i++) {
+		fputs(" \"", script);
+		for (const char *at = args->list[i]; *at; at++)
+			fprintf(script, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
+		fputs("\"", script);
 	}
-	fprintf(f, " -j %s\n", s->chain);
+	fprintf(script, " -j %s\n", dnat->chain);
 }
 
 /* The ports are sorted, so those of one protocol are adjacent. */
-static void write_multiport_jumps(FILE *f, const struct dnat_family *s, bool precedes)
+static void write_multiport_jumps(FILE *script, const struct dnat_family *dnat, bool precedes)
 {
-	const bool first = precedes || jump_should_precede_siblings(s);
+	const bool insert_first = precedes || jump_should_precede_siblings(dnat);
 	char list[MULTIPORT_MAX * 6 + 1] = "";
 	const struct publish_port *last = NULL;
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->p->n_ports; i++) {
-		const struct publish_port *port = &s->p->ports[i];
+	for (size_t i = 0; i < dnat->publish->n_ports; i++) {
+		const struct publish_port *port = &dnat->publish->ports[i];
 		size_t len = strlen(list);
 
-		if (port->host_ip.family != s->family ||
+		if (port->host_ip.family != dnat->family ||
 		    (last && port->proto == last->proto && port->host_port == last->host_port))
 			continue;
 		if (n == MULTIPORT_MAX || (last && port->proto != last->proto)) {
-			write_multiport_jump(f, s, first, last->proto, list);
+			write_multiport_jump(script, dnat, insert_first, last->proto, list);
 			n = len = 0;
 		}
 		snprintf(list + len, sizeof(list) - len, n++ ? ",%u" : "%u", port->host_port);
 		last = port;
 	}
 	if (last)
-		write_multiport_jump(f, s, first, last->proto, list);
+		write_multiport_jump(script, dnat, insert_first, last->proto, list);
 }
 
 /* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
 
-static int add_dnat_rules(const struct iptables_edit *ed, struct err *e)
+static int add_dnat_rules(const struct iptables_edit *edit, struct err *e)
 {
-	struct dnat_family s = init_dnat_family(ed->what, ed->family, ed->listing);
+	struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
 	struct iptables_line line;
 	struct ip_addr other;
-	int r = check_port_conflicts(&s, ed->script, e);
+	int r = check_port_conflicts(&dnat, edit->script, e);
 
 	if (r < 0)
 		return r;
-	s.chain = s.chains[find_chain_dnat_address(ed->listing, s.chains[0], s.ip, &other)];
-	write_shared_dnat_chains(ed->script, &s);
+	dnat.chain =
+		dnat.chains[find_chain_dnat_address(edit->dump, dnat.chains[0], dnat.ip, &other)];
+	write_shared_dnat_chains(edit->script, &dnat);
 	/* Delete jumps left by an ADD without DEL. */
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
-		if (iptables_rule_matches(&line, NULL, s.chain))
-			iptables_put_delete_rule(ed->script, &line);
-	fprintf(ed->script, ":%s - [0:0]\n", s.chain);
-	for (size_t i = 0; i < s.p->n_ports; i++)
-		if (s.p->ports[i].host_ip.family == ed->family)
-			write_port_dnat_rules(ed->script, &s, &s.p->ports[i]);
-	write_multiport_jumps(ed->script, &s, r > 0);
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+		if (iptables_rule_matches(&line, NULL, dnat.chain))
+			iptables_put_delete_rule(edit->script, &line);
+	fprintf(edit->script, ":%s - [0:0]\n", dnat.chain);
+	for (size_t i = 0; i < dnat.publish->n_ports; i++)
+		if (dnat.publish->ports[i].host_ip.family == edit->family)
+			write_port_dnat_rules(edit->script, &dnat, &dnat.publish->ports[i]);
+	write_multiport_jumps(edit->script, &dnat, r > 0);
 
 	return 0;
 }
 
 /* Whether @chain has one of our two names and, if the address is known, no DNAT to another. */
-static bool is_attachment_chain(const char *chain, const struct dnat_family *s)
+static bool is_attachment_chain(const char *chain, const struct dnat_family *dnat)
 {
 	struct ip_addr other;
 
-	return (strcmp(chain, s->chains[0]) == 0 || strcmp(chain, s->chains[1]) == 0) &&
-	       (!ip_is_set(s->ip) || !find_chain_dnat_address(s->listing, chain, s->ip, &other));
+	return (strcmp(chain, dnat->chains[0]) == 0 || strcmp(chain, dnat->chains[1]) == 0) &&
+	       (!ip_is_set(dnat->ip) ||
+		!find_chain_dnat_address(dnat->dump, chain, dnat->ip, &other));
 }
 
-static int delete_dnat_rules(const struct iptables_edit *ed, struct err *)
+static int delete_dnat_rules(const struct iptables_edit *edit, struct err *)
 {
-	const struct dnat_family s = init_dnat_family(ed->what, ed->family, ed->listing);
+	const struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 
 	for (int i = 0; i < 2; i++)
-		if (is_attachment_chain(s.chains[i], &s))
-			iptables_chains_add(&c, s.chains[i]);
-	iptables_put_delete_chains(ed->script, ed->listing, &c);
+		if (is_attachment_chain(dnat.chains[i], &dnat))
+			iptables_chains_add(&c, dnat.chains[i]);
+	iptables_put_delete_chains(edit->script, edit->dump, &c);
 
 	return 0;
 }
 
-bool dnat_has_iptables_chain(struct nl *nft, enum firewall_verb verb, const void *what)
+bool dnat_has_iptables_chain(struct nl *nft, enum firewall_verb verb, const void *subject)
 {
-	struct dnat_family s;
+	struct dnat_family dnat;
 
 	if (verb != FIREWALL_DEL)
 		return false;
-	s = init_dnat_family(what, AF_INET, NULL);
+	dnat = init_dnat_family(subject, AF_INET, NULL);
 
-	return iptables_nft_chain_exists(nft, 0, "nat", s.chains[0]) ||
-	       iptables_nft_chain_exists(nft, 0, "nat", s.chains[1]);
+	return iptables_nft_chain_exists(nft, 0, "nat", dnat.chains[0]) ||
+	       iptables_nft_chain_exists(nft, 0, "nat", dnat.chains[1]);
 }
 
-static bool has_dnat_rule_for_port(const struct dnat_family *s, const struct dnat_rules *rules,
+static bool has_dnat_rule_for_port(const struct dnat_family *dnat, const struct dnat_rules *rules,
 				   const struct publish_port *port)
 {
 	const struct iptables_line *line;
@@ -488,37 +499,39 @@ static bool has_dnat_rule_for_port(const struct dnat_family *s, const struct dna
 	size_t at = 0;
 
 	while ((line = next_dnat_rule_for_port(rules, port, &at)))
-		if (parse_dnat_destination(line, &ip) == port->port && ip_equal(&ip, s->ip) &&
-		    (strcmp(line->chain, s->chains[0]) == 0 ||
-		     strcmp(line->chain, s->chains[1]) == 0))
+		if (parse_dnat_destination(line, &ip) == port->container_port &&
+		    ip_equal(&ip, dnat->ip) &&
+		    (strcmp(line->chain, dnat->chains[0]) == 0 ||
+		     strcmp(line->chain, dnat->chains[1]) == 0))
 			return true;
 
 	return false;
 }
 
-static int check_dnat_rules(const struct iptables_edit *ed, struct err *e)
+static int check_dnat_rules(const struct iptables_edit *edit, struct err *e)
 {
-	const struct dnat_family s = init_dnat_family(ed->what, ed->family, ed->listing);
+	const struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
 	AUTO(dnat_rules_clear) struct dnat_rules rules = { 0 };
 	struct iptables_line line;
-	bool entered = false;
+	bool has_jump = false;
 
 	for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
-		if (is_shared_dnat_rule_missing(&s, &shared[i]))
+		if (is_shared_dnat_rule_missing(&dnat, &shared[i]))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: no rule in %s of table nat jumps to %s",
 				       shared[i].chain, shared[i].target);
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
-		entered |= iptables_rule_matches(&line, DNAT, NULL) &&
-			   is_attachment_chain(line.target, &s);
-	if (!entered)
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+		has_jump |= iptables_rule_matches(&line, DNAT, NULL) &&
+			    is_attachment_chain(line.target, &dnat);
+	if (!has_jump)
 		return err_cni(e, CNI_E_CHECK, "iptables: no rule in " DNAT " jumps to chain %s",
-			       s.chains[0]);
-	index_dnat_rules(ed->listing, &rules);
-	for (size_t i = 0; i < s.p->n_ports; i++) {
-		const struct publish_port *port = &s.p->ports[i];
+			       dnat.chains[0]);
+	index_dnat_rules(edit->dump, &rules);
+	for (size_t i = 0; i < dnat.publish->n_ports; i++) {
+		const struct publish_port *port = &dnat.publish->ports[i];
 
-		if (port->host_ip.family == ed->family && !has_dnat_rule_for_port(&s, &rules, port))
+		if (port->host_ip.family == edit->family &&
+		    !has_dnat_rule_for_port(&dnat, &rules, port))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: %s port %u has no DNAT rule for the container",
 				       portmappings_proto_name(port->proto), port->host_port);
@@ -528,25 +541,26 @@ static int check_dnat_rules(const struct iptables_edit *ed, struct err *e)
 }
 
 /* The comment of the jump to a chain names the chain's owner. */
-static int gc_dnat_rules(const struct iptables_edit *ed, struct err *)
+static int gc_dnat_rules(const struct iptables_edit *edit, struct err *)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 	struct iptables_line line;
 
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (line.is_rule && strncmp(line.target, "CNI-DN-", 7) == 0 &&
 		    iptables_parse_comment(&line, "dnat ", network, id) &&
-		    gc_is_garbage_id(ed->what, network, id))
+		    gc_is_garbage_id(edit->subject, network, id))
 			iptables_chains_add(&c, line.target);
-	iptables_put_delete_chains(ed->script, ed->listing, &c);
+	iptables_put_delete_chains(edit->script, edit->dump, &c);
 
 	return 0;
 }
 
 const struct iptables_verb dnat_iptables[FIREWALL_VERBS] = {
 	/* The lock keeps two ADDs from both finding a port free. */
-	[FIREWALL_ADD] = { "nat", add_dnat_rules, has_ports_in_family, .locked = true, .tries = 5 },
+	[FIREWALL_ADD] = { "nat", add_dnat_rules, has_ports_in_family, .needs_lock = true,
+			   .max_tries = 5 },
 	[FIREWALL_DEL] = { "nat", delete_dnat_rules },
 	[FIREWALL_CHECK] = { "nat", check_dnat_rules, has_ports_in_family },
 	[FIREWALL_GC] = { "nat", gc_dnat_rules },

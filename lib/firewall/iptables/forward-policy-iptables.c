@@ -50,13 +50,13 @@
 struct forward_rule {
 	const char *chain, *target;
 	char match[IP_NET_STRLEN + 64];
-	bool first; /* insert it at the head of its chain */
+	bool insert_first; /* insert it at the head of its chain */
 	char text[2 * IPTABLES_COMMENT_SIZE + 192];
 };
 
 struct forward_rules {
 	struct forward_rule *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static void forward_rules_clear(struct forward_rules *rules)
@@ -66,13 +66,15 @@ static void forward_rules_clear(struct forward_rules *rules)
 
 static struct forward_rule *append_iptables_forward_rule(struct forward_rules *rules,
 							 const char *chain, const char *target,
-							 bool first, const char *text)
+							 bool insert_first, const char *text)
 {
 	struct forward_rule *rule;
 
-	rules->list = array_grow(rules->list, rules->n, &rules->capacity, sizeof(*rules->list));
-	rule = &rules->list[rules->n++];
-	*rule = (struct forward_rule){ .chain = chain, .target = target, .first = first };
+	rules->list = array_grow(rules->list, rules->count, &rules->capacity, sizeof(*rules->list));
+	rule = &rules->list[rules->count++];
+	*rule = (struct forward_rule){ .chain = chain,
+				       .target = target,
+				       .insert_first = insert_first };
 	snprintf(rule->text, sizeof(rule->text), "%s", text);
 
 	return rule;
@@ -91,12 +93,12 @@ static void append_isolation_rules(struct forward_rules *rules, const struct for
 		{ STAGE1, "DROP", " -i %s -o %s " }, /* isolated */
 	};
 
-	if (policy->policy == INGRESS_OPEN)
+	if (policy->ingress_policy == INGRESS_OPEN)
 		return;
 	append_iptables_forward_rule(rules, STAGE1, "RETURN", false, OURS_POLICY);
 	append_iptables_forward_rule(rules, STAGE2, "RETURN", false, OURS_POLICY);
-	for (size_t i = 0; i < ARRAY_SIZE(bridge_rules) - (policy->policy != INGRESS_ISOLATED);
-	     i++) {
+	for (size_t i = 0;
+	     i < ARRAY_SIZE(bridge_rules) - (policy->ingress_policy != INGRESS_ISOLATED); i++) {
 		snprintf(match, sizeof(match), bridge_rules[i].format, policy->ifname,
 			 policy->ifname);
 		snprintf(text, sizeof(text), "%s" OURS_POLICY, match + (*match == ' '));
@@ -179,12 +181,12 @@ static bool is_stale_accept_rule(const struct iptables_line *line,
 	       !rule_belongs_to_attachment(line, policy);
 }
 
-static bool listing_has_forward_rule(const char *listing, const struct forward_policy *policy,
-				     const struct forward_rule *rule)
+static bool dump_has_forward_rule(const char *dump, const struct forward_policy *policy,
+				  const struct forward_rule *rule)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, rule->chain, rule->target) &&
 		    iptables_line_contains(&line, rule->match) &&
 		    !is_stale_accept_rule(&line, policy))
@@ -209,7 +211,7 @@ static bool is_obsolete_isolation_rule(const struct iptables_line *line,
 	    (!iptables_line_contains(line, in) && !iptables_line_contains(line, out)))
 		return false;
 	append_isolation_rules(&expected, policy);
-	for (size_t i = 0; i < expected.n; i++)
+	for (size_t i = 0; i < expected.count; i++)
 		if (iptables_rule_matches(line, expected.list[i].chain, expected.list[i].target) &&
 		    iptables_line_contains(line, expected.list[i].match))
 			return false;
@@ -226,7 +228,7 @@ static bool is_only_network_on_bridge(const struct forward_policy *policy)
 
 	if (bridge <= 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 || link_list_all(nl, &l, NULL) < 0)
 		return false;
-	for (const struct link *link = l.list; link < l.list + l.n; link++)
+	for (const struct link *link = l.list; link < l.list + l.count; link++)
 		if (link->master == bridge && strcmp(link->kind, "veth") == 0 &&
 		    link->group != policy->owner->group && strcmp(link->name, policy->port) != 0)
 			return false;
@@ -236,10 +238,10 @@ static bool is_only_network_on_bridge(const struct forward_policy *policy)
 
 /* ---- ADD, DEL, GC and CHECK ------------------------------------------------ */
 
-/* Declaring an existing chain would flush it, so this needs the lock and a listing. */
-static int add_forward_rules(const struct iptables_edit *ed, struct err *e)
+/* Declaring an existing chain would flush it, so this needs the lock and a dump. */
+static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
 {
-	const struct forward_policy *policy = ed->what;
+	const struct forward_policy *policy = edit->subject;
 	const char *const chains[] = { FORWARD, policy->admin_chain, STAGE1, STAGE2 };
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 	struct iptables_line line;
@@ -247,64 +249,65 @@ static int add_forward_rules(const struct iptables_edit *ed, struct err *e)
 
 	if (r < 0)
 		return r;
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (is_stale_accept_rule(&line, policy) ||
 		    (is_obsolete_isolation_rule(&line, policy) &&
 		     is_only_network_on_bridge(policy)))
-			iptables_put_delete_rule(ed->script, &line);
-	for (size_t i = 0; i < (policy->policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains)); i++)
-		if (!iptables_has_chain(ed->listing, chains[i]))
-			fprintf(ed->script, ":%s - [0:0]\n", chains[i]);
-	list_expected_forward_rules(&rules, policy, ed->family);
-	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.n; rule++)
-		if (!listing_has_forward_rule(ed->listing, policy, rule))
-			fprintf(ed->script, "-%c %s %s -j %s\n", rule->first ? 'I' : 'A',
+			iptables_put_delete_rule(edit->script, &line);
+	for (size_t i = 0; i < (policy->ingress_policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains));
+	     i++)
+		if (!iptables_has_chain(edit->dump, chains[i]))
+			fprintf(edit->script, ":%s - [0:0]\n", chains[i]);
+	list_expected_forward_rules(&rules, policy, edit->family);
+	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
+		if (!dump_has_forward_rule(edit->dump, policy, rule))
+			fprintf(edit->script, "-%c %s %s -j %s\n", rule->insert_first ? 'I' : 'A',
 				rule->chain, rule->text, rule->target);
 
 	return 0;
 }
 
-static int delete_forward_rules(const struct iptables_edit *ed, struct err *)
+static int delete_forward_rules(const struct iptables_edit *edit, struct err *)
 {
 	struct iptables_line line;
 
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
-		    rule_belongs_to_attachment(&line, ed->what))
-			iptables_put_delete_rule(ed->script, &line);
+		    rule_belongs_to_attachment(&line, edit->subject))
+			iptables_put_delete_rule(edit->script, &line);
 
 	return 0;
 }
 
-static int gc_forward_rules(const struct iptables_edit *ed, struct err *)
+static int gc_forward_rules(const struct iptables_edit *edit, struct err *)
 {
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	struct iptables_line line;
 
-	for (const char *at = ed->listing; iptables_next_line(&at, &line);)
+	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
 		    iptables_parse_comment(&line, "", network, id) &&
-		    gc_is_garbage_id(ed->what, network, id))
-			iptables_put_delete_rule(ed->script, &line);
+		    gc_is_garbage_id(edit->subject, network, id))
+			iptables_put_delete_rule(edit->script, &line);
 
 	return 0;
 }
 
 /* Whether containers have no connectivity without @rule. */
-static bool is_needed_to_forward(const char *listing, const struct forward_rule *rule)
+static bool is_needed_to_forward(const char *dump, const struct forward_rule *rule)
 {
-	return strstr(listing, "-P FORWARD DROP") &&
+	return strstr(dump, "-P FORWARD DROP") &&
 	       (strcmp(rule->target, FORWARD) == 0 || strcmp(rule->target, "ACCEPT") == 0);
 }
 
-static int check_forward_rules(const struct iptables_edit *ed, struct err *e)
+static int check_forward_rules(const struct iptables_edit *edit, struct err *e)
 {
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 
-	list_expected_forward_rules(&rules, ed->what, ed->family);
-	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.n; rule++)
-		if ((cni_check_is_strict(NULL) || is_needed_to_forward(ed->listing, rule)) &&
-		    !listing_has_forward_rule(ed->listing, ed->what, rule))
+	list_expected_forward_rules(&rules, edit->subject, edit->family);
+	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
+		if ((cni_check_is_strict(NULL) || is_needed_to_forward(edit->dump, rule)) &&
+		    !dump_has_forward_rule(edit->dump, edit->subject, rule))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: chain %s of table filter has no rule `%s -j %s`",
 				       rule->chain, rule->text, rule->target);
@@ -312,23 +315,23 @@ static int check_forward_rules(const struct iptables_edit *ed, struct err *e)
 	return 0;
 }
 
-static bool attachment_has_family(const void *what, uint8_t family)
+static bool attachment_has_family(const void *subject, uint8_t family)
 {
-	return forward_policy_has_family(what, family);
+	return forward_policy_has_family(subject, family);
 }
 
-static bool attachment_may_have_family(const void *what, uint8_t family)
+static bool attachment_may_have_family(const void *subject, uint8_t family)
 {
-	return ((const struct forward_policy *)what)->n_addrs == 0 ||
-	       forward_policy_has_family(what, family);
+	return ((const struct forward_policy *)subject)->n_addrs == 0 ||
+	       forward_policy_has_family(subject, family);
 }
 
 const struct iptables_verb forward_policy_iptables[FIREWALL_VERBS] = {
-	[FIREWALL_ADD] = { "filter", add_forward_rules, attachment_has_family, .locked = true },
+	[FIREWALL_ADD] = { "filter", add_forward_rules, attachment_has_family, .needs_lock = true },
 	[FIREWALL_DEL] = { "filter", delete_forward_rules, attachment_may_have_family,
-			   .locked = true },
+			   .needs_lock = true },
 	[FIREWALL_CHECK] = { "filter", check_forward_rules, attachment_has_family },
-	[FIREWALL_GC] = { "filter", gc_forward_rules, .locked = true },
+	[FIREWALL_GC] = { "filter", gc_forward_rules, .needs_lock = true },
 };
 
 bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *)

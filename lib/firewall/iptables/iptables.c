@@ -62,8 +62,8 @@ void iptables_format_comment(char ret[2 * IPTABLES_COMMENT_SIZE], const char *ne
 static int run_iptables(const char *const argv[], const char *input, char **ret_output,
 			struct err *e)
 {
-	AUTO(subprocess_result_clear) struct subprocess_result end = { 0 };
-	int r = subprocess_run(argv, input, &end, e);
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	int r = subprocess_run(argv, input, &result, e);
 
 	if (r == -ENOENT)
 		return err_sys(e, ENOENT,
@@ -72,16 +72,17 @@ static int run_iptables(const char *const argv[], const char *input, char **ret_
 			       argv[0]);
 	if (r < 0)
 		return r;
-	if (end.status == EXIT_LOCKED)
+	if (result.status == EXIT_LOCKED)
 		return err_cni(e, CNI_E_AGAIN, "%s: the lock is held by another program: %.400s",
-			       argv[0], end.errors);
-	if (end.status < 0)
-		return err_cni(e, CNI_E_IO, "%s: killed by a signal: %.400s", argv[0], end.errors);
-	if (end.status != 0)
-		return err_cni(e, CNI_E_IO, "%s: exit status %d: %.400s", argv[0], end.status,
-			       end.errors);
+			       argv[0], result.errors);
+	if (result.status < 0)
+		return err_cni(e, CNI_E_IO, "%s: killed by a signal: %.400s", argv[0],
+			       result.errors);
+	if (result.status != 0)
+		return err_cni(e, CNI_E_IO, "%s: exit status %d: %.400s", argv[0], result.status,
+			       result.errors);
 	if (ret_output)
-		*ret_output = MOVE_PTR(end.output);
+		*ret_output = MOVE_PTR(result.output);
 
 	return 0;
 }
@@ -103,7 +104,7 @@ int iptables_list_table(uint8_t family, const char *table, char **ret, struct er
 			    "", ret, e);
 }
 
-/* ---- listings -------------------------------------------------------------- */
+/* ---- dumps ----------------------------------------------------------------- */
 
 /* Advance past the next token, including its quotes.  Return: its length, 0 at the end. */
 static size_t next_quoted_token(const char **at, const char *end)
@@ -129,8 +130,7 @@ static void copy_chain_name(char ret[IPTABLES_CHAIN_SIZE], const char *name, siz
 	snprintf(ret, IPTABLES_CHAIN_SIZE, "%.*s", (int)len, name);
 }
 
-static bool parse_iptables_listing_line(const char *text, size_t text_len,
-					struct iptables_line *ret)
+static bool parse_iptables_dump_line(const char *text, size_t text_len, struct iptables_line *ret)
 {
 	const char *at = text, *end = text + text_len;
 	size_t len = next_quoted_token(&at, end);
@@ -158,7 +158,7 @@ bool iptables_next_line(const char **at, struct iptables_line *ret)
 		size_t len = strcspn(text, "\n");
 
 		*at += len + (text[len] == '\n');
-		if (parse_iptables_listing_line(text, len, ret))
+		if (parse_iptables_dump_line(text, len, ret))
 			return true;
 	}
 
@@ -195,11 +195,11 @@ bool iptables_nft_chain_exists(struct nl *nft, uint8_t family, const char *table
 	struct nft_chain_state state;
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
-		const struct nft_table in = { .family = tables[i], .name = table };
-		const struct nft_chain asked = { .table = &in, .name = chain };
+		const struct nft_table wanted_table = { .family = tables[i], .name = table };
+		const struct nft_chain wanted_chain = { .table = &wanted_table, .name = chain };
 
 		if ((family == 0 || family == tables[i]) &&
-		    nft_get_chain(nft, &asked, &state, NULL) > 0)
+		    nft_get_chain(nft, &wanted_chain, &state, NULL) > 0)
 			return true;
 	}
 
@@ -208,9 +208,9 @@ bool iptables_nft_chain_exists(struct nl *nft, uint8_t family, const char *table
 
 /* ---- matching lines -------------------------------------------------------- */
 
-bool iptables_line_contains(const struct iptables_line *line, const char *words)
+bool iptables_line_contains(const struct iptables_line *line, const char *text)
 {
-	return memmem(line->text, (size_t)line->len, words, strlen(words)) != NULL;
+	return memmem(line->text, (size_t)line->len, text, strlen(text)) != NULL;
 }
 
 bool iptables_rule_matches(const struct iptables_line *line, const char *chain, const char *target)
@@ -219,24 +219,23 @@ bool iptables_rule_matches(const struct iptables_line *line, const char *chain, 
 	       (!target || strcmp(line->target, target) == 0);
 }
 
-bool iptables_has_rule(const char *listing, const char *chain, const char *target,
-		       const char *words)
+bool iptables_has_rule(const char *dump, const char *chain, const char *target, const char *text)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, chain, target) &&
-		    iptables_line_contains(&line, words))
+		    iptables_line_contains(&line, text))
 			return true;
 
 	return false;
 }
 
-bool iptables_has_chain(const char *listing, const char *chain)
+bool iptables_has_chain(const char *dump, const char *chain)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (!line.is_rule && strcmp(line.chain, chain) == 0)
 			return true;
 
@@ -247,7 +246,7 @@ bool iptables_has_chain(const char *listing, const char *chain)
 
 static bool chain_list_contains(const struct iptables_chains *c, const char *name)
 {
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		if (strcmp(c->names[i], name) == 0)
 			return true;
 
@@ -258,8 +257,8 @@ void iptables_chains_add(struct iptables_chains *c, const char *name)
 {
 	if (chain_list_contains(c, name))
 		return;
-	c->names = array_grow(c->names, c->n, &c->capacity, sizeof(*c->names));
-	snprintf(c->names[c->n++], IPTABLES_CHAIN_SIZE, "%s", name);
+	c->names = array_grow(c->names, c->count, &c->capacity, sizeof(*c->names));
+	snprintf(c->names[c->count++], IPTABLES_CHAIN_SIZE, "%s", name);
 }
 
 void iptables_chains_clear(struct iptables_chains *c)
@@ -273,18 +272,18 @@ void iptables_put_delete_rule(FILE *script, const struct iptables_line *rule)
 }
 
 /* Declaring a chain flushes it, so the chains can then be deleted in any order. */
-void iptables_put_delete_chains(FILE *script, const char *listing, const struct iptables_chains *c)
+void iptables_put_delete_chains(FILE *script, const char *dump, const struct iptables_chains *c)
 {
 	struct iptables_line line;
 
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (!line.is_rule && chain_list_contains(c, line.chain))
 			fprintf(script, ":%s - [0:0]\n", line.chain);
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (line.is_rule && chain_list_contains(c, line.target) &&
 		    !chain_list_contains(c, line.chain))
 			iptables_put_delete_rule(script, &line);
-	for (const char *at = listing; iptables_next_line(&at, &line);)
+	for (const char *at = dump; iptables_next_line(&at, &line);)
 		if (!line.is_rule && chain_list_contains(c, line.chain))
 			fprintf(script, "-X %s\n", line.chain);
 }
@@ -293,41 +292,41 @@ void iptables_put_delete_chains(FILE *script, const char *listing, const struct 
 
 struct iptables_job {
 	const struct iptables_verb *verb;
-	const void *what;
+	const void *subject;
 };
 
 static int run_iptables_op_for_family(const void *data, uint8_t family, struct err *e)
 {
 	const struct iptables_verb *v = ((const struct iptables_job *)data)->verb;
-	struct iptables_edit ed = { ((const struct iptables_job *)data)->what, family };
-	AUTO_FREE char *listing = NULL, *script = NULL;
+	struct iptables_edit edit = { ((const struct iptables_job *)data)->subject, family };
+	AUTO_FREE char *dump = NULL, *script = NULL;
 	size_t size;
 	bool empty;
 	long start;
 	int r = 0;
 
-	if (v->has && !v->has(ed.what, family))
+	if (v->has_family && !v->has_family(edit.subject, family))
 		return 0;
-	if (!v->skips_listing && (r = iptables_list_table(family, v->table, &listing, e)) < 0)
+	if (!v->skips_dump && (r = iptables_list_table(family, v->table, &dump, e)) < 0)
 		return r;
-	ed.listing = listing;
-	ed.script = xcheck_alloc(open_memstream(&script, &size));
-	fprintf(ed.script, "*%s\n", v->table);
-	start = ftell(ed.script);
-	r = v->fn(&ed, e);
-	empty = ftell(ed.script) == start;
-	fputs("COMMIT\n", ed.script);
-	fclose(ed.script);
+	edit.dump = dump;
+	edit.script = xcheck_alloc(open_memstream(&script, &size));
+	fprintf(edit.script, "*%s\n", v->table);
+	start = ftell(edit.script);
+	r = v->fn(&edit, e);
+	empty = ftell(edit.script) == start;
+	fputs("COMMIT\n", edit.script);
+	fclose(edit.script);
 
 	return r < 0 || empty ? r : iptables_restore(family, xcheck_alloc(script), e);
 }
 
-int iptables_run_op(const struct iptables_verb of[FIREWALL_VERBS], enum firewall_verb verb,
-		    const void *what, struct err *e)
+int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firewall_verb verb,
+		    const void *subject, struct err *e)
 {
-	const struct iptables_job job = { &of[verb], what };
+	const struct iptables_job job = { &verbs[verb], subject };
 	AUTO_FD int lock = -1;
-	int r = of[verb].locked ? iptables_lock_acquire(&lock, e) : 0, tries = 0;
+	int r = verbs[verb].needs_lock ? iptables_lock_acquire(&lock, e) : 0, tries = 0;
 
 	if (r == 0 && (verb == FIREWALL_DEL || verb == FIREWALL_GC)) {
 		r = iptables_cleanup_each_family(run_iptables_op_for_family, &job, e);
@@ -335,29 +334,29 @@ int iptables_run_op(const struct iptables_verb of[FIREWALL_VERBS], enum firewall
 		do {
 			r = run_iptables_op_for_family(&job, AF_INET, e);
 			r = r < 0 ? r : run_iptables_op_for_family(&job, AF_INET6, e);
-		} while (r == -EIO && ++tries < of[verb].tries);
+		} while (r == -EIO && ++tries < verbs[verb].max_tries);
 	}
 	if (lock >= 0)
 		close(lock);
 	lock = -1;
 	if (r < 0 && verb == FIREWALL_ADD)
-		(void)iptables_run_op(of, FIREWALL_DEL, what, NULL);
+		(void)iptables_run_op(verbs, FIREWALL_DEL, subject, NULL);
 
 	return r;
 }
 
-int iptables_cleanup_each_family(int (*fn)(const void *what, uint8_t family, struct err *e),
-				 const void *what, struct err *e)
+int iptables_cleanup_each_family(int (*fn)(const void *subject, uint8_t family, struct err *e),
+				 const void *subject, struct err *e)
 {
 	const int n = access("/proc/net/if_inet6", F_OK) == 0 ? 2 : 1;
 	struct err next;
 	int r = 0;
 
 	for (int i = 0; i < n; i++) {
-		const int each = fn(what, i == 0 ? AF_INET : AF_INET6, &next);
+		const int result = fn(subject, i == 0 ? AF_INET : AF_INET6, &next);
 
-		if (each != -ENOENT)
-			r = err_keep_first(r, e, each, &next);
+		if (result != -ENOENT)
+			r = err_keep_first(r, e, result, &next);
 	}
 
 	return r;

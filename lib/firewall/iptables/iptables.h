@@ -4,10 +4,10 @@
  *
  * Some engines look for the chains and comments of the upstream plugins (`CNI-…`), or have only
  * iptables. These backends run the iptables programs, without a shell, so that both the legacy and
- * the nft variant work: one atomic iptables-restore per change, and one listing where rules have to
+ * the nft variant work: one atomic iptables-restore per change, and one dump where rules have to
  * be found.
  *
- * A listing is the output of `iptables -S`, with one line per chain or rule.
+ * A dump is the output of `iptables -S`, with one line per chain or rule.
  *
  * Source: iptables(8), iptables-restore(8); pkg/utils of the upstream plugins for the names.
  */
@@ -53,13 +53,13 @@ int iptables_restore(uint8_t family, const char *script, struct err *e);
  * iptables_list_table() - all chains and rules of a table
  * @family:	AF_INET or AF_INET6
  * @table:	"nat", "filter"
- * @ret:	the listing, to be freed
+ * @ret:	the dump, to be freed
  *
  * Return: as iptables_restore().
  */
 int iptables_list_table(uint8_t family, const char *table, char **ret, struct err *e);
 
-/* One line of a listing. */
+/* One line of a dump. */
 struct iptables_line {
 	bool is_rule;			  /* or the declaration of a chain that is not built in */
 	char chain[IPTABLES_CHAIN_SIZE];  /* that it is in, or declares */
@@ -69,7 +69,7 @@ struct iptables_line {
 };
 
 /**
- * iptables_next_line() - walk a listing
+ * iptables_next_line() - walk a dump
  * @at:		where to read on; moved behind the line
  * @ret:	the line; policies and lines of no known form are passed over
  *
@@ -99,23 +99,22 @@ bool iptables_nft_chain_exists(struct nl *nft, uint8_t family, const char *table
 
 /* ---- matching lines -------------------------------------------------------- */
 
-/* Whether a line contains the string @words. */
-bool iptables_line_contains(const struct iptables_line *line, const char *words);
+/* Whether a line contains the string @text. */
+bool iptables_line_contains(const struct iptables_line *line, const char *text);
 /* Whether a line is a rule with this chain and target; NULL matches any. */
 bool iptables_rule_matches(const struct iptables_line *line, const char *chain, const char *target);
-/* Whether a listing has such a rule that contains @words. */
-bool iptables_has_rule(const char *listing, const char *chain, const char *target,
-		       const char *words);
+/* Whether a dump has such a rule that contains @text. */
+bool iptables_has_rule(const char *dump, const char *chain, const char *target, const char *text);
 
-/* Whether a listing declares this user-defined chain. */
-bool iptables_has_chain(const char *listing, const char *chain);
+/* Whether a dump declares this user-defined chain. */
+bool iptables_has_chain(const char *dump, const char *chain);
 
 /* ---- writing restore scripts ----------------------------------------------- */
 
 /* A set of chain names.  A zeroed struct is empty. */
 struct iptables_chains {
 	char (*names)[IPTABLES_CHAIN_SIZE];
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 void iptables_chains_add(struct iptables_chains *c, const char *name);
@@ -123,7 +122,7 @@ void iptables_chains_clear(struct iptables_chains *c);
 
 void iptables_put_delete_rule(FILE *script, const struct iptables_line *rule);
 /* Delete chains, and the rules that jump to them. */
-void iptables_put_delete_chains(FILE *script, const char *listing, const struct iptables_chains *c);
+void iptables_put_delete_chains(FILE *script, const char *dump, const struct iptables_chains *c);
 
 /* ---- running the iptables backend ------------------------------------------ */
 
@@ -131,28 +130,28 @@ enum firewall_verb { FIREWALL_ADD, FIREWALL_DEL, FIREWALL_CHECK, FIREWALL_GC, FI
 
 /* The context of one operation on one table and address family. */
 struct iptables_edit {
-	const void *what; /* a struct masq, publish or admit; for GC a struct gc */
+	const void *subject; /* a struct masq, publish or forward_policy; for GC a struct gc */
 	uint8_t family;
-	const char *listing;
+	const char *dump;
 	FILE *script; /* passed to iptables-restore unless it stays empty */
 };
 
 struct iptables_verb {
 	const char *table;
-	int (*fn)(const struct iptables_edit *ed, struct err *e);
-	bool (*has)(const void *what, uint8_t family); /* NULL: each family of the host */
-	bool skips_listing;			       /* needs no listing */
-	bool locked;				       /* runs under iptables_lock_acquire() */
-	int tries; /* another program may create the shared chains after our listing */
+	int (*fn)(const struct iptables_edit *edit, struct err *e);
+	bool (*has_family)(const void *subject, uint8_t family); /* NULL: each family of the host */
+	bool skips_dump;					 /* needs no dump */
+	bool needs_lock; /* runs under iptables_lock_acquire() */
+	int max_tries;	 /* another program may create the shared chains after our dump */
 };
 
 extern const struct iptables_verb masq_iptables[FIREWALL_VERBS];
 extern const struct iptables_verb dnat_iptables[FIREWALL_VERBS];
 extern const struct iptables_verb forward_policy_iptables[FIREWALL_VERBS];
 
-/* As shows() of struct firewall_ops. */
-bool dnat_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *what);
-bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *what);
+/* As has_chains() of struct firewall_ops. */
+bool dnat_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *subject);
+bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *subject);
 
 /**
  * iptables_run_op() - run an operation for both address families
@@ -162,12 +161,12 @@ bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, c
  *
  * Return: 0; -ESTALE with CNI_E_CHECK; or as iptables_restore().
  */
-int iptables_run_op(const struct iptables_verb of[FIREWALL_VERBS], enum firewall_verb verb,
-		    const void *what, struct err *e);
+int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firewall_verb verb,
+		    const void *subject, struct err *e);
 
 /* Call @fn for each family that the host has, as DEL does.  Return: 0, or the first error. */
-int iptables_cleanup_each_family(int (*fn)(const void *what, uint8_t family, struct err *e),
-				 const void *what, struct err *e);
+int iptables_cleanup_each_family(int (*fn)(const void *subject, uint8_t family, struct err *e),
+				 const void *subject, struct err *e);
 
 /* ---- dispatch between the backends ----------------------------------------- */
 
@@ -178,10 +177,10 @@ int iptables_cleanup_each_family(int (*fn)(const void *what, uint8_t family, str
 struct firewall_ops {
 	const char *error_prefix[FIREWALL_VERBS]; /* prefix of error messages */
 	/* Those of DEL and GC return how many elements they removed. */
-	int (*nftables[FIREWALL_VERBS])(struct nl *nl, const void *what, struct err *e);
+	int (*nftables[FIREWALL_VERBS])(struct nl *nl, const void *subject, struct err *e);
 	const struct iptables_verb *iptables;
 	/* DEL and GC: whether iptables-nft has chains left by an ADD with another config. */
-	bool (*has_chains)(struct nl *nl, enum firewall_verb verb, const void *what);
+	bool (*has_chains)(struct nl *nl, enum firewall_verb verb, const void *subject);
 };
 
 /**
@@ -193,8 +192,8 @@ struct firewall_ops {
  *
  * Return: 0; for DEL and GC the number of elements removed, plus one if iptables ran; or an errno.
  */
-int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *part,
-				 enum firewall_verb verb, bool iptables, const void *what,
+int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *ops,
+				 enum firewall_verb verb, bool iptables, const void *subject,
 				 struct err *e);
 
 /*

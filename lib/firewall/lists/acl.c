@@ -31,10 +31,10 @@ static_assert(sizeof(struct acl_box) == 1 + ACL_DIMENSIONS * 32, "struct allow_b
 /* Return: 0, or -E2BIG, for which the caller writes the message. */
 static int acl_append_match(struct acl *a, const struct acl_box *box)
 {
-	if (a->n == ACL_MAX)
+	if (a->n_boxes == ACL_MAX)
 		return -E2BIG;
-	a->list = array_grow(a->list, a->n, &a->capacity, sizeof(*a->list));
-	a->list[a->n++] = *box;
+	a->boxes = array_grow(a->boxes, a->n_boxes, &a->capacity, sizeof(*a->boxes));
+	a->boxes[a->n_boxes++] = *box;
 
 	return 0;
 }
@@ -44,8 +44,8 @@ static bool acl_matches_overlap(const struct acl_box *a, const struct acl_box *b
 	if (a->family != b->family)
 		return false;
 	for (int i = 0; i < ACL_DIMENSIONS; i++)
-		if (memcmp(a->side[i].from, b->side[i].to, 16) > 0 ||
-		    memcmp(b->side[i].from, a->side[i].to, 16) > 0)
+		if (memcmp(a->ranges[i].from, b->ranges[i].to, 16) > 0 ||
+		    memcmp(b->ranges[i].from, a->ranges[i].to, 16) > 0)
 			return false;
 
 	return true;
@@ -74,16 +74,16 @@ static int acl_subtract_match(struct acl *ret, struct acl_box box, const struct 
 		struct acl_box below = box, above = box;
 		int r = 0;
 
-		if (memcmp(box.side[i].from, hole->side[i].from, 16) < 0) {
-			memcpy(below.side[i].to, hole->side[i].from, 16);
-			decrement_be128(below.side[i].to);
-			memcpy(box.side[i].from, hole->side[i].from, 16);
+		if (memcmp(box.ranges[i].from, hole->ranges[i].from, 16) < 0) {
+			memcpy(below.ranges[i].to, hole->ranges[i].from, 16);
+			decrement_be128(below.ranges[i].to);
+			memcpy(box.ranges[i].from, hole->ranges[i].from, 16);
 			r = acl_append_match(ret, &below);
 		}
-		if (r == 0 && memcmp(box.side[i].to, hole->side[i].to, 16) > 0) {
-			memcpy(above.side[i].from, hole->side[i].to, 16);
-			increment_be128(above.side[i].from);
-			memcpy(box.side[i].to, hole->side[i].to, 16);
+		if (r == 0 && memcmp(box.ranges[i].to, hole->ranges[i].to, 16) > 0) {
+			memcpy(above.ranges[i].from, hole->ranges[i].to, 16);
+			increment_be128(above.ranges[i].from);
+			memcpy(box.ranges[i].to, hole->ranges[i].to, 16);
 			r = acl_append_match(ret, &above);
 		}
 		if (r < 0)
@@ -99,19 +99,19 @@ static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box)
 	AUTO(acl_clear) struct acl pieces = { 0 };
 	int r = acl_append_match(&pieces, box);
 
-	for (size_t i = 0; r == 0 && i < a->n && pieces.n > 0; i++) {
-		const struct acl_box *hole = &a->list[i];
-		struct acl left = { 0 };
+	for (size_t i = 0; r == 0 && i < a->n_boxes && pieces.n_boxes > 0; i++) {
+		const struct acl_box *hole = &a->boxes[i];
+		struct acl remainder = { 0 };
 
-		for (size_t j = 0; r == 0 && j < pieces.n; j++)
-			r = acl_matches_overlap(&pieces.list[j], hole)
-				    ? acl_subtract_match(&left, pieces.list[j], hole)
-				    : acl_append_match(&left, &pieces.list[j]);
-		free(pieces.list);
-		pieces = left;
+		for (size_t j = 0; r == 0 && j < pieces.n_boxes; j++)
+			r = acl_matches_overlap(&pieces.boxes[j], hole)
+				    ? acl_subtract_match(&remainder, pieces.boxes[j], hole)
+				    : acl_append_match(&remainder, &pieces.boxes[j]);
+		free(pieces.boxes);
+		pieces = remainder;
 	}
-	for (size_t i = 0; r == 0 && i < pieces.n; i++)
-		r = acl_append_match(a, &pieces.list[i]);
+	for (size_t i = 0; r == 0 && i < pieces.n_boxes; i++)
+		r = acl_append_match(a, &pieces.boxes[i]);
 
 	return r;
 }
@@ -119,9 +119,9 @@ static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box)
 /* ---- rules ------------------------------------------------------------------- */
 
 struct acl_rule {
-	struct ip_net cidr; /* unset: any address of either family */
-	uint8_t protocol;   /* 0: any; IPPROTO_ICMP also stands for ICMPv6 */
-	uint16_t from, to;  /* ports; 0, 0: none given */
+	struct ip_net cidr;		/* unset: any address of either family */
+	uint8_t protocol;		/* 0: any; IPPROTO_ICMP also stands for ICMPv6 */
+	uint16_t first_port, last_port; /* ports; 0, 0: none given */
 };
 
 static int parse_acl_rule_protocol(const struct jnode *n, void *data, struct err *e)
@@ -149,7 +149,7 @@ static int parse_acl_port_range(const struct jnode *n, void *data, struct err *e
 	if (json_is_integer(n->json)) {
 		r = jn_uint(n, 1, UINT16_MAX, &number, e);
 		if (r == 0)
-			rule->from = rule->to = (uint16_t)number;
+			rule->first_port = rule->last_port = (uint16_t)number;
 		return r;
 	}
 	if ((r = jn_str(n, &text, e)) < 0)
@@ -163,8 +163,8 @@ static int parse_acl_port_range(const struct jnode *n, void *data, struct err *e
 	    to > UINT16_MAX)
 		return jn_error(n, e, "\"%s\" is not a port or a range FROM-TO within 1 to 65535",
 				text);
-	rule->from = (uint16_t)from;
-	rule->to = (uint16_t)to;
+	rule->first_port = (uint16_t)from;
+	rule->last_port = (uint16_t)to;
 
 	return 0;
 }
@@ -200,7 +200,7 @@ static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct er
 	r = jn_read_object_keys(n, rule_keys, &rule, e);
 	if (r < 0)
 		return r;
-	if (rule.from && !ip_protocol_has_ports(rule.protocol))
+	if (rule.first_port && !ip_protocol_has_ports(rule.protocol))
 		return jn_error(n, e, "a port needs protocol tcp, udp or sctp");
 	if (ip_is_set(&rule.cidr.addr) && ip_net_has_host_bits(&rule.cidr))
 		return jn_error(n, e, "cidr has host bits set: write the network's address");
@@ -211,36 +211,37 @@ static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct er
 
 /* ---- from rules to boxes --------------------------------------------------------- */
 
-static void set_acl_match_range(struct acl_range *side, const void *from, const void *to,
+static void set_acl_match_range(struct acl_range *range, const void *from, const void *to,
 				size_t len)
 {
-	memset(side->from, 0, 16);
-	memset(side->to, 0xff, 16);
-	memcpy(side->from, from, len);
-	memcpy(side->to, to, len);
+	memset(range->from, 0, 16);
+	memset(range->to, 0xff, 16);
+	memcpy(range->from, from, len);
+	memcpy(range->to, to, len);
 }
 
 static struct acl_box acl_rule_to_match(const struct acl_rule *rule, uint8_t family)
 {
-	uint16_t from = htons(rule->from), to = htons(rule->to);
+	uint16_t from = htons(rule->first_port), to = htons(rule->last_port);
 	struct acl_box box = { .family = family };
 
 	for (int i = 0; i < ACL_DIMENSIONS; i++)
-		set_acl_match_range(&box.side[i], "", "", 0);
+		set_acl_match_range(&box.ranges[i], "", "", 0);
 	if (ip_is_set(&rule->cidr.addr)) {
 		struct ip_addr first = ip_net_first(&rule->cidr), last = ip_net_last(&rule->cidr);
 
-		set_acl_match_range(&box.side[ACL_ADDRESS], first.b, last.b, ip_size(first.family));
+		set_acl_match_range(&box.ranges[ACL_ADDRESS], first.bytes, last.bytes,
+				    ip_size(first.family));
 	}
 	if (rule->protocol) {
 		const uint8_t number = rule->protocol == IPPROTO_ICMP && family != AF_INET
 					       ? IPPROTO_ICMPV6
 					       : rule->protocol;
 
-		set_acl_match_range(&box.side[ACL_PROTOCOL], &number, &number, 1);
+		set_acl_match_range(&box.ranges[ACL_PROTOCOL], &number, &number, 1);
 	}
-	if (rule->from)
-		set_acl_match_range(&box.side[ACL_PORT], &from, &to, 2);
+	if (rule->first_port)
+		set_acl_match_range(&box.ranges[ACL_PORT], &from, &to, 2);
 
 	return box;
 }
@@ -262,8 +263,8 @@ static void compute_acl_name(struct acl *a, enum acl_direction direction, const 
 
 	SHA256_Init(&ctx);
 	SHA256_Update(&ctx, (const uint8_t *)network, strlen(network) + 1);
-	for (size_t i = 0; i < a->n; i++)
-		SHA256_Update(&ctx, (const uint8_t *)&a->list[i], sizeof(a->list[i]));
+	for (size_t i = 0; i < a->n_boxes; i++)
+		SHA256_Update(&ctx, (const uint8_t *)&a->boxes[i], sizeof(a->boxes[i]));
 	SHA256_Final(digest, &ctx);
 	snprintf(a->name, sizeof(a->name), "%c%02x%02x%02x%02x%02x%02x%02x", direction, digest[0],
 		 digest[1], digest[2], digest[3], digest[4], digest[5], digest[6]);
@@ -271,7 +272,7 @@ static void compute_acl_name(struct acl *a, enum acl_direction direction, const 
 
 void acl_clear(struct acl *a)
 {
-	free(a->list);
+	free(a->boxes);
 	*a = (struct acl){ 0 };
 }
 
@@ -324,12 +325,12 @@ struct acl_chain {
 
 static void put_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 {
-	const char *side = *c->chain.name == ACL_INGRESS ? "saddr" : "daddr";
+	const char *addr_field = *c->chain.name == ACL_INGRESS ? "saddr" : "daddr";
 
 	for (int i = 0; i < 2; i++)
 		nft_add_rule(b, &c->chain, "on the list",
 			     "%s %s . meta l4proto . th dport @%s return", i == 0 ? "ip" : "ip6",
-			     side, c->sets[i].name);
+			     addr_field, c->sets[i].name);
 	/* A rule of its own: "drop if not in the set" would not match packets without a port. */
 	nft_add_rule(b, &c->chain, "not on the list", "drop");
 }
@@ -337,15 +338,15 @@ static void put_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 /* Rules instead of interval sets, so that nft 1.0.6 can load a saved ruleset (docs/internals/kernel.md). */
 static void put_routed_acl_rules(struct nft_batch *b, const struct shared_chain *c)
 {
-	const struct acl *list = c->data;
+	const struct acl *acl = c->data;
 
-	for (const struct acl_box *box = list->list; box < list->list + list->n; box++) {
+	for (const struct acl_box *box = acl->boxes; box < acl->boxes + acl->n_boxes; box++) {
 		struct ip_addr first = { .family = box->family }, last = first;
 		const char *family = box->family == AF_INET ? "ip" : "ip6";
 		char from[IP_STRLEN], to[IP_STRLEN];
 
-		memcpy(first.b, box->side[ACL_ADDRESS].from, ip_size(box->family));
-		memcpy(last.b, box->side[ACL_ADDRESS].to, ip_size(box->family));
+		memcpy(first.bytes, box->ranges[ACL_ADDRESS].from, ip_size(box->family));
+		memcpy(last.bytes, box->ranges[ACL_ADDRESS].to, ip_size(box->family));
 		/* nft refuses a range of one address. */
 		if (ip_equal(&first, &last))
 			nft_add_rule(b, &c->chain, "on the list", "%s daddr %s return", family,
@@ -367,8 +368,8 @@ static struct nft_value acl_match_to_nft_key(const struct acl_box *box)
 		struct ip_addr ip = { .family = box->family };
 
 		for (int i = 0; i < ACL_DIMENSIONS; i++)
-			end[i] = upper ? box->side[i].to : box->side[i].from;
-		memcpy(ip.b, end[ACL_ADDRESS], ip_size(ip.family));
+			end[i] = upper ? box->ranges[i].to : box->ranges[i].from;
+		memcpy(ip.bytes, end[ACL_ADDRESS], ip_size(ip.family));
 		nft_value_append_ip(&key, &ip);
 		nft_value_append_proto(&key, *end[ACL_PROTOCOL]);
 		nft_value_append_port(&key, (uint16_t)(end[ACL_PORT][0] << 8 | end[ACL_PORT][1]));
@@ -382,23 +383,23 @@ static bool belongs_in_set(const struct acl_box *box, const struct nft_set *set)
 	return (box->family == AF_INET) == (set->key[0] == NFT_TYPE_IPV4);
 }
 
-size_t acl_count_boxes(const struct acl *list, const struct nft_set *set)
+size_t acl_count_boxes(const struct acl *acl, const struct nft_set *set)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < list->n; i++)
-		n += belongs_in_set(&list->list[i], set);
+	for (size_t i = 0; i < acl->n_boxes; i++)
+		n += belongs_in_set(&acl->boxes[i], set);
 
 	return n;
 }
 
-void acl_put_boxes(struct nft_batch *b, const struct acl *list, const struct nft_set *set,
+void acl_put_boxes(struct nft_batch *b, const struct acl *acl, const struct nft_set *set,
 		   const char *tag)
 {
-	for (size_t i = 0; i < list->n; i++) {
-		const struct nft_value key = acl_match_to_nft_key(&list->list[i]);
+	for (size_t i = 0; i < acl->n_boxes; i++) {
+		const struct nft_value key = acl_match_to_nft_key(&acl->boxes[i]);
 
-		if (belongs_in_set(&list->list[i], set))
+		if (belongs_in_set(&acl->boxes[i], set))
 			nft_add_elem(b, set, &key, NULL, tag);
 	}
 }
@@ -409,67 +410,67 @@ static void put_acl_elements(struct nft_batch *b, const struct shared_chain *c, 
 		acl_put_boxes(b, c->data, &c->sets[i], tag);
 }
 
-static void init_acl_chain(struct acl_chain *c, const struct acl *list)
+static void init_acl_chain(struct acl_chain *c, const struct acl *acl)
 {
 	static const enum nft_type ip[] = { NFT_TYPE_IPV4, NFT_TYPE_IPV6 };
 
-	if (*list->name == ACL_ROUTED) {
+	if (*acl->name == ACL_ROUTED) {
 		c->chain = (struct shared_chain){
-			.what = "the list blockRoutedExcept",
-			.chain = { .table = &ruleset_inet_table, .name = list->name },
+			.description = "the list blockRoutedExcept",
+			.chain = { .table = &ruleset_inet_table, .name = acl->name },
 			.put_rules = put_routed_acl_rules,
-			.data = list,
+			.data = acl,
 		};
 		return;
 	}
 	for (int i = 0; i < 2; i++) {
-		snprintf(c->set_names[i], sizeof(c->set_names[i]), "%s_%c", list->name,
+		snprintf(c->set_names[i], sizeof(c->set_names[i]), "%s_%c", acl->name,
 			 i == 0 ? '4' : '6');
 		c->sets[i] = (struct nft_set){
 			.table = &ruleset_inet_table,
 			.name = c->set_names[i],
 			.comment = "address of the other side . protocol . destination port",
 			.key = { ip[i], NFT_TYPE_PROTO, NFT_TYPE_PORT },
-			.ranges = true,
+			.is_interval = true,
 		};
 	}
 	c->chain = (struct shared_chain){
-		.what = "an ingress or egress list",
-		.chain = { .table = &ruleset_inet_table, .name = list->name },
+		.description = "an ingress or egress list",
+		.chain = { .table = &ruleset_inet_table, .name = acl->name },
 		.sets = c->sets,
 		.n_sets = ARRAY_SIZE(c->sets),
 		.put_rules = put_acl_rules,
 		.put_elems = put_acl_elements,
-		.data = list,
+		.data = acl,
 	};
 }
 
-int acl_install_chain(struct nl *nl, const struct acl *list, const struct owner *network,
+int acl_install_chain(struct nl *nl, const struct acl *acl, const struct owner *network,
 		      struct err *e)
 {
 	struct acl_chain c;
 
-	if (!acl_is_set(list))
+	if (!acl_is_set(acl))
 		return 0;
-	init_acl_chain(&c, list);
+	init_acl_chain(&c, acl);
 
 	return shared_chain_add(nl, &c.chain, network, e);
 }
 
-int acl_check_chain(struct nl *nl, const struct acl *list, struct err *e)
+int acl_check_chain(struct nl *nl, const struct acl *acl, struct err *e)
 {
 	char text[NFT_KEY_STRLEN];
 	struct acl_chain c;
 	struct nft_elem elem;
 	int r;
 
-	if (!acl_is_set(list))
+	if (!acl_is_set(acl))
 		return 0;
-	init_acl_chain(&c, list);
+	init_acl_chain(&c, acl);
 	r = shared_chain_check(nl, &c.chain, e);
-	for (size_t i = 0; r >= 0 && c.chain.n_sets > 0 && i < list->n; i++) {
-		const struct nft_set *set = &c.sets[list->list[i].family == AF_INET6];
-		const struct nft_value key = acl_match_to_nft_key(&list->list[i]);
+	for (size_t i = 0; r >= 0 && c.chain.n_sets > 0 && i < acl->n_boxes; i++) {
+		const struct nft_set *set = &c.sets[acl->boxes[i].family == AF_INET6];
+		const struct nft_value key = acl_match_to_nft_key(&acl->boxes[i]);
 
 		r = nft_get_elem(nl, set, &key, &elem, e);
 		if (r == 0)

@@ -65,13 +65,13 @@ struct acl_range {
 
 struct acl_box {
 	uint8_t family;
-	struct acl_range side[ACL_DIMENSIONS];
+	struct acl_range ranges[ACL_DIMENSIONS];
 };
 
 struct acl {
 	char name[IFNAMSIZ]; /* "" if there is no ACL; an empty ACL has a name */
-	struct acl_box *list;
-	size_t n, capacity;
+	struct acl_box *boxes;
+	size_t n_boxes, capacity;
 };
 
 /**
@@ -92,8 +92,8 @@ void acl_clear(struct acl *a); /* resets it to "no ACL" */
 int acl_add_entry(struct acl *a, const struct allow_entry *entry);
 
 /* Count the boxes of an interval set's family, or add them to it with the comment @tag or NULL. */
-size_t acl_count_boxes(const struct acl *list, const struct nft_set *set);
-void acl_put_boxes(struct nft_batch *b, const struct acl *list, const struct nft_set *set,
+size_t acl_count_boxes(const struct acl *acl, const struct nft_set *set);
+void acl_put_boxes(struct nft_batch *b, const struct acl *acl, const struct nft_set *set,
 		   const char *tag);
 
 static inline bool acl_is_set(const struct acl *a)
@@ -105,8 +105,8 @@ static inline bool acl_is_set(const struct acl *a)
  * Create the ACL's chain and sets for @network, or check them.  Both succeed if there is no ACL.
  * Return: as shared_chain_add() and shared_chain_check().
  */
-int acl_install_chain(struct nl *nl, const struct acl *list, const struct owner *network,
+int acl_install_chain(struct nl *nl, const struct acl *acl, const struct owner *network,
 		      struct err *e);
-int acl_check_chain(struct nl *nl, const struct acl *list, struct err *e);
+int acl_check_chain(struct nl *nl, const struct acl *acl, struct err *e);
 
 #endif

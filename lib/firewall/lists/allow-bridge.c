@@ -76,7 +76,7 @@ static bool has_prefix(const char *text)
 
 static bool has_lists(const struct allow_lists *l)
 {
-	return allow_lists_have_keywords(l) || acl_is_set(&l->plain);
+	return allow_lists_have_keywords(l) || acl_is_set(&l->plain_acl);
 }
 
 /* A chain's name is too long for nft_build_key(). */
@@ -85,7 +85,7 @@ static void append_jump(struct desired *d, const struct nft_set *map, enum allow
 	const struct nft_value key = nft_build_key(map, d->rules.bridge);
 	struct nft_value data = { .len = ALLOW_OBJECT_STRLEN };
 
-	memcpy(data.b, d->rules.chains[id], ALLOW_OBJECT_STRLEN);
+	memcpy(data.bytes, d->rules.chains[id], ALLOW_OBJECT_STRLEN);
 	if (*d->rules.chains[id])
 		owned_elements_append_value(&d->elements, map, &key, &data);
 }
@@ -119,17 +119,17 @@ static void other_ports_clear(struct other_ports *p)
 	strlist_clear(&p->all_links);
 }
 
-static int list_ports(const struct allow_bridge *a, uint32_t group, struct other_ports *others,
-		      struct err *e)
+static int list_ports(const struct allow_bridge *request, uint32_t group,
+		      struct other_ports *others, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	const int r = allow_list_has_lan_names(&a->lists->egress)
-			      ? link_list_all(a->route, &all, e)
-			      : bridge_list_ports(a->route, a->link->index, &all, e);
+	const int r = allow_list_has_lan_names(&request->lists->egress)
+			      ? link_list_all(request->rtnl, &all, e)
+			      : bridge_list_ports(request->rtnl, request->link->index, &all, e);
 
-	for (const struct link *l = all.list; l < all.list + all.n; l++) {
+	for (const struct link *l = all.list; l < all.list + all.count; l++) {
 		strlist_add(&others->all_links, l->name);
-		if (l->master != a->link->index || l->group == group)
+		if (l->master != request->link->index || l->group == group)
 			continue;
 		strlist_add(&others->names, l->name);
 		others->has_containers |= strcmp(l->kind, "veth") == 0 && is_heddle_ifname(l->name);
@@ -140,45 +140,46 @@ static int list_ports(const struct allow_bridge *a, uint32_t group, struct other
 }
 
 /* Return: NULL, or why the bridge's traffic is not just this network's. */
-static const char *find_obstacle(const struct allow_bridge *a, const struct other_ports *others)
+static const char *find_obstacle(const struct allow_bridge *request,
+				 const struct other_ports *others)
 {
 	/* A bridge that has lists keeps them, whatever becomes of its settings. */
-	const struct bridge_evidence bridge = { .link = a->link,
-						.is_claimed = has_prefix(a->link->alias),
+	const struct bridge_evidence bridge = { .link = request->link,
+						.is_claimed = has_prefix(request->link->alias),
 						.is_lenient = true };
 
-	if (!a->is_routed)
+	if (!request->is_routed)
 		return "it is not the containers' gateway, or has VLANs";
 	if (!bridge_origin_is_heddle(&bridge))
 		return "heddle did not create it";
-	if (allow_lists_have_keywords(a->lists) ? others->has_containers && a->is_add
-						: others->has_foreign)
+	if (allow_lists_have_keywords(request->lists) ? others->has_containers && request->is_add
+						      : others->has_foreign)
 		return "another network's containers use it";
 
 	return NULL;
 }
 
-static int desired_build(struct desired *d, const struct allow_bridge *a, uint32_t group,
+static int desired_build(struct desired *d, const struct allow_bridge *request, uint32_t group,
 			 const struct other_ports *others, struct err *e)
 {
-	const struct allow_lists *l = a->lists;
-	const char *obstacle = find_obstacle(a, others);
+	const struct allow_lists *l = request->lists;
+	const char *obstacle = find_obstacle(request, others);
 
 	if (obstacle && allow_lists_have_keywords(l))
 		return err_cni(
 			e, CNI_E_CONFIG,
 			"cannot apply the allow-lists of network %s to the bridge %s: %s; give "
 			"the network a bridge of its own",
-			l->network, a->link->name, obstacle);
+			l->network, request->link->name, obstacle);
 	if (obstacle)
 		return 0;
-	allow_rules_init(&d->rules, l, a->link->name, &others->all_links);
-	list_bridge_elements(d, l, a->link->name);
-	d->fails_closed = !l->audit || acl_is_set(&l->plain);
+	allow_rules_init(&d->rules, l, request->link->name, &others->all_links);
+	list_bridge_elements(d, l, request->link->name);
+	d->fails_closed = !l->audit || acl_is_set(&l->plain_acl);
 	if (d->fails_closed)
 		owned_elements_append(&d->elements, &allow_groups, group, allow_mark_chain.name);
-	for (size_t i = 0; d->fails_closed && i < others->names.n; i++)
-		owned_elements_append(&d->elements, &allow_ports, others->names.v[i],
+	for (size_t i = 0; d->fails_closed && i < others->names.count; i++)
+		owned_elements_append(&d->elements, &allow_ports, others->names.items[i],
 				      allow_mark_chain.name);
 
 	return 0;
@@ -188,7 +189,7 @@ static int desired_build(struct desired *d, const struct allow_bridge *a, uint32
 
 struct actual {
 	const char *comment;
-	struct ruleset_state shared[N_RULESETS];
+	struct ruleset_state rulesets[N_RULESETS];
 	struct strlist chains, sets; /* of the network */
 	struct strlist shared_sets;
 	struct owned_elements elements;
@@ -197,32 +198,34 @@ struct actual {
 	bool is_partial; /* it has only what was asked for by name */
 };
 
-static void actual_clear(struct actual *s)
+static void actual_clear(struct actual *actual)
 {
-	strlist_clear(&s->chains);
-	strlist_clear(&s->sets);
-	strlist_clear(&s->shared_sets);
-	owned_elements_clear(&s->elements);
+	strlist_clear(&actual->chains);
+	strlist_clear(&actual->sets);
+	strlist_clear(&actual->shared_sets);
+	owned_elements_clear(&actual->elements);
 }
 
 static int note_chain(const char *name, const struct nft_chain_state *, void *data)
 {
-	struct actual *s = data;
+	struct actual *actual = data;
 
-	if (is_same_network(name, s->comment))
-		strlist_add(&s->chains, name);
+	if (is_same_network(name, actual->comment))
+		strlist_add(&actual->chains, name);
 	else
-		s->has_other_networks |= has_prefix(name);
+		actual->has_other_networks |= has_prefix(name);
 
 	return 0;
 }
 
 static int note_set(const char *name, void *data)
 {
-	struct actual *s = data;
+	struct actual *actual = data;
 
 	if (strncmp(name, PREFIX, strlen(PREFIX)) == 0)
-		strlist_add(is_same_network(name, s->comment) ? &s->sets : &s->shared_sets, name);
+		strlist_add(is_same_network(name, actual->comment) ? &actual->sets
+								   : &actual->shared_sets,
+			    name);
 
 	return 0;
 }
@@ -232,40 +235,44 @@ static bool comment_matches(const char *text, size_t, const void *comment)
 	return is_same_network(text, comment);
 }
 
-static int actual_read(struct nl *nft, struct actual *s, struct err *e)
+static int actual_read(struct nl *nft, struct actual *actual, struct err *e)
 {
-	const struct element_filter ours = { comment_matches, s->comment };
+	const struct element_filter own_filter = { comment_matches, actual->comment };
 	struct nft_chain_state state;
 	int r = nft_get_chain(nft, &allow_mark_chain, &state, e);
 
-	s->has_mark_chain = r > 0;
+	actual->has_mark_chain = r > 0;
 	if (r > 0)
 		r = nft_count_rules(nft, &allow_mark_chain, e);
-	s->has_mark_rule = r > 0;
+	actual->has_mark_rule = r > 0;
 	if (r >= 0)
 		r = nft_get_chain(nft, &allow_old_mark_chain, &state, e);
-	s->has_old_mark_chain = r > 0;
+	actual->has_old_mark_chain = r > 0;
 	if (r >= 0)
-		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, s, e);
+		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, actual, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
-		r = ruleset_probe_installed(nft, &allow_rulesets[i], &s->shared[i], e);
-	if (r >= 0 && (r = nft_each_set(nft, &ruleset_inet_table, note_set, s, e)) >= 0)
-		r = nft_each_set(nft, &ruleset_bridge_table, note_set, s, e);
+		r = ruleset_probe_installed(nft, &allow_rulesets[i], &actual->rulesets[i], e);
+	if (r >= 0 && (r = nft_each_set(nft, &ruleset_inet_table, note_set, actual, e)) >= 0)
+		r = nft_each_set(nft, &ruleset_bridge_table, note_set, actual, e);
 
-	return r < 0 ? r : owned_elements_find(nft, allow_shared_sets, ours, &s->elements, e);
+	return r < 0 ? r
+		     : owned_elements_find(nft, allow_shared_sets, own_filter, &actual->elements,
+					   e);
 }
 
-static bool jumps_to_old_mark_chain(const struct owned_element *x)
+static bool jumps_to_old_mark_chain(const struct owned_element *element)
 {
-	return x->data.len > 0 && strcmp((const char *)x->data.b, allow_old_mark_chain.name) == 0;
+	return element->data.len > 0 &&
+	       strcmp((const char *)element->data.bytes, allow_old_mark_chain.name) == 0;
 }
 
-static bool has_element(const struct owned_elements *owned, const struct owned_element *x)
+static bool has_element(const struct owned_elements *owned, const struct owned_element *element)
 {
-	for (size_t i = 0; i < owned->n; i++)
-		if (owned->list[i].set == x->set && nft_value_equal(&owned->list[i].key, &x->key))
+	for (size_t i = 0; i < owned->count; i++)
+		if (owned->list[i].set == element->set &&
+		    nft_value_equal(&owned->list[i].key, &element->key))
 			return jumps_to_old_mark_chain(&owned->list[i]) ==
-			       jumps_to_old_mark_chain(x);
+			       jumps_to_old_mark_chain(element);
 
 	return false;
 }
@@ -278,23 +285,23 @@ static int count_element(const struct nft_elem *, void *n)
 }
 
 /* Return: 1 if the sets exist and have their boxes, 0, or a negative errno. */
-static int are_sets_current(struct nl *nft, const struct allow_rules *rules, const struct actual *s,
-			    struct err *e)
+static int are_sets_current(struct nl *nft, const struct allow_rules *rules,
+			    const struct actual *actual, struct err *e)
 {
-	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
+	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
 		size_t n = 0;
 		int r;
 
-		if (!strlist_has(&s->sets, x->name))
+		if (!strlist_has(&actual->sets, set->name))
 			return 0;
-		if (!x->boxes)
+		if (!set->boxes)
 			continue;
-		r = nft_dump_elems(nft, &x->set, count_element, &n, e);
-		if (r < 0 || n != acl_count_boxes(x->boxes, &x->set))
+		r = nft_dump_elems(nft, &set->set, count_element, &n, e);
+		if (r < 0 || n != acl_count_boxes(set->boxes, &set->set))
 			return r < 0 ? r : 0;
 	}
 
-	return s->sets.n == rules->n_sets;
+	return actual->sets.count == rules->n_sets;
 }
 
 /*
@@ -304,7 +311,7 @@ static int are_sets_current(struct nl *nft, const struct allow_rules *rules, con
 static int are_chains_current(struct nl *nft, const struct allow_rules *rules, bool exactly,
 			      struct err *e)
 {
-	struct nft_chain_lookup looks[ALLOW_CHAINS];
+	struct nft_chain_lookup lookups[ALLOW_CHAINS];
 	struct nft_chain chains[ALLOW_CHAINS];
 	struct nft_use uses[ALLOW_CHAINS];
 	struct nft_batch b;
@@ -318,15 +325,15 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 		if (!*rules->chains[id])
 			continue;
 		chains[n] = allow_rules_get_chain(rules, id);
-		looks[n].chain = &chains[n];
+		lookups[n].chain = &chains[n];
 		uses[n++] = (struct nft_use){ rules->chains[id], is_in_map };
 	}
 	nft_begin_counting_rules(&b, uses, n);
 	allow_rules_put(&b, rules);
-	r = nft_get_chains(nft, looks, n, e);
+	r = nft_get_chains(nft, lookups, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++)
-		if (!looks[i].found || looks[i].state.n_rules < uses[i].n ||
-		    (exactly && looks[i].state.n_rules > uses[i].n))
+		if (!lookups[i].found || lookups[i].state.n_rules < uses[i].count ||
+		    (exactly && lookups[i].state.n_rules > uses[i].count))
 			return 0;
 
 	return r < 0 ? r : 1;
@@ -334,7 +341,7 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 
 static bool wants_ruleset(const struct desired *d, enum shared_ruleset id)
 {
-	for (size_t i = 0; i < d->elements.n; i++)
+	for (size_t i = 0; i < d->elements.count; i++)
 		if (d->elements.list[i].set == allow_ruleset_users[id])
 			return true;
 
@@ -342,24 +349,25 @@ static bool wants_ruleset(const struct desired *d, enum shared_ruleset id)
 }
 
 /* Return: 1 if nftables has exactly the desired state, 0, or a negative errno. */
-static int is_current(struct nl *nft, const struct desired *d, const struct actual *s,
+static int is_current(struct nl *nft, const struct desired *d, const struct actual *actual,
 		      struct err *e)
 {
 	int r;
 
 	if (!d->rules.lists)
-		return s->chains.n + s->sets.n + s->elements.n == 0;
+		return actual->chains.count + actual->sets.count + actual->elements.count == 0;
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
-		if (wants_ruleset(d, id) && !s->shared[id].installed)
+		if (wants_ruleset(d, id) && !actual->rulesets[id].installed)
 			return 0;
-	if (s->elements.n != d->elements.n || (d->fails_closed && !s->has_mark_rule))
+	if (actual->elements.count != d->elements.count ||
+	    (d->fails_closed && !actual->has_mark_rule))
 		return 0;
-	for (size_t i = 0; i < d->elements.n; i++)
-		if (!has_element(&s->elements, &d->elements.list[i]))
+	for (size_t i = 0; i < d->elements.count; i++)
+		if (!has_element(&actual->elements, &d->elements.list[i]))
 			return 0;
-	r = are_sets_current(nft, &d->rules, s, e);
+	r = are_sets_current(nft, &d->rules, actual, e);
 
-	return r <= 0 ? r : are_chains_current(nft, &d->rules, s->is_partial, e);
+	return r <= 0 ? r : are_chains_current(nft, &d->rules, actual->is_partial, e);
 }
 
 /*
@@ -369,19 +377,20 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 static bool is_current_by_name(struct nl *nft, const struct desired *d)
 {
 	static const struct nft_set *const ports[] = { &allow_ports, NULL };
-	AUTO(actual_clear) struct actual s = { .comment = d->comment, .is_partial = true };
-	const struct element_filter ours = { comment_matches, d->comment };
+	AUTO(actual_clear) struct actual actual = { .comment = d->comment, .is_partial = true };
+	const struct element_filter own_filter = { comment_matches, d->comment };
 	struct owner owner;
 
 	for (size_t i = 0; i < d->rules.n_sets; i++) {
 		if (nft_has_set(nft, &d->rules.sets[i].set, NULL) <= 0)
 			return false;
-		strlist_add(&s.sets, d->rules.sets[i].name);
+		strlist_add(&actual.sets, d->rules.sets[i].name);
 	}
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
-		if (ruleset_probe_installed(nft, &allow_rulesets[id], &s.shared[id], NULL) < 0)
+		if (ruleset_probe_installed(nft, &allow_rulesets[id], &actual.rulesets[id], NULL) <
+		    0)
 			return false;
-	s.has_mark_rule = nft_count_rules(nft, &allow_mark_chain, NULL) > 0;
+	actual.has_mark_rule = nft_count_rules(nft, &allow_mark_chain, NULL) > 0;
 	owner_init_network(&owner, d->rules.lists->network);
 	for (const struct nft_set *const *set = allow_shared_sets; *set; set++) {
 		const struct nft_value key = *set == &allow_groups
@@ -391,11 +400,11 @@ static bool is_current_by_name(struct nl *nft, const struct desired *d)
 
 		if (nft_get_elem(nft, *set, &key, &elem, NULL) > 0 &&
 		    is_same_network(elem.comment, d->comment))
-			owned_elements_append_value(&s.elements, *set, &key, &elem.data);
+			owned_elements_append_value(&actual.elements, *set, &key, &elem.data);
 	}
 
-	return owned_elements_find(nft, ports, ours, &s.elements, NULL) >= 0 &&
-	       is_current(nft, d, &s, NULL) > 0;
+	return owned_elements_find(nft, ports, own_filter, &actual.elements, NULL) >= 0 &&
+	       is_current(nft, d, &actual, NULL) > 0;
 }
 
 /* ---- changing nftables ------------------------------------------------------------------------- */
@@ -420,70 +429,73 @@ static bool keeps_set(const struct allow_rules *rules, const char *name)
 }
 
 /* Elements and chains that stay are not recreated: a packet could miss them during the commit. */
-static void put_deletions(struct nft_batch *b, const struct desired *d, const struct actual *s)
+static void put_deletions(struct nft_batch *b, const struct desired *d, const struct actual *actual)
 {
-	for (const struct owned_element *x = s->elements.list; x < s->elements.list + s->elements.n;
-	     x++)
-		if (!has_element(&d->elements, x))
-			nft_del_elem(b, x->set, &x->key);
-	for (size_t i = 0; i < s->chains.n; i++)
-		nft_flush_chain(b, &(struct nft_chain){ &ruleset_inet_table, s->chains.v[i] });
-	for (size_t i = 0; i < s->chains.n; i++)
-		if (!wants_chain(&d->rules, s->chains.v[i]))
-			nft_del_chain(b,
-				      &(struct nft_chain){ &ruleset_inet_table, s->chains.v[i] });
-	for (size_t i = 0; i < s->sets.n; i++)
-		if (!keeps_set(&d->rules, s->sets.v[i]))
-			nft_del_set(b, &(struct nft_set){ &ruleset_inet_table, s->sets.v[i] });
+	for (const struct owned_element *element = actual->elements.list;
+	     element < actual->elements.list + actual->elements.count; element++)
+		if (!has_element(&d->elements, element))
+			nft_del_elem(b, element->set, &element->key);
+	for (size_t i = 0; i < actual->chains.count; i++)
+		nft_flush_chain(b, &(struct nft_chain){ &ruleset_inet_table,
+							actual->chains.items[i] });
+	for (size_t i = 0; i < actual->chains.count; i++)
+		if (!wants_chain(&d->rules, actual->chains.items[i]))
+			nft_del_chain(b, &(struct nft_chain){ &ruleset_inet_table,
+							      actual->chains.items[i] });
+	for (size_t i = 0; i < actual->sets.count; i++)
+		if (!keeps_set(&d->rules, actual->sets.items[i]))
+			nft_del_set(b, &(struct nft_set){ &ruleset_inet_table,
+							  actual->sets.items[i] });
 }
 
-static void put_additions(struct nft_batch *b, const struct desired *d, const struct actual *s)
+static void put_additions(struct nft_batch *b, const struct desired *d, const struct actual *actual)
 {
 	const struct allow_rules *rules = &d->rules;
 
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id))
-			ruleset_build(b, &allow_rulesets[id], &s->shared[id]);
-	if (!s->has_mark_rule) {
+			ruleset_build(b, &allow_rulesets[id], &actual->rulesets[id]);
+	if (!actual->has_mark_rule) {
 		nft_ensure_chain(b, &allow_mark_chain, NULL);
 		nft_add_rules(b, &allow_mark_chain, allow_mark_rules, 0);
 	}
 	if (allow_list_has_lan_names(&rules->lists->egress))
 		for (size_t i = 0; allow_container_link_sets[i]; i++)
 			nft_add_set(b, allow_container_link_sets[i]);
-	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
-		if (x->boxes || !strlist_has(&s->sets, x->name))
-			nft_add_set(b, &x->set);
-		if (x->boxes)
-			acl_put_boxes(b, x->boxes, &x->set, NULL);
+	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
+		if (set->boxes || !strlist_has(&actual->sets, set->name))
+			nft_add_set(b, &set->set);
+		if (set->boxes)
+			acl_put_boxes(b, set->boxes, &set->set, NULL);
 	}
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
 		const struct nft_chain chain = allow_rules_get_chain(rules, id);
 
-		if (*chain.name && !strlist_has(&s->chains, chain.name))
+		if (*chain.name && !strlist_has(&actual->chains, chain.name))
 			nft_add_chain(b, &chain, d->comment);
 	}
 	allow_rules_put(b, rules);
-	for (const struct owned_element *x = d->elements.list; x < d->elements.list + d->elements.n;
-	     x++)
-		if (!has_element(&s->elements, x))
-			nft_add_elem(b, x->set, &x->key, x->data.len ? &x->data : NULL, d->comment);
+	for (const struct owned_element *element = d->elements.list;
+	     element < d->elements.list + d->elements.count; element++)
+		if (!has_element(&actual->elements, element))
+			nft_add_elem(b, element->set, &element->key,
+				     element->data.len ? &element->data : NULL, d->comment);
 }
 
 /* In the transaction that creates the sets, so that no connection finds them empty. */
 static void put_recorded_addresses(struct nft_batch *b, const struct allow_rules *rules,
-				   const struct actual *s)
+				   const struct actual *actual)
 {
 	AUTO(address_record_clear) struct address_record record = { 0 };
 	bool is_read = false;
 
-	for (const struct allow_set *x = rules->sets; x < rules->sets + rules->n_sets; x++) {
-		if (!x->entry || strlist_has(&s->sets, x->name))
+	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
+		if (!set->entry || strlist_has(&actual->sets, set->name))
 			continue;
 		if (!is_read && address_record_read(rules->lists->network, &record, NULL) < 0)
 			return;
 		is_read = true;
-		name_set_put_recorded(b, x, &record);
+		name_set_put_recorded(b, set, &record);
 	}
 }
 
@@ -502,14 +514,14 @@ static int note_other_user(const struct nft_elem *elem, void *data)
 }
 
 /* @ret: the hooks that no network needs once @d is applied.  Return: 0 or a negative errno. */
-static int find_unused_hooks(struct nl *nft, const struct desired *d, const struct actual *s,
+static int find_unused_hooks(struct nl *nft, const struct desired *d, const struct actual *actual,
 			     bool ret[N_RULESETS], struct err *e)
 {
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++) {
 		struct other_user other = { d->comment };
 		int r;
 
-		if (wants_ruleset(d, id) || !s->shared[id].chain_exists[0])
+		if (wants_ruleset(d, id) || !actual->rulesets[id].chain_exists[0])
 			continue;
 		r = nft_dump_elems_complete(nft, allow_ruleset_users[id], note_other_user, &other,
 					    e);
@@ -521,18 +533,18 @@ static int find_unused_hooks(struct nl *nft, const struct desired *d, const stru
 	return 0;
 }
 
-static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
+static void put_shared_deletions(struct nft_batch *b, const struct actual *actual)
 {
 	for (size_t i = 0; i < N_RULESETS; i++)
 		for (size_t k = 0; k < allow_rulesets[i].n_chains; k++)
-			if (s->shared[i].chain_exists[k])
+			if (actual->rulesets[i].chain_exists[k])
 				nft_del_chain(b, &allow_rulesets[i].chains[k].chain);
 	for (size_t i = 0; allow_shared_sets[i]; i++)
-		if (strlist_has(&s->shared_sets, allow_shared_sets[i]->name))
+		if (strlist_has(&actual->shared_sets, allow_shared_sets[i]->name))
 			nft_del_set(b, allow_shared_sets[i]);
-	if (s->has_mark_chain)
+	if (actual->has_mark_chain)
 		nft_del_chain(b, &allow_mark_chain);
-	if (s->has_old_mark_chain)
+	if (actual->has_old_mark_chain)
 		nft_del_chain(b, &allow_old_mark_chain);
 }
 
@@ -540,35 +552,35 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *s)
 static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, bool refills,
 			 struct err *e)
 {
-	const struct nft_set *const second_tests = allow_ruleset_users[SHARED_POSTROUTING];
-	AUTO(actual_clear) struct actual s = { .comment = d->comment };
+	const struct nft_set *const recheck_map = allow_ruleset_users[SHARED_POSTROUTING];
+	AUTO(actual_clear) struct actual actual = { .comment = d->comment };
 	bool is_unused[N_RULESETS] = { false };
 	struct nft_batch b;
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nft, &genid, e)) < 0 || (r = actual_read(nft, &s, e)) < 0 ||
-	    (r = is_current(nft, d, &s, e)) != 0)
+	if ((r = nft_get_genid(nft, &genid, e)) < 0 || (r = actual_read(nft, &actual, e)) < 0 ||
+	    (r = is_current(nft, d, &actual, e)) != 0)
 		return r < 0 ? r : 0;
 	if (dry_run)
 		return 1;
-	if ((d->rules.lists || s.has_other_networks) &&
-	    (r = find_unused_hooks(nft, d, &s, is_unused, e)) < 0)
+	if ((d->rules.lists || actual.has_other_networks) &&
+	    (r = find_unused_hooks(nft, d, &actual, is_unused, e)) < 0)
 		return r;
 	nft_begin_batch(&b, nft, genid);
-	put_deletions(&b, d, &s);
+	put_deletions(&b, d, &actual);
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (is_unused[id])
 			nft_del_chain(&b, &allow_rulesets[id].chains->chain);
 	/* This map exists only with its hook, because 2.3.0 would not remove it. */
-	if (is_unused[SHARED_POSTROUTING] && strlist_has(&s.shared_sets, second_tests->name))
-		nft_del_set(&b, second_tests);
+	if (is_unused[SHARED_POSTROUTING] && strlist_has(&actual.shared_sets, recheck_map->name))
+		nft_del_set(&b, recheck_map);
 	if (d->rules.lists)
-		put_additions(&b, d, &s);
-	else if (!s.has_other_networks)
-		put_shared_deletions(&b, &s);
+		put_additions(&b, d, &actual);
+	else if (!actual.has_other_networks)
+		put_shared_deletions(&b, &actual);
 	if (refills)
-		put_recorded_addresses(&b, &d->rules, &s);
+		put_recorded_addresses(&b, &d->rules, &actual);
 	r = nft_commit(&b, e);
 
 	return r < 0 ? r : 1;
@@ -593,7 +605,7 @@ static int reconcile(struct nl *nft, const struct desired *d, bool dry_run, stru
 /* Whether the hooks, elements and chains of @d exist, judged by lookups alone. */
 static bool is_still_installed(struct nl *nft, struct desired *d)
 {
-	const struct element_filter ours = { comment_matches, d->comment };
+	const struct element_filter own_filter = { comment_matches, d->comment };
 	struct ruleset_state state;
 
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
@@ -602,29 +614,31 @@ static bool is_still_installed(struct nl *nft, struct desired *d)
 		     !state.installed))
 			return false;
 
-	return owned_elements_match(nft, &d->elements, ours, NULL) == (int)d->elements.n &&
+	return owned_elements_match(nft, &d->elements, own_filter, NULL) ==
+		       (int)d->elements.count &&
 	       are_chains_current(nft, &d->rules, false, NULL) > 0;
 }
 
 /* A full comparison dumps the bridge's ports, which grow with its containers. */
-static int desired_init(struct desired *d, const struct allow_bridge *a, struct err *e)
+static int desired_init(struct desired *d, const struct allow_bridge *request, struct err *e)
 {
 	AUTO(other_ports_clear) struct other_ports others = { 0 };
 	struct owner owner;
 	int r;
 
-	format_comment(a->lists->network, d->comment);
-	if (!has_lists(a->lists))
+	format_comment(request->lists->network, d->comment);
+	if (!has_lists(request->lists))
 		return 0;
-	owner_init_network(&owner, a->lists->network);
-	d->is_installed = a->is_checked && desired_build(d, a, owner.group, &others, NULL) == 0 &&
-			  d->rules.lists && is_still_installed(a->nft, d);
+	owner_init_network(&owner, request->lists->network);
+	d->is_installed = request->already_checked &&
+			  desired_build(d, request, owner.group, &others, NULL) == 0 &&
+			  d->rules.lists && is_still_installed(request->nft, d);
 	if (d->is_installed)
 		return 0;
 	desired_clear(d);
-	r = list_ports(a, owner.group, &others, e);
+	r = list_ports(request, owner.group, &others, e);
 
-	return r < 0 ? r : desired_build(d, a, owner.group, &others, e);
+	return r < 0 ? r : desired_build(d, request, owner.group, &others, e);
 }
 
 /* ---- the bridge -------------------------------------------------------------------------------- */
@@ -652,21 +666,21 @@ static int remove_lists(struct nl *route, struct nl *nft, const struct link *bri
 	return bridge ? set_alias(route, bridge, "", e) : 0;
 }
 
-static int install_lists(const struct allow_bridge *a, const struct desired *d, struct err *e)
+static int install_lists(const struct allow_bridge *request, const struct desired *d, struct err *e)
 {
-	const int index = a->link->index;
+	const int index = request->link->index;
 	int r;
 
-	if ((r = set_alias(a->route, a->link, d->comment, e)) < 0 ||
-	    (!d->fails_closed && (r = tc_mark_filter_del(a->route, index, e)) < 0) ||
-	    (r = reconcile(a->nft, d, false, e)) < 0)
+	if ((r = set_alias(request->rtnl, request->link, d->comment, e)) < 0 ||
+	    (!d->fails_closed && (r = tc_mark_filter_del(request->rtnl, index, e)) < 0) ||
+	    (r = reconcile(request->nft, d, false, e)) < 0)
 		return r;
 	if (!d->fails_closed)
 		return 0;
-	r = tc_mark_filter_is_current(a->route, index, e);
+	r = tc_mark_filter_is_current(request->rtnl, index, e);
 	if (r == 0)
-		r = tc_mark_filter_add(a->route, index, e);
-	if (r == -ENOENT && !allow_lists_have_keywords(a->lists))
+		r = tc_mark_filter_add(request->rtnl, index, e);
+	if (r == -ENOENT && !allow_lists_have_keywords(request->lists))
 		return 0;
 
 	return r < 0 ? err_wrap(e, r,
@@ -697,25 +711,25 @@ static int has_bridge(struct nl *nft, const struct nft_set *set, const char *bri
 }
 
 /* A plain ACL falls back to its jumps by address, and a network without containers needs no lists. */
-static int evict_holder(const struct allow_bridge *a, const char *holder, struct err *e)
+static int evict_holder(const struct allow_bridge *request, const char *holder, struct err *e)
 {
 	AUTO(other_ports_clear) struct other_ports others = { 0 };
 	struct owner owner;
 	int r;
 
-	owner_init_network(&owner, a->lists->network);
-	if ((r = list_ports(a, owner.group, &others, e)) < 0)
+	owner_init_network(&owner, request->lists->network);
+	if ((r = list_ports(request, owner.group, &others, e)) < 0)
 		return r;
 	/* After a flush the kind of list is unknown, and the filter must stay. */
 	if (others.has_containers &&
-	    (has_bridge(a->nft, &allow_bridges, a->link->name, NULL) <= 0 ||
-	     has_bridge(a->nft, &allow_exclusive, a->link->name, NULL) != 0))
+	    (has_bridge(request->nft, &allow_bridges, request->link->name, NULL) <= 0 ||
+	     has_bridge(request->nft, &allow_exclusive, request->link->name, NULL) != 0))
 		return err_cni(e, CNI_E_CONFIG,
 			       "network %s cannot use the bridge %s: the allow-list of network%s "
 			       "covers all of it; give one of them another bridge",
-			       a->lists->network, a->link->name, holder + PREFIX_LEN);
+			       request->lists->network, request->link->name, holder + PREFIX_LEN);
 
-	return remove_lists(a->route, a->nft, a->link, holder, e);
+	return remove_lists(request->rtnl, request->nft, request->link, holder, e);
 }
 
 /*
@@ -727,61 +741,63 @@ bool allow_bridge_may_change(const struct link *link, const struct allow_lists *
 	return has_lists(lists) || *link->alias || link->never_up;
 }
 
-int allow_bridge_apply(const struct allow_bridge *a, struct err *e)
+int allow_bridge_apply(const struct allow_bridge *request, struct err *e)
 {
 	AUTO(desired_clear) struct desired d = { 0 };
 	char holder[NFT_COMMENT_SIZE];
-	struct allow_bridge fresh = *a;
-	struct link link = *a->link;
-	int held, r;
+	struct allow_bridge updated = *request;
+	struct link link = *request->link;
+	int has_holder, r;
 
-	if ((r = desired_init(&d, a, e)) < 0)
+	if ((r = desired_init(&d, request, e)) < 0)
 		return r;
-	held = find_holder(a->nft, a->link, holder, e);
-	if (held < 0)
-		return d.rules.lists ? held : 0;
-	if (held && !is_same_network(holder, d.comment)) {
-		if (!a->is_add && !d.rules.lists)
+	has_holder = find_holder(request->nft, request->link, holder, e);
+	if (has_holder < 0)
+		return d.rules.lists ? has_holder : 0;
+	if (has_holder && !is_same_network(holder, d.comment)) {
+		if (!request->is_add && !d.rules.lists)
 			return 0;
-		if ((r = evict_holder(a, holder, e)) < 0)
+		if ((r = evict_holder(request, holder, e)) < 0)
 			return r;
-		held = 0;
+		has_holder = 0;
 		if (has_prefix(link.alias))
 			*link.alias = '\0';
 	}
-	fresh.link = &link;
+	updated.link = &link;
 	if (!d.rules.lists)
-		return (a->prune || has_lists(a->lists)) &&
-				       (held ||
-					tc_mark_filter_exists(a->route, link.index, NULL) > 0)
-			       ? remove_lists(a->route, a->nft, &link, d.comment, e)
+		return (request->prune || has_lists(request->lists)) &&
+				       (has_holder ||
+					tc_mark_filter_exists(request->rtnl, link.index, NULL) > 0)
+			       ? remove_lists(request->rtnl, request->nft, &link, d.comment, e)
 			       : 0;
 
-	return install_lists(&fresh, &d, e);
+	return install_lists(&updated, &d, e);
 }
 
-int allow_bridge_check(const struct allow_bridge *a, struct err *e)
+int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 {
 	AUTO(desired_clear) struct desired d = { 0 };
-	const char *bridge = a->link->name;
+	const char *bridge = request->link->name;
 	char holder[NFT_COMMENT_SIZE];
 	int differs, has_filter, r;
 
-	if ((r = desired_init(&d, a, e)) < 0)
+	if ((r = desired_init(&d, request, e)) < 0)
 		return r;
-	if (!d.rules.lists && ((!a->prune && !has_lists(a->lists)) ||
-			       ((r = find_holder(a->nft, a->link, holder, NULL)) != 0 &&
+	if (!d.rules.lists && ((!request->prune && !has_lists(request->lists)) ||
+			       ((r = find_holder(request->nft, request->link, holder, NULL)) != 0 &&
 				(r < 0 || !is_same_network(holder, d.comment)))))
 		return 0;
-	if ((r = has_filter = tc_mark_filter_exists(a->route, a->link->index, e)) < 0 ||
-	    (r = differs = reconcile(a->nft, &d, true, e)) < 0)
+	if ((r = has_filter = tc_mark_filter_exists(request->rtnl, request->link->index, e)) < 0 ||
+	    (r = differs = reconcile(request->nft, &d, true, e)) < 0)
 		return r;
 	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
-	if (differs && d.rules.lists && !a->prune && !allow_lists_have_keywords(a->lists))
-		differs = has_bridge(a->nft, &allow_unknown, bridge, NULL) <= 0 ||
-			  ruleset_check(a->nft, &allow_rulesets[SHARED_INET], NULL) < 0 ||
-			  ruleset_check(a->nft, &allow_rulesets[SHARED_BEFORE_FORWARD], NULL) < 0 ||
-			  allow_bridge_is_cut_off(a->lists->network, bridge) != 0;
+	if (differs && d.rules.lists && !request->prune &&
+	    !allow_lists_have_keywords(request->lists))
+		differs = has_bridge(request->nft, &allow_unknown, bridge, NULL) <= 0 ||
+			  ruleset_check(request->nft, &allow_rulesets[SHARED_INET], NULL) < 0 ||
+			  ruleset_check(request->nft, &allow_rulesets[SHARED_BEFORE_FORWARD],
+					NULL) < 0 ||
+			  allow_bridge_is_cut_off(request->lists->network, bridge) != 0;
 	if (differs)
 		return err_cni(e, CNI_E_CHECK,
 			       "the allow-lists of " PHRASE_THE_BRIDGE "%s" PHRASE_NFT_OUTDATED
@@ -791,7 +807,8 @@ int allow_bridge_check(const struct allow_bridge *a, struct err *e)
 		return err_cni(e, CNI_E_CHECK,
 			       PHRASE_THE_BRIDGE "%s %s the tc filter of an allow-list", bridge,
 			       has_filter ? "still has" : "lacks");
-	if (has_filter && (r = tc_mark_filter_is_current(a->route, a->link->index, e)) <= 0)
+	if (has_filter &&
+	    (r = tc_mark_filter_is_current(request->rtnl, request->link->index, e)) <= 0)
 		return r
 			       ?: err_cni(e, CNI_E_CHECK,
 					  PHRASE_THE_BRIDGE
@@ -849,8 +866,8 @@ int allow_bridge_prune(struct nl *nft, struct err *e)
 	int r = owned_elements_find(nft, sets, (struct element_filter){ is_list_comment }, &owned,
 				    e);
 
-	for (size_t i = 0; r == 0 && i < owned.n; i++)
-		if (if_nametoindex((const char *)owned.list[i].key.b) == 0 && errno == ENODEV)
+	for (size_t i = 0; r == 0 && i < owned.count; i++)
+		if (if_nametoindex((const char *)owned.list[i].key.bytes) == 0 && errno == ENODEV)
 			r = remove_lists(NULL, nft, NULL, owned.list[i].tag, e);
 
 	return r == -EOPNOTSUPP ? 0 : r;

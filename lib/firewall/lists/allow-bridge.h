@@ -32,14 +32,14 @@ struct nl;
 
 /* Everything is borrowed. */
 struct allow_bridge {
-	struct nl *route, *nft;
+	struct nl *rtnl, *nft;
 	const struct link *link;
 	const struct allow_lists *lists;
 	bool is_routed; /* the bridge itself has the containers' gateway address */
 	bool is_add;	/* a container is about to join */
 	bool prune;	/* remove or replace what @lists no longer asks for; always with @is_add */
 	/* These lists have just been checked for another container: only test that they still exist. */
-	bool is_checked;
+	bool already_checked;
 };
 
 /* Whether allow_bridge_apply() may have work, judged without a request to the kernel. */
@@ -51,10 +51,10 @@ bool allow_bridge_may_change(const struct link *link, const struct allow_lists *
  * Return: 1 if the bridge now fails closed, else 0; -EINVAL with CNI_E_CONFIG if it cannot hold a
  * list with keywords, or another network's list forbids sharing it; or another errno.
  */
-int allow_bridge_apply(const struct allow_bridge *a, struct err *e);
+int allow_bridge_apply(const struct allow_bridge *request, struct err *e);
 
 /* Return: as allow_bridge_apply(); or -ESTALE with CNI_E_CHECK if that would change something. */
-int allow_bridge_check(const struct allow_bridge *a, struct err *e);
+int allow_bridge_check(const struct allow_bridge *request, struct err *e);
 
 /*
  * A bridge hands frames for 01:80:c2:00:00:0X to the IP stack of the port itself, past the bridge's

@@ -111,7 +111,7 @@ int allow_log_reload(struct allow_log *log)
 		return -errno;
 	if (st.st_nlink == 0)
 		return -ENOENT;
-	if (header.magic != MAGIC || header.source.group > UINT16_MAX)
+	if (header.magic != MAGIC || header.source.nflog_group > UINT16_MAX)
 		return -EBADMSG;
 	header.source.bridge[sizeof(header.source.bridge) - 1] = '\0';
 	log->header = header;
@@ -194,24 +194,24 @@ static enum eviction_rank get_eviction_rank(const char *network)
 /* At the limit, delete the oldest log of the lowest rank.  Return: whether there is room for another. */
 static bool make_room_for_log(const struct strlist *in_use)
 {
-	AUTO(strlist_clear) struct strlist all = { 0 };
+	AUTO(strlist_clear) struct strlist networks = { 0 };
 	enum eviction_rank lowest = RANK_EXISTING;
 	int64_t oldest_us = INT64_MAX;
 	const char *oldest = NULL;
 
-	allow_log_list_networks(&all);
-	if (all.n < ALLOW_LOG_FILES)
+	allow_log_list_networks(&networks);
+	if (networks.count < ALLOW_LOG_FILES)
 		return true;
-	for (size_t i = 0; i < all.n; i++) {
-		const int64_t modified_us = get_modified_us(all.v[i]);
-		const enum eviction_rank rank = get_eviction_rank(all.v[i]);
+	for (size_t i = 0; i < networks.count; i++) {
+		const int64_t modified_us = get_modified_us(networks.items[i]);
+		const enum eviction_rank rank = get_eviction_rank(networks.items[i]);
 
-		if (strlist_has(in_use, all.v[i]))
+		if (strlist_has(in_use, networks.items[i]))
 			continue;
 		if (rank < lowest || (rank == lowest && modified_us < oldest_us)) {
 			lowest = rank;
 			oldest_us = modified_us;
-			oldest = all.v[i];
+			oldest = networks.items[i];
 		}
 	}
 	if (oldest)
@@ -319,13 +319,13 @@ bool allow_log_is_probe(const struct allow_log *log, const char *target, int64_t
 
 /* ---- containers ------------------------------------------------------------ */
 
-struct allow_log_container allow_log_make_container(const char *link, const char *id,
+struct allow_log_container allow_log_make_container(const char *host_ifname, const char *id,
 						    const char *name)
 {
-	struct allow_log_container c = { .link = "" };
+	struct allow_log_container c = { .host_ifname = "" };
 
 	id = container_id_strip_namespace(id);
-	snprintf(c.link, sizeof(c.link), "%.15s", link);
+	snprintf(c.host_ifname, sizeof(c.host_ifname), "%.15s", host_ifname);
 	snprintf(c.id, sizeof(c.id), "%.12s", id);
 	snprintf(c.name, sizeof(c.name), "%.72s", name ? container_name_strip_mark(name) : c.id);
 
@@ -334,7 +334,7 @@ struct allow_log_container allow_log_make_container(const char *link, const char
 
 struct allow_log_container allow_log_container_of_zone(const struct zone_entry *entry)
 {
-	return allow_log_make_container(entry->link, entry->container, entry->names[0]);
+	return allow_log_make_container(entry->host_ifname, entry->container_id, entry->names[0]);
 }
 
 static bool has_name(const struct allow_log_container *c)
@@ -345,7 +345,7 @@ static bool has_name(const struct allow_log_container *c)
 static bool is_same_container(const struct allow_log_container *a,
 			      const struct allow_log_container *b)
 {
-	return strcmp(a->link, b->link) == 0 &&
+	return strcmp(a->host_ifname, b->host_ifname) == 0 &&
 	       (strcmp(a->name, b->name) == 0 || !has_name(a) || !has_name(b));
 }
 
@@ -354,7 +354,7 @@ static bool is_same_container(const struct allow_log_container *a,
 /* Consecutive slots of a table. */
 struct slots {
 	const struct table *table;
-	size_t first, n;
+	size_t first, count;
 	uint8_t *bytes; /* owned */
 };
 
@@ -374,27 +374,28 @@ static int read_slots(const struct allow_log *log, const struct table *table, si
 		       : 0;
 }
 
-static int read_bucket(const struct allow_log *log, const struct allow_log_entry *x,
+static int read_bucket(const struct allow_log *log, const struct allow_log_entry *entry,
 		       struct slots *ret)
 {
-	const struct table *table = &tables[x->kind];
-	uint32_t hash = hash_table_fnv1a(&x->address, sizeof(x->address));
+	const struct table *table = &tables[entry->kind];
+	uint32_t hash = hash_table_fnv1a(&entry->address, sizeof(entry->address));
 
-	if (x->kind != ALLOW_LOG_HOLDER)
-		hash += hash_table_fnv1a(x->container.link, strlen(x->container.link)) +
-			hash_table_fnv1a(x->name, strlen(x->name)) +
-			3 * hash_table_fnv1a(&x->peer, sizeof(x->peer)) +
-			5 * hash_table_fnv1a(&x->port, sizeof(x->port));
+	if (entry->kind != ALLOW_LOG_HOLDER)
+		hash += hash_table_fnv1a(entry->container.host_ifname,
+					 strlen(entry->container.host_ifname)) +
+			hash_table_fnv1a(entry->name, strlen(entry->name)) +
+			3 * hash_table_fnv1a(&entry->peer, sizeof(entry->peer)) +
+			5 * hash_table_fnv1a(&entry->port, sizeof(entry->port));
 	hash ^= hash >> 16;
 
 	return read_slots(log, table, hash % (table->n_slots / BUCKET_SLOTS) * BUCKET_SLOTS,
 			  BUCKET_SLOTS, ret);
 }
 
-static uint32_t compute_checksum(const struct allow_log_entry *x, const struct table *table)
+static uint32_t compute_checksum(const struct allow_log_entry *entry, const struct table *table)
 {
-	return hash_table_fnv1a((const uint8_t *)x + sizeof(x->checksum),
-				table->slot_size - sizeof(x->checksum));
+	return hash_table_fnv1a((const uint8_t *)entry + sizeof(entry->checksum),
+				table->slot_size - sizeof(entry->checksum));
 }
 
 static bool is_address(const struct ip_addr *ip)
@@ -414,23 +415,24 @@ static bool get_slot(const struct slots *s, size_t i, struct allow_log_entry *re
 	memcpy(ret, s->bytes + i * size, size);
 
 	return !ret->name[sizeof(ret->name) - 1] &&
-	       !ret->container.link[sizeof(ret->container.link) - 1] &&
+	       !ret->container.host_ifname[sizeof(ret->container.host_ifname) - 1] &&
 	       !ret->container.id[sizeof(ret->container.id) - 1] &&
 	       !ret->container.name[sizeof(ret->container.name) - 1];
 }
 
-static bool is_valid(const struct allow_log_entry *x, const struct table *table)
+static bool is_valid(const struct allow_log_entry *entry, const struct table *table)
 {
-	if (x->checksum != compute_checksum(x, table) || x->kind > ALLOW_LOG_LOOKUP ||
-	    tables[x->kind].offset != table->offset || x->verdict > ALLOW_LOG_AUDITED ||
-	    x->n_addresses > ALLOW_LOG_ADDRESSES || !is_address(&x->address) || x->first_us < 0 ||
-	    x->last_us < allow_log_oldest())
+	if (entry->checksum != compute_checksum(entry, table) || entry->kind > ALLOW_LOG_LOOKUP ||
+	    tables[entry->kind].offset != table->offset || entry->verdict > ALLOW_LOG_AUDITED ||
+	    entry->n_addresses > ALLOW_LOG_ADDRESSES || !is_address(&entry->address) ||
+	    entry->first_us < 0 || entry->last_us < allow_log_oldest())
 		return false;
-	for (size_t i = 0; i < x->n_addresses; i++)
-		if (!is_address(&x->addresses[i]))
+	for (size_t i = 0; i < entry->n_addresses; i++)
+		if (!is_address(&entry->addresses[i]))
 			return false;
 
-	return x->kind == ALLOW_LOG_HOLDER || x->kind == ALLOW_LOG_LOOKUP || is_address(&x->peer);
+	return entry->kind == ALLOW_LOG_HOLDER || entry->kind == ALLOW_LOG_LOOKUP ||
+	       is_address(&entry->peer);
 }
 
 static bool get_valid_slot(const struct slots *s, size_t i, struct allow_log_entry *ret)
@@ -439,11 +441,11 @@ static bool get_valid_slot(const struct slots *s, size_t i, struct allow_log_ent
 }
 
 static bool put_slot(const struct allow_log *log, const struct slots *s, size_t i,
-		     struct allow_log_entry *x)
+		     struct allow_log_entry *entry)
 {
-	x->checksum = compute_checksum(x, s->table);
+	entry->checksum = compute_checksum(entry, s->table);
 
-	return write_at(log, s->table->offset + (s->first + i) * s->table->slot_size, x,
+	return write_at(log, s->table->offset + (s->first + i) * s->table->slot_size, entry,
 			s->table->slot_size);
 }
 
@@ -466,32 +468,32 @@ static bool is_repeat(const struct allow_log_entry *a, const struct allow_log_en
 	       is_same_container(&a->container, &b->container);
 }
 
-static void merge_earlier(struct allow_log_entry *x, const struct allow_log_entry *old)
+static void merge_earlier(struct allow_log_entry *entry, const struct allow_log_entry *old)
 {
-	x->count = old->count + (old->count < UINT32_MAX);
-	x->first_us = old->first_us;
-	x->has_records |= old->has_records;
-	if (!has_name(&x->container))
-		x->container = old->container;
-	for (size_t i = 0; i < old->n_addresses && x->n_addresses < ALLOW_LOG_ADDRESSES; i++)
-		if (!allow_log_has_address(x, &old->addresses[i]))
-			x->addresses[x->n_addresses++] = old->addresses[i];
+	entry->count = old->count + (old->count < UINT32_MAX);
+	entry->first_us = old->first_us;
+	entry->has_records |= old->has_records;
+	if (!has_name(&entry->container))
+		entry->container = old->container;
+	for (size_t i = 0; i < old->n_addresses && entry->n_addresses < ALLOW_LOG_ADDRESSES; i++)
+		if (!allow_log_has_address(entry, &old->addresses[i]))
+			entry->addresses[entry->n_addresses++] = old->addresses[i];
 }
 
-/* Return: the slot for @x, which gets what its earlier entry had.  An eviction is counted. */
+/* Return: the slot for @entry, which gets what its earlier entry had.  An eviction is counted. */
 static size_t choose_slot(struct allow_log *log, const struct slots *bucket,
-			  struct allow_log_entry *x)
+			  struct allow_log_entry *entry)
 {
 	int64_t oldest_us = INT64_MAX;
 	struct allow_log_entry old;
 	size_t oldest = 0;
 
-	for (size_t i = 0; i < bucket->n; i++) {
+	for (size_t i = 0; i < bucket->count; i++) {
 		const bool is_used = get_slot(bucket, i, &old);
 		const int64_t last_us = is_used ? old.last_us : INT64_MIN;
 
-		if (is_used && is_repeat(&old, x) && is_valid(&old, bucket->table)) {
-			merge_earlier(x, &old);
+		if (is_used && is_repeat(&old, entry) && is_valid(&old, bucket->table)) {
+			merge_earlier(entry, &old);
 			return i;
 		}
 		if (last_us < oldest_us) {
@@ -499,10 +501,10 @@ static size_t choose_slot(struct allow_log *log, const struct slots *bucket,
 			oldest = i;
 		}
 	}
-	if (x->kind != ALLOW_LOG_HOLDER && get_valid_slot(bucket, oldest, &old))
+	if (entry->kind != ALLOW_LOG_HOLDER && get_valid_slot(bucket, oldest, &old))
 		allow_log_add_loss(log,
-				   x->kind == ALLOW_LOG_LOOKUP ? ALLOW_LOSS_LOOKUPS
-							       : ALLOW_LOSS_CONNECTIONS,
+				   entry->kind == ALLOW_LOG_LOOKUP ? ALLOW_LOSS_LOOKUPS
+								   : ALLOW_LOSS_CONNECTIONS,
 				   1, old.first_us, old.last_us);
 
 	return oldest;
@@ -511,34 +513,36 @@ static size_t choose_slot(struct allow_log *log, const struct slots *bucket,
 void allow_log_add(struct allow_log *log, const struct allow_log_entry *event)
 {
 	AUTO(slots_clear) struct slots bucket = { 0 };
-	struct allow_log_entry x = *event;
+	struct allow_log_entry entry = *event;
 	char peer[IP_STRLEN];
 
-	x.count = 1;
-	x.first_us = x.last_us;
-	if (x.kind != ALLOW_LOG_HOLDER)
-		x.is_probe |= allow_log_is_probe(log,
-						 x.kind == ALLOW_LOG_LOOKUP ? x.name
-									    : ip_str(&x.peer, peer),
-						 x.last_us);
-	if (read_bucket(log, &x, &bucket) < 0 ||
-	    !put_slot(log, &bucket, choose_slot(log, &bucket, &x), &x))
-		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, x.last_us, x.last_us);
+	entry.count = 1;
+	entry.first_us = entry.last_us;
+	if (entry.kind != ALLOW_LOG_HOLDER)
+		entry.is_probe |= allow_log_is_probe(log,
+						     entry.kind == ALLOW_LOG_LOOKUP
+							     ? entry.name
+							     : ip_str(&entry.peer, peer),
+						     entry.last_us);
+	if (read_bucket(log, &entry, &bucket) < 0 ||
+	    !put_slot(log, &bucket, choose_slot(log, &bucket, &entry), &entry))
+		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, entry.last_us, entry.last_us);
 }
 
 void allow_log_name_holder(const char *network, const struct allow_log_container *container)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 	AUTO(slots_clear) struct slots s = { 0 };
-	struct allow_log_entry x;
+	struct allow_log_entry entry;
 
 	if (allow_log_open(network, &log) < 0 ||
 	    read_slots(&log, &tables[ALLOW_LOG_HOLDER], 0, ALLOW_LOG_HOLDERS, &s) < 0)
 		return;
-	for (size_t i = 0; i < s.n; i++)
-		if (get_valid_slot(&s, i, &x) && strcmp(x.container.link, container->link) == 0) {
-			x.container = *container;
-			(void)put_slot(&log, &s, i, &x);
+	for (size_t i = 0; i < s.count; i++)
+		if (get_valid_slot(&s, i, &entry) &&
+		    strcmp(entry.container.host_ifname, container->host_ifname) == 0) {
+			entry.container = *container;
+			(void)put_slot(&log, &s, i, &entry);
 		}
 }
 
@@ -546,22 +550,23 @@ void allow_log_name_holder(const char *network, const struct allow_log_container
 
 void allow_log_entries_clear(struct allow_log_entries *entries)
 {
-	free(entries->v);
+	free(entries->items);
 	*entries = (struct allow_log_entries){ 0 };
 }
 
 int allow_log_read_table(const struct allow_log *log, enum allow_log_kind kind,
-			 struct allow_log_entries *to)
+			 struct allow_log_entries *entries)
 {
 	AUTO(slots_clear) struct slots s = { 0 };
 	const int r = read_slots(log, &tables[kind], 0, tables[kind].n_slots, &s);
-	struct allow_log_entry x;
+	struct allow_log_entry entry;
 
-	for (size_t i = 0; r == 0 && i < s.n; i++) {
-		if (!get_valid_slot(&s, i, &x))
+	for (size_t i = 0; r == 0 && i < s.count; i++) {
+		if (!get_valid_slot(&s, i, &entry))
 			continue;
-		to->v = array_grow(to->v, to->n, &to->capacity, sizeof(x));
-		to->v[to->n++] = x;
+		entries->items = array_grow(entries->items, entries->count, &entries->capacity,
+					    sizeof(entry));
+		entries->items[entries->count++] = entry;
 	}
 
 	return r;
@@ -583,15 +588,15 @@ int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, s
 
 	if (r < 0)
 		return err_sys(e, -r, "read a log in %s", allow_log_dir());
-	for (size_t i = 0; i < ret->n; i++) {
-		struct allow_log_container *c = &ret->v[i].container;
+	for (size_t i = 0; i < ret->count; i++) {
+		struct allow_log_container *c = &ret->items[i].container;
 
-		for (size_t k = 0; !has_name(c) && k < holders.n; k++)
-			if (strcmp(holders.v[k].container.link, c->link) == 0)
-				*c = holders.v[k].container;
+		for (size_t k = 0; !has_name(c) && k < holders.count; k++)
+			if (strcmp(holders.items[k].container.host_ifname, c->host_ifname) == 0)
+				*c = holders.items[k].container;
 	}
-	if (ret->n > 0)
-		qsort(ret->v, ret->n, sizeof(*ret->v), compare_times);
+	if (ret->count > 0)
+		qsort(ret->items, ret->count, sizeof(*ret->items), compare_times);
 
 	return 0;
 }
@@ -599,17 +604,17 @@ int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, s
 bool allow_log_find_holder(const struct allow_log *log, const struct ip_addr *address,
 			   struct allow_log_container *ret)
 {
-	struct allow_log_entry x = { .kind = ALLOW_LOG_HOLDER, .address = *address };
+	struct allow_log_entry entry = { .kind = ALLOW_LOG_HOLDER, .address = *address };
 	AUTO(slots_clear) struct slots bucket = { 0 };
 	int64_t latest_us = 0;
 
-	if (read_bucket(log, &x, &bucket) < 0)
+	if (read_bucket(log, &entry, &bucket) < 0)
 		return false;
-	for (size_t i = 0; i < bucket.n; i++)
-		if (get_valid_slot(&bucket, i, &x) && ip_equal(&x.address, address) &&
-		    x.last_us > latest_us) {
-			latest_us = x.last_us;
-			*ret = x.container;
+	for (size_t i = 0; i < bucket.count; i++)
+		if (get_valid_slot(&bucket, i, &entry) && ip_equal(&entry.address, address) &&
+		    entry.last_us > latest_us) {
+			latest_us = entry.last_us;
+			*ret = entry.container;
 		}
 
 	return latest_us > 0;
@@ -629,14 +634,14 @@ const char *allow_log_escape(const char *text, char buf[ALLOW_LOG_ESCAPED_STRLEN
 	return buf;
 }
 
-const char *allow_log_format_protocol(const struct allow_log_entry *x,
+const char *allow_log_format_protocol(const struct allow_log_entry *entry,
 				      char buf[ALLOW_LOG_PROTOCOL_STRLEN])
 {
-	const uint8_t protocol = x->protocol == IPPROTO_ICMPV6 ? IPPROTO_ICMP : x->protocol;
+	const uint8_t protocol = entry->protocol == IPPROTO_ICMPV6 ? IPPROTO_ICMP : entry->protocol;
 
 	snprintf(buf, ALLOW_LOG_PROTOCOL_STRLEN, "%u", protocol);
 
-	return x->kind == ALLOW_LOG_LOOKUP ? "dns" : ip_protocol_find_name(protocol) ?: buf;
+	return entry->kind == ALLOW_LOG_LOOKUP ? "dns" : ip_protocol_find_name(protocol) ?: buf;
 }
 
 /* ---- ageing ---------------------------------------------------------------- */
@@ -645,7 +650,7 @@ const char *allow_log_format_protocol(const struct allow_log_entry *x,
 static bool erase_old_entries(const struct allow_log *log)
 {
 	const int64_t limit_us = allow_log_oldest();
-	struct allow_log_entry x;
+	struct allow_log_entry entry;
 	bool has_events = false;
 
 	for (size_t k = 0; k < ARRAY_SIZE(table_kinds); k++) {
@@ -653,10 +658,10 @@ static bool erase_old_entries(const struct allow_log *log)
 		AUTO(slots_clear) struct slots s = { 0 };
 
 		has_events |= read_slots(log, table, 0, table->n_slots, &s) < 0;
-		for (size_t i = 0; i < s.n; i++) {
-			if (!get_slot(&s, i, &x))
+		for (size_t i = 0; i < s.count; i++) {
+			if (!get_slot(&s, i, &entry))
 				continue;
-			if (x.last_us < limit_us)
+			if (entry.last_us < limit_us)
 				(void)put_slot(log, &s, i, &(struct allow_log_entry){ 0 });
 			else
 				has_events |= table_kinds[k] != ALLOW_LOG_HOLDER;
@@ -681,15 +686,16 @@ void allow_log_remove_if_empty(const char *network)
 /* The logger keeps the modification time of a watched log recent. */
 void allow_log_prune(void)
 {
-	AUTO(strlist_clear) struct strlist all = { 0 };
+	AUTO(strlist_clear) struct strlist networks = { 0 };
 
-	allow_log_list_networks(&all);
-	for (size_t i = 0; i < all.n; i++) {
+	allow_log_list_networks(&networks);
+	for (size_t i = 0; i < networks.count; i++) {
 		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
-		const bool is_old = get_modified_us(all.v[i]) < allow_log_oldest();
+		const bool is_old = get_modified_us(networks.items[i]) < allow_log_oldest();
 
-		if (is_old || (allow_log_open(all.v[i], &log) == 0 && !erase_old_entries(&log) &&
-			       log.header.mode == ALLOW_LOG_NO_LIST && log.header.since_us != 0))
-			remove_log(all.v[i]);
+		if (is_old ||
+		    (allow_log_open(networks.items[i], &log) == 0 && !erase_old_entries(&log) &&
+		     log.header.mode == ALLOW_LOG_NO_LIST && log.header.since_us != 0))
+			remove_log(networks.items[i]);
 	}
 }

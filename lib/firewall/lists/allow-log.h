@@ -45,9 +45,9 @@ enum allow_log_verdict {
 };
 
 struct allow_log_container {
-	char link[16]; /* the host's end of its veth pair, which identifies the attachment */
-	char id[13];   /* short */
-	char name[73]; /* @id while no name is known; "": the container is unknown */
+	char host_ifname[16]; /* the host's end of its veth pair, which identifies the attachment */
+	char id[13];	      /* short */
+	char name[73];	      /* @id while no name is known; "": the container is unknown */
 };
 
 struct allow_log_entry {
@@ -93,9 +93,9 @@ struct allow_log_header {
 	struct allow_log_source {
 		char bridge[16];
 		/* Since when no logger has died or lacked a group; INT64_MAX: the rules may lack it. */
-		int64_t bound_us;
-		int64_t alive_us; /* it last said that it watches the network; 0: it has stopped */
-		uint32_t group;	  /* of NFLOG; 0: none, so no connection is logged */
+		int64_t bound_since_us;
+		int64_t heartbeat_us; /* it last said that it watches the network; 0: it has stopped */
+		uint32_t nflog_group; /* of NFLOG; 0: none, so no connection is logged */
 		uint32_t unused;
 	} source;
 	struct allow_log_loss {
@@ -118,8 +118,8 @@ struct allow_log {
 	}
 
 struct allow_log_entries {
-	struct allow_log_entry *v; /* owned */
-	size_t n, capacity;
+	struct allow_log_entry *items; /* owned */
+	size_t count, capacity;
 };
 
 int64_t allow_log_now(void);
@@ -182,7 +182,7 @@ void allow_log_mark_probe(struct allow_log *log, const char *target, bool begins
 bool allow_log_is_probe(const struct allow_log *log, const char *target, int64_t time_us);
 
 /* @name: NULL if it has none.  Strings are cut to fit. */
-struct allow_log_container allow_log_make_container(const char *link, const char *id,
+struct allow_log_container allow_log_make_container(const char *host_ifname, const char *id,
 						    const char *name);
 struct allow_log_container allow_log_container_of_zone(const struct zone_entry *entry);
 
@@ -200,7 +200,7 @@ void allow_log_name_holder(const char *network, const struct allow_log_container
  * ALLOW_LOG_INGRESS share one.  Return: 0 or a negative errno.
  */
 int allow_log_read_table(const struct allow_log *log, enum allow_log_kind kind,
-			 struct allow_log_entries *to);
+			 struct allow_log_entries *entries);
 
 /*
  * All connections and lookups, by the time of their last repeat.  A container that had no name yet
@@ -222,7 +222,7 @@ const char *allow_log_escape(const char *text, char buf[ALLOW_LOG_ESCAPED_STRLEN
 
 /* "dns" for a lookup; else the protocol's name, or its number in @buf. */
 #define ALLOW_LOG_PROTOCOL_STRLEN 4
-const char *allow_log_format_protocol(const struct allow_log_entry *x,
+const char *allow_log_format_protocol(const struct allow_log_entry *entry,
 				      char buf[ALLOW_LOG_PROTOCOL_STRLEN]);
 
 #endif

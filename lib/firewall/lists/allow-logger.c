@@ -42,12 +42,12 @@ static bool has_response(int fd, int wait_ms)
 static bool await_response(int fd, int wait_ms)
 {
 	AUTO_FREE char *path = format_stuck_path();
-	int stuck;
+	int stuck_fd;
 
 	if (!allow_logger_is_stuck() && has_response(fd, wait_ms))
 		return true;
-	stuck = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	cleanup_fd(&stuck);
+	stuck_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	cleanup_fd(&stuck_fd);
 	/* The logger may have responded, and deleted the file, just before it was created. */
 	if (!has_response(fd, 0))
 		return false;
@@ -60,11 +60,12 @@ static bool await_response(int fd, int wait_ms)
 static int connect_to_logger(void)
 {
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct sockaddr_un to = { .sun_family = AF_UNIX };
+	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 
-	snprintf(to.sun_path, sizeof(to.sun_path), "%s/" ALLOW_LOGGER_SOCKET, allow_log_dir());
+	snprintf(addr.sun_path, sizeof(addr.sun_path), "%s/" ALLOW_LOGGER_SOCKET, allow_log_dir());
 
-	return fd < 0 || connect(fd, (struct sockaddr *)&to, sizeof(to)) < 0 ? -errno : MOVE_FD(fd);
+	return fd < 0 || connect(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0 ? -errno
+										 : MOVE_FD(fd);
 }
 
 /* Return: 0; -EAGAIN if the logger is stuck; another negative errno if none runs. */
@@ -87,7 +88,7 @@ int allow_logger_watch(const struct allow_logger_request *rq, struct err *e)
 {
 	const struct helper logger = { .name = ALLOW_LOGGER_NAME,
 				       .description = "log of refused connections",
-				       .dir = allow_log_dir() };
+				       .state_dir = allow_log_dir() };
 	int r;
 
 	/* `heddle network log` cannot see them, and the logger would keep the user's namespace. */
@@ -97,7 +98,8 @@ int allow_logger_watch(const struct allow_logger_request *rq, struct err *e)
 	if (r == 0 || r == -EAGAIN)
 		return 0;
 	r = helper_check_installed(&logger, e);
-	if (r == 0 && file_make_dirs(logger.dir, 0700) == 0 && helper_start(&logger, NULL) == 0)
+	if (r == 0 && file_make_dirs(logger.state_dir, 0700) == 0 &&
+	    helper_start(&logger, NULL) == 0)
 		(void)call_logger(rq, CHANGE_MS);
 
 	return r;
@@ -126,7 +128,7 @@ bool allow_logger_is_stuck(void)
 
 bool allow_logger_is_dead(const struct allow_log *log)
 {
-	AUTO_FD int fd = log->header.source.alive_us ? connect_to_logger() : -EAGAIN;
+	AUTO_FD int fd = log->header.source.heartbeat_us ? connect_to_logger() : -EAGAIN;
 
 	return fd == -ECONNREFUSED || fd == -ENOENT;
 }
@@ -137,14 +139,14 @@ void allow_logger_mark_probe(const char *target, bool begins)
 	bool responds = true;
 
 	allow_log_list_networks(&networks);
-	for (size_t i = 0; i < networks.n; i++) {
+	for (size_t i = 0; i < networks.count; i++) {
 		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-		if (allow_log_open(networks.v[i], &log) < 0 || !log.header.source.alive_us)
+		if (allow_log_open(networks.items[i], &log) < 0 || !log.header.source.heartbeat_us)
 			continue;
 		/* The logger must see the probe before the next one replaces its mark. */
 		if (!begins && responds)
-			responds = allow_logger_sync(networks.v[i]);
+			responds = allow_logger_sync(networks.items[i]);
 		allow_log_mark_probe(&log, target, begins);
 	}
 }
@@ -153,7 +155,7 @@ uint16_t allow_logger_get_group(const char *network)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-	return allow_log_open(network, &log) < 0 ? 0 : (uint16_t)log.header.source.group;
+	return allow_log_open(network, &log) < 0 ? 0 : (uint16_t)log.header.source.nflog_group;
 }
 
 void allow_logger_set_mode(const char *network, enum allow_log_mode mode)

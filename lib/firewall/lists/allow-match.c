@@ -49,33 +49,33 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 	*f->device = '\0';
 	f->is_container_network = false;
 	if (is_dnat || route_is_local_address(route, &f->peer, NULL) > 0) {
-		f->place = ALLOW_PLACE_HOST;
+		f->peer_location = ALLOW_PLACE_HOST;
 		return;
 	}
 	index = route_lookup_oif(route, NULL, &f->peer, NULL);
 	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
 		memcpy(f->device, link.name, sizeof(f->device));
 	if (scope == ALLOW_SCOPE_SPECIAL)
-		f->place = ALLOW_PLACE_NONE;
+		f->peer_location = ALLOW_PLACE_NONE;
 	else if (scope == ALLOW_SCOPE_PRIVATE ||
 		 (link.type == ARPHRD_ETHER &&
 		  route_find_connected_link(route, &f->peer, NULL) > 0))
-		f->place = ALLOW_PLACE_LAN;
+		f->peer_location = ALLOW_PLACE_LAN;
 	else
-		f->place = ALLOW_PLACE_INTERNET;
-	f->is_container_network = f->place == ALLOW_PLACE_LAN &&
+		f->peer_location = ALLOW_PLACE_INTERNET;
+	f->is_container_network = f->peer_location == ALLOW_PLACE_LAN &&
 				  is_container_network(&link, &f->peer);
 }
 
 void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
-			      const struct ip_addr *dialled, struct allow_flow *f)
+			      const struct ip_addr *orig_dst, struct allow_flow *f)
 {
 	struct link link;
 	int index;
 
 	if (!allow_list_has_kind(list, ALLOW_DEV))
 		return;
-	index = route_lookup_oif(route, dialled, &f->peer, NULL);
+	index = route_lookup_oif(route, orig_dst, &f->peer, NULL);
 	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
 		memcpy(f->device, link.name, sizeof(f->device));
 }
@@ -89,11 +89,11 @@ static bool matches_peer(const struct allow_entry *entry, const struct allow_flo
 	case ALLOW_ANY:
 		return true;
 	case ALLOW_INTERNET:
-		return f->place == ALLOW_PLACE_INTERNET;
+		return f->peer_location == ALLOW_PLACE_INTERNET;
 	case ALLOW_LAN:
-		return f->place == ALLOW_PLACE_LAN;
+		return f->peer_location == ALLOW_PLACE_LAN;
 	case ALLOW_HOST:
-		return f->place == ALLOW_PLACE_HOST;
+		return f->peer_location == ALLOW_PLACE_HOST;
 	case ALLOW_DEV:
 		return strcmp(entry->name, f->device) == 0;
 	default:
@@ -104,7 +104,7 @@ static bool matches_peer(const struct allow_entry *entry, const struct allow_flo
 static const struct allow_entry *find_match(const struct allow_list *list,
 					    const struct allow_flow *f, bool is_exception)
 {
-	for (size_t i = 0; i < list->n; i++) {
+	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *entry = &list->entries[i];
 
 		if ((entry->kind == ALLOW_EXCEPT) == is_exception && matches_peer(entry, f) &&
@@ -137,7 +137,7 @@ bool allow_list_permits(const struct allow_list *list, const struct allow_flow *
 bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)
 {
 	return entry->kind == ALLOW_NAME && !f->is_container_network &&
-	       f->place == (entry->is_lan ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
+	       f->peer_location == (entry->is_lan ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
 	       allow_entry_matches_port(entry, f->protocol, f->port);
 }
 
@@ -151,7 +151,7 @@ bool allow_list_permits_by_name(struct nl *nft, const char *network, const struc
 	const struct nft_value key = nft_build_key(&set, &f->peer);
 	struct nft_elem elem;
 
-	for (size_t i = 0; i < list->n; i++) {
+	for (size_t i = 0; i < list->count; i++) {
 		if (!allow_name_could_permit(&list->entries[i], f))
 			continue;
 		allow_name_set(network, &list->entries[i], f->peer.family, name);
@@ -168,7 +168,7 @@ const char *allow_list_find_recorded_name(const struct allow_list *list,
 {
 	const struct named_address *pair = NULL;
 
-	for (size_t i = 0; !pair && i < list->n; i++)
+	for (size_t i = 0; !pair && i < list->count; i++)
 		if (allow_name_could_permit(&list->entries[i], f))
 			pair = address_record_find(record, &list->entries[i], &f->peer);
 
@@ -179,9 +179,9 @@ struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *n
 {
 	struct allow_entry entry = { .kind = ALLOW_CIDR, .cidr = ip_host_net(&f->peer) }, named;
 
-	if (f->place == ALLOW_PLACE_HOST)
+	if (f->peer_location == ALLOW_PLACE_HOST)
 		entry = (struct allow_entry){ .kind = ALLOW_HOST };
-	else if (f->place == ALLOW_PLACE_INTERNET && name &&
+	else if (f->peer_location == ALLOW_PLACE_INTERNET && name &&
 		 allow_entry_parse(name, ALLOW_EGRESS, &named, NULL) == 0 &&
 		 named.kind == ALLOW_NAME && !named.is_lan)
 		entry = named;

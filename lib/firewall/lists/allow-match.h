@@ -26,7 +26,7 @@ struct allow_flow {
 	uint8_t protocol;
 	uint16_t port; /* as dialled */
 	/* From allow_flow_locate().  Ingress has only @device, from allow_flow_locate_client(). */
-	enum allow_place place;
+	enum allow_place peer_location;
 	char device[IFNAMSIZ];	   /* by which it leaves or arrives; "": none */
 	bool is_container_network; /* a part of ALLOW_PLACE_LAN that lan= names do not open */
 	/* Egress to a published port: the destination after DNAT; unset if it is not known. */
@@ -34,16 +34,16 @@ struct allow_flow {
 	uint16_t dnat_port;
 };
 
-/* Set the members from @f->place on.  @is_dnat: the connection goes to a published port. */
+/* Set the members from @f->peer_location on.  @is_dnat: the connection goes to a published port. */
 void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
 
 /*
  * Set @f->device for the ingress @list, if that has dev= entries.  Neither conntrack nor the log has the
  * input interface, so this takes that of the route back to the client.
- * @dialled: the address of this host that the client has connected to, or NULL.
+ * @orig_dst: the address of this host that the client has connected to, or NULL.
  */
 void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
-			      const struct ip_addr *dialled, struct allow_flow *f);
+			      const struct ip_addr *orig_dst, struct allow_flow *f);
 
 /* Return: the except= entry that refuses @f, before or after DNAT; or NULL. */
 const struct allow_entry *allow_list_find_exception(const struct allow_list *list,

@@ -40,8 +40,8 @@ static char *format_engine_bridge_match(const struct strlist *links)
 {
 	char *match = xstrdup("oifname \"" HASHED_BRIDGE_PREFIX "*\"");
 
-	for (size_t i = 0, n = 0; i < links->n && n < LAN_BRIDGES_MAX; i++) {
-		const char *name = links->v[i];
+	for (size_t i = 0, n = 0; i < links->count && n < LAN_BRIDGES_MAX; i++) {
+		const char *name = links->items[i];
 		AUTO_FREE char *before = NULL;
 
 		if (strncmp(name, HASHED_BRIDGE_PREFIX, strlen(HASHED_BRIDGE_PREFIX)) != 0 ||
@@ -88,7 +88,7 @@ int allow_lists_parse(const struct jnode *firewall, const char *network, struct 
 	if (jn_get(firewall, "egress", &n))
 		r = allow_json_has_keywords(n.json)
 			    ? parse_keyword_list(&n, ALLOW_EGRESS, &l.egress, e)
-			    : acl_parse(&n, network, ACL_EGRESS, &l.plain, e);
+			    : acl_parse(&n, network, ACL_EGRESS, &l.plain_acl, e);
 	if (r == 0 && jn_get(firewall, "ingress", &n) && allow_json_has_keywords(n.json))
 		r = parse_keyword_list(&n, ALLOW_INGRESS, &l.ingress, e);
 	if (r == 0 && jn_get(firewall, "allowMode", &n))
@@ -106,7 +106,7 @@ void allow_lists_clear(struct allow_lists *l)
 {
 	allow_list_clear(&l->egress);
 	allow_list_clear(&l->ingress);
-	acl_clear(&l->plain);
+	acl_clear(&l->plain_acl);
 }
 
 /* ---- names and sets ---------------------------------------------------------------------------- */
@@ -121,12 +121,12 @@ static enum nft_type get_ip_type(uint8_t family)
 	return family == AF_INET ? NFT_TYPE_IPV4 : NFT_TYPE_IPV6;
 }
 
-static const char *format_set_name(const char *network, const char *stem, const char *more,
+static const char *format_set_name(const char *network, const char *stem, const char *variant,
 				   uint8_t family, char buf[ALLOW_OBJECT_STRLEN])
 {
 	char suffix[ALLOW_OBJECT_STRLEN];
 
-	snprintf(suffix, sizeof(suffix), "%s%s_%c", stem, more, family == AF_INET ? '4' : '6');
+	snprintf(suffix, sizeof(suffix), "%s%s_%c", stem, variant, family == AF_INET ? '4' : '6');
 
 	return allow_object_name(network, suffix, buf);
 }
@@ -175,9 +175,9 @@ void allow_init_name_set(struct allow_set *ret, const char *network,
 	allow_name_set(network, entry, family, ret->name);
 }
 
-static struct allow_set *append_set(struct allow_rules *r, struct nft_set set)
+static struct allow_set *append_set(struct allow_rules *rules, struct nft_set set)
 {
-	struct allow_set *s = &r->sets[r->n_sets++];
+	struct allow_set *s = &rules->sets[rules->n_sets++];
 
 	s->set = set;
 	s->set.table = &ruleset_inet_table;
@@ -186,26 +186,27 @@ static struct allow_set *append_set(struct allow_rules *r, struct nft_set set)
 	return s;
 }
 
-static void append_box_set(struct allow_rules *r, enum allow_direction direction, uint8_t family,
-			   const struct acl *boxes)
+static void append_box_set(struct allow_rules *rules, enum allow_direction direction,
+			   uint8_t family, const struct acl *boxes)
 {
 	struct allow_set *s = append_set(
-		r, (struct nft_set){
-			   .comment = "address of the other side . protocol . destination port",
-			   .key = { get_ip_type(family), NFT_TYPE_PROTO, NFT_TYPE_PORT },
-			   .ranges = true });
+		rules, (struct nft_set){
+			       .comment = "address of the other side . protocol . destination port",
+			       .key = { get_ip_type(family), NFT_TYPE_PROTO, NFT_TYPE_PORT },
+			       .is_interval = true });
 
-	format_set_name(r->lists->network, direction == ALLOW_EGRESS ? "out_" : "in_", r->version,
-			family, s->name);
+	format_set_name(rules->lists->network, direction == ALLOW_EGRESS ? "out_" : "in_",
+			rules->version, family, s->name);
 	s->boxes = boxes;
 }
 
-static void append_list_sets(struct allow_rules *r, enum allow_direction direction, uint8_t family)
+static void append_list_sets(struct allow_rules *rules, enum allow_direction direction,
+			     uint8_t family)
 {
-	append_box_set(r, direction, family, &r->boxes[direction]);
+	append_box_set(rules, direction, family, &rules->boxes[direction]);
 	for (int has_port = 0; has_port < 2; has_port++)
-		allow_init_refused_set(&r->sets[r->n_sets++], r->lists->network, direction, family,
-				       has_port);
+		allow_init_refused_set(&rules->sets[rules->n_sets++], rules->lists->network,
+				       direction, family, has_port);
 }
 
 static bool needs_scope(const struct allow_list *egress)
@@ -214,39 +215,39 @@ static bool needs_scope(const struct allow_list *egress)
 	       allow_list_has_kind(egress, ALLOW_LAN) || allow_list_has_kind(egress, ALLOW_NAME);
 }
 
-static void append_scope_sets(struct allow_rules *r, uint8_t family)
+static void append_scope_sets(struct allow_rules *rules, uint8_t family)
 {
-	const struct allow_lists *l = r->lists;
+	const struct allow_lists *l = rules->lists;
 	const enum nft_type ip = get_ip_type(family);
 	struct allow_set *s = append_set(
-		r,
+		rules,
 		(struct nft_set){
 			.comment = "recent destinations twice, to compare them with the next hop",
 			.key = { ip, ip },
 			.timeout_s = 1 });
 
 	format_set_name(l->network, "self", "", family, s->name);
-	for (size_t i = 0; i < l->egress.n; i++)
+	for (size_t i = 0; i < l->egress.count; i++)
 		if (l->egress.entries[i].kind == ALLOW_NAME)
-			allow_init_name_set(&r->sets[r->n_sets++], l->network,
+			allow_init_name_set(&rules->sets[rules->n_sets++], l->network,
 					    &l->egress.entries[i], family);
 }
 
-static void compute_version(struct allow_rules *r)
+static void compute_version(struct allow_rules *rules)
 {
-	const struct allow_lists *l = r->lists;
+	const struct allow_lists *l = rules->lists;
 	AUTO_FREE char *egress = allow_list_format(&l->egress),
 		       *ingress = allow_list_format(&l->ingress);
-	AUTO_FREE char *all = xasprintf("%d %d %u %s %s %s %s%s", RULES_VERSION, l->audit,
-					l->log_group, r->bridge, l->plain.name, egress, ingress,
-					r->engine_bridges ?: "");
+	AUTO_FREE char *text = xasprintf("%d %d %u %s %s %s %s%s", RULES_VERSION, l->audit,
+					 l->log_group, rules->bridge, l->plain_acl.name, egress,
+					 ingress, rules->engine_bridge_match ?: "");
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
 
 	SHA256_Init(&ctx);
-	SHA256_Update(&ctx, (const uint8_t *)all, strlen(all));
+	SHA256_Update(&ctx, (const uint8_t *)text, strlen(text));
 	SHA256_Final(digest, &ctx);
-	snprintf(r->version, sizeof(r->version), "%02x%02x%02x%02x", digest[0], digest[1],
+	snprintf(rules->version, sizeof(rules->version), "%02x%02x%02x%02x", digest[0], digest[1],
 		 digest[2], digest[3]);
 }
 
@@ -260,7 +261,7 @@ static void compute_boxes(struct acl *ret, const struct allow_list *list,
 			  enum allow_direction direction)
 {
 	snprintf(ret->name, sizeof(ret->name), "boxes");
-	for (size_t i = 0; i < list->n && acl_is_set(ret); i++)
+	for (size_t i = 0; i < list->count && acl_is_set(ret); i++)
 		if (is_box(&list->entries[i], direction) &&
 		    acl_add_entry(ret, &list->entries[i]) < 0)
 			acl_clear(ret);
@@ -270,7 +271,7 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 {
 	switch (id) {
 	case ALLOW_CHAIN_OUT:
-		return l->egress.is_set || acl_is_set(&l->plain);
+		return l->egress.is_set || acl_is_set(&l->plain_acl);
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
 		return l->ingress.is_set;
@@ -298,12 +299,12 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 		"host", "published",  "scope",	     "public",	     "internet",
 		"lan",	"refuse_out", "recheck_out", "recheck_host", "drop_out"
 	};
-	const size_t sets_per_family = 8 + lists->egress.n;
+	const size_t sets_per_family = 8 + lists->egress.count;
 
 	*ret = (struct allow_rules){ .lists = lists, .bridge = bridge };
 	ret->sets = xcalloc(ARRAY_SIZE(families) * sets_per_family, sizeof(*ret->sets));
 	if (allow_list_has_lan_names(&lists->egress))
-		ret->engine_bridges = format_engine_bridge_match(links);
+		ret->engine_bridge_match = format_engine_bridge_match(links);
 	compute_version(ret);
 	compute_boxes(&ret->boxes[ALLOW_EGRESS], &lists->egress, ALLOW_EGRESS);
 	compute_boxes(&ret->boxes[ALLOW_INGRESS], &lists->ingress, ALLOW_INGRESS);
@@ -311,8 +312,8 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 		if (needs_chain(lists, id))
 			allow_object_name(lists->network, names[id], ret->chains[id]);
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
-		if (acl_is_set(&lists->plain))
-			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain);
+		if (acl_is_set(&lists->plain_acl))
+			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain_acl);
 		if (lists->egress.is_set)
 			append_list_sets(ret, ALLOW_EGRESS, families[i]);
 		if (lists->ingress.is_set)
@@ -325,29 +326,30 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 	}
 }
 
-void allow_rules_clear(struct allow_rules *r)
+void allow_rules_clear(struct allow_rules *rules)
 {
-	free(r->sets);
-	free(r->engine_bridges);
-	acl_clear(&r->boxes[ALLOW_EGRESS]);
-	acl_clear(&r->boxes[ALLOW_INGRESS]);
-	*r = (struct allow_rules){ 0 };
+	free(rules->sets);
+	free(rules->engine_bridge_match);
+	acl_clear(&rules->boxes[ALLOW_EGRESS]);
+	acl_clear(&rules->boxes[ALLOW_INGRESS]);
+	*rules = (struct allow_rules){ 0 };
 }
 
 /* ---- rules for entries ------------------------------------------------------------------------- */
 
 /* A chain that is being filled. */
 struct writer {
-	struct nft_batch *b;
-	const struct allow_rules *r;
+	struct nft_batch *batch;
+	const struct allow_rules *rules;
 	struct nft_chain chain;
 	enum allow_direction direction;
 	bool is_translated; /* DNAT may have changed the destination */
-	bool drops;	    /* it belongs to a recheck */
-	char refusal[ALLOW_OBJECT_STRLEN + sizeof("goto ")]; /* the verdict for a refused packet */
+	bool is_recheck;    /* it belongs to a recheck */
+	char refuse_verdict[ALLOW_OBJECT_STRLEN +
+			    sizeof("goto ")]; /* the verdict for a refused packet */
 };
 
-#define RULE(w, comment, ...) nft_add_rule((w)->b, &(w)->chain, (comment), __VA_ARGS__)
+#define RULE(w, comment, ...) nft_add_rule((w)->batch, &(w)->chain, (comment), __VA_ARGS__)
 
 /* The match for an entry's protocol and ports, with a final space; or "". */
 static const char *format_port_match(const struct writer *w, const struct allow_entry *entry,
@@ -389,7 +391,7 @@ static const char *format_peer_match(const struct writer *w, const struct allow_
 	else if (entry->kind == ALLOW_NAME)
 		snprintf(buf, MATCH_STRLEN, "%1$s daddr @%2$s update @%2$s { %1$s daddr } ",
 			 get_ip_word(family),
-			 allow_name_set(w->r->lists->network, entry, family, set));
+			 allow_name_set(w->rules->lists->network, entry, family, set));
 	else if (ip_is_set(&entry->cidr.addr) && entry->cidr.len == 0)
 		snprintf(buf, MATCH_STRLEN, "meta nfproto %s ",
 			 family == AF_INET ? "ipv4" : "ipv6");
@@ -416,7 +418,7 @@ static void put_entry(const struct writer *w, const struct allow_entry *entry)
 	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN], port[MATCH_STRLEN];
 
 	if (entry->kind == ALLOW_HOST && w->direction == ALLOW_EGRESS && !w->is_translated &&
-	    !w->drops)
+	    !w->is_recheck)
 		allow = "meta priority set " FOR_HOST " accept";
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
 		if (ip_is_set(&entry->cidr.addr) ? entry->cidr.addr.family != families[i]
@@ -424,27 +426,29 @@ static void put_entry(const struct writer *w, const struct allow_entry *entry)
 			continue;
 		RULE(w, allow_entry_format(entry, comment), "%s%s%s",
 		     format_port_match(w, entry, families[i], port),
-		     format_peer_match(w, entry, families[i], peer), refuses ? w->refusal : allow);
+		     format_peer_match(w, entry, families[i], peer),
+		     refuses ? w->refuse_verdict : allow);
 	}
 }
 
 static void put_entries(const struct writer *w, enum allow_kind kind)
 {
-	const struct allow_lists *l = w->r->lists;
+	const struct allow_lists *l = w->rules->lists;
 	const struct allow_list *list = w->direction == ALLOW_EGRESS ? &l->egress : &l->ingress;
 
-	for (size_t i = 0; i < list->n; i++)
+	for (size_t i = 0; i < list->count; i++)
 		if (list->entries[i].kind == kind)
 			put_entry(w, &list->entries[i]);
 }
 
 static void put_box_lookups(const struct writer *w, const char *verdict)
 {
-	const struct acl *boxes = w->direction == ALLOW_EGRESS && acl_is_set(&w->r->lists->plain)
-					  ? &w->r->lists->plain
-					  : &w->r->boxes[w->direction];
+	const struct acl *boxes = w->direction == ALLOW_EGRESS &&
+						  acl_is_set(&w->rules->lists->plain_acl)
+					  ? &w->rules->lists->plain_acl
+					  : &w->rules->boxes[w->direction];
 
-	for (const struct allow_set *s = w->r->sets; s < w->r->sets + w->r->n_sets; s++)
+	for (const struct allow_set *s = w->rules->sets; s < w->rules->sets + w->rules->n_sets; s++)
 		if (s->boxes == boxes && acl_count_boxes(boxes, &s->set) > 0)
 			RULE(w, "on the list", "%s %s . meta l4proto . th dport @%s %s",
 			     s->set.key[0] == NFT_TYPE_IPV4 ? "ip" : "ip6",
@@ -458,32 +462,32 @@ static void put_egress_addresses(const struct writer *w)
 {
 	put_entries(w, ALLOW_EXCEPT);
 	RULE(w, "to a published port", "ct status dnat jump %s",
-	     w->r->chains[ALLOW_CHAIN_PUBLISHED]);
-	RULE(w, "not on the list", "ct status dnat %s", w->refusal);
+	     w->rules->chains[ALLOW_CHAIN_PUBLISHED]);
+	RULE(w, "not on the list", "ct status dnat %s", w->refuse_verdict);
 	put_box_lookups(w, "accept");
-	if (!acl_is_set(&w->r->boxes[ALLOW_EGRESS]))
+	if (!acl_is_set(&w->rules->boxes[ALLOW_EGRESS]))
 		put_entries(w, ALLOW_CIDR);
 }
 
 static void put_out_chain(struct writer *w)
 {
-	if (acl_is_set(&w->r->lists->plain)) {
+	if (acl_is_set(&w->rules->lists->plain_acl)) {
 		put_box_lookups(w, "return");
 		RULE(w, "not on the list", "drop");
 		return;
 	}
-	RULE(w, "its own network", "oifname \"%s\" accept", w->r->bridge);
-	if (w->drops)
+	RULE(w, "its own network", "oifname \"%s\" accept", w->rules->bridge);
+	if (w->is_recheck)
 		RULE(w, "to a virtual server of this host",
 		     "meta priority " FOR_HOST " meta priority set 0 accept");
 	put_egress_addresses(w);
 	put_entries(w, ALLOW_DEV);
-	if (*w->r->chains[ALLOW_CHAIN_SCOPE])
-		RULE(w, "internet, lan and names", "jump %s", w->r->chains[ALLOW_CHAIN_SCOPE]);
+	if (*w->rules->chains[ALLOW_CHAIN_SCOPE])
+		RULE(w, "internet, lan and names", "jump %s", w->rules->chains[ALLOW_CHAIN_SCOPE]);
 	/* IPVS changes the destination between the two tests, and sets no DNAT status. */
-	if (w->drops)
-		RULE(w, "to a virtual server", "jump %s", w->r->chains[ALLOW_CHAIN_PUBLISHED]);
-	RULE(w, "not on the list", "%s", w->refusal);
+	if (w->is_recheck)
+		RULE(w, "to a virtual server", "jump %s", w->rules->chains[ALLOW_CHAIN_PUBLISHED]);
+	RULE(w, "not on the list", "%s", w->refuse_verdict);
 }
 
 /* The DNS server's addresses are those of ruleset-inet.c. */
@@ -504,13 +508,13 @@ static void put_host_chain(struct writer *w)
 	}
 	put_egress_addresses(w);
 	put_entries(w, ALLOW_HOST);
-	RULE(w, "not on the list", "%s", w->refusal);
+	RULE(w, "not on the list", "%s", w->refuse_verdict);
 }
 
 static void put_published_chain(struct writer *w)
 {
 	w->is_translated = true;
-	snprintf(w->refusal, sizeof(w->refusal), "return");
+	snprintf(w->refuse_verdict, sizeof(w->refuse_verdict), "return");
 	put_entries(w, ALLOW_EXCEPT);
 	put_entries(w, ALLOW_HOST);
 	put_entries(w, ALLOW_CIDR);
@@ -530,9 +534,10 @@ static void put_scope_chain(struct writer *w)
 		if (p->scope == ALLOW_SCOPE_SPECIAL)
 			RULE(w, "neither internet nor lan", "%s return", match);
 		else if (p->scope == ALLOW_SCOPE_PRIVATE)
-			RULE(w, "private", "%s goto %s", match, w->r->chains[ALLOW_CHAIN_LAN]);
+			RULE(w, "private", "%s goto %s", match, w->rules->chains[ALLOW_CHAIN_LAN]);
 		else
-			RULE(w, "public", "%s goto %s", match, w->r->chains[ALLOW_CHAIN_PUBLIC]);
+			RULE(w, "public", "%s goto %s", match,
+			     w->rules->chains[ALLOW_CHAIN_PUBLIC]);
 	}
 }
 
@@ -542,29 +547,30 @@ static void put_scope_chain(struct writer *w)
  */
 static void put_public_chain(struct writer *w)
 {
-	const char *internet = w->r->chains[ALLOW_CHAIN_INTERNET];
+	const char *internet = w->rules->chains[ALLOW_CHAIN_INTERNET];
 
 	RULE(w, "through a tunnel", "meta oiftype != 1 goto %s", internet);
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
 		const char *ip = get_ip_word(families[i]);
 		char set[ALLOW_OBJECT_STRLEN];
 
-		format_set_name(w->r->lists->network, "self", "", families[i], set);
+		format_set_name(w->rules->lists->network, "self", "", families[i], set);
 		RULE(w, "behind a router",
 		     "update @%s { %s daddr . %s daddr } %s daddr . rt %s nexthop != @%s goto %s",
 		     set, ip, ip, ip, ip, set, internet);
 		RULE(w, "on a link of this host", "%s daddr . rt %s nexthop @%s goto %s", ip, ip,
-		     set, w->r->chains[ALLOW_CHAIN_LAN]);
+		     set, w->rules->chains[ALLOW_CHAIN_LAN]);
 	}
 }
 
 static void put_names(const struct writer *w, bool is_lan)
 {
-	const struct allow_list *list = &w->r->lists->egress;
+	const struct allow_list *list = &w->rules->lists->egress;
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		if (x->kind == ALLOW_NAME && x->is_lan == is_lan)
-			put_entry(w, x);
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++)
+		if (entry->kind == ALLOW_NAME && entry->is_lan == is_lan)
+			put_entry(w, entry);
 }
 
 static void put_internet_chain(struct writer *w)
@@ -578,12 +584,12 @@ static void put_lan_chain(struct writer *w)
 	static const char comment[] = "a container network, closed to names";
 
 	put_entries(w, ALLOW_LAN);
-	if (!allow_list_has_lan_names(&w->r->lists->egress))
+	if (!allow_list_has_lan_names(&w->rules->lists->egress))
 		return;
 	RULE(w, comment, "oifname \"%s*\" return", ALLOW_OWN_BRIDGE_PREFIX);
 	for (const struct engine_bridge *b = engine_bridges; b->prefix; b++)
 		RULE(w, comment, "oifname \"%s*\" return", b->prefix);
-	RULE(w, comment, "%s return", w->r->engine_bridges);
+	RULE(w, comment, "%s return", w->rules->engine_bridge_match);
 	for (size_t i = 0; allow_container_link_sets[i]; i++)
 		RULE(w, comment, "oifname @%s return", allow_container_link_sets[i]->name);
 	RULE(w, comment, "ip daddr . oifname @admitted4 return");
@@ -599,20 +605,22 @@ static void put_mesh_client_rules(const struct writer *w, const struct allow_lis
 {
 	char comment[ALLOW_ENTRY_STRLEN], peer[MATCH_STRLEN];
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		if (x->kind != ALLOW_EXCEPT && x->kind != ALLOW_DEV && x->first_port)
-			RULE(w, allow_entry_format(x, comment), "iifname " RULESET_MESH " %sreturn",
-			     format_peer_match(w, x, x->cidr.addr.family, peer));
-	RULE(w, "not on the list", "iifname " RULESET_MESH " %s", w->refusal);
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++)
+		if (entry->kind != ALLOW_EXCEPT && entry->kind != ALLOW_DEV && entry->first_port)
+			RULE(w, allow_entry_format(entry, comment),
+			     "iifname " RULESET_MESH " %sreturn",
+			     format_peer_match(w, entry, entry->cidr.addr.family, peer));
+	RULE(w, "not on the list", "iifname " RULESET_MESH " %s", w->refuse_verdict);
 }
 
 static void put_in_chain(struct writer *w)
 {
-	const struct allow_list *list = &w->r->lists->ingress;
-	const bool has_boxes = acl_is_set(&w->r->boxes[ALLOW_INGRESS]);
+	const struct allow_list *list = &w->rules->lists->ingress;
+	const bool has_boxes = acl_is_set(&w->rules->boxes[ALLOW_INGRESS]);
 
 	w->is_translated = true;
-	RULE(w, "its own network", "iifname \"%s\" return", w->r->bridge);
+	RULE(w, "its own network", "iifname \"%s\" return", w->rules->bridge);
 	RULE(w, "tested by another node",
 	     "iifname " RULESET_MESH " ip saddr " MESH_PREFIX4 " return");
 	RULE(w, "tested by another node",
@@ -622,12 +630,13 @@ static void put_in_chain(struct writer *w)
 	for (int has_port = 0; has_port < 2; has_port++) {
 		if (has_port)
 			put_mesh_client_rules(w, list);
-		for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-			if (x->kind != ALLOW_EXCEPT && (x->first_port != 0) == has_port &&
-			    !(has_boxes && is_box(x, ALLOW_INGRESS)))
-				put_entry(w, x);
+		for (const struct allow_entry *entry = list->entries;
+		     entry < list->entries + list->count; entry++)
+			if (entry->kind != ALLOW_EXCEPT && (entry->first_port != 0) == has_port &&
+			    !(has_boxes && is_box(entry, ALLOW_INGRESS)))
+				put_entry(w, entry);
 	}
-	RULE(w, "not on the list", "%s", w->refusal);
+	RULE(w, "not on the list", "%s", w->refuse_verdict);
 }
 
 /*
@@ -638,7 +647,7 @@ static void put_recheck_start(const struct writer *w)
 {
 	RULE(w, "a known connection", "ct state established,related accept");
 	RULE(w, "of another network", "%s != \"%s\" accept",
-	     w->direction == ALLOW_INGRESS ? "oifname" : "iifname", w->r->bridge);
+	     w->direction == ALLOW_INGRESS ? "oifname" : "iifname", w->rules->bridge);
 	RULE(w, "from this host, or bridged", "iif 0 accept");
 	RULE(w, "from a tunnel of this host", "fib saddr type local accept");
 }
@@ -649,8 +658,8 @@ static void put_record_rules(const struct writer *w, uint8_t family)
 	const char *original = w->direction == ALLOW_EGRESS ? "ct original " : "";
 	struct allow_set ports, other;
 
-	allow_init_refused_set(&ports, w->r->lists->network, w->direction, family, true);
-	allow_init_refused_set(&other, w->r->lists->network, w->direction, family, false);
+	allow_init_refused_set(&ports, w->rules->lists->network, w->direction, family, true);
+	allow_init_refused_set(&other, w->rules->lists->network, w->direction, family, false);
 	for (int i = 0; i < 2; i++)
 		RULE(w, "record",
 		     "meta l4proto %s update @%s { %s saddr . %s%s daddr . meta l4proto . "
@@ -666,7 +675,7 @@ static void put_record_rules(const struct writer *w, uint8_t family)
 static void put_log_rules(const struct writer *w)
 {
 	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
-	const struct allow_lists *l = w->r->lists;
+	const struct allow_lists *l = w->rules->lists;
 	char prefix[ALLOW_OBJECT_STRLEN];
 
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
@@ -692,18 +701,18 @@ static void put_log_rules(const struct writer *w)
 /* A reset for an invalid packet would end the allowed connection that it strayed from. */
 static void put_refuse_chain(struct writer *w)
 {
-	const bool audit = w->r->lists->audit;
+	const bool audit = w->rules->lists->audit;
 
 	RULE(w, "of no known connection", "ct state invalid %s", audit ? "accept" : "drop");
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		put_record_rules(w, families[i]);
-	if (w->r->lists->log_group)
+	if (w->rules->lists->log_group)
 		put_log_rules(w);
 	if (audit) {
 		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");
 		return;
 	}
-	if (w->drops) {
+	if (w->is_recheck) {
 		RULE(w, "not on the list", "drop");
 		return;
 	}
@@ -713,22 +722,22 @@ static void put_refuse_chain(struct writer *w)
 	RULE(w, "not on the list", "reject");
 }
 
-struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_chain_id id)
+struct nft_chain allow_rules_get_chain(const struct allow_rules *rules, enum allow_chain_id id)
 {
 	/*
 	 * Before every chain that changes the source address.  A NAT chain sees only a connection's first
 	 * packet, and is no filter chain of the input hook, which has no other place.
 	 */
 	if (id == ALLOW_CHAIN_RECHECK_OUT || id == ALLOW_CHAIN_RECHECK_HOST)
-		return (struct nft_chain){ &ruleset_inet_table, r->chains[id], "nat",
+		return (struct nft_chain){ &ruleset_inet_table, rules->chains[id], "nat",
 					   id == ALLOW_CHAIN_RECHECK_OUT ? NF_INET_POST_ROUTING
 									 : NF_INET_LOCAL_IN,
 					   NF_IP_PRI_CONNTRACK + 1 };
 
-	return (struct nft_chain){ &ruleset_inet_table, r->chains[id] };
+	return (struct nft_chain){ &ruleset_inet_table, rules->chains[id] };
 }
 
-void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
+void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules)
 {
 	static void (*const put[ALLOW_CHAINS])(struct writer * w) = {
 		[ALLOW_CHAIN_OUT] = put_out_chain,
@@ -755,18 +764,18 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *r)
 		const enum allow_chain_id drop = is_ingress ? ALLOW_CHAIN_DROP_IN
 							    : ALLOW_CHAIN_DROP_OUT;
 		struct writer w = {
-			.b = b,
-			.r = r,
-			.chain = allow_rules_get_chain(r, id),
+			.batch = b,
+			.rules = rules,
+			.chain = allow_rules_get_chain(rules, id),
 			.direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS,
-			.drops = id > refuse,
+			.is_recheck = id > refuse,
 		};
 
-		if (!*r->chains[id])
+		if (!*rules->chains[id])
 			continue;
-		snprintf(w.refusal, sizeof(w.refusal), "goto %s",
-			 r->chains[w.drops ? drop : refuse]);
-		if (w.drops && id != drop)
+		snprintf(w.refuse_verdict, sizeof(w.refuse_verdict), "goto %s",
+			 rules->chains[w.is_recheck ? drop : refuse]);
+		if (w.is_recheck && id != drop)
 			put_recheck_start(&w);
 		put[id](&w);
 	}

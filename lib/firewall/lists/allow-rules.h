@@ -42,8 +42,8 @@ struct allow_lists {
 	const char *network; /* borrowed */
 	struct allow_list egress, ingress;
 	bool audit;
-	uint16_t log_group; /* of NFLOG, for refused connections (allow-logger.h); 0: none */
-	struct acl plain;   /* "egress" without keywords; then @egress is not set */
+	uint16_t log_group;   /* of NFLOG, for refused connections (allow-logger.h); 0: none */
+	struct acl plain_acl; /* "egress" without keywords; then @egress is not set */
 };
 
 /**
@@ -121,7 +121,7 @@ void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t 
 struct allow_rules {
 	const struct allow_lists *lists; /* NULL: none */
 	const char *bridge;
-	char *engine_bridges; /* the match for engine_bridge_is_hashed(); NULL without lan= names */
+	char *engine_bridge_match; /* the match for engine_bridge_is_hashed(); NULL without lan= names */
 	char version
 		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
@@ -133,12 +133,12 @@ struct allow_rules {
 /* @lists and @bridge are borrowed.  @links: the names of this host's interfaces */
 void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, const char *bridge,
 		      const struct strlist *links);
-void allow_rules_clear(struct allow_rules *r);
+void allow_rules_clear(struct allow_rules *rules);
 
-/* The chain @id with its hook, if it has one.  Its name is borrowed from @r. */
-struct nft_chain allow_rules_get_chain(const struct allow_rules *r, enum allow_chain_id id);
+/* The chain @id with its hook, if it has one.  Its name is borrowed from @rules. */
+struct nft_chain allow_rules_get_chain(const struct allow_rules *rules, enum allow_chain_id id);
 
 /* Append the rules to the chains, which are empty. */
-void allow_rules_put(struct nft_batch *b, const struct allow_rules *r);
+void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules);
 
 #endif

@@ -18,18 +18,18 @@ static const uint8_t families[] = { AF_INET, AF_INET6 };
 
 struct element {
 	struct ip_addr ip; /* first, for ip_cmp() */
-	int64_t left_s;
+	int64_t remaining_s;
 };
 
 struct elements {
-	struct element *v; /* sorted */
-	size_t n, capacity;
+	struct element *items; /* sorted */
+	size_t count, capacity;
 	uint8_t family;
 };
 
-static void elements_clear(struct elements *all)
+static void elements_clear(struct elements *elements)
 {
-	free(all->v);
+	free(elements->items);
 }
 
 static uint8_t get_family(const struct allow_set *set)
@@ -39,12 +39,13 @@ static uint8_t get_family(const struct allow_set *set)
 
 static int collect_element(const struct nft_elem *elem, void *data)
 {
-	struct elements *all = data;
-	struct element x = { .ip.family = all->family, .left_s = elem->expires_s };
+	struct elements *elements = data;
+	struct element element = { .ip.family = elements->family, .remaining_s = elem->expires_s };
 
-	memcpy(x.ip.b, elem->key.b, ip_size(all->family));
-	all->v = array_grow(all->v, all->n, &all->capacity, sizeof(x));
-	all->v[all->n++] = x;
+	memcpy(element.ip.bytes, elem->key.bytes, ip_size(elements->family));
+	elements->items =
+		array_grow(elements->items, elements->count, &elements->capacity, sizeof(element));
+	elements->items[elements->count++] = element;
 
 	return 0;
 }
@@ -61,40 +62,43 @@ static int read_elements(struct nl *nft, const struct allow_set *set, struct ele
 
 	ret->family = get_family(set);
 	while (nft_should_retry(&r, &tries, e)) {
-		ret->n = 0;
+		ret->count = 0;
 		r = nft_dump_elems(nft, &set->set, collect_element, ret, e);
 	}
-	if (ret->n > 0)
-		qsort(ret->v, ret->n, sizeof(*ret->v), compare_elements);
+	if (ret->count > 0)
+		qsort(ret->items, ret->count, sizeof(*ret->items), compare_elements);
 
 	return r;
 }
 
 static void put_missing(struct nft_batch *b, const struct allow_set *set,
-			const struct address_record *record, const struct elements *has)
+			const struct address_record *record, const struct elements *present)
 {
 	const int64_t now = address_record_now();
-	const struct ip_addr *done = NULL;
-	size_t n = has->n;
+	const struct ip_addr *last_ip = NULL;
+	size_t n = present->count;
 
-	for (const struct named_address *x = record->v; x < record->v + record->n; x++) {
+	for (const struct named_address *address = record->items;
+	     address < record->items + record->count; address++) {
 		const struct element *old;
 		struct nft_value key;
 
-		if (x->expires_s <= now || x->ip.family != get_family(set) ||
-		    (done && ip_equal(done, &x->ip)) ||
-		    !allow_entry_matches_name(set->entry, x->name) ||
-		    !allow_name_set_takes(set->entry->is_lan, &x->ip))
+		if (address->expires_s <= now || address->ip.family != get_family(set) ||
+		    (last_ip && ip_equal(last_ip, &address->ip)) ||
+		    !allow_entry_matches_name(set->entry, address->name) ||
+		    !allow_name_set_takes(set->entry->is_lan, &address->ip))
 			continue;
-		done = &x->ip;
-		old = has->n ? bsearch(done, has->v, has->n, sizeof(*old), compare_elements) : NULL;
-		if (old ? old->left_s + RENEW_GAIN_S >= x->expires_s - now
+		last_ip = &address->ip;
+		old = present->count ? bsearch(last_ip, present->items, present->count,
+					       sizeof(*old), compare_elements)
+				     : NULL;
+		if (old ? old->remaining_s + RENEW_GAIN_S >= address->expires_s - now
 			: n++ >= ALLOW_NAME_SET_SIZE)
 			continue;
-		key = nft_build_key(&set->set, done);
+		key = nft_build_key(&set->set, last_ip);
 		if (old)
 			nft_del_elem(b, &set->set, &key);
-		nft_add_expiring_elem(b, &set->set, &key, (uint32_t)(x->expires_s - now));
+		nft_add_expiring_elem(b, &set->set, &key, (uint32_t)(address->expires_s - now));
 	}
 }
 
@@ -106,12 +110,13 @@ void name_set_put_recorded(struct nft_batch *b, const struct allow_set *set,
 
 static int save_set(struct nl *nft, const struct allow_set *set, int fd, struct err *e)
 {
-	AUTO(elements_clear) struct elements has = { 0 };
+	AUTO(elements_clear) struct elements present = { 0 };
 	const int64_t now = address_record_now();
-	const int r = read_elements(nft, set, &has, e);
+	const int r = read_elements(nft, set, &present, e);
 
-	for (size_t i = 0; r == 0 && i < has.n; i++)
-		address_record_add(fd, set->entry->name, true, &has.v[i].ip, now + has.v[i].left_s);
+	for (size_t i = 0; r == 0 && i < present.count; i++)
+		address_record_add(fd, set->entry->name, true, &present.items[i].ip,
+				   now + present.items[i].remaining_s);
 
 	return r;
 }
@@ -122,10 +127,11 @@ int name_sets_save(struct nl *nft, const char *network, const struct allow_list 
 	struct allow_set set;
 	int r = 0;
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		for (size_t i = 0; r == 0 && x->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++)
+		for (size_t i = 0; r == 0 && entry->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
 		     i++) {
-			allow_init_name_set(&set, network, x, families[i]);
+			allow_init_name_set(&set, network, entry, families[i]);
 			r = save_set(nft, &set, fd, e);
 		}
 
@@ -135,14 +141,14 @@ int name_sets_save(struct nl *nft, const char *network, const struct allow_list 
 static int try_refill_set(struct nl *nft, const struct allow_set *set,
 			  const struct address_record *record, struct err *e)
 {
-	AUTO(elements_clear) struct elements has = { 0 };
-	const int r = read_elements(nft, set, &has, e);
+	AUTO(elements_clear) struct elements present = { 0 };
+	const int r = read_elements(nft, set, &present, e);
 	struct nft_batch b;
 
 	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nft, 0);
-	put_missing(&b, set, record, &has);
+	put_missing(&b, set, record, &present);
 
 	return nft_commit(&b, e);
 }
@@ -169,10 +175,11 @@ int name_sets_refill(struct nl *nft, const char *network, const struct allow_lis
 	struct allow_set set;
 	int r = 0;
 
-	for (const struct allow_entry *x = list->entries; x < list->entries + list->n; x++)
-		for (size_t i = 0; r == 0 && x->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
+	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
+	     entry++)
+		for (size_t i = 0; r == 0 && entry->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
 		     i++) {
-			allow_init_name_set(&set, network, x, families[i]);
+			allow_init_name_set(&set, network, entry, families[i]);
 			if ((r = nft_has_set(nft, &set.set, e)) > 0)
 				r = refill_set(nft, &set, record, e);
 		}

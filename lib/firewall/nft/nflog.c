@@ -102,48 +102,49 @@ static uint16_t get_be16(const uint8_t *at)
 /* Return: the offset of the transport header; at least @len if the packet has none. */
 static size_t skip_ipv6_extensions(const uint8_t *ip, size_t len, uint8_t *protocol)
 {
-	size_t at = sizeof(struct ip6_hdr);
+	size_t offset = sizeof(struct ip6_hdr);
 
 	*protocol = ip[offsetof(struct ip6_hdr, ip6_nxt)];
-	while (at + 8 <= len && (*protocol == IPPROTO_HOPOPTS || *protocol == IPPROTO_ROUTING ||
-				 *protocol == IPPROTO_DSTOPTS || *protocol == IPPROTO_FRAGMENT)) {
+	while (offset + 8 <= len &&
+	       (*protocol == IPPROTO_HOPOPTS || *protocol == IPPROTO_ROUTING ||
+		*protocol == IPPROTO_DSTOPTS || *protocol == IPPROTO_FRAGMENT)) {
 		const bool is_fragment = *protocol == IPPROTO_FRAGMENT;
 
-		*protocol = ip[at];
-		if (is_fragment && get_be16(ip + at + 2) >> 3)
+		*protocol = ip[offset];
+		if (is_fragment && get_be16(ip + offset + 2) >> 3)
 			return len;
-		at += is_fragment ? 8 : 8 + 8 * (size_t)ip[at + 1];
+		offset += is_fragment ? 8 : 8 + 8 * (size_t)ip[offset + 1];
 	}
 
-	return at;
+	return offset;
 }
 
 static bool parse_ip_packet(const uint8_t *ip, size_t len, struct nflog_packet *ret)
 {
 	const uint8_t *addresses;
-	size_t at;
+	size_t offset;
 
 	if (len >= sizeof(struct iphdr) && ip[0] >> 4 == 4 && (ip[0] & 15) >= 5) {
 		ret->source.family = AF_INET;
 		ret->protocol = ip[offsetof(struct iphdr, protocol)];
 		addresses = ip + offsetof(struct iphdr, saddr);
-		at = (get_be16(ip + offsetof(struct iphdr, frag_off)) & IP_OFFMASK)
-			     ? len
-			     : 4 * (size_t)(ip[0] & 15);
+		offset = (get_be16(ip + offsetof(struct iphdr, frag_off)) & IP_OFFMASK)
+				 ? len
+				 : 4 * (size_t)(ip[0] & 15);
 	} else if (len >= sizeof(struct ip6_hdr) && ip[0] >> 4 == 6) {
 		ret->source.family = AF_INET6;
 		addresses = ip + offsetof(struct ip6_hdr, ip6_src);
-		at = skip_ipv6_extensions(ip, len, &ret->protocol);
+		offset = skip_ipv6_extensions(ip, len, &ret->protocol);
 	} else {
 		return false;
 	}
 	ret->destination.family = ret->source.family;
-	memcpy(ret->source.b, addresses, ip_size(ret->source.family));
-	memcpy(ret->destination.b, addresses + ip_size(ret->source.family),
+	memcpy(ret->source.bytes, addresses, ip_size(ret->source.family));
+	memcpy(ret->destination.bytes, addresses + ip_size(ret->source.family),
 	       ip_size(ret->source.family));
-	if (ip_protocol_has_ports(ret->protocol) && at + 4 <= len) {
-		ret->source_port = get_be16(ip + at);
-		ret->port = get_be16(ip + at + 2);
+	if (ip_protocol_has_ports(ret->protocol) && offset + 4 <= len) {
+		ret->source_port = get_be16(ip + offset);
+		ret->destination_port = get_be16(ip + offset + 2);
 	}
 
 	return true;
@@ -171,13 +172,13 @@ bool nflog_parse(const uint8_t *message, size_t len, struct nflog_packet *ret)
 	if (header.nlmsg_type != (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET) ||
 	    header.nlmsg_len > len)
 		return false;
-	for (size_t at = sizeof(header) + sizeof(struct nfgenmsg);
-	     at + sizeof(attr) <= header.nlmsg_len; at += NLA_ALIGN(attr.nla_len)) {
-		const uint8_t *data = message + at + sizeof(attr);
+	for (size_t offset = sizeof(header) + sizeof(struct nfgenmsg);
+	     offset + sizeof(attr) <= header.nlmsg_len; offset += NLA_ALIGN(attr.nla_len)) {
+		const uint8_t *data = message + offset + sizeof(attr);
 		size_t size;
 
-		memcpy(&attr, message + at, sizeof(attr));
-		if (attr.nla_len < sizeof(attr) || at + attr.nla_len > header.nlmsg_len)
+		memcpy(&attr, message + offset, sizeof(attr));
+		if (attr.nla_len < sizeof(attr) || offset + attr.nla_len > header.nlmsg_len)
 			return false;
 		size = attr.nla_len - sizeof(attr);
 		if (attr.nla_type == NFULA_PREFIX && size < sizeof(p.prefix))

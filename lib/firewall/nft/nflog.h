@@ -21,8 +21,8 @@ struct nflog_packet {
 	int64_t time_us; /* since 1970; 0: the kernel gave none */
 	char prefix[32];
 	struct ip_addr source, destination;
-	uint8_t protocol;	    /* behind IPv6's extension headers, if they were all copied */
-	uint16_t source_port, port; /* 0: none */
+	uint8_t protocol; /* behind IPv6's extension headers, if they were all copied */
+	uint16_t source_port, destination_port; /* 0: none */
 };
 
 /* Whether the kernel accepts a rule that logs.  @nft: has no request pending. */

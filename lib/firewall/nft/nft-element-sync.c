@@ -19,173 +19,176 @@ static uint8_t padded_nft_key_len(const struct nft_value *key)
 	return (uint8_t)((key->len + 3) & ~3);
 }
 
-static uint32_t hash_nft_element_key(uint32_t map, const struct nft_value *key)
+static uint32_t hash_nft_element_key(uint32_t map_id, const struct nft_value *key)
 {
-	return hash_table_fnv1a(key->b, padded_nft_key_len(key)) + map;
+	return hash_table_fnv1a(key->bytes, padded_nft_key_len(key)) + map_id;
 }
 
-static struct element *find_tracked_nft_element(const struct nft_element_table *t, uint32_t map,
+static struct element *find_tracked_nft_element(const struct nft_element_table *t, uint32_t map_id,
 						const struct nft_value *key)
 {
-	struct hash_node *n = hash_table_find(&t->all, hash_nft_element_key(map, key));
+	struct hash_node *n = hash_table_find(&t->by_key, hash_nft_element_key(map_id, key));
 
 	for (; n; n = hash_table_find_next(n)) {
-		struct element *el = hash_node_to_nft_element(n);
+		struct element *elem = hash_node_to_nft_element(n);
 
-		if (el->map == map && el->key_len == padded_nft_key_len(key) &&
-		    memcmp(el->key, key->b, el->key_len) == 0)
-			return el;
+		if (elem->map_id == map_id && elem->key_len == padded_nft_key_len(key) &&
+		    memcmp(elem->key, key->bytes, elem->key_len) == 0)
+			return elem;
 	}
 
 	return NULL;
 }
 
-static struct element *create_tracked_nft_element(struct nft_element_table *t, uint32_t map,
+static struct element *create_tracked_nft_element(struct nft_element_table *t, uint32_t map_id,
 						  const struct nft_value *key)
 {
-	struct element *el = xcalloc(1, sizeof(*el));
+	struct element *elem = xcalloc(1, sizeof(*elem));
 
-	el->map = map;
-	el->key_len = padded_nft_key_len(key);
-	memcpy(el->key, key->b, el->key_len);
-	hash_table_add(&t->all, &el->node, hash_nft_element_key(map, key));
+	elem->map_id = map_id;
+	elem->key_len = padded_nft_key_len(key);
+	memcpy(elem->key, key->bytes, elem->key_len);
+	hash_table_add(&t->by_key, &elem->node, hash_nft_element_key(map_id, key));
 
-	return el;
+	return elem;
 }
 
-static void copy_nft_element_data(struct element *el, uint8_t to[ELEMENT_DATA],
+static void copy_nft_element_data(struct element *elem, uint8_t to[ELEMENT_DATA],
 				  const struct nft_value *data)
 {
-	el->data_len = data && data->len <= ELEMENT_DATA ? data->len : 0;
+	elem->data_len = data && data->len <= ELEMENT_DATA ? data->len : 0;
 	memset(to, 0, ELEMENT_DATA);
 	if (data)
-		memcpy(to, data->b, el->data_len);
+		memcpy(to, data->bytes, elem->data_len);
 }
 
-static bool is_nft_element_in_sync(const struct element *el)
+static bool is_nft_element_in_sync(const struct element *elem)
 {
-	return el->state & ELEMENT_IN_KERNEL &&
-	       memcmp(el->data, el->kernel_data, ELEMENT_DATA) == 0;
+	return elem->state & ELEMENT_IN_KERNEL &&
+	       memcmp(elem->data, elem->kernel_data, ELEMENT_DATA) == 0;
 }
 
-bool nft_element_needs_delete(const struct element *el)
+bool nft_element_needs_delete(const struct element *elem)
 {
-	return el->state & ELEMENT_IN_KERNEL && !(el->wanted && is_nft_element_in_sync(el));
+	return elem->state & ELEMENT_IN_KERNEL && !(elem->refcount && is_nft_element_in_sync(elem));
 }
 
-bool nft_element_needs_add(const struct element *el)
+bool nft_element_needs_add(const struct element *elem)
 {
-	return el->wanted && !is_nft_element_in_sync(el);
+	return elem->refcount && !is_nft_element_in_sync(elem);
 }
 
 static struct nft_value bytes_to_nft_value(const uint8_t *bytes, uint8_t len)
 {
 	struct nft_value v = { .len = len };
 
-	memcpy(v.b, bytes, len);
+	memcpy(v.bytes, bytes, len);
 
 	return v;
 }
 
 void element_put_nft_delete(struct nft_batch *b, const struct nft_set *set,
-			    const struct element *el)
+			    const struct element *elem)
 {
-	const struct nft_value key = bytes_to_nft_value(el->key, el->key_len);
+	const struct nft_value key = bytes_to_nft_value(elem->key, elem->key_len);
 
-	if (nft_element_needs_delete(el))
+	if (nft_element_needs_delete(elem))
 		nft_del_elem(b, set, &key);
 }
 
-void element_put_nft_add(struct nft_batch *b, const struct nft_set *set, const struct element *el)
+void element_put_nft_add(struct nft_batch *b, const struct nft_set *set, const struct element *elem)
 {
-	const struct nft_value key = bytes_to_nft_value(el->key, el->key_len);
-	const struct nft_value data = bytes_to_nft_value(el->data, el->data_len);
+	const struct nft_value key = bytes_to_nft_value(elem->key, elem->key_len);
+	const struct nft_value data = bytes_to_nft_value(elem->data, elem->data_len);
 
-	if (nft_element_needs_add(el))
-		nft_add_elem(b, set, &key, el->data_len ? &data : NULL, NULL);
+	if (nft_element_needs_add(elem))
+		nft_add_elem(b, set, &key, elem->data_len ? &data : NULL, NULL);
 }
 
 /* ---- the work queue -------------------------------------------------------- */
 
-void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *el)
+void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *elem)
 {
-	if (el->state & ELEMENT_QUEUED)
+	if (elem->state & ELEMENT_QUEUED)
 		return;
-	el->state |= ELEMENT_QUEUED;
-	t->queued++;
-	el->next_work = NULL;
-	if (!t->work)
-		t->work_end = &t->work;
-	*t->work_end = el;
-	t->work_end = &el->next_work;
+	elem->state |= ELEMENT_QUEUED;
+	t->n_enqueued++;
+	elem->next_queued = NULL;
+	if (!t->queue)
+		t->queue_tail = &t->queue;
+	*t->queue_tail = elem;
+	t->queue_tail = &elem->next_queued;
 }
 
 struct element *elements_dequeue_for_nft_sync(struct nft_element_table *t)
 {
-	struct element *el = t->work;
+	struct element *elem = t->queue;
 
-	if (!el)
+	if (!elem)
 		return NULL;
-	t->work = el->next_work;
-	el->state &= (uint8_t)~ELEMENT_QUEUED;
+	t->queue = elem->next_queued;
+	elem->state &= (uint8_t)~ELEMENT_QUEUED;
 
-	return el;
+	return elem;
 }
 
 /* Queue an element that differs from the kernel, or free an unused one; not while it is queued. */
-static void queue_or_free_nft_element(struct nft_element_table *t, struct element *el)
+static void queue_or_free_nft_element(struct nft_element_table *t, struct element *elem)
 {
-	if (el->state & ELEMENT_QUEUED || (el->state & ELEMENT_INHERITED && !t->complete))
+	if (elem->state & ELEMENT_QUEUED ||
+	    (elem->state & ELEMENT_INHERITED && !t->desired_complete))
 		return;
-	if (nft_element_needs_add(el) || nft_element_needs_delete(el)) {
-		elements_requeue_for_nft_sync(t, el);
-	} else if (!el->wanted) {
-		hash_table_remove(&t->all, &el->node);
-		free(el);
+	if (nft_element_needs_add(elem) || nft_element_needs_delete(elem)) {
+		elements_requeue_for_nft_sync(t, elem);
+	} else if (!elem->refcount) {
+		hash_table_remove(&t->by_key, &elem->node);
+		free(elem);
 	}
 }
 
-void elements_mark_committed(struct nft_element_table *t, struct element *el)
+void elements_mark_committed(struct nft_element_table *t, struct element *elem)
 {
-	el->state &= (uint8_t)~ELEMENT_IN_KERNEL;
-	if (el->wanted) {
-		el->state |= ELEMENT_IN_KERNEL;
-		memcpy(el->kernel_data, el->data, ELEMENT_DATA);
+	elem->state &= (uint8_t)~ELEMENT_IN_KERNEL;
+	if (elem->refcount) {
+		elem->state |= ELEMENT_IN_KERNEL;
+		memcpy(elem->kernel_data, elem->data, ELEMENT_DATA);
 	}
-	queue_or_free_nft_element(t, el);
+	queue_or_free_nft_element(t, elem);
 }
 
 /* ---- desired state --------------------------------------------------------- */
 
-struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map,
+struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map_id,
 				     const struct nft_value *key, const struct nft_value *data)
 {
-	struct element *el = find_tracked_nft_element(t, map, key);
+	struct element *elem = find_tracked_nft_element(t, map_id, key);
 
-	if (!el)
-		el = create_tracked_nft_element(t, map, key);
-	copy_nft_element_data(el, el->data, data);
-	el->state &= (uint8_t)~ELEMENT_INHERITED;
-	t->wanted += el->wanted++ == 0;
-	queue_or_free_nft_element(t, el);
+	if (!elem)
+		elem = create_tracked_nft_element(t, map_id, key);
+	copy_nft_element_data(elem, elem->data, data);
+	elem->state &= (uint8_t)~ELEMENT_INHERITED;
+	t->n_desired += elem->refcount++ == 0;
+	queue_or_free_nft_element(t, elem);
 
-	return el;
+	return elem;
 }
 
-void elements_unref_desired(struct nft_element_table *t, struct element *el)
+void elements_unref_desired(struct nft_element_table *t, struct element *elem)
 {
-	if (--el->wanted > 0)
+	if (--elem->refcount > 0)
 		return;
-	t->wanted--;
-	queue_or_free_nft_element(t, el);
+	t->n_desired--;
+	queue_or_free_nft_element(t, elem);
 }
 
 static void for_each_tracked_nft_element(struct nft_element_table *t,
 					 void (*fn)(struct nft_element_table *t,
-						    struct element *el))
+						    struct element *elem))
 {
-	for (uint32_t i = 0; i < t->all.n_buckets || i == 0; i++) {
-		struct hash_node *n = t->all.buckets ? t->all.buckets[i] : t->all.only, *next;
+	for (uint32_t i = 0; i < t->by_key.n_buckets || i == 0; i++) {
+		struct hash_node *n = t->by_key.buckets ? t->by_key.buckets[i]
+							: t->by_key.single_chain,
+				 *next;
 
 		for (; n; n = next) {
 			next = n->next;
@@ -194,42 +197,42 @@ static void for_each_tracked_nft_element(struct nft_element_table *t,
 	}
 }
 
-bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map,
+bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map_id,
 			      const struct nft_value *key, uint8_t ret[ELEMENT_DATA])
 {
-	const struct element *el = find_tracked_nft_element(t, map, key);
+	const struct element *elem = find_tracked_nft_element(t, map_id, key);
 
-	if (!el || !(el->state & ELEMENT_IN_KERNEL))
+	if (!elem || !(elem->state & ELEMENT_IN_KERNEL))
 		return false;
-	memcpy(ret, el->kernel_data, ELEMENT_DATA);
+	memcpy(ret, elem->kernel_data, ELEMENT_DATA);
 
 	return true;
 }
 
-const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map,
+const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map_id,
 					    const struct nft_value *key)
 {
-	const struct element *el = find_tracked_nft_element(t, map, key);
+	const struct element *elem = find_tracked_nft_element(t, map_id, key);
 
-	return el && el->wanted > 0 ? el : NULL;
+	return elem && elem->refcount > 0 ? elem : NULL;
 }
 
-bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map,
+bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map_id,
 			  const struct nft_value *key)
 {
-	return find_tracked_nft_element(t, map, key) != NULL;
+	return find_tracked_nft_element(t, map_id, key) != NULL;
 }
 
-void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map,
+void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map_id,
 			      const struct nft_value *key, const struct nft_value *data)
 {
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(struct element *));
-	l->list[l->n++] = elements_ref_desired(t, map, key, data);
+	l->list = array_grow(l->list, l->count, &l->capacity, sizeof(struct element *));
+	l->list[l->count++] = elements_ref_desired(t, map_id, key, data);
 }
 
 void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 {
-	for (size_t i = 0; i < l->n; i++)
+	for (size_t i = 0; i < l->count; i++)
 		elements_unref_desired(t, l->list[i]);
 	free(l->list);
 	*l = (struct element_list){ .list = NULL };
@@ -237,15 +240,15 @@ void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 
 void elements_mark_desired_complete(struct nft_element_table *t)
 {
-	t->complete = true;
+	t->desired_complete = true;
 	for_each_tracked_nft_element(t, queue_or_free_nft_element);
 }
 
 /* ---- reconciliation with a dump -------------------------------------------- */
 
-static void clear_nft_element_seen_flag(struct nft_element_table *, struct element *el)
+static void clear_nft_element_seen_flag(struct nft_element_table *, struct element *elem)
 {
-	el->state &= (uint8_t)~ELEMENT_SEEN;
+	elem->state &= (uint8_t)~ELEMENT_SEEN;
 }
 
 void elements_begin_nft_reconcile(struct nft_element_table *t)
@@ -253,66 +256,68 @@ void elements_begin_nft_reconcile(struct nft_element_table *t)
 	for_each_tracked_nft_element(t, clear_nft_element_seen_flag);
 }
 
-static void queue_nft_element_if_drifted(struct nft_element_table *t, struct element *el)
+static void queue_nft_element_if_drifted(struct nft_element_table *t, struct element *elem)
 {
-	if (!(el->state & ELEMENT_SEEN))
-		el->state &= (uint8_t)~ELEMENT_IN_KERNEL;
-	queue_or_free_nft_element(t, el);
+	if (!(elem->state & ELEMENT_SEEN))
+		elem->state &= (uint8_t)~ELEMENT_IN_KERNEL;
+	queue_or_free_nft_element(t, elem);
 }
 
-void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map, const struct nft_value *key,
-			     const struct nft_value *data)
+void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map_id,
+			     const struct nft_value *key, const struct nft_value *data)
 {
-	struct element *el = find_tracked_nft_element(t, map, key);
+	struct element *elem = find_tracked_nft_element(t, map_id, key);
 
 	/* Another program has created a set of this name with a longer key. */
 	if (padded_nft_key_len(key) > ELEMENT_KEY)
 		return;
-	if (!el) {
-		el = create_tracked_nft_element(t, map, key);
-		el->state = ELEMENT_INHERITED;
+	if (!elem) {
+		elem = create_tracked_nft_element(t, map_id, key);
+		elem->state = ELEMENT_INHERITED;
 	}
-	copy_nft_element_data(el, el->kernel_data, data);
-	el->state |= ELEMENT_IN_KERNEL | ELEMENT_SEEN;
+	copy_nft_element_data(elem, elem->kernel_data, data);
+	elem->state |= ELEMENT_IN_KERNEL | ELEMENT_SEEN;
 }
 
 struct set_dump {
-	struct nft_element_table *t;
-	uint32_t map;
+	struct nft_element_table *table;
+	uint32_t map_id;
 };
 
 static int record_dumped_nft_element(const struct nft_elem *elem, void *data)
 {
 	const struct set_dump *s = data;
 
-	elements_mark_in_kernel(s->t, s->map, &elem->key, elem->data.len ? &elem->data : NULL);
+	elements_mark_in_kernel(s->table, s->map_id, &elem->key,
+				elem->data.len ? &elem->data : NULL);
 
 	return 0;
 }
 
-int elements_read_kernel_set(struct nft_element_table *t, uint32_t map, struct nl *nl,
+int elements_read_kernel_set(struct nft_element_table *t, uint32_t map_id, struct nl *nl,
 			     const struct nft_set *set, struct err *e)
 {
-	return nft_dump_elems(nl, set, record_dumped_nft_element, &(struct set_dump){ t, map }, e);
+	return nft_dump_elems(nl, set, record_dumped_nft_element, &(struct set_dump){ t, map_id },
+			      e);
 }
 
 uint32_t elements_end_nft_reconcile(struct nft_element_table *t)
 {
-	const uint32_t before = t->queued;
+	const uint32_t before = t->n_enqueued;
 
 	for_each_tracked_nft_element(t, queue_nft_element_if_drifted);
 
-	return t->queued - before;
+	return t->n_enqueued - before;
 }
 
-static void free_tracked_nft_element(struct nft_element_table *, struct element *el)
+static void free_tracked_nft_element(struct nft_element_table *, struct element *elem)
 {
-	free(el);
+	free(elem);
 }
 
 void elements_free_nft_cache(struct nft_element_table *t)
 {
 	for_each_tracked_nft_element(t, free_tracked_nft_element);
-	hash_table_clear(&t->all);
-	*t = (struct nft_element_table){ .work = NULL };
+	hash_table_clear(&t->by_key);
+	*t = (struct nft_element_table){ .queue = NULL };
 }

@@ -47,9 +47,9 @@ enum element_state {
 
 struct element {
 	struct hash_node node;
-	struct element *next_work;
-	uint32_t wanted; /* reference count */
-	uint32_t map;	 /* the caller's id of the set */
+	struct element *next_queued;
+	uint32_t refcount; /* reference count */
+	uint32_t map_id;   /* the caller's id of the set */
 	uint8_t state;
 	uint8_t key_len, data_len;
 	uint8_t key[ELEMENT_KEY];
@@ -58,31 +58,31 @@ struct element {
 
 /* A zeroed struct is empty. */
 struct nft_element_table {
-	struct hash_table all;
-	struct element *work, **work_end;
-	bool complete;
-	uint32_t wanted; /* number of desired elements */
-	uint32_t queued; /* total number of enqueue operations */
+	struct hash_table by_key;
+	struct element *queue, **queue_tail;
+	bool desired_complete;
+	uint32_t n_desired;  /* number of desired elements */
+	uint32_t n_enqueued; /* total number of enqueue operations */
 };
 
 void elements_free_nft_cache(struct nft_element_table *t);
 
 /* Add a reference to a desired element, and set its data (NULL: none). */
-struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map,
+struct element *elements_ref_desired(struct nft_element_table *t, uint32_t map_id,
 				     const struct nft_value *key, const struct nft_value *data);
 /* Drop a reference.  This may free the element. */
-void elements_unref_desired(struct nft_element_table *t, struct element *el);
+void elements_unref_desired(struct nft_element_table *t, struct element *elem);
 
 /* The data that the kernel has for a key, in @ret.  Return: whether it has the key. */
-bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map,
+bool elements_get_kernel_data(const struct nft_element_table *t, uint32_t map_id,
 			      const struct nft_value *key, uint8_t ret[ELEMENT_DATA]);
 
 /* The desired element with this key, or NULL. */
-const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map,
+const struct element *elements_find_desired(const struct nft_element_table *t, uint32_t map_id,
 					    const struct nft_value *key);
 
 /* Whether the key is desired, or exists in the kernel. */
-bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map,
+bool elements_has_nft_key(const struct nft_element_table *t, uint32_t map_id,
 			  const struct nft_value *key);
 
 /* The desired state is complete: from now on, elements of an earlier process are deleted too. */
@@ -91,11 +91,11 @@ void elements_mark_desired_complete(struct nft_element_table *t);
 /* The references that one object holds, such as a service.  A zeroed struct is empty. */
 struct element_list {
 	struct element **list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* As elements_ref_desired(). */
-void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map,
+void element_list_ref_desired(struct nft_element_table *t, struct element_list *l, uint32_t map_id,
 			      const struct nft_value *key, const struct nft_value *data);
 /* Drop all of the list's references. */
 void element_list_unref_all(struct nft_element_table *t, struct element_list *l);
@@ -105,29 +105,30 @@ void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 /* Dequeue the next element; NULL if the work queue is empty. */
 struct element *elements_dequeue_for_nft_sync(struct nft_element_table *t);
 
-bool nft_element_needs_delete(const struct element *el);
-bool nft_element_needs_add(const struct element *el);
+bool nft_element_needs_delete(const struct element *elem);
+bool nft_element_needs_add(const struct element *elem);
 
 /*
  * Add the element's deletion or addition to a batch, if it needs one.  Deletions must come first.
  */
 void element_put_nft_delete(struct nft_batch *b, const struct nft_set *set,
-			    const struct element *el);
-void element_put_nft_add(struct nft_batch *b, const struct nft_set *set, const struct element *el);
+			    const struct element *elem);
+void element_put_nft_add(struct nft_batch *b, const struct nft_set *set,
+			 const struct element *elem);
 
 /* The element's change was committed.  This may free the element. */
-void elements_mark_committed(struct nft_element_table *t, struct element *el);
+void elements_mark_committed(struct nft_element_table *t, struct element *elem);
 /* Queue the element again, for example after a failed commit. */
-void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *el);
+void elements_requeue_for_nft_sync(struct nft_element_table *t, struct element *elem);
 
 /* ---- reconciliation: begin, report each element of a dump, end ------------- */
 
 void elements_begin_nft_reconcile(struct nft_element_table *t);
 /* Record an element that the kernel has. */
-void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map, const struct nft_value *key,
-			     const struct nft_value *data);
+void elements_mark_in_kernel(struct nft_element_table *t, uint32_t map_id,
+			     const struct nft_value *key, const struct nft_value *data);
 /* elements_mark_in_kernel() for all of a set.  Return: as nft_dump_elems(). */
-int elements_read_kernel_set(struct nft_element_table *t, uint32_t map, struct nl *nl,
+int elements_read_kernel_set(struct nft_element_table *t, uint32_t map_id, struct nl *nl,
 			     const struct nft_set *set, struct err *e);
 /* Queue what differs from the desired state.  Return: the number of such elements. */
 uint32_t elements_end_nft_reconcile(struct nft_element_table *t);

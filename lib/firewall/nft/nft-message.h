@@ -46,9 +46,9 @@ static inline void nft_put_element_key(struct nlmsghdr *nlh, const struct nft_se
 {
 	uint32_t len = nft_fields_size(set->key);
 
-	nft_put_value(nlh, NFTA_SET_ELEM_KEY, key->b, len);
-	if (set->ranges)
-		nft_put_value(nlh, NFTA_SET_ELEM_KEY_END, key->b + len, len);
+	nft_put_value(nlh, NFTA_SET_ELEM_KEY, key->bytes, len);
+	if (set->is_interval)
+		nft_put_value(nlh, NFTA_SET_ELEM_KEY_END, key->bytes + len, len);
 }
 
 #endif

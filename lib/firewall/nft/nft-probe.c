@@ -20,8 +20,8 @@ static bool is_unsupported_feature_errno(int r)
 	return r == -EINVAL || r == -EOPNOTSUPP;
 }
 
-/* Return: 0 if the kernel accepts the rule @words, or an errno. */
-static int try_rule(struct nl *nl, const char *words, struct err *e)
+/* Return: 0 if the kernel accepts the rule @text, or an errno. */
+static int try_rule(struct nl *nl, const char *text, struct err *e)
 {
 	const struct nft_table table = { NFPROTO_INET, PROBE_TABLE };
 	const struct nft_chain chain = { .table = &table, .name = "rule" };
@@ -30,7 +30,7 @@ static int try_rule(struct nl *nl, const char *words, struct err *e)
 	nft_begin_batch(&b, nl, 0);
 	nft_add_table(&b, &table, "probe");
 	nft_add_chain(&b, &chain, NULL);
-	nft_add_rule(&b, &chain, NULL, "%s", words);
+	nft_add_rule(&b, &chain, NULL, "%s", text);
 	nft_del_table(&b, &table);
 
 	return nft_commit(&b, e);

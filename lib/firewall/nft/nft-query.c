@@ -89,41 +89,41 @@ static void parse_chain_message(const struct nlmsghdr *nlh, struct nft_chain_sta
 	}
 }
 
-static void store_nft_chain_reply(size_t at, const struct nlmsghdr *nlh, void *data)
+static void store_nft_chain_reply(size_t index, const struct nlmsghdr *nlh, void *data)
 {
-	struct nft_chain_lookup *look = (struct nft_chain_lookup *)data + at;
+	struct nft_chain_lookup *lookup = (struct nft_chain_lookup *)data + index;
 	const char *name;
 
-	look->found = true;
-	parse_chain_message(nlh, &look->state, &name);
+	lookup->found = true;
+	parse_chain_message(nlh, &lookup->state, &name);
 }
 
-int nft_get_chains(struct nl *nl, struct nft_chain_lookup looks[], size_t n, struct err *e)
+int nft_get_chains(struct nl *nl, struct nft_chain_lookup lookups[], size_t n, struct err *e)
 {
 	for (size_t i = 0; i < n; i++) {
-		const struct nft_chain *chain = looks[i].chain;
+		const struct nft_chain *chain = lookups[i].chain;
 		struct nlmsghdr *nlh = nl_put(nl, NFT_MESSAGE(NFT_MSG_GETCHAIN), 0,
 					      "read nftables chain %s", chain->name);
 
 		nft_put_nfgenmsg(nlh, chain->table->family, 0);
 		mnl_attr_put_strz(nlh, NFTA_CHAIN_TABLE, chain->table->name);
 		mnl_attr_put_strz(nlh, NFTA_CHAIN_NAME, chain->name);
-		looks[i] = (struct nft_chain_lookup){ .chain = chain, .state.policy = NF_ACCEPT };
+		lookups[i] = (struct nft_chain_lookup){ .chain = chain, .state.policy = NF_ACCEPT };
 	}
 
-	return n > 0 ? nl_query_batch(nl, store_nft_chain_reply, looks, e) : 0;
+	return n > 0 ? nl_query_batch(nl, store_nft_chain_reply, lookups, e) : 0;
 }
 
 int nft_get_chain(struct nl *nl, const struct nft_chain *chain, struct nft_chain_state *ret,
 		  struct err *e)
 {
-	struct nft_chain_lookup look = { .chain = chain };
-	const int r = nft_get_chains(nl, &look, 1, e);
+	struct nft_chain_lookup lookup = { .chain = chain };
+	const int r = nft_get_chains(nl, &lookup, 1, e);
 
-	if (r == 0 && look.found)
-		*ret = look.state;
+	if (r == 0 && lookup.found)
+		*ret = lookup.state;
 
-	return r < 0 ? r : look.found;
+	return r < 0 ? r : lookup.found;
 }
 
 struct chain_dump {
@@ -229,8 +229,8 @@ int nft_has_set(struct nl *nl, const struct nft_set *set, struct err *e)
 }
 
 struct rule_counter {
-	uint64_t first; /* handle of the first rule, 0: none yet */
-	int n;
+	uint64_t first_handle; /* handle of the first rule, 0: none yet */
+	int count;
 };
 
 /* The dump restarts from the first rule if the ruleset changes meanwhile. */
@@ -243,9 +243,9 @@ static int count_dumped_rule(const struct nlmsghdr *nlh, void *data)
 	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg))
 		if (mnl_attr_get_type(attr) == NFTA_RULE_HANDLE)
 			handle = mnl_attr_get_u64(attr);
-	if (c->n == 0)
-		c->first = handle;
-	c->n = handle == c->first ? 1 : c->n + 1;
+	if (c->count == 0)
+		c->first_handle = handle;
+	c->count = handle == c->first_handle ? 1 : c->count + 1;
 
 	return 0;
 }
@@ -275,24 +275,24 @@ static int parse_dumped_rule(const struct nlmsghdr *nlh, void *data)
 	const struct rule_dump *d = data;
 	struct nftnl_expr_iter *iter = NULL;
 	const struct nftnl_expr *expr;
-	struct nft_dumped_rule words = { 0 };
+	struct nft_dumped_rule dumped = { 0 };
 	int r;
 
 	if (nftnl_rule_nlmsg_parse(nlh, rule) == 0) {
-		words.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
+		dumped.handle = nftnl_rule_get_u64(rule, NFTNL_RULE_HANDLE);
 		iter = xcheck_alloc(nftnl_expr_iter_create(rule));
 	}
 	while (iter && (expr = nftnl_expr_iter_next(iter))) {
 		if (nft_expr_is(expr, "counter")) {
-			words.count.packets += nftnl_expr_get_u64(expr, NFTNL_EXPR_CTR_PACKETS);
-			words.count.bytes += nftnl_expr_get_u64(expr, NFTNL_EXPR_CTR_BYTES);
+			dumped.counters.packets += nftnl_expr_get_u64(expr, NFTNL_EXPR_CTR_PACKETS);
+			dumped.counters.bytes += nftnl_expr_get_u64(expr, NFTNL_EXPR_CTR_BYTES);
 			continue;
 		}
-		if (words.n < NFT_MAX_EXPRS)
-			words.list[words.n] = expr;
-		words.n++;
+		if (dumped.n_exprs < NFT_MAX_EXPRS)
+			dumped.exprs[dumped.n_exprs] = expr;
+		dumped.n_exprs++;
 	}
-	r = d->cb(&words, d->data);
+	r = d->cb(&dumped, d->data);
 	if (iter)
 		nftnl_expr_iter_destroy(iter);
 	nftnl_rule_free(rule);
@@ -309,17 +309,17 @@ int nft_each_rule(struct nl *nl, const struct nft_chain *chain,
 	return nft_query_rules(nl, chain, parse_dumped_rule, &d, e);
 }
 
-bool nft_expr_is(const struct nftnl_expr *word, const char *name)
+bool nft_expr_is(const struct nftnl_expr *expr, const char *name)
 {
-	return strcmp(nftnl_expr_get_str(word, NFTNL_EXPR_NAME), name) == 0;
+	return strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_NAME), name) == 0;
 }
 
 int nft_count_rules(struct nl *nl, const struct nft_chain *chain, struct err *e)
 {
-	struct rule_counter c = { .n = 0 };
+	struct rule_counter c = { .count = 0 };
 	int r = nft_query_rules(nl, chain, count_dumped_rule, &c, e);
 
-	return r < 0 ? r : c.n;
+	return r < 0 ? r : c.count;
 }
 
 struct counter_sum {
@@ -333,8 +333,8 @@ static int sum_rule_counters(const struct nft_dumped_rule *rule, void *data)
 
 	if (!key_set_add(sum->seen, &rule->handle, sizeof(rule->handle)))
 		return 0;
-	sum->count.packets += rule->count.packets;
-	sum->count.bytes += rule->count.bytes;
+	sum->count.packets += rule->counters.packets;
+	sum->count.bytes += rule->counters.bytes;
 
 	return 0;
 }
@@ -359,9 +359,10 @@ static void parse_nft_value_attr(const struct nlattr *nest, struct nft_value *re
 	mnl_attr_for_each_nested(attr, nest) {
 		uint16_t len = mnl_attr_get_payload_len(attr);
 
-		if (mnl_attr_get_type(attr) != NFTA_DATA_VALUE || len > sizeof(ret->b) - ret->len)
+		if (mnl_attr_get_type(attr) != NFTA_DATA_VALUE ||
+		    len > sizeof(ret->bytes) - ret->len)
 			continue;
-		memcpy(ret->b + ret->len, mnl_attr_get_payload(attr), len);
+		memcpy(ret->bytes + ret->len, mnl_attr_get_payload(attr), len);
 		ret->len = (uint8_t)(ret->len + len);
 	}
 }
@@ -369,14 +370,14 @@ static void parse_nft_value_attr(const struct nlattr *nest, struct nft_value *re
 /* Stores the chain's name in the format of nft_value_append_ifname(). */
 static void parse_verdict_attr(const struct nlattr *nest, struct nft_value *ret)
 {
-	const struct nlattr *attr, *word;
+	const struct nlattr *attr, *nested;
 
 	mnl_attr_for_each_nested(attr, nest) {
 		if (mnl_attr_get_type(attr) != NFTA_DATA_VERDICT)
 			continue;
-		mnl_attr_for_each_nested(word, attr)
-			if (mnl_attr_get_type(word) == NFTA_VERDICT_CHAIN)
-				nft_value_append_ifname(ret, mnl_attr_get_str(word));
+		mnl_attr_for_each_nested(nested, attr)
+			if (mnl_attr_get_type(nested) == NFTA_VERDICT_CHAIN)
+				nft_value_append_ifname(ret, mnl_attr_get_str(nested));
 	}
 }
 
@@ -443,16 +444,16 @@ struct element_lookup {
 	bool has_genid; /* the first request is for the generation */
 };
 
-static void store_nft_element_reply(size_t at, const struct nlmsghdr *nlh, void *data)
+static void store_nft_element_reply(size_t index, const struct nlmsghdr *nlh, void *data)
 {
 	struct element_lookup *l = data;
 	const struct nlattr *attr;
 
-	if (at > 0 || !l->has_genid) {
-		struct nft_lookup *look = &l->lookups[at - l->has_genid];
+	if (index > 0 || !l->has_genid) {
+		struct nft_lookup *lookup = &l->lookups[index - l->has_genid];
 
-		(void)nft_parse_elem_message(nlh, nft_copy_elem, &look->elem);
-		look->found = true;
+		(void)nft_parse_elem_message(nlh, nft_copy_elem, &lookup->elem);
+		lookup->found = true;
 		return;
 	}
 	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg))
@@ -461,10 +462,10 @@ static void store_nft_element_reply(size_t at, const struct nlmsghdr *nlh, void 
 			l->genid = ntohl(mnl_attr_get_u32(attr));
 }
 
-int nft_lookup_elems(struct nl *nl, struct nft_lookup looks[], size_t n, uint32_t *genid,
+int nft_lookup_elems(struct nl *nl, struct nft_lookup lookups[], size_t n, uint32_t *genid,
 		     struct err *e)
 {
-	struct element_lookup l = { .lookups = looks, .has_genid = genid };
+	struct element_lookup l = { .lookups = lookups, .has_genid = genid };
 	int r;
 
 	if (genid)
@@ -472,7 +473,7 @@ int nft_lookup_elems(struct nl *nl, struct nft_lookup looks[], size_t n, uint32_
 					"read the nftables generation"),
 				 AF_UNSPEC, 0);
 	for (size_t i = 0; i < n; i++) {
-		const struct nft_set *set = looks[i].set;
+		const struct nft_set *set = lookups[i].set;
 		struct nlmsghdr *nlh = nl_put(nl, NFT_MESSAGE(NFT_MSG_GETSETELEM), 0,
 					      "read nftables set %s", set->name);
 		struct nlattr *list, *item;
@@ -481,10 +482,10 @@ int nft_lookup_elems(struct nl *nl, struct nft_lookup looks[], size_t n, uint32_
 		nft_put_set_names(nlh, set);
 		list = mnl_attr_nest_start(nlh, NFTA_SET_ELEM_LIST_ELEMENTS);
 		item = mnl_attr_nest_start(nlh, NFTA_LIST_ELEM);
-		nft_put_element_key(nlh, set, looks[i].key);
+		nft_put_element_key(nlh, set, lookups[i].key);
 		mnl_attr_nest_end(nlh, item);
 		mnl_attr_nest_end(nlh, list);
-		looks[i].found = false;
+		lookups[i].found = false;
 	}
 	r = n > 0 || genid ? nl_query_batch(nl, store_nft_element_reply, &l, e) : 0;
 	/* nfnetlink answers every request for a missing subsystem with EINVAL. */
@@ -501,12 +502,12 @@ int nft_lookup_elems(struct nl *nl, struct nft_lookup looks[], size_t n, uint32_
 int nft_get_elem(struct nl *nl, const struct nft_set *set, const struct nft_value *key,
 		 struct nft_elem *ret, struct err *e)
 {
-	struct nft_lookup look = { .set = set, .key = key };
-	int r = nft_lookup_elems(nl, &look, 1, NULL, e);
+	struct nft_lookup lookup = { .set = set, .key = key };
+	int r = nft_lookup_elems(nl, &lookup, 1, NULL, e);
 
-	if (r < 0 || !look.found)
+	if (r < 0 || !lookup.found)
 		return r;
-	*ret = look.elem;
+	*ret = lookup.elem;
 
 	return 1;
 }
@@ -514,9 +515,9 @@ int nft_get_elem(struct nl *nl, const struct nft_set *set, const struct nft_valu
 struct dump {
 	int (*cb)(const struct nft_elem *elem, void *data);
 	void *data;
-	unsigned int n;	     /* messages */
-	uint16_t generation; /* low 16 bits, from the last message */
-	uint64_t changed;    /* bit n % 64: the generation changed before message n */
+	unsigned int n_messages; /* messages */
+	uint16_t generation;	 /* low 16 bits, from the last message */
+	uint64_t changed_bits;	 /* bit n % 64: the generation changed before message n */
 };
 
 /*
@@ -532,9 +533,9 @@ static int parse_set_dump_message(const struct nlmsghdr *nlh, void *data)
 
 	if (nlh->nlmsg_len < mnl_nlmsg_size(sizeof(*nfg)))
 		return -EBADMSG;
-	if (d->n > 0 && d->generation != nfg->res_id)
-		d->changed |= 1ull << d->n % 64;
-	d->n++;
+	if (d->n_messages > 0 && d->generation != nfg->res_id)
+		d->changed_bits |= 1ull << d->n_messages % 64;
+	d->n_messages++;
 	d->generation = nfg->res_id;
 
 	return nft_parse_elem_message(nlh, d->cb, d->data);
@@ -545,13 +546,13 @@ static int dump_nft_set_once(struct nl *nl, const struct nft_set *set, struct du
 {
 	struct nlmsghdr *nlh = nl_put(nl, NFT_MESSAGE(NFT_MSG_GETSETELEM), NLM_F_DUMP,
 				      "list nftables set %s", set->name);
-	struct err cause = { .sys = 0 };
+	struct err cause = { .errnum = 0 };
 	int r;
 
 	nft_put_nfgenmsg(nlh, set->table->family, 0);
 	nft_put_set_names(nlh, set);
 	r = enoent_to_zero(nl_query(nl, parse_set_dump_message, d, &cause), &cause, e);
-	if (r < 0 && cause.sys == 0)
+	if (r < 0 && cause.errnum == 0)
 		return err_sys(e, -r, "list nftables set %s", set->name);
 
 	return r < 0 ? r : 0;
@@ -563,7 +564,7 @@ int nft_dump_elems(struct nl *nl, const struct nft_set *set,
 	struct dump d = { .cb = cb, .data = data };
 	int r = dump_nft_set_once(nl, set, &d, e);
 
-	return r == 0 && d.changed ? err_sys(e, EINTR, "list nftables set %s", set->name) : r;
+	return r == 0 && d.changed_bits ? err_sys(e, EINTR, "list nftables set %s", set->name) : r;
 }
 
 /*
@@ -582,7 +583,7 @@ int nft_dump_elems_complete(struct nl *nl, const struct nft_set *set,
 		struct dump d = { .cb = cb, .data = data };
 
 		r = dump_nft_set_once(nl, set, &d, e);
-		unverified &= d.changed;
+		unverified &= d.changed_bits;
 	}
 
 	return r < 0 ? r : n;

@@ -25,7 +25,7 @@
 
 /* A packet field or metadata key that a rule can load. */
 struct field {
-	char words[24]; /* no pointer, which each start of a plugin would have to relocate */
+	char name[24]; /* no pointer, which each start of a plugin would have to relocate */
 	enum { META, CT, CT_ORIGINAL, CT_REPLY, FIB, RT, SOCKET, PAYLOAD, HASH, RANDOM } source;
 	uint32_t
 		key; /* enum nft_meta_keys, nft_payload_bases and so on; HASH, RANDOM: the modulus */
@@ -33,7 +33,7 @@ struct field {
 	uint32_t offset;    /* FIB: the flags; META: bits to set in the value */
 	uint16_t ethertype; /* ETH_P_* of the packets that have the field; 0: all */
 	uint8_t proto;	    /* likewise IPPROTO_* */
-	bool flags;	    /* a bitmask: the match needs any one of the given bits */
+	bool is_bitmask;    /* a bitmask: the match needs any one of the given bits */
 };
 
 #define LINK	  PAYLOAD, NFT_PAYLOAD_LL_HEADER
@@ -64,8 +64,8 @@ static const struct field fields[] = {
 	{ "meta skuid", META, NFT_META_SKUID, 4 },
 	{ "ct direction", CT, NFT_CT_DIRECTION, 1 },
 	{ "ct mark", CT, NFT_CT_MARK, 4 },
-	{ "ct state", CT, NFT_CT_STATE, 4, .flags = true },
-	{ "ct status", CT, NFT_CT_STATUS, 4, .flags = true },
+	{ "ct state", CT, NFT_CT_STATE, 4, .is_bitmask = true },
+	{ "ct status", CT, NFT_CT_STATUS, 4, .is_bitmask = true },
 	{ "ct original zone", CT_ORIGINAL, NFT_CT_ZONE, 2 },
 	{ "ct original ip saddr", CT_ORIGINAL, NFT_CT_SRC_IP, 4 },
 	{ "ct original ip daddr", CT_ORIGINAL, NFT_CT_DST_IP, 4 },
@@ -111,11 +111,11 @@ static const struct field fields[] = {
 	{ "udp dport", TRANSPORT, 2, 2, 0, IPPROTO_UDP },
 	{ "sctp sport", TRANSPORT, 2, 0, 0, IPPROTO_SCTP },
 	{ "sctp dport", TRANSPORT, 2, 2, 0, IPPROTO_SCTP },
-	{ "tcp flags", TRANSPORT, 1, 13, 0, IPPROTO_TCP, .flags = true },
+	{ "tcp flags", TRANSPORT, 1, 13, 0, IPPROTO_TCP, .is_bitmask = true },
 };
 
 static const struct {
-	char word[16];
+	char name[16];
 	uint32_t value;
 } constants[] = {
 	{ "original", IP_CT_DIR_ORIGINAL },
@@ -156,55 +156,56 @@ static const struct {
 #define SEED		   0x68656464 /* fixed, so that all hosts compute the same hashes */
 
 struct parser {
-	const char *whole, *at;
+	const char *text, *pos;
 	uint32_t mark;	    /* $mark */
 	uint8_t family;	    /* of the table */
 	uint16_t ethertype; /* the ethertype that the rule has matched already */
 	uint8_t proto;	    /* likewise the layer 4 protocol */
-	const struct field *loaded[NFT_FIELDS]; /* fields in the registers, from register 0 */
-	const struct field *hashed[NFT_FIELDS];
-	struct field dynamic[MAX_DYNAMIC_FIELDS];
+	const struct field
+		*loaded_fields[NFT_FIELDS]; /* fields in the registers, from register 0 */
+	const struct field *hashed_fields[NFT_FIELDS];
+	struct field dynamic_fields[MAX_DYNAMIC_FIELDS];
 	size_t n_dynamic;
 	struct nftnl_rule *rule;
 };
 
 _Noreturn static void abort_on_syntax_error(const struct parser *p)
 {
-	fprintf(stderr, "heddle: cannot read the rule \"%s\" from \"%s\" on\n", p->whole, p->at);
+	fprintf(stderr, "heddle: cannot read the rule \"%s\" from \"%s\" on\n", p->text, p->pos);
 	abort();
 }
 
-/* Consume @words if they come next.  Return: whether they did. */
-static bool accept_rule_tokens(struct parser *p, const char *words)
+/* Consume @tokens if they come next.  Return: whether they did. */
+static bool accept_rule_tokens(struct parser *p, const char *tokens)
 {
-	const size_t len = strlen(words);
+	const size_t len = strlen(tokens);
 
-	if (strncmp(p->at, words, len) != 0 || !strchr(" ", p->at[len]))
+	if (strncmp(p->pos, tokens, len) != 0 || !strchr(" ", p->pos[len]))
 		return false;
-	p->at += len;
-	p->at += strspn(p->at, " ");
+	p->pos += len;
+	p->pos += strspn(p->pos, " ");
 
 	return true;
 }
 
-static void expect_rule_tokens(struct parser *p, const char *words)
+static void expect_rule_tokens(struct parser *p, const char *tokens)
 {
-	if (!accept_rule_tokens(p, words))
+	if (!accept_rule_tokens(p, tokens))
 		abort_on_syntax_error(p);
 }
 
 /* Consume the next token.  Return: it, without quotes or a leading @. */
 static const char *read_nft_rule_token(struct parser *p, char ret[TOKEN_SIZE])
 {
-	const bool quoted = *p->at == '"';
-	const size_t len = strcspn(p->at += quoted, quoted ? "\"" : " ");
+	const bool quoted = *p->pos == '"';
+	const size_t len = strcspn(p->pos += quoted, quoted ? "\"" : " ");
 
 	if (len == 0 || len >= TOKEN_SIZE)
 		abort_on_syntax_error(p);
-	memcpy(ret, p->at, len);
+	memcpy(ret, p->pos, len);
 	ret[len] = '\0';
-	p->at += len + quoted;
-	p->at += strspn(p->at, " ");
+	p->pos += len + quoted;
+	p->pos += strspn(p->pos, " ");
 
 	return *ret == '@' ? ret + 1 : ret;
 }
@@ -215,13 +216,13 @@ static const char *read_nft_rule_token(struct parser *p, char ret[TOKEN_SIZE])
 static struct nftnl_expr *add_nft_expr(struct parser *p, const char *name,
 				       const uint32_t (*attrs)[2], size_t n)
 {
-	struct nftnl_expr *x = xcheck_alloc(nftnl_expr_alloc(name));
+	struct nftnl_expr *expr = xcheck_alloc(nftnl_expr_alloc(name));
 
 	for (size_t i = 0; i < n; i++)
-		nftnl_expr_set_u32(x, (uint16_t)attrs[i][0], attrs[i][1]);
-	nftnl_rule_add_expr(p->rule, x);
+		nftnl_expr_set_u32(expr, (uint16_t)attrs[i][0], attrs[i][1]);
+	nftnl_rule_add_expr(p->rule, expr);
 
-	return x;
+	return expr;
 }
 
 #define PUT(r, name, ...)                                                                          \
@@ -232,20 +233,21 @@ static struct nftnl_expr *add_nft_expr(struct parser *p, const char *name,
 		NFTNL_EXPR_##attr, NFT_REG32_00 + (reg)                                            \
 	}
 
-static void set_nft_expr_data(struct nftnl_expr *x, uint16_t attr, const void *data, uint32_t len)
+static void set_nft_expr_data(struct nftnl_expr *expr, uint16_t attr, const void *data,
+			      uint32_t len)
 {
-	xcheck_alloc(nftnl_expr_set(x, attr, data, len) < 0 ? NULL : x);
+	xcheck_alloc(nftnl_expr_set(expr, attr, data, len) < 0 ? NULL : expr);
 }
 
 static void add_bitwise_expr(struct parser *p, uint32_t reg, const void *mask, const void * xor,
 			     uint32_t len)
 {
-	struct nftnl_expr *x = PUT(p, "bitwise", REG(BITWISE_SREG, reg), REG(BITWISE_DREG, reg),
-				   { NFTNL_EXPR_BITWISE_LEN, len });
+	struct nftnl_expr *expr = PUT(p, "bitwise", REG(BITWISE_SREG, reg), REG(BITWISE_DREG, reg),
+				      { NFTNL_EXPR_BITWISE_LEN, len });
 
-	set_nft_expr_data(x, NFTNL_EXPR_BITWISE_MASK, mask, len);
-	set_nft_expr_data(x, NFTNL_EXPR_BITWISE_XOR, xor, len);
-	p->loaded[0] = NULL;
+	set_nft_expr_data(expr, NFTNL_EXPR_BITWISE_MASK, mask, len);
+	set_nft_expr_data(expr, NFTNL_EXPR_BITWISE_XOR, xor, len);
+	p->loaded_fields[0] = NULL;
 }
 
 static void add_cmp_expr(struct parser *p, bool negated, const void *data, uint32_t len)
@@ -258,7 +260,7 @@ static void add_cmp_expr(struct parser *p, bool negated, const void *data, uint3
 static void add_immediate_expr(struct parser *p, uint32_t reg, const void *data, uint32_t len)
 {
 	set_nft_expr_data(PUT(p, "immediate", REG(IMM_DREG, reg)), NFTNL_EXPR_IMM_DATA, data, len);
-	p->loaded[0] = NULL;
+	p->loaded_fields[0] = NULL;
 }
 
 static struct nftnl_expr *add_verdict_expr(struct parser *p, int verdict)
@@ -270,19 +272,19 @@ static struct nftnl_expr *add_verdict_expr(struct parser *p, int verdict)
 /* Parse "@SET", and look up the key in @reg. */
 static struct nftnl_expr *parse_set_lookup(struct parser *p, uint32_t reg)
 {
-	struct nftnl_expr *x = PUT(p, "lookup", REG(LOOKUP_SREG, reg));
+	struct nftnl_expr *expr = PUT(p, "lookup", REG(LOOKUP_SREG, reg));
 	char name[TOKEN_SIZE];
 
-	nftnl_expr_set_str(x, NFTNL_EXPR_LOOKUP_SET, read_nft_rule_token(p, name));
+	nftnl_expr_set_str(expr, NFTNL_EXPR_LOOKUP_SET, read_nft_rule_token(p, name));
 
-	return x;
+	return expr;
 }
 
 /* Parse "@MAP", and replace the key in @reg with the map's data. */
 static void parse_map_lookup(struct parser *p, uint32_t reg)
 {
 	nftnl_expr_set_u32(parse_set_lookup(p, reg), NFTNL_EXPR_LOOKUP_DREG, NFT_REG32_00 + reg);
-	p->loaded[0] = NULL;
+	p->loaded_fields[0] = NULL;
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -304,7 +306,7 @@ static uint64_t parse_nft_number_or_flags(const struct parser *p, char *text)
 	for (char *word = strtok_r(text, ",", &rest); word; word = strtok_r(NULL, ",", &rest)) {
 		size_t i = 0;
 
-		while (i < ARRAY_SIZE(constants) && strcmp(constants[i].word, word) != 0)
+		while (i < ARRAY_SIZE(constants) && strcmp(constants[i].name, word) != 0)
 			i++;
 		if (i == ARRAY_SIZE(constants))
 			abort_on_syntax_error(p);
@@ -373,7 +375,7 @@ static const struct field *parse_raw_or_hash_field(struct parser *p)
 	char *end, text[TOKEN_SIZE];
 
 	for (uint32_t i = 0; i < ARRAY_SIZE(headers); i++) {
-		if (strncmp(p->at, headers[i], 4) != 0)
+		if (strncmp(p->pos, headers[i], 4) != 0)
 			continue;
 		(void)read_nft_rule_token(p, text);
 		new = (struct field){ .source = PAYLOAD, .key = i };
@@ -382,7 +384,7 @@ static const struct field *parse_raw_or_hash_field(struct parser *p)
 	}
 	if (new.source != PAYLOAD && accept_rule_tokens(p, "jhash")) {
 		new.source = HASH;
-		(void)parse_nft_field_concat(p, p->hashed);
+		(void)parse_nft_field_concat(p, p->hashed_fields);
 		expect_rule_tokens(p, "mod");
 		new.key = parse_decimal(p);
 	} else if (new.source != PAYLOAD && accept_rule_tokens(p, "numgen random mod")) {
@@ -393,14 +395,15 @@ static const struct field *parse_raw_or_hash_field(struct parser *p)
 	}
 	/* Return the same pointer for an equal field, so that its register is reused. */
 	for (size_t i = 0; i < p->n_dynamic; i++)
-		if (p->dynamic[i].source == new.source && p->dynamic[i].key == new.key &&
-		    p->dynamic[i].len == new.len && p->dynamic[i].offset == new.offset)
-			return &p->dynamic[i];
+		if (p->dynamic_fields[i].source == new.source &&
+		    p->dynamic_fields[i].key == new.key && p->dynamic_fields[i].len == new.len &&
+		    p->dynamic_fields[i].offset == new.offset)
+			return &p->dynamic_fields[i];
 	if (p->n_dynamic == MAX_DYNAMIC_FIELDS)
 		abort_on_syntax_error(p);
-	p->dynamic[p->n_dynamic] = new;
+	p->dynamic_fields[p->n_dynamic] = new;
 
-	return &p->dynamic[p->n_dynamic++];
+	return &p->dynamic_fields[p->n_dynamic++];
 }
 
 /* Parse a concatenation of fields.  Return: their number; 0 if no field comes next. */
@@ -412,7 +415,7 @@ static size_t parse_nft_field_concat(struct parser *p, const struct field *ret[N
 		ret[i] = NULL;
 	do {
 		for (size_t i = 0; i < ARRAY_SIZE(fields) && !ret[n]; i++)
-			if (accept_rule_tokens(p, fields[i].words))
+			if (accept_rule_tokens(p, fields[i].name))
 				ret[n] = &fields[i];
 		if (!ret[n])
 			ret[n] = parse_raw_or_hash_field(p);
@@ -431,8 +434,8 @@ static void add_protocol_dependency(struct parser *p, const struct field *f)
 	const uint16_t type = htons(f->ethertype);
 	const bool inet = p->family == NFPROTO_INET;
 
-	for (size_t i = 0; f->source == HASH && i < NFT_FIELDS && p->hashed[i]; i++)
-		add_protocol_dependency(p, p->hashed[i]);
+	for (size_t i = 0; f->source == HASH && i < NFT_FIELDS && p->hashed_fields[i]; i++)
+		add_protocol_dependency(p, p->hashed_fields[i]);
 	if (f->ethertype && p->ethertype != f->ethertype) {
 		PUT(p, "meta", { NFTNL_EXPR_META_KEY, inet ? NFT_META_NFPROTO : NFT_META_PROTOCOL },
 		    REG(META_DREG, 0));
@@ -452,7 +455,7 @@ static uint32_t add_nft_concat_load(struct parser *p, const struct field *const 
 static void add_nft_field_load(struct parser *p, const struct field *f, uint32_t reg)
 {
 	const uint8_t direction = f->source == CT_REPLY ? IP_CT_DIR_REPLY : IP_CT_DIR_ORIGINAL;
-	struct nftnl_expr *x;
+	struct nftnl_expr *expr;
 	uint32_t end;
 
 	switch (f->source) {
@@ -467,9 +470,9 @@ static void add_nft_field_load(struct parser *p, const struct field *f, uint32_t
 	case CT:
 	case CT_ORIGINAL:
 	case CT_REPLY:
-		x = PUT(p, "ct", { NFTNL_EXPR_CT_KEY, f->key }, REG(CT_DREG, reg));
+		expr = PUT(p, "ct", { NFTNL_EXPR_CT_KEY, f->key }, REG(CT_DREG, reg));
 		if (f->source != CT)
-			nftnl_expr_set_u8(x, NFTNL_EXPR_CT_DIR, direction);
+			nftnl_expr_set_u8(expr, NFTNL_EXPR_CT_DIR, direction);
 		break;
 	case FIB:
 		PUT(p, "fib", { NFTNL_EXPR_FIB_RESULT, f->key },
@@ -487,7 +490,7 @@ static void add_nft_field_load(struct parser *p, const struct field *f, uint32_t
 		    REG(PAYLOAD_DREG, reg));
 		break;
 	case HASH:
-		end = add_nft_concat_load(p, p->hashed, SCRATCH);
+		end = add_nft_concat_load(p, p->hashed_fields, SCRATCH);
 		PUT(p, "hash", { NFTNL_EXPR_HASH_TYPE, NFT_HASH_JENKINS }, REG(HASH_SREG, SCRATCH),
 		    REG(HASH_DREG, reg), { NFTNL_EXPR_HASH_LEN, 4 * (end - SCRATCH) },
 		    { NFTNL_EXPR_HASH_MODULUS, f->key }, { NFTNL_EXPR_HASH_SEED, SEED });
@@ -517,15 +520,15 @@ static void load_and_mask_nft_fields(struct parser *p, const struct field *const
 	static const uint8_t zero[16];
 	char text[TOKEN_SIZE];
 	uint8_t bytes[16];
-	uint32_t bits, others;
+	uint32_t bits, keep_mask;
 
 	if (!f[0])
 		abort_on_syntax_error(p);
-	if (memcmp(p->loaded, f, sizeof(p->loaded)) != 0) {
+	if (memcmp(p->loaded_fields, f, sizeof(p->loaded_fields)) != 0) {
 		for (size_t i = 0; i < NFT_FIELDS && f[i]; i++)
 			add_protocol_dependency(p, f[i]);
 		(void)add_nft_concat_load(p, f, 0);
-		memcpy(p->loaded, f, sizeof(p->loaded));
+		memcpy(p->loaded_fields, f, sizeof(p->loaded_fields));
 	}
 	if (accept_rule_tokens(p, "&")) {
 		(void)read_nft_rule_token(p, text);
@@ -535,8 +538,8 @@ static void load_and_mask_nft_fields(struct parser *p, const struct field *const
 	if (accept_rule_tokens(p, "|")) {
 		(void)read_nft_rule_token(p, text);
 		bits = (uint32_t)parse_nft_number_or_flags(p, text);
-		others = ~bits;
-		add_bitwise_expr(p, 0, &others, &bits, sizeof(bits));
+		keep_mask = ~bits;
+		add_bitwise_expr(p, 0, &keep_mask, &bits, sizeof(bits));
 	}
 }
 
@@ -564,35 +567,37 @@ static void parse_nft_operand(struct parser *p, const struct field *f, uint32_t 
 }
 
 /* "FIELD set OPERAND": write a header field, metadata or a conntrack key. */
-static void parse_field_assignment(struct parser *p, const struct field *to)
+static void parse_field_assignment(struct parser *p, const struct field *field)
 {
-	const bool address = to->source == PAYLOAD && to->key == NFT_PAYLOAD_NETWORK_HEADER;
+	const bool is_address = field->source == PAYLOAD &&
+				field->key == NFT_PAYLOAD_NETWORK_HEADER;
 
-	add_protocol_dependency(p, to);
-	parse_nft_operand(p, to, 0);
-	if (to->source == META) {
-		PUT(p, "meta", { NFTNL_EXPR_META_KEY, to->key }, REG(META_SREG, 0));
-	} else if (to->source == CT) {
-		PUT(p, "ct", { NFTNL_EXPR_CT_KEY, to->key }, REG(CT_SREG, 0));
-	} else if (to->source == CT_ORIGINAL) {
-		nftnl_expr_set_u8(PUT(p, "ct", { NFTNL_EXPR_CT_KEY, to->key }, REG(CT_SREG, 0)),
+	add_protocol_dependency(p, field);
+	parse_nft_operand(p, field, 0);
+	if (field->source == META) {
+		PUT(p, "meta", { NFTNL_EXPR_META_KEY, field->key }, REG(META_SREG, 0));
+	} else if (field->source == CT) {
+		PUT(p, "ct", { NFTNL_EXPR_CT_KEY, field->key }, REG(CT_SREG, 0));
+	} else if (field->source == CT_ORIGINAL) {
+		nftnl_expr_set_u8(PUT(p, "ct", { NFTNL_EXPR_CT_KEY, field->key }, REG(CT_SREG, 0)),
 				  NFTNL_EXPR_CT_DIR, IP_CT_DIR_ORIGINAL);
-	} else if (to->source == PAYLOAD) {
+	} else if (field->source == PAYLOAD) {
 		/*
 		 * An address is part of the layer 4 pseudo-header checksum, and of the IPv4
 		 * checksum.
 		 */
-		PUT(p, "payload", { NFTNL_EXPR_PAYLOAD_BASE, to->key },
-		    { NFTNL_EXPR_PAYLOAD_OFFSET, to->offset }, { NFTNL_EXPR_PAYLOAD_LEN, to->len },
-		    REG(PAYLOAD_SREG, 0),
-		    { NFTNL_EXPR_PAYLOAD_CSUM_TYPE,
-		      address && to->len == 4 ? NFT_PAYLOAD_CSUM_INET : NFT_PAYLOAD_CSUM_NONE },
-		    { NFTNL_EXPR_PAYLOAD_CSUM_OFFSET, address && to->len == 4 ? 10 : 0 },
-		    { NFTNL_EXPR_PAYLOAD_FLAGS, address ? NFT_PAYLOAD_L4CSUM_PSEUDOHDR : 0 });
+		PUT(p, "payload", { NFTNL_EXPR_PAYLOAD_BASE, field->key },
+		    { NFTNL_EXPR_PAYLOAD_OFFSET, field->offset },
+		    { NFTNL_EXPR_PAYLOAD_LEN, field->len }, REG(PAYLOAD_SREG, 0),
+		    { NFTNL_EXPR_PAYLOAD_CSUM_TYPE, is_address && field->len == 4
+							    ? NFT_PAYLOAD_CSUM_INET
+							    : NFT_PAYLOAD_CSUM_NONE },
+		    { NFTNL_EXPR_PAYLOAD_CSUM_OFFSET, is_address && field->len == 4 ? 10 : 0 },
+		    { NFTNL_EXPR_PAYLOAD_FLAGS, is_address ? NFT_PAYLOAD_L4CSUM_PSEUDOHDR : 0 });
 	} else {
 		abort_on_syntax_error(p);
 	}
-	p->loaded[0] = NULL;
+	p->loaded_fields[0] = NULL;
 }
 
 /* "VALUE", "FROM-TO" or "PREFIX/LENGTH", of one field. */
@@ -602,7 +607,7 @@ static void parse_nft_comparison(struct parser *p, const struct field *f, bool n
 	const bool is_name = !is_packet_data(f) && f->len == 16;
 	char text[TOKEN_SIZE], *slash = NULL, *dash = NULL;
 	uint8_t from[16], to[16], mask[16] = { 0 };
-	struct nftnl_expr *x;
+	struct nftnl_expr *expr;
 	uint32_t len;
 
 	(void)read_nft_rule_token(p, text);
@@ -613,17 +618,17 @@ static void parse_nft_comparison(struct parser *p, const struct field *f, bool n
 	len = parse_nft_field_value(p, f, text, from);
 	if (dash) {
 		(void)parse_nft_field_value(p, f, dash + 1, to);
-		x = PUT(p, "range", REG(RANGE_SREG, 0),
-			{ NFTNL_EXPR_RANGE_OP, negated ? NFT_RANGE_NEQ : NFT_RANGE_EQ });
-		set_nft_expr_data(x, NFTNL_EXPR_RANGE_FROM_DATA, from, len);
-		set_nft_expr_data(x, NFTNL_EXPR_RANGE_TO_DATA, to, len);
+		expr = PUT(p, "range", REG(RANGE_SREG, 0),
+			   { NFTNL_EXPR_RANGE_OP, negated ? NFT_RANGE_NEQ : NFT_RANGE_EQ });
+		set_nft_expr_data(expr, NFTNL_EXPR_RANGE_FROM_DATA, from, len);
+		set_nft_expr_data(expr, NFTNL_EXPR_RANGE_TO_DATA, to, len);
 		return;
 	}
 	for (int i = 0; slash && i < atoi(slash + 1); i++)
 		mask[i / 8] |= (uint8_t)(0x80 >> i % 8);
-	if (slash || f->flags)
-		add_bitwise_expr(p, 0, f->flags ? from : mask, zero, len);
-	add_cmp_expr(p, negated != f->flags, f->flags ? zero : from, len);
+	if (slash || f->is_bitmask)
+		add_bitwise_expr(p, 0, f->is_bitmask ? from : mask, zero, len);
+	add_cmp_expr(p, negated != f->is_bitmask, f->is_bitmask ? zero : from, len);
 	if (!negated && f->source == META && f->key == NFT_META_NFPROTO)
 		p->ethertype = *from == NFPROTO_IPV4 ? ETH_P_IP : ETH_P_IPV6;
 	if (!negated && f->source == META && f->key == NFT_META_L4PROTO)
@@ -641,7 +646,7 @@ static void parse_nft_match(struct parser *p, const struct field *const f[NFT_FI
 	}
 	negated = accept_rule_tokens(p, "!=") || accept_rule_tokens(p, "!");
 	(void)accept_rule_tokens(p, "==");
-	if (*p->at == '@') {
+	if (*p->pos == '@') {
 		nftnl_expr_set_u32(parse_set_lookup(p, 0), NFTNL_EXPR_LOOKUP_FLAGS,
 				   negated ? NFT_LOOKUP_F_INV : 0);
 	} else if (negated && accept_rule_tokens(p, "{")) {
@@ -658,25 +663,25 @@ static void parse_nft_match(struct parser *p, const struct field *const f[NFT_FI
 static void parse_dynset_statement(struct parser *p, uint32_t op)
 {
 	const struct field *f[NFT_FIELDS];
-	struct nftnl_expr *x;
+	struct nftnl_expr *expr;
 	char name[TOKEN_SIZE];
-	uint32_t data = 0;
+	uint32_t data_reg = 0;
 
 	(void)read_nft_rule_token(p, name);
 	expect_rule_tokens(p, "{");
 	(void)parse_nft_field_concat(p, f);
 	load_and_mask_nft_fields(p, f);
 	for (size_t i = 0; i < NFT_FIELDS && f[i]; i++)
-		data += (f[i]->len + 3) / 4;
+		data_reg += (f[i]->len + 3) / 4;
 	if (accept_rule_tokens(p, ":") && parse_nft_field_concat(p, f) > 0)
-		(void)add_nft_concat_load(p, f, data);
+		(void)add_nft_concat_load(p, f, data_reg);
 	else
-		data = 0;
+		data_reg = 0;
 	expect_rule_tokens(p, "}");
-	x = PUT(p, "dynset", { NFTNL_EXPR_DYNSET_OP, op }, REG(DYNSET_SREG_KEY, 0));
-	nftnl_expr_set_str(x, NFTNL_EXPR_DYNSET_SET_NAME, name + 1);
-	if (data)
-		nftnl_expr_set_u32(x, NFTNL_EXPR_DYNSET_SREG_DATA, NFT_REG32_00 + data);
+	expr = PUT(p, "dynset", { NFTNL_EXPR_DYNSET_OP, op }, REG(DYNSET_SREG_KEY, 0));
+	nftnl_expr_set_str(expr, NFTNL_EXPR_DYNSET_SET_NAME, name + 1);
+	if (data_reg)
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_DATA, NFT_REG32_00 + data_reg);
 }
 
 #define TPROXY UINT32_MAX /* besides enum nft_nat_types */
@@ -688,8 +693,8 @@ static void parse_nat_statement(struct parser *p, uint32_t type)
 				  ip6 = { .source = PAYLOAD, .len = 16 },
 				  port = { .source = PAYLOAD, .len = 2 };
 	const bool v4 = accept_rule_tokens(p, "ip");
-	const uint32_t end = v4 ? 1 : 4;
-	struct nftnl_expr *x;
+	const uint32_t port_reg = v4 ? 1 : 4;
+	struct nftnl_expr *expr;
 	bool has_port;
 
 	if (!v4)
@@ -698,19 +703,19 @@ static void parse_nat_statement(struct parser *p, uint32_t type)
 	expect_rule_tokens(p, "to");
 	parse_nft_operand(p, v4 ? &ip : &ip6, 0);
 	if (accept_rule_tokens(p, ":")) {
-		parse_nft_operand(p, &port, end);
+		parse_nft_operand(p, &port, port_reg);
 		has_port = true;
 	}
 	if (type == TPROXY) {
 		PUT(p, "tproxy", { NFTNL_EXPR_TPROXY_FAMILY, v4 ? NFPROTO_IPV4 : NFPROTO_IPV6 },
-		    REG(TPROXY_REG_ADDR, 0), REG(TPROXY_REG_PORT, end));
+		    REG(TPROXY_REG_ADDR, 0), REG(TPROXY_REG_PORT, port_reg));
 		return;
 	}
-	x = PUT(p, "nat", { NFTNL_EXPR_NAT_TYPE, type },
-		{ NFTNL_EXPR_NAT_FAMILY, v4 ? NFPROTO_IPV4 : NFPROTO_IPV6 },
-		REG(NAT_REG_ADDR_MIN, 0));
+	expr = PUT(p, "nat", { NFTNL_EXPR_NAT_TYPE, type },
+		   { NFTNL_EXPR_NAT_FAMILY, v4 ? NFPROTO_IPV4 : NFPROTO_IPV6 },
+		   REG(NAT_REG_ADDR_MIN, 0));
 	if (has_port)
-		nftnl_expr_set_u32(x, NFTNL_EXPR_NAT_REG_PROTO_MIN, NFT_REG32_00 + end);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_REG_PROTO_MIN, NFT_REG32_00 + port_reg);
 }
 
 static void parse_reject_statement(struct parser *p)
@@ -740,29 +745,29 @@ static void parse_mss_clamp(struct parser *p)
 			      { NFTNL_EXPR_EXTHDR_LEN, 2 },
 			      { NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT }),
 			  NFTNL_EXPR_EXTHDR_TYPE, MSS);
-	p->loaded[0] = NULL;
+	p->loaded_fields[0] = NULL;
 }
 
 /* The burst of 5 is nft's default. */
 static void parse_limit_statement(struct parser *p)
 {
-	struct nftnl_expr *x = PUT(p, "limit", { NFTNL_EXPR_LIMIT_BURST, 5 },
-				   { NFTNL_EXPR_LIMIT_TYPE, NFT_LIMIT_PKTS },
-				   { NFTNL_EXPR_LIMIT_FLAGS, NFT_LIMIT_F_INV });
+	struct nftnl_expr *expr = PUT(p, "limit", { NFTNL_EXPR_LIMIT_BURST, 5 },
+				      { NFTNL_EXPR_LIMIT_TYPE, NFT_LIMIT_PKTS },
+				      { NFTNL_EXPR_LIMIT_FLAGS, NFT_LIMIT_F_INV });
 
-	nftnl_expr_set_u64(x, NFTNL_EXPR_LIMIT_RATE, parse_decimal(p));
-	nftnl_expr_set_u64(x, NFTNL_EXPR_LIMIT_UNIT, 1);
+	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_RATE, parse_decimal(p));
+	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_UNIT, 1);
 }
 
 /* "PREFIX group N": send the packet to the receiver of an NFLOG group. */
 static void parse_log_statement(struct parser *p)
 {
-	struct nftnl_expr *x = add_nft_expr(p, "log", NULL, 0);
+	struct nftnl_expr *expr = add_nft_expr(p, "log", NULL, 0);
 	char prefix[TOKEN_SIZE];
 
-	nftnl_expr_set_str(x, NFTNL_EXPR_LOG_PREFIX, read_nft_rule_token(p, prefix));
+	nftnl_expr_set_str(expr, NFTNL_EXPR_LOG_PREFIX, read_nft_rule_token(p, prefix));
 	expect_rule_tokens(p, "group");
-	nftnl_expr_set_u16(x, NFTNL_EXPR_LOG_GROUP, (uint16_t)parse_decimal(p));
+	nftnl_expr_set_u16(expr, NFTNL_EXPR_LOG_GROUP, (uint16_t)parse_decimal(p));
 }
 
 static void parse_verdict_or_action(struct parser *p)
@@ -829,8 +834,8 @@ static void parse_nft_statement(struct parser *p)
 static void compile_nft_rule(struct nft_batch *b, const struct nft_chain *chain,
 			     const struct nft_rule *rule, uint32_t mark)
 {
-	struct parser p = { .whole = rule->words,
-			    .at = rule->words,
+	struct parser p = { .text = rule->text,
+			    .pos = rule->text,
 			    .family = chain->table->family,
 			    .mark = mark,
 			    .rule = xcheck_alloc(nftnl_rule_alloc()) };
@@ -838,7 +843,7 @@ static void compile_nft_rule(struct nft_batch *b, const struct nft_chain *chain,
 	/* A table of family ip or ip6 needs no protocol match. */
 	if (p.family == NFPROTO_IPV4 || p.family == NFPROTO_IPV6)
 		p.ethertype = p.family == NFPROTO_IPV4 ? ETH_P_IP : ETH_P_IPV6;
-	while (*p.at)
+	while (*p.pos)
 		parse_nft_statement(&p);
 	nft_put_rule(b, chain, rule->comment, p.rule);
 }
@@ -846,18 +851,18 @@ static void compile_nft_rule(struct nft_batch *b, const struct nft_chain *chain,
 void nft_add_rules(struct nft_batch *b, const struct nft_chain *chain, const struct nft_rule *rules,
 		   uint32_t mark)
 {
-	for (; rules->words; rules++)
+	for (; rules->text; rules++)
 		compile_nft_rule(b, chain, rules, mark);
 }
 
 void nft_add_rule(struct nft_batch *b, const struct nft_chain *chain, const char *comment,
 		  const char *format, ...)
 {
-	AUTO_FREE char *words = NULL;
+	AUTO_FREE char *text = NULL;
 	va_list args;
 
 	va_start(args, format);
-	words = xvasprintf(format, args);
+	text = xvasprintf(format, args);
 	va_end(args);
-	compile_nft_rule(b, chain, &(struct nft_rule){ comment, words }, 0);
+	compile_nft_rule(b, chain, &(struct nft_rule){ comment, text }, 0);
 }

@@ -36,7 +36,7 @@ struct nft_batch;
 struct nft_chain;
 
 struct nft_rule {
-	const char *comment, *words;
+	const char *comment, *text;
 };
 
 /* Append rules to a chain; a zeroed entry ends the array.  @mark: the value of $mark, or 0. */

@@ -77,13 +77,13 @@ void trace_add_tunnel_rules(struct nft_batch *b, const struct nft_chain *chain,
 	const bool tcp = p->proto == IPPROTO_TCP;
 	const int inner = 8 * (8 + 8 + 14 + (p->family == AF_INET ? 20 : 40));
 	const uint32_t sport = ntohs(p->sport), dport = ntohs(p->dport);
-	const uint32_t there = tcp ? ntohl(p->seq) : sport << 16 | dport;
-	const uint32_t back = tcp ? ntohl(p->seq) + 1 : dport << 16 | sport;
+	const uint32_t probe_value = tcp ? ntohl(p->seq) : sport << 16 | dport;
+	const uint32_t reply_value = tcp ? ntohl(p->seq) + 1 : dport << 16 | sport;
 
 	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->tunnel_port,
-		     inner + (tcp ? 8 * TRACE_SEQ : 0), there);
+		     inner + (tcp ? 8 * TRACE_SEQ : 0), probe_value);
 	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->tunnel_port,
-		     inner + (tcp ? 8 * TRACE_ACK : 0), back);
+		     inner + (tcp ? 8 * TRACE_ACK : 0), reply_value);
 }
 
 int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e)
@@ -111,18 +111,18 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e)
 static bool headers_match_probe(const struct trace_packet *p, const uint8_t *ip, const uint8_t *th)
 {
 	const uint8_t proto = ip[0] >> 4 == 4 ? ip[9] : ip[6];
-	const uint16_t tunnel = htons(p->tunnel_port);
-	const uint32_t answer = expected_ack_number(p);
+	const uint16_t tunnel_port = htons(p->tunnel_port);
+	const uint32_t ack = expected_ack_number(p);
 
 	if (proto == IPPROTO_ICMP || proto == IPPROTO_ICMPV6 ||
-	    (proto == IPPROTO_UDP && memcmp(th + 2, &tunnel, 2) == 0))
+	    (proto == IPPROTO_UDP && memcmp(th + 2, &tunnel_port, 2) == 0))
 		return true;
 	if (proto != p->proto)
 		return false;
 	if (proto == IPPROTO_UDP)
 		return memcmp(th, &p->sport, 2) == 0 || memcmp(th + 2, &p->sport, 2) == 0;
 
-	return memcmp(th + TRACE_SEQ, &p->seq, 4) == 0 || memcmp(th + TRACE_ACK, &answer, 4) == 0;
+	return memcmp(th + TRACE_SEQ, &p->seq, 4) == 0 || memcmp(th + TRACE_ACK, &ack, 4) == 0;
 }
 
 static struct trace_headers parse_headers(const uint8_t *ip, size_t ip_len, const uint8_t *th)
@@ -130,16 +130,16 @@ static struct trace_headers parse_headers(const uint8_t *ip, size_t ip_len, cons
 	const bool v4 = ip[0] >> 4 == 4;
 	const uint8_t family = v4 ? AF_INET : AF_INET6;
 	const size_t size = ip_size(family), source_offset = v4 ? 12 : 8;
-	struct trace_headers headers = { .from.family = family,
-					 .to.family = family,
+	struct trace_headers headers = { .src.family = family,
+					 .dst.family = family,
 					 .proto = v4 ? ip[9] : ip[6],
 					 .sport = (uint16_t)(th[0] << 8 | th[1]),
 					 .dport = (uint16_t)(th[2] << 8 | th[3]) };
 
 	if (ip_len < source_offset + 2 * size)
 		return (struct trace_headers){ 0 };
-	memcpy(headers.from.b, ip + source_offset, size);
-	memcpy(headers.to.b, ip + source_offset + size, size);
+	memcpy(headers.src.bytes, ip + source_offset, size);
+	memcpy(headers.dst.bytes, ip + source_offset + size, size);
 
 	return headers;
 }
@@ -151,9 +151,9 @@ static struct trace_headers parse_headers(const uint8_t *ip, size_t ip_len, cons
 static const struct trace_headers *find_headers(const struct nftnl_trace *t,
 						const struct trace_view *v)
 {
-	for (unsigned int age = 1; age <= v->n && age <= TRACE_IDS; age++)
-		if (v->ids[(v->n - age) % TRACE_IDS] == nftnl_trace_get_u32(t, NFTNL_TRACE_ID))
-			return &v->headers[(v->n - age) % TRACE_IDS];
+	for (unsigned int age = 1; age <= v->n_seen && age <= TRACE_IDS; age++)
+		if (v->ids[(v->n_seen - age) % TRACE_IDS] == nftnl_trace_get_u32(t, NFTNL_TRACE_ID))
+			return &v->headers[(v->n_seen - age) % TRACE_IDS];
 
 	return NULL;
 }
@@ -171,8 +171,8 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 		if (ip_len < 20 || len < (p->proto == IPPROTO_TCP ? 12 : 8) ||
 		    !headers_match_probe(p, ip, th))
 			return false;
-		v->headers[v->n % TRACE_IDS] = parse_headers(ip, ip_len, th);
-		v->ids[v->n++ % TRACE_IDS] = id;
+		v->headers[v->n_seen % TRACE_IDS] = parse_headers(ip, ip_len, th);
+		v->ids[v->n_seen++ % TRACE_IDS] = id;
 		return true;
 	}
 
@@ -183,10 +183,10 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 static bool is_reply_header(const struct trace_packet *p, const uint8_t *th, uint32_t len)
 {
 	const uint16_t port_and_length[] = { p->sport, htons(8) };
-	const uint32_t answer = expected_ack_number(p);
+	const uint32_t ack = expected_ack_number(p);
 
 	if (p->proto == IPPROTO_TCP)
-		return len >= 12 && memcmp(th + TRACE_ACK, &answer, 4) == 0;
+		return len >= 12 && memcmp(th + TRACE_ACK, &ack, 4) == 0;
 
 	return memcmp(th, &p->sport, 2) != 0 && memcmp(th + 2, port_and_length, 4) == 0;
 }
@@ -195,26 +195,26 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 			    struct trace_view *v, struct trace_drop *ret)
 {
 	const uint32_t type = nftnl_trace_get_u32(t, NFTNL_TRACE_TYPE);
-	const bool policy = type == NFT_TRACETYPE_POLICY;
+	const bool by_policy = type == NFT_TRACETYPE_POLICY;
 	const char *table = nftnl_trace_get_str(t, NFTNL_TRACE_TABLE);
 	const char *chain = nftnl_trace_get_str(t, NFTNL_TRACE_CHAIN);
-	const uint16_t tunnel = htons(p->tunnel_port);
+	const uint16_t tunnel_port = htons(p->tunnel_port);
 	const struct trace_headers *headers = find_headers(t, v);
 	uint32_t len;
 	const uint8_t *th = nftnl_trace_get_data(t, NFTNL_TRACE_TRANSPORT_HEADER, &len);
 
 	if (th && len >= 8) {
-		v->tunnel = p->dport != tunnel && memcmp(th + 2, &tunnel, 2) == 0;
+		v->in_tunnel = p->dport != tunnel_port && memcmp(th + 2, &tunnel_port, 2) == 0;
 		v->is_reply = is_reply_header(p, th, len);
 		v->local_origin = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
 	}
 
 	*ret = (struct trace_drop){
-		.found = nftnl_trace_get_u32(t, policy ? NFTNL_TRACE_POLICY
-						       : NFTNL_TRACE_VERDICT) == NF_DROP,
-		.policy = policy,
+		.found = nftnl_trace_get_u32(t, by_policy ? NFTNL_TRACE_POLICY
+							  : NFTNL_TRACE_VERDICT) == NF_DROP,
+		.by_policy = by_policy,
 		.is_reply = v->is_reply,
-		.tunnel = v->tunnel,
+		.in_tunnel = v->in_tunnel,
 		.local_origin = v->local_origin,
 		.family = (uint8_t)nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY),
 		.handle = nftnl_trace_is_set(t, NFTNL_TRACE_RULE_HANDLE)

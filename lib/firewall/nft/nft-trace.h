@@ -40,16 +40,16 @@ struct trace_packet {
 
 /* A traced packet as it entered a base chain, and so after the NAT of earlier chains. */
 struct trace_headers {
-	struct ip_addr from, to;
+	struct ip_addr src, dst;
 	uint8_t proto;	       /* 0: the headers are not known */
 	uint16_t sport, dport; /* of TCP and UDP, in host order */
 };
 
 /* The rule of a trace event, usually the one that dropped or rejected the probe. */
 struct trace_drop {
-	bool found, policy;	  /* policy: the chain's policy applied, not a rule */
+	bool found, by_policy;	  /* by_policy: the chain's policy applied, not a rule */
 	bool is_reply;		  /* the packet was the reply */
-	bool tunnel;		  /* it was encapsulated in VXLAN */
+	bool in_tunnel;		  /* it was encapsulated in VXLAN */
 	bool local_origin;	  /* it originated on this host */
 	unsigned int netns_index; /* set by the caller: which namespace */
 	uint8_t family;
@@ -77,10 +77,10 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  * zero.
  */
 struct trace_view {
-	bool is_reply, tunnel, local_origin;	 /* as in struct trace_drop */
+	bool is_reply, in_tunnel, local_origin;	 /* as in struct trace_drop */
 	uint32_t ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
 	struct trace_headers headers[TRACE_IDS]; /* for each of them */
-	unsigned int n;
+	unsigned int n_seen;
 };
 
 /*

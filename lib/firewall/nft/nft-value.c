@@ -24,7 +24,7 @@ static const struct field_format {
 	enum nft_type type;
 	enum { IP, MAC, NAME, NET, HOST } kind;
 	uint32_t size;
-} kinds[] = {
+} formats[] = {
 	{ NFT_TYPE_IPV4, IP, 4 },
 	{ NFT_TYPE_IPV6, IP, 16 },
 	{ NFT_TYPE_RAW_IPV6, IP, 16 },
@@ -44,12 +44,12 @@ static const struct field_format {
 
 static const struct field_format *get_nft_field_format(enum nft_type type)
 {
-	const struct field_format *k = kinds;
+	const struct field_format *format = formats;
 
-	while (k->type != type && k < &kinds[ARRAY_SIZE(kinds) - 1])
-		k++;
+	while (format->type != type && format < &formats[ARRAY_SIZE(formats) - 1])
+		format++;
 
-	return k;
+	return format;
 }
 
 static uint32_t pad_to_register(uint32_t len)
@@ -90,16 +90,16 @@ static void append_nft_value_field(struct nft_value *v, const void *field, uint3
 {
 	uint32_t padded_len = pad_to_register(len);
 
-	if (v->len + padded_len > sizeof(v->b))
+	if (v->len + padded_len > sizeof(v->bytes))
 		return;
-	memset(v->b + v->len, 0, padded_len);
-	memcpy(v->b + v->len, field, len);
+	memset(v->bytes + v->len, 0, padded_len);
+	memcpy(v->bytes + v->len, field, len);
 	v->len = (uint8_t)(v->len + padded_len);
 }
 
 void nft_value_append_ip(struct nft_value *v, const struct ip_addr *ip)
 {
-	append_nft_value_field(v, ip->b, (uint32_t)ip_size(ip->family));
+	append_nft_value_field(v, ip->bytes, (uint32_t)ip_size(ip->family));
 }
 
 void nft_value_append_ifname(struct nft_value *v, const char *ifname)
@@ -136,20 +136,20 @@ struct nft_value nft_value_from_args(const enum nft_type types[NFT_FIELDS], va_l
 	struct nft_value v = { .len = 0 };
 
 	for (int i = 0; i < NFT_FIELDS && types[i] != NFT_TYPE_NONE; i++) {
-		const struct field_format *k = get_nft_field_format(types[i]);
+		const struct field_format *format = get_nft_field_format(types[i]);
 		uint32_t number;
 
-		if (k->kind == IP) {
+		if (format->kind == IP) {
 			nft_value_append_ip(&v, va_arg(*args, const struct ip_addr *));
-		} else if (k->kind == MAC) {
+		} else if (format->kind == MAC) {
 			nft_value_append_mac(&v, va_arg(*args, const uint8_t *));
-		} else if (k->kind == NAME) {
+		} else if (format->kind == NAME) {
 			nft_value_append_ifname(&v, va_arg(*args, const char *));
 		} else {
 			number = va_arg(*args, uint32_t);
-			if (k->kind == NET)
-				number = htonl(number << 8 * (4 - k->size));
-			append_nft_value_field(&v, &number, k->size);
+			if (format->kind == NET)
+				number = htonl(number << 8 * (4 - format->size));
+			append_nft_value_field(&v, &number, format->size);
 		}
 	}
 
@@ -181,35 +181,35 @@ struct nft_value nft_build_key(const struct nft_set *set, ...)
 
 bool nft_value_equal(const struct nft_value *a, const struct nft_value *b)
 {
-	return a->len == b->len && memcmp(a->b, b->b, a->len) == 0;
+	return a->len == b->len && memcmp(a->bytes, b->bytes, a->len) == 0;
 }
 
 /* ---- formatting ------------------------------------------------------------ */
 
-static void format_nft_key_field(enum nft_type type, const uint8_t *b, char *buf, size_t size)
+static void format_nft_key_field(enum nft_type type, const uint8_t *bytes, char *buf, size_t size)
 {
-	const struct field_format *k = get_nft_field_format(type);
-	struct ip_addr ip = { .family = k->size == 4 ? AF_INET : AF_INET6 };
+	const struct field_format *format = get_nft_field_format(type);
+	struct ip_addr ip = { .family = format->size == 4 ? AF_INET : AF_INET6 };
 	uint32_t number = 0;
 	char text[IP_STRLEN];
 
-	if (k->kind == IP) {
-		memcpy(ip.b, b, k->size);
+	if (format->kind == IP) {
+		memcpy(ip.bytes, bytes, format->size);
 		snprintf(buf, size, "%s", ip_str(&ip, text));
-	} else if (k->kind == MAC) {
-		snprintf(buf, size, "%s", mac_str(b, text));
-	} else if (k->kind == NAME) {
-		snprintf(buf, size, "%.*s", IFNAMSIZ, (const char *)b);
+	} else if (format->kind == MAC) {
+		snprintf(buf, size, "%s", mac_str(bytes, text));
+	} else if (format->kind == NAME) {
+		snprintf(buf, size, "%.*s", IFNAMSIZ, (const char *)bytes);
 	} else if (type == NFT_TYPE_PROTO &&
-		   (*b == IPPROTO_TCP || *b == IPPROTO_UDP || *b == IPPROTO_SCTP)) {
+		   (*bytes == IPPROTO_TCP || *bytes == IPPROTO_UDP || *bytes == IPPROTO_SCTP)) {
 		snprintf(buf, size, "%s",
-			 *b == IPPROTO_TCP   ? "tcp"
-			 : *b == IPPROTO_UDP ? "udp"
-					     : "sctp");
+			 *bytes == IPPROTO_TCP	 ? "tcp"
+			 : *bytes == IPPROTO_UDP ? "udp"
+						 : "sctp");
 	} else {
-		memcpy(&number, b, k->size);
-		if (k->kind == NET)
-			number = ntohl(number) >> 8 * (4 - k->size);
+		memcpy(&number, bytes, format->size);
+		if (format->kind == NET)
+			number = ntohl(number) >> 8 * (4 - format->size);
 		snprintf(buf, size, "%u", number);
 	}
 }
@@ -217,15 +217,15 @@ static void format_nft_key_field(enum nft_type type, const uint8_t *b, char *buf
 const char *nft_key_str(const struct nft_set *set, const struct nft_value *key,
 			char buf[NFT_KEY_STRLEN])
 {
-	uint32_t at = 0, end = set->ranges ? nft_fields_size(set->key) : 0;
+	uint32_t offset = 0, end = set->is_interval ? nft_fields_size(set->key) : 0;
 	size_t used = 0;
 
 	buf[0] = '\0';
 	for (int i = 0; i < NFT_FIELDS && set->key[i] != NFT_TYPE_NONE; i++) {
-		const uint8_t *from = key->b + at, *to = key->b + end + at;
+		const uint8_t *from = key->bytes + offset, *to = key->bytes + end + offset;
 		const uint32_t size = get_nft_field_format(set->key[i])->size;
 
-		if (at + end + size > key->len)
+		if (offset + end + size > key->len)
 			break;
 		if (i > 0)
 			used += (size_t)snprintf(buf + used, NFT_KEY_STRLEN - used, " . ");
@@ -236,7 +236,7 @@ const char *nft_key_str(const struct nft_set *set, const struct nft_value *key,
 			format_nft_key_field(set->key[i], to, buf + used, NFT_KEY_STRLEN - used);
 			used += strlen(buf + used);
 		}
-		at += pad_to_register(size);
+		offset += pad_to_register(size);
 	}
 
 	return buf;
@@ -270,10 +270,10 @@ enum {
 };
 #define BASE_TRANSPORT 3
 
-/* @words: the expression's attributes; for a payload its protocol and field. */
+/* @attrs: the expression's attributes; for a payload its protocol and field. */
 struct nft_typeof {
-	uint32_t expr, words[5];
-	size_t n;
+	uint32_t expr, attrs[5];
+	size_t n_attrs;
 };
 
 static struct nft_typeof field_to_typeof_expr(enum nft_type type, bool beside_raw)
@@ -314,8 +314,8 @@ static uint8_t *put_typeof_udata(uint8_t *to, uint8_t type, const struct nft_typ
 		nft_append_udata(to + NFT_UDATA_HEADER, 0, &expr, sizeof(expr)) + NFT_UDATA_HEADER;
 	uint8_t *end = parts;
 
-	for (size_t i = 0; n == 1 && i < list->n; i++)
-		end = nft_append_udata(end, (uint8_t)i, &list->words[i], sizeof(list->words[i]));
+	for (size_t i = 0; n == 1 && i < list->n_attrs; i++)
+		end = nft_append_udata(end, (uint8_t)i, &list->attrs[i], sizeof(list->attrs[i]));
 	for (size_t i = 0; n > 1 && i < n; i++)
 		end = put_typeof_udata(end, (uint8_t)i, &list[i], 1);
 	end = nft_append_udata(parts - NFT_UDATA_HEADER, 1, parts, (size_t)(end - parts));

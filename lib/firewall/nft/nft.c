@@ -100,7 +100,7 @@ void nft_begin_counting_rules(struct nft_batch *b, struct nft_use *uses, size_t 
 static void count_chain_use(struct nft_batch *b, const char *chain)
 {
 	for (size_t i = 0; i < b->n_uses; i++)
-		b->uses[i].n += strcmp(b->uses[i].chain, chain) == 0;
+		b->uses[i].count += strcmp(b->uses[i].chain, chain) == 0;
 }
 
 static int nft_count_jump(struct nftnl_expr *expr, void *data)
@@ -114,15 +114,15 @@ static int nft_count_jump(struct nftnl_expr *expr, void *data)
 
 static void close_nft_element_message(struct nft_batch *b)
 {
-	if (b->open)
-		mnl_attr_nest_end(b->open, b->list);
-	b->open = NULL;
+	if (b->elem_msg)
+		mnl_attr_nest_end(b->elem_msg, b->elem_list);
+	b->elem_msg = NULL;
 }
 
 int nft_commit(struct nft_batch *b, struct err *e)
 {
 	close_nft_element_message(b);
-	if (b->n == 0) {
+	if (b->n_messages == 0) {
 		nl_discard_queue(b->nl);
 		return 0;
 	}
@@ -146,16 +146,16 @@ int nft_report_busy(struct err *e)
 		       "the nftables ruleset kept changing while it was being read: try again");
 }
 
-/* Start a message about @name in @table, or about the table.  @what begins its error message. */
+/* Start a message about @name in @table, or about the table.  @action begins its error message. */
 static struct nlmsghdr *put_nft_object_message(struct nft_batch *b, uint16_t type, uint16_t flags,
-					       const struct nft_table *table, const char *what,
+					       const struct nft_table *table, const char *action,
 					       const char *name)
 {
 	struct nlmsghdr *nlh;
 
 	close_nft_element_message(b);
-	b->n++;
-	nlh = nl_put(b->nl, NFT_MESSAGE(type), flags, "%s %s%snftables table %s %s", what, name,
+	b->n_messages++;
+	nlh = nl_put(b->nl, NFT_MESSAGE(type), flags, "%s %s%snftables table %s %s", action, name,
 		     *name ? " of " : "", nft_family_name(table->family), table->name);
 	nft_put_nfgenmsg(nlh, table->family, 0);
 
@@ -215,7 +215,7 @@ void nft_add_set(struct nft_batch *b, const struct nft_set *set)
 {
 	bool is_map = set->data[0] != NFT_TYPE_NONE;
 	uint32_t flags = (is_map ? NFT_SET_MAP : 0) |
-			 (set->ranges ? NFT_SET_INTERVAL | NFT_SET_CONCAT : 0) |
+			 (set->is_interval ? NFT_SET_INTERVAL | NFT_SET_CONCAT : 0) |
 			 (set->timeout_s ? NFT_SET_TIMEOUT : 0) |
 			 (set->timeout_s && !set->filled_by_netlink ? NFT_SET_EVAL : 0);
 	struct nlmsghdr *nlh = put_nft_object_message(b, NFT_MSG_NEWSET, NLM_F_CREATE, set->table,
@@ -225,7 +225,7 @@ void nft_add_set(struct nft_batch *b, const struct nft_set *set)
 
 	mnl_attr_put_strz(nlh, NFTA_SET_TABLE, set->table->name);
 	mnl_attr_put_strz(nlh, NFTA_SET_NAME, set->name);
-	mnl_attr_put_u32(nlh, NFTA_SET_ID, htonl((uint32_t)b->n));
+	mnl_attr_put_u32(nlh, NFTA_SET_ID, htonl((uint32_t)b->n_messages));
 	mnl_attr_put_u32(nlh, NFTA_SET_FLAGS, htonl(flags));
 	mnl_attr_put_u32(nlh, NFTA_SET_KEY_TYPE, htonl(nft_fields_type(set->key)));
 	mnl_attr_put_u32(nlh, NFTA_SET_KEY_LEN, htonl(nft_fields_size(set->key)));
@@ -235,7 +235,7 @@ void nft_add_set(struct nft_batch *b, const struct nft_set *set)
 							   : nft_fields_type(set->data)));
 		mnl_attr_put_u32(nlh, NFTA_SET_DATA_LEN, htonl(nft_fields_size(set->data)));
 	}
-	if (set->ranges)
+	if (set->is_interval)
 		put_concat_field_lengths(nlh, set);
 	if (set->timeout_s) {
 		desc = mnl_attr_nest_start(nlh, NFTA_SET_DESC);
@@ -380,20 +380,21 @@ static struct nlattr *start_nft_element_attr(struct nft_batch *b, uint16_t type,
 {
 	bool add = type == NFT_MSG_NEWSETELEM;
 
-	if (b->open &&
-	    (b->type != type || b->set != set || b->open->nlmsg_len + ELEM_ROOM > NL_MSG_SPACE))
+	if (b->elem_msg && (b->elem_msg_type != type || b->elem_set != set ||
+			    b->elem_msg->nlmsg_len + ELEM_ROOM > NL_MSG_SPACE))
 		close_nft_element_message(b);
-	if (!b->open) {
-		b->open = put_nft_object_message(b, type, add ? NLM_F_CREATE | NLM_F_EXCL : 0,
-						 set->table, add ? "add to set" : "delete from set",
-						 set->name);
-		b->type = type;
-		b->set = set;
-		nft_put_set_names(b->open, set);
-		b->list = mnl_attr_nest_start(b->open, NFTA_SET_ELEM_LIST_ELEMENTS);
+	if (!b->elem_msg) {
+		b->elem_msg = put_nft_object_message(b, type, add ? NLM_F_CREATE | NLM_F_EXCL : 0,
+						     set->table,
+						     add ? "add to set" : "delete from set",
+						     set->name);
+		b->elem_msg_type = type;
+		b->elem_set = set;
+		nft_put_set_names(b->elem_msg, set);
+		b->elem_list = mnl_attr_nest_start(b->elem_msg, NFTA_SET_ELEM_LIST_ELEMENTS);
 	}
 
-	return mnl_attr_nest_start(b->open, NFTA_LIST_ELEM);
+	return mnl_attr_nest_start(b->elem_msg, NFTA_LIST_ELEM);
 }
 
 /* The data of a verdict map is the name of a chain. */
@@ -404,13 +405,13 @@ static void nft_put_map_data(struct nlmsghdr *nlh, const struct nft_set *set,
 	struct nlattr *nest, *verdict;
 
 	if (!is_verdict_map(set)) {
-		nft_put_value(nlh, NFTA_SET_ELEM_DATA, data->b, nft_fields_size(set->data));
+		nft_put_value(nlh, NFTA_SET_ELEM_DATA, data->bytes, nft_fields_size(set->data));
 		return;
 	}
 	nest = mnl_attr_nest_start(nlh, NFTA_SET_ELEM_DATA);
 	verdict = mnl_attr_nest_start(nlh, NFTA_DATA_VERDICT);
 	mnl_attr_put_u32(nlh, NFTA_VERDICT_CODE, htonl((uint32_t)code));
-	mnl_attr_put_strz(nlh, NFTA_VERDICT_CHAIN, (const char *)data->b);
+	mnl_attr_put_strz(nlh, NFTA_VERDICT_CHAIN, (const char *)data->bytes);
 	mnl_attr_nest_end(nlh, verdict);
 	mnl_attr_nest_end(nlh, nest);
 }
@@ -420,11 +421,11 @@ void nft_add_elem(struct nft_batch *b, const struct nft_set *set, const struct n
 {
 	struct nlattr *elem = start_nft_element_attr(b, NFT_MSG_NEWSETELEM, set);
 
-	nft_put_element_key(b->open, set, key);
+	nft_put_element_key(b->elem_msg, set, key);
 	if (data)
-		nft_put_map_data(b->open, set, data);
-	nft_put_comment(b->open, NFTA_SET_ELEM_USERDATA, NFTNL_UDATA_SET_ELEM_COMMENT, comment);
-	mnl_attr_nest_end(b->open, elem);
+		nft_put_map_data(b->elem_msg, set, data);
+	nft_put_comment(b->elem_msg, NFTA_SET_ELEM_USERDATA, NFTNL_UDATA_SET_ELEM_COMMENT, comment);
+	mnl_attr_nest_end(b->elem_msg, elem);
 }
 
 void nft_add_elem_fields(struct nft_batch *b, const struct nft_set *set, const char *comment, ...)
@@ -439,19 +440,19 @@ void nft_add_elem_fields(struct nft_batch *b, const struct nft_set *set, const c
 }
 
 void nft_add_expiring_elem(struct nft_batch *b, const struct nft_set *set,
-			   const struct nft_value *key, uint32_t left_s)
+			   const struct nft_value *key, uint32_t remaining_s)
 {
 	struct nlattr *elem = start_nft_element_attr(b, NFT_MSG_NEWSETELEM, set);
 
-	nft_put_element_key(b->open, set, key);
-	mnl_attr_put_u64(b->open, NFTA_SET_ELEM_EXPIRATION, htobe64(1000ull * left_s));
-	mnl_attr_nest_end(b->open, elem);
+	nft_put_element_key(b->elem_msg, set, key);
+	mnl_attr_put_u64(b->elem_msg, NFTA_SET_ELEM_EXPIRATION, htobe64(1000ull * remaining_s));
+	mnl_attr_nest_end(b->elem_msg, elem);
 }
 
 void nft_del_elem(struct nft_batch *b, const struct nft_set *set, const struct nft_value *key)
 {
 	struct nlattr *elem = start_nft_element_attr(b, NFT_MSG_DELSETELEM, set);
 
-	nft_put_element_key(b->open, set, key);
-	mnl_attr_nest_end(b->open, elem);
+	nft_put_element_key(b->elem_msg, set, key);
+	mnl_attr_nest_end(b->elem_msg, elem);
 }

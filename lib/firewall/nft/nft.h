@@ -74,7 +74,7 @@ struct nft_table {
 /*
  * A set, or a map if it has data.  Several fields form a concatenation.
  *
- * The key of an interval set (@ranges) has the lower bound of each field, followed by all upper
+ * The key of an interval set (@is_interval) has the lower bound of each field, followed by all upper
  * bounds. Such a set must be a concatenation, and the kernel refuses elements that overlap.
  */
 struct nft_set {
@@ -83,7 +83,7 @@ struct nft_set {
 	const char *comment;
 	enum nft_type key[NFT_FIELDS];
 	enum nft_type data[NFT_FIELDS];
-	bool ranges;
+	bool is_interval;
 	/*
 	 * The element timeout in seconds, for a dynamic set that rules fill (nft-rule.h).  0:
 	 * elements are added by netlink and do not expire.
@@ -111,7 +111,7 @@ struct nft_chain {
 
 /* A key or its data, field by field, each padded to four bytes. */
 struct nft_value {
-	uint8_t b[NFT_VALUE_SIZE];
+	uint8_t bytes[NFT_VALUE_SIZE];
 	uint8_t len; /* 0: none */
 };
 
@@ -173,18 +173,18 @@ const char *nft_family_name(uint8_t family);
 /* A chain's use count as the kernel reports it: its rules plus the jumps to it. */
 struct nft_use {
 	const char *chain;
-	uint32_t n;
+	uint32_t count;
 };
 
 struct nft_batch {
 	struct nl *nl;
 	struct nft_use *uses; /* set by nft_begin_counting_rules(), else NULL */
 	size_t n_uses;
-	struct nlmsghdr *open;	   /* element message that still takes elements, or NULL */
-	struct nlattr *list;	   /* its list */
-	const struct nft_set *set; /* the set of these elements */
-	uint16_t type;		   /* NFT_MSG_NEWSETELEM or NFT_MSG_DELSETELEM */
-	size_t n;		   /* messages */
+	struct nlmsghdr *elem_msg;	/* element message that still takes elements, or NULL */
+	struct nlattr *elem_list;	/* its list */
+	const struct nft_set *elem_set; /* the set of these elements */
+	uint16_t elem_msg_type;		/* NFT_MSG_NEWSETELEM or NFT_MSG_DELSETELEM */
+	size_t n_messages;		/* messages */
 };
 
 /**
@@ -277,9 +277,9 @@ void nft_add_elem(struct nft_batch *b, const struct nft_set *set, const struct n
 /* The same, with the fields of key and data as nft_build_key() takes them. */
 void nft_add_elem_fields(struct nft_batch *b, const struct nft_set *set, const char *comment, ...);
 
-/* As nft_add_elem(), for an element that has only @left_s of its set's timeout left. */
+/* As nft_add_elem(), for an element that has only @remaining_s of its set's timeout left. */
 void nft_add_expiring_elem(struct nft_batch *b, const struct nft_set *set,
-			   const struct nft_value *key, uint32_t left_s);
+			   const struct nft_value *key, uint32_t remaining_s);
 
 /* The kernel compares the key only: the caller has checked the owner. */
 void nft_del_elem(struct nft_batch *b, const struct nft_set *set, const struct nft_value *key);
@@ -322,7 +322,7 @@ struct nft_chain_lookup {
 	bool found;
 	struct nft_chain_state state; /* if found */
 };
-int nft_get_chains(struct nl *nl, struct nft_chain_lookup looks[], size_t n, struct err *e);
+int nft_get_chains(struct nl *nl, struct nft_chain_lookup lookups[], size_t n, struct err *e);
 
 /**
  * nft_each_chain() - all chains of a table
@@ -346,17 +346,17 @@ struct nft_count {
 };
 
 /*
- * A dumped rule: its first NFT_MAX_EXPRS expressions without counters, their total number @n, and the
+ * A dumped rule: its first NFT_MAX_EXPRS expressions without counters, their total number @n_exprs, and the
  * sum of its counters.
  */
 #define NFT_MAX_EXPRS 8
 struct nft_dumped_rule {
 	uint64_t handle;
-	const struct nftnl_expr *list[NFT_MAX_EXPRS];
-	size_t n;
-	struct nft_count count;
+	const struct nftnl_expr *exprs[NFT_MAX_EXPRS];
+	size_t n_exprs;
+	struct nft_count counters;
 };
-bool nft_expr_is(const struct nftnl_expr *word, const char *name);
+bool nft_expr_is(const struct nftnl_expr *expr, const char *name);
 
 /*
  * Call @cb for each rule of a chain, in order.  If the ruleset changes meanwhile, the calls start
@@ -394,7 +394,7 @@ struct nft_lookup {
 	bool found;
 	struct nft_elem elem; /* if found */
 };
-int nft_lookup_elems(struct nl *nl, struct nft_lookup looks[], size_t n, uint32_t *genid,
+int nft_lookup_elems(struct nl *nl, struct nft_lookup lookups[], size_t n, uint32_t *genid,
 		     struct err *e);
 
 /**

@@ -41,11 +41,11 @@ bool conntrack_is_empty(void)
 /* bind() succeeds only for a local address. */
 bool conntrack_dst_is_local(const struct ip_addr *ip)
 {
-	struct sockaddr_storage at;
-	const socklen_t len = ip_to_sockaddr(ip, 0, &at);
+	struct sockaddr_storage addr;
+	const socklen_t len = ip_to_sockaddr(ip, 0, &addr);
 	AUTO_FD int fd = socket(ip->family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
-	return fd >= 0 && bind(fd, (struct sockaddr *)&at, len) == 0;
+	return fd >= 0 && bind(fd, (struct sockaddr *)&addr, len) == 0;
 }
 
 static void parse_conntrack_tuple(const struct nlattr *nest, struct conntrack_tuple *t)
@@ -53,24 +53,24 @@ static void parse_conntrack_tuple(const struct nlattr *nest, struct conntrack_tu
 	const struct nlattr *part, *attr;
 
 	mnl_attr_for_each_nested(part, nest) {
-		const bool ip = mnl_attr_get_type(part) == CTA_TUPLE_IP;
+		const bool is_ip = mnl_attr_get_type(part) == CTA_TUPLE_IP;
 
-		if (!ip && mnl_attr_get_type(part) != CTA_TUPLE_PROTO)
+		if (!is_ip && mnl_attr_get_type(part) != CTA_TUPLE_PROTO)
 			continue;
 		mnl_attr_for_each_nested(attr, part) {
 			const uint16_t type = mnl_attr_get_type(attr);
 
-			if (ip && (type == CTA_IP_V4_SRC || type == CTA_IP_V6_SRC))
+			if (is_ip && (type == CTA_IP_V4_SRC || type == CTA_IP_V6_SRC))
 				nl_attr_ip(attr, type == CTA_IP_V4_SRC ? AF_INET : AF_INET6,
 					   &t->src);
-			else if (ip && (type == CTA_IP_V4_DST || type == CTA_IP_V6_DST))
+			else if (is_ip && (type == CTA_IP_V4_DST || type == CTA_IP_V6_DST))
 				nl_attr_ip(attr, type == CTA_IP_V4_DST ? AF_INET : AF_INET6,
 					   &t->dst);
-			else if (!ip && type == CTA_PROTO_NUM)
+			else if (!is_ip && type == CTA_PROTO_NUM)
 				t->proto = nl_attr_u8(attr);
-			else if (!ip && type == CTA_PROTO_SRC_PORT)
+			else if (!is_ip && type == CTA_PROTO_SRC_PORT)
 				t->sport = ntohs(nl_attr_u16(attr));
-			else if (!ip && type == CTA_PROTO_DST_PORT)
+			else if (!is_ip && type == CTA_PROTO_DST_PORT)
 				t->dport = ntohs(nl_attr_u16(attr));
 		}
 	}
@@ -139,20 +139,21 @@ void conntrack_put_dump(struct nl *nl)
 	(void)put_conntrack_request(nl, IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
 }
 
-void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct conntrack_entry *f)
+void conntrack_queue_delete(struct conntrack_delete_queue *queue,
+			    const struct conntrack_entry *entry)
 {
-	const size_t len = f->orig_attr ? mnl_attr_get_payload_len(f->orig_attr) : SIZE_MAX;
+	const size_t len = entry->orig_attr ? mnl_attr_get_payload_len(entry->orig_attr) : SIZE_MAX;
 	struct conntrack_key *copy;
 
 	if (len > TUPLE_SIZE)
 		return;
-	d->list = array_grow(d->list, d->n, &d->capacity, sizeof(*d->list));
-	d->has_offloaded |= (f->status & IPS_OFFLOAD) != 0;
-	copy = &d->list[d->n++];
+	queue->list = array_grow(queue->list, queue->count, &queue->capacity, sizeof(*queue->list));
+	queue->has_offloaded |= (entry->status & IPS_OFFLOAD) != 0;
+	copy = &queue->list[queue->count++];
 	*copy = (struct conntrack_key){ .len = (uint16_t)len,
-					.id = f->id,
-					.family = f->orig.dst.family };
-	memcpy(copy->tuple, mnl_attr_get_payload(f->orig_attr), len);
+					.id = entry->id,
+					.family = entry->orig.dst.family };
+	memcpy(copy->tuple, mnl_attr_get_payload(entry->orig_attr), len);
 }
 
 #define RELEASE_WAIT_MS	 5000
@@ -175,39 +176,39 @@ static int delete_entries(struct nl *nl, const struct conntrack_key *keys, size_
  * Linux 6.1 refuses to delete the entry of an offloaded connection, and releases it shortly after its
  * flowtable is gone.  Without ours, that may have just happened, or the flowtable is another tool's.
  */
-static int delete_offloaded_entries(struct nl *nl, const struct conntrack_delete_queue *d,
+static int delete_offloaded_entries(struct nl *nl, const struct conntrack_delete_queue *queue,
 				    struct err *e)
 {
 	const bool is_paused = fastpath_pause_flowtable(nl, NULL) > 0;
 	const int64_t deadline = clock_ms() + (is_paused ? RELEASE_WAIT_MS : RELEASE_GRACE_MS);
 	int r = 0;
 
-	for (size_t i = 0; i < d->n && (r == 0 || r == -ENOENT); i++)
-		while ((r = delete_entries(nl, &d->list[i], 1, e)) == -EBUSY &&
+	for (size_t i = 0; i < queue->count && (r == 0 || r == -ENOENT); i++)
+		while ((r = delete_entries(nl, &queue->list[i], 1, e)) == -EBUSY &&
 		       clock_ms() < deadline)
 			(void)poll(NULL, 0, 5);
 	if (is_paused)
-		(void)fastpath_reconcile(nl, &(struct fastpath_request){ .n = 0 }, NULL);
+		(void)fastpath_reconcile(nl, &(struct fastpath_request){ .n_bridges = 0 }, NULL);
 
 	return r;
 }
 
-int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *d, struct err *e)
+int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue, struct err *e)
 {
-	int r = delete_entries(nl, d->list, d->n, e);
+	int r = delete_entries(nl, queue->list, queue->count, e);
 
 	/* Only the first error is reported. */
-	if (r == -EBUSY || (r == -ENOENT && d->has_offloaded))
-		r = delete_offloaded_entries(nl, d, e);
-	free(d->list);
-	*d = (struct conntrack_delete_queue){ .list = NULL };
+	if (r == -EBUSY || (r == -ENOENT && queue->has_offloaded))
+		r = delete_offloaded_entries(nl, queue, e);
+	free(queue->list);
+	*queue = (struct conntrack_delete_queue){ .list = NULL };
 
 	return r == -ENOENT ? 0 : r;
 }
 
 struct flush_search {
-	const struct publish *p;
-	bool stale; /* true: entries that bypass the container; false: those that reach it */
+	const struct publish *publish;
+	bool match_bypassing; /* true: entries that bypass the container; false: those that reach it */
 	struct conntrack_delete_queue to_delete;
 };
 
@@ -248,17 +249,18 @@ static bool tuple_matches_published_port(const struct publish *p, const struct c
 static int queue_stale_conntrack_delete(const struct nlmsghdr *nlh, void *data)
 {
 	struct flush_search *s = data;
-	const struct ip_addr *ours;
-	struct conntrack_entry f;
+	const struct ip_addr *container_ip;
+	struct conntrack_entry entry;
 	bool is_to_container;
 
-	conntrack_parse_entry(nlh, &f);
-	ours = f.orig.dst.family == AF_INET ? &s->p->ip4 : &s->p->ip6;
-	is_to_container = f.status & IPS_DST_NAT && ip_equal(&f.reply.src, ours);
-	if (f.orig_attr && f.orig.proto != IPPROTO_TCP &&
-	    tuple_matches_published_port(s->p, &f.orig) &&
-	    (s->stale ? !is_to_container && conntrack_dst_is_local(&f.orig.dst) : is_to_container))
-		conntrack_queue_delete(&s->to_delete, &f);
+	conntrack_parse_entry(nlh, &entry);
+	container_ip = entry.orig.dst.family == AF_INET ? &s->publish->ip4 : &s->publish->ip6;
+	is_to_container = entry.status & IPS_DST_NAT && ip_equal(&entry.reply.src, container_ip);
+	if (entry.orig_attr && entry.orig.proto != IPPROTO_TCP &&
+	    tuple_matches_published_port(s->publish, &entry.orig) &&
+	    (s->match_bypassing ? !is_to_container && conntrack_dst_is_local(&entry.orig.dst)
+				: is_to_container))
+		conntrack_queue_delete(&s->to_delete, &entry);
 
 	return 0;
 }
@@ -289,7 +291,7 @@ static bool has_non_tcp_ports(const struct publish *p)
 
 int conntrack_flush_stale_ports(struct nl *nl, const struct publish *p, struct err *e)
 {
-	struct flush_search s = { .p = p, .stale = true };
+	struct flush_search s = { .publish = p, .match_bypassing = true };
 
 	return !has_non_tcp_ports(p) || conntrack_is_empty() ? 0
 							     : flush_matching_conntrack(nl, &s, e);
@@ -302,7 +304,7 @@ bool conntrack_flush_needed(const struct publish *p)
 
 int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err *e)
 {
-	struct flush_search s = { .p = p };
+	struct flush_search s = { .publish = p };
 
 	return conntrack_flush_needed(p) ? flush_matching_conntrack(nl, &s, e) : 0;
 }

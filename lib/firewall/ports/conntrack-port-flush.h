@@ -50,7 +50,7 @@ int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err
  *
  *	conntrack_put_dump(nl);
  *	nl_query(nl, cb, …)		cb: conntrack_parse_entry(), and conntrack_queue_delete() for those that are to go
- *	conntrack_delete_queued(nl, &doomed, e);
+ *	conntrack_delete_queued(nl, &queue, e);
  */
 
 struct conntrack_tuple {
@@ -70,7 +70,7 @@ struct conntrack_entry {
 /* Copies of the entries to delete; deleting during the dump would disturb it.  Zeroed: empty. */
 struct conntrack_delete_queue {
 	struct conntrack_key *list; /* owned */
-	size_t n, capacity;
+	size_t count, capacity;
 	bool has_offloaded; /* one was in a flowtable */
 };
 
@@ -87,9 +87,10 @@ void conntrack_put_dump(struct nl *nl);
 
 void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret);
 
-void conntrack_queue_delete(struct conntrack_delete_queue *d, const struct conntrack_entry *f);
+void conntrack_queue_delete(struct conntrack_delete_queue *queue,
+			    const struct conntrack_entry *entry);
 
 /* Delete the entries, and clear the list.  Return: 0, also if one has expired; or an errno. */
-int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *d, struct err *e);
+int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue, struct err *e);
 
 #endif

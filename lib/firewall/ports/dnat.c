@@ -22,15 +22,15 @@
 
 /* The sets and maps of one address family. */
 static const struct family {
-	const struct nft_set *any; /* proto . port */
-	const struct nft_set *one; /* host address . proto . port */
-	const struct nft_set *any_conditions, *one_conditions;
+	const struct nft_set *wildcard_map; /* proto . port */
+	const struct nft_set *host_ip_map;  /* host address . proto . port */
+	const struct nft_set *wildcard_conditions, *host_ip_conditions;
 	const struct nft_set *published; /* every container that has ports */
 	const struct nft_set *keep_source;
 	const struct nft_set *masq_all;
 	const struct nft_set *direct, *forwarded;
-	const struct nft_set *any_reserved, *one_reserved;
-	const struct nft_set *any_pod, *one_pod;
+	const struct nft_set *wildcard_reserved, *host_ip_reserved;
+	const struct nft_set *wildcard_pod, *host_ip_pod;
 } families[] = {
 	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
 	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
@@ -80,9 +80,9 @@ static const struct nft_set *const shared_port_sets[] = {
 };
 static const struct nft_set *const published[] = { TWINS(published), NULL };
 
-static bool is_port_conditions_element(const struct owned_element *el)
+static bool is_port_conditions_element(const struct owned_element *element)
 {
-	return el->set->data[0] == NFT_TYPE_GOTO;
+	return element->set->data[0] == NFT_TYPE_GOTO;
 }
 
 /* Each port's element, followed by that of its conditions, if any. */
@@ -99,17 +99,18 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 		if (port->host_ip.family != ip->family)
 			continue;
 		if (ip_is_unspecified(&port->host_ip)) {
-			owned_elements_append(ret, f->any, port->proto, number, ip, port->port);
+			owned_elements_append(ret, f->wildcard_map, port->proto, number, ip,
+					      port->container_port);
 			if (port_conditions_are_set(conditions))
-				owned_elements_append(ret, f->any_conditions, port->proto, number,
-						      conditions->name);
+				owned_elements_append(ret, f->wildcard_conditions, port->proto,
+						      number, conditions->name);
 			continue;
 		}
-		owned_elements_append(ret, f->one, &port->host_ip, port->proto, number, ip,
-				      port->port);
+		owned_elements_append(ret, f->host_ip_map, &port->host_ip, port->proto, number, ip,
+				      port->container_port);
 		if (port_conditions_are_set(conditions))
-			owned_elements_append(ret, f->one_conditions, &port->host_ip, port->proto,
-					      number, conditions->name);
+			owned_elements_append(ret, f->host_ip_conditions, &port->host_ip,
+					      port->proto, number, conditions->name);
 	}
 }
 
@@ -117,7 +118,7 @@ bool dnat_is_6to4_port(const struct publish *p, size_t i)
 {
 	const struct publish_port *port = &p->ports[i];
 	struct publish_port key = *port;
-	const struct publish_port *twin;
+	const struct publish_port *ipv4_port;
 
 	if (port->host_ip.family != AF_INET6 || port->proto == IPPROTO_SCTP || ip_is_set(&p->ip6) ||
 	    !ip_is_set(&p->ip4))
@@ -125,9 +126,10 @@ bool dnat_is_6to4_port(const struct publish *p, size_t i)
 	if (!ip_is_unspecified(&port->host_ip))
 		return true;
 	key.host_ip = (struct ip_addr){ .family = AF_INET };
-	twin = bsearch(&key, p->ports, p->n_ports, sizeof(key), portmappings_compare_host_side);
+	ipv4_port =
+		bsearch(&key, p->ports, p->n_ports, sizeof(key), portmappings_compare_host_side);
 
-	return !twin || twin->port != port->port;
+	return !ipv4_port || ipv4_port->container_port != port->container_port;
 }
 
 static void list_6to4_mapping_elements(struct owned_elements *ret, const struct publish *p)
@@ -137,16 +139,16 @@ static void list_6to4_mapping_elements(struct owned_elements *ret, const struct 
 
 		if (dnat_is_6to4_port(p, i))
 			owned_elements_append(ret, &ruleset_port64, &port->host_ip, port->proto,
-					      port->host_port, &p->ip4, port->port);
+					      port->host_port, &p->ip4, port->container_port);
 	}
 }
 
 static int compare_nft_element_keys(const void *a, const void *b)
 {
-	const struct nft_value *one = &((const struct owned_element *)a)->key,
-			       *other = &((const struct owned_element *)b)->key;
+	const struct nft_value *key_a = &((const struct owned_element *)a)->key,
+			       *key_b = &((const struct owned_element *)b)->key;
 
-	return memcmp(one->b, other->b, one->len);
+	return memcmp(key_a->bytes, key_b->bytes, key_a->len);
 }
 
 /*
@@ -157,8 +159,8 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 				      const struct publish *p, const struct ip_addr *ip,
 				      bool is_routed)
 {
-	size_t n = ret->n;
-	struct owned_element *all;
+	size_t n = ret->count;
+	struct owned_element *added;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
@@ -166,16 +168,16 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 		if (port->host_ip.family == ip->family &&
 		    (is_routed ? !ip_is_loopback(&port->host_ip) : port->direct))
 			owned_elements_append(ret, is_routed ? f->direct : f->forwarded, ip,
-					      port->proto, port->port);
+					      port->proto, port->container_port);
 	}
-	if (ret->n == n)
+	if (ret->count == n)
 		return;
-	all = ret->list + n;
-	qsort(all, ret->n - n, sizeof(*all), compare_nft_element_keys);
-	for (size_t i = 1, end = ret->n - n; i < end; i++)
-		if (compare_nft_element_keys(&all[i], &ret->list[n]) != 0)
-			ret->list[++n] = all[i];
-	ret->n = n + 1;
+	added = ret->list + n;
+	qsort(added, ret->count - n, sizeof(*added), compare_nft_element_keys);
+	for (size_t i = 1, end = ret->count - n; i < end; i++)
+		if (compare_nft_element_keys(&added[i], &ret->list[n]) != 0)
+			ret->list[++n] = added[i];
+	ret->count = n + 1;
 }
 
 /* The relay's ports of one IPv6 address.  Return: whether it serves outside clients at any of them. */
@@ -183,7 +185,7 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 					    enum publish_relay relay)
 {
 	static const struct {
-		enum publish_relay from;
+		enum publish_relay min_level;
 		const struct nft_set *set;
 	} levels[] = {
 		{ PUBLISH_RELAY_HOST, &ruleset_hostrelay6 },
@@ -191,30 +193,30 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 		{ PUBLISH_RELAY_LENIENT, &ruleset_hostlenient6 },
 		{ PUBLISH_RELAY_FORCED, &ruleset_hostforced6 },
 	};
-	const size_t before = ret->n;
+	const size_t before = ret->count;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 
 		if (ip_is_unspecified(&port->host_ip) || !dnat_is_6to4_port(p, i))
 			continue;
-		for (size_t k = 0; k < ARRAY_SIZE(levels) && relay >= levels[k].from; k++)
+		for (size_t k = 0; k < ARRAY_SIZE(levels) && relay >= levels[k].min_level; k++)
 			owned_elements_append(ret, levels[k].set, &port->host_ip, port->proto,
 					      port->host_port);
 	}
 
-	return ret->n > before && relay >= PUBLISH_RELAY_IP6;
+	return ret->count > before && relay >= PUBLISH_RELAY_IP6;
 }
 
 /* The ports that heddle-ports relays.  Another network of the container may own these elements. */
 static void list_relay_elements(struct owned_elements *ret, const struct publish *p,
 				enum publish_relay relay, bool with_6to4)
 {
-	const struct nft_set *by6 = ip_is_set(&p->ip6) ? &ruleset_near6 : &ruleset_relay6;
+	const struct nft_set *ipv6_set = ip_is_set(&p->ip6) ? &ruleset_near6 : &ruleset_relay6;
 	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
 	bool any_outside;
 
-	ret->network = p->owner;
+	ret->shared_owner = p->owner;
 	any_outside = with_6to4 && list_one_address_relay_elements(ret, p, relay);
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
@@ -229,7 +231,7 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 		    (last && last->proto == port->proto && last->host_port == port->host_port &&
 		     last->host_ip.family == port->host_ip.family))
 			continue;
-		owned_elements_append(ret, v4 ? &ruleset_relay4 : by6, port->proto,
+		owned_elements_append(ret, v4 ? &ruleset_relay4 : ipv6_set, port->proto,
 				      port->host_port);
 		if (outside)
 			owned_elements_append(ret, v4 ? &ruleset_outside4 : &ruleset_outside6,
@@ -246,33 +248,33 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 		owned_elements_append(ret, &ruleset_relayable4, &p->ip4);
 	if (any_outside && ip_is_set(&p->ip6))
 		owned_elements_append(ret, &ruleset_relayable6, &p->ip6);
-	ret->network = NULL;
+	ret->shared_owner = NULL;
 }
 
 /*
- * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all:
+ * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all_keys:
  * unmarked ports too, as the arguments of a DEL may lack the marks.
  */
 static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
-					bool all)
+					bool all_keys)
 {
 	uint16_t last[ARRAY_SIZE(families)] = { 0 }; /* the ports are sorted */
 
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
-		const size_t own = port->host_ip.family == AF_INET6;
+		const size_t family_index = port->host_ip.family == AF_INET6;
 		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
 
-		if (!(all || port->reserved) || port->proto != IPPROTO_TCP)
+		if (!(all_keys || port->reserved) || port->proto != IPPROTO_TCP)
 			continue;
 		if (!is_wildcard)
-			owned_elements_append(ret, families[own].one_reserved, &port->host_ip,
-					      port->host_port);
+			owned_elements_append(ret, families[family_index].host_ip_reserved,
+					      &port->host_ip, port->host_port);
 		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
-			if (last[k] == port->host_port ||
-			    !(all || port->reserved_all[k] || (is_wildcard && k == own)))
+			if (last[k] == port->host_port || !(all_keys || port->reserved_all[k] ||
+							    (is_wildcard && k == family_index)))
 				continue;
-			owned_elements_append(ret, families[k].any_reserved, port->host_port);
+			owned_elements_append(ret, families[k].wildcard_reserved, port->host_port);
 			last[k] = port->host_port;
 		}
 	}
@@ -281,7 +283,7 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 /* The keys of the mappings, as a pod's.  Another network of the pod may own these elements. */
 static void list_pod_port_elements(struct owned_elements *ret, const struct publish *p)
 {
-	ret->network = p->owner;
+	ret->shared_owner = p->owner;
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 		const bool is6 = port->host_ip.family == AF_INET6;
@@ -289,36 +291,36 @@ static void list_pod_port_elements(struct owned_elements *ret, const struct publ
 		if (!ip_is_set(is6 ? &p->ip6 : &p->ip4))
 			continue;
 		if (ip_is_unspecified(&port->host_ip))
-			owned_elements_append(ret, families[is6].any_pod, port->proto,
+			owned_elements_append(ret, families[is6].wildcard_pod, port->proto,
 					      port->host_port);
 		else
-			owned_elements_append(ret, families[is6].one_pod, &port->host_ip,
+			owned_elements_append(ret, families[is6].host_ip_pod, &port->host_ip,
 					      port->proto, port->host_port);
 	}
-	ret->network = NULL;
+	ret->shared_owner = NULL;
 }
 
-/* @all: every key that the attachment may have had, not only those of its current config. */
-static void list_dnat_elements(struct owned_elements *ret, const struct publish *p, bool all)
+/* @all_keys: every key that the attachment may have had, not only those of its current config. */
+static void list_dnat_elements(struct owned_elements *ret, const struct publish *p, bool all_keys)
 {
 	ret->netns_fd = p->netns_fd;
 	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++) {
 		const struct ip_addr *ip = f == families ? &p->ip4 : &p->ip6;
-		const size_t before = ret->n;
+		const size_t before = ret->count;
 
 		if (!ip_is_set(ip))
 			continue;
 		list_port_mapping_elements(ret, f, p, ip);
-		if (ip->family == AF_INET && (all || (p->relay && p->relays_6to4)))
+		if (ip->family == AF_INET && (all_keys || (p->relay && p->relays_6to4)))
 			list_6to4_mapping_elements(ret, p);
-		if (ret->n == before && !all)
+		if (ret->count == before && !all_keys)
 			continue;
 		owned_elements_append(ret, f->published, ip, p->ifname);
-		if (all || !p->snat)
+		if (all_keys || !p->snat)
 			owned_elements_append(ret, f->keep_source, ip, p->ifname);
-		if (all || (p->snat && p->masq_all))
+		if (all_keys || (p->snat && p->masq_all))
 			owned_elements_append(ret, f->masq_all, ip, p->ifname);
-		if (all || (ip->family == AF_INET ? p->direct4 : p->direct6))
+		if (all_keys || (ip->family == AF_INET ? p->direct4 : p->direct6))
 			list_direct_port_elements(ret, f, p, ip, true);
 		list_direct_port_elements(ret, f, p, ip, false);
 	}
@@ -327,7 +329,7 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 static void list_desired_dnat_elements(struct owned_elements *ret, const struct publish *p)
 {
 	list_dnat_elements(ret, p, false);
-	if (p->relay && ret->n > 0)
+	if (p->relay && ret->count > 0)
 		list_relay_elements(ret, p, p->relay, p->relays_6to4);
 	list_reserved_port_elements(ret, p, false);
 	if (p->after_services)
@@ -337,41 +339,41 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 /* ---- other attachments of the container ------------------------------------- */
 
 /*
- * Remove the ports that a sibling holds from @owned, with their conditions.  @spare: turn those without
+ * Remove the ports that a sibling holds from @owned, with their conditions.  @make_standby: turn those without
  * conditions into standby elements instead.  Return: the number of such ports, or an errno.
  */
 static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *owned,
-				       const struct publish *p, bool spare, struct err *e)
+				       const struct publish *p, bool make_standby, struct err *e)
 {
 	struct element_filter siblings = { .match = tag_is_sibling_attachment, .data = p };
-	size_t n = owned->n, kept = 0;
-	bool leave = false;
-	int left = 0, r = owned_elements_match(nl, owned, siblings, e);
+	size_t n = owned->count, kept = 0;
+	bool skip = false;
+	int n_skipped = 0, r = owned_elements_match(nl, owned, siblings, e);
 
 	if (r <= 0)
 		return r;
 	for (size_t i = 0; i < n; i++) {
-		struct owned_element *claim = &owned->list[i];
+		struct owned_element *element = &owned->list[i];
 
 		/* A shared element, which applies to all networks of the container. */
-		if (claim->network && claim->state == OWNERSHIP_OURS)
+		if (element->shared_owner && element->state == OWNERSHIP_OURS)
 			continue;
-		if (!is_port_conditions_element(claim))
-			leave = claim->state == OWNERSHIP_OURS && element_is_port_mapping(claim);
-		if (leave && element_is_port_mapping(claim)) {
-			left++;
-			if (!spare ||
+		if (!is_port_conditions_element(element))
+			skip = element->state == OWNERSHIP_OURS && element_is_port_mapping(element);
+		if (skip && element_is_port_mapping(element)) {
+			n_skipped++;
+			if (!make_standby ||
 			    (i + 1 < n && is_port_conditions_element(&owned->list[i + 1])))
 				continue;
-			port_make_standby(claim);
-		} else if (leave) {
+			port_make_standby(element);
+		} else if (skip) {
 			continue;
 		}
-		owned->list[kept++] = *claim;
+		owned->list[kept++] = *element;
 	}
-	owned->n = kept;
+	owned->count = kept;
 
-	return left;
+	return n_skipped;
 }
 
 static bool is_shared_port_set(const struct nft_set *set)
@@ -384,27 +386,31 @@ static bool is_shared_port_set(const struct nft_set *set)
 }
 
 /* Find the mapping that a shared element is for.  Return: 1, 0 or a negative errno. */
-static int find_shared_mapping(struct nl *nl, const struct owned_element *el, struct nft_elem *ret,
-			       struct err *e)
+static int find_shared_mapping(struct nl *nl, const struct owned_element *element,
+			       struct nft_elem *ret, struct err *e)
 {
-	const bool by6 = el->set == &ruleset_near6 || el->set == &ruleset_outside6;
-	struct nft_value any = { .len = sizeof(struct in6_addr) + el->key.len };
+	const bool may_map_ipv6 = element->set == &ruleset_near6 ||
+				  element->set == &ruleset_outside6;
+	struct nft_value wildcard_key = { .len = sizeof(struct in6_addr) + element->key.len };
 	int r;
 
 	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++)
-		if (el->set == f->any_pod || el->set == f->one_pod)
-			return nft_get_elem(nl, el->set == f->any_pod ? f->any : f->one, &el->key,
-					    ret, e);
-	if (el->set == &ruleset_hostrelay6 || el->set == &ruleset_hostoutside6)
-		return nft_get_elem(nl, &ruleset_port64, &el->key, ret, e);
-	r = by6 ? nft_get_elem(nl, &ruleset_port6, &el->key, ret, e) : 0;
-	if (r == 0 && (el->set == &ruleset_relay6 || el->set == &ruleset_outside6)) {
+		if (element->set == f->wildcard_pod || element->set == f->host_ip_pod)
+			return nft_get_elem(nl,
+					    element->set == f->wildcard_pod ? f->wildcard_map
+									    : f->host_ip_map,
+					    &element->key, ret, e);
+	if (element->set == &ruleset_hostrelay6 || element->set == &ruleset_hostoutside6)
+		return nft_get_elem(nl, &ruleset_port64, &element->key, ret, e);
+	r = may_map_ipv6 ? nft_get_elem(nl, &ruleset_port6, &element->key, ret, e) : 0;
+	if (r == 0 && (element->set == &ruleset_relay6 || element->set == &ruleset_outside6)) {
 		/* The same key, after the address :: */
-		memcpy(any.b + sizeof(struct in6_addr), el->key.b, el->key.len);
-		r = nft_get_elem(nl, &ruleset_port64, &any, ret, e);
+		memcpy(wildcard_key.bytes + sizeof(struct in6_addr), element->key.bytes,
+		       element->key.len);
+		r = nft_get_elem(nl, &ruleset_port64, &wildcard_key, ret, e);
 	}
-	if (r == 0 && el->set != &ruleset_near6)
-		r = nft_get_elem(nl, &ruleset_port4, &el->key, ret, e);
+	if (r == 0 && element->set != &ruleset_near6)
+		r = nft_get_elem(nl, &ruleset_port4, &element->key, ret, e);
 
 	return r;
 }
@@ -412,29 +418,30 @@ static int find_shared_mapping(struct nl *nl, const struct owned_element *el, st
 static int try_hand_over_shared_elements(struct nl *nl, const struct owned_elements *released,
 					 const struct publish *p, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements passed = { 0 };
-	struct nft_elem port, mark;
+	AUTO(owned_elements_clear) struct owned_elements handed_over = { 0 };
+	struct nft_elem port, existing;
 	struct nft_batch b;
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
-	for (size_t i = 0; r >= 0 && i < released->n; i++) {
-		const struct owned_element *el = &released->list[i];
+	for (size_t i = 0; r >= 0 && i < released->count; i++) {
+		const struct owned_element *element = &released->list[i];
 
-		if (el->state != OWNERSHIP_OURS || !is_shared_port_set(el->set))
+		if (element->state != OWNERSHIP_OURS || !is_shared_port_set(element->set))
 			continue;
-		r = find_shared_mapping(nl, el, &port, e);
+		r = find_shared_mapping(nl, element, &port, e);
 		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
-		    (r = nft_get_elem(nl, el->set, &el->key, &mark, e)) != 0)
+		    (r = nft_get_elem(nl, element->set, &element->key, &existing, e)) != 0)
 			continue;
-		owned_elements_append_value(&passed, el->set, &el->key, NULL);
-		memcpy(passed.list[passed.n - 1].tag, port.comment, OWNER_TAG_SIZE);
+		owned_elements_append_value(&handed_over, element->set, &element->key, NULL);
+		memcpy(handed_over.list[handed_over.count - 1].tag, port.comment, OWNER_TAG_SIZE);
 	}
 	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
-	for (size_t i = 0; i < passed.n; i++)
-		nft_add_elem(&b, passed.list[i].set, &passed.list[i].key, NULL, passed.list[i].tag);
+	for (size_t i = 0; i < handed_over.count; i++)
+		nft_add_elem(&b, handed_over.list[i].set, &handed_over.list[i].key, NULL,
+			     handed_over.list[i].tag);
 
 	return nft_commit(&b, e);
 }
@@ -443,7 +450,7 @@ static int try_hand_over_shared_elements(struct nl *nl, const struct owned_eleme
 static int hand_over_shared_elements(struct nl *nl, const struct owned_elements *released,
 				     const struct publish *p, struct err *e)
 {
-	int r = released->n > 0 ? -ERESTART : 0, tries = 0;
+	int r = released->count > 0 ? -ERESTART : 0, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
 		r = try_hand_over_shared_elements(nl, released, p, e);
@@ -460,10 +467,10 @@ static int find_shared_elements_to_hand_over(struct nl *nl, const struct publish
 				    (struct element_filter){ tag_is_sibling_attachment, p },
 				    &siblings, e);
 
-	if (r == 0 && siblings.n > 0)
+	if (r == 0 && siblings.count > 0)
 		r = owned_elements_find(nl, shared_port_sets, element_filter_by_owner(p->owner),
 					ret, e);
-	for (size_t i = 0; i < ret->n; i++)
+	for (size_t i = 0; i < ret->count; i++)
 		ret->list[i].state = OWNERSHIP_OURS;
 
 	return r == -EOPNOTSUPP ? 0 : r;
@@ -479,12 +486,13 @@ static int check_wildcard_port_conflicts(struct nl *nl, const struct publish *p,
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 		const struct family *f = &families[port->host_ip.family == AF_INET6];
-		const struct nft_value key = nft_build_key(f->any, port->proto, port->host_port);
+		const struct nft_value key =
+			nft_build_key(f->wildcard_map, port->proto, port->host_port);
 		int r;
 
 		if (ip_is_unspecified(&port->host_ip))
 			continue;
-		r = nft_get_elem(nl, f->any, &key, &elem, e);
+		r = nft_get_elem(nl, f->wildcard_map, &key, &elem, e);
 		if (r < 0)
 			return r;
 		if (r == 0 || owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)) ||
@@ -511,13 +519,13 @@ static void set_published_port_counts(struct owned_elements *owned)
 {
 	unsigned int ports = 0;
 
-	for (size_t i = 0; i < owned->n; i++) {
-		struct owned_element *claim = &owned->list[i];
+	for (size_t i = 0; i < owned->count; i++) {
+		struct owned_element *element = &owned->list[i];
 
-		ports += element_is_port_mapping(claim) || is_port_conditions_element(claim);
-		if (claim->set != &ruleset_published4 && claim->set != &ruleset_published6)
+		ports += element_is_port_mapping(element) || is_port_conditions_element(element);
+		if (element->set != &ruleset_published4 && element->set != &ruleset_published6)
 			continue;
-		claim->count = ports;
+		element->tag_count = ports;
 		ports = 0;
 	}
 }
@@ -531,18 +539,18 @@ void dnat_list_elements(struct owned_elements *ret, const struct publish *p)
 /* Whether DEL has found as many port and condition elements as ADD counted. */
 static bool were_all_ports_found(const struct owned_elements *found)
 {
-	size_t had = 0, n = 0;
+	size_t n_added = 0, n = 0;
 
-	for (size_t i = 0; i < found->n; i++) {
-		const struct owned_element *el = &found->list[i];
+	for (size_t i = 0; i < found->count; i++) {
+		const struct owned_element *element = &found->list[i];
 
-		if (el->state == OWNERSHIP_OURS) {
-			had += el->count;
-			n += el->data.len > 0;
+		if (element->state == OWNERSHIP_OURS) {
+			n_added += element->tag_count;
+			n += element->data.len > 0;
 		}
 	}
 
-	return had > 0 && n == had;
+	return n_added > 0 && n == n_added;
 }
 
 /* ---- port conditions ------------------------------------------------------- */
@@ -550,22 +558,22 @@ static bool were_all_ports_found(const struct owned_elements *found)
 static bool uses_conditions_chain(const struct owned_elements *owned,
 				  const struct port_conditions *cond)
 {
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		if (is_port_conditions_element(&owned->list[i]) &&
-		    strcmp((const char *)owned->list[i].data.b, cond->name) == 0)
+		    strcmp((const char *)owned->list[i].data.bytes, cond->name) == 0)
 			return true;
 
 	return false;
 }
 
-/* Call @act for each conditions chain that @owned refers to; a family without ports has none. */
+/* Call @fn for each conditions chain that @owned refers to; a family without ports has none. */
 static int for_each_conditions_chain(
 	struct nl *nl, const struct owned_elements *owned, const struct publish *p,
-	int (*act)(struct nl *nl, const struct port_conditions *cond, struct err *e), struct err *e)
+	int (*fn)(struct nl *nl, const struct port_conditions *cond, struct err *e), struct err *e)
 {
-	int r = uses_conditions_chain(owned, p->conditions4) ? act(nl, p->conditions4, e) : 0;
+	int r = uses_conditions_chain(owned, p->conditions4) ? fn(nl, p->conditions4, e) : 0;
 
-	return r == 0 && uses_conditions_chain(owned, p->conditions6) ? act(nl, p->conditions6, e)
+	return r == 0 && uses_conditions_chain(owned, p->conditions6) ? fn(nl, p->conditions6, e)
 								      : r;
 }
 
@@ -576,12 +584,12 @@ static bool has_port_conditions(const struct publish *p)
 
 /* ---- ADD, DEL, CHECK and GC ------------------------------------------------ */
 
-static int delete_port_mappings(struct nl *nl, const void *what, struct err *e);
+static int delete_port_mappings(struct nl *nl, const void *subject, struct err *e);
 
 static int acquire_published_ports(struct nl *nl, struct owned_elements *owned,
 				   const struct publish *p, struct err *e)
 {
-	int r, left;
+	int r, n_resolved;
 
 	do {
 		set_published_port_counts(owned);
@@ -592,25 +600,25 @@ static int acquire_published_ports(struct nl *nl, struct owned_elements *owned,
 				r = owned_elements_acquire(nl, &ruleset_publish, owned, p->owner,
 							   e);
 		}
-		left = r == -EEXIST ? port_take_over_from_siblings(nl, owned, p, NULL) : 0;
-		if (r == -EEXIST && left <= 0)
-			left = skip_ports_held_by_siblings(nl, owned, p, true, NULL);
-	} while (left > 0);
+		n_resolved = r == -EEXIST ? port_take_over_from_siblings(nl, owned, p, NULL) : 0;
+		if (r == -EEXIST && n_resolved <= 0)
+			n_resolved = skip_ports_held_by_siblings(nl, owned, p, true, NULL);
+	} while (n_resolved > 0);
 	if (r == -EEXIST && has_port_conditions(p))
 		(void)port_conditions_prune_chains(nl, p->owner, NULL);
 
 	return r;
 }
 
-static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
+static int add_port_mappings(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct publish *p = what;
+	const struct publish *p = subject;
 	int r;
 
 	list_desired_dnat_elements(&owned, p);
 	r = p->is_restored ? 0 : check_wildcard_port_conflicts(nl, p, e);
-	if (r == 0 && owned.n > 0)
+	if (r == 0 && owned.count > 0)
 		r = acquire_published_ports(nl, &owned, p, e);
 	/* The kernel may have committed the transaction although its reply was lost. */
 	if (r < 0 && r != -EEXIST)
@@ -621,58 +629,60 @@ static int add_port_mappings(struct nl *nl, const void *what, struct err *e)
 
 static int delete_port_mappings_by_owner(struct nl *nl, const struct publish *p, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements marks = { 0 };
-	int r = find_shared_elements_to_hand_over(nl, p, &marks, e), more;
+	AUTO(owned_elements_clear) struct owned_elements shared = { 0 };
+	int r = find_shared_elements_to_hand_over(nl, p, &shared, e), next_result;
 
 	if (r < 0 ||
 	    (r = owned_elements_delete_matching(nl, sets, element_filter_by_owner(p->owner), e)) <
 		    0 ||
-	    (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (more = hand_over_shared_elements(nl, &marks, p, e)) < 0 ||
+	    (next_result = port_fail_over_to_siblings(nl, p, e)) < 0 ||
+	    (next_result = hand_over_shared_elements(nl, &shared, p, e)) < 0 ||
 	    /* The config may have changed, so it does not name the chains to remove. */
-	    (more = port_conditions_prune_chains(nl, p->owner, e)) < 0)
-		return r < 0 ? r : more;
-	more = owned_elements_delete_matching(nl, published, element_filter_by_owner(p->owner), e);
+	    (next_result = port_conditions_prune_chains(nl, p->owner, e)) < 0)
+		return r < 0 ? r : next_result;
+	next_result =
+		owned_elements_delete_matching(nl, published, element_filter_by_owner(p->owner), e);
 
-	return more < 0 ? more : r + more;
+	return next_result < 0 ? next_result : r + next_result;
 }
 
 /*
  * The container's element in `published` is deleted with its ports or after them.  While it exists,
  * an interrupted DEL is repeated from the start.
  */
-static int delete_port_mappings(struct nl *nl, const void *what, struct err *e)
+static int delete_port_mappings(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct publish *p = what;
-	int r, more;
+	const struct publish *p = subject;
+	int r, next_result;
 
 	list_dnat_elements(&owned, p, true);
-	if (owned.n > 0) {
+	if (owned.count > 0) {
 		list_relay_elements(&owned, p, PUBLISH_RELAY_FORCED, true);
 		list_reserved_port_elements(&owned, p, true);
 		list_pod_port_elements(&owned, p);
 	}
 	/* Dumping the maps is faster than looking up many ports. */
-	if (owned.n == 0 || owned.n > DEL_BY_KEY)
+	if (owned.count == 0 || owned.count > DEL_BY_KEY)
 		return delete_port_mappings_by_owner(nl, p, e);
 	r = owned_elements_match(nl, &owned, element_filter_by_owner(p->owner), e);
 	if (r > 0 && !were_all_ports_found(&owned))
 		return delete_port_mappings_by_owner(nl, p, e);
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, element_filter_by_owner(p->owner), e);
-	if (r < 0 || (more = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (more > 0 && (more = hand_over_shared_elements(nl, &owned, p, e)) < 0) ||
-	    (has_port_conditions(p) && (more = port_conditions_prune_chains(nl, p->owner, e)) < 0))
-		return r < 0 ? r : more;
+	if (r < 0 || (next_result = port_fail_over_to_siblings(nl, p, e)) < 0 ||
+	    (next_result > 0 && (next_result = hand_over_shared_elements(nl, &owned, p, e)) < 0) ||
+	    (has_port_conditions(p) &&
+	     (next_result = port_conditions_prune_chains(nl, p->owner, e)) < 0))
+		return r < 0 ? r : next_result;
 
 	return r;
 }
 
-static int check_port_mappings(struct nl *nl, const void *what, struct err *e)
+static int check_port_mappings(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, all = { 0 };
-	const struct publish *p = what;
+	const struct publish *p = subject;
 	struct err next;
 	int r;
 
@@ -683,7 +693,7 @@ static int check_port_mappings(struct nl *nl, const void *what, struct err *e)
 		list_desired_dnat_elements(&all, p);
 		r = port_check_take_over(nl, &all, p, e);
 	}
-	if (r >= 0 && owned.n > 0) {
+	if (r >= 0 && owned.count > 0) {
 		r = owned_elements_check(nl, &ruleset_publish, &owned, p->owner, e);
 		r = err_keep_first(r, e,
 				   for_each_conditions_chain(nl, &owned, p,
@@ -699,7 +709,7 @@ static void list_surplus_port_elements(struct owned_elements *ret, const struct 
 {
 	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
 
-	if (p->iptables)
+	if (p->uses_iptables)
 		return;
 	list_dnat_elements(ret, p, true);
 	list_relay_elements(ret, p, PUBLISH_RELAY_FORCED, true);
@@ -738,7 +748,7 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||
 	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &owned, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < owned.n; i++)
+	for (size_t i = 0; i < owned.count; i++)
 		owned.list[i].state = OWNERSHIP_OURS;
 
 	return were_all_ports_found(&owned);
@@ -746,18 +756,21 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 
 static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
 {
-	int r = owned_elements_delete_matching(nl, sets, element_filter_garbage(gc), e), more = 0;
+	int r = owned_elements_delete_matching(nl, sets, element_filter_garbage(gc), e),
+	    next_result = 0;
 
 	if (r >= 0 &&
-	    (more = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e)) >= 0) {
-		r += more;
-		more = owned_elements_delete_matching(nl, published, element_filter_garbage(gc), e);
+	    (next_result = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e)) >=
+		    0) {
+		r += next_result;
+		next_result = owned_elements_delete_matching(nl, published,
+							     element_filter_garbage(gc), e);
 	}
 
-	return r < 0 ? r : more < 0 ? more : r + more;
+	return r < 0 ? r : next_result < 0 ? next_result : r + next_result;
 }
 
-static const struct firewall_ops part = {
+static const struct firewall_ops dnat_ops = {
 	.error_prefix = { "publish ports", "close published ports", "published ports",
 			  "delete stale published ports" },
 	.nftables = { add_port_mappings, delete_port_mappings, check_port_mappings,
@@ -768,20 +781,20 @@ static const struct firewall_ops part = {
 
 int dnat_add_ports(struct nl *nl, const struct publish *p, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_ADD, p->iptables, p, e);
+	return firewall_dispatch_to_backend(nl, &dnat_ops, FIREWALL_ADD, p->uses_iptables, p, e);
 }
 
 int dnat_del_ports(struct nl *nl, const struct publish *p, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_DEL, p->iptables, p, e);
+	return firewall_dispatch_to_backend(nl, &dnat_ops, FIREWALL_DEL, p->uses_iptables, p, e);
 }
 
 int dnat_check_ports(struct nl *nl, const struct publish *p, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_CHECK, p->iptables, p, e);
+	return firewall_dispatch_to_backend(nl, &dnat_ops, FIREWALL_CHECK, p->uses_iptables, p, e);
 }
 
 int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err *e)
 {
-	return firewall_dispatch_to_backend(nl, &part, FIREWALL_GC, iptables, gc, e);
+	return firewall_dispatch_to_backend(nl, &dnat_ops, FIREWALL_GC, iptables, gc, e);
 }

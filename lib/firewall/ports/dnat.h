@@ -48,10 +48,10 @@ enum publish_relay {
 };
 
 struct publish_port {
-	uint8_t proto;		  /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
-	uint16_t host_port, port; /* on the host, in the container; neither is 0 */
-	struct ip_addr host_ip;	  /* 0.0.0.0 or ::: every one of that family */
-	bool reserved;		  /* the engine's proxy listens on it, and serves no client */
+	uint8_t proto;			    /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
+	uint16_t host_port, container_port; /* on the host, in the container; neither is 0 */
+	struct ip_addr host_ip;		    /* 0.0.0.0 or ::: every one of that family */
+	bool reserved; /* the engine's proxy listens on it, and serves no client */
 	bool reserved_all
 		[2]; /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
 	bool after_services; /* the container is a pod, even if CNI_ARGS do not say so */
@@ -61,13 +61,13 @@ struct publish_port {
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
 struct iptables_args {
 	const char **list;
-	size_t n;
+	size_t count;
 };
 
 /* An attachment's mappings; all borrowed. */
 struct publish {
-	bool iptables;	  /* the backend; false: nftables */
-	bool is_restored; /* by a repair: the ports have worked before */
+	bool uses_iptables; /* the backend; false: nftables */
+	bool is_restored;   /* by a repair: the ports have worked before */
 	const struct owner *owner;
 	const char *container_id;
 	const char *ifname;	 /* host interface that routes to the container, or "" */
@@ -85,7 +85,7 @@ struct publish {
 	bool relays_6to4; /* @relay also serves the ports for which dnat_is_6to4_port() is true */
 	/* only with iptables */
 	const char *network;
-	const char *inside;		  /* interface in the container */
+	const char *container_ifname;	  /* interface in the container */
 	uint8_t prefix_len4, prefix_len6; /* of the container's network */
 	uint32_t mark_bit;		  /* for packets that are to be masqueraded */
 	const char *set_mark_chain;	  /* another tool's, which masquerades; NULL: ours */
@@ -168,15 +168,15 @@ int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err 
 /**
  * portmappings_parse() - parse portMappings, and expand ranges
  * @n: the JSON array
- * @bind: address for entries without hostIP; unset: every address
+ * @default_ip: address for entries without hostIP; unset: every address
  * @ret: sorted by protocol, port and address, without duplicates; the caller frees it
  * @ret_n: their number; a mapping for every address counts once per family
  *
  * Return: 0; -EINVAL with the JSON path for a bad value, a host port with two destinations, more
  * than 65,535 ports, or ::1, which NAT cannot forward.
  */
-int portmappings_parse(const struct jnode *n, const struct ip_addr *bind, struct publish_port **ret,
-		       size_t *ret_n, struct err *e);
+int portmappings_parse(const struct jnode *n, const struct ip_addr *default_ip,
+		       struct publish_port **ret, size_t *ret_n, struct err *e);
 
 /* Compares two struct publish_port by protocol, host port and host address, for qsort(). */
 int portmappings_compare_host_side(const void *a, const void *b);

@@ -47,7 +47,7 @@ static const struct match_field {
 
 /* iptables options, and the nft syntax to suggest instead. */
 static const struct {
-	const char *word, *instead;
+	const char *word, *nft_syntax;
 } iptables_hints[] = {
 	{ "!", "!= before the value" },
 	{ "-s", "ip saddr or ip6 saddr" },
@@ -74,10 +74,10 @@ struct lexer {
 	const struct jnode *list;
 	struct port_conditions *conditions;
 	SHA256_CTX digest;
-	size_t item;	       /* index of the current string */
-	const char *at;	       /* position in it; NULL: not started */
-	size_t arg_index;      /* index of the string that contains the token */
-	char word[TOKEN_SIZE]; /* the current token; "" at the end of input */
+	size_t item_index;	/* index of the current string */
+	const char *pos;	/* position in it; NULL: not started */
+	size_t arg_index;	/* index of the string that contains the token */
+	char token[TOKEN_SIZE]; /* the current token; "" at the end of input */
 	bool quoted;
 };
 
@@ -86,22 +86,22 @@ static int report_bad_condition_token(const struct lexer *lex, struct err *e, co
 {
 	struct jnode item = jn_item(lex->list, lex->arg_index);
 
-	return *lex->word ? jn_error(&item, e, "\"%s\" %s", lex->word, rule)
-			  : jn_error(&item, e, "the last condition is incomplete");
+	return *lex->token ? jn_error(&item, e, "\"%s\" %s", lex->token, rule)
+			   : jn_error(&item, e, "the last condition is incomplete");
 }
 
 /* Skip blanks, also into later strings.  Return: 1, 0 at the end, or a negative errno. */
 static int skip_to_next_token(struct lexer *lex, struct err *e)
 {
-	for (; lex->item < jn_count(lex->list); lex->item++, lex->at = NULL) {
-		struct jnode item = jn_item(lex->list, lex->item);
-		int ret = lex->at ? 0 : jn_str(&item, &lex->at, e);
+	for (; lex->item_index < jn_count(lex->list); lex->item_index++, lex->pos = NULL) {
+		struct jnode item = jn_item(lex->list, lex->item_index);
+		int ret = lex->pos ? 0 : jn_str(&item, &lex->pos, e);
 
 		if (ret < 0)
 			return ret;
-		lex->arg_index = lex->item;
-		lex->at += strspn(lex->at, " \t");
-		if (*lex->at)
+		lex->arg_index = lex->item_index;
+		lex->pos += strspn(lex->pos, " \t");
+		if (*lex->pos)
 			return 1;
 	}
 
@@ -126,27 +126,27 @@ static int read_condition_token(struct lexer *lex, struct err *e)
 	int found = skip_to_next_token(lex, e);
 	size_t len;
 
-	*lex->word = '\0';
+	*lex->token = '\0';
 	if (found <= 0)
 		return found;
-	len = condition_token_length(lex->at);
-	lex->quoted = *lex->at == '"';
-	if (len >= sizeof(lex->word)) {
-		memcpy(lex->word, lex->at, sizeof(lex->word) - 1);
-		lex->word[sizeof(lex->word) - 1] = '\0';
+	len = condition_token_length(lex->pos);
+	lex->quoted = *lex->pos == '"';
+	if (len >= sizeof(lex->token)) {
+		memcpy(lex->token, lex->pos, sizeof(lex->token) - 1);
+		lex->token[sizeof(lex->token) - 1] = '\0';
 		return report_bad_condition_token(lex, e, "is too long");
 	}
-	memcpy(lex->word, lex->at, len);
-	lex->word[len] = '\0';
-	lex->at += len;
-	SHA256_Update(&lex->digest, (const uint8_t *)lex->word, len + 1);
+	memcpy(lex->token, lex->pos, len);
+	lex->token[len] = '\0';
+	lex->pos += len;
+	SHA256_Update(&lex->digest, (const uint8_t *)lex->token, len + 1);
 
 	return 1;
 }
 
-static bool condition_token_equals(const struct lexer *lex, const char *word)
+static bool condition_token_equals(const struct lexer *lex, const char *token)
 {
-	return strcmp(lex->word, word) == 0;
+	return strcmp(lex->token, token) == 0;
 }
 
 static int report_unknown_condition(const struct lexer *lex, struct err *e)
@@ -158,12 +158,12 @@ static int report_unknown_condition(const struct lexer *lex, struct err *e)
 			return jn_error(&item, e,
 					"\"%s\" is iptables syntax: write %s, or set backend "
 					"\"iptables\"",
-					lex->word, iptables_hints[i].instead);
-	if (*lex->word == '-')
+					lex->token, iptables_hints[i].nft_syntax);
+	if (*lex->token == '-')
 		return jn_error(&item, e,
 				"\"%s\" is iptables syntax: the nftables backend "
 				"supports " SUPPORTED_MATCHES "; or set backend \"iptables\"",
-				lex->word);
+				lex->token);
 	if (condition_token_equals(lex, "oifname"))
 		return report_bad_condition_token(
 			lex, e, "is not known before DNAT: match on iifname instead");
@@ -193,9 +193,9 @@ static int parse_condition_address(const struct lexer *lex, const struct match_f
 	struct ip_addr from, to;
 	struct ip_net net;
 
-	memcpy(text, lex->word, sizeof(text));
+	memcpy(text, lex->token, sizeof(text));
 	end = split_range_at_dash(text);
-	if (ip_net_parse(lex->word, &net) == 0) {
+	if (ip_net_parse(lex->token, &net) == 0) {
 		from = ip_net_first(&net);
 		to = ip_net_last(&net);
 	} else if (ip_parse(text, &from) < 0 || ip_parse(end, &to) < 0) {
@@ -218,7 +218,7 @@ static int parse_condition_address(const struct lexer *lex, const struct match_f
 static int parse_condition_ifname(const struct lexer *lex, char ret[CONDITION_VALUE_SIZE],
 				  struct err *e)
 {
-	const char *name = lex->word + lex->quoted;
+	const char *name = lex->token + lex->quoted;
 	size_t len = strlen(name);
 	bool is_prefix;
 
@@ -241,7 +241,7 @@ static int parse_condition_port(const struct lexer *lex, char ret[CONDITION_VALU
 	char text[TOKEN_SIZE], *end;
 	int64_t from, to;
 
-	memcpy(text, lex->word, sizeof(text));
+	memcpy(text, lex->token, sizeof(text));
 	end = split_range_at_dash(text);
 	from = decimal_parse(text, 0, UINT16_MAX);
 	to = decimal_parse(end, 0, UINT16_MAX);
@@ -259,9 +259,9 @@ static int parse_condition_mark(const struct lexer *lex, char ret[CONDITION_VALU
 				struct err *e)
 {
 	char *end;
-	const unsigned long long value = strtoull(lex->word, &end, 0);
+	const unsigned long long value = strtoull(lex->token, &end, 0);
 
-	if (!isdigit((unsigned char)*lex->word) || *end || value > UINT32_MAX)
+	if (!isdigit((unsigned char)*lex->token) || *end || value > UINT32_MAX)
 		return report_bad_condition_token(lex, e,
 						  "is not a mark: a number from 0 to 0xffffffff");
 	snprintf(ret, CONDITION_VALUE_SIZE, "%llu", value);
@@ -276,7 +276,7 @@ static int parse_condition_value(struct lexer *lex, const struct match_field *fi
 	char value[CONDITION_VALUE_SIZE];
 	int ret;
 
-	if (*lex->word == '-' || *lex->word == '!')
+	if (*lex->token == '-' || *lex->token == '!')
 		return report_unknown_condition(lex, e);
 	ret = field->kind == ADDRESS	 ? parse_condition_address(lex, field, value, e)
 	      : field->kind == INTERFACE ? parse_condition_ifname(lex, value, e)
@@ -284,10 +284,10 @@ static int parse_condition_value(struct lexer *lex, const struct match_field *fi
 					 : parse_condition_mark(lex, value, e);
 	if (ret < 0)
 		return ret;
-	if (match->first + match->n == CONDITION_VALUES)
+	if (match->first_value + match->n_values == CONDITION_VALUES)
 		return report_bad_condition_token(
 			lex, e, "exceeds the limit of 64 values: use prefixes or ranges");
-	strcpy(lex->conditions->values[match->first + match->n++], value);
+	strcpy(lex->conditions->values[match->first_value + match->n_values++], value);
 
 	return 0;
 }
@@ -298,9 +298,9 @@ size_t port_conditions_count_alternatives(const struct port_conditions *cond)
 {
 	size_t n = 1;
 
-	for (size_t i = 0; i < cond->n; i++)
+	for (size_t i = 0; i < cond->n_matches; i++)
 		if (!cond->matches[i].negated)
-			n *= cond->matches[i].n;
+			n *= cond->matches[i].n_values;
 
 	return n;
 }
@@ -365,7 +365,7 @@ static int parse_condition_field(struct lexer *lex, const struct match_field **r
 	if (group_known) {
 		int found;
 
-		memcpy(group, lex->word, sizeof(group));
+		memcpy(group, lex->token, sizeof(group));
 		found = read_condition_token(lex, e);
 		if (found < 0)
 			return found;
@@ -384,12 +384,14 @@ static int parse_condition_field(struct lexer *lex, const struct match_field **r
 static int parse_port_condition(struct lexer *lex, struct err *e)
 {
 	struct port_conditions *cond = lex->conditions;
-	const struct port_condition *last = cond->n > 0 ? &cond->matches[cond->n - 1] : NULL;
-	struct port_condition match = { .first = last ? last->first + last->n : 0 };
+	const struct port_condition *last =
+		cond->n_matches > 0 ? &cond->matches[cond->n_matches - 1] : NULL;
+	struct port_condition match = { .first_value = last ? last->first_value + last->n_values
+							    : 0 };
 	const struct match_field *field = NULL;
 	int ret;
 
-	if (cond->n == CONDITION_MATCHES)
+	if (cond->n_matches == CONDITION_MATCHES)
 		return report_bad_condition_token(lex, e, "exceeds the limit of 8 conditions");
 	ret = parse_condition_field(lex, &field, e);
 	if (ret < 0)
@@ -405,7 +407,7 @@ static int parse_port_condition(struct lexer *lex, struct err *e)
 	ret = parse_operator_and_values(lex, field, &match, e);
 	if (ret < 0)
 		return ret;
-	cond->matches[cond->n++] = match;
+	cond->matches[cond->n_matches++] = match;
 
 	return port_conditions_count_alternatives(cond) > CONDITION_ALTERNATIVES
 		       ? report_bad_condition_token(lex, e,
@@ -417,7 +419,7 @@ static int parse_port_condition(struct lexer *lex, struct err *e)
 /* ---- the list of conditions ------------------------------------------------ */
 
 static void compute_conditions_chain_name(struct port_conditions *cond, const char *network,
-					  const uint8_t words[])
+					  const uint8_t token_digest[])
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	char hex[NAME_LEN + 1];
@@ -426,7 +428,7 @@ static void compute_conditions_chain_name(struct port_conditions *cond, const ch
 	SHA256_Init(&ctx);
 	SHA256_Update(&ctx, (const uint8_t *)network, strlen(network) + 1);
 	SHA256_Update(&ctx, &cond->family, sizeof(cond->family));
-	SHA256_Update(&ctx, words, SHA256_DIGEST_LENGTH);
+	SHA256_Update(&ctx, token_digest, SHA256_DIGEST_LENGTH);
 	SHA256_Final(digest, &ctx);
 	for (int i = 0; i < NAME_LEN / 2; i++)
 		snprintf(hex + (ptrdiff_t)2 * i, 3, "%02x", digest[i]);
@@ -452,9 +454,9 @@ int port_conditions_parse(const struct jnode *n, const char *network, uint8_t fa
 	if (found < 0)
 		return found;
 	SHA256_Final(digest, &lex.digest);
-	if (cond.n > 0) {
+	if (cond.n_matches > 0) {
 		compute_conditions_chain_name(&cond, network, digest);
-		owner_init_attachment_tags(&cond.network, network, "", "");
+		owner_init_attachment_tags(&cond.network_owner, network, "", "");
 	}
 	*ret = cond;
 
@@ -464,11 +466,11 @@ int port_conditions_parse(const struct jnode *n, const char *network, uint8_t fa
 /* ---- the chain ------------------------------------------------------------------ */
 
 /*
- * Add the rule for alternative @which.  The family match comes first: nft needs it to parse the
+ * Add the rule for alternative @alternative.  The family match comes first: nft needs it to parse the
  * rest.
  */
 static void put_conditional_dnat_rule(struct nft_batch *b, const struct nft_chain *chain,
-				      const struct port_conditions *cond, size_t which,
+				      const struct port_conditions *cond, size_t alternative,
 				      const char *comment, const char *key, const char *map)
 {
 	const bool is4 = cond->family == AF_INET;
@@ -476,17 +478,19 @@ static void put_conditional_dnat_rule(struct nft_batch *b, const struct nft_chai
 	size_t size;
 	FILE *f = xcheck_alloc(open_memstream(&text, &size));
 
-	for (size_t i = 0; i < cond->n; i++) {
-		const struct port_condition *m = &cond->matches[i];
+	for (size_t i = 0; i < cond->n_matches; i++) {
+		const struct port_condition *match = &cond->matches[i];
 
-		fputs(m->field, f);
-		if (!m->negated) {
-			fprintf(f, " %s ", cond->values[m->first + which % m->n]);
-			which /= m->n;
+		fputs(match->field, f);
+		if (!match->negated) {
+			fprintf(f, " %s ",
+				cond->values[match->first_value + alternative % match->n_values]);
+			alternative /= match->n_values;
 			continue;
 		}
-		for (size_t k = 0; k < m->n; k++)
-			fprintf(f, " %s %s", k == 0 ? "!= {" : ",", cond->values[m->first + k]);
+		for (size_t k = 0; k < match->n_values; k++)
+			fprintf(f, " %s %s", k == 0 ? "!= {" : ",",
+				cond->values[match->first_value + k]);
 		fputs(" } ", f);
 	}
 	fclose(f);
@@ -511,7 +515,7 @@ void port_conditions_put_rules(struct nft_batch *b, const struct shared_chain *c
 static struct shared_chain conditions_to_shared_chain(const struct port_conditions *cond)
 {
 	return (struct shared_chain){
-		.what = "conditions of the network's ports",
+		.description = "conditions of the network's ports",
 		.chain = { .table = &ruleset_inet_table, .name = cond->name },
 		.put_rules = port_conditions_put_rules,
 		.data = cond,
@@ -524,7 +528,7 @@ int port_conditions_add_chain(struct nl *nl, const struct port_conditions *cond,
 {
 	struct shared_chain c = conditions_to_shared_chain(cond);
 
-	return shared_chain_add(nl, &c, &cond->network, e);
+	return shared_chain_add(nl, &c, &cond->network_owner, e);
 }
 
 int port_conditions_check_chain(struct nl *nl, const struct port_conditions *cond, struct err *e)

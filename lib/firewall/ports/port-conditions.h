@@ -52,15 +52,15 @@ struct shared_chain;
 struct port_condition {
 	char field[24]; /* in the syntax of nft-rule.h */
 	bool negated;
-	size_t first, n; /* its slice of the array `values` */
+	size_t first_value, n_values; /* its slice of the array `values` */
 };
 
 struct port_conditions {
 	char name[IFNAMSIZ]; /* of its chain: 'g' and a hash; "": none */
 	uint8_t family;	     /* AF_INET or AF_INET6 */
-	struct owner network;
+	struct owner network_owner;
 	struct port_condition matches[CONDITION_MATCHES];
-	size_t n; /* 0: no conditions */
+	size_t n_matches; /* 0: no conditions */
 	char values[CONDITION_VALUES][CONDITION_VALUE_SIZE];
 };
 

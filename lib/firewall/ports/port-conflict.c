@@ -39,13 +39,13 @@ struct socket_owner {
 
 struct socket_owners {
 	struct socket_owner *list; /* sorted by inode */
-	size_t n, capacity;
+	size_t count, capacity;
 	bool lacks_conmon; /* root has a conmon whose sockets this process may not list */
 };
 
 /* Processes that hold ports for engines, and the option that identifies their container. */
 static const struct {
-	const char *program, *name_after, *text;
+	const char *program, *name_option, *text;
 } port_proxies[] = {
 	{ "conmon", "-n", "container %.64s of Podman" },
 	{ "docker-proxy", "-container-ip", "container %.64s of Docker" },
@@ -83,8 +83,8 @@ static bool is_root_conmon(pid_t pid)
 
 /* ---- sockets ------------------------------------------------------------------- */
 
-/* Adds the sockets of @pid to @k.  Return: false if this process may not list them. */
-static bool list_process_sockets(struct socket_owners *k, pid_t pid)
+/* Adds the sockets of @pid to @owners.  Return: false if this process may not list them. */
+static bool list_process_sockets(struct socket_owners *owners, pid_t pid)
 {
 	char path[32], target[32];
 	const struct dirent *entry;
@@ -101,8 +101,9 @@ static bool list_process_sockets(struct socket_owners *k, pid_t pid)
 		target[n > 0 ? n : 0] = '\0';
 		if (sscanf(target, "socket:[%u]", &inode) != 1)
 			continue;
-		k->list = array_grow(k->list, k->n, &k->capacity, sizeof(*k->list));
-		k->list[k->n++] = (struct socket_owner){ inode, pid };
+		owners->list = array_grow(owners->list, owners->count, &owners->capacity,
+					  sizeof(*owners->list));
+		owners->list[owners->count++] = (struct socket_owner){ inode, pid };
 	}
 
 	return true;
@@ -115,8 +116,8 @@ static int compare_socket_inodes(const void *a, const void *b)
 	return (x->inode > y->inode) - (x->inode < y->inode);
 }
 
-/* The sockets of all port proxies and of the process @also, as far as /proc lets us read them. */
-static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
+/* The sockets of all port proxies and of the process @extra_pid, as far as /proc lets us read them. */
+static void list_port_proxy_sockets(pid_t extra_pid, struct socket_owners *ret)
 {
 	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
 	const size_t n_reservers = nerdctl_list_reservers(&reservers);
@@ -124,28 +125,29 @@ static void list_port_proxy_sockets(pid_t also, struct socket_owners *ret)
 
 	for (size_t i = 0; i < n_reservers; i++)
 		list_process_sockets(ret, reservers[i].pid);
-	if (also)
-		list_process_sockets(ret, also);
+	if (extra_pid)
+		list_process_sockets(ret, extra_pid);
 	for (pid_t pid; (pid = proc_next_pid(proc));)
-		if (pid != also && find_port_proxy_type(pid) >= 0 &&
+		if (pid != extra_pid && find_port_proxy_type(pid) >= 0 &&
 		    !list_process_sockets(ret, pid))
 			ret->lacks_conmon |= is_root_conmon(pid);
-	if (ret->n > 0)
-		qsort(ret->list, ret->n, sizeof(*ret->list), compare_socket_inodes);
+	if (ret->count > 0)
+		qsort(ret->list, ret->count, sizeof(*ret->list), compare_socket_inodes);
 }
 
-static void socket_owners_clear(struct socket_owners *k)
+static void socket_owners_clear(struct socket_owners *owners)
 {
-	free(k->list);
-	*k = (struct socket_owners){ 0 };
+	free(owners->list);
+	*owners = (struct socket_owners){ 0 };
 }
 
-static pid_t find_socket_owner(const struct socket_owners *k, uint32_t inode)
+static pid_t find_socket_owner(const struct socket_owners *owners, uint32_t inode)
 {
 	const struct socket_owner want = { .inode = inode }, *found = NULL;
 
-	if (k->n > 0)
-		found = bsearch(&want, k->list, k->n, sizeof(want), compare_socket_inodes);
+	if (owners->count > 0)
+		found = bsearch(&want, owners->list, owners->count, sizeof(want),
+				compare_socket_inodes);
 
 	return found ? found->pid : 0;
 }
@@ -159,7 +161,7 @@ static pid_t find_socket_process(uint32_t inode)
 		AUTO(socket_owners_clear) struct socket_owners sockets = { 0 };
 
 		list_process_sockets(&sockets, pid);
-		for (size_t i = 0; i < sockets.n; i++)
+		for (size_t i = 0; i < sockets.count; i++)
 			if (sockets.list[i].inode == inode)
 				return pid;
 	}
@@ -196,12 +198,12 @@ bool socket_owner_is_program(pid_t pid, const char *program)
 /* Return: the parent of @pid if @pid's name is @name, or else 0. */
 static pid_t get_parent_pid_if_named(pid_t pid, const char *name)
 {
-	char have[32], stat[256];
+	char comm[32], stat[256];
 	const char *end;
 	int parent;
 
-	read_process_name(pid, have);
-	if (strcmp(have, name) != 0 || !file_read_proc(pid, "stat", stat, sizeof(stat)))
+	read_process_name(pid, comm);
+	if (strcmp(comm, name) != 0 || !file_read_proc(pid, "stat", stat, sizeof(stat)))
 		return 0;
 	end = strrchr(stat, ')');
 
@@ -270,9 +272,9 @@ bool port_proxy_describe_container(pid_t pid, const char *container_id,
 		snprintf(text, SOCKET_OWNER_STRLEN, "process %d", pid);
 	else
 		snprintf(text, SOCKET_OWNER_STRLEN, port_proxies[kind].text,
-			 port_proxies[kind].name_after
+			 port_proxies[kind].name_option
 				 ? find_cmdline_option_value(args, len,
-							     port_proxies[kind].name_after)
+							     port_proxies[kind].name_option)
 				 : "");
 
 	return kind >= 0 &&
@@ -303,54 +305,54 @@ struct ip_addr port_proxy_get_docker_address(pid_t pid)
 }
 
 struct listener_search {
-	const struct publish *p;
+	const struct publish *publish;
 	uint8_t proto;
 	listener_fn *fn;
 	void *data;
 	struct socket_owners *owners;
-	pid_t engine;
+	pid_t engine_pid;
 	bool has_owners;
-	uint8_t reported[65536 / 8]; /* bitmap of the ports of @proto that are done */
+	uint8_t reported_ports[65536 / 8]; /* bitmap of the ports of @proto that are done */
 };
 
 static bool port_mapping_shadows_socket(const struct listener_search *s,
 					const struct publish_port *port, const struct nlmsghdr *nlh,
-					const struct ip_addr *bound)
+					const struct ip_addr *bound_ip)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
 
 	if (port->proto != s->proto || port->host_port != ntohs(msg->id.idiag_sport))
 		return false;
 	/* A socket bound to :: accepts IPv4 too, unless it has IPV6_V6ONLY. */
-	if (port->host_ip.family != bound->family)
-		return bound->family == AF_INET6 && ip_is_unspecified(bound) &&
+	if (port->host_ip.family != bound_ip->family)
+		return bound_ip->family == AF_INET6 && ip_is_unspecified(bound_ip) &&
 		       !sock_diag_is_v6_only(nlh);
 
-	return ip_is_unspecified(&port->host_ip) || ip_is_unspecified(bound) ||
-	       ip_equal(&port->host_ip, bound);
+	return ip_is_unspecified(&port->host_ip) || ip_is_unspecified(bound_ip) ||
+	       ip_equal(&port->host_ip, bound_ip);
 }
 
 /* No client connects to the addresses of heddle-ports, so a published port cannot shadow them. */
-static bool is_relay_socket(const struct ip_addr *bound, uint16_t port)
+static bool is_relay_socket(const struct ip_addr *bound_ip, uint16_t port)
 {
 	static const char *const addresses[] = { RULESET_RELAY4, RULESET_RELAY_OUTSIDE4,
 						 RULESET_RELAY6, RULESET_RELAY_OUTSIDE6 };
 	struct ip_addr ip;
 
 	for (size_t i = 0; port == RULESET_RELAY_PORT && i < ARRAY_SIZE(addresses); i++)
-		if (ip_parse(addresses[i], &ip) == 0 && ip_equal(&ip, bound))
+		if (ip_parse(addresses[i], &ip) == 0 && ip_equal(&ip, bound_ip))
 			return true;
 
 	return false;
 }
 
 /* Queries for the addresses of heddle-names are exempt from published ports. */
-static bool is_name_server_socket(const struct ip_addr *bound)
+static bool is_name_server_socket(const struct ip_addr *bound_ip)
 {
 	struct ip_addr ip;
 
-	return ip_parse(bound->family == AF_INET ? NAMES4 : NAMES6, &ip) == 0 &&
-	       ip_equal(&ip, bound);
+	return ip_parse(bound_ip->family == AF_INET ? NAMES4 : NAMES6, &ip) == 0 &&
+	       ip_equal(&ip, bound_ip);
 }
 
 /*
@@ -366,36 +368,37 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
 	struct listener_search *s = data;
-	struct ip_addr bound;
+	struct ip_addr bound_ip;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*msg))
 		return 0;
-	bound = sock_diag_parse_ip(msg, msg->id.idiag_src);
-	if (is_relay_socket(&bound, ntohs(msg->id.idiag_sport)) || is_name_server_socket(&bound))
+	bound_ip = sock_diag_parse_ip(msg, msg->id.idiag_src);
+	if (is_relay_socket(&bound_ip, ntohs(msg->id.idiag_sport)) ||
+	    is_name_server_socket(&bound_ip))
 		return 0;
-	for (size_t i = 0; i < s->p->n_ports; i++) {
-		const struct publish_port *port = &s->p->ports[i];
-		uint8_t *reported = &s->reported[port->host_port / 8];
+	for (size_t i = 0; i < s->publish->n_ports; i++) {
+		const struct publish_port *port = &s->publish->ports[i];
+		uint8_t *reported = &s->reported_ports[port->host_port / 8];
 		uint8_t bit = (uint8_t)(1 << port->host_port % 8);
 
 		struct listener l = { .inode = msg->idiag_inode,
 				      .uid = msg->idiag_uid,
-				      .is_local = ip_is_loopback(&bound),
-				      .is_wildcard = ip_is_unspecified(&bound) &&
+				      .is_loopback = ip_is_loopback(&bound_ip),
+				      .is_wildcard = ip_is_unspecified(&bound_ip) &&
 						     msg->id.idiag_if == 0,
-				      .is_mapped = bound.family != msg->idiag_family };
+				      .is_v4_mapped = bound_ip.family != msg->idiag_family };
 
-		if (!port_mapping_shadows_socket(s, port, nlh, &bound) || *reported & bit)
+		if (!port_mapping_shadows_socket(s, port, nlh, &bound_ip) || *reported & bit)
 			continue;
 		/* Scan /proc only when the first listener is found, which is rare. */
 		if (!s->has_owners) {
-			s->engine = find_container_engine_pid();
-			list_port_proxy_sockets(s->engine, s->owners);
+			s->engine_pid = find_container_engine_pid();
+			list_port_proxy_sockets(s->engine_pid, s->owners);
 		}
 		s->has_owners = true;
 		l.is_only_bound = s->proto == IPPROTO_TCP && msg->idiag_state != TCP_LISTEN;
 		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
-		if ((!l.proxy_pid || l.proxy_pid != s->engine) && is_port_in_use(s, &l) &&
+		if ((!l.proxy_pid || l.proxy_pid != s->engine_pid) && is_port_in_use(s, &l) &&
 		    s->fn(port, &l, s->data))
 			*reported |= bit;
 	}
@@ -415,7 +418,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 {
 	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
 	AUTO(socket_owners_clear) struct socket_owners owners = { 0 };
-	struct listener_search s = { .p = p, .fn = fn, .data = data, .owners = &owners };
+	struct listener_search s = { .publish = p, .fn = fn, .data = data, .owners = &owners };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
@@ -427,7 +430,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 		return r == -EPROTONOSUPPORT ? 0 : r;
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(protocols); i++) {
 		s.proto = protocols[i];
-		memset(s.reported, 0, sizeof(s.reported));
+		memset(s.reported_ports, 0, sizeof(s.reported_ports));
 		for (size_t k = 0; k < p->n_ports; k++)
 			if (p->ports[k].proto == s.proto) {
 				r = list_sockets(nl, &s, e);

@@ -30,43 +30,44 @@ enum reach {
 };
 
 /* How many clients can reach @ip in the container.  Return: enum reach, or a negative errno. */
-static int rank_address_reachability(struct nl *inside, const struct ip_addr *ip, struct err *e)
+static int rank_address_reachability(struct nl *container_nl, const struct ip_addr *ip,
+				     struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	int r = addr_list_all(inside, 0, &addrs, e), index = 0;
+	int r = addr_list_all(container_nl, 0, &addrs, e), index = 0;
 
-	for (size_t i = 0; i < addrs.n; i++)
+	for (size_t i = 0; i < addrs.count; i++)
 		if (ip_equal(&addrs.list[i].net.addr, ip))
 			index = addrs.list[i].index;
 	if (r < 0 || index == 0)
 		return r < 0 ? r : REACH_NONE;
-	r = route_list_all(inside, ip->family, &routes, e);
+	r = route_list_all(container_nl, ip->family, &routes, e);
 	/* In any table: policy routing may give the address a table of its own. */
-	for (size_t i = 0; i < routes.n; i++)
+	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].index == index && routes.list[i].dst.len == 0)
 			return REACH_FAR;
 
 	return r < 0 ? r : REACH_NEAR;
 }
 
-int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const struct ip_addr *than,
+int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const struct ip_addr *other,
 			      struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
-	int mine, theirs, r = netns_nl_open(netns_fd, NETLINK_ROUTE, &inside, e);
+	AUTO(nl_closep) struct nl *container_nl = NULL;
+	int rank, other_rank, r = netns_nl_open(netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	if (r < 0 || (theirs = rank_address_reachability(inside, than, e)) < 0)
-		return r < 0 ? r : theirs;
-	mine = rank_address_reachability(inside, ip, e);
+	if (r < 0 || (other_rank = rank_address_reachability(container_nl, other, e)) < 0)
+		return r < 0 ? r : other_rank;
+	rank = rank_address_reachability(container_nl, ip, e);
 
-	return mine < 0 ? mine : mine > theirs;
+	return rank < 0 ? rank : rank > other_rank;
 }
 
 static const struct sibling_sets {
-	const struct nft_set *port, *conditions, *spare;
+	const struct nft_set *port_map, *conditions, *standby_map;
 	uint8_t host_family, family; /* of the host's address, and of the container's */
-	bool any;		     /* the port's key has no host address */
+	bool is_wildcard;	     /* the port's key has no host address */
 } maps[] = {
 	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, AF_INET, true },
 	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, AF_INET, false },
@@ -78,15 +79,15 @@ static const struct sibling_sets {
 static const struct sibling_sets *find_sets_for_port_map(const struct nft_set *port)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(maps); i++)
-		if (maps[i].port == port)
+		if (maps[i].port_map == port)
 			return &maps[i];
 
 	return NULL;
 }
 
-bool element_is_port_mapping(const struct owned_element *el)
+bool element_is_port_mapping(const struct owned_element *element)
 {
-	return find_sets_for_port_map(el->set) != NULL;
+	return find_sets_for_port_map(element->set) != NULL;
 }
 
 /* ---- ownership ------------------------------------------------------------- */
@@ -105,28 +106,28 @@ bool tag_is_sibling_attachment(const char *tag, size_t len, const void *data)
 struct sibling_port {
 	const struct sibling_sets *sets;
 	struct nft_value key, data; /* of the port's element */
-	struct nft_value spare_key, spare_data;
+	struct nft_value standby_key, standby_data;
 	struct ip_addr ip; /* the container's */
 	char tag[OWNER_TAG_SIZE];
-	bool ours;	     /* of @p itself */
+	bool is_own;	     /* of @p itself */
 	bool has_conditions; /* it has conditions */
 	bool switches_role;  /* standby becomes active, or the reverse */
 };
 
 struct sibling_ports {
 	struct sibling_port *list;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
-static void sibling_ports_clear(struct sibling_ports *l)
+static void sibling_ports_clear(struct sibling_ports *ports)
 {
-	free(l->list);
+	free(ports->list);
 }
 
-static void append_sibling_port(struct sibling_ports *l, const struct sibling_port *port)
+static void append_sibling_port(struct sibling_ports *ports, const struct sibling_port *port)
 {
-	l->list = array_grow(l->list, l->n, &l->capacity, sizeof(*l->list));
-	l->list[l->n++] = *port;
+	ports->list = array_grow(ports->list, ports->count, &ports->capacity, sizeof(*ports->list));
+	ports->list[ports->count++] = *port;
 }
 
 static void append_port_to_nft_key(struct nft_value *v, const uint8_t *number)
@@ -141,43 +142,43 @@ static void append_port_to_nft_key(struct nft_value *v, const uint8_t *number)
 static void port_to_standby_element(struct sibling_port *port)
 {
 	const size_t size = ip_size(port->sets->family);
-	const uint8_t *key = port->key.b;
+	const uint8_t *key = port->key.bytes;
 	struct ip_addr host = { .family = port->sets->host_family };
 
 	port->ip.family = port->sets->family;
-	memcpy(port->ip.b, port->data.b, size);
-	if (!port->sets->any) {
-		memcpy(host.b, key, ip_size(host.family));
+	memcpy(port->ip.bytes, port->data.bytes, size);
+	if (!port->sets->is_wildcard) {
+		memcpy(host.bytes, key, ip_size(host.family));
 		key += ip_size(host.family);
 	}
-	port->spare_key = port->spare_data = (struct nft_value){ .len = 0 };
-	nft_value_append_ip(&port->spare_key, &host);
-	nft_value_append_proto(&port->spare_key, key[0]);
-	append_port_to_nft_key(&port->spare_key, key + 4);
-	nft_value_append_ip(&port->spare_key, &port->ip);
-	append_port_to_nft_key(&port->spare_data, port->data.b + size);
+	port->standby_key = port->standby_data = (struct nft_value){ .len = 0 };
+	nft_value_append_ip(&port->standby_key, &host);
+	nft_value_append_proto(&port->standby_key, key[0]);
+	append_port_to_nft_key(&port->standby_key, key + 4);
+	nft_value_append_ip(&port->standby_key, &port->ip);
+	append_port_to_nft_key(&port->standby_data, port->data.bytes + size);
 }
 
 /* Derive the port's element and the address from the standby element. */
-static void standby_element_to_port(struct sibling_port *port, const struct nft_set *spare)
+static void standby_element_to_port(struct sibling_port *port, const struct nft_set *standby_map)
 {
-	const size_t size = spare == &ruleset_spare4 ? 4 : 16;
-	const uint8_t *key = port->spare_key.b;
+	const size_t size = standby_map == &ruleset_spare4 ? 4 : 16;
+	const uint8_t *key = port->standby_key.bytes;
 	struct ip_addr host = { .family = size == 4 ? AF_INET : AF_INET6 };
 
-	memcpy(host.b, key, size);
-	port->sets = spare == &ruleset_spare64
+	memcpy(host.bytes, key, size);
+	port->sets = standby_map == &ruleset_spare64
 			     ? find_sets_for_port_map(&ruleset_port64)
 			     : &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
 	port->ip.family = port->sets->family;
-	memcpy(port->ip.b, key + size + 8, ip_size(port->ip.family));
+	memcpy(port->ip.bytes, key + size + 8, ip_size(port->ip.family));
 	port->key = port->data = (struct nft_value){ .len = 0 };
-	if (!port->sets->any)
+	if (!port->sets->is_wildcard)
 		nft_value_append_ip(&port->key, &host);
 	nft_value_append_proto(&port->key, key[size]);
 	append_port_to_nft_key(&port->key, key + size + 4);
 	nft_value_append_ip(&port->data, &port->ip);
-	append_port_to_nft_key(&port->data, port->spare_data.b);
+	append_port_to_nft_key(&port->data, port->standby_data.bytes);
 }
 
 void port_make_standby(struct owned_element *port)
@@ -187,9 +188,9 @@ void port_make_standby(struct owned_element *port)
 				  .data = port->data };
 
 	port_to_standby_element(&p);
-	port->set = p.sets->spare;
-	port->key = p.spare_key;
-	port->data = p.spare_data;
+	port->set = p.sets->standby_map;
+	port->key = p.standby_key;
+	port->data = p.standby_data;
 }
 
 /* ---- takeover at ADD ------------------------------------------------------- */
@@ -197,7 +198,7 @@ void port_make_standby(struct owned_element *port)
 /* Caches the ranking of a sibling's address, which usually all its ports share. */
 struct sibling_address {
 	struct ip_addr ip;
-	int worse, is_assigned; /* ranks below ours; the container still has it */
+	int ranks_lower, is_assigned; /* ranks below ours; the container still has it */
 };
 
 static int rank_sibling_address(const struct publish *p, const struct ip_addr *ip,
@@ -207,10 +208,11 @@ static int rank_sibling_address(const struct publish *p, const struct ip_addr *i
 
 	if (ip_equal(ip, &a->ip))
 		return 0;
-	a->worse = address_is_more_reachable(p->netns_fd, ip->family == AF_INET ? &p->ip4 : &p->ip6,
-					     ip, e);
-	if (a->worse < 0)
-		return a->worse;
+	a->ranks_lower = address_is_more_reachable(p->netns_fd,
+						   ip->family == AF_INET ? &p->ip4 : &p->ip6, ip,
+						   e);
+	if (a->ranks_lower < 0)
+		return a->ranks_lower;
 	a->is_assigned = address_is_more_reachable(p->netns_fd, ip, &none, e);
 	if (a->is_assigned < 0)
 		return a->is_assigned;
@@ -227,23 +229,23 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 	int has_conditions = port->sets->conditions ? nft_get_elem(nl, port->sets->conditions,
 								   &port->key, &elem, e)
 						    : 0;
-	int spared = nft_get_elem(nl, port->sets->spare, &port->spare_key, &elem, e);
+	int has_standby = nft_get_elem(nl, port->sets->standby_map, &port->standby_key, &elem, e);
 
 	port->has_conditions = has_conditions > 0;
-	port->switches_role = is_assigned && has_conditions == 0 && spared == 0;
+	port->switches_role = is_assigned && has_conditions == 0 && has_standby == 0;
 
-	return has_conditions < 0 ? has_conditions : spared < 0 ? spared : 0;
+	return has_conditions < 0 ? has_conditions : has_standby < 0 ? has_standby : 0;
 }
 
 static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *owned,
 				   const struct publish *p, struct sibling_ports *ret,
 				   struct err *e)
 {
-	struct sibling_address address = { .worse = 0 };
+	struct sibling_address address = { .ranks_lower = 0 };
 	struct nft_elem elem;
 	int r = 0;
 
-	for (size_t i = 0; r >= 0 && i < owned->n; i++) {
+	for (size_t i = 0; r >= 0 && i < owned->count; i++) {
 		struct sibling_port port = { .sets = find_sets_for_port_map(owned->list[i].set),
 					     .key = owned->list[i].key };
 
@@ -252,16 +254,16 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *o
 		    owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)))
 			continue;
 		if (!tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p)) {
-			ret->n = 0;
+			ret->count = 0;
 			return 0;
 		}
 		port.data = elem.data;
 		memcpy(port.tag, elem.comment, sizeof(port.tag));
 		port_to_standby_element(&port);
 		r = rank_sibling_address(p, &port.ip, &address, e);
-		if (r == 0 && address.worse)
+		if (r == 0 && address.ranks_lower)
 			r = read_port_conditions_and_standby(nl, &port, address.is_assigned, e);
-		if (r == 0 && address.worse)
+		if (r == 0 && address.ranks_lower)
 			append_sibling_port(ret, &port);
 	}
 
@@ -271,27 +273,28 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *o
 static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned,
 			       const struct publish *p, struct err *e)
 {
-	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
+	AUTO(sibling_ports_clear) struct sibling_ports outranked = { 0 };
 	struct nft_batch b;
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
-	if (r < 0 || (r = find_ports_to_take_over(nl, owned, p, &worse, e)) < 0 || worse.n == 0)
+	if (r < 0 || (r = find_ports_to_take_over(nl, owned, p, &outranked, e)) < 0 ||
+	    outranked.count == 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
-	for (size_t i = 0; i < worse.n; i++) {
-		const struct sibling_port *port = &worse.list[i];
+	for (size_t i = 0; i < outranked.count; i++) {
+		const struct sibling_port *port = &outranked.list[i];
 
-		nft_del_elem(&b, port->sets->port, &port->key);
+		nft_del_elem(&b, port->sets->port_map, &port->key);
 		if (port->has_conditions)
 			nft_del_elem(&b, port->sets->conditions, &port->key);
 		if (port->switches_role)
-			nft_add_elem(&b, port->sets->spare, &port->spare_key, &port->spare_data,
-				     port->tag);
+			nft_add_elem(&b, port->sets->standby_map, &port->standby_key,
+				     &port->standby_data, port->tag);
 	}
 	r = nft_commit(&b, e);
 
-	return r < 0 ? r : (int)worse.n;
+	return r < 0 ? r : (int)outranked.count;
 }
 
 int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *owned,
@@ -312,57 +315,58 @@ int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *own
 int port_check_take_over(struct nl *nl, const struct owned_elements *owned, const struct publish *p,
 			 struct err *e)
 {
-	AUTO(sibling_ports_clear) struct sibling_ports worse = { 0 };
+	AUTO(sibling_ports_clear) struct sibling_ports outranked = { 0 };
 	char key[NFT_KEY_STRLEN];
-	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, owned, p, &worse, e) : 0;
+	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, owned, p, &outranked, e) : 0;
 
-	if (r < 0 || worse.n == 0 || !cni_check_is_strict(NULL))
+	if (r < 0 || outranked.count == 0 || !cni_check_is_strict(NULL))
 		return r < 0 ? r : 0;
 
 	return err_cni(e, CNI_E_CHECK,
 		       "%s in " PHRASE_NFT_MAP "%s points to the container's address in another "
 		       "network, which fewer clients can reach",
-		       nft_key_str(worse.list[0].sets->port, &worse.list[0].key, key),
-		       worse.list[0].sets->port->name);
+		       nft_key_str(outranked.list[0].sets->port_map, &outranked.list[0].key, key),
+		       outranked.list[0].sets->port_map->name);
 }
 
 /* ---- failover at DEL ------------------------------------------------------- */
 
 struct sibling_search {
-	const struct publish *p;
-	const struct nft_set *spare;
+	const struct publish *publish;
+	const struct nft_set *standby_map;
 	struct sibling_ports *found;
-	struct err *e;
+	struct err *err;
 };
 
 static int collect_standby_port(const struct nft_elem *elem, void *data)
 {
 	const struct sibling_search *s = data;
-	struct sibling_port port = { .spare_key = elem->key,
-				     .spare_data = elem->data,
-				     .ours = owner_tag_matches(s->p->owner, elem->comment,
-							       strlen(elem->comment)) };
+	struct sibling_port port = { .standby_key = elem->key,
+				     .standby_data = elem->data,
+				     .is_own = owner_tag_matches(s->publish->owner, elem->comment,
+								 strlen(elem->comment)) };
 
-	if (!port.ours && !tag_is_sibling_attachment(elem->comment, strlen(elem->comment), s->p))
+	if (!port.is_own &&
+	    !tag_is_sibling_attachment(elem->comment, strlen(elem->comment), s->publish))
 		return 0;
 	memcpy(port.tag, elem->comment, sizeof(port.tag));
-	standby_element_to_port(&port, s->spare);
+	standby_element_to_port(&port, s->standby_map);
 	append_sibling_port(s->found, &port);
 
 	return 0;
 }
 
 /* The sibling address that most clients can reach; unspecified if none is assigned. */
-static int find_best_sibling_address(const struct sibling_ports *l, const struct publish *p,
+static int find_best_sibling_address(const struct sibling_ports *ports, const struct publish *p,
 				     uint8_t family, struct ip_addr *ret, struct err *e)
 {
 	int r = 0;
 
 	*ret = (struct ip_addr){ .family = family };
-	for (size_t i = 0; r >= 0 && i < l->n && p->netns_fd > 0; i++) {
-		const struct sibling_port *port = &l->list[i];
+	for (size_t i = 0; r >= 0 && i < ports->count && p->netns_fd > 0; i++) {
+		const struct sibling_port *port = &ports->list[i];
 
-		if (port->ours || port->ip.family != family || ip_equal(&port->ip, ret))
+		if (port->is_own || port->ip.family != family || ip_equal(&port->ip, ret))
 			continue;
 		r = address_is_more_reachable(p->netns_fd, &port->ip, ret, e);
 		if (r > 0)
@@ -373,22 +377,22 @@ static int find_best_sibling_address(const struct sibling_ports *l, const struct
 }
 
 /* Select the standby ports of the best address whose host port is free. */
-static int select_ports_to_promote(struct nl *nl, struct sibling_ports *l, const struct publish *p,
-				   struct err *e)
+static int select_ports_to_promote(struct nl *nl, struct sibling_ports *ports,
+				   const struct publish *p, struct err *e)
 {
 	struct nft_elem elem;
 	struct ip_addr best4, best6;
-	int r = find_best_sibling_address(l, p, AF_INET, &best4, e);
+	int r = find_best_sibling_address(ports, p, AF_INET, &best4, e);
 
 	if (r == 0)
-		r = find_best_sibling_address(l, p, AF_INET6, &best6, e);
-	for (size_t i = 0; r >= 0 && i < l->n; i++) {
-		struct sibling_port *port = &l->list[i];
+		r = find_best_sibling_address(ports, p, AF_INET6, &best6, e);
+	for (size_t i = 0; r >= 0 && i < ports->count; i++) {
+		struct sibling_port *port = &ports->list[i];
 
-		if (port->ours ||
+		if (port->is_own ||
 		    !ip_equal(&port->ip, port->ip.family == AF_INET ? &best4 : &best6))
 			continue;
-		r = nft_get_elem(nl, port->sets->port, &port->key, &elem, e);
+		r = nft_get_elem(nl, port->sets->port_map, &port->key, &elem, e);
 		port->switches_role = r == 0;
 	}
 
@@ -399,29 +403,29 @@ static int select_ports_to_promote(struct nl *nl, struct sibling_ports *l, const
 static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t *genid,
 			       struct err *e)
 {
-	const struct nft_set *const spares[] = { &ruleset_spare4, &ruleset_spare6,
-						 &ruleset_spare64 };
-	AUTO(sibling_ports_clear) struct sibling_ports l = { 0 };
+	const struct nft_set *const standby_maps[] = { &ruleset_spare4, &ruleset_spare6,
+						       &ruleset_spare64 };
+	AUTO(sibling_ports_clear) struct sibling_ports ports = { 0 };
 	struct nft_batch b;
 	int r = 0;
 
-	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(spares); i++)
-		r = nft_dump_elems(nl, spares[i], collect_standby_port,
-				   &(struct sibling_search){ p, spares[i], &l, e }, e);
-	if (r < 0 || l.n == 0)
+	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(standby_maps); i++)
+		r = nft_dump_elems(nl, standby_maps[i], collect_standby_port,
+				   &(struct sibling_search){ p, standby_maps[i], &ports, e }, e);
+	if (r < 0 || ports.count == 0)
 		return r;
 	if (*genid == 0)
 		return (r = nft_get_genid(nl, genid, e)) < 0 ? r : -ERESTART;
-	if ((r = select_ports_to_promote(nl, &l, p, e)) < 0)
+	if ((r = select_ports_to_promote(nl, &ports, p, e)) < 0)
 		return r;
 	nft_begin_batch(&b, nl, *genid);
-	for (size_t i = 0; i < l.n; i++) {
-		const struct sibling_port *port = &l.list[i];
+	for (size_t i = 0; i < ports.count; i++) {
+		const struct sibling_port *port = &ports.list[i];
 
-		if (port->ours || port->switches_role)
-			nft_del_elem(&b, port->sets->spare, &port->spare_key);
+		if (port->is_own || port->switches_role)
+			nft_del_elem(&b, port->sets->standby_map, &port->standby_key);
 		if (port->switches_role)
-			nft_add_elem(&b, port->sets->port, &port->key, &port->data, port->tag);
+			nft_add_elem(&b, port->sets->port_map, &port->key, &port->data, port->tag);
 	}
 	*genid = 0;
 	r = nft_commit(&b, e);

@@ -33,7 +33,7 @@ struct publish;
 bool tag_is_sibling_attachment(const char *tag, size_t len, const void *p);
 
 /* Whether an element is an active port mapping. */
-bool element_is_port_mapping(const struct owned_element *el);
+bool element_is_port_mapping(const struct owned_element *element);
 
 /* Convert a port mapping's element into its standby element. */
 void port_make_standby(struct owned_element *port);
@@ -66,14 +66,14 @@ int port_fail_over_to_siblings(struct nl *nl, const struct publish *p, struct er
 /**
  * address_is_more_reachable() - rank two addresses as the destination of a published port
  * @netns_fd: the container's network namespace
- * @ip, @than: of one family; the container need not have either of them any more
+ * @ip, @other: of one family; the container need not have either of them any more
  *
  * An address whose interface has a default route can reply to every client, one without only to the
  * networks that it has routes to, and an unassigned one to none.
  *
- * Return: 1 if @ip ranks above @than, 0, or a negative errno.
+ * Return: 1 if @ip ranks above @other, 0, or a negative errno.
  */
-int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const struct ip_addr *than,
+int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const struct ip_addr *other,
 			      struct err *e);
 
 #endif

@@ -23,24 +23,24 @@ static int nft_set_has_key(struct nl *nft, const struct nft_set *set, struct nft
 	return nft_get_elem(nft, set, &key, &elem, NULL);
 }
 
-/* Whether the container of @port has put that port into @marks.  Return: 1, 0 or an errno. */
-static int is_port_in_relay_set(struct nl *nft, const struct nft_set *marks,
+/* Whether the container of @port has put that port into @relay_set.  Return: 1, 0 or an errno. */
+static int is_port_in_relay_set(struct nl *nft, const struct nft_set *relay_set,
 				const struct relay_client *c, const struct nft_elem *port)
 {
-	const struct nft_value key = marks->key[0] == NFT_TYPE_IPV6
-					     ? nft_build_key(marks, &c->target, c->proto, c->port)
-					     : nft_build_key(marks, c->proto, c->port);
-	struct nft_elem mark;
-	int r = nft_get_elem(nft, marks, &key, &mark, NULL);
+	const struct nft_value key = relay_set->key[0] == NFT_TYPE_IPV6
+					     ? nft_build_key(relay_set, &c->dst, c->proto, c->port)
+					     : nft_build_key(relay_set, c->proto, c->port);
+	struct nft_elem elem;
+	int r = nft_get_elem(nft, relay_set, &key, &elem, NULL);
 
-	return r <= 0 ? r : attach_record_is_of_same_container(mark.comment, port->comment);
+	return r <= 0 ? r : attach_record_is_of_same_container(elem.comment, port->comment);
 }
 
 /* ---- the port ---------------------------------------------------------------------------- */
 
 /* @host_ip: NULL for the maps of every address.  Return: 1, 0, -EACCES with conditions, an errno. */
 static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
-				   const struct nft_set *gates, const struct ip_addr *host_ip,
+				   const struct nft_set *conditions, const struct ip_addr *host_ip,
 				   const struct relay_client *c, struct nft_elem *ret)
 {
 	const struct nft_value key = host_ip ? nft_build_key(ports, host_ip, c->proto, c->port)
@@ -49,7 +49,7 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 
 	if (r <= 0)
 		return r;
-	r = nft_set_has_key(nft, gates, key);
+	r = nft_set_has_key(nft, conditions, key);
 
 	return r > 0 ? -EACCES : r < 0 ? r : 1;
 }
@@ -74,23 +74,23 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 			       struct published_port *found)
 {
 	struct nft_elem *ret = &found->elem;
-	const bool v4 = c->target.family == AF_INET;
+	const bool v4 = c->dst.family == AF_INET;
 	struct nft_elem port6;
 	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
-					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->target, c,
+					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->dst, c,
 					ret);
 
 	found->is_one_address_6to4 = false;
-	if (r == 0 && !v4 && (r = lookup_6to4_port(nft, &c->target, c, ret)) > 0) {
+	if (r == 0 && !v4 && (r = lookup_6to4_port(nft, &c->dst, c, ret)) > 0) {
 		found->is_one_address_6to4 = true;
-		return !c->fallback;
+		return !c->ipv4_fallback;
 	}
 	if (r == 0)
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
 					    v4 ? &ruleset_gate4 : &ruleset_gate6, NULL, c, ret);
-	if (r < 0 || (r > 0 && !c->fallback))
+	if (r < 0 || (r > 0 && !c->ipv4_fallback))
 		return r;
-	if (v4 || (r == 0 && c->fallback))
+	if (v4 || (r == 0 && c->ipv4_fallback))
 		return 0;
 
 	/* 0.0.0.0 and :: can have the same port published for two containers. */
@@ -107,15 +107,15 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	if (r <= 0)
 		return r;
 
-	return c->fallback ? attach_record_is_of_same_container(port6.comment, ret->comment)
-			   : is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+	return c->ipv4_fallback ? attach_record_is_of_same_container(port6.comment, ret->comment)
+				: is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
 }
 
 /* ---- the policy for clients from outside --------------------------------------------------- */
 
 static int deny_if_element_has_ifname(const struct nft_elem *elem, void *data)
 {
-	const char *name = (const char *)elem->key.b + elem->key.len - IFNAMSIZ;
+	const char *name = (const char *)elem->key.bytes + elem->key.len - IFNAMSIZ;
 
 	return strncmp(name, data, IFNAMSIZ) == 0 ? -EACCES : 0;
 }
@@ -141,39 +141,40 @@ static int is_lan_without_hairpin(struct nl *nft, char bridge[IFNAMSIZ])
  * A container can make up link-local addresses, so its interface on the host identifies it.  An
  * egress list names destinations that the relay's addresses are not among.
  */
-static int check_relay_client_origin(struct nl *nft, char from[IFNAMSIZ], const char *to)
+static int check_relay_client_origin(struct nl *nft, char iifname[IFNAMSIZ], const char *oifname)
 {
-	int r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, from));
+	int r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, iifname));
 
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_isolated,
-				    nft_build_key(&ruleset_isolated, from, to));
-	if (r == 0 && strcmp(from, to) == 0)
-		r = icc_chain_exists(nft, from);
-	if (r == 0 && strcmp(from, to) == 0)
-		r = is_lan_without_hairpin(nft, from);
+				    nft_build_key(&ruleset_isolated, iifname, oifname));
+	if (r == 0 && strcmp(iifname, oifname) == 0)
+		r = icc_chain_exists(nft, iifname);
+	if (r == 0 && strcmp(iifname, oifname) == 0)
+		r = is_lan_without_hairpin(nft, iifname);
 	if (r == 0)
-		r = nft_dump_elems_complete(nft, &ruleset_egress4, deny_if_element_has_ifname, from,
-					    NULL) < 0 ||
-		    nft_dump_elems_complete(nft, &ruleset_egress6, deny_if_element_has_ifname, from,
-					    NULL) < 0;
+		r = nft_dump_elems_complete(nft, &ruleset_egress4, deny_if_element_has_ifname,
+					    iifname, NULL) < 0 ||
+		    nft_dump_elems_complete(nft, &ruleset_egress6, deny_if_element_has_ifname,
+					    iifname, NULL) < 0;
 
 	return r > 0 ? -EACCES : r;
 }
 
 /* An ingress list names clients, which the container cannot tell apart behind the relay. */
-static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *to)
+static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *oifname)
 {
 	const struct nft_set *listed = ip->family == AF_INET ? &ruleset_listed4 : &ruleset_listed6;
-	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, to));
+	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, oifname));
 
 	if (r == 0)
-		r = allow_bridge_filters_clients(nft, to);
+		r = allow_bridge_filters_clients(nft, oifname);
 	if (r == 0)
-		r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, to));
+		r = nft_set_has_key(nft, &ruleset_internal,
+				    nft_build_key(&ruleset_internal, oifname));
 	if (r == 0)
 		r = nft_dump_elems_complete(nft, &ruleset_lan_internal, deny_if_element_has_ifname,
-					    (void *)to, NULL) < 0;
+					    (void *)oifname, NULL) < 0;
 
 	return r > 0 ? -EACCES : r;
 }
@@ -195,31 +196,31 @@ static int get_interface_name(struct nl *route, int index, const struct ip_addr 
 static int check_network_policies(struct nl *nft, struct nl *route, const struct relay_client *c,
 				  const struct ip_addr *ip)
 {
-	char from[IFNAMSIZ], to[IFNAMSIZ];
+	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
 	int r;
 
-	if ((r = get_interface_name(route, 0, ip, to)) < 0 ||
-	    (r = check_relay_destination(nft, ip, to)) < 0 ||
-	    (r = get_interface_name(route, c->index, &c->from, from)) < 0 ||
-	    (*from && (r = check_relay_client_origin(nft, from, to)) < 0))
+	if ((r = get_interface_name(route, 0, ip, oifname)) < 0 ||
+	    (r = check_relay_destination(nft, ip, oifname)) < 0 ||
+	    (r = get_interface_name(route, c->ifindex, &c->src, iifname)) < 0 ||
+	    (*iifname && (r = check_relay_client_origin(nft, iifname, oifname)) < 0))
 		return r;
 
 	/* The bridge itself has delivered a neighbour's broadcast. */
-	return c->target.family == AF_INET && *from && strcmp(from, to) == 0 ? -EACCES : 0;
+	return c->dst.family == AF_INET && *iifname && strcmp(iifname, oifname) == 0 ? -EACCES : 0;
 }
 
 static int check_external_relay_client(struct nl *nft, struct nl *route,
 				       const struct relay_client *c,
 				       const struct published_port *found, const struct ip_addr *ip,
-				       enum forward_filter filtered)
+				       enum forward_filter filter_kind)
 {
-	const bool v4 = c->target.family == AF_INET;
+	const bool v4 = c->dst.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
 								: &ruleset_relayable6;
-	const bool one = found->is_one_address_6to4;
-	const struct nft_set *outside6 = one ? &ruleset_hostoutside6 : &ruleset_outside6;
-	const struct nft_set *forced6 = one ? &ruleset_hostforced6 : &ruleset_forced6;
-	const struct nft_set *lenient6 = one ? &ruleset_hostlenient6 : &ruleset_lenient6;
+	const bool is_one_address = found->is_one_address_6to4;
+	const struct nft_set *outside6 = is_one_address ? &ruleset_hostoutside6 : &ruleset_outside6;
+	const struct nft_set *forced6 = is_one_address ? &ruleset_hostforced6 : &ruleset_forced6;
+	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostlenient6 : &ruleset_lenient6;
 	const struct nft_elem *port = &found->elem;
 	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : outside6, c, port);
 
@@ -230,10 +231,10 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 	r = check_network_policies(nft, route, c, ip);
 	if (r < 0)
 		return r;
-	if (filtered == FORWARD_FILTER_NONE)
+	if (filter_kind == FORWARD_FILTER_NONE)
 		return 0;
 	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : forced6, c, port);
-	if (r == 0 && !v4 && filtered != FORWARD_FILTER_IPV6)
+	if (r == 0 && !v4 && filter_kind != FORWARD_FILTER_IPV6)
 		r = is_port_in_relay_set(nft, lenient6, c, port);
 
 	return r == 0 ? -EPERM : r < 0 ? r : 0;
@@ -245,14 +246,14 @@ static struct relay_target parse_port_target(const struct nft_elem *port)
 	const size_t size = ip_size(family);
 	struct relay_target target = { .ip.family = family };
 
-	memcpy(target.ip.b, port->data.b, size);
-	target.port = (uint16_t)(port->data.b[size] << 8 | port->data.b[size + 1]);
+	memcpy(target.ip.bytes, port->data.bytes, size);
+	target.port = (uint16_t)(port->data.bytes[size] << 8 | port->data.bytes[size + 1]);
 
 	return target;
 }
 
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
-				enum forward_filter filtered, struct relay_target *ret)
+				enum forward_filter filter_kind, struct relay_target *ret)
 {
 	struct relay_target target;
 	struct published_port port;
@@ -261,8 +262,9 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
 	target = parse_port_target(&port.elem);
-	r = c->outside ? check_external_relay_client(nft, route, c, &port, &target.ip, filtered)
-		       : 0;
+	r = c->is_external
+		    ? check_external_relay_client(nft, route, c, &port, &target.ip, filter_kind)
+		    : 0;
 	if (r == 0 || r == -EPERM)
 		*ret = target;
 
@@ -270,7 +272,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 }
 
 int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
-			   enum forward_filter filtered, const struct relay_target *target)
+			   enum forward_filter filter_kind, const struct relay_target *target)
 {
 	struct relay_target mapped;
 	struct published_port port;
@@ -279,9 +281,9 @@ int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_
 		mapped = parse_port_target(&port.elem);
 		if (ip_equal(&mapped.ip, &target->ip))
 			return check_external_relay_client(nft, route, c, &port, &target->ip,
-							   filtered);
+							   filter_kind);
 		/* The port has moved to another address, but forward rules concern both. */
-		if (check_external_relay_client(nft, route, c, &port, &mapped.ip, filtered) ==
+		if (check_external_relay_client(nft, route, c, &port, &mapped.ip, filter_kind) ==
 		    -EPERM)
 			return -EPERM;
 	}

@@ -22,11 +22,11 @@ struct nl;
 
 struct relay_client {
 	uint8_t proto;
-	struct ip_addr from, target; /* its address (unset: any behind a router), and its target */
-	uint16_t port;		     /* the published one */
-	bool outside;
-	int index;     /* the interface that it came in by; 0: that of the route to it */
-	bool fallback; /* the container has refused it over IPv6: look for its IPv4 address */
+	struct ip_addr src, dst; /* its address (unset: any behind a router), and its target */
+	uint16_t port;		 /* the published one */
+	bool is_external;
+	int ifindex;	    /* the interface that it came in by; 0: that of the route to it */
+	bool ipv4_fallback; /* the container has refused it over IPv6: look for its IPv4 address */
 };
 
 struct relay_target {
@@ -37,15 +37,15 @@ struct relay_target {
 /**
  * relay_find_container_target() - the container's address and port for a client
  * @nft, @route:	open NETLINK_NETFILTER and NETLINK_ROUTE sockets of the host's namespace
- * @filtered:		the kind of the administrator's forward rules
+ * @filter_kind:		the kind of the administrator's forward rules
  * @ret:		also set with -EPERM
  *
  * Return: 0; -ENOENT if the port is not published for this client; -EACCES if conditions, an allow
- * list, an internal network or the network's option forbid it; -EPERM if only @filtered does; or
+ * list, an internal network or the network's option forbid it; -EPERM if only @filter_kind does; or
  * another errno.
  */
 int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
-				enum forward_filter filtered, struct relay_target *ret);
+				enum forward_filter filter_kind, struct relay_target *ret);
 
 /*
  * Whether the open connection of the outside client @c to @target may stay.  As with DNAT it outlives
@@ -53,6 +53,6 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
  * above; or another errno.
  */
 int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
-			   enum forward_filter filtered, const struct relay_target *target);
+			   enum forward_filter filter_kind, const struct relay_target *target);
 
 #endif

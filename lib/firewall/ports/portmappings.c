@@ -20,12 +20,12 @@ const char *portmappings_proto_name(uint8_t proto)
 
 struct portmappings_list {
 	struct publish_port *ports;
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* One entry of the JSON list. */
 struct portmappings_entry {
-	uint32_t host_port, port, range;
+	uint32_t host_port, container_port, range;
 	struct ip_addr host_ip;
 	uint8_t proto;
 	bool reserved, reserved_all4, reserved_all6, after_services, direct;
@@ -64,13 +64,13 @@ static int parse_mapping_host_ip(const struct jnode *n, void *data, struct err *
 	return r;
 }
 
-static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
+static int parse_port_mapping(const struct jnode *n, const struct ip_addr *default_ip,
 			      struct portmappings_entry *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
 		{ "hostPort", JN_U32, offsetof(struct portmappings_entry, host_port), 1,
 		  PORTS_MAX },
-		{ "containerPort", JN_U32, offsetof(struct portmappings_entry, port), 1,
+		{ "containerPort", JN_U32, offsetof(struct portmappings_entry, container_port), 1,
 		  PORTS_MAX },
 		{ "range", JN_U32, offsetof(struct portmappings_entry, range), 1, PORTS_MAX },
 		{ "protocol", JN_CALL, 0, .call = parse_port_mapping_protocol },
@@ -82,19 +82,21 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
 		{ "direct", JN_BOOL, offsetof(struct portmappings_entry, direct) },
 		{ 0 },
 	};
-	struct portmappings_entry entry = { .proto = IPPROTO_TCP, .range = 1, .host_ip = *bind };
+	struct portmappings_entry entry = { .proto = IPPROTO_TCP,
+					    .range = 1,
+					    .host_ip = *default_ip };
 	int r = jn_read_object_keys(n, keys, &entry, e);
 
 	if (r < 0)
 		return r;
-	if (!entry.host_port || !entry.port)
+	if (!entry.host_port || !entry.container_port)
 		return jn_error(n, e, "hostPort and containerPort must both be given");
 	if (entry.host_port + entry.range - 1 > PORTS_MAX ||
-	    entry.port + entry.range - 1 > PORTS_MAX)
+	    entry.container_port + entry.range - 1 > PORTS_MAX)
 		return jn_error(n, e,
 				"a range of %u ports from hostPort %u and containerPort %u ends "
 				"above 65535",
-				entry.range, entry.host_port, entry.port);
+				entry.range, entry.host_port, entry.container_port);
 	*ret = entry;
 
 	return 0;
@@ -102,8 +104,8 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *bind,
 
 static void append_port_mapping(struct portmappings_list *list, const struct publish_port *port)
 {
-	list->ports = array_grow(list->ports, list->n, &list->capacity, sizeof(*list->ports));
-	list->ports[list->n++] = *port;
+	list->ports = array_grow(list->ports, list->count, &list->capacity, sizeof(*list->ports));
+	list->ports[list->count++] = *port;
 }
 
 /* Port number @i of an entry's range.  Without a host address: one wildcard mapping per family. */
@@ -113,7 +115,7 @@ static void append_port_mapping_per_family(struct portmappings_list *list,
 	struct publish_port port = {
 		.proto = entry->proto,
 		.host_port = (uint16_t)(entry->host_port + i),
-		.port = (uint16_t)(entry->port + i),
+		.container_port = (uint16_t)(entry->container_port + i),
 		.host_ip = entry->host_ip,
 		.reserved = entry->reserved,
 		.after_services = entry->after_services,
@@ -146,26 +148,27 @@ static int sort_and_deduplicate_mappings(const struct jnode *n, struct portmappi
 {
 	size_t kept = 0;
 
-	if (list->n > 0)
-		qsort(list->ports, list->n, sizeof(*list->ports), portmappings_compare_host_side);
-	for (size_t i = 0; i < list->n; i++) {
+	if (list->count > 0)
+		qsort(list->ports, list->count, sizeof(*list->ports),
+		      portmappings_compare_host_side);
+	for (size_t i = 0; i < list->count; i++) {
 		const struct publish_port *port = &list->ports[i];
 		const struct publish_port *last = kept ? &list->ports[kept - 1] : NULL;
 
 		if (!last || portmappings_compare_host_side(last, port) != 0)
 			list->ports[kept++] = *port;
-		else if (last->port != port->port)
+		else if (last->container_port != port->container_port)
 			return jn_error(n, e, "%s port %u of the host is mapped to both %u and %u",
 					portmappings_proto_name(port->proto), port->host_port,
-					last->port, port->port);
+					last->container_port, port->container_port);
 	}
-	list->n = kept;
+	list->count = kept;
 
 	return 0;
 }
 
-int portmappings_parse(const struct jnode *n, const struct ip_addr *bind, struct publish_port **ret,
-		       size_t *ret_n, struct err *e)
+int portmappings_parse(const struct jnode *n, const struct ip_addr *default_ip,
+		       struct publish_port **ret, size_t *ret_n, struct err *e)
 {
 	struct portmappings_list list = { 0 };
 	uint32_t ports = 0;
@@ -175,7 +178,7 @@ int portmappings_parse(const struct jnode *n, const struct ip_addr *bind, struct
 		struct jnode item = jn_item(n, i);
 		struct portmappings_entry entry = { 0 };
 
-		r = parse_port_mapping(&item, bind, &entry, e);
+		r = parse_port_mapping(&item, default_ip, &entry, e);
 		ports += entry.range;
 		if (ports > PORTS_MAX)
 			r = jn_error(n, e, "more than %d ports", PORTS_MAX);
@@ -189,7 +192,7 @@ int portmappings_parse(const struct jnode *n, const struct ip_addr *bind, struct
 		return r;
 	}
 	*ret = list.ports;
-	*ret_n = list.n;
+	*ret_n = list.count;
 
 	return 0;
 }

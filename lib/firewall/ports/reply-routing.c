@@ -97,7 +97,7 @@ int reply_routing_has_vpn_exemption(struct nl *route, const struct rule_list *ru
 	bool is_found = false;
 	int r = 0;
 
-	for (size_t i = 0; i < rules->n && r == 0 && !is_found; i++)
+	for (size_t i = 0; i < rules->count && r == 0 && !is_found; i++)
 		if (is_host_address_rule_to_main(route, &rules->list[i]))
 			r = route_each(route, rules->list[i].src.addr.family,
 				       record_default_route_outside_main, &is_found, e);
@@ -114,7 +114,7 @@ static int has_source_routing_rules(struct err *e)
 
 	if (r == 0)
 		r = fib_rule_list_all(route, &l, e);
-	for (size_t i = 0; i < l.n && r == 0; i++)
+	for (size_t i = 0; i < l.count && r == 0; i++)
 		r = l.list[i].src.len > 0 && l.list[i].table != RT_TABLE_MAIN &&
 		    l.list[i].protocol != RULE_PROTOCOL;
 	if (r == 0)

@@ -103,10 +103,10 @@ static void put_container_ports(struct nft_batch *b, const struct publish *p)
 			continue;
 		if (ip_is_unspecified(host))
 			nft_add_elem_fields(b, v6 ? &port6 : &port4, tag, port->proto,
-					    port->host_port, ips[v6], port->port);
+					    port->host_port, ips[v6], port->container_port);
 		else
 			nft_add_elem_fields(b, v6 ? &hostport6 : &hostport4, tag, host, port->proto,
-					    port->host_port, ips[v6], port->port);
+					    port->host_port, ips[v6], port->container_port);
 		has_ports[v6] = true;
 	}
 	for (int v6 = 0; v6 < 2; v6++)

@@ -40,28 +40,29 @@ int localnet_enable(struct nl *nft, const char *ifname, struct err *e)
 					 : host_setting_set(SETTING_ROUTE_LOCALNET, ifname, "1", e);
 }
 
-static bool is_localnet_set_by_heddle(const struct link_list *all, const struct link *link)
+static bool is_localnet_set_by_heddle(const struct link_list *links, const struct link *link)
 {
 	if (is_heddle_ifname(link->name) || bridge_is_set_up_by_heddle(link) ||
 	    host_setting_is_recorded(SETTING_ROUTE_LOCALNET, link->name))
 		return true;
-	for (size_t i = 0; strcmp(link->kind, "vlan") == 0 && i < all->n; i++)
-		if (all->list[i].index == link->peer)
-			return bridge_is_set_up_by_heddle(&all->list[i]);
+	for (size_t i = 0; strcmp(link->kind, "vlan") == 0 && i < links->count; i++)
+		if (links->list[i].index == link->peer)
+			return bridge_is_set_up_by_heddle(&links->list[i]);
 
 	return false;
 }
 
 int localnet_find_enabled_link(char ret[IFNAMSIZ], struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
+	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *route = NULL;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
+	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
+	    (r = link_list_all(route, &links, e)) < 0)
 		return r;
-	for (const struct link *link = all.list; link < all.list + all.n; link++) {
-		if (link->route_localnet && is_localnet_set_by_heddle(&all, link)) {
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
+		if (link->route_localnet && is_localnet_set_by_heddle(&links, link)) {
 			memcpy(ret, link->name, IFNAMSIZ);
 			return 1;
 		}
@@ -94,7 +95,7 @@ static int note_nft_set_nonempty(const struct nft_elem *, void *found)
 
 static int try_release_localnet_guard(struct nl *nft, struct err *e)
 {
-	struct ruleset_state view;
+	struct ruleset_state state;
 	char ifname[IFNAMSIZ];
 	bool has_ports = false;
 	struct nft_batch b;
@@ -102,8 +103,8 @@ static int try_release_localnet_guard(struct nl *nft, struct err *e)
 	int r;
 
 	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = ruleset_probe_installed(nft, &ruleset_localnet, &view, e)) < 0 ||
-	    !view.chain_exists[0] ||
+	    (r = ruleset_probe_installed(nft, &ruleset_localnet, &state, e)) < 0 ||
+	    !state.chain_exists[0] ||
 	    (r = nft_dump_elems(nft, &ruleset_published4, note_nft_set_nonempty, &has_ports, e)) <
 		    0 ||
 	    (r = nft_dump_elems(nft, &ruleset_published6, note_nft_set_nonempty, &has_ports, e)) <
@@ -112,7 +113,7 @@ static int try_release_localnet_guard(struct nl *nft, struct err *e)
 		return r < 0 ? r : 0;
 	nft_begin_batch(&b, nft, genid);
 	for (size_t i = 0; i < ruleset_localnet.n_chains; i++) {
-		if (!view.chain_exists[i])
+		if (!state.chain_exists[i])
 			continue;
 		nft_flush_chain(&b, &ruleset_localnet.chains[i].chain);
 		nft_del_chain(&b, &ruleset_localnet.chains[i].chain);

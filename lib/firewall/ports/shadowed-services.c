@@ -44,7 +44,7 @@ static bool is_shadowed_by(const struct port_map *map, const struct nft_elem *el
 		return false;
 	if (map->has_address) {
 		if (ip_is_unspecified(&address))
-			memcpy(address.b, elem->key.b, ip_size(map->family));
+			memcpy(address.bytes, elem->key.bytes, ip_size(map->family));
 		nft_value_append_ip(&key, &address);
 	}
 	nft_value_append_proto(&key, port->proto);

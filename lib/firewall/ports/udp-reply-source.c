@@ -30,8 +30,8 @@ static const struct nft_set udp_ifaces =
 		.key = { (address), NFT_TYPE_PORT, NFT_TYPE_PORT }, .data = { (address) },         \
 		.timeout_s = UDP_TIMEOUT_S,                                                        \
 	}
-static const struct nft_set asked4 = DESTINATION_MAP(4, NFT_TYPE_IPV4);
-static const struct nft_set asked6 = DESTINATION_MAP(6, NFT_TYPE_IPV6);
+static const struct nft_set request_dst4 = DESTINATION_MAP(4, NFT_TYPE_IPV4);
+static const struct nft_set request_dst6 = DESTINATION_MAP(6, NFT_TYPE_IPV6);
 
 static const struct nft_rule input_rules[] = {
 	{ NULL, "iifname @ways meta l4proto udp fib daddr type local "
@@ -49,7 +49,7 @@ static const struct nft_rule output_rules[] = {
 static const struct ruleset udp_source_ruleset = {
 	.table = &udp_table,
 	.comment = "UDP answers have the address that was asked, see docs/nftables.md",
-	.sets = (const struct nft_set *const[]){ &udp_ifaces, &asked4, &asked6, NULL },
+	.sets = (const struct nft_set *const[]){ &udp_ifaces, &request_dst4, &request_dst6, NULL },
 	.chains =
 		(const struct ruleset_chain[]){
 			{ { &udp_table, "input", "filter", NF_INET_LOCAL_IN }, input_rules },

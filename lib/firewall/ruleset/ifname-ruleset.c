@@ -32,11 +32,11 @@ static int try_add_interface_to_ruleset(struct nl *nft, const struct ruleset *rs
 	struct nft_elem elem;
 	struct nft_batch b;
 	uint32_t genid;
-	int r, complete, known;
+	int r, complete, has_ifname;
 
 	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
 	    (r = complete = ifname_ruleset_is_complete(nft, rs, exists, e)) < 0 ||
-	    (r = known = nft_get_elem(nft, rs->sets[0], &name, &elem, e)) < 0)
+	    (r = has_ifname = nft_get_elem(nft, rs->sets[0], &name, &elem, e)) < 0)
 		return r;
 	nft_begin_batch(&b, nft, genid);
 	for (size_t i = 0; !complete && i < rs->n_chains; i++)
@@ -44,7 +44,7 @@ static int try_add_interface_to_ruleset(struct nl *nft, const struct ruleset *rs
 			nft_del_chain(&b, &rs->chains[i].chain);
 	if (!complete)
 		ruleset_write(&b, rs);
-	if (!known)
+	if (!has_ifname)
 		nft_add_elem(&b, rs->sets[0], &name, NULL, NULL);
 
 	return nft_commit(&b, e);

@@ -29,12 +29,13 @@
 void owned_elements_append_value(struct owned_elements *owned, const struct nft_set *set,
 				 const struct nft_value *key, const struct nft_value *data)
 {
-	owned->list = array_grow(owned->list, owned->n, &owned->capacity, sizeof(*owned->list));
-	owned->list[owned->n] =
-		(struct owned_element){ .set = set, .network = owned->network, .key = *key };
+	owned->list = array_grow(owned->list, owned->count, &owned->capacity, sizeof(*owned->list));
+	owned->list[owned->count] = (struct owned_element){ .set = set,
+							    .shared_owner = owned->shared_owner,
+							    .key = *key };
 	if (data)
-		owned->list[owned->n].data = *data;
-	owned->n++;
+		owned->list[owned->count].data = *data;
+	owned->count++;
 }
 
 void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...)
@@ -88,16 +89,17 @@ static const char *describe_element_owner(const struct nft_elem *elem)
 }
 
 /* Report a conflict in terms of ports and containers, not set elements.  Return: -EEXIST. */
-static int report_nft_key_conflict(const struct owned_element *el, const struct nft_elem *elem,
+static int report_nft_key_conflict(const struct owned_element *element, const struct nft_elem *elem,
 				   struct err *e)
 {
 	char key[NFT_KEY_STRLEN], network[128], id[256];
-	const char *text = nft_key_str(el->set, &el->key, key), *port = strrchr(text, ' ');
+	const char *text = nft_key_str(element->set, &element->key, key),
+		   *port = strrchr(text, ' ');
 	const char *proto = port ? port - 2 : text;
 
 	while (proto > text && proto[-1] != ' ')
 		proto--;
-	if (port && strstr(el->set->name, "port") &&
+	if (port && strstr(element->set->name, "port") &&
 	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2) {
 		(void)err_cni(e, CNI_E_INTERNAL,
 			      "port %s/%.*s of the host" PHRASE_TAKEN_BY
@@ -109,8 +111,8 @@ static int report_nft_key_conflict(const struct owned_element *el, const struct 
 	(void)err_cni(e, CNI_E_INTERNAL, "%s" PHRASE_TAKEN_BY "%s", text,
 		      describe_element_owner(elem));
 	err_detail(e, "detach that container");
-	err_detail(e, "nftables set %s of table %s %s", el->set->name,
-		   nft_family_name(el->set->table->family), el->set->table->name);
+	err_detail(e, "nftables set %s of table %s %s", element->set->name,
+		   nft_family_name(element->set->table->family), element->set->table->name);
 
 	return -EEXIST;
 }
@@ -136,18 +138,19 @@ static int lookup_nft_key_batch(struct nl *nl, const struct owned_element *list,
 }
 
 /* The DNAT address of a port mapping, in @ret; NULL for other elements. */
-static const struct ip_addr *read_dnat_address(const struct owned_element *el,
+static const struct ip_addr *read_dnat_address(const struct owned_element *element,
 					       const struct nft_elem *elem, struct ip_addr *ret)
 {
-	if (el->set->data[0] != NFT_TYPE_IPV4 && el->set->data[0] != NFT_TYPE_IPV6)
+	if (element->set->data[0] != NFT_TYPE_IPV4 && element->set->data[0] != NFT_TYPE_IPV6)
 		return NULL;
-	*ret = (struct ip_addr){ .family = el->set->data[0] == NFT_TYPE_IPV4 ? AF_INET : AF_INET6 };
-	memcpy(ret->b, elem->data.b, ip_size(ret->family));
+	*ret = (struct ip_addr){ .family = element->set->data[0] == NFT_TYPE_IPV4 ? AF_INET
+										  : AF_INET6 };
+	memcpy(ret->bytes, elem->data.bytes, ip_size(ret->family));
 
 	return ret;
 }
 
-int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
+int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *needed_set,
 				     const struct owner *dead, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
@@ -158,13 +161,13 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
 	if (r == 0)
 		r = owned_elements_find(nl, ruleset_bridge_sets, element_filter_by_owner(dead),
 					&found, e);
-	for (size_t i = 0; i < found.n; i++) {
+	for (size_t i = 0; i < found.count; i++) {
 		const struct nft_set *set = found.list[i].set;
 
-		if (set == taken || (set != &ruleset_zoned4 && set != &ruleset_zoned6))
+		if (set == needed_set || (set != &ruleset_zoned4 && set != &ruleset_zoned6))
 			found.list[n++] = found.list[i];
 	}
-	found.n = n;
+	found.count = n;
 
 	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(dead), e);
 }
@@ -174,7 +177,7 @@ static bool tag_matches_listed_owner(const char *tag, size_t len, const void *da
 {
 	const struct owned_elements *owned = data;
 
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		if (owner_tag_matches(owned->list[i].owner, tag, len))
 			return true;
 
@@ -182,13 +185,13 @@ static bool tag_matches_listed_owner(const char *tag, size_t len, const void *da
 }
 
 /*
- * Set the state of @one from its lookup.  An element of ours with other data is left from an ADD
+ * Set the state of @element from its lookup.  An element of ours with other data is left from an ADD
  * without DEL, and is added to @old.
  *
  * Return: 0; -ERESTART after removing the elements of a dead owner; -EEXIST; or another errno.
  */
 static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
-				 struct owned_element *one, const struct nft_lookup *lookup,
+				 struct owned_element *element, const struct nft_lookup *lookup,
 				 const struct owner *owner, struct owned_elements *old,
 				 struct err *e)
 {
@@ -199,24 +202,24 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
 	struct ip_addr ip;
 	int r;
 
-	one->state = lookup->found ? OWNERSHIP_OURS : OWNERSHIP_NONE;
-	if (!lookup->found || one->network)
+	element->state = lookup->found ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+	if (!lookup->found || element->shared_owner)
 		return 0;
 	if (owner_tag_matches(owner, elem->comment, len)) {
-		if (!nft_value_equal(&one->data, &elem->data) ||
-		    one->count != owner_tag_count(elem->comment)) {
-			owned_elements_append_value(old, one->set, &one->key, NULL);
-			old->list[old->n - 1].owner = owner;
-			one->state = OWNERSHIP_NONE;
+		if (!nft_value_equal(&element->data, &elem->data) ||
+		    element->tag_count != owner_tag_count(elem->comment)) {
+			owned_elements_append_value(old, element->set, &element->key, NULL);
+			old->list[old->count - 1].owner = owner;
+			element->state = OWNERSHIP_NONE;
 		}
 		return 0;
 	}
-	holder.ip = read_dnat_address(one, elem, &ip);
+	holder.ip = read_dnat_address(element, elem, &ip);
 	holder.scope = holder.ip ? LIVENESS_ALL_NETNS : LIVENESS_HOST_ONLY;
 	if (liveness_check(&holder, NULL) != LIVENESS_DEAD)
-		return report_nft_key_conflict(one, elem, e);
+		return report_nft_key_conflict(element, elem, e);
 	memcpy(dead.tag, elem->comment, OWNER_KEY_LEN);
-	r = owned_elements_delete_dead_owner(nl, one->set, &dead, e);
+	r = owned_elements_delete_dead_owner(nl, element->set, &dead, e);
 
 	return r < 0 ? r : -ERESTART;
 }
@@ -225,24 +228,25 @@ static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owne
 				      const struct owner *owner, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements old = { 0 };
-	const struct element_filter mine = { .match = tag_matches_listed_owner, .data = &old };
+	const struct element_filter filter = { .match = tag_matches_listed_owner, .data = &old };
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	int r = 0;
 
-	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
-		int n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, e);
+	for (size_t i = 0; i < owned->count; i += NFT_MAX_LOOKUPS) {
+		int n = lookup_nft_key_batch(nl, owned->list + i, owned->count - i, lookup, NULL,
+					     e);
 
 		for (int k = 0; r == 0 && k < n; k++) {
-			struct owned_element *one = &owned->list[i + (size_t)k];
+			struct owned_element *element = &owned->list[i + (size_t)k];
 
-			r = resolve_nft_key_owner(nl, owned, one, &lookup[k], one->owner ?: owner,
-						  &old, e);
+			r = resolve_nft_key_owner(nl, owned, element, &lookup[k],
+						  element->owner ?: owner, &old, e);
 		}
 		if (n < 0 || r < 0)
 			return n < 0 ? n : r;
 	}
-	if (old.n > 0)
-		r = owned_elements_release(nl, &old, mine, e);
+	if (old.count > 0)
+		r = owned_elements_release(nl, &old, filter, e);
 
 	return r < 0 ? r : 0;
 }
@@ -268,18 +272,19 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 
 	nft_begin_batch(&b, nl, view.installed ? 0 : genid);
 	ruleset_build(&b, rs, &view);
-	for (size_t i = 0; i < owned->n; i++) {
-		const struct owned_element *one = &owned->list[i];
-		const struct owner *attachment = one->owner ?: owner;
-		const struct owner *by = one->network ?: attachment;
-		char counted[OWNER_TAG_SIZE];
+	for (size_t i = 0; i < owned->count; i++) {
+		const struct owned_element *element = &owned->list[i];
+		const struct owner *attachment = element->owner ?: owner;
+		const struct owner *tag_owner = element->shared_owner ?: attachment;
+		char counted_tag[OWNER_TAG_SIZE];
 
-		if (one->state == OWNERSHIP_OURS)
+		if (element->state == OWNERSHIP_OURS)
 			continue;
-		owner_tag_with_count(by, one->count, counted);
-		nft_add_elem(&b, one->set, &one->key, one->data.len ? &one->data : NULL,
-			     one->count ? counted : by->tag);
-		flush |= ruleset_set_invalidates_cache(one->set);
+		owner_tag_with_count(tag_owner, element->tag_count, counted_tag);
+		nft_add_elem(&b, element->set, &element->key,
+			     element->data.len ? &element->data : NULL,
+			     element->tag_count ? counted_tag : tag_owner->tag);
+		flush |= ruleset_set_invalidates_cache(element->set);
 	}
 	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
 	if (flush)
@@ -295,13 +300,13 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				  struct owned_elements *owned, const struct owner *owner,
 				  struct err *e)
 {
-	const bool skip_lookup = owned->n > MAX_KEYS_LOOKED_UP && !owned->is_mostly_present;
+	const bool skip_lookup = owned->count > MAX_KEYS_LOOKED_UP && !owned->is_mostly_present;
 	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
-	int r = owned->n > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
+	int r = owned->count > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
 
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		owned->list[i].state = OWNERSHIP_NONE;
 	r = -ERESTART;
 	/* -ENOENT: the table, or a chain that an element refers to, was deleted meanwhile. */
@@ -325,14 +330,16 @@ static int restore_shared_elements(struct nl *nl, const struct ruleset *rs,
 	AUTO(owned_elements_clear) struct owned_elements shared = { 0 };
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 
-	for (const struct owned_element *el = owned->list; el < owned->list + owned->n; el++) {
-		shared.network = el->network;
-		if (el->network && el->state == OWNERSHIP_OURS)
-			owned_elements_append_value(&shared, el->set, &el->key, &el->data);
+	for (const struct owned_element *element = owned->list;
+	     element < owned->list + owned->count; element++) {
+		shared.shared_owner = element->shared_owner;
+		if (element->shared_owner && element->state == OWNERSHIP_OURS)
+			owned_elements_append_value(&shared, element->set, &element->key,
+						    &element->data);
 	}
-	for (size_t i = 0; i < shared.n; i += NFT_MAX_LOOKUPS) {
-		const int n =
-			lookup_nft_key_batch(nl, shared.list + i, shared.n - i, lookup, NULL, e);
+	for (size_t i = 0; i < shared.count; i += NFT_MAX_LOOKUPS) {
+		const int n = lookup_nft_key_batch(nl, shared.list + i, shared.count - i, lookup,
+						   NULL, e);
 
 		if (n < 0)
 			return n;
@@ -355,37 +362,38 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
 /* ---- release --------------------------------------------------------------- */
 
 static int lookup_matching_nft_elements(struct nl *nl, struct owned_element *list, size_t n,
-					const struct element_filter *mine, uint32_t *genid,
+					const struct element_filter *filter, uint32_t *genid,
 					struct err *e)
 {
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	int found = 0;
 
 	for (size_t i = 0; i < n; i += NFT_MAX_LOOKUPS) {
-		int asked =
+		int n_looked_up =
 			lookup_nft_key_batch(nl, list + i, n - i, lookup, i == 0 ? genid : NULL, e);
 
-		if (asked < 0)
-			return asked;
-		for (int k = 0; k < asked; k++) {
-			const bool ours = lookup[k].found &&
-					  nft_element_matches_filter(mine, &lookup[k].elem);
-			struct owned_element *one = &list[i + (size_t)k];
+		if (n_looked_up < 0)
+			return n_looked_up;
+		for (int k = 0; k < n_looked_up; k++) {
+			const bool matches = lookup[k].found &&
+					     nft_element_matches_filter(filter, &lookup[k].elem);
+			struct owned_element *element = &list[i + (size_t)k];
 
-			one->state = ours ? OWNERSHIP_OURS : OWNERSHIP_NONE;
-			if (ours)
-				one->count = owner_tag_count(lookup[k].elem.comment);
-			found += ours;
+			element->state = matches ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+			if (matches)
+				element->tag_count = owner_tag_count(lookup[k].elem.comment);
+			found += matches;
 		}
 	}
 
 	return found;
 }
 
-int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
+int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter filter,
 			 struct err *e)
 {
-	int r = lookup_matching_nft_elements(nl, owned->list, owned->n, &mine, &owned->seen, e);
+	int r = lookup_matching_nft_elements(nl, owned->list, owned->count, &filter,
+					     &owned->match_genid, e);
 
 	/* Without nftables in the kernel there is nothing of ours. */
 	return r == -EOPNOTSUPP ? 0 : r;
@@ -413,30 +421,30 @@ static int delete_matched_nft_elements(struct nl *nl, const struct owned_element
 	return r < 0 ? r : found;
 }
 
-/* Return: how many of the @n claims were deleted, or a negative errno. */
+/* Return: how many of the @n elements were deleted, or a negative errno. */
 static int try_release_owned_nft_elements(struct nl *nl, struct owned_element *list, size_t n,
-					  const struct element_filter *mine, struct err *e)
+					  const struct element_filter *filter, struct err *e)
 {
 	uint32_t genid;
-	int r = lookup_matching_nft_elements(nl, list, n, mine, &genid, e);
+	int r = lookup_matching_nft_elements(nl, list, n, filter, &genid, e);
 
 	return r <= 0 ? r : delete_matched_nft_elements(nl, list, n, genid, e);
 }
 
-int owned_elements_release(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
-			   struct err *e)
+int owned_elements_release(struct nl *nl, struct owned_elements *owned,
+			   struct element_filter filter, struct err *e)
 {
 	int released = 0;
 
-	for (size_t i = 0; i < owned->n; i += RELEASE_STEP) {
-		size_t n = owned->n - i < RELEASE_STEP ? owned->n - i : RELEASE_STEP;
+	for (size_t i = 0; i < owned->count; i += RELEASE_STEP) {
+		size_t n = owned->count - i < RELEASE_STEP ? owned->count - i : RELEASE_STEP;
 		int r = -ERESTART, tries = 0;
 
-		if (owned->seen && n == owned->n)
-			r = delete_matched_nft_elements(nl, owned->list, n, owned->seen, e);
-		owned->seen = 0;
+		if (owned->match_genid && n == owned->count)
+			r = delete_matched_nft_elements(nl, owned->list, n, owned->match_genid, e);
+		owned->match_genid = 0;
 		while (nft_should_retry(&r, &tries, e))
-			r = try_release_owned_nft_elements(nl, owned->list + i, n, &mine, e);
+			r = try_release_owned_nft_elements(nl, owned->list + i, n, &filter, e);
 		if (r == -EOPNOTSUPP)
 			continue;
 		if (r < 0)
@@ -458,14 +466,14 @@ struct element_search {
 static int collect_matching_nft_element(const struct nft_elem *elem, void *data)
 {
 	struct element_search *s = data;
-	struct owned_element *el;
+	struct owned_element *element;
 
 	if (!nft_element_matches_filter(s->filter, elem))
 		return 0;
 	owned_elements_append_value(s->found, s->set, &elem->key, &elem->data);
-	el = &s->found->list[s->found->n - 1];
-	el->count = owner_tag_count(elem->comment);
-	memcpy(el->tag, elem->comment, sizeof(el->tag));
+	element = &s->found->list[s->found->count - 1];
+	element->tag_count = owner_tag_count(elem->comment);
+	memcpy(element->tag, elem->comment, sizeof(element->tag));
 
 	return 0;
 }
@@ -474,7 +482,7 @@ static int compare_nft_element_keys(const void *a, const void *b)
 {
 	const struct owned_element *x = a, *y = b;
 
-	return memcmp(x->key.b, y->key.b, sizeof(x->key.b));
+	return memcmp(x->key.bytes, y->key.bytes, sizeof(x->key.bytes));
 }
 
 /* Repeated dumps of one set return duplicates. */
@@ -482,14 +490,14 @@ static void remove_duplicate_nft_elements(struct owned_elements *owned, size_t f
 {
 	size_t n = from;
 
-	if (owned->n > from)
-		qsort(owned->list + from, owned->n - from, sizeof(*owned->list),
+	if (owned->count > from)
+		qsort(owned->list + from, owned->count - from, sizeof(*owned->list),
 		      compare_nft_element_keys);
-	for (size_t i = from; i < owned->n; i++)
+	for (size_t i = from; i < owned->count; i++)
 		if (n == from ||
 		    compare_nft_element_keys(&owned->list[n - 1], &owned->list[i]) != 0)
 			owned->list[n++] = owned->list[i];
-	owned->n = n;
+	owned->count = n;
 }
 
 int owned_elements_find(struct nl *nl, const struct nft_set *const sets[],
@@ -504,7 +512,7 @@ int owned_elements_find(struct nl *nl, const struct nft_set *const sets[],
 		return r == -EOPNOTSUPP ? 0 : r;
 	for (size_t i = 0; sets[i]; i++) {
 		struct element_search s = { .set = sets[i], .filter = &filter, .found = ret };
-		const size_t before = ret->n;
+		const size_t before = ret->count;
 
 		r = nft_dump_elems_complete(nl, sets[i], collect_matching_nft_element, &s, e);
 		if (r < 0)
@@ -534,30 +542,31 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 			 struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
-	bool some = false, all = true;
+	bool has_some = false, has_all = true;
 	size_t n = 0;
 	int r;
 
-	for (size_t i = 0; i < owned->n; i++)
+	for (size_t i = 0; i < owned->count; i++)
 		for (size_t k = 0; sets[k]; k++) {
-			some |= sets[k] == owned->list[i].set &&
-				owned->list[i].state == OWNERSHIP_OURS;
-			all &= sets[k] != owned->list[i].set ||
-			       owned->list[i].state == OWNERSHIP_OURS;
+			has_some |= sets[k] == owned->list[i].set &&
+				    owned->list[i].state == OWNERSHIP_OURS;
+			has_all &= sets[k] != owned->list[i].set ||
+				   owned->list[i].state == OWNERSHIP_OURS;
 		}
-	if (!some || all)
+	if (!has_some || has_all)
 		return 0;
 	r = owned_elements_find(nl, sets, element_filter_by_owner(owner), &found, e);
-	for (size_t i = 0; i < found.n; i++) {
+	for (size_t i = 0; i < found.count; i++) {
 		size_t k = 0;
 
-		while (k < owned->n && (owned->list[k].set != found.list[i].set ||
-					!nft_value_equal(&owned->list[k].key, &found.list[i].key)))
+		while (k < owned->count &&
+		       (owned->list[k].set != found.list[i].set ||
+			!nft_value_equal(&owned->list[k].key, &found.list[i].key)))
 			k++;
-		if (k == owned->n)
+		if (k == owned->count)
 			found.list[n++] = found.list[i];
 	}
-	found.n = n;
+	found.count = n;
 
 	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(owner), e);
 }
@@ -598,33 +607,34 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 	if (!cni_check_is_strict(NULL) && is_ruleset_outdated(nl, rs))
 		return 0;
 	r = ruleset_check(nl, rs, e);
-	for (size_t i = 0; i < owned->n; i += NFT_MAX_LOOKUPS) {
-		n = lookup_nft_key_batch(nl, owned->list + i, owned->n - i, lookup, NULL, &next);
+	for (size_t i = 0; i < owned->count; i += NFT_MAX_LOOKUPS) {
+		n = lookup_nft_key_batch(nl, owned->list + i, owned->count - i, lookup, NULL,
+					 &next);
 		if (n < 0)
 			return err_keep_first(r, e, n, &next);
 		for (int k = 0; k < n; k++) {
-			const struct owned_element *one = &owned->list[i + (size_t)k];
+			const struct owned_element *element = &owned->list[i + (size_t)k];
 			const struct nft_elem *elem = &lookup[k].elem;
-			int each = 0;
+			int result = 0;
 
-			nft_key_str(one->set, &one->key, key);
+			nft_key_str(element->set, &element->key, key);
 			if (!lookup[k].found)
-				each = err_cni(&next, CNI_E_CHECK,
-					       "%s is missing in " PHRASE_NFT_SET
-					       "%s of table %s %s",
-					       key, one->set->name,
-					       nft_family_name(one->set->table->family),
-					       one->set->table->name);
-			else if (!one->network &&
+				result = err_cni(&next, CNI_E_CHECK,
+						 "%s is missing in " PHRASE_NFT_SET
+						 "%s of table %s %s",
+						 key, element->set->name,
+						 nft_family_name(element->set->table->family),
+						 element->set->table->name);
+			else if (!element->shared_owner &&
 				 !owner_tag_matches(owner, elem->comment, strlen(elem->comment)))
-				each = err_cni(&next, CNI_E_CHECK,
-					       "%s in " PHRASE_NFT_SET "%s belongs to %s", key,
-					       one->set->name, describe_element_owner(elem));
-			else if (!nft_value_equal(&one->data, &elem->data))
-				each = err_cni(&next, CNI_E_CHECK,
-					       "%s in " PHRASE_NFT_MAP "%s has the wrong value",
-					       key, one->set->name);
-			r = err_keep_first(r, e, each, &next);
+				result = err_cni(&next, CNI_E_CHECK,
+						 "%s in " PHRASE_NFT_SET "%s belongs to %s", key,
+						 element->set->name, describe_element_owner(elem));
+			else if (!nft_value_equal(&element->data, &elem->data))
+				result = err_cni(&next, CNI_E_CHECK,
+						 "%s in " PHRASE_NFT_MAP "%s has the wrong value",
+						 key, element->set->name);
+			r = err_keep_first(r, e, result, &next);
 		}
 	}
 

@@ -52,23 +52,23 @@ struct owned_element {
 	 * Set for an element that this network's attachments share: an existing one stays, whoever
 	 * owns it.
 	 */
-	const struct owner *network;
+	const struct owner *shared_owner;
 	const struct owner
 		*owner; /* for owned_elements_acquire(), in place of its @owner; or NULL */
 	struct nft_value key;
 	struct nft_value data;	  /* of a map */
-	unsigned int count;	  /* in its tag (owner-tag.h): set by ADD, read by DEL */
+	unsigned int tag_count;	  /* in its tag (owner-tag.h): set by ADD, read by DEL */
 	char tag[OWNER_TAG_SIZE]; /* set by owned_elements_find() */
 	enum ownership state;	  /* as of the last lookup */
 };
 
 struct owned_elements {
 	struct owned_element *list;
-	size_t n, capacity;
-	const struct owner *network; /* for the elements that are appended next */
-	bool is_mostly_present;	     /* look a long list up too, before it is added */
-	uint32_t seen;		     /* generation of the last owned_elements_match(); 0: none */
-	int netns_fd;		     /* of the container that is being added; 0 or less: unknown */
+	size_t count, capacity;
+	const struct owner *shared_owner; /* for the elements that are appended next */
+	bool is_mostly_present;		  /* look a long list up too, before it is added */
+	uint32_t match_genid; /* generation of the last owned_elements_match(); 0: none */
+	int netns_fd;	      /* of the container that is being added; 0 or less: unknown */
 };
 
 /* @data: NULL for a set. */
@@ -102,19 +102,19 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
  *
  * Return: the number of matches, or a negative errno.
  */
-int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
+int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter filter,
 			 struct err *e);
 
 /**
  * owned_elements_release() - delete those elements of a list that a filter matches
  * @nl:		open NETLINK_NETFILTER socket
  * @owned:		keys; those that do not exist or are another's are left out
- * @mine:	which elements may be deleted
+ * @filter:	which elements may be deleted
  *
  * Return: how many were deleted, or a negative errno.
  */
-int owned_elements_release(struct nl *nl, struct owned_elements *owned, struct element_filter mine,
-			   struct err *e);
+int owned_elements_release(struct nl *nl, struct owned_elements *owned,
+			   struct element_filter filter, struct err *e);
 
 /**
  * owned_elements_find() - list every element that a filter matches
@@ -153,10 +153,10 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 
 /*
  * Delete all elements of a dead attachment, which would otherwise apply to the next container with
- * its address.  The record of firewalld's sources is left to GC, unless it is the set @taken (or
+ * its address.  The record of firewalld's sources is left to GC, unless it is the set @needed_set (or
  * NULL), whose key another attachment needs.  Return: the number deleted, or a negative errno.
  */
-int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *taken,
+int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *needed_set,
 				     const struct owner *dead, struct err *e);
 
 /**

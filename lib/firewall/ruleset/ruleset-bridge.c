@@ -99,12 +99,12 @@ enum { PREROUTING, PINNED, TARGET, FORWARD };
 static const struct ruleset_chain bridge_chains[] = {
 	[PREROUTING] = { { &ruleset_bridge_table, "prerouting", "filter", NF_BR_PRE_ROUTING,
 			   NF_BR_PRI_NAT_DST_BRIDGED },
-			 .lines = guard },
-	[PINNED] = { { &ruleset_bridge_table, "pinned" }, .lines = pinned },
-	[TARGET] = { { &ruleset_bridge_table, "target" }, .lines = target },
+			 .rules = guard },
+	[PINNED] = { { &ruleset_bridge_table, "pinned" }, .rules = pinned },
+	[TARGET] = { { &ruleset_bridge_table, "target" }, .rules = target },
 	[FORWARD] = { { &ruleset_bridge_table, "forward", "filter", NF_BR_FORWARD,
 			NF_BR_PRI_FILTER_BRIDGED },
-		      .lines = isolation },
+		      .rules = isolation },
 };
 
 #define COMMENT "containers of heddle, see docs/nftables.md"

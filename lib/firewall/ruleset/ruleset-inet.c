@@ -596,9 +596,9 @@ const struct nft_chain ruleset_admin_chain = { .table = &ruleset_inet_table, .na
 /* One before dstnat (-100): iptables-nft's rules, Docker's too, come after ours. */
 #define PRIORITY_DSTNAT -101
 
-#define CHAIN(name) { &ruleset_inet_table, #name }, .lines = name
+#define CHAIN(name) { &ruleset_inet_table, #name }, .rules = name
 #define HOOK(name, type, hook, priority)                                                           \
-	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .lines = name
+	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .rules = name
 
 /*
  * The first two are ruleset_masq; only ruleset_publish has the last two.  A program with an older
@@ -616,12 +616,12 @@ static const struct ruleset_chain inet_chains[] = {
 	{ HOOK(output, "nat", LOCAL_OUT, PRIORITY_DSTNAT) },
 	{ CHAIN(prerouting_dns) },
 	{ CHAIN(ports) },
-	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .marks = true },
-	{ CHAIN(known), .marks = true },
+	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .sets_mark = true },
+	{ CHAIN(known), .sets_mark = true },
 	{ CHAIN(other_traffic) },
 	{ CHAIN(segments) },
-	{ CHAIN(invalid_local), .marks = true },
-	{ CHAIN(unpublished), .marks = true },
+	{ CHAIN(invalid_local), .sets_mark = true },
+	{ CHAIN(unpublished), .sets_mark = true },
 	{ CHAIN(internal) },
 	{ CHAIN(strict) },
 	{ HOOK(guard, "filter", LOCAL_IN, NF_IP_PRI_RAW) },
@@ -644,7 +644,7 @@ static const struct ruleset_chain elsewhere_chain = { HOOK(elsewhere, "nat", POS
 static const struct ruleset_chain elsewhere_tcp_chain = { HOOK(elsewhere_tcp, "filter", FORWARD,
 							       NF_IP_PRI_FILTER - 9) };
 static const struct ruleset_chain input_chain = {
-	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .marks = true
+	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .sets_mark = true
 };
 
 #define COMMENT RULESET_INET_COMMENT
@@ -655,7 +655,7 @@ const struct ruleset ruleset_publish = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = ARRAY_SIZE(inet_chains),
-	.own = &ruleset_admin_chain,
+	.admin_chain = &ruleset_admin_chain,
 };
 
 const struct ruleset ruleset_localnet = {
@@ -672,7 +672,7 @@ const struct ruleset ruleset_inet = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = ARRAY_SIZE(inet_chains) - LOCALNET_CHAINS,
-	.own = &ruleset_admin_chain,
+	.admin_chain = &ruleset_admin_chain,
 };
 
 const struct ruleset ruleset_masq = {

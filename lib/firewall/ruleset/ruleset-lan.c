@@ -109,12 +109,12 @@ static const struct nft_rule lan_input[] = {
 static const struct ruleset_chain inet_chains[] = {
 	/* Before `forward`, so that what it marks for other firewalls is really allowed. */
 	{ { &ruleset_inet_table, "lan_forward", "filter", NF_INET_FORWARD, NF_IP_PRI_FILTER - 11 },
-	  .lines = lan_forward },
-	{ { &ruleset_inet_table, "lan_policy" }, .lines = lan_policy },
-	{ { &ruleset_inet_table, "lan_crossing" }, .lines = lan_crossing },
-	{ { &ruleset_inet_table, "lan_neighbours" }, .lines = lan_neighbours },
+	  .rules = lan_forward },
+	{ { &ruleset_inet_table, "lan_policy" }, .rules = lan_policy },
+	{ { &ruleset_inet_table, "lan_crossing" }, .rules = lan_crossing },
+	{ { &ruleset_inet_table, "lan_neighbours" }, .rules = lan_neighbours },
 	{ { &ruleset_inet_table, "lan_input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_FILTER - 11 },
-	  .lines = lan_input },
+	  .rules = lan_input },
 };
 
 const struct ruleset ruleset_lan_inet = {
@@ -123,7 +123,7 @@ const struct ruleset ruleset_lan_inet = {
 	.sets = ruleset_inet_sets,
 	.chains = inet_chains,
 	.n_chains = ARRAY_SIZE(inet_chains),
-	.own = &ruleset_admin_chain,
+	.admin_chain = &ruleset_admin_chain,
 };
 
 #define OTHER_MAC "iifname . ether saddr != @lan_macs drop"
@@ -149,10 +149,10 @@ static const struct nft_rule bridge_postrouting[] = {
 static const struct ruleset_chain bridge_chains[] = {
 	{ { &ruleset_bridge_table, "lan_input", "filter", NF_BR_LOCAL_IN,
 	    NF_BR_PRI_FILTER_BRIDGED },
-	  .lines = bridge_input },
+	  .rules = bridge_input },
 	{ { &ruleset_bridge_table, "lan_postrouting", "filter", NF_BR_POST_ROUTING,
 	    NF_BR_PRI_FILTER_BRIDGED },
-	  .lines = bridge_postrouting },
+	  .rules = bridge_postrouting },
 };
 
 const struct ruleset ruleset_lan_bridge = {

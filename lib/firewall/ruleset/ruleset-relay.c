@@ -150,9 +150,9 @@ static const struct nft_rule unserved[] = {
 	{ 0 },
 };
 
-#define CHAIN(name) { &ruleset_inet_table, #name }, .lines = name
+#define CHAIN(name) { &ruleset_inet_table, #name }, .rules = name
 #define HOOK(name, type, hook, priority)                                                           \
-	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .lines = name
+	{ &ruleset_inet_table, #name, type, NF_INET_##hook, priority }, .rules = name
 
 static const struct ruleset_chain chains[] = {
 	/*

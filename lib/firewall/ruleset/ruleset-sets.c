@@ -41,7 +41,7 @@ MAP(snat6, NFT_TYPE_IPV6, SNAT, NFT_TYPE_IPV6, IFNAME);
 #define FLOATING(name, comment, address, to)                                                       \
 	const struct nft_set ruleset_##name = {                                                    \
 		&ruleset_inet_table, #name, comment, { address, NFT_TYPE_MAC, IFNAME }, { to },    \
-		.ranges = true                                                                     \
+		.is_interval = true                                                                \
 	}
 #define ADDED "addresses that a container adds itself: subnet . its MAC . interface"
 FLOATING(floating4, ADDED, NFT_TYPE_IPV4, NFT_TYPE_NONE);
@@ -54,7 +54,7 @@ FLOATING(floating_snat6, ADDED " : source address", NFT_TYPE_IPV6, NFT_TYPE_IPV6
 		#name,                                                                             \
 		"reached across its bridge: subnet . container address . bridge",                  \
 		{ address, address, IFNAME },                                                      \
-		.ranges = true                                                                     \
+		.is_interval = true                                                                \
 	}
 LAN(lan4, NFT_TYPE_IPV4);
 LAN(lan6, NFT_TYPE_IPV6);

@@ -27,7 +27,7 @@ static void count_chain_uses(const struct ruleset *rs, struct nft_use ret[RULESE
 		ret[i] = (struct nft_use){ .chain = rs->chains[i].chain.name };
 	nft_begin_counting_rules(&b, ret, rs->n_chains);
 	for (size_t i = 0; i < rs->n_chains; i++)
-		nft_add_rules(&b, &rs->chains[i].chain, rs->chains[i].lines, RULESET_MARK);
+		nft_add_rules(&b, &rs->chains[i].chain, rs->chains[i].rules, RULESET_MARK);
 }
 
 uint32_t ruleset_parse_use_count(const char *comment)
@@ -45,9 +45,9 @@ static uint32_t parse_mark_from_comment(const char *comment)
 	return at ? (uint32_t)strtoul(at + strlen(MARK_COMMENT), NULL, 16) : 0;
 }
 
-static int check_fwmark_conflict(uint32_t has, uint32_t wanted, struct err *e)
+static int check_fwmark_conflict(uint32_t current, uint32_t wanted, struct err *e)
 {
-	if (!has || !wanted || has == wanted)
+	if (!current || !wanted || current == wanted)
 		return 0;
 
 	return err_cni(
@@ -55,11 +55,11 @@ static int check_fwmark_conflict(uint32_t has, uint32_t wanted, struct err *e)
 		"markBit: another network of this host has set bit %d and this one wants %d, "
 		"but a host can have only one: set the same bit, or none, in each config (see "
 		"docs/nftables.md for how to change it)",
-		ffs((int)has) - 1, ffs((int)wanted) - 1);
+		ffs((int)current) - 1, ffs((int)wanted) - 1);
 }
 
 static int check_chain_layout(const struct ruleset *rs, size_t i,
-			      const struct nft_chain_lookup *look, struct ruleset_state *view,
+			      const struct nft_chain_lookup *lookup, struct ruleset_state *state,
 			      struct err *e)
 {
 	const struct ruleset_chain *c = &rs->chains[i];
@@ -67,31 +67,32 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 	struct nft_use uses[RULESET_CHAINS];
 	int n_read;
 
-	view->chain_exists[i] = look->found;
-	if (!look->found) {
-		view->installed = false;
+	state->chain_exists[i] = lookup->found;
+	if (!lookup->found) {
+		state->installed = false;
 		return 0;
 	}
 	/* A chain without such a comment counts as layout 0, older than any. */
-	n_read = sscanf(look->state.comment, LAYOUT_COMMENT, &layout, &compatible, &n_rules);
+	n_read = sscanf(lookup->state.comment, LAYOUT_COMMENT, &layout, &compatible, &n_rules);
 	if (n_read < 2)
 		layout = compatible = 0;
 	/* Earlier releases did not record the number of rules. */
 	if (n_read == 2 && layout == RULESET_LAYOUT) {
 		count_chain_uses(rs, uses);
-		n_rules = uses[i].n;
+		n_rules = uses[i].count;
 	}
 	/* To change the mark, the administrator deletes only the base chain. */
-	if (c->marks && c->chain.type)
-		view->mark = parse_mark_from_comment(look->state.comment);
+	if (c->sets_mark && c->chain.type)
+		state->mark = parse_mark_from_comment(lookup->state.comment);
 	if (compatible > RULESET_LAYOUT)
 		return err_cni(e, CNI_E_INTERNAL,
 			       "nftables table %s %s has layout %u, which a program of layout %u "
 			       "cannot use: install the newer heddle's plugins everywhere",
 			       nft_family_name(rs->table->family), rs->table->name, layout,
 			       RULESET_LAYOUT);
-	if (layout < RULESET_LAYOUT || look->state.n_rules == 0 || look->state.n_rules < n_rules)
-		view->installed = false;
+	if (layout < RULESET_LAYOUT || lookup->state.n_rules == 0 ||
+	    lookup->state.n_rules < n_rules)
+		state->installed = false;
 
 	return 0;
 }
@@ -99,23 +100,23 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
 			    struct err *e)
 {
-	struct ruleset_state view = { .installed = true };
-	struct nft_chain_lookup looks[RULESET_CHAINS];
+	struct ruleset_state state = { .installed = true };
+	struct nft_chain_lookup lookups[RULESET_CHAINS];
 	int r;
 
 	static_assert(RULESET_CHAINS <= NL_GET_BATCH_SIZE, "one exchange reads all chains");
 	for (size_t i = 0; i < rs->n_chains; i++)
-		looks[i].chain = &rs->chains[i].chain;
-	r = nft_get_chains(nl, looks, rs->n_chains, e);
+		lookups[i].chain = &rs->chains[i].chain;
+	r = nft_get_chains(nl, lookups, rs->n_chains, e);
 	for (size_t i = 0; r == 0 && i < rs->n_chains; i++)
-		r = check_chain_layout(rs, i, &looks[i], &view, e);
+		r = check_chain_layout(rs, i, &lookups[i], &state, e);
 	if (r == 0)
-		r = check_fwmark_conflict(view.mark, rs->mark, e);
+		r = check_fwmark_conflict(state.mark, rs->mark, e);
 	if (r < 0)
 		return r;
-	if (rs->mark && !view.mark)
-		view.installed = false;
-	*ret = view;
+	if (rs->mark && !state.mark)
+		state.installed = false;
+	*ret = state;
 
 	return 0;
 }
@@ -124,59 +125,60 @@ int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *
 {
 	const struct nft_chain forward = { .table = ruleset_inet.table, .name = "forward" };
 	struct nft_chain_state state = { .comment = "" };
-	uint32_t has;
+	uint32_t current;
 	int r = nft_get_chain(nl, &forward, &state, e);
 
 	if (r < 0)
 		return r;
-	has = parse_mark_from_comment(state.comment);
-	r = check_fwmark_conflict(has, wanted, e);
+	current = parse_mark_from_comment(state.comment);
+	r = check_fwmark_conflict(current, wanted, e);
 	if (r < 0)
 		return r;
-	*ret = wanted ? wanted : has ? has : RULESET_MARK;
+	*ret = wanted ? wanted : current ? current : RULESET_MARK;
 
 	return 0;
 }
 
-void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *view)
+void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *state)
 {
-	const uint32_t mark = view->mark ? view->mark : rs->mark;
+	const uint32_t mark = state->mark ? state->mark : rs->mark;
 	struct nft_use uses[RULESET_CHAINS];
 
-	if (view->installed)
+	if (state->installed)
 		return;
 	nft_add_table(b, rs->table, rs->comment);
 	for (size_t i = 0; rs->sets[i]; i++)
 		nft_add_set(b, rs->sets[i]);
-	if (rs->own)
-		nft_ensure_chain(b, rs->own, "yours: packets of containers pass here first");
+	if (rs->admin_chain)
+		nft_ensure_chain(b, rs->admin_chain,
+				 "yours: packets of containers pass here first");
 
 	/* A jump's target is deleted after, and created before, the chain that jumps. */
 	count_chain_uses(rs, uses);
 	for (size_t i = 0; i < rs->n_chains; i++)
-		if (view->chain_exists[i])
+		if (state->chain_exists[i])
 			nft_del_chain(b, &rs->chains[i].chain);
 	for (size_t i = rs->n_chains; i > 0; i--) {
 		const struct ruleset_chain *c = &rs->chains[i - 1];
 		char comment[NFT_COMMENT_SIZE];
 		int len = snprintf(comment, sizeof(comment), LAYOUT_COMMENT, RULESET_LAYOUT,
-				   RULESET_COMPATIBLE, uses[i - 1].n);
+				   RULESET_COMPATIBLE, uses[i - 1].count);
 
-		if (c->marks && mark)
+		if (c->sets_mark && mark)
 			snprintf(comment + len, sizeof(comment) - (size_t)len, MARK_COMMENT "%x",
 				 mark);
 		nft_add_chain(b, &c->chain, comment);
-		nft_add_rules(b, &c->chain, c->lines, mark ? mark : RULESET_MARK);
+		nft_add_rules(b, &c->chain, c->rules, mark ? mark : RULESET_MARK);
 	}
 }
 
 int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 {
-	struct ruleset_state view;
+	struct ruleset_state state;
 	int r;
 
-	r = ruleset_probe_installed(nl, rs, &view, e);
-	if (r < 0 || view.installed)
+	r = ruleset_probe_installed(nl, rs, &state, e);
+	if (r < 0 || state.installed)
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,
@@ -193,7 +195,7 @@ void ruleset_write(struct nft_batch *b, const struct ruleset *rs)
 	for (size_t i = 0; i < rs->n_chains; i++)
 		nft_add_chain(b, &rs->chains[i].chain, NULL);
 	for (size_t i = 0; i < rs->n_chains; i++)
-		nft_add_rules(b, &rs->chains[i].chain, rs->chains[i].lines, 0);
+		nft_add_rules(b, &rs->chains[i].chain, rs->chains[i].rules, 0);
 }
 
 /* ---- tables of netd ------------------------------------------------------------------ */
@@ -201,7 +203,7 @@ void ruleset_write(struct nft_batch *b, const struct ruleset *rs)
 static bool ruleset_sets_mark(const struct ruleset *rs)
 {
 	for (size_t i = 0; i < rs->n_chains; i++)
-		if (rs->chains[i].marks)
+		if (rs->chains[i].sets_mark)
 			return true;
 
 	return false;
@@ -226,27 +228,27 @@ static int probe_ruleset_with_host_mark(struct nl *nl, const struct ruleset *rs,
 
 int ruleset_is_installed(struct nl *nl, const struct ruleset *rs, struct err *e)
 {
-	struct ruleset_state view;
-	int r = probe_ruleset_with_host_mark(nl, rs, &view, e);
+	struct ruleset_state state;
+	int r = probe_ruleset_with_host_mark(nl, rs, &state, e);
 
-	return r < 0 ? r : view.installed;
+	return r < 0 ? r : state.installed;
 }
 
 static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool renew, struct err *e)
 {
-	struct ruleset_state view = { 0 };
+	struct ruleset_state state = { 0 };
 	struct nft_batch b;
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
 	if (r == 0)
-		r = renew ? probe_ruleset_with_host_mark(nl, rs, &view, e)
-			  : ruleset_probe_installed(nl, rs, &view, e);
+		r = renew ? probe_ruleset_with_host_mark(nl, rs, &state, e)
+			  : ruleset_probe_installed(nl, rs, &state, e);
 	if (r < 0)
 		return r;
-	view.installed = view.installed && !renew;
+	state.installed = state.installed && !renew;
 	nft_begin_batch(&b, nl, genid);
-	ruleset_build(&b, rs, &view);
+	ruleset_build(&b, rs, &state);
 
 	return nft_commit(&b, e);
 }
@@ -273,15 +275,15 @@ int ruleset_rebuild(struct nl *nl, const struct ruleset *rs, struct err *e)
 
 int ruleset_remove_chains(struct nl *nl, const struct ruleset *rs, struct err *e)
 {
-	struct ruleset_state view;
+	struct ruleset_state state;
 	struct nft_batch b;
-	const int r = ruleset_probe_installed(nl, rs, &view, e);
+	const int r = ruleset_probe_installed(nl, rs, &state, e);
 
 	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nl, 0);
 	for (size_t i = 0; i < rs->n_chains; i++)
-		if (view.chain_exists[i])
+		if (state.chain_exists[i])
 			nft_del_chain(&b, &rs->chains[i].chain);
 
 	return nft_commit(&b, e);

@@ -34,8 +34,8 @@ struct nft_rule;
 
 struct ruleset_chain {
 	struct nft_chain chain;
-	const struct nft_rule *lines; /* the rules, as nft writes them (nft-rule.h) */
-	bool marks;		      /* they set $mark */
+	const struct nft_rule *rules; /* the rules, as nft writes them (nft-rule.h) */
+	bool sets_mark;		      /* they set $mark */
 };
 
 struct ruleset {
@@ -44,8 +44,8 @@ struct ruleset {
 	const struct nft_set *const *sets;  /* ended by NULL */
 	const struct ruleset_chain *chains; /* a chain precedes those that it jumps to */
 	size_t n_chains;
-	uint32_t mark;		     /* for the chains to set; 0: keep the current one */
-	const struct nft_chain *own; /* the administrator's chain, created empty; or NULL */
+	uint32_t mark;			     /* for the chains to set; 0: keep the current one */
+	const struct nft_chain *admin_chain; /* the administrator's chain, created empty; or NULL */
 };
 
 #define RULESET_INET_COMMENT "containers of heddle, see docs/nftables.md"
@@ -323,11 +323,12 @@ int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct rule
 
 /**
  * ruleset_build() - create or rebuild a table, unless it is current
- * @b: batch bound to the generation in which @view was read
+ * @b: batch bound to the generation in which @state was read
  * @rs: the table's layout
- * @view: from ruleset_probe_installed()
+ * @state: from ruleset_probe_installed()
  */
-void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *view);
+void ruleset_build(struct nft_batch *b, const struct ruleset *rs,
+		   const struct ruleset_state *state);
 
 /**
  * ruleset_get_mark() - the mark that containers' packets get on this host
@@ -385,7 +386,7 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e);
 #define SHARED_CHAIN_ACLS	"ier" /* enum acl_direction */
 
 struct shared_chain {
-	const char *what;	    /* kind of chain, for errors */
+	const char *description;    /* kind of chain, for errors */
 	struct nft_chain chain;	    /* of table inet heddle */
 	const struct nft_set *sets; /* @n_sets sets that only its rules use */
 	size_t n_sets;

@@ -23,17 +23,17 @@ struct chain_usage {
 };
 
 /* Whether the chain exists and was not flushed. */
-static bool chain_has_all_rules(const struct shared_chain *c, const struct chain_usage *view)
+static bool chain_has_all_rules(const struct shared_chain *c, const struct chain_usage *usage)
 {
 	struct nft_use use = { .chain = c->chain.name };
 	struct nft_batch b;
 
-	if (!view->exists)
+	if (!usage->exists)
 		return false;
 	nft_begin_counting_rules(&b, &use, 1);
 	c->put_rules(&b, c);
 
-	return view->n_rules >= use.n;
+	return usage->n_rules >= use.count;
 }
 
 static int read_chain_usage(struct nl *nl, const struct nft_chain *chain, struct chain_usage *ret,
@@ -62,20 +62,20 @@ static int try_add_shared_chain(struct nl *nl, const struct shared_chain *c,
 {
 	struct ruleset_state table;
 	struct nft_batch b;
-	struct chain_usage view;
+	struct chain_usage usage;
 	uint32_t genid;
 	int r;
 
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = read_chain_usage(nl, &c->chain, &view, e)) < 0 ||
+	    (r = read_chain_usage(nl, &c->chain, &usage, e)) < 0 ||
 	    (r = ruleset_probe_installed(nl, &ruleset_inet, &table, e)) < 0)
 		return r;
-	if (chain_has_all_rules(c, &view))
+	if (chain_has_all_rules(c, &usage))
 		return 0;
 
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, &ruleset_inet, &table);
-	if (view.exists) {
+	if (usage.exists) {
 		nft_flush_chain(&b, &c->chain);
 	} else {
 		for (size_t i = 0; i < c->n_sets; i++)
@@ -83,7 +83,7 @@ static int try_add_shared_chain(struct nl *nl, const struct shared_chain *c,
 		nft_add_chain(&b, &c->chain, network->tag);
 	}
 	c->put_rules(&b, c);
-	if (!view.exists && c->put_elems)
+	if (!usage.exists && c->put_elems)
 		c->put_elems(&b, c, network->tag);
 
 	return nft_commit(&b, e);
@@ -104,17 +104,17 @@ int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct o
 
 int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *e)
 {
-	struct chain_usage view;
-	int r = read_chain_usage(nl, &c->chain, &view, e);
+	struct chain_usage usage;
+	int r = read_chain_usage(nl, &c->chain, &usage, e);
 
-	if (r < 0 || chain_has_all_rules(c, &view))
+	if (r < 0 || chain_has_all_rules(c, &usage))
 		return r;
 
 	return err_cni(
 		e, CNI_E_CHECK,
 		PHRASE_NFT_CHAIN
 		"%s of table inet heddle, %s, is missing or lacks rules" PHRASE_REPAIR_RESTORES,
-		c->chain.name, c->what);
+		c->chain.name, c->description);
 }
 
 /* ---- release ------------------------------------------------------------------------- */
@@ -123,14 +123,14 @@ static int try_delete_unused_chain(struct nl *nl, const char *name, struct err *
 {
 	const struct nft_chain chain = { .table = ruleset_inet.table, .name = name };
 	struct nft_batch b;
-	struct chain_usage view;
+	struct chain_usage usage;
 	uint32_t genid;
 	int r;
 
 	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = read_chain_usage(nl, &chain, &view, e)) < 0)
+	    (r = read_chain_usage(nl, &chain, &usage, e)) < 0)
 		return r;
-	if (!view.exists || view.n_users > 0)
+	if (!usage.exists || usage.n_users > 0)
 		return 0;
 	nft_begin_batch(&b, nl, genid);
 	nft_del_chain(&b, &chain);
@@ -160,7 +160,7 @@ struct shared_chain_search {
 	const struct owner *network;
 	const char *kinds;
 	char (*names)[IFNAMSIZ];
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 static int collect_shared_chain(const char *name, const struct nft_chain_state *state, void *data)
@@ -173,8 +173,8 @@ static int collect_shared_chain(const char *name, const struct nft_chain_state *
 	    (s->network &&
 	     !owner_tag_matches_network(s->network, state->comment, strlen(state->comment))))
 		return 0;
-	s->names = array_grow(s->names, s->n, &s->capacity, sizeof(*s->names));
-	snprintf(s->names[s->n++], IFNAMSIZ, "%s", name);
+	s->names = array_grow(s->names, s->count, &s->capacity, sizeof(*s->names));
+	snprintf(s->names[s->count++], IFNAMSIZ, "%s", name);
 
 	return 0;
 }
@@ -190,7 +190,7 @@ int shared_chain_prune(struct nl *nl, const struct owner *network, const char *k
 	if (r < 0)
 		return r == -EOPNOTSUPP ? 0 : r;
 	r = nft_each_chain(nl, ruleset_inet.table, collect_shared_chain, &s, e);
-	for (size_t i = 0; r >= 0 && i < s.n; i++) {
+	for (size_t i = 0; r >= 0 && i < s.count; i++) {
 		r = shared_chain_release(nl, s.names[i], e);
 		n += r > 0;
 	}

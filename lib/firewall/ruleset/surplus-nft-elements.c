@@ -13,54 +13,54 @@ static int compare_set_and_key(const void *a, const void *b)
 	const struct owned_element *x = a, *y = b;
 	const int order = strcmp(x->set->name, y->set->name);
 
-	return order != 0 ? order : memcmp(x->key.b, y->key.b, x->key.len);
+	return order != 0 ? order : memcmp(x->key.bytes, y->key.bytes, x->key.len);
 }
 
 void surplus_elements_subtract(struct owned_elements *possible, struct owned_elements *wanted)
 {
 	size_t n = 0;
 
-	if (wanted->n == 0)
+	if (wanted->count == 0)
 		return;
-	qsort(wanted->list, wanted->n, sizeof(*wanted->list), compare_set_and_key);
-	for (size_t i = 0; i < possible->n; i++)
-		if (!bsearch(&possible->list[i], wanted->list, wanted->n, sizeof(*wanted->list),
+	qsort(wanted->list, wanted->count, sizeof(*wanted->list), compare_set_and_key);
+	for (size_t i = 0; i < possible->count; i++)
+		if (!bsearch(&possible->list[i], wanted->list, wanted->count, sizeof(*wanted->list),
 			     compare_set_and_key))
 			possible->list[n++] = possible->list[i];
-	possible->n = n;
+	possible->count = n;
 }
 
 int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
-			   struct element_filter mine, struct err *e)
+			   struct element_filter filter, struct err *e)
 {
-	int r = owned_elements_match(nl, unwanted, mine, e);
+	int r = owned_elements_match(nl, unwanted, filter, e);
 	char key[NFT_KEY_STRLEN];
 	struct err next;
 
 	if (r <= 0)
 		return r;
 	r = 0;
-	for (const struct owned_element *one = unwanted->list; one < unwanted->list + unwanted->n;
-	     one++)
-		if (one->state == OWNERSHIP_OURS)
+	for (const struct owned_element *element = unwanted->list;
+	     element < unwanted->list + unwanted->count; element++)
+		if (element->state == OWNERSHIP_OURS)
 			r = err_keep_first(r, e,
 					   err_cni(&next, CNI_E_CHECK,
 						   "%s is in " PHRASE_NFT_SET
 						   "%s, but no longer in the config",
-						   nft_key_str(one->set, &one->key, key),
-						   one->set->name),
+						   nft_key_str(element->set, &element->key, key),
+						   element->set->name),
 					   &next);
 
 	return r;
 }
 
 int surplus_elements_remove(struct nl *nl, struct owned_elements *unwanted,
-			    struct element_filter mine, struct err *e)
+			    struct element_filter filter, struct err *e)
 {
-	int r = owned_elements_match(nl, unwanted, mine, e);
+	int r = owned_elements_match(nl, unwanted, filter, e);
 
 	if (r > 0)
-		r = owned_elements_release(nl, unwanted, mine, e);
+		r = owned_elements_release(nl, unwanted, filter, e);
 
 	return r < 0 ? r : 0;
 }

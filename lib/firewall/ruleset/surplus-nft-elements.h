@@ -15,15 +15,15 @@ void surplus_elements_subtract(struct owned_elements *possible, struct owned_ele
 
 /**
  * surplus_elements_check() - verify that none of a list's elements exists
- * @mine: elements that it does not match are another owner's, and no difference
+ * @filter: elements that it does not match are another owner's, and no difference
  *
  * Return: 0; -ESTALE with CNI_E_CHECK and a line of details for each; or another errno.
  */
 int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
-			   struct element_filter mine, struct err *e);
+			   struct element_filter filter, struct err *e);
 
 /* Deletes them, and sends no transaction if there are none.  Return: 0 or a negative errno. */
 int surplus_elements_remove(struct nl *nl, struct owned_elements *unwanted,
-			    struct element_filter mine, struct err *e);
+			    struct element_filter filter, struct err *e);
 
 #endif

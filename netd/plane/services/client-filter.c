@@ -96,8 +96,8 @@ static const char *format_chain_name(const struct lb_port *port, char buf[IFNAMS
 
 static bool has_same_filter(const struct kernel_service *a, const struct kernel_service *b)
 {
-	if (!a->clients || strcmp(a->clients, b->clients) != 0 || a->n_ports != b->n_ports ||
-	    strcmp(a->bridge, b->bridge) != 0)
+	if (!a->allow_ingress || strcmp(a->allow_ingress, b->allow_ingress) != 0 ||
+	    a->n_ports != b->n_ports || strcmp(a->bridge, b->bridge) != 0)
 		return false;
 	for (size_t i = 0; i < a->n_ports; i++)
 		if (a->ports[i].proto != b->ports[i].proto ||
@@ -107,21 +107,21 @@ static bool has_same_filter(const struct kernel_service *a, const struct kernel_
 	return true;
 }
 
-void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *was,
-				  struct kernel_service *now, const char *clients)
+void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
+				  struct kernel_service *next, const char *clients)
 {
 	char name[IFNAMSIZ];
 
-	if (!clients || now->n_ports == 0)
+	if (!clients || next->n_ports == 0)
 		return;
-	now->clients = xstrdup(clients);
-	now->has_client_chains = was->has_client_chains && has_same_filter(was, now);
-	lb->write_clients |= !now->has_client_chains;
-	lb->changed |= lb->write_clients;
-	for (const struct lb_port *p = now->ports; p < now->ports + now->n_ports; p++) {
-		lb_add_desired_nft_element(&lb->elements, &now->elements, MAP_CLIENTS, p->proto,
+	next->allow_ingress = xstrdup(clients);
+	next->has_client_chains = current->has_client_chains && has_same_filter(current, next);
+	lb->client_chains_dirty |= !next->has_client_chains;
+	lb->needs_flush |= lb->client_chains_dirty;
+	for (const struct lb_port *p = next->ports; p < next->ports + next->n_ports; p++) {
+		lb_add_desired_nft_element(&lb->elements, &next->elements, MAP_CLIENTS, p->proto,
 					   p->published, format_chain_name(p, name));
-		lb_add_desired_nft_element(&lb->elements, &now->elements, MAP_LISTED, p->proto,
+		lb_add_desired_nft_element(&lb->elements, &next->elements, MAP_LISTED, p->proto,
 					   p->published);
 	}
 }
@@ -149,18 +149,20 @@ static void put_port_rules(struct nft_batch *batch, const struct nft_chain *chai
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
 	/* The list was validated with the network's options; a failure leaves it empty. */
-	(void)allow_list_parse(s->clients, ALLOW_INGRESS, &list, NULL);
+	(void)allow_list_parse(s->allow_ingress, ALLOW_INGRESS, &list, NULL);
 	if (s->bridge[0])
 		nft_add_rule(batch, chain, "the network's own containers", "iifname %s accept",
 			     s->bridge);
-	for (const struct allow_entry *e = list.entries; e < list.entries + list.n; e++)
-		if (e->kind == ALLOW_EXCEPT &&
-		    allow_entry_matches_port(e, port->proto, port->published))
-			put_entry_rule(batch, chain, e, reject);
-	for (const struct allow_entry *e = list.entries; e < list.entries + list.n; e++)
-		if (e->kind != ALLOW_EXCEPT &&
-		    allow_entry_matches_port(e, port->proto, port->published))
-			put_entry_rule(batch, chain, e, "accept");
+	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
+	     entry++)
+		if (entry->kind == ALLOW_EXCEPT &&
+		    allow_entry_matches_port(entry, port->proto, port->published))
+			put_entry_rule(batch, chain, entry, reject);
+	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
+	     entry++)
+		if (entry->kind != ALLOW_EXCEPT &&
+		    allow_entry_matches_port(entry, port->proto, port->published))
+			put_entry_rule(batch, chain, entry, "accept");
 	nft_add_rule(batch, chain, "not in the list", "%s", reject);
 }
 
@@ -178,7 +180,7 @@ static int ensure_port_chain(struct nl *nl, const struct kernel_service *s,
 
 		nft_begin_counting_rules(&batch, &all, 1);
 		put_port_rules(&batch, &chain, s, port);
-		if (n < 0 || (uint32_t)n >= all.n)
+		if (n < 0 || (uint32_t)n >= all.count)
 			return n < 0 ? n : 0;
 	}
 	nft_begin_batch(&batch, nl, 0);
@@ -205,7 +207,7 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 	while (r == 0 && (n = hash_table_iterate(&lb->services, n))) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
 
-		if (!s->clients || (s->has_client_chains && !all))
+		if (!s->allow_ingress || (s->has_client_chains && !all))
 			continue;
 		r = has_base ? 0 : ensure_base_chains(lb->nft, e);
 		has_base = true;
@@ -213,7 +215,7 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 			r = ensure_port_chain(lb->nft, s, &s->ports[i], e);
 		s->has_client_chains = r == 0;
 	}
-	lb->write_clients = r < 0;
+	lb->client_chains_dirty = r < 0;
 
 	return r;
 }
@@ -253,7 +255,7 @@ int lb_prune_client_filters(struct load_balancer *lb, struct err *e)
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		for (i = 0; s->clients && i < s->n_ports; i++)
+		for (i = 0; s->allow_ingress && i < s->n_ports; i++)
 			json_object_set_new(used, format_chain_name(&s->ports[i], name),
 					    json_true());
 	}

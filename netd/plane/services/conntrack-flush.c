@@ -26,8 +26,8 @@
 
 static uint32_t hash_vip_and_backend(const struct ip_addr *vip, const struct ip_addr *task)
 {
-	return hash_table_fnv1a(vip->b, sizeof(vip->b)) * 31 +
-	       hash_table_fnv1a(task->b, sizeof(task->b));
+	return hash_table_fnv1a(vip->bytes, sizeof(vip->bytes)) * 31 +
+	       hash_table_fnv1a(task->bytes, sizeof(task->bytes));
 }
 
 static bool is_stale_backend(const struct conntrack_flush *f, const struct ip_addr *vip,
@@ -36,10 +36,10 @@ static bool is_stale_backend(const struct conntrack_flush *f, const struct ip_ad
 	struct hash_node *n = hash_table_find(&f->in_dump, hash_vip_and_backend(vip, task));
 
 	for (; n; n = hash_table_find_next(n)) {
-		const struct stale_backend *l = HASH_ENTRY(struct stale_backend, node, n);
+		const struct stale_backend *backend = HASH_ENTRY(struct stale_backend, node, n);
 
-		if (ip_equal(&l->vip, vip) && ip_equal(&l->task, task) &&
-		    (!answered || l->keeps == LB_KEEPS_TCP))
+		if (ip_equal(&backend->vip, vip) && ip_equal(&backend->task, task) &&
+		    (!answered || backend->kept_flows == LB_KEEPS_TCP))
 			return true;
 	}
 
@@ -57,20 +57,20 @@ static bool is_service_vip(const struct load_balancer *lb, const struct ip_addr 
 static bool flow_predates_service(const struct load_balancer *lb,
 				  const struct conntrack_entry *flow)
 {
-	const struct ip_addr *to = &flow->orig.dst;
-	const uint8_t v6 = to->family == AF_INET6;
+	const struct ip_addr *dst = &flow->orig.dst;
+	const uint8_t v6 = dst->family == AF_INET6;
 	const struct nft_value port = LB_KEY(MAP_TAKEN, flow->orig.proto, flow->orig.dport);
 
-	return is_service_vip(lb, to) ||
+	return is_service_vip(lb, dst) ||
 	       (elements_find_desired(&lb->elements, MAP_PORT + v6, &port) &&
 		!elements_find_desired(&lb->elements, MAP_TAKEN, &port) &&
-		conntrack_dst_is_local(to));
+		conntrack_dst_is_local(dst));
 }
 
 static bool should_delete_conntrack_flow(const struct load_balancer *lb,
 					 const struct conntrack_entry *flow)
 {
-	const struct conntrack_flush *f = &lb->forget;
+	const struct conntrack_flush *f = &lb->ct_flush;
 	static const struct ip_addr none = { 0 };
 	const bool answered = flow->status & IPS_SEEN_REPLY;
 
@@ -87,13 +87,13 @@ static bool should_delete_conntrack_flow(const struct load_balancer *lb,
 
 /* ---- the conntrack dump ---------------------------------------------------- */
 
-static void clear_stale_backends(struct hash_table *lost)
+static void clear_stale_backends(struct hash_table *backends)
 {
-	for (struct hash_node *n = hash_table_iterate(lost, NULL), *next; n; n = next) {
-		next = hash_table_iterate(lost, n);
+	for (struct hash_node *n = hash_table_iterate(backends, NULL), *next; n; n = next) {
+		next = hash_table_iterate(backends, n);
 		free(HASH_ENTRY(struct stale_backend, node, n));
 	}
-	hash_table_clear(lost);
+	hash_table_clear(backends);
 }
 
 static int delete_conntrack_entry_if_stale(const struct nlmsghdr *nlh, void *data)
@@ -104,14 +104,14 @@ static int delete_conntrack_entry_if_stale(const struct nlmsghdr *nlh, void *dat
 	conntrack_parse_entry(nlh, &flow);
 
 	if (should_delete_conntrack_flow(lb, &flow))
-		conntrack_queue_delete(&lb->forget.to_delete, &flow);
+		conntrack_queue_delete(&lb->ct_flush.to_delete, &flow);
 
 	return 0;
 }
 
 static void end_conntrack_dump(struct load_balancer *lb)
 {
-	struct conntrack_flush *f = &lb->forget;
+	struct conntrack_flush *f = &lb->ct_flush;
 
 	if (!f->nl)
 		return;
@@ -126,14 +126,14 @@ static void end_conntrack_dump(struct load_balancer *lb)
 static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 {
 	struct load_balancer *lb = io->data;
-	struct conntrack_flush *f = &lb->forget;
+	struct conntrack_flush *f = &lb->ct_flush;
 	struct err e;
 	int r = nl_dump_next(f->nl, delete_conntrack_entry_if_stale, lb, &e);
 
 	if (r > 0)
 		return;
 	if (r == 0) {
-		lb->counters.forgotten += f->to_delete.n;
+		lb->counters.flushed_flows += f->to_delete.count;
 		r = conntrack_delete_queued(f->nl, &f->to_delete, &e);
 	}
 	if (r < 0)
@@ -146,7 +146,7 @@ static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 
 static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 {
-	struct conntrack_flush *f = &lb->forget;
+	struct conntrack_flush *f = &lb->ct_flush;
 	int r = nl_open(NETLINK_NETFILTER, &f->nl, e);
 
 	if (r < 0)
@@ -156,8 +156,8 @@ static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 	ev_io_start(lb->loop, &f->io);
 	f->in_dump = f->next_dump;
 	f->next_dump = (struct hash_table){ 0 };
-	f->flushing_untranslated = f->before;
-	f->before = false;
+	f->flushing_untranslated = f->untranslated_queued;
+	f->untranslated_queued = false;
 	conntrack_put_dump(f->nl);
 
 	return nl_dump_begin(f->nl, e);
@@ -167,11 +167,12 @@ void lb_start_conntrack_flush(struct load_balancer *lb)
 {
 	struct err e;
 
-	if (lb->forget.nl || (lb->forget.next_dump.n == 0 && !lb->forget.before))
+	if (lb->ct_flush.nl ||
+	    (lb->ct_flush.next_dump.count == 0 && !lb->ct_flush.untranslated_queued))
 		return;
 	if (conntrack_is_empty()) {
-		lb->forget.before = false;
-		clear_stale_backends(&lb->forget.next_dump);
+		lb->ct_flush.untranslated_queued = false;
+		clear_stale_backends(&lb->ct_flush.next_dump);
 		return;
 	}
 	if (start_conntrack_dump(lb, &e) < 0) {
@@ -183,12 +184,12 @@ void lb_start_conntrack_flush(struct load_balancer *lb)
 void lb_stop_conntrack_flush(struct load_balancer *lb)
 {
 	end_conntrack_dump(lb);
-	clear_stale_backends(&lb->forget.next_dump);
+	clear_stale_backends(&lb->ct_flush.next_dump);
 }
 
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb)
 {
-	lb->forget.before = true;
+	lb->ct_flush.untranslated_queued = true;
 }
 
 /* Queue a flush of @task's flows through @vip, or through published ports if @vip is NULL. */
@@ -196,15 +197,16 @@ static void queue_backend_conntrack_flush(struct load_balancer *lb, const struct
 					  const struct ip_addr *task, enum lb_keeps keeps)
 {
 	static const struct ip_addr none = { 0 };
-	struct stale_backend *l;
+	struct stale_backend *backend;
 
 	if (vip && !ip_is_set(vip))
 		return;
-	l = xcalloc(1, sizeof(*l));
-	l->vip = vip ? *vip : none;
-	l->task = *task;
-	l->keeps = keeps;
-	hash_table_add(&lb->forget.next_dump, &l->node, hash_vip_and_backend(&l->vip, &l->task));
+	backend = xcalloc(1, sizeof(*backend));
+	backend->vip = vip ? *vip : none;
+	backend->task = *task;
+	backend->kept_flows = keeps;
+	hash_table_add(&lb->ct_flush.next_dump, &backend->node,
+		       hash_vip_and_backend(&backend->vip, &backend->task));
 }
 
 /* ---- which connections survive a change of tasks --------------------------- */
@@ -221,17 +223,17 @@ static int compare_retention_by_ip(const void *a, const void *b)
 	const struct backend_retention *x = a, *y = b;
 	int r = ip_cmp(&x->ip, &y->ip);
 
-	return r ? r : (int)x->keeps - (int)y->keeps;
+	return r ? r : (int)x->kept_flows - (int)y->kept_flows;
 }
 
 /* A task that gets new connections of both the VIP and the ports keeps all its existing ones. */
-void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_service *s)
+void lb_collect_backend_addresses(struct kernel_service *next, const struct lb_service *s)
 {
 	uint8_t lowest = LB_RANK_NONE, for_ports = LB_RANK_NONE;
 	size_t n = 0;
 
-	now->n_tasks = 0;
-	now->tasks = xcalloc(2 * s->n_tasks, sizeof(*now->tasks));
+	next->n_tasks = 0;
+	next->tasks = xcalloc(2 * s->n_tasks, sizeof(*next->tasks));
 	for (size_t i = 0; i < s->n_tasks; i++) {
 		lowest = s->tasks[i].rank < lowest ? s->tasks[i].rank : lowest;
 		for_ports = s->tasks[i].port_rank < for_ports ? s->tasks[i].port_rank : for_ports;
@@ -241,104 +243,106 @@ void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_se
 		const bool used = t->rank == lowest && t->port_rank == for_ports &&
 				  lowest != LB_RANK_NONE;
 
-		for (int f = 0; f < 2; f++)
-			if (ip_is_set(&t->ips[f]))
-				now->tasks[n++] =
-					(struct backend_retention){ t->ips[f], used ? LB_KEEPS_ALL
-										    : t->keeps };
+		for (int v6 = 0; v6 < 2; v6++)
+			if (ip_is_set(&t->ips[v6]))
+				next->tasks[n++] = (struct backend_retention){
+					t->ips[v6], used ? LB_KEEPS_ALL : t->kept_flows
+				};
 	}
 	/* If two tasks have the same address, the one that keeps more connections wins. */
-	qsort(now->tasks, n, sizeof(*now->tasks), compare_retention_by_ip);
+	qsort(next->tasks, n, sizeof(*next->tasks), compare_retention_by_ip);
 	for (size_t i = 0; i < n; i++)
-		if (now->n_tasks == 0 ||
-		    !ip_equal(&now->tasks[now->n_tasks - 1].ip, &now->tasks[i].ip))
-			now->tasks[now->n_tasks++] = now->tasks[i];
+		if (next->n_tasks == 0 ||
+		    !ip_equal(&next->tasks[next->n_tasks - 1].ip, &next->tasks[i].ip))
+			next->tasks[next->n_tasks++] = next->tasks[i];
 }
 
-/* Which connections @was keeps now. A removed task may still run on an unreachable host. */
-static enum lb_keeps get_backend_flow_retention(const struct kernel_service *now,
-						const struct backend_retention *was)
+/* Which connections @backend keeps now. A removed task may still run on an unreachable host. */
+static enum lb_keeps get_backend_flow_retention(const struct kernel_service *next,
+						const struct backend_retention *backend)
 {
-	const struct backend_retention *found = now->n_tasks ? bsearch(was, now->tasks,
-								       now->n_tasks, sizeof(*was),
-								       compare_backend_addresses)
-							     : NULL;
+	const struct backend_retention *found =
+		next->n_tasks ? bsearch(backend, next->tasks, next->n_tasks, sizeof(*backend),
+					compare_backend_addresses)
+			      : NULL;
 
-	return found ? found->keeps : LB_KEEPS_TCP;
+	return found ? found->kept_flows : LB_KEEPS_TCP;
 }
 
-static bool has_port_mapping(const struct kernel_service *now, const struct lb_port *was)
+static bool has_port_mapping(const struct kernel_service *next, const struct lb_port *was)
 {
-	for (size_t i = 0; i < now->n_ports; i++) {
-		const struct lb_port *p = &now->ports[i];
+	for (size_t i = 0; i < next->n_ports; i++) {
+		const struct lb_port *p = &next->ports[i];
 
 		if (p->published == was->published && p->proto == was->proto &&
 		    p->target == was->target &&
-		    (!ip_is_set(&p->at.addr) || ip_net_same(&p->at, &was->at)))
+		    (!ip_is_set(&p->host_net.addr) || ip_net_same(&p->host_net, &was->host_net)))
 			return true;
 	}
 
 	return false;
 }
 
-static void flush_removed_backend_flows(struct load_balancer *lb, const struct kernel_service *of,
-					const struct kernel_service *now)
+static void flush_removed_backend_flows(struct load_balancer *lb,
+					const struct kernel_service *current,
+					const struct kernel_service *next)
 {
 	bool lost_port = false;
 
 	/* If a port mapping was removed or changed, its flows are stale for every task. */
-	for (size_t i = 0; i < of->n_ports; i++)
-		lost_port = lost_port || !has_port_mapping(now, &of->ports[i]);
-	for (size_t i = 0; i < of->n_tasks; i++) {
-		const struct backend_retention *was = &of->tasks[i];
-		const enum lb_keeps keeps = get_backend_flow_retention(now, was);
+	for (size_t i = 0; i < current->n_ports; i++)
+		lost_port = lost_port || !has_port_mapping(next, &current->ports[i]);
+	for (size_t i = 0; i < current->n_tasks; i++) {
+		const struct backend_retention *backend = &current->tasks[i];
+		const enum lb_keeps keeps = get_backend_flow_retention(next, backend);
 
 		if (lost_port)
-			queue_backend_conntrack_flush(lb, NULL, &was->ip, LB_KEEPS_TCP);
-		if (keeps <= was->keeps)
+			queue_backend_conntrack_flush(lb, NULL, &backend->ip, LB_KEEPS_TCP);
+		if (keeps <= backend->kept_flows)
 			continue;
-		queue_backend_conntrack_flush(lb, &of->vips_of[was->ip.family == AF_INET6],
-					      &was->ip, keeps);
-		if (of->n_ports > 0)
-			queue_backend_conntrack_flush(lb, NULL, &was->ip, keeps);
+		queue_backend_conntrack_flush(lb,
+					      &current->vip_addrs[backend->ip.family == AF_INET6],
+					      &backend->ip, keeps);
+		if (current->n_ports > 0)
+			queue_backend_conntrack_flush(lb, NULL, &backend->ip, keeps);
 	}
 }
 
 /* The kernel's slots hold the earlier process's tasks. @port: NULL for the VIP */
-static void flush_inherited_backend_flows(struct load_balancer *lb, int f,
+static void flush_inherited_backend_flows(struct load_balancer *lb, int v6,
 					  const struct lb_port *port,
-					  const struct kernel_service *now)
+					  const struct kernel_service *next)
 {
-	const struct ip_addr *vip = &now->vips_of[f];
+	const struct ip_addr *vip = &next->vip_addrs[v6];
 	uint8_t data[ELEMENT_DATA];
 
 	for (uint32_t slot = 0; slot < LB_TASKS; slot++) {
 		const struct nft_value key =
-			port ? LB_KEY(MAP_PORT_TASK + f, port->proto, port->published, slot)
-			     : LB_KEY(MAP_TASK + f, vip, slot);
-		struct backend_retention task = { .ip.family = f ? AF_INET6 : AF_INET };
+			port ? LB_KEY(MAP_PORT_TASK + v6, port->proto, port->published, slot)
+			     : LB_KEY(MAP_TASK + v6, vip, slot);
+		struct backend_retention task = { .ip.family = v6 ? AF_INET6 : AF_INET };
 		enum lb_keeps keeps;
 
-		if (!elements_get_kernel_data(&lb->elements, f + (port ? MAP_PORT_TASK : MAP_TASK),
+		if (!elements_get_kernel_data(&lb->elements, v6 + (port ? MAP_PORT_TASK : MAP_TASK),
 					      &key, data))
 			return;
-		memcpy(task.ip.b, data, ip_size(task.ip.family));
-		keeps = get_backend_flow_retention(now, &task);
+		memcpy(task.ip.bytes, data, ip_size(task.ip.family));
+		keeps = get_backend_flow_retention(next, &task);
 		if (keeps > LB_KEEPS_ALL)
 			queue_backend_conntrack_flush(lb, port ? NULL : vip, &task.ip, keeps);
 	}
 }
 
-void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *of,
-				const struct kernel_service *now)
+void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *current,
+				const struct kernel_service *next)
 {
-	flush_removed_backend_flows(lb, of, now);
-	for (int f = 0; f < 2; f++) {
-		const struct ip_addr *vip = &now->vips_of[f];
+	flush_removed_backend_flows(lb, current, next);
+	for (int v6 = 0; v6 < 2; v6++) {
+		const struct ip_addr *vip = &next->vip_addrs[v6];
 
-		if (ip_is_set(vip) && !ip_equal(vip, &of->vips_of[f]))
-			flush_inherited_backend_flows(lb, f, NULL, now);
-		for (size_t i = 0; of->n_ports == 0 && i < now->n_ports; i++)
-			flush_inherited_backend_flows(lb, f, &now->ports[i], now);
+		if (ip_is_set(vip) && !ip_equal(vip, &current->vip_addrs[v6]))
+			flush_inherited_backend_flows(lb, v6, NULL, next);
+		for (size_t i = 0; current->n_ports == 0 && i < next->n_ports; i++)
+			flush_inherited_backend_flows(lb, v6, &next->ports[i], next);
 	}
 }

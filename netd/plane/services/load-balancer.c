@@ -19,22 +19,23 @@
 
 /* A service's next state, built completely before the current one is released. */
 struct service_build {
-	struct load_balancer *b;
-	const struct lb_service *s;
-	struct kernel_service now;
+	struct load_balancer *lb;
+	const struct lb_service *service;
+	struct kernel_service next;
 };
 
 /* ---- tasks of a family ------------------------------------------------------------------- */
 
-#define WANT(w, ...) lb_add_desired_nft_element(&(w)->b->elements, &(w)->now.elements, __VA_ARGS__)
+#define WANT(w, ...)                                                                               \
+	lb_add_desired_nft_element(&(w)->lb->elements, &(w)->next.elements, __VA_ARGS__)
 
-/* Whether the task can serve @port, or the VIP if @port is NULL, in family @f. */
-static bool backend_is_eligible(const struct lb_task *task, const struct lb_port *port, int f)
+/* Whether the task can serve @port, or the VIP if @port is NULL, in family @v6. */
+static bool backend_is_eligible(const struct lb_task *task, const struct lb_port *port, int v6)
 {
-	if (port && ip_is_set(&port->at.addr) && task->lacks_restricted_ports)
+	if (port && ip_is_set(&port->host_net.addr) && task->lacks_restricted_ports)
 		return false;
 
-	return ip_is_set(&task->ips[f]) && (task->local || !port || !port->host_mode);
+	return ip_is_set(&task->ips[v6]) && (task->local || !port || !port->host_mode);
 }
 
 static uint8_t get_backend_rank(const struct lb_task *task, const struct lb_port *port)
@@ -42,40 +43,40 @@ static uint8_t get_backend_rank(const struct lb_task *task, const struct lb_port
 	return port ? task->port_rank : task->rank;
 }
 
-/* Give each task of the lowest rank a slot. @choice gets the selector chain. Return: count. */
-static uint32_t add_backend_map_slots(struct service_build *w, const struct lb_port *port, int f,
-				      char choice[IFNAMSIZ])
+/* Give each task of the lowest rank a slot. @selector gets the selector chain. Return: count. */
+static uint32_t add_backend_map_slots(struct service_build *build, const struct lb_port *port,
+				      int v6, char selector[IFNAMSIZ])
 {
-	const struct lb_service *s = w->s;
+	const struct lb_service *s = build->service;
 	uint8_t rank = LB_RANK_NONE;
 	bool only_local = false;
 	uint32_t n = 0;
 
 	for (size_t i = 0; i < s->n_tasks; i++)
-		if (backend_is_eligible(&s->tasks[i], port, f) &&
+		if (backend_is_eligible(&s->tasks[i], port, v6) &&
 		    get_backend_rank(&s->tasks[i], port) < rank)
 			rank = get_backend_rank(&s->tasks[i], port);
 	for (size_t i = 0; s->prefer_local && i < s->n_tasks; i++)
 		only_local |= s->tasks[i].local && get_backend_rank(&s->tasks[i], port) == rank &&
-			      backend_is_eligible(&s->tasks[i], port, f);
+			      backend_is_eligible(&s->tasks[i], port, v6);
 	for (size_t i = 0; rank < LB_RANK_NONE && i < s->n_tasks && n < LB_TASKS; i++) {
-		const struct ip_addr *ip = &s->tasks[i].ips[f];
+		const struct ip_addr *ip = &s->tasks[i].ips[v6];
 
 		if (get_backend_rank(&s->tasks[i], port) != rank ||
-		    !backend_is_eligible(&s->tasks[i], port, f) ||
+		    !backend_is_eligible(&s->tasks[i], port, v6) ||
 		    (only_local && !s->tasks[i].local))
 			continue;
 		if (port)
-			WANT(w, MAP_PORT_TASK + f, port->proto, port->published, n++, ip);
+			WANT(build, MAP_PORT_TASK + v6, port->proto, port->published, n++, ip);
 		else
-			WANT(w, MAP_TASK + f, &s->vips[f], n++, ip);
+			WANT(build, MAP_TASK + v6, &s->vips[v6], n++, ip);
 		/* Hairpin: a local task may be selected for its own connection. */
 		if (s->tasks[i].local)
-			WANT(w, MAP_SELF + f, ip, ip);
+			WANT(build, MAP_SELF + v6, ip, ip);
 	}
 	(void)lb_backend_chain_name(&(struct selector_chain){ (uint16_t)n, n > 0 && s->affinity,
 							      n > 0 && port },
-				    choice);
+				    selector);
 
 	return n;
 }
@@ -83,22 +84,25 @@ static uint32_t add_backend_map_slots(struct service_build *w, const struct lb_p
 /* ---- the VIP, and ports -------------------------------------------------- */
 
 /* Containers arrive on the network's bridge, and the host's own connections on lo. */
-static void add_vip_nft_elements(struct service_build *w, int f)
+static void add_vip_nft_elements(struct service_build *build, int v6)
 {
-	const struct ip_addr *vip = &w->s->vips[f], *own = &w->s->own[f];
-	char choice[IFNAMSIZ];
+	const struct ip_addr *vip = &build->service->vips[v6],
+			     *node_ip = &build->service->node_ips[v6];
+	char selector[IFNAMSIZ];
 
-	if (!ip_is_set(vip) || !w->s->bridge[0])
+	if (!ip_is_set(vip) || !build->service->bridge[0])
 		return;
-	(void)add_backend_map_slots(w, NULL, f, choice);
-	WANT(w, MAP_VIP + f, w->s->bridge, vip, choice);
-	WANT(w, MAP_VIP + f, "lo", vip, choice);
-	if (ip_is_set(own))
-		WANT(w, MAP_OWN + f, vip, own);
+	(void)add_backend_map_slots(build, NULL, v6, selector);
+	WANT(build, MAP_VIP + v6, build->service->bridge, vip, selector);
+	WANT(build, MAP_VIP + v6, "lo", vip, selector);
+	if (ip_is_set(node_ip))
+		WANT(build, MAP_OWN + v6, vip, node_ip);
 	/* WireGuard fragments its own packets. */
-	if (!w->s->encrypted && w->b->path_mtu > TCP6_HEADERS && w->b->path_mtu < w->s->mtu)
-		WANT(w, MAP_MSS + f, vip, w->b->path_mtu - (f ? TCP6_HEADERS : TCP4_HEADERS));
-	lb_add_desired_vip(w->b, &w->now.vips, w->s->bridge, vip);
+	if (!build->service->encrypted && build->lb->path_mtu > TCP6_HEADERS &&
+	    build->lb->path_mtu < build->service->mtu)
+		WANT(build, MAP_MSS + v6, vip,
+		     build->lb->path_mtu - (v6 ? TCP6_HEADERS : TCP4_HEADERS));
+	lb_add_desired_vip(build->lb, &build->next.vip_elements, build->service->bridge, vip);
 }
 
 static void add_restricted_port(struct kernel_service *s, const struct lb_port *port,
@@ -112,39 +116,39 @@ static void add_restricted_port(struct kernel_service *s, const struct lb_port *
 }
 
 /* A port without an eligible task rejects connections, unless the service has other tasks. */
-static void add_published_port_nft_elements(struct service_build *w, const struct lb_port *port,
-					    int f)
+static void add_published_port_nft_elements(struct service_build *build, const struct lb_port *port,
+					    int v6)
 {
 	bool has_tasks = port->host_mode;
-	char choice[IFNAMSIZ];
+	char selector[IFNAMSIZ];
 
-	if (ip_is_set(&port->at.addr) && (port->at.addr.family == AF_INET6) != f)
+	if (ip_is_set(&port->host_net.addr) && (port->host_net.addr.family == AF_INET6) != v6)
 		return;
-	WANT(w, MAP_TARGET, port->proto, port->published, port->target);
-	for (size_t i = 0; i < w->s->n_tasks; i++)
-		has_tasks = has_tasks || w->s->tasks[i].rank != LB_RANK_NONE;
-	if (add_backend_map_slots(w, port, f, choice) == 0 && has_tasks)
+	WANT(build, MAP_TARGET, port->proto, port->published, port->target);
+	for (size_t i = 0; i < build->service->n_tasks; i++)
+		has_tasks = has_tasks || build->service->tasks[i].rank != LB_RANK_NONE;
+	if (add_backend_map_slots(build, port, v6, selector) == 0 && has_tasks)
 		return;
-	if (ip_is_set(&port->at.addr))
-		add_restricted_port(&w->now, port, choice);
+	if (ip_is_set(&port->host_net.addr))
+		add_restricted_port(&build->next, port, selector);
 	else
-		WANT(w, MAP_PORT + f, port->proto, port->published, choice);
+		WANT(build, MAP_PORT + v6, port->proto, port->published, selector);
 }
 
-static void add_narrow_task(struct kernel_service *s, const struct ip_addr *ip, uint32_t path_mtu)
+static void add_low_mtu_task(struct kernel_service *s, const struct ip_addr *ip, uint32_t path_mtu)
 {
-	s->narrow_tasks =
-		xreallocarray(s->narrow_tasks, s->n_narrow_tasks + 1, sizeof(*s->narrow_tasks));
-	s->narrow_tasks[s->n_narrow_tasks++] = (struct narrow_task){ *ip, path_mtu };
+	s->low_mtu_tasks =
+		xreallocarray(s->low_mtu_tasks, s->n_low_mtu_tasks + 1, sizeof(*s->low_mtu_tasks));
+	s->low_mtu_tasks[s->n_low_mtu_tasks++] = (struct low_mtu_task){ *ip, path_mtu };
 }
 
-static bool has_same_narrow_tasks(const struct kernel_service *a, const struct kernel_service *b)
+static bool has_same_low_mtu_tasks(const struct kernel_service *a, const struct kernel_service *b)
 {
-	if (a->n_narrow_tasks != b->n_narrow_tasks)
+	if (a->n_low_mtu_tasks != b->n_low_mtu_tasks)
 		return false;
-	for (size_t i = 0; i < a->n_narrow_tasks; i++)
-		if (!ip_equal(&a->narrow_tasks[i].ip, &b->narrow_tasks[i].ip) ||
-		    a->narrow_tasks[i].path_mtu != b->narrow_tasks[i].path_mtu)
+	for (size_t i = 0; i < a->n_low_mtu_tasks; i++)
+		if (!ip_equal(&a->low_mtu_tasks[i].ip, &b->low_mtu_tasks[i].ip) ||
+		    a->low_mtu_tasks[i].path_mtu != b->low_mtu_tasks[i].path_mtu)
 			return false;
 
 	return true;
@@ -155,134 +159,136 @@ static bool has_same_narrow_tasks(const struct kernel_service *a, const struct k
  * get no new connections are included. If a container has taken over an address from a dead node,
  * the live one must win, so it is added last.
  */
-static void add_remote_backend_fwmarks(struct service_build *w, int family, bool alive)
+static void add_remote_backend_fwmarks(struct service_build *build, int family, bool alive)
 {
-	for (size_t i = 0; i < w->s->n_tasks; i++) {
-		const struct lb_task *task = &w->s->tasks[i];
+	for (size_t i = 0; i < build->service->n_tasks; i++) {
+		const struct lb_task *task = &build->service->tasks[i];
 		uint32_t path_mtu;
 
 		if (task->local || !ip_is_set(&task->ips[family]) ||
 		    (task->rank != LB_RANK_NONE) != alive)
 			continue;
-		path_mtu = lb_get_path_mtu(w->b, &task->node);
+		path_mtu = lb_get_path_mtu(build->lb, &task->node);
 		if (path_mtu)
-			add_narrow_task(&w->now, &task->ips[family], path_mtu);
-		if (w->s->encrypted)
-			WANT(w, MAP_ENCRYPTED + family, &task->ips[family]);
-		if (family == 0 && w->s->mtu > TCP4_HEADERS)
-			WANT(w, MAP_MSS, &task->ips[0],
-			     lb_limit_to_path_mtu(w->s->mtu, path_mtu, 0) - TCP4_HEADERS);
-		WANT(w, MAP_AWAY + family, &task->ips[family],
-		     mesh_get_node_fwmark(w->b, &task->node, &task->vtep));
+			add_low_mtu_task(&build->next, &task->ips[family], path_mtu);
+		if (build->service->encrypted)
+			WANT(build, MAP_ENCRYPTED + family, &task->ips[family]);
+		if (family == 0 && build->service->mtu > TCP4_HEADERS)
+			WANT(build, MAP_MSS, &task->ips[0],
+			     lb_limit_to_path_mtu(build->service->mtu, path_mtu, 0) - TCP4_HEADERS);
+		WANT(build, MAP_AWAY + family, &task->ips[family],
+		     mesh_get_node_fwmark(build->lb, &task->node, &task->vtep));
 	}
 }
 
 /* Masquerade the clients of published ports towards the tasks that have no route to them. */
-static void add_routeless_backends(struct service_build *w, int f)
+static void add_routeless_backends(struct service_build *build, int v6)
 {
-	for (size_t i = 0; w->s->n_ports > 0 && i < w->s->n_tasks; i++)
-		if (w->s->tasks[i].routeless && ip_is_set(&w->s->tasks[i].ips[f]))
-			WANT(w, MAP_ROUTELESS + f, &w->s->tasks[i].ips[f]);
+	for (size_t i = 0; build->service->n_ports > 0 && i < build->service->n_tasks; i++)
+		if (build->service->tasks[i].no_default_route &&
+		    ip_is_set(&build->service->tasks[i].ips[v6]))
+			WANT(build, MAP_ROUTELESS + v6, &build->service->tasks[i].ips[v6]);
 }
 
 /* ---- the service --------------------------------------------------------- */
 
-static void release_service_nft_elements(struct load_balancer *lb, struct kernel_service *of)
+static void release_service_nft_elements(struct load_balancer *lb, struct kernel_service *current)
 {
-	element_list_unref_all(&lb->elements, &of->elements);
-	element_list_unref_all(&lb->elements, &of->bound);
-	element_list_unref_all(&lb->vips, &of->vips);
-	if (of->n_ports > 0)
+	element_list_unref_all(&lb->elements, &current->elements);
+	element_list_unref_all(&lb->elements, &current->restricted_elements);
+	element_list_unref_all(&lb->vips, &current->vip_elements);
+	if (current->n_ports > 0)
 		routing_mesh_unref(lb);
-	free(of->tasks);
-	free(of->narrow_tasks);
-	free(of->ports);
-	free(of->restricted);
-	free(of->clients);
+	free(current->tasks);
+	free(current->low_mtu_tasks);
+	free(current->ports);
+	free(current->restricted);
+	free(current->allow_ingress);
 }
 
-/* A service with DNS round robin has no VIP.  @f: 0: IPv4; 1: IPv6 */
-static bool service_has_ip_family(const struct lb_service *s, int f)
+/* A service with DNS round robin has no VIP.  @v6: 0: IPv4; 1: IPv6 */
+static bool service_has_ip_family(const struct lb_service *s, int v6)
 {
-	bool has = ip_is_set(&s->vips[f]);
+	bool has = ip_is_set(&s->vips[v6]);
 
 	for (size_t i = 0; !has && i < s->n_tasks; i++)
-		has = ip_is_set(&s->tasks[i].ips[f]);
+		has = ip_is_set(&s->tasks[i].ips[v6]);
 
 	return has;
 }
 
-static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_service *of,
+static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_service *current,
 					const struct lb_service *s, struct err *e)
 {
-	struct service_build w = { .b = lb, .s = s, .now = { .id = of->id } };
-	struct kernel_service *now = &w.now;
-	bool everywhere = false;
+	struct service_build build = { .lb = lb, .service = s, .next = { .id = current->id } };
+	struct kernel_service *next = &build.next;
+	bool uses_mesh = false;
 	int r = 0;
 
-	lb_collect_backend_addresses(now, s);
-	now->ports = xmemdup(s->ports, s->n_ports * sizeof(*now->ports));
-	now->n_ports = s->n_ports;
+	lb_collect_backend_addresses(next, s);
+	next->ports = xmemdup(s->ports, s->n_ports * sizeof(*next->ports));
+	next->n_ports = s->n_ports;
 	for (size_t i = 0; i < s->n_ports; i++)
-		now->ports[i].host_mode |= lb_get_mesh_limit(lb) != NULL;
-	memcpy(now->vips_of, s->vips, sizeof(now->vips_of));
-	memcpy(now->bridge, s->bridge, sizeof(now->bridge));
-	memcpy(now->subnets, s->subnets, sizeof(now->subnets));
-	now->mtu = s->mtu;
-	now->encrypted = s->n_ports > 0 && s->encrypted;
+		next->ports[i].host_mode |= lb_get_mesh_limit(lb) != NULL;
+	memcpy(next->vip_addrs, s->vips, sizeof(next->vip_addrs));
+	memcpy(next->bridge, s->bridge, sizeof(next->bridge));
+	memcpy(next->subnets, s->subnets, sizeof(next->subnets));
+	next->mtu = s->mtu;
+	next->encrypted = s->n_ports > 0 && s->encrypted;
 	if (s->n_ports > 0)
 		r = routing_mesh_ref(lb);
 	if (r < 0) {
-		release_service_nft_elements(lb, now);
+		release_service_nft_elements(lb, next);
 		return err_sys(e, -r, "balance service %s", s->name);
 	}
 	/* First, because elements are sent in this order. */
-	lb_add_desired_client_filter(lb, of, now, s->clients);
+	lb_add_desired_client_filter(lb, current, next, s->allow_ingress);
 	/* Internal networks have no default route, so their clients are masqueraded. */
 	if (s->internal && s->n_ports > 0 && s->bridge[0])
-		WANT(&w, MAP_INTERNAL, s->bridge);
-	for (int f = 0; f < 2; f++) {
-		add_vip_nft_elements(&w, f);
-		add_routeless_backends(&w, f);
+		WANT(&build, MAP_INTERNAL, s->bridge);
+	for (int v6 = 0; v6 < 2; v6++) {
+		add_vip_nft_elements(&build, v6);
+		add_routeless_backends(&build, v6);
 		for (size_t i = 0; i < s->n_ports; i++) {
-			everywhere |= !now->ports[i].host_mode;
-			add_published_port_nft_elements(&w, &now->ports[i], f);
+			uses_mesh |= !next->ports[i].host_mode;
+			add_published_port_nft_elements(&build, &next->ports[i], v6);
 		}
-		if (!everywhere)
+		if (!uses_mesh)
 			continue;
-		add_remote_backend_fwmarks(&w, f, false);
-		add_remote_backend_fwmarks(&w, f, true);
+		add_remote_backend_fwmarks(&build, v6, false);
+		add_remote_backend_fwmarks(&build, v6, true);
 	}
-	lb_bind_restricted_ports(lb, now);
-	lb_queue_conntrack_flushes(lb, of, now);
-	for (int f = 0; f < 2; f++)
-		now->publishes[f] = s->n_ports > 0 && service_has_ip_family(s, f);
-	if (now->n_ports != of->n_ports || (now->n_ports > 0 && now->mtu != of->mtu) ||
-	    !has_same_narrow_tasks(now, of) || !ip_net_same(&now->subnets[0], &of->subnets[0]) ||
-	    !ip_net_same(&now->subnets[1], &of->subnets[1]) ||
-	    (s->encrypted && strcmp(now->bridge, of->bridge) != 0) ||
-	    memcmp(now->publishes, of->publishes, sizeof(now->publishes)) != 0)
-		lb->mesh.check = lb->changed = true;
-	release_service_nft_elements(lb, of);
-	now->node = of->node;
-	*of = *now;
+	lb_bind_restricted_ports(lb, next);
+	lb_queue_conntrack_flushes(lb, current, next);
+	for (int v6 = 0; v6 < 2; v6++)
+		next->publishes[v6] = s->n_ports > 0 && service_has_ip_family(s, v6);
+	if (next->n_ports != current->n_ports || (next->n_ports > 0 && next->mtu != current->mtu) ||
+	    !has_same_low_mtu_tasks(next, current) ||
+	    !ip_net_same(&next->subnets[0], &current->subnets[0]) ||
+	    !ip_net_same(&next->subnets[1], &current->subnets[1]) ||
+	    (s->encrypted && strcmp(next->bridge, current->bridge) != 0) ||
+	    memcmp(next->publishes, current->publishes, sizeof(next->publishes)) != 0)
+		lb->mesh.is_dirty = lb->needs_flush = true;
+	release_service_nft_elements(lb, current);
+	next->node = current->node;
+	*current = *next;
 
 	return 0;
 }
 
-static void withdraw_service_from_kernel(struct load_balancer *lb, struct kernel_service *of)
+static void withdraw_service_from_kernel(struct load_balancer *lb, struct kernel_service *current)
 {
-	lb_queue_conntrack_flushes(lb, of, &(struct kernel_service){ .n_tasks = 0 });
-	if (of->n_ports > 0)
-		lb->mesh.check = lb->changed = true;
-	release_service_nft_elements(lb, of);
+	lb_queue_conntrack_flushes(lb, current, &(struct kernel_service){ .n_tasks = 0 });
+	if (current->n_ports > 0)
+		lb->mesh.is_dirty = lb->needs_flush = true;
+	release_service_nft_elements(lb, current);
 }
 
 /* ---- services ------------------------------------------------------------------------- */
 
 static uint32_t hash_service_id(const struct definition_id *id)
 {
-	return hash_table_fnv1a(id->b, sizeof(id->b));
+	return hash_table_fnv1a(id->bytes, sizeof(id->bytes));
 }
 
 static struct kernel_service *find_lb_service(const struct load_balancer *lb,
@@ -309,18 +315,18 @@ static void delete_lb_service(struct load_balancer *lb, struct kernel_service *s
 
 int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct err *e)
 {
-	struct kernel_service *of = find_lb_service(lb, &s->id);
-	const bool is_new = !of;
+	struct kernel_service *current = find_lb_service(lb, &s->id);
+	const bool is_new = !current;
 	int r;
 
 	if (is_new) {
-		of = xcalloc(1, sizeof(*of));
-		of->id = s->id;
-		hash_table_add(&lb->services, &of->node, hash_service_id(&s->id));
+		current = xcalloc(1, sizeof(*current));
+		current->id = s->id;
+		hash_table_add(&lb->services, &current->node, hash_service_id(&s->id));
 	}
-	r = rebuild_service_nft_elements(lb, of, s, e);
+	r = rebuild_service_nft_elements(lb, current, s, e);
 	if (r < 0 && is_new)
-		delete_lb_service(lb, of);
+		delete_lb_service(lb, current);
 
 	return r;
 }
@@ -352,7 +358,7 @@ void lb_end_startup_resync(struct load_balancer *lb)
 {
 	elements_mark_desired_complete(&lb->elements);
 	elements_mark_desired_complete(&lb->vips);
-	lb->mesh.check = lb->changed = true;
+	lb->mesh.is_dirty = lb->needs_flush = true;
 	/* The earlier process may have exited before it flushed them. */
 	lb_queue_pre_dnat_flow_flush(lb);
 }
@@ -369,14 +375,14 @@ void lb_free(struct load_balancer *lb)
 	while ((n = hash_table_iterate(&lb->services, NULL)))
 		delete_lb_service(lb, HASH_ENTRY(struct kernel_service, node, n));
 	hash_table_clear(&lb->services);
-	element_list_unref_all(&lb->elements, &lb->taken);
+	element_list_unref_all(&lb->elements, &lb->host_listeners);
 	routing_mesh_free(lb);
 	lb_stop_conntrack_flush(lb);
 	elements_free_nft_cache(&lb->elements);
 	elements_free_nft_cache(&lb->vips);
-	free(lb->choices.names);
+	free(lb->selectors.names);
 	nl_close(lb->nft);
-	nl_close(lb->route);
+	nl_close(lb->rtnl);
 	free(lb);
 }
 
@@ -394,7 +400,7 @@ int lb_new(struct ev_loop *loop, struct plane *p, struct load_balancer **ret, st
 	lb->plane = p;
 	r = nl_open(NETLINK_NETFILTER, &lb->nft, e);
 	if (r == 0)
-		r = nl_open(NETLINK_ROUTE, &lb->route, e);
+		r = nl_open(NETLINK_ROUTE, &lb->rtnl, e);
 	if (r == 0)
 		r = lb_load_kernel_state(lb, e);
 	if (r == 0)
@@ -423,10 +429,10 @@ static const struct metric lb_metrics[] = {
 		  "Kernel objects repaired after drift", struct lb_counters, repaired_elements),
 	LABEL_ROW(METRIC_COUNTER, "heddle_netd_balance_repaired_total", "what=\"addresses\"", NULL,
 		  struct lb_counters, repaired_addresses),
-	LB_COUNTER("comparisons", "Full reconciliations with the kernel", comparisons),
+	LB_COUNTER("comparisons", "Full reconciliations with the kernel", full_resyncs),
 	LB_COUNTER("overruns", "Times that netlink notifications were lost", overruns),
 	LB_COUNTER("failures", "Changes that the kernel refused", failures),
-	LB_COUNTER("forgotten", "Conntrack entries flushed for removed tasks", forgotten),
+	LB_COUNTER("forgotten", "Conntrack entries flushed for removed tasks", flushed_flows),
 	GAUGE_ROW("heddle_netd_balance_services", "Services whose connections this node balances",
 		  struct lb_counters, services),
 	GAUGE_ROW("heddle_netd_balance_elements", "Desired nftables map elements",

@@ -42,7 +42,8 @@ struct lb_port {
 	uint16_t published, target;
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	bool host_mode;
-	struct ip_net at; /* restricted to the host's addresses in this network; unset: at all */
+	struct ip_net
+		host_net; /* restricted to the host's addresses in this network; unset: at all */
 };
 
 #define LB_RANK_NONE UINT8_MAX
@@ -59,11 +60,11 @@ struct lb_task {
 	struct node_id node;
 	struct ip_addr vtep;	     /* of its node */
 	bool local;		     /* on this node */
-	bool routeless;		     /* it is local, and has no default route to reply by */
+	bool no_default_route;	     /* it is local, and has no default route to reply by */
 	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
 	uint8_t rank;	   /* the lowest rank gets new connections; LB_RANK_NONE never does */
 	uint8_t port_rank; /* the same for published ports; LB_RANK_NONE only together with @rank */
-	enum lb_keeps keeps;
+	enum lb_keeps kept_flows;
 };
 
 /* Everything is borrowed for the call. */
@@ -71,16 +72,16 @@ struct lb_service {
 	struct definition_id id;
 	const char *name; /* for comments */
 	struct network_id network;
-	char bridge[IFNAMSIZ];	  /* "": this node does not serve the network */
-	struct ip_addr vips[2];	  /* IPv4, IPv6; unset: none */
-	struct ip_addr own[2];	  /* this node's addresses in the network; unset: none yet */
-	struct ip_net subnets[2]; /* the network's: IPv4, IPv6; unset: none */
-	uint32_t mtu;	     /* the network's, for packets through the routing mesh; 0: unknown */
-	bool internal;	     /* the network is internal */
-	bool encrypted;	     /* the network uses WireGuard of its own */
-	bool affinity;	     /* hash only the client's address */
-	const char *clients; /* the allow-ingress list that restricts @ports; NULL: none */
-	bool prefer_local;   /* of the tasks with the lowest rank, use this node's if it has any */
+	char bridge[IFNAMSIZ];	    /* "": this node does not serve the network */
+	struct ip_addr vips[2];	    /* IPv4, IPv6; unset: none */
+	struct ip_addr node_ips[2]; /* this node's addresses in the network; unset: none yet */
+	struct ip_net subnets[2];   /* the network's: IPv4, IPv6; unset: none */
+	uint32_t mtu;	/* the network's, for packets through the routing mesh; 0: unknown */
+	bool internal;	/* the network is internal */
+	bool encrypted; /* the network uses WireGuard of its own */
+	bool affinity;	/* hash only the client's address */
+	const char *allow_ingress; /* the allow-ingress list that restricts @ports; NULL: none */
+	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct lb_port *ports;
 	size_t n_ports;
 	const struct lb_task *tasks; /* in the same order on every node */
@@ -191,10 +192,10 @@ const char *lb_last_error(const struct load_balancer *lb);
 struct lb_counters {
 	uint64_t repaired_elements;  /* drift caused by other programs and repaired */
 	uint64_t repaired_addresses; /* VIPs of bridges */
-	uint64_t comparisons;	     /* full reconciliations */
+	uint64_t full_resyncs;	     /* full reconciliations */
 	uint64_t overruns;	     /* notifications were lost */
 	uint64_t failures;	     /* changes that the kernel refused */
-	uint64_t forgotten;	     /* conntrack entries deleted */
+	uint64_t flushed_flows;	     /* conntrack entries deleted */
 	/* Gauges. */
 	uint32_t services, elements;
 };

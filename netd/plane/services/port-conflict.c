@@ -30,24 +30,24 @@ static bool is_unprivileged_listener(const struct listener *l)
 }
 
 struct listener_scan {
-	struct load_balancer *b;
-	struct element_list taken;
+	struct load_balancer *lb;
+	struct element_list host_listeners;
 };
 
 static bool exempt_port_with_host_listener(const struct publish_port *port,
 					   const struct listener *l, void *data)
 {
-	struct listener_scan *look = data;
+	struct listener_scan *scan = data;
 
 	/* A socket that is only bound may be a client's, and Podman's DNAT precedes the service's anyway. */
 	if (l->is_only_bound || is_unprivileged_listener(l))
 		return false;
-	lb_add_desired_nft_element(&look->b->elements, &look->taken,
-				   l->is_local ? MAP_TAKEN_LOCAL : MAP_TAKEN, port->proto,
+	lb_add_desired_nft_element(&scan->lb->elements, &scan->host_listeners,
+				   l->is_loopback ? MAP_TAKEN_LOCAL : MAP_TAKEN, port->proto,
 				   port->host_port);
 
 	/* After a loopback listener keep scanning: another may listen on all addresses. */
-	return !l->is_local;
+	return !l->is_loopback;
 }
 
 /* The published ports, once for each family. The caller frees *@ret. Return: their number. */
@@ -61,12 +61,12 @@ static size_t list_published_ports(const struct load_balancer *lb, struct publis
 			HASH_ENTRY(const struct kernel_service, node, node);
 
 		for (size_t k = 0; k < s->n_ports; k++)
-			for (int f = 0; f < 2; f++) {
+			for (int v6 = 0; v6 < 2; v6++) {
 				*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 				(*ret)[n++] = (struct publish_port){
 					.proto = s->ports[k].proto,
 					.host_port = s->ports[k].published,
-					.host_ip.family = f ? AF_INET6 : AF_INET,
+					.host_ip.family = v6 ? AF_INET6 : AF_INET,
 				};
 			}
 	}
@@ -77,21 +77,21 @@ static size_t list_published_ports(const struct load_balancer *lb, struct publis
 int lb_scan_host_listeners(struct load_balancer *lb, struct err *e)
 {
 	AUTO_FREE struct publish_port *ports = NULL;
-	struct listener_scan look = { .b = lb };
+	struct listener_scan scan = { .lb = lb };
 	struct publish p = { 0 };
 	int r;
 
 	p.n_ports = list_published_ports(lb, &ports);
 	p.ports = ports;
-	r = p.n_ports ? for_each_shadowed_listener(&p, exempt_port_with_host_listener, &look, e)
+	r = p.n_ports ? for_each_shadowed_listener(&p, exempt_port_with_host_listener, &scan, e)
 		      : 0;
 	/* An incomplete scan must not give a listener's port to a service. */
 	if (r < 0) {
-		element_list_unref_all(&lb->elements, &look.taken);
+		element_list_unref_all(&lb->elements, &scan.host_listeners);
 		return r;
 	}
-	element_list_unref_all(&lb->elements, &lb->taken);
-	lb->taken = look.taken;
+	element_list_unref_all(&lb->elements, &lb->host_listeners);
+	lb->host_listeners = scan.host_listeners;
 
 	return 0;
 }
@@ -104,7 +104,7 @@ static bool describe_listening_process(const struct publish_port *, const struct
 	char *ret = data, text[SOCKET_OWNER_STRLEN];
 
 	/* A loopback listener leaves the port to the service on all external addresses. */
-	if (l->is_local || is_unprivileged_listener(l))
+	if (l->is_loopback || is_unprivileged_listener(l))
 		return false;
 	if (l->proxy_pid)
 		(void)port_proxy_describe_container(l->proxy_pid, "", text);

@@ -122,9 +122,9 @@ int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e);
 
 /* A chain that selects one of a fixed number of tasks by a hash. */
 struct selector_chain {
-	uint16_t tasks; /* 0: connections are refused */
-	bool affinity;	/* hash only the client's address */
-	bool port;	/* for a published port, not a VIP */
+	uint16_t n_tasks; /* 0: connections are refused */
+	bool affinity;	  /* hash only the client's address */
+	bool is_for_port; /* for a published port, not a VIP */
 };
 
 /* The name identifies the rules: if a version changes the rules, it must change the name. */
@@ -133,7 +133,7 @@ const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAM
 /* The selector chains that exist in the kernel. */
 struct selector_chains {
 	char (*names)[IFNAMSIZ];
-	size_t n, capacity;
+	size_t count, capacity;
 };
 
 /* List the selector chains and rewrite damaged ones. Return: how many were, or an errno. */
@@ -151,15 +151,16 @@ int lb_prune_backend_chains(struct selector_chains *c, struct nl *nl,
 struct stale_backend {
 	struct hash_node node;
 	struct ip_addr vip, task;
-	enum lb_keeps keeps;
+	enum lb_keeps kept_flows;
 };
 
 /* Conntrack entries are dumped and deleted incrementally; see conntrack-flush.c. */
 struct conntrack_flush {
-	struct hash_table next_dump;	    /* backends to flush in the next dump */
-	struct hash_table in_dump;	    /* backends to flush in the running dump */
-	bool before, flushing_untranslated; /* likewise, for flows that predate their service */
-	struct nl *nl;			    /* NULL: no dump is running */
+	struct hash_table next_dump; /* backends to flush in the next dump */
+	struct hash_table in_dump;   /* backends to flush in the running dump */
+	bool untranslated_queued,
+		flushing_untranslated; /* likewise, for flows that predate their service */
+	struct nl *nl;		       /* NULL: no dump is running */
 	ev_io io;
 	struct conntrack_delete_queue to_delete;
 };
@@ -169,9 +170,9 @@ struct mesh_node {
 	struct hash_node node;
 	struct node_id id;
 	struct ip_addr vtep;
-	uint16_t number; /* its conntrack zone and fwmark; 0: no ports are published */
+	uint16_t ct_zone; /* its conntrack zone and fwmark; 0: no ports are published */
 	struct element_list elements;
-	struct element_list encryption; /* its element for WireGuard, if the pair has switched */
+	struct element_list wg_elements; /* its element for WireGuard, if the pair has switched */
 	uint32_t path_mtu;	/* inside VXLAN, by lb_update_path_mtus(); 0: no limit is known */
 	int64_t path_mtu_until; /* ms, of clock.h */
 };
@@ -179,14 +180,14 @@ struct mesh_node {
 struct mesh {
 	struct hash_table nodes; /* by id */
 	struct node_id self;
-	uint16_t port;	  /* VXLAN port; 0 before lb_set_local_mesh_node() */
-	uint32_t users;	  /* services with published ports */
-	bool served;	  /* the data plane has the mesh network */
-	bool families[2]; /* IPv4, IPv6: used by a published port */
-	bool check;
+	uint16_t vxlan_port; /* VXLAN port; 0 before lb_set_local_mesh_node() */
+	uint32_t n_services; /* services with published ports */
+	bool served;	     /* the data plane has the mesh network */
+	bool families[2];    /* IPv4, IPv6: used by a published port */
+	bool is_dirty;
 	bool is_probed;
-	struct err limit;		 /* of lb_get_mesh_limit(); empty: none */
-	bool encrypts;			 /* the mesh needs its VXLAN device for WireGuard */
+	struct err unsupported;		 /* of lb_get_mesh_limit(); empty: none */
+	bool wants_encryption;		 /* the mesh needs its VXLAN device for WireGuard */
 	bool encryption_served;		 /* the data plane has that device */
 	struct err encryption_error;	 /* of the last attempt to set it up; empty: none */
 	struct node_id *encrypted_peers; /* from lb_set_encrypted_peers() */
@@ -197,11 +198,11 @@ struct mesh {
 /* A task's address and which connections it keeps. */
 struct backend_retention {
 	struct ip_addr ip;
-	enum lb_keeps keeps;
+	enum lb_keeps kept_flows;
 };
 
 /* A task of a published port, on a node to which a smaller path MTU was learned. */
-struct narrow_task {
+struct low_mtu_task {
 	struct ip_addr ip;
 	uint32_t path_mtu;
 };
@@ -214,52 +215,52 @@ struct restricted_port {
 struct kernel_service {
 	struct hash_node node;
 	struct definition_id id;
-	struct element_list elements, vips;
+	struct element_list elements, vip_elements;
 	struct lb_port *ports;
 	size_t n_ports;
 	struct restricted_port *restricted; /* those of @ports that are restricted and served */
 	size_t n_restricted;
-	struct element_list bound; /* their elements of MAP_PORT_AT */
+	struct element_list restricted_elements; /* their elements of MAP_PORT_AT */
 	char bridge[IFNAMSIZ];
-	struct ip_addr vips_of[2];
+	struct ip_addr vip_addrs[2];
 	struct ip_net subnets[2];
 	uint32_t mtu;	   /* as in struct lb_service */
 	bool encrypted;	   /* likewise */
 	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
-	struct narrow_task *narrow_tasks;
-	size_t n_narrow_tasks;
-	char *clients;		/* as in struct lb_service; NULL also without ports */
-	bool has_client_chains; /* this process has written them for @clients */
+	struct low_mtu_task *low_mtu_tasks;
+	size_t n_low_mtu_tasks;
+	char *allow_ingress;	/* as in struct lb_service; NULL also without ports */
+	bool has_client_chains; /* this process has written them for @allow_ingress */
 };
 
 struct load_balancer {
 	struct ev_loop *loop;
 	struct plane *plane;
-	struct nl *nft, *route;
-	struct watch *watch;
+	struct nl *nft, *rtnl;
+	struct watch *monitor;
 	struct hash_table services;
 	struct mesh mesh;
-	uint32_t path_mtu;		   /* the smallest of all nodes; 0: no limit is known */
-	int64_t path_mtu_poll_at;	   /* ms, of clock.h */
-	struct element_list taken;	   /* ports with a local listener */
-	struct nft_element_table elements; /* of lb_maps */
-	struct nft_element_table vips;	   /* interface . address, see reconcile.c */
-	bool vips_are_addresses;	   /* IPv4 VIPs are addresses too, not local routes */
-	struct selector_chains choices;
-	struct conntrack_flush forget;
-	bool check_elements, check_vips;
-	bool write_clients; /* a service lacks its client chains */
-	bool changed;	    /* by the caller: flush before the loop sleeps */
-	bool settled;	    /* the table was installed once: later differences are drift */
-	bool held;	    /* the kernel refused a change: wait for the retry timer */
-	uint32_t refusals;  /* consecutive failures; @last_error has the last error */
+	uint32_t path_mtu;		    /* the smallest of all nodes; 0: no limit is known */
+	int64_t path_mtu_poll_at;	    /* ms, of clock.h */
+	struct element_list host_listeners; /* ports with a local listener */
+	struct nft_element_table elements;  /* of lb_maps */
+	struct nft_element_table vips;	    /* interface . address, see reconcile.c */
+	bool vips_are_addresses;	    /* IPv4 VIPs are addresses too, not local routes */
+	struct selector_chains selectors;
+	struct conntrack_flush ct_flush;
+	bool elements_dirty, vips_dirty;
+	bool client_chains_dirty; /* a service lacks its client chains */
+	bool needs_flush;	  /* by the caller: flush before the loop sleeps */
+	bool was_synced;	  /* the table was installed once: later differences are drift */
+	bool awaits_retry;	  /* the kernel refused a change: wait for the retry timer */
+	uint32_t n_failures;	  /* consecutive failures; @last_error has the last error */
 	char last_error[LB_ERROR_STRLEN];
 	ev_prepare prepare;
-	ev_timer reconcile_timer, full;
-	ev_timer listeners; /* runs while any service publishes a port */
-	ev_tstamp repaired_at;
+	ev_timer reconcile_timer, resync_timer;
+	ev_timer listener_timer; /* runs while any service publishes a port */
+	ev_tstamp reconciled_at;
 	struct lb_counters counters;
 };
 
@@ -295,9 +296,9 @@ const char *mesh_device_error(const struct load_balancer *lb);
 
 void routing_mesh_free(struct load_balancer *lb);
 
-/* Add the elements that restrict the ports of @now to @clients, if any.  @was: its previous state */
-void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *was,
-				  struct kernel_service *now, const char *clients);
+/* Add the elements that restrict the ports of @next to @clients, if any.  @current: its previous state */
+void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
+				  struct kernel_service *next, const char *clients);
 /* Write the chains that those elements need; with @all, also repair those written earlier. */
 int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *e);
 /* Delete the chains that no service needs.  The kernel's elements must be up to date. */
@@ -312,10 +313,10 @@ void lb_rebind_restricted_ports(struct load_balancer *lb);
 int lb_scan_host_listeners(struct load_balancer *lb, struct err *e);
 
 /* Collect the addresses of a service's tasks, and which connections each keeps. */
-void lb_collect_backend_addresses(struct kernel_service *now, const struct lb_service *s);
-/* Queue a conntrack flush for connections that tasks had in @of and do not keep in @now. */
-void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *of,
-				const struct kernel_service *now);
+void lb_collect_backend_addresses(struct kernel_service *next, const struct lb_service *s);
+/* Queue a conntrack flush for connections that tasks had in @current and do not keep in @next. */
+void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *current,
+				const struct kernel_service *next);
 
 /* Queue a flush of flows to a VIP or published port that began before DNAT was in place. */
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb);

@@ -32,19 +32,20 @@
 
 static bool element_jumps_to_backend_chain(const struct element *el)
 {
-	return el->map == MAP_VIP || el->map == MAP_VIP + 1 || el->map == MAP_PORT ||
-	       el->map == MAP_PORT + 1 || el->map == MAP_PORT_AT || el->map == MAP_PORT_AT + 1;
+	return el->map_id == MAP_VIP || el->map_id == MAP_VIP + 1 || el->map_id == MAP_PORT ||
+	       el->map_id == MAP_PORT + 1 || el->map_id == MAP_PORT_AT ||
+	       el->map_id == MAP_PORT_AT + 1;
 }
 
 /* Whether the change starts DNAT for a VIP or port whose traffic was delivered locally so far. */
 static bool nft_element_enables_dnat(const struct element *el)
 {
-	const bool there = el->state & ELEMENT_IN_KERNEL;
+	const bool in_kernel = el->state & ELEMENT_IN_KERNEL;
 
-	if (el->map == MAP_TAKEN)
-		return there && !el->wanted;
+	if (el->map_id == MAP_TAKEN)
+		return in_kernel && !el->refcount;
 
-	return !there && el->wanted && element_jumps_to_backend_chain(el);
+	return !in_kernel && el->refcount && element_jumps_to_backend_chain(el);
 }
 
 /* A replaced element is deleted and added in one transaction: no packet sees it missing. */
@@ -63,11 +64,11 @@ static int send_nft_element_batch(struct load_balancer *lb, struct err *e)
 	nft_begin_batch(&batch, lb->nft, 0);
 	for (size_t i = 0; i < n; i++)
 		if (nft_element_needs_add(list[i]) && element_jumps_to_backend_chain(list[i]))
-			lb_add_backend_chain(&lb->choices, &batch, (const char *)list[i]->data);
+			lb_add_backend_chain(&lb->selectors, &batch, (const char *)list[i]->data);
 	for (size_t i = 0; i < n; i++)
-		element_put_nft_delete(&batch, lb_maps[list[i]->map], list[i]);
+		element_put_nft_delete(&batch, lb_maps[list[i]->map_id], list[i]);
 	for (size_t i = 0; i < n; i++)
-		element_put_nft_add(&batch, lb_maps[list[i]->map], list[i]);
+		element_put_nft_add(&batch, lb_maps[list[i]->map_id], list[i]);
 	r = nft_commit(&batch, e);
 	for (size_t i = 0; i < n; i++) {
 		if (r == 0)
@@ -84,9 +85,9 @@ static bool nft_element_selects_wireguard(const struct element *el)
 {
 	uint32_t mark;
 
-	if (el->map != MAP_NODE)
-		return el->map == MAP_ENCRYPTED || el->map == MAP_ENCRYPTED + 1 ||
-		       el->map == MAP_ENCRYPTED_BRIDGE;
+	if (el->map_id != MAP_NODE)
+		return el->map_id == MAP_ENCRYPTED || el->map_id == MAP_ENCRYPTED + 1 ||
+		       el->map_id == MAP_ENCRYPTED_BRIDGE;
 	memcpy(&mark, el->key, sizeof(mark));
 
 	return !(mark & MESH_MARK);
@@ -97,18 +98,18 @@ static void order_pending_elements(struct nft_element_table *t)
 {
 	struct element *lists[3] = { NULL }, **ends[3] = { &lists[0], &lists[1], &lists[2] };
 
-	for (struct element *el = t->work; el; el = el->next_work) {
-		const int i = !nft_element_selects_wireguard(el) ? 1 : el->wanted ? 0 : 2;
+	for (struct element *el = t->queue; el; el = el->next_queued) {
+		const int i = !nft_element_selects_wireguard(el) ? 1 : el->refcount ? 0 : 2;
 
 		*ends[i] = el;
-		ends[i] = &el->next_work;
+		ends[i] = &el->next_queued;
 	}
-	t->work_end = &t->work;
+	t->queue_tail = &t->queue;
 	for (int i = 0; i < 3; i++) {
-		*t->work_end = lists[i];
-		t->work_end = lists[i] ? ends[i] : t->work_end;
+		*t->queue_tail = lists[i];
+		t->queue_tail = lists[i] ? ends[i] : t->queue_tail;
 	}
-	*t->work_end = NULL;
+	*t->queue_tail = NULL;
 }
 
 static int send_pending_lb_elements(struct load_balancer *lb, struct err *e)
@@ -116,10 +117,10 @@ static int send_pending_lb_elements(struct load_balancer *lb, struct err *e)
 	int r = 0;
 
 	order_pending_elements(&lb->elements);
-	while (r == 0 && lb->elements.work)
+	while (r == 0 && lb->elements.queue)
 		r = send_nft_element_batch(lb, e);
 	/* Another program has changed the table: a comparison finds the differences. */
-	lb->check_elements = lb->check_elements || r < 0;
+	lb->elements_dirty = lb->elements_dirty || r < 0;
 
 	return r;
 }
@@ -143,20 +144,21 @@ static int dump_lb_maps(struct load_balancer *lb, struct err *e)
 static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 {
 	uint32_t drifted;
-	int made = lb_ensure_vip_chains(lb->nft, e), repaired, r;
+	int created = lb_ensure_vip_chains(lb->nft, e), repaired, r;
 
-	r = made < 0 ? made : lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
+	r = created < 0 ? created : lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
 	if (r < 0)
 		return r;
-	if (made)
+	if (created)
 		lb_queue_pre_dnat_flow_flush(lb);
-	repaired = lb_reconcile_backend_chains(&lb->choices, lb->nft, e);
+	repaired = lb_reconcile_backend_chains(&lb->selectors, lb->nft, e);
 	r = repaired < 0 ? repaired : dump_lb_maps(lb, e);
 	if (r < 0)
 		return r;
-	drifted = elements_end_nft_reconcile(&lb->elements) + (uint32_t)made + (uint32_t)repaired;
-	lb->check_elements = false;
-	if (lb->settled && drifted) {
+	drifted =
+		elements_end_nft_reconcile(&lb->elements) + (uint32_t)created + (uint32_t)repaired;
+	lb->elements_dirty = false;
+	if (lb->was_synced && drifted) {
 		lb->counters.repaired_elements += drifted;
 		log_warning(
 			"repaired the nftables table of services, which was missing or changed");
@@ -170,7 +172,7 @@ static bool backend_chain_is_referenced(const void *data, const char *name)
 	const struct load_balancer *lb = data;
 	const struct hash_node *n = NULL;
 
-	while ((n = hash_table_iterate(&lb->elements.all, n))) {
+	while ((n = hash_table_iterate(&lb->elements.by_key, n))) {
 		const struct element *el = HASH_ENTRY(const struct element, node, n);
 
 		if (element_jumps_to_backend_chain(el) &&
@@ -184,7 +186,7 @@ static bool backend_chain_is_referenced(const void *data, const char *name)
 
 static int prune_unused_backend_chains(struct load_balancer *lb, struct err *e)
 {
-	return lb_prune_backend_chains(&lb->choices, lb->nft, backend_chain_is_referenced, lb, e);
+	return lb_prune_backend_chains(&lb->selectors, lb->nft, backend_chain_is_referenced, lb, e);
 }
 
 /* ---- VIPs ------------------------------------------------------------------------------------ */
@@ -231,12 +233,13 @@ static void adapt_vips_to_arp_ignore(struct load_balancer *lb)
 	lb->vips_are_addresses = addresses;
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
-		struct element_list before = s->vips;
+		struct element_list before = s->vip_elements;
 
-		s->vips = (struct element_list){ .n = 0 };
-		for (int f = 0; f < 2; f++)
-			if (s->bridge[0] && ip_is_set(&s->vips_of[f]))
-				lb_add_desired_vip(lb, &s->vips, s->bridge, &s->vips_of[f]);
+		s->vip_elements = (struct element_list){ .count = 0 };
+		for (int v6 = 0; v6 < 2; v6++)
+			if (s->bridge[0] && ip_is_set(&s->vip_addrs[v6]))
+				lb_add_desired_vip(lb, &s->vip_elements, s->bridge,
+						   &s->vip_addrs[v6]);
 		element_list_unref_all(&lb->vips, &before);
 	}
 }
@@ -247,7 +250,7 @@ static struct ip_net vip_prefix_from_element_key(const struct element *el)
 {
 	struct ip_addr ip = { .family = el->key_len == IFNAMSIZ + 4 ? AF_INET : AF_INET6 };
 
-	memcpy(ip.b, el->key + IFNAMSIZ, ip_size(ip.family));
+	memcpy(ip.bytes, el->key + IFNAMSIZ, ip_size(ip.family));
 
 	return ip_host_net(&ip);
 }
@@ -264,19 +267,19 @@ static int add_or_delete_vip_in_kernel(struct load_balancer *lb, const struct el
 				     .priority = VIP_METRIC,
 				     .protocol = LB_PROTOCOL,
 				     .local = true,
-				     .only = true };
+				     .exclusive = true };
 	int r;
 
-	if (index && el->map == VIP_ROUTE && add)
-		route_put_add(lb->route, &route);
-	else if (index && el->map == VIP_ROUTE && del)
-		route_put_del(lb->route, &route);
+	if (index && el->map_id == VIP_ROUTE && add)
+		route_put_add(lb->rtnl, &route);
+	else if (index && el->map_id == VIP_ROUTE && del)
+		route_put_del(lb->rtnl, &route);
 	else if (index && add)
-		addr_put_add_anycast(lb->route, index, &net, IFA_F_NODAD | IFA_F_NOPREFIXROUTE,
+		addr_put_add_anycast(lb->rtnl, index, &net, IFA_F_NODAD | IFA_F_NOPREFIXROUTE,
 				     LB_PROTOCOL);
 	else if (index && del)
-		addr_put_del(lb->route, index, &net);
-	r = nl_commit(lb->route, e);
+		addr_put_del(lb->rtnl, index, &net);
+	r = nl_commit(lb->rtnl, e);
 
 	return r == -EEXIST || r == -EADDRNOTAVAIL || r == -ESRCH || r == -ENODEV || r == -EACCES ||
 			       r == -EOPNOTSUPP
@@ -290,16 +293,16 @@ static int apply_pending_vips(struct load_balancer *lb, struct err *e)
 	const struct element *refused = NULL;
 	int r = 0;
 
-	while (lb->vips.work && lb->vips.work != refused) {
+	while (lb->vips.queue && lb->vips.queue != refused) {
 		struct element *el = elements_dequeue_for_nft_sync(&lb->vips);
 		struct err next;
-		int each = add_or_delete_vip_in_kernel(lb, el, &next);
+		int result = add_or_delete_vip_in_kernel(lb, el, &next);
 
-		if (each == 0) {
+		if (result == 0) {
 			elements_mark_committed(&lb->vips, el);
 			continue;
 		}
-		r = err_keep_first(r, e, each, &next);
+		r = err_keep_first(r, e, result, &next);
 		elements_requeue_for_nft_sync(&lb->vips, el);
 		refused = refused ? refused : el;
 	}
@@ -350,14 +353,14 @@ static int diff_kernel_vips(struct load_balancer *lb, struct err *e)
 
 	adapt_vips_to_arp_ignore(lb);
 	elements_begin_nft_reconcile(&lb->vips);
-	r = addr_each(lb->route, 0, record_kernel_vip_address, &lb->vips, e);
+	r = addr_each(lb->rtnl, 0, record_kernel_vip_address, &lb->vips, e);
 	if (r == 0)
-		r = route_each_local(lb->route, AF_INET, record_kernel_vip_route, &lb->vips, e);
+		r = route_each_local(lb->rtnl, AF_INET, record_kernel_vip_route, &lb->vips, e);
 	if (r < 0)
 		return r;
 	drifted = elements_end_nft_reconcile(&lb->vips);
-	lb->check_vips = false;
-	if (lb->settled)
+	lb->vips_dirty = false;
+	if (lb->was_synced)
 		lb->counters.repaired_addresses += drifted;
 
 	return 0;
@@ -371,7 +374,7 @@ int lb_load_kernel_state(struct load_balancer *lb, struct err *e)
 		return r;
 	(void)elements_end_nft_reconcile(&lb->elements);
 	/* The first service needs the table. */
-	lb->check_elements = true;
+	lb->elements_dirty = true;
 
 	return diff_kernel_vips(lb, e);
 }
@@ -384,32 +387,32 @@ int lb_load_kernel_state(struct load_balancer *lb, struct err *e)
 
 static void schedule_lb_reconcile(struct load_balancer *lb)
 {
-	monitor_schedule_reconcile(lb->loop, &lb->reconcile_timer, lb->repaired_at,
-				   lb->refusals > 0);
+	monitor_schedule_reconcile(lb->loop, &lb->reconcile_timer, lb->reconciled_at,
+				   lb->n_failures > 0);
 }
 
 static bool lb_has_services(const struct load_balancer *lb)
 {
-	return lb->services.n > 0 || lb->elements.all.n > 0;
+	return lb->services.count > 0 || lb->elements.by_key.count > 0;
 }
 
 /* Run every step, so that a persistent error in one does not block the others. */
 static int reconcile_load_balancer(struct load_balancer *lb, struct err *e)
 {
-	const bool check_clients = lb->check_elements;
+	const bool check_clients = lb->elements_dirty;
 	struct err next;
 	int r = 0;
 
-	lb->changed = false;
-	if (lb->check_elements && lb_has_services(lb))
+	lb->needs_flush = false;
+	if (lb->elements_dirty && lb_has_services(lb))
 		r = diff_lb_table_with_kernel(lb, e);
-	if (check_clients || lb->write_clients)
+	if (check_clients || lb->client_chains_dirty)
 		r = err_keep_first(r, e, lb_reconcile_client_filters(lb, check_clients, &next),
 				   &next);
-	if (lb->mesh.check)
+	if (lb->mesh.is_dirty)
 		r = err_keep_first(r, e, routing_mesh_reconcile(lb, &next), &next);
 	r = err_keep_first(r, e, send_pending_lb_elements(lb, &next), &next);
-	if (lb->check_vips)
+	if (lb->vips_dirty)
 		r = err_keep_first(r, e, diff_kernel_vips(lb, &next), &next);
 
 	return err_keep_first(r, e, apply_pending_vips(lb, &next), &next);
@@ -420,32 +423,32 @@ int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
 	struct err why;
 	int r = reconcile_load_balancer(lb, &why);
 
-	lb->counters.services = lb->services.n;
-	lb->counters.elements = lb->elements.wanted;
-	if (lb->mesh.users > 0)
-		ev_timer_start(lb->loop, &lb->listeners);
+	lb->counters.services = lb->services.count;
+	lb->counters.elements = lb->elements.n_desired;
+	if (lb->mesh.n_services > 0)
+		ev_timer_start(lb->loop, &lb->listener_timer);
 	/* Flush conntrack only when the maps are current, or flows would return to old tasks. */
-	if (!lb->elements.work)
+	if (!lb->elements.queue)
 		lb_start_conntrack_flush(lb);
-	lb->refusals = r < 0 ? lb->refusals + 1 : 0;
+	lb->n_failures = r < 0 ? lb->n_failures + 1 : 0;
 	if (r < 0) {
 		snprintf(lb->last_error, sizeof(lb->last_error), "%s", why.msg);
 		lb->counters.failures++;
-		lb->held = lb->elements.work || lb->vips.work;
+		lb->awaits_retry = lb->elements.queue || lb->vips.queue;
 		schedule_lb_reconcile(lb);
 		if (e)
 			*e = why;
 		return r;
 	}
 	/* Without services there is no table, and creating it for the first one is not drift. */
-	lb->settled = lb_has_services(lb);
+	lb->was_synced = lb_has_services(lb);
 
 	return 0;
 }
 
 const char *lb_last_error(const struct load_balancer *lb)
 {
-	return lb->refusals >= PERSISTENT_FAILURES ? lb->last_error : mesh_device_error(lb);
+	return lb->n_failures >= PERSISTENT_FAILURES ? lb->last_error : mesh_device_error(lb);
 }
 
 static void flush_lb_and_log_error(struct load_balancer *lb)
@@ -461,7 +464,7 @@ static void flush_lb_before_poll(struct ev_loop *, ev_prepare *w, int)
 {
 	struct load_balancer *lb = w->data;
 
-	if (!lb->held && (lb->elements.work || lb->vips.work || lb->changed))
+	if (!lb->awaits_retry && (lb->elements.queue || lb->vips.queue || lb->needs_flush))
 		flush_lb_and_log_error(lb);
 }
 
@@ -469,15 +472,15 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 {
 	struct load_balancer *lb = timer->data;
 
-	lb->held = false;
-	lb->repaired_at = ev_now(lb->loop);
+	lb->awaits_retry = false;
+	lb->reconciled_at = ev_now(lb->loop);
 	flush_lb_and_log_error(lb);
 }
 
 static void schedule_full_lb_reconcile(struct load_balancer *lb)
 {
-	lb->check_elements = lb->check_vips = lb->mesh.check = true;
-	lb->counters.comparisons++;
+	lb->elements_dirty = lb->vips_dirty = lb->mesh.is_dirty = true;
+	lb->counters.full_resyncs++;
 	schedule_lb_reconcile(lb);
 }
 
@@ -486,7 +489,7 @@ static void on_full_lb_reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	struct load_balancer *lb = timer->data;
 	struct err e;
 
-	if (lb->elements.complete && !lb->elements.work &&
+	if (lb->elements.desired_complete && !lb->elements.queue &&
 	    (prune_unused_backend_chains(lb, &e) < 0 || lb_prune_client_filters(lb, &e) < 0))
 		log_debug("%s", e.msg);
 	schedule_full_lb_reconcile(lb);
@@ -499,7 +502,7 @@ static void on_host_listener_scan_timer(struct ev_loop *loop, ev_timer *timer, i
 
 	(void)lb_scan_host_listeners(lb, NULL);
 	lb_rebind_restricted_ports(lb);
-	if (lb->mesh.users == 0)
+	if (lb->mesh.n_services == 0)
 		ev_timer_stop(loop, timer);
 }
 
@@ -510,7 +513,7 @@ static void on_lb_nft_table_deleted(void *ctx)
 	struct load_balancer *lb = ctx;
 
 	/* The routing mesh owns the chains of published ports. */
-	lb->check_elements = lb->mesh.check = true;
+	lb->elements_dirty = lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
 }
 
@@ -518,9 +521,9 @@ static void on_address_event(void *ctx, int)
 {
 	struct load_balancer *lb = ctx;
 
-	if (lb->vips.wanted == 0 && !lb->mesh.served)
+	if (lb->vips.n_desired == 0 && !lb->mesh.served)
 		return;
-	lb->check_vips = lb->mesh.check = true;
+	lb->vips_dirty = lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
 }
 
@@ -531,7 +534,7 @@ static void on_routing_change(void *ctx)
 
 	if (!lb->mesh.served)
 		return;
-	lb->mesh.check = true;
+	lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
 }
 
@@ -539,11 +542,11 @@ static void on_routing_change(void *ctx)
  * A recreated bridge has no addresses, and a bridge loses its IPv6 ones when it goes down.  A
  * recreated VXLAN device of the mesh may have no egress chain.
  */
-static void on_link_event(void *ctx, const struct link *s, bool)
+static void on_link_event(void *ctx, const struct link *link, bool)
 {
-	if ((strcmp(s->kind, "bridge") == 0 && is_heddle_ifname(s->name)) ||
-	    strcmp(s->name, MESH_VXLAN) == 0 || strcmp(s->name, MESH_ENCRYPTED_VXLAN) == 0)
-		on_address_event(ctx, s->index);
+	if ((strcmp(link->kind, "bridge") == 0 && is_heddle_ifname(link->name)) ||
+	    strcmp(link->name, MESH_VXLAN) == 0 || strcmp(link->name, MESH_ENCRYPTED_VXLAN) == 0)
+		on_address_event(ctx, link->index);
 }
 
 static void on_netlink_overrun(void *ctx)
@@ -557,26 +560,27 @@ static void on_netlink_overrun(void *ctx)
 int lb_start_reconciler(struct load_balancer *lb, struct err *e)
 {
 	const struct monitor_events events = {
-		.link = on_link_event,
-		.address = on_address_event,
-		.rule = on_routing_change,
-		.filter = on_routing_change,
+		.on_link = on_link_event,
+		.on_address = on_address_event,
+		.on_rule = on_routing_change,
+		.on_rp_filter = on_routing_change,
 		.table = LB_TABLE,
-		.deleted = on_lb_nft_table_deleted,
-		.overrun = on_netlink_overrun,
-		.own = { nl_port_id(lb->nft), nl_port_id(lb->route) },
+		.on_table_deletion = on_lb_nft_table_deleted,
+		.on_overrun = on_netlink_overrun,
+		.own_port_ids = { nl_port_id(lb->nft), nl_port_id(lb->rtnl) },
 		.ctx = lb,
 	};
-	int r = netlink_monitor_new(lb->loop, &events, &lb->watch, e);
+	int r = netlink_monitor_new(lb->loop, &events, &lb->monitor, e);
 
 	if (r < 0)
 		return r;
 	ev_timer_init(&lb->reconcile_timer, reconcile_timer, 0., 0.);
-	ev_timer_init(&lb->full, on_full_lb_reconcile_timer, FULL_S, FULL_S);
-	ev_timer_init(&lb->listeners, on_host_listener_scan_timer, LISTENERS_S, LISTENERS_S);
+	ev_timer_init(&lb->resync_timer, on_full_lb_reconcile_timer, FULL_S, FULL_S);
+	ev_timer_init(&lb->listener_timer, on_host_listener_scan_timer, LISTENERS_S, LISTENERS_S);
 	ev_prepare_init(&lb->prepare, flush_lb_before_poll);
-	lb->reconcile_timer.data = lb->full.data = lb->listeners.data = lb->prepare.data = lb;
-	ev_timer_start(lb->loop, &lb->full);
+	lb->reconcile_timer.data = lb->resync_timer.data = lb->listener_timer.data =
+		lb->prepare.data = lb;
+	ev_timer_start(lb->loop, &lb->resync_timer);
 	ev_prepare_start(lb->loop, &lb->prepare);
 
 	return 0;
@@ -584,11 +588,11 @@ int lb_start_reconciler(struct load_balancer *lb, struct err *e)
 
 void lb_stop_reconciler(struct load_balancer *lb)
 {
-	if (!lb->watch)
+	if (!lb->monitor)
 		return;
 	ev_timer_stop(lb->loop, &lb->reconcile_timer);
-	ev_timer_stop(lb->loop, &lb->full);
-	ev_timer_stop(lb->loop, &lb->listeners);
+	ev_timer_stop(lb->loop, &lb->resync_timer);
+	ev_timer_stop(lb->loop, &lb->listener_timer);
 	ev_prepare_stop(lb->loop, &lb->prepare);
-	netlink_monitor_free(lb->watch);
+	netlink_monitor_free(lb->monitor);
 }

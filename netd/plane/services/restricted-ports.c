@@ -20,29 +20,30 @@ static void add_element(struct load_balancer *lb, struct element_list *l,
 
 void lb_bind_restricted_ports(struct load_balancer *lb, struct kernel_service *s)
 {
-	AUTO(addr_list_clear) struct addr_list own = { .n = 0 };
+	AUTO(addr_list_clear) struct addr_list host_addrs = { .count = 0 };
 	struct element_list bound = { 0 };
 
 	for (size_t i = 0; i < s->n_restricted; i++) {
 		const struct restricted_port *p = &s->restricted[i];
-		const struct ip_net *at = &p->port.at;
+		const struct ip_net *host_net = &p->port.host_net;
 
 		/* The rule checks that the address is local, so a floating one works at once. */
-		if (at->len == 8 * ip_size(at->addr.family)) {
-			add_element(lb, &bound, p, &at->addr);
+		if (host_net->len == 8 * ip_size(host_net->addr.family)) {
+			add_element(lb, &bound, p, &host_net->addr);
 			continue;
 		}
 		/* After a failed dump the elements stay as they are until the next scan. */
-		if (own.n == 0 && addr_list_all(lb->route, 0, &own, NULL) < 0 && s->bound.n > 0) {
+		if (host_addrs.count == 0 && addr_list_all(lb->rtnl, 0, &host_addrs, NULL) < 0 &&
+		    s->restricted_elements.count > 0) {
 			element_list_unref_all(&lb->elements, &bound);
 			return;
 		}
-		for (size_t k = 0; k < own.n; k++)
-			if (ip_net_contains(at, &own.list[k].net.addr))
-				add_element(lb, &bound, p, &own.list[k].net.addr);
+		for (size_t k = 0; k < host_addrs.count; k++)
+			if (ip_net_contains(host_net, &host_addrs.list[k].net.addr))
+				add_element(lb, &bound, p, &host_addrs.list[k].net.addr);
 	}
-	element_list_unref_all(&lb->elements, &s->bound);
-	s->bound = bound;
+	element_list_unref_all(&lb->elements, &s->restricted_elements);
+	s->restricted_elements = bound;
 }
 
 void lb_rebind_restricted_ports(struct load_balancer *lb)

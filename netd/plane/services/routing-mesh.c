@@ -48,11 +48,11 @@
 #define MESH_METRIC 0x7fffffff
 
 /* The same on every node. The next hop's MAC is rewritten at egress (ruleset.c). */
-static const struct ip_addr mesh_own[] = {
+static const struct ip_addr mesh_bridge_ip[] = {
 	{ AF_INET, { 169, 254, 77, 2 } },
 	{ AF_INET6, { 0xfd, 0x53, 0x68, 0x65, 0x64, 0x64, 0x6c, 0x65, 0, 0x77, [15] = 2 } },
 };
-static const struct ip_addr mesh_hop[] = {
+static const struct ip_addr mesh_next_hop[] = {
 	{ AF_INET, { 169, 254, 77, 1 } },
 	{ AF_INET6, { 0xfd, 0x53, 0x68, 0x65, 0x64, 0x64, 0x6c, 0x65, 0, 0x77, [15] = 1 } },
 };
@@ -62,7 +62,8 @@ static const uint8_t mesh_hop_mac[6] = { 0x02, 0, 0, 0, 0, 0x77 };
 
 static struct mesh_node *find_mesh_node(const struct mesh *m, const struct node_id *id)
 {
-	struct hash_node *n = hash_table_find(&m->nodes, hash_table_fnv1a(id->b, sizeof(id->b)));
+	struct hash_node *n =
+		hash_table_find(&m->nodes, hash_table_fnv1a(id->bytes, sizeof(id->bytes)));
 
 	for (; n; n = hash_table_find_next(n)) {
 		struct mesh_node *node = HASH_ENTRY(struct mesh_node, node, n);
@@ -89,24 +90,24 @@ static struct mesh_node *next_mesh_node(const struct mesh *m, const struct mesh_
  */
 static uint16_t allocate_conntrack_zone(const struct load_balancer *lb, const struct node_id *id)
 {
-	const uint32_t first = hash_table_fnv1a(id->b, sizeof(id->b)) % MESH_MARK_NODE_MASK;
-	uint8_t mac_of[6], data[ELEMENT_DATA];
+	const uint32_t first = hash_table_fnv1a(id->bytes, sizeof(id->bytes)) % MESH_MARK_NODE_MASK;
+	uint8_t node_mac[6], data[ELEMENT_DATA];
 	struct nft_value mac;
-	uint16_t number;
+	uint16_t ct_zone;
 
-	derive_mesh_mac(id, mac_of);
-	mac = LB_KEY(MAP_ZONE, mac_of);
+	derive_mesh_mac(id, node_mac);
+	mac = LB_KEY(MAP_ZONE, node_mac);
 	if (elements_get_kernel_data(&lb->elements, MAP_ZONE, &mac, data)) {
-		memcpy(&number, data, sizeof(number));
-		return number;
+		memcpy(&ct_zone, data, sizeof(ct_zone));
+		return ct_zone;
 	}
 	for (uint32_t i = 0; i < MESH_MARK_NODE_MASK; i++) {
 		struct nft_value zone;
 
-		number = (uint16_t)(1 + (first + i) % MESH_MARK_NODE_MASK);
-		zone = LB_KEY(MAP_BACK, number);
+		ct_zone = (uint16_t)(1 + (first + i) % MESH_MARK_NODE_MASK);
+		zone = LB_KEY(MAP_BACK, ct_zone);
 		if (!elements_has_nft_key(&lb->elements, MAP_BACK, &zone))
-			return number;
+			return ct_zone;
 	}
 
 	return 0;
@@ -145,22 +146,22 @@ static void update_peer_fdb_entries(struct load_balancer *lb, const struct mesh_
 	entry.kind = DESIRED_FDB;
 	derive_mesh_mac(&n->id, entry.mac);
 	set_desired_entry(lb, &entry, wanted);
-	if (lb->mesh.encrypts)
+	if (lb->mesh.wants_encryption)
 		update_encrypted_fdb_entries(lb, n, wanted);
 }
 
 /* Add or remove the element that sends encrypted networks' packets to @n through WireGuard. */
 static void update_encryption_element(struct load_balancer *lb, struct mesh_node *n)
 {
-	struct element_list before = n->encryption;
+	struct element_list before = n->wg_elements;
 	uint8_t mac[6];
 
-	n->encryption = (struct element_list){ .n = 0 };
+	n->wg_elements = (struct element_list){ .count = 0 };
 	derive_encrypted_mesh_mac(&n->id, mac);
-	for (size_t i = 0; n->number && i < lb->mesh.n_encrypted_peers; i++)
+	for (size_t i = 0; n->ct_zone && i < lb->mesh.n_encrypted_peers; i++)
 		if (node_id_equal(&lb->mesh.encrypted_peers[i], &n->id))
-			lb_add_desired_nft_element(&lb->elements, &n->encryption, MAP_NODE,
-						   (uint32_t)n->number, mac);
+			lb_add_desired_nft_element(&lb->elements, &n->wg_elements, MAP_NODE,
+						   (uint32_t)n->ct_zone, mac);
 	element_list_unref_all(&lb->elements, &before);
 }
 
@@ -178,17 +179,17 @@ static int activate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 	struct nft_element_table *t = &lb->elements;
 	uint8_t mac[6];
 
-	if (n->number)
+	if (n->ct_zone)
 		return 0;
-	n->number = allocate_conntrack_zone(lb, &n->id);
-	if (!n->number)
+	n->ct_zone = allocate_conntrack_zone(lb, &n->id);
+	if (!n->ct_zone)
 		return -ENOSPC;
 	derive_mesh_mac(&n->id, mac);
-	lb_add_desired_nft_element(t, &n->elements, MAP_ZONE, mac, n->number);
+	lb_add_desired_nft_element(t, &n->elements, MAP_ZONE, mac, n->ct_zone);
 	lb_add_desired_nft_element(t, &n->elements, MAP_PEER + (n->vtep.family == AF_INET6),
 				   &n->vtep);
-	lb_add_desired_nft_element(t, &n->elements, MAP_BACK, n->number, MESH_MARK | n->number);
-	lb_add_desired_nft_element(t, &n->elements, MAP_NODE, MESH_MARK | n->number, mac);
+	lb_add_desired_nft_element(t, &n->elements, MAP_BACK, n->ct_zone, MESH_MARK | n->ct_zone);
+	lb_add_desired_nft_element(t, &n->elements, MAP_NODE, MESH_MARK | n->ct_zone, mac);
 	update_encryption_element(lb, n);
 	update_peer_fdb_entries(lb, n, true);
 
@@ -197,11 +198,11 @@ static int activate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 
 static void deactivate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 {
-	if (!n->number)
+	if (!n->ct_zone)
 		return;
 	update_peer_fdb_entries(lb, n, false);
 	element_list_unref_all(&lb->elements, &n->elements);
-	n->number = 0;
+	n->ct_zone = 0;
 	update_encryption_element(lb, n);
 }
 
@@ -209,7 +210,7 @@ static void deactivate_mesh_node(struct load_balancer *lb, struct mesh_node *n)
 static void restore_nodes_at_vtep(struct load_balancer *lb, const struct ip_addr *vtep)
 {
 	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
-		if (n->number && ip_equal(&n->vtep, vtep))
+		if (n->ct_zone && ip_equal(&n->vtep, vtep))
 			update_peer_fdb_entries(lb, n, true);
 }
 
@@ -217,7 +218,7 @@ int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const s
 		     struct err *e)
 {
 	struct mesh_node *n = find_mesh_node(&lb->mesh, id);
-	const bool was = n != NULL;
+	const bool existed = n != NULL;
 
 	if (n && ip_equal(&n->vtep, vtep))
 		return 0;
@@ -228,12 +229,12 @@ int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const s
 		free(n);
 	}
 	if (!ip_is_set(vtep) || node_id_equal(id, &lb->mesh.self))
-		return was;
+		return existed;
 	n = xcalloc(1, sizeof(*n));
 	n->id = *id;
 	n->vtep = *vtep;
-	hash_table_add(&lb->mesh.nodes, &n->node, hash_table_fnv1a(id->b, sizeof(id->b)));
-	if (lb->mesh.users > 0 && activate_mesh_node(lb, n) < 0)
+	hash_table_add(&lb->mesh.nodes, &n->node, hash_table_fnv1a(id->bytes, sizeof(id->bytes)));
+	if (lb->mesh.n_services > 0 && activate_mesh_node(lb, n) < 0)
 		return err_sys(e, ENOSPC, "publish ports with another node");
 
 	return 1;
@@ -243,7 +244,7 @@ size_t lb_list_mesh_peers(const struct load_balancer *lb, struct node_id **ret)
 {
 	size_t count = 0;
 
-	*ret = xcalloc(lb->mesh.nodes.n + 1, sizeof(**ret));
+	*ret = xcalloc(lb->mesh.nodes.count + 1, sizeof(**ret));
 	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		(*ret)[count++] = n->id;
 
@@ -258,14 +259,14 @@ uint32_t mesh_get_node_fwmark(struct load_balancer *lb, const struct node_id *id
 	if (!n && ip_is_set(vtep) && lb_set_mesh_peer(lb, id, vtep, NULL) >= 0)
 		n = find_mesh_node(&lb->mesh, id);
 
-	return n && n->number ? MESH_MARK | n->number : 0;
+	return n && n->ct_zone ? MESH_MARK | n->ct_zone : 0;
 }
 
 int routing_mesh_ref(struct load_balancer *lb)
 {
 	int r = 0;
 
-	if (lb->mesh.users++ > 0)
+	if (lb->mesh.n_services++ > 0)
 		return 0;
 	for (struct mesh_node *n = NULL; r == 0 && (n = next_mesh_node(&lb->mesh, n));)
 		r = activate_mesh_node(lb, n);
@@ -275,7 +276,7 @@ int routing_mesh_ref(struct load_balancer *lb)
 
 void routing_mesh_unref(struct load_balancer *lb)
 {
-	if (--lb->mesh.users > 0)
+	if (--lb->mesh.n_services > 0)
 		return;
 	for (struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		deactivate_mesh_node(lb, n);
@@ -291,7 +292,7 @@ void routing_mesh_unref(struct load_balancer *lb)
 /* Poll the path MTU to one node.  Return: whether its limit has changed. */
 static bool update_node_path_mtu(const struct load_balancer *lb, struct mesh_node *n, int64_t now)
 {
-	const uint32_t mtu = plane_find_path_mtu(lb->plane, &n->vtep, lb->mesh.port);
+	const uint32_t mtu = plane_find_path_mtu(lb->plane, &n->vtep, lb->mesh.vxlan_port);
 	char ip[IP_STRLEN];
 
 	if (n->path_mtu && (!mtu || mtu > n->path_mtu) && now < n->path_mtu_until)
@@ -313,11 +314,11 @@ static bool update_node_path_mtu(const struct load_balancer *lb, struct mesh_nod
 
 bool lb_update_path_mtus(struct load_balancer *lb)
 {
-	const int64_t now = clock_ms(), wait = (int64_t)lb->mesh.nodes.n * PATH_MTU_NODE_MS;
+	const int64_t now = clock_ms(), wait = (int64_t)lb->mesh.nodes.count * PATH_MTU_NODE_MS;
 	bool has_changed = false;
 	uint32_t smallest = 0;
 
-	if (now < lb->path_mtu_poll_at || !lb->mesh.port)
+	if (now < lb->path_mtu_poll_at || !lb->mesh.vxlan_port)
 		return false;
 	lb->path_mtu_poll_at = now + (wait > PATH_MTU_POLL_MS ? wait : PATH_MTU_POLL_MS);
 	for (struct mesh_node *n = next_mesh_node(&lb->mesh, NULL); n;
@@ -330,7 +331,7 @@ bool lb_update_path_mtus(struct load_balancer *lb)
 	has_changed |= smallest != lb->path_mtu;
 	lb->path_mtu = smallest;
 	if (has_changed)
-		lb->check_elements = lb->mesh.check = lb->changed = true;
+		lb->elements_dirty = lb->mesh.is_dirty = lb->needs_flush = true;
 
 	return has_changed;
 }
@@ -348,17 +349,17 @@ uint32_t lb_get_path_mtu(const struct load_balancer *lb, const struct node_id *i
 static bool update_mesh_ip_families(struct load_balancer *lb)
 {
 	const struct hash_node *n = NULL;
-	bool has[2] = { false, false };
+	bool has_family[2] = { false, false };
 
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		for (int f = 0; f < 2; f++)
-			has[f] |= s->publishes[f];
+		for (int v6 = 0; v6 < 2; v6++)
+			has_family[v6] |= s->publishes[v6];
 	}
-	if (memcmp(has, lb->mesh.families, sizeof(has)) == 0)
+	if (memcmp(has_family, lb->mesh.families, sizeof(has_family)) == 0)
 		return false;
-	memcpy(lb->mesh.families, has, sizeof(has));
+	memcpy(lb->mesh.families, has_family, sizeof(has_family));
 
 	return true;
 }
@@ -370,26 +371,26 @@ static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 	struct plane_network net = { .id = mesh_id,
 				     .name = "mesh of published ports",
 				     .vni = MESH_VNI,
-				     .port = m->port,
+				     .port = m->vxlan_port,
 				     .floods_unicast = true,
 				     .no_forwarding = { !m->families[0], !m->families[1] },
 				     .n_subnets = 2 };
 	int r;
 
 	derive_mesh_mac(&m->self, net.gateway_mac);
-	derive_mesh_mac(&m->self, net.own_mac);
-	net.own_mac[0] = 0x0a;
-	for (int f = 0; f < 2; f++)
-		net.subnets[f] = (struct plane_subnet){
-			.net = { .addr = mesh_own[f], .len = (uint8_t)(f ? 125 : 29) },
-			.own = mesh_own[f],
+	derive_mesh_mac(&m->self, net.node_mac);
+	net.node_mac[0] = 0x0a;
+	for (int v6 = 0; v6 < 2; v6++)
+		net.subnets[v6] = (struct plane_subnet){
+			.net = { .addr = mesh_bridge_ip[v6], .len = (uint8_t)(v6 ? 125 : 29) },
+			.node_ip = mesh_bridge_ip[v6],
 		};
 	r = plane_configure_network(lb->plane, &net, e);
 	if (r < 0)
 		return r;
 	memcpy(hop.mac, mesh_hop_mac, sizeof(hop.mac));
-	for (int f = 0; f < 2; f++) {
-		hop.ip = mesh_hop[f];
+	for (int v6 = 0; v6 < 2; v6++) {
+		hop.ip = mesh_next_hop[v6];
 		plane_update_desired_fdb(lb->plane, NULL, &hop);
 	}
 
@@ -403,16 +404,16 @@ static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct er
 	struct plane_network net = { .id = encrypted_mesh_id,
 				     .name = "mesh of encrypted networks' ports",
 				     .vni = MESH_VNI + 1,
-				     .port = m->port,
+				     .port = m->vxlan_port,
 				     .floods_unicast = true,
 				     .encrypted = true,
-				     .bridge_of = mesh_id };
+				     .bridge_owner = mesh_id };
 	int r;
 
 	if (wanted == m->encryption_served)
 		return 0;
 	derive_mesh_mac(&m->self, net.gateway_mac);
-	derive_encrypted_mesh_mac(&m->self, net.own_mac);
+	derive_encrypted_mesh_mac(&m->self, net.node_mac);
 	r = wanted ? plane_configure_network(lb->plane, &net, e)
 		   : plane_remove_network(lb->plane, &encrypted_mesh_id, e);
 	m->encryption_served = wanted && r == 0;
@@ -426,9 +427,9 @@ static void update_encrypted_bridges(struct load_balancer *lb)
 	struct element_list before = lb->mesh.encrypted_bridges;
 	const char *name;
 
-	lb->mesh.encrypted_bridges = (struct element_list){ .n = 0 };
-	for (size_t i = 0; lb->mesh.users > 0 && (name = plane_get_encrypted_bridge(lb->plane, i));
-	     i++)
+	lb->mesh.encrypted_bridges = (struct element_list){ .count = 0 };
+	for (size_t i = 0;
+	     lb->mesh.n_services > 0 && (name = plane_get_encrypted_bridge(lb->plane, i)); i++)
 		lb_add_desired_nft_element(&lb->elements, &lb->mesh.encrypted_bridges,
 					   MAP_ENCRYPTED_BRIDGE, name);
 	element_list_unref_all(&lb->elements, &before);
@@ -436,10 +437,10 @@ static void update_encrypted_bridges(struct load_balancer *lb)
 
 void lb_set_mesh_encryption(struct load_balancer *lb, bool on)
 {
-	if (on == lb->mesh.encrypts)
+	if (on == lb->mesh.wants_encryption)
 		return;
-	lb->mesh.encrypts = on;
-	lb->mesh.check = lb->changed = true;
+	lb->mesh.wants_encryption = on;
+	lb->mesh.is_dirty = lb->needs_flush = true;
 	for (const struct mesh_node *n = NULL; !on && (n = next_mesh_node(&lb->mesh, n));)
 		update_encrypted_fdb_entries(lb, n, false);
 }
@@ -469,10 +470,10 @@ const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
  * Rules with a subnet have RULE_PROTOCOL, or the plugins would take them for a second uplink's.
  */
 
-/* @f: 0: IPv4; 1: IPv6 */
-static bool is_mesh_ip_rule(const struct rule *rule, int f)
+/* @v6: 0: IPv4; 1: IPv6 */
+static bool is_mesh_ip_rule(const struct rule *rule, int v6)
 {
-	if ((rule->src.addr.family == AF_INET6) != f)
+	if ((rule->src.addr.family == AF_INET6) != v6)
 		return false;
 	if (rule->protocol == RULE_PROTOCOL)
 		return rule->table == MESH_TABLE || rule->table == ENCRYPTED_TABLE;
@@ -502,10 +503,10 @@ static void list_subnet_ip_rules(const struct ip_net *subnet, bool has_encrypted
 	fib_rule_list_add(ret, &rule);
 }
 
-static void list_desired_ip_rules(const struct load_balancer *lb, int f,
-				  const struct rule_list *now, struct rule_list *ret)
+static void list_desired_ip_rules(const struct load_balancer *lb, int v6,
+				  const struct rule_list *installed, struct rule_list *ret)
 {
-	struct rule rule = { .src.addr.family = mesh_hop[f].family,
+	struct rule rule = { .src.addr.family = mesh_next_hop[v6].family,
 			     .table = MESH_TABLE,
 			     .priority = MESH_PRIORITY,
 			     .protocol = LB_PROTOCOL,
@@ -514,54 +515,57 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int f,
 	const struct hash_node *n = NULL;
 	bool needs_nop = true;
 
-	for (const struct rule *one = now->list; one < now->list + now->n; one++) {
-		if (one->src.addr.family != rule.src.addr.family || is_mesh_ip_rule(one, f) ||
-		    one->priority == 0 || one->priority > rule.priority + 1)
+	for (const struct rule *existing = installed->list;
+	     existing < installed->list + installed->count; existing++) {
+		if (existing->src.addr.family != rule.src.addr.family ||
+		    is_mesh_ip_rule(existing, v6) || existing->priority == 0 ||
+		    existing->priority > rule.priority + 1)
 			continue;
-		rule.priority = one->priority - 1;
+		rule.priority = existing->priority - 1;
 		needs_nop = false;
 	}
 	fib_rule_list_add(ret, &rule);
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		if (s->n_ports > 0 && ip_is_set(&s->subnets[f].addr))
-			list_subnet_ip_rules(&s->subnets[f],
+		if (s->n_ports > 0 && ip_is_set(&s->subnets[v6].addr))
+			list_subnet_ip_rules(&s->subnets[v6],
 					     lb->mesh.encryption_served && s->encrypted &&
 						     *s->bridge,
 					     &rule, ret);
 	}
-	if (f == 1)
+	if (v6 == 1)
 		return;
 	rule.table = 0;
-	rule.target = rule.priority + 1;
+	rule.goto_priority = rule.priority + 1;
 	rule.priority = rule.priority > 2 ? rule.priority - 2 : 0;
 	strcpy(rule.iifname, MESH_BRIDGE);
 	if (needs_nop)
 		fib_rule_list_add(ret, &(struct rule){ .src = rule.src,
-						       .priority = rule.target,
+						       .priority = rule.goto_priority,
 						       .protocol = LB_PROTOCOL,
 						       .nop = true });
 	fib_rule_list_add(ret, &rule);
 }
 
-static int ensure_mesh_ip_rules(struct load_balancer *lb, int f, const struct rule_list *now,
+static int ensure_mesh_ip_rules(struct load_balancer *lb, int v6, const struct rule_list *installed,
 				struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list wanted = { 0 };
 	int r;
 
-	list_desired_ip_rules(lb, f, now, &wanted);
-	r = fib_rule_add_missing(lb->route, now, &wanted, e);
+	list_desired_ip_rules(lb, v6, installed, &wanted);
+	r = fib_rule_add_missing(lb->rtnl, installed, &wanted, e);
 	if (r < 0)
 		return r;
 	/* An earlier process's rules for subnets stay until all services have been set. */
-	for (const struct rule *one = now->list; one < now->list + now->n; one++)
-		if (is_mesh_ip_rule(one, f) && !fib_rule_list_has(&wanted, one) &&
-		    (one->protocol == LB_PROTOCOL || lb->elements.complete))
-			fib_rule_put_del(lb->route, one);
+	for (const struct rule *existing = installed->list;
+	     existing < installed->list + installed->count; existing++)
+		if (is_mesh_ip_rule(existing, v6) && !fib_rule_list_has(&wanted, existing) &&
+		    (existing->protocol == LB_PROTOCOL || lb->elements.desired_complete))
+			fib_rule_put_del(lb->rtnl, existing);
 
-	return nl_commit(lb->route, e);
+	return nl_commit(lb->rtnl, e);
 }
 
 /* Add @route to @wanted, or lower the MTU of the one that is there. */
@@ -571,14 +575,14 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 
 	if (route.dst.addr.family == AF_INET6 && route.mtu < IPV6_MIN_MTU)
 		route.mtu = IPV6_MIN_MTU;
-	while (i < wanted->n && (wanted->list[i].table != route.table ||
-				 !ip_net_same(&wanted->list[i].dst, &route.dst)))
+	while (i < wanted->count && (wanted->list[i].table != route.table ||
+				     !ip_net_same(&wanted->list[i].dst, &route.dst)))
 		i++;
-	if (i < wanted->n && wanted->list[i].mtu <= route.mtu)
+	if (i < wanted->count && wanted->list[i].mtu <= route.mtu)
 		return;
 	wanted->list =
-		array_grow(wanted->list, wanted->n, &wanted->capacity, sizeof(*wanted->list));
-	wanted->n += i == wanted->n;
+		array_grow(wanted->list, wanted->count, &wanted->capacity, sizeof(*wanted->list));
+	wanted->count += i == wanted->count;
 	wanted->list[i] = route;
 }
 
@@ -586,11 +590,11 @@ static void add_desired_mesh_route(struct route_list *wanted, struct route route
 #define ROUTE_MTU_FLOOR 1280
 
 /* List a host route to each task of @s whose path MTU is below the MTU of @to_subnet. */
-static void list_narrow_task_routes(const struct kernel_service *s, const struct route *to_subnet,
-				    struct route_list *ret)
+static void list_low_mtu_routes(const struct kernel_service *s, const struct route *to_subnet,
+				struct route_list *ret)
 {
-	for (size_t i = 0; i < s->n_narrow_tasks; i++) {
-		const struct narrow_task *task = &s->narrow_tasks[i];
+	for (size_t i = 0; i < s->n_low_mtu_tasks; i++) {
+		const struct low_mtu_task *task = &s->low_mtu_tasks[i];
 		struct route route = *to_subnet;
 
 		route.dst = ip_host_net(&task->ip);
@@ -601,20 +605,20 @@ static void list_narrow_task_routes(const struct kernel_service *s, const struct
 }
 
 /*
- * List a table's routes of family @f.  Replies take the default route.  Their destination does not
+ * List a table's routes of family @v6.  Replies take the default route.  Their destination does not
  * tell the node, so that route has the smallest path MTU, which tasks learn from their own host.
  * Requests take a route to the service's subnet or to the task, if they need another MTU.
  *
  * The ingress host must enforce that MTU: a "packet too big" from the task's host would bypass its
  * DNAT, and the client would ignore it. The bridge's MTU cannot serve, as it is never lowered.
  */
-static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int f,
+static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge, int v6,
 				     uint32_t table, struct route_list *ret)
 {
 	const uint32_t mtu =
 		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id);
-	struct route route = { .dst.addr.family = mesh_hop[f].family,
-			       .gw = mesh_hop[f],
+	struct route route = { .dst.addr.family = mesh_next_hop[v6].family,
+			       .gw = mesh_next_hop[v6],
 			       .index = bridge,
 			       .table = table,
 			       .priority = MESH_METRIC,
@@ -622,20 +626,20 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 			       .scope = -1,
 			       .protocol = LB_PROTOCOL,
 			       .onlink = true,
-			       .only = true };
+			       .exclusive = true };
 	const struct hash_node *n = NULL;
 
 	add_desired_mesh_route(ret, route);
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		if (s->n_ports == 0 || !ip_is_set(&s->subnets[f].addr))
+		if (s->n_ports == 0 || !ip_is_set(&s->subnets[v6].addr))
 			continue;
-		route.dst = s->subnets[f];
+		route.dst = s->subnets[v6];
 		route.mtu = s->mtu > 0 && s->mtu < mtu ? s->mtu : mtu;
 		if (route.mtu < mtu || lb->path_mtu)
 			add_desired_mesh_route(ret, route);
-		list_narrow_task_routes(s, &route, ret);
+		list_low_mtu_routes(s, &route, ret);
 	}
 }
 
@@ -645,21 +649,22 @@ struct mesh_routes {
 
 static int mark_mesh_route_present_or_stale(const struct route *route, void *data)
 {
-	struct mesh_routes *s = data;
+	struct mesh_routes *routes = data;
 
 	if ((route->table != MESH_TABLE && route->table != ENCRYPTED_TABLE) ||
 	    route->protocol != LB_PROTOCOL)
 		return 0;
-	for (size_t i = 0; i < s->missing.n; i++) {
-		if (!ip_net_same(&route->dst, &s->missing.list[i].dst) ||
-		    route->table != s->missing.list[i].table || route->priority != MESH_METRIC ||
-		    route->mtu != s->missing.list[i].mtu)
+	for (size_t i = 0; i < routes->missing.count; i++) {
+		if (!ip_net_same(&route->dst, &routes->missing.list[i].dst) ||
+		    route->table != routes->missing.list[i].table ||
+		    route->priority != MESH_METRIC || route->mtu != routes->missing.list[i].mtu)
 			continue;
-		s->missing.list[i] = s->missing.list[--s->missing.n];
+		routes->missing.list[i] = routes->missing.list[--routes->missing.count];
 		return 0;
 	}
-	s->stale.list = array_grow(s->stale.list, s->stale.n, &s->stale.capacity, sizeof(*route));
-	s->stale.list[s->stale.n++] = *route;
+	routes->stale.list = array_grow(routes->stale.list, routes->stale.count,
+					&routes->stale.capacity, sizeof(*route));
+	routes->stale.list[routes->stale.count++] = *route;
 
 	return 0;
 }
@@ -667,27 +672,27 @@ static int mark_mesh_route_present_or_stale(const struct route *route, void *dat
 /* Make the mesh's routing tables match the desired routes. @families: 1 without IPv6, or 2 */
 static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families, struct err *e)
 {
-	struct mesh_routes s = { 0 };
+	struct mesh_routes routes = { 0 };
 	int r;
 
-	for (int f = 0; f < families; f++) {
-		list_desired_mesh_routes(lb, bridge, f, MESH_TABLE, &s.missing);
+	for (int v6 = 0; v6 < families; v6++) {
+		list_desired_mesh_routes(lb, bridge, v6, MESH_TABLE, &routes.missing);
 		if (lb->mesh.encryption_served)
-			list_desired_mesh_routes(lb, bridge, f, ENCRYPTED_TABLE, &s.missing);
+			list_desired_mesh_routes(lb, bridge, v6, ENCRYPTED_TABLE, &routes.missing);
 	}
-	r = route_each_on_link(lb->route, bridge, mark_mesh_route_present_or_stale, &s, e);
-	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
-		if (s.stale.list[i].priority == MESH_METRIC)
-			route_put_del(lb->route, &s.stale.list[i]);
-	for (size_t i = 0; r >= 0 && i < s.missing.n; i++)
-		route_put_add(lb->route, &s.missing.list[i]);
+	r = route_each_on_link(lb->rtnl, bridge, mark_mesh_route_present_or_stale, &routes, e);
+	for (size_t i = 0; r >= 0 && i < routes.stale.count; i++)
+		if (routes.stale.list[i].priority == MESH_METRIC)
+			route_put_del(lb->rtnl, &routes.stale.list[i]);
+	for (size_t i = 0; r >= 0 && i < routes.missing.count; i++)
+		route_put_add(lb->rtnl, &routes.missing.list[i]);
 	/* An earlier release's routes have another metric, and go last, which leaves no gap. */
-	for (size_t i = 0; r >= 0 && i < s.stale.n; i++)
-		if (s.stale.list[i].priority != MESH_METRIC)
-			route_put_del(lb->route, &s.stale.list[i]);
-	route_list_clear(&s.missing);
-	route_list_clear(&s.stale);
-	r = r < 0 ? r : nl_commit(lb->route, e);
+	for (size_t i = 0; r >= 0 && i < routes.stale.count; i++)
+		if (routes.stale.list[i].priority != MESH_METRIC)
+			route_put_del(lb->rtnl, &routes.stale.list[i]);
+	route_list_clear(&routes.missing);
+	route_list_clear(&routes.stale);
+	r = r < 0 ? r : nl_commit(lb->rtnl, e);
 
 	return r == -EEXIST ? 0 : r;
 }
@@ -698,10 +703,10 @@ static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err 
 	const bool ipv6 = sysctl_equals("0", "net/ipv6/conf/" MESH_BRIDGE "/disable_ipv6");
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	struct err next;
-	int r = fib_rule_list_all(lb->route, &rules, e);
+	int r = fib_rule_list_all(lb->rtnl, &rules, e);
 
-	for (int f = 0; r == 0 && f < 1 + ipv6; f++)
-		r = ensure_mesh_ip_rules(lb, f, &rules, e);
+	for (int v6 = 0; r == 0 && v6 < 1 + ipv6; v6++)
+		r = ensure_mesh_ip_rules(lb, v6, &rules, e);
 
 	return err_keep_first(r, e, ensure_mesh_routes(lb, bridge, 1 + ipv6, &next), &next);
 }
@@ -742,13 +747,14 @@ static int mesh_ensure_sysctls(struct load_balancer *lb, struct err *e)
 static int find_mesh_bridge_ifindex(struct load_balancer *lb, struct err *e)
 {
 	struct network_id id;
-	struct link s;
-	const int r = link_find(lb->route, MESH_BRIDGE, &s, e);
+	struct link link;
+	const int r = link_find(lb->rtnl, MESH_BRIDGE, &link, e);
 
 	if (r <= 0)
 		return r;
 
-	return plane_is_overlay_device(&s, &id) && network_id_equal(&id, &mesh_id) ? s.index : 0;
+	return plane_is_overlay_device(&link, &id) && network_id_equal(&id, &mesh_id) ? link.index
+										      : 0;
 }
 
 const char *lb_get_mesh_limit(struct load_balancer *lb)
@@ -759,12 +765,12 @@ const char *lb_get_mesh_limit(struct load_balancer *lb)
 
 		lb->mesh.is_probed = r == 0 || r == -ENOSYS;
 		if (r == -ENOSYS) {
-			lb->mesh.limit = e;
+			lb->mesh.unsupported = e;
 			log_warning("%s", e.msg);
 		}
 	}
 
-	return *lb->mesh.limit.msg ? lb->mesh.limit.msg : NULL;
+	return *lb->mesh.unsupported.msg ? lb->mesh.unsupported.msg : NULL;
 }
 
 const char *mesh_device_error(const struct load_balancer *lb)
@@ -776,18 +782,18 @@ const char *mesh_device_error(const struct load_balancer *lb)
 static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 {
 	const bool changed = update_mesh_ip_families(lb), local_only = lb_get_mesh_limit(lb);
-	int r = lb->mesh.served && !changed ? 0 : configure_mesh_network(lb, e), bridge, made;
+	int r = lb->mesh.served && !changed ? 0 : configure_mesh_network(lb, e), bridge, created;
 	struct err next;
 
 	lb->mesh.served = r == 0;
 	/* Without this device the ports still work, so its error is only reported. */
-	if (lb->mesh.served && set_encrypted_device(lb, lb->mesh.encrypts, &next) < 0)
+	if (lb->mesh.served && set_encrypted_device(lb, lb->mesh.wants_encryption, &next) < 0)
 		lb->mesh.encryption_error = next;
 	else
 		lb->mesh.encryption_error = (struct err){ 0 };
 	/* The data plane may have begun a resync, and needs the entries again. */
 	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
-		if (n->number)
+		if (n->ct_zone)
 			update_peer_fdb_entries(lb, n, true);
 	bridge = find_mesh_bridge_ifindex(lb, &next);
 	r = err_keep_first(r, e, bridge < 0 ? bridge : 0, &next);
@@ -798,10 +804,10 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 		if (!local_only)
 			r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &next), &next);
 	}
-	made = lb_ensure_routing_mesh_chains(lb->nft, local_only, &next);
-	if (made > 0)
+	created = lb_ensure_routing_mesh_chains(lb->nft, local_only, &next);
+	if (created > 0)
 		lb_queue_pre_dnat_flow_flush(lb);
-	r = err_keep_first(r, e, made, &next);
+	r = err_keep_first(r, e, created, &next);
 
 	return err_keep_first(r, e, lb_scan_host_listeners(lb, &next), &next);
 }
@@ -813,14 +819,14 @@ static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 
 	if (r < 0)
 		return r;
-	(void)fib_rule_list_all(lb->route, &rules, NULL);
-	for (size_t i = 0; i < rules.n; i++) {
-		const int f = rules.list[i].src.addr.family == AF_INET6;
+	(void)fib_rule_list_all(lb->rtnl, &rules, NULL);
+	for (size_t i = 0; i < rules.count; i++) {
+		const int v6 = rules.list[i].src.addr.family == AF_INET6;
 
-		if (is_mesh_ip_rule(&rules.list[i], f))
-			fib_rule_put_del(lb->route, &rules.list[i]);
+		if (is_mesh_ip_rule(&rules.list[i], v6))
+			fib_rule_put_del(lb->rtnl, &rules.list[i]);
 	}
-	(void)nl_commit(lb->route, NULL);
+	(void)nl_commit(lb->rtnl, NULL);
 	/* The data plane retries a failed removal. */
 	(void)set_encrypted_device(lb, false, NULL);
 	r = plane_remove_network(lb->plane, &mesh_id, e);
@@ -840,17 +846,17 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 	int r = 0;
 
 	update_encrypted_bridges(lb);
-	if (lb->mesh.users > 0 && lb->mesh.port)
+	if (lb->mesh.n_services > 0 && lb->mesh.vxlan_port)
 		r = ensure_routing_mesh(lb, e);
-	else if (lb->mesh.served && lb->elements.complete)
+	else if (lb->mesh.served && lb->elements.desired_complete)
 		r = remove_routing_mesh(lb, e);
 	else
 		mesh_remove_damaged_rules(lb);
-	if (r == 0 && lb->mesh.served && lb->elements.complete) {
+	if (r == 0 && lb->mesh.served && lb->elements.desired_complete) {
 		plane_end_fdb_resync(lb->plane, &mesh_id);
 		plane_end_fdb_resync(lb->plane, &encrypted_mesh_id);
 	}
-	lb->mesh.check = r < 0;
+	lb->mesh.is_dirty = r < 0;
 
 	return r;
 }
@@ -861,11 +867,11 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
 	char vxlan[IFNAMSIZ];
 
 	plane_vxlan_name(&encrypted_mesh_id, vxlan);
-	if (!lb->mesh.port)
-		lb->mesh.encrypts = if_nametoindex(vxlan) != 0;
+	if (!lb->mesh.vxlan_port)
+		lb->mesh.wants_encryption = if_nametoindex(vxlan) != 0;
 	lb->mesh.self = *id;
-	lb->mesh.port = port;
-	lb->mesh.check = lb->changed = true;
+	lb->mesh.vxlan_port = port;
+	lb->mesh.is_dirty = lb->needs_flush = true;
 
 	/* Connections of the earlier process need the devices until lb_end_startup_resync(). */
 	return if_nametoindex(MESH_BRIDGE) ? ensure_routing_mesh(lb, e) : 0;
@@ -875,7 +881,7 @@ void routing_mesh_free(struct load_balancer *lb)
 {
 	for (struct mesh_node *n; (n = next_mesh_node(&lb->mesh, NULL));) {
 		element_list_unref_all(&lb->elements, &n->elements);
-		element_list_unref_all(&lb->elements, &n->encryption);
+		element_list_unref_all(&lb->elements, &n->wg_elements);
 		hash_table_remove(&lb->mesh.nodes, &n->node);
 		free(n);
 	}

@@ -502,7 +502,7 @@ static const struct ruleset_chain mesh_chains[] = {
 	{ { &table, "mesh-unmark" }, mesh_unmark },
 	{ HOOK("mesh-by-port-out", "filter", LOCAL_OUT, PRIORITY_AFTER_MANGLE), mesh_by_port_out },
 	{ HOOK("mesh-way-out", "route", LOCAL_OUT, PRIORITY_WAY), mesh_way_out },
-	{ HOOK("mesh-onward", "filter", FORWARD, NF_IP_PRI_RAW), mesh_onward, .marks = true },
+	{ HOOK("mesh-onward", "filter", FORWARD, NF_IP_PRI_RAW), mesh_onward, .sets_mark = true },
 	{ HOOK("mesh-home", "filter", POST_ROUTING, NF_IP_PRI_RAW), mesh_home },
 	{ HOOK("mesh-remark", "filter", POST_ROUTING, PRIORITY_AFTER_MANGLE), mesh_remark },
 	{ HOOK("mesh-source", "nat", POST_ROUTING, PRIORITY_SNAT), mesh_source },
@@ -572,11 +572,11 @@ static struct nft_rule *omit_payload_writes(const struct nft_rule *rules)
 	struct nft_rule *kept;
 	size_t n = 0;
 
-	while (rules[n].words)
+	while (rules[n].text)
 		n++;
 	kept = xcalloc(n + 1, sizeof(*kept));
-	for (n = 0; rules->words; rules++)
-		if (!strstr(rules->words, "addr set "))
+	for (n = 0; rules->text; rules++)
+		if (!strstr(rules->text, "addr set "))
 			kept[n++] = *rules;
 
 	return kept;
@@ -593,7 +593,7 @@ int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e)
 		return ensure_nft_ruleset(nl, &mesh, e);
 	for (size_t i = 0; i < ARRAY_SIZE(reduced); i++) {
 		reduced[i] = mesh_chains[i];
-		reduced[i].lines = rules[i] = omit_payload_writes(mesh_chains[i].lines);
+		reduced[i].rules = rules[i] = omit_payload_writes(mesh_chains[i].rules);
 	}
 	r = ensure_nft_ruleset(nl, &local, e);
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
@@ -607,11 +607,11 @@ int lb_ensure_egress_chains(struct nl *nl, struct err *e)
 	int r = 0;
 
 	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(netdev_chains); i++) {
-		const struct ruleset one = { &netdev_table, NETDEV_COMMENT, netdev_maps,
-					     &netdev_chains[i], 1 };
+		const struct ruleset single = { &netdev_table, NETDEV_COMMENT, netdev_maps,
+						&netdev_chains[i], 1 };
 
 		if (if_nametoindex(netdev_chains[i].chain.device))
-			r = ensure_nft_ruleset(nl, &one, e);
+			r = ensure_nft_ruleset(nl, &single, e);
 	}
 
 	return nft_explain_missing_feature(nl, FEATURE_EGRESS_HOOK, r < 0 ? r : 0, e);
@@ -629,10 +629,10 @@ static const char *const names[2][2] = { { "vip", "vip-client" }, { "port", "por
 
 const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAMSIZ])
 {
-	if (c->tasks == 0)
+	if (c->n_tasks == 0)
 		snprintf(buf, IFNAMSIZ, "refuse");
 	else
-		snprintf(buf, IFNAMSIZ, "%s%u", names[c->port][c->affinity], c->tasks);
+		snprintf(buf, IFNAMSIZ, "%s%u", names[c->is_for_port][c->affinity], c->n_tasks);
 
 	return buf;
 }
@@ -640,9 +640,9 @@ const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAM
 static bool parse_backend_chain_name(const char *name, struct selector_chain *ret)
 {
 	struct selector_chain c = {
-		.tasks = (uint16_t)strtoul(name + strcspn(name, "0123456789"), NULL, 10),
+		.n_tasks = (uint16_t)strtoul(name + strcspn(name, "0123456789"), NULL, 10),
 		.affinity = strstr(name, "-client") != NULL,
-		.port = strncmp(name, "port", 4) == 0,
+		.is_for_port = strncmp(name, "port", 4) == 0,
 	};
 	char buf[IFNAMSIZ];
 
@@ -678,36 +678,36 @@ static void put_backend_selection_rules(struct nft_batch *b, const char *name)
 
 	(void)parse_backend_chain_name(name, &c);
 	port = c.affinity ? "" : " . th sport";
-	if (c.port && c.tasks > 0)
+	if (c.is_for_port && c.n_tasks > 0)
 		nft_add_rules(b, &chain, by_port, 0);
-	for (int v = 4; c.tasks > 0 && v <= 6; v += 2) {
-		const char *ip = v == 4 ? "ip" : "ip6";
+	for (int version = 4; c.n_tasks > 0 && version <= 6; version += 2) {
+		const char *ip = version == 4 ? "ip" : "ip6";
 
-		if (c.port)
+		if (c.is_for_port)
 			nft_add_rule(b, &chain, "to a task",
 				     "meta nfproto ipv%d dnat %s to meta l4proto . th dport . "
 				     "jhash %s saddr%s mod %u map @port_task%d : "
 				     "meta l4proto . th dport map @port_target",
-				     v, ip, ip, port, c.tasks, v);
+				     version, ip, ip, port, c.n_tasks, version);
 		else
 			nft_add_rule(b, &chain, "to a task",
 				     "dnat %s to %s daddr . jhash %s saddr%s mod %u map @task%d",
-				     ip, ip, ip, port, c.tasks, v);
+				     ip, ip, ip, port, c.n_tasks, version);
 	}
 	nft_add_rules(b, &chain, without_task, 0);
 }
 
 static void record_backend_chain_name(struct selector_chains *c, const char *name)
 {
-	c->names = array_grow(c->names, c->n, &c->capacity, sizeof(*c->names));
-	snprintf(c->names[c->n++], IFNAMSIZ, "%s", name);
+	c->names = array_grow(c->names, c->count, &c->capacity, sizeof(*c->names));
+	snprintf(c->names[c->count++], IFNAMSIZ, "%s", name);
 }
 
 void lb_add_backend_chain(struct selector_chains *c, struct nft_batch *b, const char *name)
 {
 	const struct nft_chain chain = { .table = &table, .name = name };
 
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->count; i++)
 		if (strcmp(c->names[i], name) == 0)
 			return;
 	nft_add_chain(b, &chain, NULL);
@@ -730,9 +730,9 @@ int lb_reconcile_backend_chains(struct selector_chains *c, struct nl *nl, struct
 {
 	int r, repaired = 0;
 
-	c->n = 0;
+	c->count = 0;
 	r = nft_each_chain(nl, &table, collect_dumped_backend_chain, c, e);
-	for (size_t i = 0; r >= 0 && i < c->n; i++) {
+	for (size_t i = 0; r >= 0 && i < c->count; i++) {
 		const struct nft_chain chain = { .table = &table, .name = c->names[i] };
 		struct nft_use all = { .chain = c->names[i] };
 		struct nft_batch b;
@@ -740,7 +740,7 @@ int lb_reconcile_backend_chains(struct selector_chains *c, struct nl *nl, struct
 		nft_begin_counting_rules(&b, &all, 1);
 		put_backend_selection_rules(&b, c->names[i]);
 		r = nft_count_rules(nl, &chain, e);
-		if (r < 0 || (uint32_t)r == all.n)
+		if (r < 0 || (uint32_t)r == all.count)
 			continue;
 		nft_begin_batch(&b, nl, 0);
 		nft_flush_chain(&b, &chain);
@@ -760,7 +760,7 @@ int lb_prune_backend_chains(struct selector_chains *c, struct nl *nl,
 	size_t n = 0;
 
 	nft_begin_batch(&b, nl, 0);
-	for (size_t i = 0; i < c->n; i++) {
+	for (size_t i = 0; i < c->count; i++) {
 		const struct nft_chain chain = { .table = &table, .name = c->names[i] };
 
 		if (is_used(data, c->names[i]))
@@ -768,7 +768,7 @@ int lb_prune_backend_chains(struct selector_chains *c, struct nl *nl,
 		else
 			nft_del_chain(&b, &chain);
 	}
-	c->n = n;
+	c->count = n;
 
 	return nft_commit(&b, e);
 }

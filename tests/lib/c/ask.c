@@ -41,7 +41,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	if (ask_netd(argv[1], argc > 2 ? argv[2] : "{}", &e) < 0) {
-		fprintf(stderr, "%d: %s %s\n", e.cni, e.msg, e.details);
+		fprintf(stderr, "%d: %s %s\n", e.cni_code, e.msg, e.details);
 		return 1;
 	}
 

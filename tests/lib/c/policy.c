@@ -33,14 +33,14 @@
 
 struct follow {
 	char path[64];
-	const struct api_watch_handlers *f;
+	const struct api_watch_handlers *handlers;
 	void *ctx;
 	json_t *objects, *told; /* "namespace/name" -> object: the server's, and the agent's */
 };
 
 struct api {
 	struct follow list[8];
-	size_t n;
+	size_t count;
 	bool late, away;
 };
 
@@ -52,14 +52,14 @@ struct answer {
 	void *ctx;
 };
 
-void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *f,
+void api_list_and_watch(struct api *a, const char *path, const struct api_watch_handlers *handlers,
 			void *ctx)
 {
-	struct follow *new = &a->list[a->n++];
+	struct follow *new = &a->list[a->count++];
 
-	assert(a->n <= ARRAY_SIZE(a->list));
+	assert(a->count <= ARRAY_SIZE(a->list));
 	snprintf(new->path, sizeof(new->path), "%s", path);
-	new->f = f;
+	new->handlers = handlers;
 	new->ctx = ctx;
 	new->objects = json_object();
 	new->told = json_object();
@@ -91,7 +91,7 @@ static void report(struct follow *to, json_t *object)
 	if (json_object_get(to->told, key) == object)
 		return;
 	json_object_set(to->told, key, object);
-	to->f->put(to->ctx, object);
+	to->handlers->put(to->ctx, object);
 }
 
 static void report_gone(struct follow *to, const char *key)
@@ -104,7 +104,7 @@ static void report_gone(struct follow *to, const char *key)
 	if (!name || json_object_del(to->told, key) < 0)
 		return;
 	*name++ = '\0';
-	to->f->deleted(to->ctx, space, name);
+	to->handlers->deleted(to->ctx, space, name);
 }
 
 /* All that has changed. */
@@ -130,7 +130,7 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 	json_array_foreach(json_object_get(list, "items"), k, object) {
 		snprintf(key, sizeof(key), "%s/%s", api_object_namespace(object),
 			 api_object_name(object));
-		for (size_t i = 0; i < a->n; i++)
+		for (size_t i = 0; i < a->count; i++)
 			if (strcmp(a->list[i].path, path) == 0 &&
 			    json_object_get(a->list[i].told, key) !=
 				    json_object_get(a->list[i].objects, key))
@@ -152,7 +152,7 @@ double api_retry_after_s(const struct api *)
 
 void api_watch_expedite_retry(struct api *a, const char *path)
 {
-	for (size_t i = 0; i < a->n; i++)
+	for (size_t i = 0; i < a->count; i++)
 		if (!a->away && strcmp(a->list[i].path, path) == 0)
 			report_news(&a->list[i]);
 }
@@ -168,7 +168,7 @@ static json_t *select_objects(const struct api *a, const char *path)
 	sscanf(strstr(path, "/namespaces/"),
 	       "/namespaces/%127[^/]/%127[a-z]?fieldSelector=metadata.name%%3D%255s", space, kind,
 	       name);
-	for (size_t i = 0; i < a->n; i++)
+	for (size_t i = 0; i < a->count; i++)
 		if (strcmp(strrchr(a->list[i].path, '/') + 1, kind) == 0)
 			json_object_foreach(a->list[i].objects, key, object)
 				if (strcmp(api_object_namespace(object), space) == 0 &&
@@ -219,8 +219,8 @@ void api_cancel_request(struct api_transfer *t)
 
 static void tell_whole(const struct api *a)
 {
-	for (size_t i = 0; i < a->n; i++)
-		a->list[i].f->synced(a->list[i].ctx);
+	for (size_t i = 0; i < a->count; i++)
+		a->list[i].handlers->synced(a->list[i].ctx);
 }
 
 static void change(struct follow *of, const char *what)
@@ -266,7 +266,7 @@ static void command(struct api *a, const char *line)
 		a->late = true;
 	if (strcmp(word, "away") == 0)
 		a->away = true;
-	for (size_t i = 0; i < a->n; i++) {
+	for (size_t i = 0; i < a->count; i++) {
 		if (strcmp(a->list[i].path, word) == 0)
 			change(&a->list[i], line + len + 1);
 		if (!a->late)
@@ -301,7 +301,7 @@ int main(int argc, char **argv)
 {
 	struct ev_loop *loop = ev_default_loop(0);
 	struct policy_agent *agent;
-	struct api api = { .n = 0 };
+	struct api api = { .count = 0 };
 	struct err e;
 	ev_io io;
 

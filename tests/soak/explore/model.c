@@ -8,7 +8,7 @@
 #define BIT(n) (1U << (n))
 
 struct world {
-	struct state *s;
+	struct state *state;
 	enum rule broken;
 	const struct bounds *bounds;
 };
@@ -274,14 +274,14 @@ static bool has_conflicting_forget(const struct world *w, const struct node *n,
 static bool may_acknowledge(const struct world *w, unsigned int self, unsigned int subject,
 			    unsigned int issuer)
 {
-	struct node *n = &w->s->nodes[self];
+	struct node *n = &w->state->nodes[self];
 
 	if (n->disk.acks[subject] == issuer + 1)
 		return true;
 	if ((w->broken != ACK_TWICE && has_conflicting_forget(w, n, subject, issuer)) ||
 	    (n->seen & BIT(subject)))
 		return false;
-	if (w->broken != ACK_BEFORE_MEETING && !recovery_is_done(w->s, w->bounds, self))
+	if (w->broken != ACK_BEFORE_MEETING && !recovery_is_done(w->state, w->bounds, self))
 		return false;
 	n->disk.acks[subject] = (uint8_t)(issuer + 1);
 	n->disk.links = n->links;
@@ -293,7 +293,7 @@ static bool may_acknowledge(const struct world *w, unsigned int self, unsigned i
 static void meet_rival(const struct world *w, unsigned int self, unsigned int subject,
 		       unsigned int issuer)
 {
-	struct node *n = &w->s->nodes[self];
+	struct node *n = &w->state->nodes[self];
 
 	if (w->broken != ACK_TWICE && self > issuer && forget_state(n, subject, self) == ISSUED &&
 	    !is_forgotten(n, issuer, false))
@@ -303,7 +303,7 @@ static void meet_rival(const struct world *w, unsigned int self, unsigned int su
 /* Others may have acknowledged forgets by other nodes since. */
 static void withdraw_all(const struct world *w, unsigned int self)
 {
-	struct node *n = &w->s->nodes[self];
+	struct node *n = &w->state->nodes[self];
 
 	for (unsigned int subject = 0; subject < w->bounds->nodes; subject++)
 		if (forget_state(n, subject, self) == ISSUED)
@@ -313,8 +313,8 @@ static void withdraw_all(const struct world *w, unsigned int self)
 static void receive_forget(const struct world *w, unsigned int self, unsigned int subject,
 			   unsigned int issuer, unsigned int state)
 {
-	struct node *n = &w->s->nodes[self];
-	bool used = uses(w->s, self);
+	struct node *n = &w->state->nodes[self];
+	bool used = uses(w->state, self);
 
 	if (state <= forget_state(n, subject, issuer))
 		return;
@@ -326,8 +326,8 @@ static void receive_forget(const struct world *w, unsigned int self, unsigned in
 	}
 	if (subject == self && state == COMPLETE)
 		withdraw_all(w, self);
-	if (used && !uses(w->s, self))
-		w->s->lost = (uint8_t)(self + 1);
+	if (used && !uses(w->state, self))
+		w->state->lost = (uint8_t)(self + 1);
 	if (state != ISSUED)
 		return;
 	if (issuer != self)
@@ -338,7 +338,7 @@ static void receive_forget(const struct world *w, unsigned int self, unsigned in
 
 static void receive_forgets(const struct world *w, unsigned int self, const struct node *from)
 {
-	w->s->nodes[self].seen |= from->seen;
+	w->state->nodes[self].seen |= from->seen;
 	for (unsigned int subject = 0; subject < w->bounds->nodes; subject++)
 		for (unsigned int issuer = 0; issuer < w->bounds->nodes; issuer++)
 			receive_forget(w, self, subject, issuer,
@@ -349,7 +349,7 @@ static void receive_forgets(const struct world *w, unsigned int self, const stru
 
 static bool sign(const struct world *w, unsigned int by, unsigned int to)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 	struct node *n = &s->nodes[by];
 	struct link new = { .by = (uint8_t)by,
 			    .to = (uint8_t)to,
@@ -371,11 +371,12 @@ static bool sign(const struct world *w, unsigned int by, unsigned int to)
 
 static bool give(const struct world *w, struct move m)
 {
-	struct node *from = &w->s->nodes[m.a], *to = &w->s->nodes[m.b];
+	struct node *from = &w->state->nodes[m.actor], *to = &w->state->nodes[m.arg1];
 
-	if (m.a == m.b || to->down || !from->ready || !uses(w->s, m.a) || !sign(w, m.a, m.b))
+	if (m.actor == m.arg1 || to->down || !from->ready || !uses(w->state, m.actor) ||
+	    !sign(w, m.actor, m.arg1))
 		return false;
-	to->asked |= (uint8_t)BIT(w->s->n_links - 1);
+	to->asked |= (uint8_t)BIT(w->state->n_links - 1);
 
 	return true;
 }
@@ -383,21 +384,21 @@ static bool give(const struct world *w, struct move m)
 /* Give the block unasked, also to a node that is down or has restarted without the giver knowing. */
 static bool share(const struct world *w, struct move m)
 {
-	const struct node *from = &w->s->nodes[m.a];
+	const struct node *from = &w->state->nodes[m.actor];
 
-	if (m.a >= w->bounds->sharers || m.a == m.b || is_gone(from, m.b, false) || !from->ready ||
-	    !uses(w->s, m.a) || !sign(w, m.a, m.b))
+	if (m.actor >= w->bounds->sharers || m.actor == m.arg1 || is_gone(from, m.arg1, false) ||
+	    !from->ready || !uses(w->state, m.actor) || !sign(w, m.actor, m.arg1))
 		return false;
-	w->s->links[w->s->n_links - 1].life = (from->seen & BIT(m.b)) != 0;
+	w->state->links[w->state->n_links - 1].life = (from->seen & BIT(m.arg1)) != 0;
 
 	return true;
 }
 
 static bool park(const struct world *w, struct move m)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 
-	if (s->parks == w->bounds->parks || !uses(s, m.a) || !sign(w, m.a, PARKED))
+	if (s->parks == w->bounds->parks || !uses(s, m.actor) || !sign(w, m.actor, PARKED))
 		return false;
 	s->parks++;
 
@@ -407,11 +408,11 @@ static bool park(const struct world *w, struct move m)
 /* The way back was signed when it was parked: it is always the same link. */
 static bool unpark(const struct world *w, struct move m)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 	bool frozen;
-	unsigned int by = current_grant(s, s->nodes[m.a].links, &frozen), back = 1;
+	unsigned int by = current_grant(s, s->nodes[m.actor].links, &frozen), back = 1;
 
-	if (s->nodes[m.a].down || s->links[by].to != PARKED)
+	if (s->nodes[m.actor].down || s->links[by].to != PARKED)
 		return false;
 	while (back < s->n_links && (s->links[back].by != PARKED || s->links[back].parent != by))
 		back++;
@@ -424,40 +425,41 @@ static bool unpark(const struct world *w, struct move m)
 							.sequence = 1,
 							.life = s->links[by].life };
 
-	return receive_grant(s, m.a, back);
+	return receive_grant(s, m.actor, back);
 }
 
 static bool send_grant(const struct world *w, struct move m)
 {
-	const struct state *s = w->s;
+	const struct state *s = w->state;
 
-	return m.a != m.b && !s->nodes[m.a].down && !s->nodes[m.b].down && m.c < s->n_links &&
-	       (s->nodes[m.a].links & BIT(m.c)) && receive_grant(w->s, m.b, m.c);
+	return m.actor != m.arg1 && !s->nodes[m.actor].down && !s->nodes[m.arg1].down &&
+	       m.arg2 < s->n_links && (s->nodes[m.actor].links & BIT(m.arg2)) &&
+	       receive_grant(w->state, m.arg1, m.arg2);
 }
 
 static bool send_forgets(const struct world *w, struct move m)
 {
-	struct node *from = &w->s->nodes[m.a], *to = &w->s->nodes[m.b];
+	struct node *from = &w->state->nodes[m.actor], *to = &w->state->nodes[m.arg1];
 	struct node before = *to;
 
-	if (m.a == m.b || from->down || to->down)
+	if (m.actor == m.arg1 || from->down || to->down)
 		return false;
-	receive_forgets(w, m.b, from);
+	receive_forgets(w, m.arg1, from);
 
 	return memcmp(&before, to, sizeof(before)) != 0;
 }
 
 static bool die(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (n->down == DEAD || w->s->deaths == w->bounds->deaths)
+	if (n->down == DEAD || w->state->deaths == w->bounds->deaths)
 		return false;
 	*n = (struct node){ .down = DEAD };
-	w->s->deaths++;
-	if (w->s->backup_of == m.a + 1) {
-		w->s->backup_of = 0;
-		w->s->backup = (struct disk){ 0 };
+	w->state->deaths++;
+	if (w->state->backup_of == m.actor + 1) {
+		w->state->backup_of = 0;
+		w->state->backup = (struct disk){ 0 };
 	}
 
 	return true;
@@ -466,7 +468,7 @@ static bool die(const struct world *w, struct move m)
 /* Its disk is all that it has; who waits for its word asks everyone again. */
 static void start(const struct world *w, unsigned int node, bool ready)
 {
-	struct node *n = &w->s->nodes[node];
+	struct node *n = &w->state->nodes[node];
 
 	*n = (struct node){ .disk = n->disk,
 			    .links = n->disk.links,
@@ -475,7 +477,7 @@ static void start(const struct world *w, unsigned int node, bool ready)
 			    .life = n->life,
 			    .ready = ready };
 	for (unsigned int i = 0; i < w->bounds->nodes; i++) {
-		struct node *other = &w->s->nodes[i];
+		struct node *other = &w->state->nodes[i];
 
 		if (w->broken == WORDS_OF_BEFORE)
 			break;
@@ -489,24 +491,24 @@ static void start(const struct world *w, unsigned int node, bool ready)
 
 static bool crash(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (n->down || w->s->crashes == w->bounds->crashes)
+	if (n->down || w->state->crashes == w->bounds->crashes)
 		return false;
-	w->s->crashes++;
-	start(w, m.a, n->ready);
+	w->state->crashes++;
+	start(w, m.actor, n->ready);
 
 	return true;
 }
 
 static bool reboot(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (n->down || w->s->reboots == w->bounds->reboots)
+	if (n->down || w->state->reboots == w->bounds->reboots)
 		return false;
-	w->s->reboots++;
-	start(w, m.a, false);
+	w->state->reboots++;
+	start(w, m.actor, false);
 
 	return true;
 }
@@ -514,7 +516,7 @@ static bool reboot(const struct world *w, struct move m)
 /* All that are up know what this node knows, and have it on their disks. */
 static void send_everything(const struct world *w, unsigned int self)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 
 	for (unsigned int i = 0; i < w->bounds->nodes; i++) {
 		if (i == self || s->nodes[i].down)
@@ -526,30 +528,30 @@ static void send_everything(const struct world *w, unsigned int self)
 
 static bool lose_power(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (n->down || w->s->offs == w->bounds->offs)
+	if (n->down || w->state->offs == w->bounds->offs)
 		return false;
 	if (!w->bounds->abrupt)
-		send_everything(w, m.a);
+		send_everything(w, m.actor);
 	*n = (struct node){ .disk = n->disk, .life = n->life, .down = OFF };
-	w->s->offs++;
+	w->state->offs++;
 
 	return true;
 }
 
 static bool come_back(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
 	if (n->down != OFF)
 		return false;
 	n->life = 1;
-	start(w, m.a, false);
+	start(w, m.actor, false);
 	/* As quick as the news of any start, which start() takes for known. */
 	for (unsigned int i = 0; i < w->bounds->nodes; i++)
-		if (!w->s->nodes[i].down)
-			w->s->nodes[i].seen |= (uint8_t)BIT(m.a);
+		if (!w->state->nodes[i].down)
+			w->state->nodes[i].seen |= (uint8_t)BIT(m.actor);
 
 	return true;
 }
@@ -566,7 +568,7 @@ static bool is_being_forgotten(const struct node *n, unsigned int self)
 
 static bool trusts_disk(const struct world *w, unsigned int self)
 {
-	const struct node *n = &w->s->nodes[self];
+	const struct node *n = &w->state->nodes[self];
 
 	return (n->old ? w->broken == TRUST_AFTER_NEWS : !w->bounds->wary) &&
 	       (!is_being_forgotten(n, self) || w->broken == TRUST_WHILE_FORGOTTEN);
@@ -574,12 +576,12 @@ static bool trusts_disk(const struct world *w, unsigned int self)
 
 static bool trust_alone(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (!w->bounds->alone || n->down || n->ready || n->answered || !trusts_disk(w, m.a))
+	if (!w->bounds->alone || n->down || n->ready || n->answered || !trusts_disk(w, m.actor))
 		return false;
 	for (unsigned int i = 0; i < w->bounds->nodes; i++)
-		if (i != m.a && !w->s->nodes[i].down)
+		if (i != m.actor && !w->state->nodes[i].down)
 			return false;
 	n->ready = true;
 
@@ -588,26 +590,26 @@ static bool trust_alone(const struct world *w, struct move m)
 
 static bool back_up(const struct world *w, struct move m)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 
-	if (s->nodes[m.a].down || s->restores == w->bounds->restores || s->backup_of)
+	if (s->nodes[m.actor].down || s->restores == w->bounds->restores || s->backup_of)
 		return false;
-	s->backup = s->nodes[m.a].disk;
-	s->backup_of = (uint8_t)(m.a + 1);
+	s->backup = s->nodes[m.actor].disk;
+	s->backup_of = (uint8_t)(m.actor + 1);
 
 	return true;
 }
 
 static bool restore(const struct world *w, struct move m)
 {
-	struct state *s = w->s;
+	struct state *s = w->state;
 
-	if (s->backup_of != m.a + 1 || s->nodes[m.a].down)
+	if (s->backup_of != m.actor + 1 || s->nodes[m.actor].down)
 		return false;
 	/* That takes longer than gossip. */
-	send_everything(w, m.a);
-	s->nodes[m.a].disk = s->backup;
-	start(w, m.a, w->broken == NO_WAIT_AFTER_RESTORE);
+	send_everything(w, m.actor);
+	s->nodes[m.actor].disk = s->backup;
+	start(w, m.actor, w->broken == NO_WAIT_AFTER_RESTORE);
 	if (++s->restores == w->bounds->restores) {
 		s->backup_of = 0;
 		s->backup = (struct disk){ 0 };
@@ -634,7 +636,7 @@ static unsigned int about_forgotten(const struct world *w, const struct node *n)
 
 	for (unsigned int i = 0; i < w->bounds->nodes; i++)
 		if (is_forgotten(n, i, false))
-			links |= about(w->s, n, i);
+			links |= about(w->state, n, i);
 
 	return links;
 }
@@ -642,18 +644,18 @@ static unsigned int about_forgotten(const struct world *w, const struct node *n)
 /* b answers a's question what it knows of a and of the forgotten. */
 static bool meet(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
-	const struct node *other = &w->s->nodes[m.b];
+	struct node *n = &w->state->nodes[m.actor];
+	const struct node *other = &w->state->nodes[m.arg1];
 
-	if (n->down || n->ready || other->down || !must_reply_to_recovery(n, m.a, m.b) ||
-	    (n->met & BIT(m.b)))
+	if (n->down || n->ready || other->down || !must_reply_to_recovery(n, m.actor, m.arg1) ||
+	    (n->met & BIT(m.arg1)))
 		return false;
-	receive_forgets(w, m.a, other);
-	receive_grants(w->s, m.a, about(w->s, other, m.a));
+	receive_forgets(w, m.actor, other);
+	receive_grants(w->state, m.actor, about(w->state, other, m.actor));
 	if (w->broken != MEETING_OF_OWN_LINKS)
-		receive_grants(w->s, m.a, about_forgotten(w, other));
-	n->met |= (uint8_t)BIT(m.b);
-	n->answered |= (uint8_t)BIT(m.b);
+		receive_grants(w->state, m.actor, about_forgotten(w, other));
+	n->met |= (uint8_t)BIT(m.arg1);
+	n->answered |= (uint8_t)BIT(m.arg1);
 
 	return true;
 }
@@ -675,16 +677,16 @@ static unsigned int successor_by_hash(const struct world *w, unsigned int subjec
 
 static bool forget(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
-	unsigned int heir = w->broken == HEIR_BY_HASH ? successor_by_hash(w, m.b) : m.a;
+	struct node *n = &w->state->nodes[m.actor];
+	unsigned int heir = w->broken == HEIR_BY_HASH ? successor_by_hash(w, m.arg1) : m.actor;
 	bool at_once = w->broken == HEIR_BY_HASH || w->broken == HEIR_WHO_SAYS_SO;
 
-	if (n->down || !w->s->nodes[m.b].down || n->life || w->s->nodes[m.b].life ||
-	    (w->s->nodes[m.b].down == OFF && !w->bounds->forget_off) ||
-	    forget_state(n, m.b, heir) != NO_FORGET ||
-	    (w->broken != ACK_TWICE && is_taken(n, m.b, m.a)))
+	if (n->down || !w->state->nodes[m.arg1].down || n->life || w->state->nodes[m.arg1].life ||
+	    (w->state->nodes[m.arg1].down == OFF && !w->bounds->forget_off) ||
+	    forget_state(n, m.arg1, heir) != NO_FORGET ||
+	    (w->broken != ACK_TWICE && is_taken(n, m.arg1, m.actor)))
 		return false;
-	set_forget(w, n, m.b, heir, at_once ? COMPLETE : ISSUED);
+	set_forget(w, n, m.arg1, heir, at_once ? COMPLETE : ISSUED);
 
 	return true;
 }
@@ -692,62 +694,65 @@ static bool forget(const struct world *w, struct move m)
 static bool is_needed(const struct world *w, unsigned int issuer, unsigned int subject,
 		      unsigned int other)
 {
-	return other != issuer && other != subject && !is_gone(&w->s->nodes[issuer], other, false);
+	return other != issuer && other != subject &&
+	       !is_gone(&w->state->nodes[issuer], other, false);
 }
 
 /* a acknowledges that b forgets c. */
 static bool acknowledge(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a], *issuer = &w->s->nodes[m.b];
+	struct node *n = &w->state->nodes[m.actor], *issuer = &w->state->nodes[m.arg1];
 
-	if (n->down || issuer->down || forget_state(issuer, m.c, m.b) != ISSUED ||
-	    !is_needed(w, m.b, m.c, m.a) || (issuer->acked[m.c] & BIT(m.a)))
+	if (n->down || issuer->down || forget_state(issuer, m.arg2, m.arg1) != ISSUED ||
+	    !is_needed(w, m.arg1, m.arg2, m.actor) || (issuer->acked[m.arg2] & BIT(m.actor)))
 		return false;
-	receive_forget(w, m.a, m.c, m.b, ISSUED);
-	meet_rival(w, m.a, m.c, m.b);
-	if (forget_state(n, m.c, m.b) != ISSUED || forget_state(n, m.c, m.a) == ISSUED ||
-	    !may_acknowledge(w, m.a, m.c, m.b))
+	receive_forget(w, m.actor, m.arg2, m.arg1, ISSUED);
+	meet_rival(w, m.actor, m.arg2, m.arg1);
+	if (forget_state(n, m.arg2, m.arg1) != ISSUED ||
+	    forget_state(n, m.arg2, m.actor) == ISSUED ||
+	    !may_acknowledge(w, m.actor, m.arg2, m.arg1))
 		return false;
-	receive_forgets(w, m.b, n);
+	receive_forgets(w, m.arg1, n);
 	if (w->broken == ACK_OF_SUBJECT)
-		receive_grants(w->s, m.b, about(w->s, n, m.c));
+		receive_grants(w->state, m.arg1, about(w->state, n, m.arg2));
 	else if (w->broken != ACK_WITHOUT_CHAINS)
-		receive_grants(w->s, m.b, about_forgotten(w, n));
-	issuer->acked[m.c] |= (uint8_t)BIT(m.a);
+		receive_grants(w->state, m.arg1, about_forgotten(w, n));
+	issuer->acked[m.arg2] |= (uint8_t)BIT(m.actor);
 
 	return true;
 }
 
 static bool complete(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 
-	if (n->down || forget_state(n, m.b, m.a) != ISSUED)
+	if (n->down || forget_state(n, m.arg1, m.actor) != ISSUED)
 		return false;
-	if (n->seen & BIT(m.b)) {
-		set_forget(w, n, m.b, m.a, WITHDRAWN);
+	if (n->seen & BIT(m.arg1)) {
+		set_forget(w, n, m.arg1, m.actor, WITHDRAWN);
 		return true;
 	}
 	for (unsigned int i = 0; i < w->bounds->nodes; i++)
-		if (is_needed(w, m.a, m.b, i) && !(n->acked[m.b] & BIT(i)))
+		if (is_needed(w, m.actor, m.arg1, i) && !(n->acked[m.arg1] & BIT(i)))
 			return false;
-	if (!may_acknowledge(w, m.a, m.b, m.a))
+	if (!may_acknowledge(w, m.actor, m.arg1, m.actor))
 		return false;
-	set_forget(w, n, m.b, m.a, COMPLETE);
-	n->acked[m.b] = 0;
+	set_forget(w, n, m.arg1, m.actor, COMPLETE);
+	n->acked[m.arg1] = 0;
 
 	return true;
 }
 
 static bool inherit(const struct world *w, struct move m)
 {
-	struct node *n = &w->s->nodes[m.a];
+	struct node *n = &w->state->nodes[m.actor];
 	bool frozen;
-	unsigned int by = current_grant(w->s, n->links, &frozen), owner = w->s->links[by].to;
+	unsigned int by = current_grant(w->state, n->links, &frozen),
+		     owner = w->state->links[by].to;
 
 	return !n->down && (n->ready || w->broken == HEIR_BEFORE_READY) &&
-	       w->s->links[by].life == 0 && !is_forgotten(n, m.a, true) &&
-	       may_inherit(n, owner, m.a, NODES_MAX) && sign(w, m.a, m.a);
+	       w->state->links[by].life == 0 && !is_forgotten(n, m.actor, true) &&
+	       may_inherit(n, owner, m.actor, NODES_MAX) && sign(w, m.actor, m.actor);
 }
 
 /* ---- all of them ------------------------------------------------------------------- */
@@ -756,8 +761,8 @@ enum argument { NOTHING, NODE, LINK };
 
 static const struct kind {
 	bool (*make)(const struct world *w, struct move m);
-	enum argument b, c;
-	const char *words; /* $a, $b, $c: nodes; $l: what the link c says */
+	enum argument arg1, arg2;
+	const char *words; /* $a, $b, $c: the nodes actor, arg1, arg2; $l: the link arg2 */
 } kinds[] = {
 	{ park, NOTHING, NOTHING, "$a parks the block: no other node knows that yet" },
 	{ unpark, NOTHING, NOTHING, "$a returns the block to the node that parked it" },
@@ -786,11 +791,11 @@ static const struct kind {
 /* All that are up have answered, within the second that a node waits after the first one. */
 static bool has_waited(const struct world *w, unsigned int self)
 {
-	const struct node *n = &w->s->nodes[self];
+	const struct node *n = &w->state->nodes[self];
 	bool all = n->answered != 0;
 
 	for (unsigned int i = 0; i < w->bounds->nodes && w->broken != TRUST_FIRST_ANSWER; i++)
-		all &= i == self || w->s->nodes[i].down || (n->answered & BIT(i)) != 0;
+		all &= i == self || w->state->nodes[i].down || (n->answered & BIT(i)) != 0;
 
 	return all;
 }
@@ -799,7 +804,7 @@ static bool has_waited(const struct world *w, unsigned int self)
 static void settle(const struct world *w)
 {
 	for (unsigned int i = 0; i < w->bounds->nodes; i++) {
-		struct node *n = &w->s->nodes[i];
+		struct node *n = &w->state->nodes[i];
 		bool all = n->met != 0 || n->old;
 
 		for (unsigned int j = 0; j < w->bounds->nodes; j++)
@@ -824,15 +829,15 @@ void model_moves(const struct state *s, enum rule broken, const struct bounds *b
 		 model_found found, void *ctx)
 {
 	struct state next;
-	struct world w = { .s = &next, .broken = broken, .bounds = bounds };
+	struct world w = { .state = &next, .broken = broken, .bounds = bounds };
 	struct move m;
 
 	for (m.kind = 0; m.kind < sizeof(kinds) / sizeof(kinds[0]); m.kind++) {
 		const struct kind *k = &kinds[m.kind];
 
-		for (m.a = 0; m.a < bounds->nodes; m.a++)
-			for (m.b = 0; m.b < range(k->b, bounds); m.b++)
-				for (m.c = 0; m.c < range(k->c, bounds); m.c++) {
+		for (m.actor = 0; m.actor < bounds->nodes; m.actor++)
+			for (m.arg1 = 0; m.arg1 < range(k->arg1, bounds); m.arg1++)
+				for (m.arg2 = 0; m.arg2 < range(k->arg2, bounds); m.arg2++) {
 					next = *s;
 					if (!k->make(&w, m))
 						continue;
@@ -907,14 +912,14 @@ static int describe_grant(const struct link *l, char *buf, unsigned int size)
 
 void model_describe_move(const struct state *before, struct move m, char *buf, unsigned int size)
 {
-	const char nodes[] = { m.a, m.b, m.c };
+	const char nodes[] = { m.actor, m.arg1, m.arg2 };
 	unsigned int len = 0;
 
 	for (const char *p = kinds[m.kind].words; *p && len + 1 < size; p++) {
 		if (*p != '$')
 			buf[len++] = *p;
 		else if (*++p == 'l')
-			len += (unsigned int)describe_grant(&before->links[m.c], buf + len,
+			len += (unsigned int)describe_grant(&before->links[m.arg2], buf + len,
 							    size - len);
 		else
 			buf[len++] = (char)('A' + nodes[*p - 'a']);

@@ -115,9 +115,9 @@ struct state {
 	uint8_t lost; /* 1 + the node that used the block and then learned that it lost it */
 };
 
-/* A state transition; the meaning of a, b and c depends on the kind. */
+/* A state transition; the meaning of the arguments depends on the kind. */
 struct move {
-	uint8_t kind, a, b, c;
+	uint8_t kind, actor, arg1, arg2;
 };
 
 /* The first state: A has the block, and all know it. */

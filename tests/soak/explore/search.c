@@ -19,7 +19,7 @@ struct search {
 	struct bounds bounds;
 	struct seen *seen;
 	uint32_t *index; /* hash of states: place in seen and 1, 0 is empty */
-	uint32_t n, cap, n_index;
+	uint32_t count, cap, n_index;
 	uint32_t at;  /* the one whose moves are made */
 	uint32_t bad; /* or NONE */
 };
@@ -65,14 +65,14 @@ static uint32_t *place(const struct search *s, const struct state *state)
 /* The index is at most half full. */
 static void make_room(struct search *s)
 {
-	if (s->n < s->cap)
+	if (s->count < s->cap)
 		return;
 	s->cap = s->cap ? 2 * s->cap : 1024;
 	s->n_index = 2 * s->cap;
 	s->seen = grow(s->seen, s->cap, sizeof(*s->seen));
 	s->index = grow(s->index, s->n_index, sizeof(*s->index));
 	memset(s->index, 0, s->n_index * sizeof(*s->index));
-	for (uint32_t i = 0; i < s->n; i++)
+	for (uint32_t i = 0; i < s->count; i++)
 		*place(s, &s->seen[i].state) = i + 1;
 }
 
@@ -86,10 +86,10 @@ static void found(void *ctx, const struct state *state, struct move m)
 	at = place(s, state);
 	if (*at || s->bad != NONE)
 		return;
-	s->seen[s->n] = (struct seen){ .state = *state, .move = m, .from = s->at };
+	s->seen[s->count] = (struct seen){ .state = *state, .move = m, .from = s->at };
 	if (model_violates_safety(state, &s->bounds, what, sizeof(what)))
-		s->bad = s->n;
-	*at = ++s->n;
+		s->bad = s->count;
+	*at = ++s->count;
 }
 
 struct search *search_run(enum rule broken, const struct bounds *bounds)
@@ -102,7 +102,7 @@ struct search *search_run(enum rule broken, const struct bounds *bounds)
 	found(s, &first, (struct move){ 0 });
 	s->at = 0;
 	for (unsigned int moves = 0; moves < bounds->moves; moves++)
-		for (end = s->n; s->at < end && s->bad == NONE; s->at++) {
+		for (end = s->count; s->at < end && s->bad == NONE; s->at++) {
 			struct state state = s->seen[s->at].state;
 
 			model_moves(&state, broken, bounds, found, s);
@@ -125,12 +125,12 @@ bool search_found_violation(const struct search *s)
 
 size_t search_states(const struct search *s)
 {
-	return s->n;
+	return s->count;
 }
 
 bool search_is_exhaustive(const struct search *s)
 {
-	return s->at == s->n;
+	return s->at == s->count;
 }
 
 size_t search_length(const struct search *s)

@@ -82,8 +82,8 @@ static void query_arguments_are_split_at_ampersands(void **state)
 		snprintf(text, sizeof(text), "GET %s HTTP/1.1" OURS "\r\n\r\n", cases[i].path);
 		assert_null(map_parse_http_request(text, KEY, &rq));
 		len = (size_t)snprintf(got, sizeof(got), "%s", rq.path);
-		for (int k = 0; k < rq.n_words; k++)
-			len += (size_t)snprintf(got + len, sizeof(got) - len, " %s", rq.words[k]);
+		for (int k = 0; k < rq.n_args; k++)
+			len += (size_t)snprintf(got + len, sizeof(got) - len, " %s", rq.args[k]);
 		assert_string_equal(got, cases[i].words);
 	}
 }

@@ -145,8 +145,8 @@ static void filter_keys_are_case_insensitive(void **state)
 
 	(void)state;
 	assert_int_equal(filters_add(&f, " Driver = a=b ", NULL), 0);
-	assert_string_equal(f.v[0].key, "driver");
-	assert_string_equal(f.v[0].value, "a=b");
+	assert_string_equal(f.items[0].key, "driver");
+	assert_string_equal(f.items[0].value, "a=b");
 }
 
 static void only_dangling_needs_the_attachment_inventory(void **state)

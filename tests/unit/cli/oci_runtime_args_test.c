@@ -50,7 +50,7 @@ static void a_runtimes_kill_and_start_are_recognized(void **state)
 			continue;
 		assert_string_equal(k.id, cases[i].id);
 		assert_int_equal(k.signal, signal);
-		assert_int_equal(k.globals, cases[i].globals);
+		assert_int_equal(k.command_index, cases[i].globals);
 	}
 }
 

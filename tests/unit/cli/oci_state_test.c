@@ -75,7 +75,7 @@ static void the_network_namespace_is_read_from_the_container_config(void **state
 {
 	static const struct {
 		const char *config;
-		int r;
+		int result;
 		const char *path;
 	} cases[] = {
 		{ "{}", 0, "" },
@@ -96,7 +96,7 @@ static void the_network_namespace_is_read_from_the_container_config(void **state
 		AUTO_JSON json_t *config = parse(cases[i].config);
 		char path[PATH_MAX] = "";
 
-		if (oci_get_netns_path(&s, config, path, NULL) != cases[i].r)
+		if (oci_get_netns_path(&s, config, path, NULL) != cases[i].result)
 			fail_msg("%s", cases[i].config);
 		assert_string_equal(path, cases[i].path);
 	}
@@ -140,10 +140,10 @@ static void annotations_set_the_networks_the_ports_and_the_name(void **state)
 			"\"org.example\":\"x\"}",
 			&o, &name, &doc, NULL),
 		0);
-	assert_int_equal(o.networks.n, 3);
-	assert_string_equal(o.networks.v[0].network, "a");
-	assert_true(ip_is_set(&o.networks.v[0].ip4));
-	assert_string_equal(o.networks.v[2].network, "c");
+	assert_int_equal(o.networks.count, 3);
+	assert_string_equal(o.networks.items[0].network, "a");
+	assert_true(ip_is_set(&o.networks.items[0].ip4));
+	assert_string_equal(o.networks.items[2].network, "c");
 	assert_int_equal(o.n_ports, 2);
 	assert_int_equal(o.ports[0].host_port, 8080);
 	assert_int_equal(o.ports[1].port, 53);
@@ -164,9 +164,9 @@ static void a_single_network_has_annotations_for_its_address_mac_and_ifname(void
 					  &o, &name, &doc, NULL),
 			 0);
 	assert_int_equal(attach_options_finish(&o, "bridge", &wish, NULL), 0);
-	assert_true(ip_is_set(&wish.networks->v[0].ip4));
-	assert_string_equal(wish.networks->v[0].mac, "02:00:00:00:00:01");
-	assert_string_equal(wish.networks->v[0].ifname, "net0");
+	assert_true(ip_is_set(&wish.networks->items[0].ip4));
+	assert_string_equal(wish.networks->items[0].mac, "02:00:00:00:00:01");
+	assert_string_equal(wish.networks->items[0].ifname, "net0");
 	assert_string_equal(name, "id");
 }
 

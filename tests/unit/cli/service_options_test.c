@@ -140,7 +140,7 @@ static void health_retries_must_be_numeric(void **state)
 {
 	static const char *const bad[] = { "3x", "1.5", "2 3", "0", "101", "-1", "" };
 	AUTO_JSON json_t *health = json_object();
-	const struct command_option o = { .name = "health-retries", .to = health };
+	const struct command_option o = { .name = "health-retries", .dest = health };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)

@@ -23,12 +23,12 @@
 #define ID_2 "fedcba9876543210fedc"
 
 static const struct table_column columns[] = {
-	{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN, .drops = 1 },
+	{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN, .hide_order = 1 },
 	{ .heading = "NAME", .field = "Name" },
 	{ .heading = "STATUS", .field = "Status", .red_value = "gone" },
-	{ .heading = "LABELS", .field = "Labels", .extra = true },
-	{ .heading = "INTERNAL", .field = "Internal", .extra = true },
-	{ .heading = "PORTS", .field = "Ports", .extra = true },
+	{ .heading = "LABELS", .field = "Labels", .is_hidden = true },
+	{ .heading = "INTERNAL", .field = "Internal", .is_hidden = true },
+	{ .heading = "PORTS", .field = "Ports", .is_hidden = true },
 };
 
 static json_t *two_rows(void)

@@ -101,9 +101,9 @@ static void the_last_value_of_a_duplicate_key_wins(void **state)
 	network_pairs_set(&pairs, "a", "1");
 	network_pairs_set(&pairs, "b", "2");
 	network_pairs_set(&pairs, "a", "3");
-	assert_int_equal(pairs.n, 2);
+	assert_int_equal(pairs.count, 2);
 	assert_string_equal(network_pairs_get(&pairs, "a"), "3");
-	assert_string_equal(pairs.v[1].key, "b");
+	assert_string_equal(pairs.items[1].key, "b");
 	assert_null(network_pairs_get(&pairs, "c"));
 }
 
@@ -149,7 +149,7 @@ static void a_written_network_is_read_back(void **state)
 
 	(void)state;
 	net.scope = NETWORK_GLOBAL;
-	net.ipv6 = net.adopted = true;
+	net.ipv6 = net.has_adopted_bridge = true;
 	net.config_from = strdup("template");
 	assert_non_null(network_add_subnet(&net, &v6));
 	network_pairs_set(&net.labels, "team", "looms");
@@ -167,7 +167,7 @@ static void a_written_network_is_read_back(void **state)
 	assert_string_equal(back.link, "hb-6033271e116b");
 	assert_string_equal(back.file, "/d/zz-heddle-lows.conflist");
 	assert_int_equal(back.scope, NETWORK_GLOBAL);
-	assert_true(back.ipv4 && back.ipv6 && back.attachable && back.adopted);
+	assert_true(back.ipv4 && back.ipv6 && back.attachable && back.has_adopted_bridge);
 	assert_false(back.internal || back.config_only);
 	assert_int_equal(back.n_subnets, 2);
 	assert_net(&back.subnets[0].subnet, "192.168.1.0/24");
@@ -453,7 +453,7 @@ static void an_invalid_network_is_refused_with_the_reason(void **state)
 
 /* ---- predefined networks --------------------------------------------------- */
 
-static const struct ip_net default_subnet = { { .family = AF_INET, .b = { 10, 87 } }, 16 };
+static const struct ip_net default_subnet = { { .family = AF_INET, .bytes = { 10, 87 } }, 16 };
 
 static void three_networks_are_predefined(void **state)
 {

@@ -51,7 +51,7 @@ static void a_list_of_plugins_is_read(void **state)
 	(void)state;
 	assert_int_equal(read_text(&r, network, NULL), 0);
 	assert_string_equal(r.conf.name, "n");
-	assert_int_equal(r.conf.n, 2);
+	assert_int_equal(r.conf.n_plugins, 2);
 	assert_string_equal(r.conf.plugins[1].type, "portmap");
 	assert_int_equal(conflist_newest_version(r.conf.versions), CNI_1_1_0);
 	assert_false(r.conf.disable_check || r.conf.disable_gc);
@@ -63,7 +63,7 @@ static void a_config_of_one_plugin_is_a_list_of_one(void **state)
 
 	(void)state;
 	assert_int_equal(read_text(&r, "{\"name\":\"one\",\"type\":\"ptp\"}", NULL), 0);
-	assert_int_equal(r.conf.n, 1);
+	assert_int_equal(r.conf.n_plugins, 1);
 	assert_string_equal(r.conf.plugins[0].type, "ptp");
 	assert_int_equal(conflist_newest_version(r.conf.versions), CNI_0_1_0);
 }
@@ -152,7 +152,7 @@ static void valid_attachments_are_passed_under_both_keys(void **state)
 {
 	AUTO(read_clear) struct read r;
 	AUTO_JSON json_t *valid = json_array(), *conf = NULL;
-	const struct chain_input input = { .valid = valid };
+	const struct chain_input input = { .valid_attachments = valid };
 
 	(void)state;
 	assert_int_equal(read_text(&r, network, NULL), 0);
@@ -165,7 +165,9 @@ static void the_source_document_is_not_modified(void **state)
 {
 	AUTO(read_clear) struct read r;
 	AUTO_JSON json_t *before = json_loads(network, 0, NULL), *prev = json_object();
-	const struct chain_input input = { .prev = prev, .capability_args = prev, .valid = prev };
+	const struct chain_input input = { .prev_result = prev,
+					   .capability_args = prev,
+					   .valid_attachments = prev };
 	AUTO_JSON json_t *conf = NULL;
 
 	(void)state;
@@ -179,7 +181,7 @@ static void arguments_are_split_and_joined(void **state)
 {
 	static const struct {
 		const char *text, *joined;
-		size_t n;
+		size_t count;
 	} cases[] = {
 		{ "", "", 0 },
 		{ "IgnoreUnknown=1", "IgnoreUnknown=1", 1 },
@@ -192,7 +194,7 @@ static void arguments_are_split_and_joined(void **state)
 		AUTO_JSON json_t *args = cni_args_to_json(cases[i].text);
 		AUTO_FREE char *joined = cni_args_from_json(args);
 
-		assert_int_equal(json_array_size(args), cases[i].n);
+		assert_int_equal(json_array_size(args), cases[i].count);
 		assert_string_equal(joined, cases[i].joined);
 	}
 }

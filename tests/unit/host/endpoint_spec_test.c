@@ -95,9 +95,9 @@ static void a_list_keeps_its_order_and_the_entries_before_an_error(void **state)
 	assert_int_equal(endpoint_specs_add(&list, "b", NULL), 0);
 	assert_int_equal(endpoint_specs_add(&list, "a:ip=10.1.0.5", NULL), 0);
 	assert_int_equal(endpoint_specs_add(&list, "c:ip=", NULL), -EINVAL);
-	assert_int_equal(list.n, 2);
-	assert_string_equal(list.v[0].network, "b");
-	assert_string_equal(list.v[1].network, "a");
+	assert_int_equal(list.count, 2);
+	assert_string_equal(list.items[0].network, "b");
+	assert_string_equal(list.items[1].network, "a");
 }
 
 int main(void)

@@ -71,7 +71,7 @@ static void a_podman_network_is_converted(void **state)
 	assert_string_equal(net.link, "hb-5f0c5a1be2d4");
 	assert_int_equal(net.origin, NETWORK_PODMAN);
 	assert_true(net.ipv4 && net.ipv6 && net.dns);
-	assert_false(net.internal || net.adopted);
+	assert_false(net.internal || net.has_adopted_bridge);
 	assert_int_equal(net.n_subnets, 2);
 	assert_true(ip_net_same(&net.subnets[0].range, &range));
 	assert_false(ip_is_set(&net.subnets[1].range.addr));

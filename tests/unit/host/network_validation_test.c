@@ -47,7 +47,7 @@ static void ranges_and_gateways_are_assigned_to_their_subnet_in_any_order(void *
 
 	assert_int_equal(net.n_subnets, 2);
 	assert_int_equal(net.subnets[0].range.len, 25);
-	assert_int_equal(net.subnets[0].gateway.b[3], 9);
+	assert_int_equal(net.subnets[0].gateway.bytes[3], 9);
 	assert_string_equal(net.subnets[0].aux[0].name, "nas");
 	assert_int_equal(net.subnets[1].range.len, 120);
 	assert_int_equal(net.subnets[1].gateway.family, AF_INET6);
@@ -286,7 +286,7 @@ static void an_invalid_name_is_refused(void **state)
 {
 	static const struct {
 		const char *name, *says;
-		int r;
+		int result;
 	} cases[] = {
 		{ "", "invalid name: name is empty", -EINVAL },
 		{ "bridge", "operation is not permitted on predefined bridge network", -EPERM },
@@ -306,7 +306,7 @@ static void an_invalid_name_is_refused(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		assert_int_equal(network_check_name(cases[i].name, &err), cases[i].r);
+		assert_int_equal(network_check_name(cases[i].name, &err), cases[i].result);
 		if (!strstr(err.msg, cases[i].says))
 			fail_msg("%s", err.msg);
 	}
@@ -375,7 +375,7 @@ static void networks_cannot_share_a_name_subnet_or_bridge(void **state)
 	struct network other = { .name = (char[]){ "other" },
 				 .driver = (char[]){ "bridge" },
 				 .link = (char[]){ "b0" } };
-	struct store s = { .networks = &other, .n = 1 };
+	struct store s = { .networks = &other, .n_networks = 1 };
 	struct network net = other;
 
 	(void)state;

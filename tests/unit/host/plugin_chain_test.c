@@ -29,8 +29,8 @@ struct lab {
 	char dir[64];
 	struct host_paths env;
 	struct network net;
-	struct chain_attachment a;
-	struct err e;
+	struct chain_attachment attachment;
+	struct err err;
 };
 
 #define VERSION_IS(list)                                                                           \
@@ -79,14 +79,14 @@ static int lab_setup(void **state)
 	snprintf(lab->dir, sizeof(lab->dir), "/tmp/plugin_chain_test.XXXXXX");
 	assert_non_null(mkdtemp(lab->dir));
 	lab->env = (struct host_paths){ .cache_dir = lab->dir, .plugin_path = lab->dir };
-	lab->a = (struct chain_attachment){
+	lab->attachment = (struct chain_attachment){
 		.network = "n",
 		.container_id = "c1",
 		.ifname = "eth0",
 		.netns = "/run/netns/c1",
 		.args = "IgnoreUnknown=1;K=V",
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
-		.heddle = json_pack("{s:s}", "name", "c1"),
+		.metadata = json_pack("{s:s}", "name", "c1"),
 	};
 	lab->net.name = strdup("n");
 	set_conf(lab, TEXT("\"cniVersion\":\"1.0.0\""));
@@ -104,8 +104,8 @@ static int lab_teardown(void **state)
 
 	snprintf(command, sizeof(command), "rm -r %s", lab->dir);
 	assert_int_equal(system(command), 0);
-	json_decref(lab->a.capability_args);
-	json_decref(lab->a.heddle);
+	json_decref(lab->attachment.capability_args);
+	json_decref(lab->attachment.metadata);
 	json_decref(lab->net.conf);
 	free(lab->net.name);
 	free(lab);
@@ -163,12 +163,12 @@ static size_t count_cached(const struct lab *lab)
 
 	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
 
-	return c.n;
+	return c.count;
 }
 
 static int run_add(struct lab *lab)
 {
-	return plugin_chain_run_add(&lab->env, &lab->net, &lab->a, NULL, &lab->e);
+	return plugin_chain_run_add(&lab->env, &lab->net, &lab->attachment, NULL, &lab->err);
 }
 
 static void attach(struct lab *lab)
@@ -186,7 +186,9 @@ static void each_plugin_gets_the_result_of_the_one_before(void **state)
 	struct lab *lab = *state;
 	AUTO_JSON json_t *result = NULL, *one = NULL, *two = NULL;
 
-	assert_int_equal(plugin_chain_run_add(&lab->env, &lab->net, &lab->a, &result, NULL), 0);
+	assert_int_equal(plugin_chain_run_add(&lab->env, &lab->net, &lab->attachment, &result,
+					      NULL),
+			 0);
 	assert_log(lab, LINE("one", "ADD") LINE("two", "ADD"));
 	one = stdin_of(lab, "one.ADD");
 	two = stdin_of(lab, "two.ADD");
@@ -206,10 +208,10 @@ static void an_attachment_is_cached(void **state)
 
 	attach(lab);
 	assert_int_equal(cache_load_attachments(&lab->env, "n", "c1", &c, NULL), 0);
-	assert_int_equal(c.n, 1);
+	assert_int_equal(c.count, 1);
 	assert_true(json_equal(c.entries[0].conf, lab->net.conf));
-	assert_true(json_equal(c.entries[0].heddle, lab->a.heddle));
-	assert_true(json_equal(c.entries[0].capability_args, lab->a.capability_args));
+	assert_true(json_equal(c.entries[0].metadata, lab->attachment.metadata));
+	assert_true(json_equal(c.entries[0].capability_args, lab->attachment.capability_args));
 	assert_string_equal(mac_of(c.entries[0].result), "02:00:00:00:00:0b");
 	assert_int_equal(json_array_size(c.entries[0].args), 2);
 }
@@ -254,9 +256,9 @@ static void a_failed_add_is_rolled_back_by_all_plugins(void **state)
 
 	install_plugin(lab, "two", FAILS_AT("ADD"));
 	assert_int_equal(run_add(lab), -EAGAIN);
-	assert_int_equal(lab->e.cni, CNI_E_AGAIN);
-	assert_non_null(strstr(lab->e.msg, "network n: two: try again"));
-	assert_string_equal(lab->e.details, "later");
+	assert_int_equal(lab->err.cni_code, CNI_E_AGAIN);
+	assert_non_null(strstr(lab->err.msg, "network n: two: try again"));
+	assert_string_equal(lab->err.details, "later");
 	assert_log(lab,
 		   LINE("one", "ADD") LINE("two", "ADD") LINE("two", "DEL") LINE("one", "DEL"));
 	assert_int_equal(count_cached(lab), 0);
@@ -284,7 +286,7 @@ static void a_killed_plugin_is_reported(void **state)
 
 	install_plugin(lab, "two", "[ $CNI_COMMAND = DEL ] || kill -KILL $$\n");
 	assert_true(run_add(lab) < 0);
-	assert_non_null(strstr(lab->e.msg, "two was killed by signal 9"));
+	assert_non_null(strstr(lab->err.msg, "two was killed by signal 9"));
 	assert_log(lab,
 		   LINE("one", "ADD") LINE("two", "ADD") LINE("two", "DEL") LINE("one", "DEL"));
 }
@@ -295,7 +297,7 @@ static void an_add_with_an_invalid_result_fails_and_is_not_cached(void **state)
 
 	install_plugin(lab, "two", "[ $CNI_COMMAND != ADD ] || echo Hello\n");
 	assert_true(run_add(lab) < 0);
-	assert_non_null(strstr(lab->e.msg, "output of two"));
+	assert_non_null(strstr(lab->err.msg, "output of two"));
 	assert_int_equal(count_cached(lab), 0);
 }
 
@@ -307,8 +309,8 @@ static void a_missing_plugin_is_reported_before_any_plugin_runs(void **state)
 	snprintf(path, sizeof(path), "%s/two", lab->dir);
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(run_add(lab), -ENOENT);
-	assert_non_null(strstr(lab->e.msg, "no plugin \"two\""));
-	assert_non_null(strstr(lab->e.msg, lab->dir));
+	assert_non_null(strstr(lab->err.msg, "no plugin \"two\""));
+	assert_non_null(strstr(lab->err.msg, lab->dir));
 	assert_log(lab, "");
 }
 
@@ -318,7 +320,7 @@ static void a_second_add_of_an_attachment_is_refused(void **state)
 
 	attach(lab);
 	assert_int_equal(run_add(lab), -EEXIST);
-	assert_non_null(strstr(lab->e.msg, "with interface eth0 already"));
+	assert_non_null(strstr(lab->err.msg, "with interface eth0 already"));
 	assert_int_equal(count_cached(lab), 1);
 }
 
@@ -326,10 +328,10 @@ static void an_invalid_name_is_refused_before_any_plugin_runs(void **state)
 {
 	struct lab *lab = *state;
 
-	lab->a.ifname = "eth/0";
+	lab->attachment.ifname = "eth/0";
 	assert_int_equal(run_add(lab), -EINVAL);
-	lab->a.ifname = "eth0";
-	lab->a.container_id = "../c1";
+	lab->attachment.ifname = "eth0";
+	lab->attachment.container_id = "../c1";
 	assert_int_equal(run_add(lab), -EINVAL);
 	assert_log(lab, "");
 }
@@ -349,7 +351,7 @@ static void plugins_inherit_no_extra_descriptors(void **state)
 	 * The plugin prints no result, which is a separate error; a leaked fd 9 would be reported.
 	 */
 	assert_true(run_add(lab) < 0);
-	assert_null(strstr(lab->e.msg, "status 9"));
+	assert_null(strstr(lab->err.msg, "status 9"));
 }
 
 /* ---- versions ------------------------------------------------------------ */
@@ -384,8 +386,8 @@ static void a_plugin_without_a_common_version_is_reported(void **state)
 	install_plugin(lab, "one", ALL_VERSIONS);
 	install_plugin(lab, "two", VERSION_IS("\"0.3.1\""));
 	assert_true(run_add(lab) < 0);
-	assert_int_equal(lab->e.cni, CNI_E_VERSION);
-	assert_non_null(strstr(lab->e.msg, "/two supports no version"));
+	assert_int_equal(lab->err.cni_code, CNI_E_VERSION);
+	assert_non_null(strstr(lab->err.msg, "/two supports no version"));
 	assert_int_equal(count_cached(lab), 0);
 }
 
@@ -412,7 +414,7 @@ static void del_without_a_cache_entry_uses_the_network_config(void **state)
 	struct lab *lab = *state;
 	AUTO_JSON json_t *one = NULL;
 
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->a, NULL), 0);
+	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, NULL), 0);
 	assert_log(lab, LINE("two", "DEL") LINE("one", "DEL"));
 	one = stdin_of(lab, "one.DEL");
 	assert_null(json_object_get(one, "prevResult"));
@@ -422,7 +424,8 @@ static void del_of_an_unknown_attachment_is_an_error(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_del(&lab->env, NULL, &lab->a, &lab->e), -ENOENT);
+	assert_int_equal(plugin_chain_run_del(&lab->env, NULL, &lab->attachment, &lab->err),
+			 -ENOENT);
 	assert_log(lab, "");
 }
 
@@ -432,11 +435,12 @@ static void del_stops_at_a_failure_and_keeps_the_cache_entry(void **state)
 
 	attach(lab);
 	install_plugin(lab, "two", FAILS_AT("DEL"));
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->a, &lab->e), -EAGAIN);
+	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, &lab->err),
+			 -EAGAIN);
 	assert_log(lab, LINE("two", "DEL"));
 	assert_int_equal(count_cached(lab), 1);
 	install_plugin(lab, "two", "");
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->a, NULL), 0);
+	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, NULL), 0);
 	assert_int_equal(count_cached(lab), 0);
 }
 
@@ -448,7 +452,7 @@ static void check_gets_the_result(void **state)
 	AUTO_JSON json_t *one = NULL;
 
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->a, NULL), 0);
+	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL), 0);
 	assert_log(lab, LINE("one", "CHECK") LINE("two", "CHECK"));
 	one = stdin_of(lab, "one.CHECK");
 	assert_string_equal(mac_of(json_object_get(one, "prevResult")), "02:00:00:00:00:0b");
@@ -460,7 +464,8 @@ static void check_stops_at_the_first_failure(void **state)
 
 	attach(lab);
 	install_plugin(lab, "one", FAILS_AT("CHECK"));
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->a, NULL), -EAGAIN);
+	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL),
+			 -EAGAIN);
 	assert_log(lab, LINE("one", "CHECK"));
 }
 
@@ -468,7 +473,8 @@ static void check_of_an_unknown_attachment_is_an_error(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->a, &lab->e), -ENOENT);
+	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, &lab->err),
+			 -ENOENT);
 	assert_log(lab, "");
 }
 
@@ -478,11 +484,12 @@ static void check_calls_no_plugin_if_the_network_disables_it(void **state)
 
 	set_conf(lab, TEXT("\"cniVersion\":\"1.0.0\",\"disableCheck\":true"));
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->a, NULL), 0);
+	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL), 0);
 	set_conf(lab, TEXT("\"cniVersion\":\"0.3.1\""));
-	lab->a.ifname = "eth1";
+	lab->attachment.ifname = "eth1";
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->a, &lab->e), -ENOTSUP);
+	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, &lab->err),
+			 -ENOTSUP);
 	assert_log(lab, "");
 }
 

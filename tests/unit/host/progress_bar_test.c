@@ -33,7 +33,7 @@ static void a_progress_bar_fits_its_line(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		const struct progress p = {
-			.what = "Work",
+			.label = "Work",
 			.total = cases[i].total,
 			.done = cases[i].done,
 		};
@@ -73,7 +73,7 @@ static const char *terminal_output(time_t seconds_ago)
 	assert_true(dup2(fd, STDERR_FILENO) >= 0);
 	close(fd);
 	progress_bar_begin(&p, "Work", 4);
-	p.begin.tv_sec -= seconds_ago;
+	p.start_time.tv_sec -= seconds_ago;
 	progress_bar_step(&p);
 	progress_bar_end(&p);
 	assert_true(dup2(saved, STDERR_FILENO) >= 0);
@@ -93,9 +93,9 @@ static void a_progress_bar_appears_only_on_terminals_after_a_second(void **state
 	assert_non_null(strstr(terminal_output(2), "\r\033[K"));
 
 	/* Here stderr is a temporary file. */
-	p = (struct progress){ .what = "Work", .total = 1 };
+	p = (struct progress){ .label = "Work", .total = 1 };
 	progress_bar_step(&p);
-	assert_false(p.visible);
+	assert_false(p.is_visible);
 }
 
 int main(void)

@@ -60,8 +60,7 @@ static int find_free_port_pair(const struct lab *lab)
 
 		snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port, port + 1);
 		if (choose_host_ports(lab, text, &a, &p, NULL) == 0 &&
-		    p.chosen[0].host_port == port &&
-		    choose_host_ports(lab, text, &b, &q, NULL) == 0)
+		    p.items[0].host_port == port && choose_host_ports(lab, text, &b, &q, NULL) == 0)
 			return port;
 	}
 	fail_msg("no two ports are free");
@@ -81,7 +80,7 @@ static void a_fixed_host_port_is_not_changed(void **state)
 			  "{\"hostPort\":8081,\"containerPort\":81,\"protocol\":\"udp\"}]",
 			  0, NULL);
 	assert_true(json_equal(p.mappings, want));
-	assert_int_equal(p.chosen[0].fd, -1);
+	assert_int_equal(p.items[0].fd, -1);
 }
 
 static void a_chosen_host_port_is_reserved_until_its_release(void **state)
@@ -92,12 +91,12 @@ static void a_chosen_host_port_is_reserved_until_its_release(void **state)
 	char text[64];
 
 	assert_int_equal(choose_host_ports(lab, "127.0.0.1::80", &a, &first, NULL), 0);
-	assert_true(first.chosen[0].host_port > 0);
+	assert_true(first.items[0].host_port > 0);
 	/* A range that starts at the reserved port skips it. */
-	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", first.chosen[0].host_port,
-		 first.chosen[0].host_port + 200);
+	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", first.items[0].host_port,
+		 first.items[0].host_port + 200);
 	assert_int_equal(choose_host_ports(lab, text, &b, &second, NULL), 0);
-	assert_true(second.chosen[0].host_port > first.chosen[0].host_port);
+	assert_true(second.items[0].host_port > first.items[0].host_port);
 }
 
 static void each_mapping_gets_a_distinct_host_port(void **state)
@@ -107,10 +106,10 @@ static void each_mapping_gets_a_distinct_host_port(void **state)
 	struct port_spec spec;
 
 	assert_int_equal(choose_host_ports(lab, "127.0.0.1::80-99", &spec, &p, NULL), 0);
-	assert_int_equal(p.n, 20);
-	for (size_t i = 0; i < p.n; i++) {
+	assert_int_equal(p.count, 20);
+	for (size_t i = 0; i < p.count; i++) {
 		for (size_t k = 0; k < i; k++)
-			assert_int_not_equal(p.chosen[i].host_port, p.chosen[k].host_port);
+			assert_int_not_equal(p.items[i].host_port, p.items[k].host_port);
 	}
 }
 
@@ -125,7 +124,7 @@ static void a_published_port_is_skipped(void **state)
 	publish(lab, "", port, 1);
 	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port, port + 1);
 	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
-	assert_int_equal(p.chosen[0].host_port, port + 1);
+	assert_int_equal(p.items[0].host_port, port + 1);
 }
 
 static void a_range_is_searched_to_its_end(void **state)
@@ -139,7 +138,7 @@ static void a_range_is_searched_to_its_end(void **state)
 	publish(lab, "", port - 300, 300);
 	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port - 300, port);
 	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
-	assert_int_equal(p.chosen[0].host_port, port);
+	assert_int_equal(p.items[0].host_port, port);
 }
 
 static void a_port_that_is_published_at_another_address_is_free(void **state)
@@ -153,7 +152,7 @@ static void a_port_that_is_published_at_another_address_is_free(void **state)
 	publish(lab, "127.0.0.2", port, 1);
 	snprintf(text, sizeof(text), "127.0.0.1:%d-%d:80", port, port + 1);
 	assert_int_equal(choose_host_ports(lab, text, &spec, &p, NULL), 0);
-	assert_int_equal(p.chosen[0].host_port, port);
+	assert_int_equal(p.items[0].host_port, port);
 }
 
 static void a_range_without_a_free_port_is_an_error(void **state)
@@ -170,7 +169,7 @@ static void a_range_without_a_free_port_is_an_error(void **state)
 	assert_int_equal(choose_host_ports(lab, text, &b, &q, NULL), 0);
 	assert_int_equal(choose_host_ports(lab, text, &c, &none, &e), -EADDRINUSE);
 	assert_non_null(strstr(e.msg, "is in use"));
-	assert_null(none.chosen);
+	assert_null(none.items);
 }
 
 static void an_address_that_the_host_does_not_have_is_an_error(void **state)

@@ -47,7 +47,7 @@ static struct cache_entry make_entry(const char *network, const char *container,
 		.args = json_pack("[[s, s]]", "IgnoreUnknown", "1"),
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
 		.result = json_pack("{s:s}", "cniVersion", "1.0.0"),
-		.heddle = json_pack("{s:s}", "name", "one"),
+		.metadata = json_pack("{s:s}", "name", "one"),
 	};
 }
 
@@ -65,7 +65,7 @@ static size_t count_entries(const struct lab *lab, const char *network, const ch
 
 	assert_int_equal(cache_load_attachments(&lab->env, network, container, &c, NULL), 0);
 
-	return c.n;
+	return c.count;
 }
 
 /* ---- tests --------------------------------------------------------------- */
@@ -126,7 +126,7 @@ static void a_written_entry_is_read_back(void **state)
 
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
 	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
-	assert_int_equal(c.n, 1);
+	assert_int_equal(c.count, 1);
 	assert_string_equal(c.entries[0].network, "lows-network");
 	assert_string_equal(c.entries[0].container_id, "c-1");
 	assert_string_equal(c.entries[0].ifname, "eth0");
@@ -135,7 +135,7 @@ static void a_written_entry_is_read_back(void **state)
 	assert_true(json_equal(c.entries[0].args, entry.args));
 	assert_true(json_equal(c.entries[0].capability_args, entry.capability_args));
 	assert_true(json_equal(c.entries[0].result, entry.result));
-	assert_true(json_equal(c.entries[0].heddle, entry.heddle));
+	assert_true(json_equal(c.entries[0].metadata, entry.metadata));
 }
 
 static void the_file_format_matches_libcni(void **state)
@@ -167,10 +167,10 @@ static void an_entry_written_by_an_engine_is_read(void **state)
 		   "\"cniArgs\":[[\"IgnoreUnknown\",\"1\"],[\"K8S_POD_NAME\",\"web\"]],"
 		   "\"result\":{\"cniVersion\":\"0.4.0\"}}");
 	assert_int_equal(cache_load_attachments(&lab->env, "podman", NULL, &c, NULL), 0);
-	assert_int_equal(c.n, 1);
+	assert_int_equal(c.count, 1);
 	assert_string_equal(c.entries[0].netns, "/run/netns/x");
 	assert_true(json_is_object(c.entries[0].conf));
-	assert_null(c.entries[0].heddle);
+	assert_null(c.entries[0].metadata);
 	assert_null(c.entries[0].capability_args);
 }
 
@@ -223,11 +223,12 @@ static void a_second_write_replaces_the_first(void **state)
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry("n", "c", "eth0");
 
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
-	json_object_set_new(entry.heddle, "name", json_string("two"));
+	json_object_set_new(entry.metadata, "name", json_string("two"));
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
 	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
-	assert_int_equal(c.n, 1);
-	assert_string_equal(json_string_value(json_object_get(c.entries[0].heddle, "name")), "two");
+	assert_int_equal(c.count, 1);
+	assert_string_equal(json_string_value(json_object_get(c.entries[0].metadata, "name")),
+			    "two");
 }
 
 static void removing_a_missing_entry_succeeds(void **state)
@@ -264,7 +265,7 @@ static void entries_are_sorted(void **state)
 	write_entry(lab, "a", "c", "eth1");
 	write_entry(lab, "a", "c", "eth0");
 	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
-	assert_int_equal(c.n, 4);
+	assert_int_equal(c.count, 4);
 	assert_string_equal(c.entries[0].ifname, "eth0");
 	assert_string_equal(c.entries[1].ifname, "eth1");
 	assert_string_equal(c.entries[2].container_id, "d");

@@ -113,7 +113,7 @@ static const char *network_names(const struct store *s)
 	static char text[512];
 
 	text[0] = '\0';
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n_networks; i++)
 		snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%s", i ? " " : "",
 			 s->networks[i].name);
 

@@ -23,7 +23,7 @@ static struct err err;
 
 static void mark_used(struct pools *p, const char *text, bool on_link, int index)
 {
-	const struct pools_use u = { .net = net_of(text), .on_link = on_link, .index = index };
+	const struct pools_use u = { .net = net_of(text), .on_link = on_link, .ifindex = index };
 
 	subnet_pools_mark_used(p, &u);
 }
@@ -31,7 +31,7 @@ static void mark_used(struct pools *p, const char *text, bool on_link, int index
 /* Pools of a host that has only its local /48. */
 static struct pools default_pools(void)
 {
-	return (struct pools){ .local = net_of("fd12:3456:789a::/48") };
+	return (struct pools){ .ula_prefix = net_of("fd12:3456:789a::/48") };
 }
 
 static void assert_pick(const struct pools *p, uint8_t family, uint8_t len, const char *want)
@@ -165,7 +165,7 @@ static void the_hosts_prefix_is_a_ula_derived_from_a_seed(void **state)
 		      again = subnet_pools_ula_prefix("a", 1);
 
 	(void)state;
-	assert_int_equal(a.addr.b[0], 0xfd);
+	assert_int_equal(a.addr.bytes[0], 0xfd);
 	assert_int_equal(a.len, 48);
 	assert_false(ip_net_has_host_bits(&a));
 	assert_true(ip_equal(&a.addr, &again.addr));
@@ -193,7 +193,7 @@ static void a_subnet_that_the_host_uses_itself_is_found(void **state)
 	mark_used(&p, "10.0.0.0/16", true, 0);
 	assert_null(subnet_pools_find_host_overlap(&p, &asked));
 	mark_used(&p, "10.0.0.0/16", false, 3);
-	assert_int_equal(subnet_pools_find_host_overlap(&p, &asked)->index, 3);
+	assert_int_equal(subnet_pools_find_host_overlap(&p, &asked)->ifindex, 3);
 	assert_null(subnet_pools_find_host_overlap(&p, &other));
 	/* Reached through a gateway, so not a directly connected LAN. */
 	assert_null(subnet_pools_find_lan_overlap(&p, &asked));

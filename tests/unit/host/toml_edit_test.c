@@ -142,7 +142,7 @@ static void a_missing_newline_is_added(void **state)
 
 static void a_byte_order_mark_stays_in_front(void **state)
 {
-	static const struct toml_key version = { .part = { "version" }, .n = 1 };
+	static const struct toml_key version = { .part = { "version" }, .n_parts = 1 };
 	static const char *const texts[] = {
 		"\xef\xbb\xbfversion = 1\r\n[a]\r\nb = 1\r\n",
 		"\xef\xbb\xbf[a]\nb = 1\n",

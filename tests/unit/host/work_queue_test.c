@@ -9,12 +9,13 @@
 
 #include "lib/base/cleanup.h"
 
-static const struct work_outcome nothing, busy = { .was_busy = true }, repaired = { .repair = 1 },
-					  failed = { .failure = 1 };
+static const struct work_outcome nothing, busy = { .was_busy = true },
+					  repaired = { .repair_hash = 1 },
+					  failed = { .failure_hash = 1 };
 
 /* Runs the item @key, which must be the next one due at @now. */
-static struct work_news run_item(struct work_queue *q, const char *key,
-				 const struct work_outcome *outcome, int64_t now)
+static struct work_log_events run_item(struct work_queue *q, const char *key,
+				       const struct work_outcome *outcome, int64_t now)
 {
 	struct work_item *item = work_queue_take_due_item(q, now);
 
@@ -34,7 +35,7 @@ static void an_item_is_queued_once_and_freed_when_it_is_done(void **)
 	run_item(&q, "a", &nothing, 3);
 	run_item(&q, "b", &nothing, 3);
 	assert_int_equal(work_queue_next_due(&q, 3), WORK_NEVER);
-	assert_int_equal(q.n, 0);
+	assert_int_equal(q.count, 0);
 }
 
 static void an_item_that_is_added_while_it_runs_is_due_afterwards(void **)
@@ -76,7 +77,8 @@ static void a_failed_item_is_retried_forever_and_reported_once(void **)
 		assert_int_equal(work_queue_next_due(&q, now), now + backoff_s[i] * 1000);
 		now += backoff_s[i] * 1000;
 	}
-	assert_true(run_item(&q, "a", &(struct work_outcome){ .failure = 2 }, now).is_new_failure);
+	assert_true(
+		run_item(&q, "a", &(struct work_outcome){ .failure_hash = 2 }, now).is_new_failure);
 	work_queue_add(&q, "a", now + 1);
 	run_item(&q, "a", &repaired, now + 1);
 	assert_int_equal(work_queue_next_due(&q, now + 1), WORK_NEVER);
@@ -105,7 +107,8 @@ static void a_repair_loop_is_rate_limited_and_reported_once(void **)
 	assert_in_range(count_runs((struct work_outcome[]){ repaired, repaired }, &reports), 20,
 			35);
 	assert_int_equal(reports, 1);
-	assert_in_range(count_runs((struct work_outcome[]){ repaired, { .repair = 2 } }, &reports),
+	assert_in_range(count_runs((struct work_outcome[]){ repaired, { .repair_hash = 2 } },
+				   &reports),
 			20, 35);
 	assert_int_equal(reports, 1);
 }
@@ -124,7 +127,7 @@ static void different_and_rare_repairs_are_not_limited(void **)
 
 	for (int64_t i = 1; i < 50; i++) {
 		work_queue_add(&q, "a", i);
-		run_item(&q, "a", &(struct work_outcome){ .repair = (uint64_t)i }, i);
+		run_item(&q, "a", &(struct work_outcome){ .repair_hash = (uint64_t)i }, i);
 	}
 	for (int64_t now = 100; now < 50 * WORK_CALM_MS; now += WORK_CALM_MS) {
 		work_queue_add(&q, "a", now);

@@ -35,7 +35,7 @@ struct fixture {
 	json_t *doc;
 	struct cni_request rq;
 	struct cni_result res;
-	struct err e;
+	struct err err;
 };
 
 static int setup(void **state)
@@ -75,9 +75,9 @@ static struct cni_request *request(struct fixture *f, const char *type, const ch
 		 "\"dataDir\":\"%s\",\"subnet\":\"10.1.0.0/24\"}}",
 		 type, f->dir);
 	json_decref(f->doc);
-	if (jn_parse(f->text, strlen(f->text), &f->doc, &f->e) < 0)
-		fail_msg("%s", f->e.msg);
-	f->e = (struct err){ 0 };
+	if (jn_parse(f->text, strlen(f->text), &f->doc, &f->err) < 0)
+		fail_msg("%s", f->err.msg);
+	f->err = (struct err){ 0 };
 	f->rq = (struct cni_request){
 		.container_id = "a",
 		.netns = "/run/netns/x",
@@ -88,8 +88,8 @@ static struct cni_request *request(struct fixture *f, const char *type, const ch
 		.version = CNI_1_0_0,
 		.network = "net",
 		.conf = jn_root(f->doc),
-		.text = f->text,
-		.text_len = strlen(f->text),
+		.conf_text = f->text,
+		.conf_len = strlen(f->text),
 	};
 
 	return &f->rq;
@@ -99,7 +99,7 @@ static int add(struct fixture *f)
 {
 	cni_result_clear(&f->res);
 
-	return ipam_add(&f->rq, &f->res, 0, &f->e);
+	return ipam_add(&f->rq, &f->res, 0, &f->err);
 }
 
 /* Install a delegate that runs @script and appends each verb to $0.log. */
@@ -174,12 +174,12 @@ static void the_error_for_a_missing_delegate_names_the_search_path(void **state)
 		path);
 	request(f, "plugin", path);
 	assert_int_equal(add(f), -EINVAL);
-	assert_string_equal(f->e.msg, want);
-	assert_int_equal(f->e.cni, CNI_E_CONFIG);
+	assert_string_equal(f->err.msg, want);
+	assert_int_equal(f->err.cni_code, CNI_E_CONFIG);
 
 	request(f, "../plugin", f->dir);
 	assert_int_equal(add(f), -EINVAL);
-	assert_string_equal(f->e.msg,
+	assert_string_equal(f->err.msg,
 			    "ipam.type: \"../plugin\" is not the name of a file in CNI_PATH");
 }
 
@@ -247,10 +247,10 @@ static void other_verbs_are_forwarded(void **state)
 
 	install_delegate(f, "plugin", "exit 0");
 	request(f, "plugin", f->dir);
-	assert_int_equal(ipam_check(&f->rq, &f->e), 0);
-	assert_int_equal(ipam_status(&f->rq, &f->e), 0);
-	assert_int_equal(ipam_gc(&f->rq, &f->e), 0);
-	assert_int_equal(ipam_del(&f->rq, &f->e), 0);
+	assert_int_equal(ipam_check(&f->rq, &f->err), 0);
+	assert_int_equal(ipam_status(&f->rq, &f->err), 0);
+	assert_int_equal(ipam_gc(&f->rq, &f->err), 0);
+	assert_int_equal(ipam_del(&f->rq, &f->err), 0);
 	assert_calls(f, "CHECK\nSTATUS\nGC\nDEL\n");
 }
 
@@ -265,9 +265,9 @@ static void a_delegate_starts_with_default_signal_handling(void **state)
 	signal(SIGPIPE, SIG_IGN);
 	sigfillset(&all);
 	sigprocmask(SIG_BLOCK, &all, &old);
-	assert_int_equal(ipam_check(&f->rq, &f->e), -EINTR);
+	assert_int_equal(ipam_check(&f->rq, &f->err), -EINTR);
 	sigprocmask(SIG_SETMASK, &old, NULL);
-	assert_string_equal(f->e.msg, "plugin was killed by signal 13 (Broken pipe)");
+	assert_string_equal(f->err.msg, "plugin was killed by signal 13 (Broken pipe)");
 }
 
 static void a_failing_delegate_is_reported_and_undone(void **state)
@@ -297,9 +297,9 @@ static void a_failing_delegate_is_reported_and_undone(void **state)
 		install_delegate(f, "plugin", cases[i].script);
 		request(f, "plugin", f->dir);
 		assert_true(add(f) < 0);
-		assert_string_equal(f->e.msg, cases[i].message);
-		assert_string_equal(f->e.details, cases[i].details);
-		assert_int_equal(f->e.cni, cases[i].code);
+		assert_string_equal(f->err.msg, cases[i].message);
+		assert_string_equal(f->err.details, cases[i].details);
+		assert_int_equal(f->err.cni_code, cases[i].code);
 		assert_calls(f, "ADD\nDEL\n");
 		assert_int_equal(unlink(log), 0);
 	}
@@ -321,7 +321,7 @@ static void an_invalid_result_is_reported_and_the_add_is_undone(void **state)
 		install_delegate(f, "plugin", scripts[i]);
 		request(f, "plugin", f->dir);
 		assert_int_equal(add(f), -EINVAL);
-		assert_int_equal(strncmp(f->e.msg, "plugin: ", 8), 0);
+		assert_int_equal(strncmp(f->err.msg, "plugin: ", 8), 0);
 		assert_calls(f, "ADD\nDEL\n");
 		assert_int_equal(unlink(log), 0);
 	}
@@ -334,7 +334,7 @@ static void a_result_without_an_address_is_an_error_and_undone(void **state)
 	install_delegate(f, "plugin", "echo '{\"cniVersion\":\"1.0.0\"}'");
 	request(f, "plugin", f->dir);
 	assert_int_equal(add(f), -EINVAL);
-	assert_string_equal(f->e.msg, "ipam: the IPAM plugin returned no address");
+	assert_string_equal(f->err.msg, "ipam: the IPAM plugin returned no address");
 	assert_calls(f, "ADD\nDEL\n");
 }
 
@@ -349,8 +349,8 @@ static void a_delegate_may_ignore_its_input(void **state)
 	memset(text, ' ', len);
 	install_delegate(f, "plugin", "exec <&-; echo " ONE_ADDRESS);
 	request(f, "plugin", f->dir);
-	f->rq.text = text;
-	f->rq.text_len = len;
+	f->rq.conf_text = text;
+	f->rq.conf_len = len;
 	assert_int_equal(add(f), 0);
 }
 
@@ -364,7 +364,7 @@ static void a_file_that_cannot_be_run_is_reported(void **state)
 	snprintf(want, sizeof(want), "run %s: Permission denied", path);
 	request(f, "plugin", f->dir);
 	assert_int_equal(add(f), -EACCES);
-	assert_string_equal(f->e.msg, want);
+	assert_string_equal(f->err.msg, want);
 }
 
 /* ---- in-process host-local ------------------------------------------------- */
@@ -388,10 +388,10 @@ static void the_builtin_host_local_runs_in_process(void **state)
 	assert_int_equal(f->res.n_ips, 1);
 	assert_string_equal(ip_net_str(&f->res.ips[0].address, text), "10.1.0.2/24");
 	f->rq.prev = &f->res;
-	assert_int_equal(ipam_check(&f->rq, &f->e), 0);
-	assert_int_equal(ipam_del(&f->rq, &f->e), 0);
-	assert_int_equal(ipam_check(&f->rq, &f->e), -ESTALE);
-	assert_int_equal(strncmp(f->e.msg, "host-local: 10.1.0.2 is not leased", 34), 0);
+	assert_int_equal(ipam_check(&f->rq, &f->err), 0);
+	assert_int_equal(ipam_del(&f->rq, &f->err), 0);
+	assert_int_equal(ipam_check(&f->rq, &f->err), -ESTALE);
+	assert_int_equal(strncmp(f->err.msg, "host-local: 10.1.0.2 is not leased", 34), 0);
 }
 
 /* A rejected ADD must not be followed by a DEL, which would release the first ADD's lease. */
@@ -417,7 +417,7 @@ static void another_program_with_the_name_host_local_is_run(void **state)
 		"echo '{\"cniVersion\":\"1.0.0\",\"ips\":[{\"address\":\"192.0.2.9/24\"}]}'");
 	request(f, "host-local", f->dir);
 	assert_int_equal(add(f), 0);
-	assert_int_equal(f->res.ips[0].address.addr.b[0], 192);
+	assert_int_equal(f->res.ips[0].address.addr.bytes[0], 192);
 }
 
 static bool is_same_build(const struct fixture *f, const char *file, const char *name)

@@ -24,7 +24,7 @@ struct fixture {
 	json_t *doc;
 	struct cni_request rq;
 	struct cni_result res;
-	struct err e;
+	struct err err;
 };
 
 static int setup(void **state)
@@ -82,7 +82,7 @@ static struct cni_request *request(struct fixture *f, const char *id, const char
 {
 	json_decref(f->doc);
 	f->doc = parse(f, conf);
-	f->e = (struct err){ 0 };
+	f->err = (struct err){ 0 };
 	f->rq = (struct cni_request){
 		.container_id = id,
 		.netns = "",
@@ -102,7 +102,7 @@ static int add(struct fixture *f)
 {
 	cni_result_clear(&f->res);
 
-	return host_local_plugin.add(&f->rq, &f->res, &f->e);
+	return host_local_plugin.add(&f->rq, &f->res, &f->err);
 }
 
 #define ONE "{'ipam':{'dataDir':'$','subnet':'10.1.0.0/24'}}"
@@ -134,7 +134,7 @@ static const char *addresses(const struct fixture *f)
 static void assert_added(struct fixture *f, const char *id, const char *conf, const char *want)
 {
 	if (add_to(f, id, conf) < 0)
-		fail_msg("%s", f->e.msg);
+		fail_msg("%s", f->err.msg);
 	assert_string_equal(addresses(f), want);
 }
 
@@ -216,7 +216,7 @@ static void an_invalid_config_is_refused_without_side_effects(void **state)
 		rq->version = cases[i].version;
 		rq->args = cases[i].args;
 		assert_true(add(f) < 0);
-		assert_string_equal(f->e.msg, cases[i].message);
+		assert_string_equal(f->err.msg, cases[i].message);
 		assert_int_equal(f->res.n_ips + f->res.n_routes, 0);
 		assert_int_not_equal(access(f->dir, F_OK), 0);
 	}
@@ -240,8 +240,8 @@ static void add_returns_an_address_per_set_with_routes_and_dns(void **state)
 		     "'mtu':1300,'priority':7}]}}",
 		     "10.1.0.1/24 fd00::2/64");
 	assert_int_equal(f->res.ips[0].iface, -1);
-	assert_int_equal(f->res.ips[0].gateway.b[3], 254);
-	assert_int_equal(f->res.ips[1].gateway.b[15], 1);
+	assert_int_equal(f->res.ips[0].gateway.bytes[3], 254);
+	assert_int_equal(f->res.ips[1].gateway.bytes[15], 1);
 	assert_int_equal(f->res.n_routes, 2);
 	assert_int_equal(f->res.routes[1].mtu, 1300);
 	assert_int_equal(f->res.routes[1].priority, 7);
@@ -279,7 +279,7 @@ static void addresses_are_allocated_round_robin(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(want); i++) {
 		snprintf(id, sizeof(id), "c%zu", i);
 		assert_added(f, id, conf, want[i]);
-		assert_int_equal(host_local_plugin.del(&f->rq, &f->e), 0);
+		assert_int_equal(host_local_plugin.del(&f->rq, &f->err), 0);
 	}
 	put(f, "10.1.0.3", "somebody\r\neth0");
 	put(f, "10.1.0.5", "somebody\r\neth1");
@@ -354,7 +354,7 @@ static void an_add_gets_all_requested_addresses_or_none(void **state)
 		request(f, "a", conf);
 		f->rq.args = cases[i].args;
 		r = add(f);
-		assert_string_equal(f->e.msg, cases[i].message ?: "");
+		assert_string_equal(f->err.msg, cases[i].message ?: "");
 		assert_int_equal(r, cases[i].given ? 0 : -EINVAL);
 		if (cases[i].given)
 			assert_string_equal(addresses(f), cases[i].given);
@@ -388,8 +388,8 @@ static void a_second_add_of_an_attachment_is_refused(void **state)
 
 	assert_added(f, "a", DUAL, "10.1.0.2/24 fd00::2/64");
 	assert_int_equal(add_to(f, "a", DUAL), -EINVAL);
-	assert_string_equal(f->e.msg, "10.1.0.2 of network net is leased to container a (eth0) "
-				      "already; a second ADD needs a DEL first");
+	assert_string_equal(f->err.msg, "10.1.0.2 of network net is leased to container a (eth0) "
+					"already; a second ADD needs a DEL first");
 	request(f, "a", DUAL);
 	f->rq.ifname = "eth1";
 	assert_int_equal(add(f), 0);
@@ -409,17 +409,17 @@ static void the_error_for_a_full_range_contains_the_number_of_leases(void **stat
 		 "network net has no free address in 10.1.0.0/30 (10.1.0.1 to 10.1.0.2): 1 of 1 "
 		 "are leased, in %s; remove containers or widen the range",
 		 f->dir);
-	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->e), 0);
+	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->err), 0);
 	assert_added(f, "a", TINY, "10.1.0.2/30");
 	assert_int_equal(add_to(f, "b", TINY), -EBUSY);
-	assert_memory_equal(f->e.msg, upstream, strlen(upstream));
-	assert_string_equal(f->e.msg + strlen(upstream), want);
-	assert_int_equal(f->e.cni, CNI_E_UNAVAILABLE);
-	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->e), -EBUSY);
-	assert_string_equal(f->e.msg, want);
-	assert_int_equal(f->e.cni, CNI_E_UNAVAILABLE);
+	assert_memory_equal(f->err.msg, upstream, strlen(upstream));
+	assert_string_equal(f->err.msg + strlen(upstream), want);
+	assert_int_equal(f->err.cni_code, CNI_E_UNAVAILABLE);
+	assert_int_equal(host_local_check_capacity(request(f, "", TINY), &f->err), -EBUSY);
+	assert_string_equal(f->err.msg, want);
+	assert_int_equal(f->err.cni_code, CNI_E_UNAVAILABLE);
 	/* STATUS still succeeds; a failure would get the node's pods evicted. */
-	assert_int_equal(host_local_plugin.status(request(f, "", TINY), &f->e), 0);
+	assert_int_equal(host_local_plugin.status(request(f, "", TINY), &f->err), 0);
 }
 
 static void a_full_set_leaves_no_lease_in_another_set(void **state)
@@ -431,7 +431,7 @@ static void a_full_set_leaves_no_lease_in_another_set(void **state)
 	assert_added(f, "a", TINY, "10.1.0.2/30");
 	assert_int_equal(add_to(f, "b", conf), -EBUSY);
 	assert_false(is_leased(f, "10.2.0.2"));
-	assert_int_equal(host_local_plugin.del(request(f, "a", TINY), &f->e), 0);
+	assert_int_equal(host_local_plugin.del(request(f, "a", TINY), &f->err), 0);
 	assert_added(f, "b", conf, "10.2.0.3/24 10.1.0.2/30");
 }
 
@@ -448,7 +448,7 @@ static void a_torn_lease_is_removed_before_an_add_is_refused(void **state)
 	f->rq.args = "IP=10.1.0.2";
 	assert_int_equal(add(f), 0);
 	put(f, "10.1.0.2", "");
-	assert_int_equal(host_local_plugin.status(request(f, "", TINY), &f->e), 0);
+	assert_int_equal(host_local_plugin.status(request(f, "", TINY), &f->err), 0);
 }
 
 /* ---- DEL ----------------------------------------------------------------- */
@@ -458,7 +458,7 @@ static int del(struct fixture *f, const char *id, const char *conf, const struct
 	request(f, id, conf);
 	f->rq.prev = prev;
 
-	return host_local_plugin.del(&f->rq, &f->e);
+	return host_local_plugin.del(&f->rq, &f->err);
 }
 
 static void del_without_a_lease_succeeds_and_changes_nothing(void **state)
@@ -543,7 +543,7 @@ static int check(struct fixture *f, const char *id, const struct cni_result *pre
 	request(f, id, DUAL);
 	f->rq.prev = prev;
 
-	return host_local_plugin.check(&f->rq, &f->e);
+	return host_local_plugin.check(&f->rq, &f->err);
 }
 
 static void check_finds_each_address_leased_to_the_attachment(void **state)
@@ -560,17 +560,17 @@ static void check_finds_each_address_leased_to_the_attachment(void **state)
 	assert_int_equal(check(f, "a", &prev), -ESTALE);
 	snprintf(want, sizeof(want),
 		 "fd00::2 is not leased to container a (eth0) but to b (eth0), in %s", f->dir);
-	assert_string_equal(f->e.msg, want);
-	assert_int_equal(f->e.cni, CNI_E_CHECK);
+	assert_string_equal(f->err.msg, want);
+	assert_int_equal(f->err.cni_code, CNI_E_CHECK);
 
 	assert_int_equal(del(f, "a", DUAL, NULL), 0);
 	assert_int_equal(check(f, "a", &prev), -ESTALE);
-	assert_non_null(strstr(f->e.msg, "10.1.0.2 is not leased"));
-	assert_non_null(strstr(f->e.details, "fd00::2 is not leased"));
+	assert_non_null(strstr(f->err.msg, "10.1.0.2 is not leased"));
+	assert_non_null(strstr(f->err.details, "fd00::2 is not leased"));
 
 	assert_int_equal(check(f, "a", NULL), -EINVAL);
 	assert_int_equal(check(f, "a", &none), -ESTALE);
-	assert_string_equal(f->e.msg, "prevResult has no address for interface eth0");
+	assert_string_equal(f->err.msg, "prevResult has no address for interface eth0");
 	cni_result_clear(&prev);
 }
 
@@ -600,8 +600,8 @@ static void gc_removes_the_leases_without_a_valid_attachment(void **state)
 	struct cni_request *rq;
 
 	rq = request(f, "", ONE);
-	rq->valid_given = true;
-	assert_int_equal(host_local_plugin.gc(rq, &f->e), 0);
+	rq->has_gc_list = true;
+	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 
 	assert_int_equal(add_to(f, "a", DUAL), 0);
 	assert_int_equal(add_to(f, "b", DUAL), 0);
@@ -611,13 +611,13 @@ static void gc_removes_the_leases_without_a_valid_attachment(void **state)
 	put(f, "10.1.0.23", "");
 
 	rq = request(f, "", ONE);
-	assert_int_equal(host_local_plugin.gc(rq, &f->e), 0);
+	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 	assert_true(is_leased(f, "10.1.0.22"));
 
-	rq->valid_given = true;
-	rq->valid = valid;
-	rq->n_valid = ARRAY_SIZE(valid);
-	assert_int_equal(host_local_plugin.gc(rq, &f->e), 0);
+	rq->has_gc_list = true;
+	rq->gc_valid = valid;
+	rq->n_gc_valid = ARRAY_SIZE(valid);
+	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 	assert_true(is_leased(f, "10.1.0.2"));
 	assert_true(is_leased(f, "fd00::2"));
 	assert_true(is_leased(f, "10.1.0.21"));
@@ -627,8 +627,8 @@ static void gc_removes_the_leases_without_a_valid_attachment(void **state)
 	assert_false(is_leased(f, "10.1.0.22"));
 	assert_false(is_leased(f, "10.1.0.23"));
 
-	rq->n_valid = 0;
-	assert_int_equal(host_local_plugin.gc(rq, &f->e), 0);
+	rq->n_gc_valid = 0;
+	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 	assert_false(is_leased(f, "10.1.0.2"));
 	assert_false(is_leased(f, "10.1.0.21"));
 }
@@ -637,10 +637,10 @@ static void status_validates_the_config_and_creates_nothing(void **state)
 {
 	struct fixture *f = *state;
 
-	assert_int_equal(host_local_plugin.status(request(f, "", DUAL), &f->e), 0);
+	assert_int_equal(host_local_plugin.status(request(f, "", DUAL), &f->err), 0);
 	assert_int_not_equal(access(f->dir, F_OK), 0);
-	assert_int_equal(host_local_plugin.status(request(f, "", "{'ipam':{}}"), &f->e), -EINVAL);
-	assert_int_equal(f->e.cni, CNI_E_CONFIG);
+	assert_int_equal(host_local_plugin.status(request(f, "", "{'ipam':{}}"), &f->err), -EINVAL);
+	assert_int_equal(f->err.cni_code, CNI_E_CONFIG);
 }
 
 #define TEST(name_) cmocka_unit_test_setup_teardown(name_, setup, teardown)

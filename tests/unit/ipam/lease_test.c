@@ -166,7 +166,7 @@ static void assert_found(struct lease_store *s, const char *id, const char *ifna
 static bool is_listed(const struct fixture *f)
 {
 	struct lease_store s = open_leases(f, LEASE_CHANGE);
-	bool complete = s.index.complete;
+	bool complete = s.index.is_complete;
 
 	lease_store_close(&s);
 
@@ -299,8 +299,8 @@ static void only_this_machines_earlier_boots_are_stale(void **state)
 	(void)state;
 	assert_int_equal(lease_format_boot_stamp(&host, stamp), 0);
 	assert_false(lease_stamp_is_stale(&host, "", 0));
-	strcpy(host.machine, machines[0]);
-	strcpy(host.boot, boots[0]);
+	strcpy(host.machine_id, machines[0]);
+	strcpy(host.boot_id, boots[0]);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		snprintf(stamp, sizeof(stamp), "%s %s", machines[cases[i].machine],
 			 boots[cases[i].boot]);
@@ -334,8 +334,8 @@ static void leases_of_other_programs_are_found_by_their_owner(void **state)
 	assert_true(is_listed(f));
 
 	s = open_leases(f, LEASE_CHANGE);
-	assert_true(s.index.complete);
-	assert_int_equal(s.index.n, 6);
+	assert_true(s.index.is_complete);
+	assert_int_equal(s.index.n_records, 6);
 	lease_store_close(&s);
 }
 
@@ -492,7 +492,7 @@ static void all_leases_except_the_listed_ones_are_removed(void **state)
 
 	create_two_leases(f);
 	s = open_leases(f, LEASE_CHANGE);
-	assert_true(s.index.complete);
+	assert_true(s.index.is_complete);
 	assert_int_equal(lease_prune_except(&s, &a.key, 1, NULL), 0);
 	assert_found(&s, "a", "eth0", "10.1.0.2");
 	assert_found(&s, "b", "eth0", "");
@@ -502,7 +502,7 @@ static void all_leases_except_the_listed_ones_are_removed(void **state)
 
 	put(f, "10.1.0.3", "b\r\neth0");
 	s = open_leases(f, LEASE_CHANGE);
-	assert_false(s.index.complete);
+	assert_false(s.index.is_complete);
 	assert_int_equal(lease_prune_except(&s, &b.key, 1, NULL), 0);
 	lease_store_close(&s);
 	assert_false(exists(f, "10.1.0.2"));
@@ -518,7 +518,7 @@ static void drop_keeps_a_lease_that_differs_from_the_list(void **state)
 	create_two_leases(f);
 	put(f, "10.1.0.3", "a\r\neth0"); /* overwritten in place: the list still has b */
 	s = open_leases(f, LEASE_CHANGE);
-	assert_true(s.index.complete);
+	assert_true(s.index.is_complete);
 	assert_int_equal(lease_prune_except(&s, &a.key, 1, NULL), 0);
 	assert_found(&s, "a", "eth0", "10.1.0.2 10.1.0.3");
 	lease_store_close(&s);
@@ -656,7 +656,7 @@ static void an_outdated_list_of_leases_is_not_used(void **state)
 	static const struct {
 		void (*happens)(const struct fixture *f);
 		bool listed;
-		const char *a, *z; /* expected leases afterwards */
+		const char *leases_of_a, *leases_of_z; /* expected leases afterwards */
 	} cases[] = {
 		{ change_nothing, true, "10.1.0.2", "" },
 		{ create_a_lease, false, "10.1.0.2", "10.1.0.77" },
@@ -681,11 +681,11 @@ static void an_outdated_list_of_leases_is_not_used(void **state)
 		cases[i].happens(f);
 
 		s = open_leases(f, LEASE_CHANGE);
-		if (s.index.complete != cases[i].listed)
+		if (s.index.is_complete != cases[i].listed)
 			fail_msg("case %zu: the list is %scomplete", i,
-				 s.index.complete ? "" : "in");
-		assert_found(&s, "a", "eth0", cases[i].a);
-		assert_found(&s, "z", "eth0", cases[i].z);
+				 s.index.is_complete ? "" : "in");
+		assert_found(&s, "a", "eth0", cases[i].leases_of_a);
+		assert_found(&s, "z", "eth0", cases[i].leases_of_z);
 		assert_found(&s, "b", "eth0", "10.1.0.3");
 		lease_store_close(&s);
 		assert_true(is_listed(f));
@@ -705,7 +705,7 @@ static void a_change_in_the_same_tick_is_noticed(void **state)
 		snprintf(name, sizeof(name), "10.1.1.%d", i);
 		put(f, name, "z\r\neth0");
 		s = open_leases(f, LEASE_CHANGE);
-		assert_false(s.index.complete);
+		assert_false(s.index.is_complete);
 		assert_found(&s, "a", "eth0", "10.1.0.2");
 		snprintf(want, sizeof(want), "10.1.2.%d", i);
 		assert_int_equal(acquire_lease(&s, want, "eth0", want), 0);
@@ -724,7 +724,7 @@ static void own_changes_keep_the_list_valid(void **state)
 		const struct lease_owner o = owner("a", "eth0");
 		const struct ip_addr held = ip("10.1.0.2");
 
-		assert_true(s.index.complete);
+		assert_true(s.index.is_complete);
 		snprintf(id, sizeof(id), "c%d", i);
 		snprintf(address, sizeof(address), "10.2.%d.%d", i / 100, i % 100);
 		assert_int_equal(acquire_lease(&s, id, "eth0", address), 0);
@@ -735,7 +735,7 @@ static void own_changes_keep_the_list_valid(void **state)
 	}
 	struct lease_store s = open_leases(f, LEASE_CHANGE);
 
-	assert_int_equal(s.index.n, 301);
+	assert_int_equal(s.index.n_records, 301);
 	assert_found(&s, "c0", "eth0", "10.2.0.0");
 	assert_found(&s, "c299", "eth0", "10.2.2.99");
 	assert_found(&s, "a", "eth0", "");
@@ -827,7 +827,7 @@ static void a_lock_timeout_returns_the_error_try_again_later(void **state)
 	sigaction(SIGALRM, NULL, &before);
 	assert_int_equal(lease_store_open(&s, f->data_dir, "net", LEASE_CREATE, 60, &e), -EAGAIN);
 	assert_true(clock_ms() - start >= 60);
-	assert_int_equal(e.cni, CNI_E_AGAIN);
+	assert_int_equal(e.cni_code, CNI_E_AGAIN);
 	snprintf(want, sizeof(want),
 		 "%s/lock: another process has held the lock for 60 ms; try again later", f->dir);
 	assert_string_equal(e.msg, want);

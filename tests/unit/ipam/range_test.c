@@ -99,7 +99,7 @@ static void missing_keys_have_the_upstream_defaults(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		AUTO(range_set_clear) struct range_set set = set_of(cases[i].json);
 
-		assert_int_equal(set.n, 1);
+		assert_int_equal(set.n_ranges, 1);
 		assert_ip(&set.ranges[0].gateway, cases[i].gateway);
 		assert_ip(&set.ranges[0].start, cases[i].start);
 		assert_ip(&set.ranges[0].end, cases[i].end);
@@ -164,13 +164,13 @@ static void an_invalid_range_is_refused_with_the_reason(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct range_set set = { .n = 77 };
+		struct range_set set = { .n_ranges = 77 };
 		struct err e = { 0 };
 
 		assert_int_equal(read_set(cases[i].json, &set, &e), -EINVAL);
 		assert_string_equal(e.msg, cases[i].message);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
-		assert_int_equal(set.n, 77);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
+		assert_int_equal(set.n_ranges, 77);
 	}
 }
 
@@ -185,7 +185,7 @@ static void disjoint_ranges_may_share_a_subnet(void **state)
 	const struct ip_addr hole = ip("10.1.0.10");
 
 	(void)state;
-	assert_int_equal(set.n, 2);
+	assert_int_equal(set.n_ranges, 2);
 	assert_null(range_set_find_by_ip(&set, &hole));
 	assert_int_equal(range_set_size(&set), 8 + 244);
 }
@@ -193,7 +193,7 @@ static void disjoint_ranges_may_share_a_subnet(void **state)
 static void sets_overlap_where_an_address_is_in_both(void **state)
 {
 	static const struct {
-		const char *a, *b;
+		const char *left, *right;
 		bool overlap;
 	} cases[] = {
 		{ "{'subnet':'10.1.0.0/24'}", "{'subnet':'10.1.0.0/16'}", true },
@@ -207,8 +207,8 @@ static void sets_overlap_where_an_address_is_in_both(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		AUTO(range_set_clear) struct range_set a = set_of(cases[i].a);
-		AUTO(range_set_clear) struct range_set b = set_of(cases[i].b);
+		AUTO(range_set_clear) struct range_set a = set_of(cases[i].left);
+		AUTO(range_set_clear) struct range_set b = set_of(cases[i].right);
 
 		assert_int_equal(range_set_overlaps(&a, &b), cases[i].overlap);
 		assert_int_equal(range_set_overlaps(&b, &a), cases[i].overlap);

@@ -50,7 +50,7 @@ static void check(const struct situation *s, const char *me)
 					  .members = members,
 					  .nodes = nodes,
 					  .secret = secret,
-					  .deleted = deleted,
+					  .deleted_secret = deleted,
 					  .key = s->bad_key ? "" : "K",
 					  .others_ready = s->others_ready,
 					  .stalled = s->stalled,

@@ -43,7 +43,7 @@ struct lab {
 	const struct answer *next;
 	char said[1024]; /* log of the watch callbacks */
 	int wanted;	 /* stop the loop after this many list or response callbacks */
-	int r;
+	int result;
 };
 
 static void lab_serve(struct ev_loop *loop, ev_io *w, int events)
@@ -399,7 +399,7 @@ static void on_response(void *ctx, int r, json_t *answer, const struct err *e)
 {
 	struct lab *l = ctx;
 
-	l->r = r;
+	l->result = r;
 	snprintf(l->said, sizeof(l->said), "%s", r < 0 ? e->msg : api_object_name(answer));
 	ev_break(l->loop, EVBREAK_ALL);
 }
@@ -411,7 +411,7 @@ static void lab_send(const struct answer *script, int r, const char *said)
 	lab_start(&l, script);
 	api_send_json_request(l.api, "POST", "/secrets", NULL, on_response, &l);
 	ev_run(l.loop, 0);
-	assert_int_equal(l.r, r);
+	assert_int_equal(l.result, r);
 	assert_non_null(strstr(l.said, said));
 	lab_stop(&l);
 }

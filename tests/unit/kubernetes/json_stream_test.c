@@ -31,7 +31,7 @@ static void check(const char *text, bool whole, const char *said)
 
 	for (size_t cut = 0; cut <= len; cut++) {
 		struct lab l = { 0 };
-		struct json_stream p = { .found = on_member, .ctx = &l, .list = "items" };
+		struct json_stream p = { .on_value = on_member, .ctx = &l, .list_key = "items" };
 		size_t n;
 
 		strcpy(copy, text);
@@ -67,8 +67,8 @@ static void invalid_input_parses_the_same_wherever_it_is_split(void **state)
 	(void)state;
 	for (int i = 0; i < 100000; i++) {
 		struct lab whole = { 0 }, parts = { 0 };
-		struct json_stream p = { .found = on_member, .ctx = &whole, .list = "a" };
-		struct json_stream q = { .found = on_member, .ctx = &parts, .list = "a" };
+		struct json_stream p = { .on_value = on_member, .ctx = &whole, .list_key = "a" };
+		struct json_stream q = { .on_value = on_member, .ctx = &parts, .list_key = "a" };
 		char text[25] = "{\"a\":";
 		size_t len = sizeof(text) - 1, cut, n;
 

@@ -95,7 +95,7 @@ static void pods_without_policies_are_open(void **state)
 
 	(void)state;
 	assert_true(connection_passes(p, OTHER, DB, 5432));
-	assert_int_equal(p->elements.wanted, 0);
+	assert_int_equal(p->elements.n_desired, 0);
 	policy_model_free(p);
 }
 
@@ -127,7 +127,7 @@ static void a_selected_pod_accepts_what_its_policies_allow(void **state)
 	policy_remove_kube_object(p, POLICY_POLICY, "shop", "ssh");
 	policy_remove_kube_object(p, POLICY_POLICY, "shop", "db");
 	assert_true(connection_passes(p, OTHER, DB, 5432));
-	assert_int_equal(p->elements.wanted, 0);
+	assert_int_equal(p->elements.n_desired, 0);
 	policy_model_free(p);
 }
 
@@ -268,7 +268,7 @@ static void a_deleted_pod_stays_protected_while_it_runs(void **state)
 	assert_false(connection_passes(p, CLIENT, "10.0.0.5", 80));
 	policy_detach_pod(p, "shop", "port2");
 	policy_remove_kube_object(p, POLICY_POLICY, "shop", "db");
-	assert_int_equal(p->elements.wanted, 0);
+	assert_int_equal(p->elements.n_desired, 0);
 	policy_model_free(p);
 }
 
@@ -403,7 +403,7 @@ static void a_rule_costs_the_sum_of_its_peers_and_ports(void **state)
 	(void)state;
 	put_wide_policy(p, "shop", "a", OTHER, repeat_item(BLOCK, 800), repeat_item(PORT, 800));
 	finish_preparing(p);
-	assert_in_range(p->elements.wanted, 1600, 1610);
+	assert_in_range(p->elements.n_desired, 1600, 1610);
 	assert_true(connection_passes(p, OTHER, DB, 1599));
 	assert_false(connection_passes(p, OTHER, DB, 1598));
 	assert_false(connection_passes(p, CLIENT, DB, 1599));
@@ -416,7 +416,7 @@ static void a_rule_costs_the_sum_of_its_peers_and_ports(void **state)
 	put_wide_policy(p, "shop", "a", "10.9.9.9", repeat_item(SELECTOR, 300),
 			repeat_item(NAMED_PORT, 300));
 	finish_preparing(p);
-	assert_int_equal(db->chains[POLICY_IN]->lines.n, 301);
+	assert_int_equal(db->chains[POLICY_IN]->allow_rules.count, 301);
 	assert_true(connection_passes(p, CLIENT, DB, 80));
 	assert_false(connection_passes(p, CLIENT, DB, 81));
 	assert_false(connection_passes(p, OTHER, DB, 80));
@@ -457,7 +457,7 @@ static void a_large_policy_is_prepared_in_steps_that_other_namespaces_do_not_wai
 	policy_remove_kube_object(p, POLICY_POLICY, "shop", "a");
 	policy_remove_kube_object(p, POLICY_POLICY, "bank", "a");
 	assert_false(policy_is_preparing(p, NULL));
-	assert_int_equal(p->elements.wanted, 0);
+	assert_int_equal(p->elements.n_desired, 0);
 	policy_model_free(p);
 }
 
@@ -474,8 +474,8 @@ static void assert_skipped(struct policy *p, const char *text)
 	assert_int_equal(ip_parse(DB, &c.to), 0);
 	assert_true(policy_denies_connection(p, &c, &denial));
 	free(denial.policies);
-	assert_non_null(denial.limited);
-	said = namespace_limits_describe_skipped(denial.limited, denial.direction);
+	assert_non_null(denial.limited_policy);
+	said = namespace_limits_describe_skipped(denial.limited_policy, denial.direction);
 	if (!strstr(said, text))
 		fail_msg("%s", said);
 }
@@ -568,10 +568,10 @@ static void a_pod_updates_the_sets_that_select_it(void **state)
 	policy_test_fill(p);
 	policy_finish_initial_sync(p);
 	flush_changes(p);
-	selected = p->selected;
+	selected = p->n_evaluations;
 	put_pod(p, "shop", "new", "10.9.0.1", "n2", "'app': 'a7'");
 	assert_int_equal(flush_changes(p), 1);
-	assert_int_equal(p->selected - selected, 100);
+	assert_int_equal(p->n_evaluations - selected, 100);
 	policy_remove_kube_object(p, POLICY_POD, "shop", "new");
 	assert_int_equal(flush_changes(p), 1);
 	policy_model_free(p);
@@ -588,7 +588,7 @@ static void a_changed_policy_compares_each_pod_once(void **state)
 	policy_test_fill(p);
 	policy_finish_initial_sync(p);
 	flush_changes(p);
-	selected = p->selected;
+	selected = p->n_evaluations;
 	begin = clock();
 	put_object(p, POLICY_POLICY,
 		   "{'metadata': {'namespace': 'shop', 'name': 'np1'}, 'spec': {"
@@ -599,7 +599,7 @@ static void a_changed_policy_compares_each_pod_once(void **state)
 	print_message("a changed policy among %d, with %d pods: %.1f ms of CPU time\n", POLICIES,
 		      PODS, (double)(clock() - begin) * 1000 / CLOCKS_PER_SEC);
 	/* The new selector with each pod, and the policy's one local pod with each selector. */
-	assert_int_equal(p->selected - selected, PODS + 101);
+	assert_int_equal(p->n_evaluations - selected, PODS + 101);
 	policy_model_free(p);
 }
 
@@ -810,7 +810,7 @@ static void check_verdict(const struct reference_world *w, const struct policy *
 			  const struct reference_connection *c, const struct packet *packet)
 {
 	const bool allowed = reference_end_allows(w, false, c) && reference_end_allows(w, true, c);
-	struct policy_denial refusal = { .n = 0 };
+	struct policy_denial refusal = { .n_policies = 0 };
 	const bool refused =
 		policy_denies_connection(p,
 					 &(struct policy_connection){ .from = packet->from,
@@ -822,7 +822,7 @@ static void check_verdict(const struct reference_world *w, const struct policy *
 	if (refused == allowed)
 		fail_msg("%s to %s %s %d: the reference says %d, the answer to people %d", c->from,
 			 c->to, c->protocol, c->port, allowed, !refused);
-	assert_int_equal(refused, refusal.n > 0 && *refusal.policies);
+	assert_int_equal(refused, refusal.n_policies > 0 && *refusal.policies);
 	free(refusal.policies);
 }
 
@@ -863,7 +863,7 @@ static void compare_with_fresh_load(const struct reference_world *w, const struc
 								   object, NULL),
 					 0);
 	policy_finish_initial_sync(again);
-	assert_int_equal(again->elements.wanted, p->elements.wanted);
+	assert_int_equal(again->elements.n_desired, p->elements.n_desired);
 	policy_model_free(again);
 }
 

@@ -30,8 +30,8 @@ static int read_text(const char *text, struct acl *ret)
 
 static bool box_contains(const struct acl_box *box, int side, const void *value, size_t len)
 {
-	return memcmp(value, box->side[side].from, len) >= 0 &&
-	       memcmp(value, box->side[side].to, len) <= 0;
+	return memcmp(value, box->ranges[side].from, len) >= 0 &&
+	       memcmp(value, box->ranges[side].to, len) <= 0;
 }
 
 /* Count the boxes that match: 0 or 1, because boxes never overlap. */
@@ -43,11 +43,11 @@ static int count_matching_boxes(const struct acl *a, const char *address, uint8_
 	int n = 0;
 
 	assert_int_equal(ip_parse(address, &ip), 0);
-	for (size_t i = 0; i < a->n; i++)
-		n += a->list[i].family == ip.family &&
-		     box_contains(&a->list[i], ACL_ADDRESS, ip.b, ip_size(ip.family)) &&
-		     box_contains(&a->list[i], ACL_PROTOCOL, &protocol, 1) &&
-		     box_contains(&a->list[i], ACL_PORT, &net, 2);
+	for (size_t i = 0; i < a->n_boxes; i++)
+		n += a->boxes[i].family == ip.family &&
+		     box_contains(&a->boxes[i], ACL_ADDRESS, ip.bytes, ip_size(ip.family)) &&
+		     box_contains(&a->boxes[i], ACL_PROTOCOL, &protocol, 1) &&
+		     box_contains(&a->boxes[i], ACL_PORT, &net, 2);
 
 	return n;
 }
@@ -61,7 +61,7 @@ static void a_rule_matches_its_cidr_protocol_and_ports(void **state)
 				   " \"port\": \"80-90\"}]",
 				   &a),
 			 0);
-	assert_int_equal(a.n, 1);
+	assert_int_equal(a.n_boxes, 1);
 	assert_int_equal(count_matching_boxes(&a, "10.1.0.0", IPPROTO_TCP, 80), 1);
 	assert_int_equal(count_matching_boxes(&a, "10.1.255.255", IPPROTO_TCP, 90), 1);
 	assert_int_equal(count_matching_boxes(&a, "10.0.255.255", IPPROTO_TCP, 80), 0);
@@ -77,7 +77,7 @@ static void a_missing_condition_matches_everything(void **state)
 
 	(void)state;
 	assert_int_equal(read_text("[{}]", &a), 0);
-	assert_int_equal(a.n, 2);
+	assert_int_equal(a.n_boxes, 2);
 	assert_int_equal(count_matching_boxes(&a, "0.0.0.0", 0, 0), 1);
 	assert_int_equal(count_matching_boxes(&a, "ffff::ffff", 255, 65535), 1);
 }
@@ -101,7 +101,7 @@ static void an_empty_list_counts_as_given(void **state)
 	assert_false(acl_is_set(&a));
 	assert_int_equal(read_text("[]", &a), 0);
 	assert_true(acl_is_set(&a));
-	assert_int_equal(a.n, 0);
+	assert_int_equal(a.n_boxes, 0);
 }
 
 /* Nested, partly overlapping and duplicate rules. */
@@ -119,7 +119,7 @@ static void overlapping_rules_yield_disjoint_boxes(void **state)
 		const char *address;
 		uint8_t protocol;
 		uint16_t port;
-		int n;
+		int count;
 	} points[] = {
 		{ "10.1.2.3", IPPROTO_TCP, 80, 1 },  { "10.1.3.3", IPPROTO_TCP, 80, 1 },
 		{ "8.8.8.8", IPPROTO_TCP, 80, 1 },   { "255.255.255.255", IPPROTO_TCP, 80, 1 },
@@ -135,7 +135,7 @@ static void overlapping_rules_yield_disjoint_boxes(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(points); i++)
 		assert_int_equal(count_matching_boxes(&a, points[i].address, points[i].protocol,
 						      points[i].port),
-				 points[i].n);
+				 points[i].count);
 }
 
 static void the_name_depends_on_the_network_and_the_rules(void **state)
@@ -188,7 +188,7 @@ static void an_invalid_rule_is_refused_with_its_position(void **state)
 		if (read_text(bad[i].text, &a) != -EINVAL || !strstr(said.msg, bad[i].words))
 			fail_msg("%s: %s", bad[i].text, said.msg);
 		assert_false(acl_is_set(&a));
-		assert_null(a.list);
+		assert_null(a.boxes);
 	}
 }
 

@@ -136,7 +136,7 @@ static void a_name_used_by_a_non_bridge_is_refused(void **state)
 
 	lab_expect("ip link add br0 type veth peer name br1", "");
 	assert_int_equal(ensure_bridge(nl, &conf, &bridge, &e), -EINVAL);
-	assert_int_equal(e.cni, CNI_E_CONFIG);
+	assert_int_equal(e.cni_code, CNI_E_CONFIG);
 	assert_string_equal(
 		e.msg, "bridge: br0 exists and is not a bridge but a veth; choose another name");
 	assert_int_equal(bridge.index, 77);
@@ -154,7 +154,7 @@ static void missing_vlan_filtering_support_is_reported(void **state)
 		assert_true(bridge.vlan_filtering);
 		return;
 	}
-	assert_int_equal(e.cni, CNI_E_FIELD);
+	assert_int_equal(e.cni_code, CNI_E_FIELD);
 	assert_non_null(strstr(e.msg, "CONFIG_BRIDGE_VLAN_FILTERING"));
 }
 
@@ -224,7 +224,7 @@ static void the_error_for_a_conflicting_address_names_it(void **state)
 		lab_expect(command, "");
 		if (set_gateway(nl, cases[i].gateway, false, &e) != -EEXIST)
 			fail_msg("%s did not keep %s away", cases[i].there, cases[i].gateway);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
 		assert_non_null(strstr(e.msg, cases[i].there));
 		assert_non_null(strstr(e.msg, cases[i].gateway));
 		assert_done(set_gateway(nl, cases[i].gateway, true, &lab_err));

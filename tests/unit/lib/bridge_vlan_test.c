@@ -47,13 +47,13 @@ static void packets_use_the_vlan_gateway_or_else_the_first_interface(void **stat
 
 static void untagged_frames_belong_to_one_vlan(void **state)
 {
-	struct bridge_vlans vlans = { .use[1] = BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED |
-						BRIDGE_VLAN_PVID };
+	struct bridge_vlans vlans = { .flags[1] = BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED |
+						  BRIDGE_VLAN_PVID };
 
 	(void)state;
 	bridge_vlan_use(&vlans, 100);
-	assert_int_equal(vlans.use[1], BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED);
-	assert_int_equal(vlans.use[100],
+	assert_int_equal(vlans.flags[1], BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED);
+	assert_int_equal(vlans.flags[100],
 			 BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED | BRIDGE_VLAN_PVID);
 }
 

@@ -216,7 +216,7 @@ static void legacy_versions_require_an_address(void **state)
 	for (int v = CNI_0_1_0; v <= CNI_0_2_0; v++) {
 		assert_int_equal(cni_result_to_json(&empty, (enum cni_version)v, &obj, &e),
 				 -EINVAL);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
 		assert_non_null(strstr(e.msg, cni_version_str((enum cni_version)v)));
 		assert_ptr_equal(obj, attachment);
 	}
@@ -351,7 +351,7 @@ static void the_error_gives_the_path_of_an_invalid_value(void **state)
 		if (read_text(cases[i].text, cases[i].version, &res, &e) != -EINVAL)
 			fail_msg("%s was taken", cases[i].text);
 		assert_string_equal(e.msg, cases[i].msg);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
 		assert_int_equal(res.n_ips, 77);
 	}
 }

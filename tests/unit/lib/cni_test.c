@@ -104,8 +104,9 @@ static int gc(const struct cni_request *rq, struct err *e)
 {
 	(void)e;
 	log_request("gc", rq);
-	for (size_t i = 0; i < rq->n_valid; i++)
-		fprintf(stderr, "valid %s %s\n", rq->valid[i].container_id, rq->valid[i].ifname);
+	for (size_t i = 0; i < rq->n_gc_valid; i++)
+		fprintf(stderr, "valid %s %s\n", rq->gc_valid[i].container_id,
+			rq->gc_valid[i].ifname);
 	fprintf(stderr, "eth7 of c is%s valid\n",
 		cni_is_valid_attachment(rq, "c", "eth7") ? "" : " not");
 
@@ -725,7 +726,7 @@ static void the_plugins_own_namespace_is_refused_unless_permitted(void **state)
 		{ "CNI_NETNS_OVERRIDE=yes", false }, { "CNI_NETNS_OVERRIDE=1", true },
 		{ "CNI_NETNS_OVERRIDE=true", true }, { "CNI_NETNS_OVERRIDE=TRUE", true },
 	};
-	const struct cni_plugin host = { .name = "host", .own_netns = true, .add = add };
+	const struct cni_plugin host = { .name = "host", .allows_host_netns = true, .add = add };
 	struct call c = { .plugin = &fake, .env = FULL("CNI_COMMAND=ADD"), .text = CONF "}" };
 
 	(void)state;
@@ -897,7 +898,7 @@ static void invalid_cni_args_are_reported_and_leave_the_output_unchanged(void **
 		struct err e;
 
 		assert_int_equal(cni_args_parse(cases[i][0], &a, &e), -EINVAL);
-		assert_int_equal(e.cni, CNI_E_ENV);
+		assert_int_equal(e.cni_code, CNI_E_ENV);
 		assert_logged(e.msg, cases[i][1]);
 		assert_string_equal(a.ip, "untouched");
 	}
@@ -977,7 +978,7 @@ static void the_first_difference_is_the_message_and_all_are_details(void **state
 	(void)state;
 	assert_int_equal(cni_check_report_mismatch(&e, "%s is down", "eth0"), -ESTALE);
 	assert_int_equal(cni_check_report_mismatch(&e, "no route"), -ESTALE);
-	assert_int_equal(e.cni, CNI_E_CHECK);
+	assert_int_equal(e.cni_code, CNI_E_CHECK);
 	assert_string_equal(e.msg, "eth0 is down");
 	assert_string_equal(e.details, "eth0 is down; no route");
 	assert_int_equal(cni_check_report_mismatch(NULL, "nobody listens"), -ESTALE);

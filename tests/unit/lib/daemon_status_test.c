@@ -41,7 +41,7 @@ static int teardown(void **state)
 
 static int evaluate_status(int r, int code, struct err *e)
 {
-	const struct err why = { .sys = -r, .cni = code, .msg = "it does not answer" };
+	const struct err why = { .errnum = -r, .cni_code = code, .msg = "it does not answer" };
 
 	*e = (struct err){ 0 };
 
@@ -54,7 +54,7 @@ static void a_daemon_that_has_never_responded_is_an_error(void **state)
 
 	(void)state;
 	assert_int_equal(evaluate_status(-ENOENT, CNI_E_AGAIN, &e), -ENOENT);
-	assert_int_equal(e.cni, CNI_E_UNAVAILABLE);
+	assert_int_equal(e.cni_code, CNI_E_UNAVAILABLE);
 	assert_string_equal(e.msg, "it does not answer");
 	assert_int_equal(access(file, F_OK), -1);
 }
@@ -68,7 +68,7 @@ static void an_outage_is_tolerated_once_the_daemon_has_responded(void **state)
 	assert_int_equal(evaluate_status(0, 0, &e), 0);
 	for (size_t i = 0; i < sizeof(passing) / sizeof(*passing); i++) {
 		assert_int_equal(evaluate_status(passing[i], CNI_E_AGAIN, &e), 0);
-		assert_int_equal(e.sys, 0);
+		assert_int_equal(e.errnum, 0);
 	}
 }
 
@@ -79,11 +79,11 @@ static void an_error_from_the_daemon_fails_immediately(void **state)
 	(void)state;
 	assert_int_equal(evaluate_status(0, 0, &e), 0);
 	assert_int_equal(evaluate_status(-EBUSY, CNI_E_UNAVAILABLE, &e), -EBUSY);
-	assert_int_equal(e.cni, CNI_E_UNAVAILABLE);
+	assert_int_equal(e.cni_code, CNI_E_UNAVAILABLE);
 	assert_int_equal(evaluate_status(-EINVAL, CNI_E_CONFIG, &e), -EINVAL);
-	assert_int_equal(e.cni, CNI_E_CONFIG);
+	assert_int_equal(e.cni_code, CNI_E_CONFIG);
 	assert_int_equal(evaluate_status(-EACCES, 0, &e), -EACCES);
-	assert_int_equal(e.cni, CNI_E_UNAVAILABLE);
+	assert_int_equal(e.cni_code, CNI_E_UNAVAILABLE);
 }
 
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)

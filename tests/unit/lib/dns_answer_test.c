@@ -36,7 +36,7 @@ static const char *parse(const char *packet, size_t len)
 	if (dns_answer_parse((const uint8_t *)packet, len, &answer) == -EBADMSG)
 		return "malformed";
 	*text = '\0';
-	for (size_t i = 0; i < answer.n; i++)
+	for (size_t i = 0; i < answer.n_addresses; i++)
 		text_append(text, sizeof(text), " ", "%s", ip_str(&answer.addresses[i], ip));
 
 	return text;

@@ -165,13 +165,13 @@ static void the_watcher_vouches_until_its_idle_connection_ends(void **)
 
 	set_units("stop-sigterm", NULL, "running");
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, idle), 0);
-	dockerd_gate_vouch(idle[0]);
+	dockerd_gate_mark_ready(idle[0]);
 	assert_int_equal(dockerd_gate_enter(1, &pass), 0);
 	assert_int_equal(run_client(), 0);
 	assert_int_equal(access(ASKED, F_OK), -1);
 	close(idle[1]);
 	assert_int_equal(dockerd_gate_enter(1, &pass), -ESHUTDOWN);
-	dockerd_gate_stop_vouching();
+	dockerd_gate_unmark_ready();
 	close(idle[0]);
 	assert_int_equal(run_client(), -ESHUTDOWN);
 }
@@ -186,7 +186,7 @@ static pid_t start_watcher(void)
 	pid = fork();
 	if (pid == 0) {
 		dockerd_gate_drain_on_sigterm();
-		dockerd_gate_vouch(-1);
+		dockerd_gate_mark_ready(-1);
 		close(ready[1]);
 		(void)poll(NULL, 0, 60000);
 		_exit(0);
@@ -227,7 +227,7 @@ static void only_a_typed_command_connects_to_a_stopped_dockerd(void **)
 	json_t *body = NULL;
 
 	set_units("dead", NULL, "listening");
-	dockerd_gate_set_typed();
+	dockerd_gate_set_interactive();
 	assert_int_equal(dockerd_request(DOCKERD_SOCKET, "GET", "/x", NULL, 1, &body), -ETIMEDOUT);
 	assert_int_equal(poll(&backlog, 1, 0), 1);
 	client = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -235,7 +235,7 @@ static void only_a_typed_command_connects_to_a_stopped_dockerd(void **)
 
 	/* As in a command that the map runs. */
 	dockerd_gate_set_unattended();
-	dockerd_gate_set_typed();
+	dockerd_gate_set_interactive();
 	assert_int_equal(dockerd_request(DOCKERD_SOCKET, "GET", "/x", NULL, 1, &body), -ESHUTDOWN);
 	assert_int_equal(dockerd_open_idle(DOCKERD_SOCKET), -ESHUTDOWN);
 	assert_int_equal(poll(&backlog, 1, 0), 0);

@@ -88,7 +88,7 @@ static bool accepts_option(const char *driver, enum network_scope scope,
 	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
 		AUTO(network_clear) struct network net = { 0 };
 
-		if (build_network(driver, scope, o->keys[0], o->harmless ?: values[i], &net) &&
+		if (build_network(driver, scope, o->keys[0], o->noop_value ?: values[i], &net) &&
 		    find_option_spec(&net, o->keys[0]) == o)
 			return true;
 	}
@@ -109,7 +109,7 @@ static void check_features(const char *driver, const char *key)
 		fail_msg("%s is new: its row needs a new bit as .feature or .alias_feature", key);
 	if (i < ARRAY_SIZE(released) && option.feature != released[i].feature)
 		fail_msg("%s was released with the feature %#x", key, released[i].feature);
-	if (option.update != UPDATE_REFUSED && word_in_list(released_as_fixed, option.name) &&
+	if (option.update_class != UPDATE_REFUSED && word_in_list(released_as_fixed, option.name) &&
 	    option.update_feature <= NEWEST_RELEASED_FEATURE)
 		fail_msg("older releases cannot update %s: its row needs a new bit as "
 			 ".update_feature",
@@ -130,7 +130,7 @@ static void check_mismatch_rule(const char *driver, const struct option_spec *o)
 		has_effect |= !json_equal(json_object_get(without.conf, "plugins"),
 					  json_object_get(with.conf, "plugins"));
 		conflist_find_mismatches(without.conf, &with, &found);
-		is_noticed |= found.n > 0;
+		is_noticed |= found.count > 0;
 	}
 	if (has_effect && !is_noticed && !word_in_list(released_without_rule, o->keys[0]))
 		fail_msg("%s changes the plugin %s: it needs a rule in conflist-mismatch.c",

@@ -47,7 +47,7 @@ static void defaults_match_dockers(void **state)
 	struct driver_options o = parse_option("bridge", NULL, NULL);
 
 	(void)state;
-	assert_true(o.icc && o.isolate && o.masquerade && o.bridge_address);
+	assert_true(o.icc && o.isolate && o.masquerade && o.bridge_has_gateway);
 	assert_null(o.bridge);
 	assert_int_equal(o.mtu, 0);
 	assert_int_equal(o.vlan, 0);
@@ -72,7 +72,7 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_true(parse_option("bridge", "link_local", "true").link_local);
 	assert_false(parse_option("overlay", NULL, NULL).link_local);
 	assert_false(parse_option("bridge", "com.docker.network.bridge.inhibit_ipv4", "true")
-			     .bridge_address);
+			     .bridge_has_gateway);
 	assert_string_equal(parse_option("bridge", "com.docker.network.bridge.name", "b0").bridge,
 			    "b0");
 	assert_string_equal(parse_option("macvlan", "parent", "eth7").parent, "eth7");
@@ -80,10 +80,11 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 					 "lan")
 				    .ifprefix,
 			    "lan");
-	assert_string_equal(parse_option("macvlan", "macvlan_mode", "vepa").mode, "vepa");
-	assert_string_equal(parse_option("macvlan", "mode", "private").mode, "private");
+	assert_string_equal(parse_option("macvlan", "macvlan_mode", "vepa").macvlan_mode, "vepa");
+	assert_string_equal(parse_option("macvlan", "mode", "private").macvlan_mode, "private");
 	assert_int_equal(
-		parse_option("macvlan", "host-access", "fd00::9,10.0.0.9").host_access[0].b[0], 10);
+		parse_option("macvlan", "host-access", "fd00::9,10.0.0.9").host_access[0].bytes[0],
+		10);
 	assert_true(parse_option("macvlan", "host-access-forward", "true").host_access_forward);
 	assert_int_equal(parse_option("overlay", mtu[0], "1400").mtu, 1400);
 	assert_int_equal(
@@ -93,7 +94,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_true(parse_option("overlay", NULL, NULL).antispoof);
 	assert_false(parse_option("overlay", "pin", "false").antispoof);
 	assert_int_equal(
-		parse_option("bridge", "icc-except", "fd00::a,10.2.0.10").icc_except[0].b[3], 10);
+		parse_option("bridge", "icc-except", "fd00::a,10.2.0.10").icc_except[0].bytes[3],
+		10);
 	assert_non_null(parse_option("bridge", "block-routed-except", "10.2.0.0/24,fd00::/64")
 				.block_routed_except);
 	assert_true(parse_option("overlay", "block-unpublished-tcp", "true").block_unpublished_tcp);
@@ -102,7 +104,7 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_false(parse_option("overlay", "encrypted", "false").encrypted);
 	assert_false(parse_option("overlay", NULL, NULL).encrypted);
 	assert_true(parse_option("bridge", "com.docker.network.bridge.gateway_mode_ipv4", "nat")
-			    .bridge_address);
+			    .bridge_has_gateway);
 }
 
 static void an_invalid_option_is_refused_with_dockers_message(void **state)
@@ -201,8 +203,8 @@ static void hyphens_for_underscores_get_a_suggestion(void **state)
 static void dockerds_driver_has_options_of_its_own(void **state)
 {
 	(void)state;
-	assert_true(parse_option("heddle", "ports", "heddle").maps_ports);
-	assert_false(parse_option("heddle", "ports", "docker").maps_ports);
+	assert_true(parse_option("heddle", "ports", "heddle").heddle_publishes_ports);
+	assert_false(parse_option("heddle", "ports", "docker").heddle_publishes_ports);
 	assert_int_equal(parse_option("bridge", "list_exposed", "true").list_exposed,
 			 LIST_EXPOSED_TRUE);
 	assert_int_equal(parse_option("overlay", "list_exposed", "false").list_exposed,
@@ -226,7 +228,7 @@ static void an_internal_network_is_not_masqueraded_and_may_be_isolated(void **st
 	(void)state;
 	net.internal = true;
 	assert_int_equal(driver_options_parse(&net, &o, &err), 0);
-	assert_false(o.masquerade || o.bridge_address);
+	assert_false(o.masquerade || o.bridge_has_gateway);
 }
 
 static void routed_containers_keep_their_addresses_and_open_published_ports(void **state)
@@ -254,7 +256,7 @@ static void routed_containers_keep_their_addresses_and_open_published_ports(void
 		struct driver_options o;
 
 		net.ipv6 = true;
-		net.routes_published = modes[i].is_new;
+		net.routes_only_published = modes[i].is_new;
 		network_pairs_set(&net.options, "com.docker.network.bridge.gateway_mode_ipv6",
 				  modes[i].ipv6);
 		assert_int_equal(driver_options_parse(&net, &o, &err), 0);
@@ -279,7 +281,7 @@ static void the_bridge_has_addresses_of_both_families_or_of_none(void **state)
 	assert_non_null(strstr(err.msg, "both"));
 	network_pairs_set(&net.options, "com.docker.network.bridge.gateway_mode_ipv6", "isolated");
 	assert_int_equal(driver_options_parse(&net, &o, &err), 0);
-	assert_false(o.bridge_address);
+	assert_false(o.bridge_has_gateway);
 }
 
 static void a_new_network_does_not_store_options_that_ask_for_nothing(void **state)
@@ -297,8 +299,8 @@ static void a_new_network_does_not_store_options_that_ask_for_nothing(void **sta
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++)
 		network_pairs_set(&net.options, pairs[i][0], pairs[i][1]);
 	assert_int_equal(driver_options_normalize(&net, &err), 0);
-	assert_int_equal(net.options.n, 1);
-	assert_string_equal(net.options.v[0].key, "icc");
+	assert_int_equal(net.options.count, 1);
+	assert_string_equal(net.options.items[0].key, "icc");
 
 	network_pairs_set(&net.options, "com.docker.network.advertise_addr_nmsgs", "3");
 	assert_int_equal(driver_options_normalize(&net, &err), -EINVAL);

@@ -13,7 +13,7 @@
 static void each_wrong_letter_adds_one_to_the_distance(void **state)
 {
 	static const struct {
-		const char *a, *b;
+		const char *left, *right;
 		size_t distance;
 	} cases[] = {
 		{ "network", "network", 0 }, { "netwrok", "network", 1 },
@@ -24,8 +24,8 @@ static void each_wrong_letter_adds_one_to_the_distance(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		assert_int_equal(edit_distance(cases[i].a, cases[i].b), cases[i].distance);
-		assert_int_equal(edit_distance(cases[i].b, cases[i].a), cases[i].distance);
+		assert_int_equal(edit_distance(cases[i].left, cases[i].right), cases[i].distance);
+		assert_int_equal(edit_distance(cases[i].right, cases[i].left), cases[i].distance);
 	}
 }
 

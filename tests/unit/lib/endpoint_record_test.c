@@ -65,7 +65,7 @@ static void every_sample_is_written_as_it_was_read(void **)
 
 			assert_written_as(ep, sample);
 			/* The members alone must do: a rewrite would keep a key that the writer forgets. */
-			members.source = empty;
+			members.source_json = empty;
 			assert_written_as(&members, sample);
 		}
 	}
@@ -83,7 +83,7 @@ static void members_of_a_joined_endpoint(void **)
 	assert_net_text(&ep->ipv6, "fd00:7::2/64");
 	assert_int_equal(ep->n_gateways, 2);
 	assert_ip_text(&gateway6, "fd00:7::1");
-	assert_int_equal(ep->gateway, DOCKER_GATEWAY_RETURNED);
+	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_RETURNED);
 	assert_int_equal(ep->dns_route_len, 32);
 	assert_int_equal(ep->port_allocator, DOCKER_PORTS_NONE);
 	assert_true(ep->has_dns && *ep->sandbox);
@@ -104,13 +104,13 @@ static void members_of_published_ports(void **)
 	assert_ip_text(&reserved->default_host_ip, "127.0.0.1");
 	assert_int_equal(reserved->n_default_ip_ports, 1);
 	assert_int_equal(reserved->default_ip_ports[0], 80);
-	assert_false(reserved->is_bound || reserved->lists_exposed_ports);
+	assert_false(reserved->has_host_binding || reserved->lists_exposed_ports);
 
 	assert_int_equal(first->port_allocator, DOCKER_PORTS_BY_HEDDLE);
-	assert_ip_text(&first->bound_ip, "127.0.0.1");
+	assert_ip_text(&first->host_binding_ip, "127.0.0.1");
 	assert_json(second->port_mappings,
 		    "[{'hostPort': 8082, 'containerPort': 80, 'protocol': 'tcp'}]");
-	assert_true(second->is_bound && !ip_is_set(&second->bound_ip));
+	assert_true(second->has_host_binding && !ip_is_set(&second->host_binding_ip));
 	assert_true(listed->lists_exposed_ports);
 }
 
@@ -126,7 +126,7 @@ static void an_absent_key_differs_from_false_and_from_empty(void **)
 	assert_false(docker_endpoint_uses_gwbridge(published, true));
 	assert_false(docker_endpoint_uses_gwbridge(reserved, false));
 	assert_false(docker_endpoint_uses_gwbridge(adopted, false));
-	assert_int_equal(adopted->gateway, DOCKER_GATEWAY_UNKNOWN);
+	assert_int_equal(adopted->gateway_state, DOCKER_GATEWAY_UNKNOWN);
 	assert_true(adopted->is_adopted);
 	assert_string_equal(adopted->adopted.name, "c1");
 
@@ -180,7 +180,7 @@ static void malformed_members_count_as_not_set(void **)
 
 	assert_string_equal(ep->id, "");
 	assert_false(ip_is_set(&docker_endpoint_get_address(ep)->addr));
-	assert_int_equal(ep->gateway, DOCKER_GATEWAY_UNKNOWN);
+	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_UNKNOWN);
 	assert_int_equal(ep->n_gateways, 1);
 	assert_int_equal(ep->n_default_ip_ports, 0);
 	assert_int_equal(ep->dns_route_len, 0);

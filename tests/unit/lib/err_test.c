@@ -20,8 +20,8 @@ static void the_error_of_a_failed_call_contains_the_text_of_its_errno(void **sta
 	(void)state;
 	assert_int_equal(err_sys(&e, ENOENT, "open %s", "/etc/x"), -ENOENT);
 	assert_string_equal(e.msg, "open /etc/x: No such file or directory");
-	assert_int_equal(e.sys, ENOENT);
-	assert_int_equal(e.cni, 0);
+	assert_int_equal(e.errnum, ENOENT);
+	assert_int_equal(e.cni_code, 0);
 	assert_string_equal(e.details, "");
 	err_sys(&e, ENAMETOOLONG, "write %s", "x");
 	assert_string_equal(
@@ -35,14 +35,14 @@ static void an_errno_of_0_is_still_a_failure(void **state)
 
 	(void)state;
 	assert_int_equal(err_sys(&e, 0, "read"), -EIO);
-	assert_int_equal(e.sys, EIO);
+	assert_int_equal(e.errnum, EIO);
 	assert_int_equal(err_sys(NULL, 0, "read"), -EIO);
 }
 
 static void each_cni_code_has_an_errno_to_branch_on(void **state)
 {
 	static const struct {
-		int cni, r;
+		int cni, result;
 	} cases[] = {
 		{ CNI_E_VERSION, -EINVAL }, { CNI_E_FIELD, -EINVAL },
 		{ CNI_E_ENV, -EINVAL },	    { CNI_E_IO, -EIO },
@@ -55,11 +55,11 @@ static void each_cni_code_has_an_errno_to_branch_on(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		assert_int_equal(err_cni(&e, cases[i].cni, "rule %d", 7), cases[i].r);
-		assert_int_equal(e.cni, cases[i].cni);
-		assert_int_equal(e.sys, -cases[i].r);
+		assert_int_equal(err_cni(&e, cases[i].cni, "rule %d", 7), cases[i].result);
+		assert_int_equal(e.cni_code, cases[i].cni);
+		assert_int_equal(e.errnum, -cases[i].result);
 		assert_string_equal(e.msg, "rule 7");
-		assert_int_equal(err_cni(NULL, cases[i].cni, "rule"), cases[i].r);
+		assert_int_equal(err_cni(NULL, cases[i].cni, "rule"), cases[i].result);
 	}
 }
 
@@ -74,8 +74,8 @@ static void wrapping_only_prepends_the_context(void **state)
 	assert_int_equal(err_wrap(&e, -EAGAIN, "add"), -EAGAIN);
 	assert_string_equal(e.msg, "add: lock a: busy");
 	assert_string_equal(e.details, "held by 12");
-	assert_int_equal(e.sys, EAGAIN);
-	assert_int_equal(e.cni, CNI_E_AGAIN);
+	assert_int_equal(e.errnum, EAGAIN);
+	assert_int_equal(e.cni_code, CNI_E_AGAIN);
 }
 
 static bool ends_with(const char *text, const char *end)

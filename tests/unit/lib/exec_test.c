@@ -23,8 +23,8 @@
 
 struct lab {
 	char dir[64], path[80];
-	struct exec x;
-	struct err e;
+	struct exec exec;
+	struct err err;
 };
 
 static int lab_setup(void **state)
@@ -35,7 +35,7 @@ static int lab_setup(void **state)
 	snprintf(lab->dir, sizeof(lab->dir), "/tmp/exec_test.XXXXXX");
 	assert_non_null(mkdtemp(lab->dir));
 	snprintf(lab->path, sizeof(lab->path), "%s/plugin", lab->dir);
-	lab->x = (struct exec){ .path = lab->path, .name = "plugin", .config = "" };
+	lab->exec = (struct exec){ .path = lab->path, .name = "plugin", .config = "" };
 	*state = lab;
 
 	return 0;
@@ -68,9 +68,9 @@ static void a_plugin_that_exceeds_its_timeout_is_killed(void **state)
 	int64_t start = clock_ms();
 
 	install_plugin(lab, "exec sleep 60\n");
-	lab->x.timeout_ms = 50;
-	assert_int_equal(exec_plugin(&lab->x, NULL, NULL, &lab->e), -ETIMEDOUT);
-	assert_non_null(strstr(lab->e.msg, "plugin did not exit within"));
+	lab->exec.timeout_ms = 50;
+	assert_int_equal(exec_plugin(&lab->exec, NULL, NULL, &lab->err), -ETIMEDOUT);
+	assert_non_null(strstr(lab->err.msg, "plugin did not exit within"));
 	assert_true(clock_ms() - start < 30 * 1000);
 }
 
@@ -79,9 +79,9 @@ static void an_error_without_a_message_gets_a_default_one(void **state)
 	struct lab *lab = *state;
 
 	install_plugin(lab, "echo '{\"code\": 11, \"msg\": \"\"}'\nexit 1\n");
-	lab->x.timeout_ms = 30 * 1000;
-	assert_int_equal(exec_plugin(&lab->x, NULL, NULL, &lab->e), -EAGAIN);
-	assert_string_equal(lab->e.msg, "plugin: error 11, with no message");
+	lab->exec.timeout_ms = 30 * 1000;
+	assert_int_equal(exec_plugin(&lab->exec, NULL, NULL, &lab->err), -EAGAIN);
+	assert_string_equal(lab->err.msg, "plugin: error 11, with no message");
 }
 
 static void a_plugin_with_a_closed_output_is_killed_after_its_timeout(void **state)
@@ -89,8 +89,8 @@ static void a_plugin_with_a_closed_output_is_killed_after_its_timeout(void **sta
 	struct lab *lab = *state;
 
 	install_plugin(lab, "exec sleep 60 >&-\n");
-	lab->x.timeout_ms = 50;
-	assert_int_equal(exec_plugin(&lab->x, NULL, NULL, &lab->e), -ETIMEDOUT);
+	lab->exec.timeout_ms = 50;
+	assert_int_equal(exec_plugin(&lab->exec, NULL, NULL, &lab->err), -ETIMEDOUT);
 }
 
 /* The background process holds the pipe open; its PID is printed before the plugin exits. */
@@ -101,7 +101,7 @@ static void a_process_left_behind_is_not_waited_for(void **state)
 	size_t len;
 
 	install_plugin(lab, "sleep 60 &\necho $!\n");
-	assert_int_equal(exec_plugin(&lab->x, &text, &len, &lab->e), 0);
+	assert_int_equal(exec_plugin(&lab->exec, &text, &len, &lab->err), 0);
 	assert_true(len > 0);
 	text[len - 1] = '\0';
 	assert_int_equal(kill(atoi(text), SIGKILL), 0);
@@ -111,12 +111,13 @@ static void a_process_left_behind_is_not_waited_for(void **state)
 static void a_delegate_gets_the_original_ifname(void **state)
 {
 	struct lab *lab = *state;
-	const struct cni_request rq = { .ifname = "eth1", .own_ifname = "hd0", .text = "" };
+	const struct cni_request rq = { .ifname = "eth1", .orig_ifname = "hd0", .conf_text = "" };
 	AUTO_FREE char *text = NULL;
 	size_t len;
 
 	install_plugin(lab, "printf %s \"$CNI_IFNAME\"\n");
-	assert_int_equal(exec_delegate(&rq, lab->path, "plugin", CNI_DEL, &text, &len, &lab->e), 0);
+	assert_int_equal(exec_delegate(&rq, lab->path, "plugin", CNI_DEL, &text, &len, &lab->err),
+			 0);
 	assert_int_equal(len, 3);
 	assert_memory_equal(text, "hd0", 3);
 }
@@ -129,9 +130,9 @@ static void heddles_variables_replace_inherited_ones(void **state)
 
 	install_plugin(lab,
 		       "printf %s \"$HEDDLE_STRICT_CHECK,$HEDDLE_INSIDE,${HEDDLE_BARE-unset}\"\n");
-	lab->x.env = (struct plugin_env){ .strict_check = true, .inside_ifname = "eth1" };
+	lab->exec.env = (struct plugin_env){ .strict_check = true, .container_ifname = "eth1" };
 	assert_int_equal(setenv("HEDDLE_BARE", "1", 1), 0);
-	assert_int_equal(exec_plugin(&lab->x, &text, &len, &lab->e), 0);
+	assert_int_equal(exec_plugin(&lab->exec, &text, &len, &lab->err), 0);
 	assert_int_equal(unsetenv("HEDDLE_BARE"), 0);
 	assert_int_equal(len, strlen("1,eth1,unset"));
 	assert_memory_equal(text, "1,eth1,unset", len);
@@ -144,7 +145,7 @@ static void the_whole_output_of_a_plugin_is_read(void **state)
 	size_t len;
 
 	install_plugin(lab, "exec head -c 300000 /dev/zero\n");
-	assert_int_equal(exec_plugin(&lab->x, &text, &len, &lab->e), 0);
+	assert_int_equal(exec_plugin(&lab->exec, &text, &len, &lab->err), 0);
 	assert_int_equal(len, 300000);
 }
 
@@ -153,7 +154,7 @@ static void a_plugin_with_endless_output_is_killed(void **state)
 	struct lab *lab = *state;
 
 	install_plugin(lab, "exec cat /dev/zero\n");
-	assert_int_equal(exec_plugin(&lab->x, NULL, NULL, &lab->e), -EFBIG);
+	assert_int_equal(exec_plugin(&lab->exec, NULL, NULL, &lab->err), -EFBIG);
 }
 
 static void the_first_regular_file_of_the_directories_is_found(void **state)

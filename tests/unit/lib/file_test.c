@@ -62,7 +62,7 @@ static int teardown(void **state)
 static int write_file(const char *text, struct file_new f)
 {
 	f.name = "a";
-	f.temp = ".a.tmp";
+	f.temp_name = ".a.tmp";
 	f.bytes = text;
 	f.len = strlen(text);
 	f.mode = f.mode ? f.mode : 0644;
@@ -100,7 +100,7 @@ static void a_file_is_replaced_atomically(void **state)
 	assert_int_equal(st.st_mode & 07777, 0640);
 	like = st;
 	like.st_uid = geteuid() == 0 ? 1 : st.st_uid;
-	assert_int_equal(write_file("three", (struct file_new){ .like = &like }), 0);
+	assert_int_equal(write_file("three", (struct file_new){ .attrs_from = &like }), 0);
 	assert_int_equal(fstatat(dir, "a", &st, 0), 0);
 	assert_int_equal(st.st_uid, like.st_uid);
 	assert_int_equal(st.st_mode & 07777, 0640);
@@ -110,9 +110,9 @@ static void a_file_is_replaced_atomically(void **state)
 static void exclusive_creation_keeps_the_existing_file(void **state)
 {
 	(void)state;
-	assert_int_equal(write_file("one", (struct file_new){ .is_first = true }), 0);
+	assert_int_equal(write_file("one", (struct file_new){ .no_replace = true }), 0);
 	assert_only_file("one");
-	assert_int_equal(write_file("two", (struct file_new){ .is_first = true }), -EEXIST);
+	assert_int_equal(write_file("two", (struct file_new){ .no_replace = true }), -EEXIST);
 	assert_only_file("one");
 }
 
@@ -153,7 +153,7 @@ static void leftovers_of_a_killed_process_are_harmless(void **state)
 	(void)state;
 	assert_int_equal(write_file("one", (struct file_new){ 0 }), 0);
 	assert_int_equal(linkat(dir, "a", dir, ".a.tmp", 0), 0);
-	assert_int_equal(write_file("two", (struct file_new){ .is_first = true }), -EEXIST);
+	assert_int_equal(write_file("two", (struct file_new){ .no_replace = true }), -EEXIST);
 	assert_only_file("one");
 	assert_int_equal(symlinkat("a", dir, ".a.tmp"), 0);
 	assert_int_equal(write_file("two", (struct file_new){ 0 }), 0);

@@ -42,7 +42,7 @@ static void thousands_of_entries_are_found(void **state)
 		hash_table_remove(&f, &things[i].by_key);
 	for (uint32_t i = 0; i < N; i++)
 		assert_ptr_equal(find(&f, i * 256), i % 2 ? &things[i] : NULL);
-	assert_int_equal(f.n, N / 2);
+	assert_int_equal(f.count, N / 2);
 	hash_table_clear(&f);
 	assert_null(find(&f, 256));
 	free(things);

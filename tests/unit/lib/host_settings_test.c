@@ -76,11 +76,12 @@ static void the_manual_contains_the_settings_table(void **)
 	assert_int_equal(file_read(fd, 1 << 16, &manual, NULL), 0);
 	rendered = render(manual);
 	if (golden && strcmp(golden, "write") == 0)
-		assert_int_equal(file_replace(AT_FDCWD, &(struct file_new){ .name = MANUAL,
-									    .temp = MANUAL ".new",
-									    .bytes = rendered,
-									    .len = strlen(rendered),
-									    .mode = 0644 }),
+		assert_int_equal(file_replace(AT_FDCWD,
+					      &(struct file_new){ .name = MANUAL,
+								  .temp_name = MANUAL ".new",
+								  .bytes = rendered,
+								  .len = strlen(rendered),
+								  .mode = 0644 }),
 				 0);
 	else
 		assert_string_equal(manual, rendered);

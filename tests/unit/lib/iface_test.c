@@ -113,7 +113,7 @@ static struct cni_result both_families(void)
 static int configure(const char *name, const struct cni_result *res, int iface, struct err *e)
 {
 	const struct cni_request rq = { .netns_fd = netns, .ifname = name };
-	const struct iface_conf conf = { .rq = &rq, .res = res, .iface = iface };
+	const struct iface_conf conf = { .rq = &rq, .res = res, .result_index = iface };
 	int index = -1;
 	int r = iface_configure(inside, &conf, &index, e);
 
@@ -261,7 +261,7 @@ static void duplicate_address_detection_runs_on_request(void **state)
 {
 	struct cni_result res = both_families();
 	const struct cni_request rq = { .netns_fd = netns, .ifname = "eth0" };
-	const struct iface_conf conf = { .rq = &rq, .res = &res, .iface = 0, .dad = true };
+	const struct iface_conf conf = { .rq = &rq, .res = &res, .result_index = 0, .dad = true };
 
 	(void)lab_nl(state);
 	assert_done(iface_configure(inside, &conf, NULL, &lab_err));
@@ -439,7 +439,7 @@ static void each_difference_is_found(void **state)
 		assert_done(configure("eth0", &res, 0, &lab_err));
 		lab_expect_in(netns, cases[i].command, "");
 		assert_int_equal(check("eth0", &res, &e), -ESTALE);
-		assert_int_equal(e.cni, CNI_E_CHECK);
+		assert_int_equal(e.cni_code, CNI_E_CHECK);
 		if (!strstr(e.details, cases[i].says))
 			fail_msg("%s: %s", cases[i].command, e.details);
 	}
@@ -488,7 +488,7 @@ static void a_failed_query_is_not_reported_as_a_difference(void **state)
 	memset(name, 'a', sizeof(name) - 1);
 	r = check(name, &res, &e);
 	assert_true(r < 0 && r != -ESTALE);
-	assert_int_not_equal(e.cni, CNI_E_CHECK);
+	assert_int_not_equal(e.cni_code, CNI_E_CHECK);
 	assert_int_equal(check(name, &res, NULL), r);
 	cni_result_clear(&res);
 }

@@ -158,7 +158,7 @@ static void containment_and_overlap_require_the_same_family(void **state)
 		{ "10.0.0.4/30", "10.0.0.8", false },
 	};
 	static const struct {
-		const char *a, *b;
+		const char *left, *right;
 		bool both;
 	} pairs[] = {
 		{ "10.0.0.0/8", "10.5.0.0/16", true },	 { "10.5.0.0/16", "10.0.0.0/8", true },
@@ -174,7 +174,7 @@ static void containment_and_overlap_require_the_same_family(void **state)
 		assert_int_equal(ip_net_contains(&n, &a), in[i].inside);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
-		struct ip_net a = net(pairs[i].a), b = net(pairs[i].b);
+		struct ip_net a = net(pairs[i].left), b = net(pairs[i].right);
 
 		assert_int_equal(ip_net_overlaps(&a, &b), pairs[i].both);
 	}
@@ -183,7 +183,7 @@ static void containment_and_overlap_require_the_same_family(void **state)
 static void a_comparison_of_subnets_ignores_the_host_bits(void **state)
 {
 	static const struct {
-		const char *a, *b;
+		const char *left, *right;
 		bool same;
 	} in[] = {
 		{ "10.1.0.7/24", "10.1.0.0/24", true },	 { "10.1.0.0/24", "10.1.0.0/25", false },
@@ -193,7 +193,7 @@ static void a_comparison_of_subnets_ignores_the_host_bits(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(in); i++) {
-		const struct ip_net a = net(in[i].a), b = net(in[i].b);
+		const struct ip_net a = net(in[i].left), b = net(in[i].right);
 
 		assert_int_equal(ip_net_same(&a, &b), in[i].same);
 	}

@@ -17,7 +17,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
 
-static const struct file_new file_a = { .name = "a", .temp = ".a", .mode = 0640 };
+static const struct file_new file_a = { .name = "a", .temp_name = ".a", .mode = 0640 };
 static char path[] = "/tmp/heddle-json-file-XXXXXX";
 static json_t *doc;
 static int dir;
@@ -68,7 +68,7 @@ static void the_flags_decide_the_bytes(void **)
 
 static void only_a_rewrite_follows_a_symlink(void **)
 {
-	const struct file_new target = { .name = "target", .temp = ".a", .mode = 0600 };
+	const struct file_new target = { .name = "target", .temp_name = ".a", .mode = 0600 };
 
 	assert_int_equal(json_file_save(dir, doc, 0, target), 0);
 	assert_int_equal(symlinkat("target", dir, "a"), 0);
@@ -85,7 +85,7 @@ static void a_failure_keeps_the_old_file(void **)
 	AUTO_JSON json_t *not_utf8 = json_pack("[o]", json_string_nocheck("\xff"));
 	struct file_new first = file_a;
 
-	first.is_first = true;
+	first.no_replace = true;
 	assert_int_equal(json_file_save(dir, doc, JSON_COMPACT, first), 0);
 	assert_int_equal(json_file_save(dir, doc, 0, first), -EEXIST);
 	assert_int_equal(json_file_save(dir, NULL, 0, file_a), -EINVAL);

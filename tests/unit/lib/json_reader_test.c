@@ -80,7 +80,7 @@ static void invalid_json_is_refused_with_its_position(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		if (jn_parse(cases[i].text, cases[i].len, &doc, &e) != -EINVAL)
 			fail_msg("%s was taken", cases[i].text);
-		assert_int_equal(e.cni, CNI_E_DECODE);
+		assert_int_equal(e.cni_code, CNI_E_DECODE);
 		if (!strstr(e.msg, cases[i].says))
 			fail_msg("%s: \"%s\" does not say %s", cases[i].text, e.msg, cases[i].says);
 	}
@@ -99,7 +99,7 @@ static int parse_nested(size_t depth)
 	memset(text + depth, ']', depth);
 	r = jn_parse(text, 2 * depth, &doc, &e);
 	if (r < 0)
-		assert_int_equal(e.cni, CNI_E_DECODE);
+		assert_int_equal(e.cni_code, CNI_E_DECODE);
 
 	return r;
 }
@@ -125,7 +125,7 @@ static void a_text_of_16_mib_is_read_and_a_longer_one_refused(void **state)
 	memcpy(text, "{}", 2);
 	assert_int_equal(jn_parse(text, max, &doc, &e), 0);
 	assert_int_equal(jn_parse(text, max + 1, &doc, &e), -EINVAL);
-	assert_int_equal(e.cni, CNI_E_DECODE);
+	assert_int_equal(e.cni_code, CNI_E_DECODE);
 }
 
 /* ---- paths --------------------------------------------------------------- */
@@ -264,7 +264,7 @@ static void a_type_error_gives_the_path_and_the_expected_type(void **state)
 		n = value_of(&root);
 		assert_int_equal(cases[i].read(&n, &e), -EINVAL);
 		assert_string_equal(e.msg, cases[i].msg);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
 	}
 }
 

@@ -45,7 +45,7 @@ static void attach_and_detach(struct nl *nl, const char *set)
 	struct owner owner;
 	struct forward_policy policy = {
 		.backend = FORWARD_BACKEND_NFTABLES,
-		.policy = INGRESS_SAME_BRIDGE,
+		.ingress_policy = INGRESS_SAME_BRIDGE,
 		.owner = &owner,
 		.network = "lan",
 		.container_id = "tv",
@@ -66,7 +66,7 @@ static void attach_and_detach(struct nl *nl, const char *set)
 		   "made\n");
 	assert_int_equal(ip_parse("203.0.113.128", &address), 0);
 	owner_init_attachment_tags(&owner, "lan", "tv", "eth0");
-	owner_init_attachment_tags(&policy.of_network, "lan", "", "");
+	owner_init_attachment_tags(&policy.network_owner, "lan", "", "");
 
 	assert_done(lan_isolation_detect(nl, &policy, &lab_err));
 	assert_done(forward_policy_add(nl, &policy, &lab_err));

@@ -203,7 +203,7 @@ static void flags_and_alias_of_a_bridge_port_are_set_by_its_name(void **state)
 		link_put_bridge_port_flags(nl, name, alias, cases[i], mask);
 		assert_done(nl_commit(nl, &lab_err));
 		port = get_link(nl, name);
-		assert_int_equal(port.port & mask, cases[i]);
+		assert_int_equal(port.port_flags & mask, cases[i]);
 		assert_string_equal(port.alias, alias);
 		assert_string_equal(port.kind, "veth");
 	}
@@ -214,9 +214,9 @@ static void flags_and_alias_of_a_bridge_port_are_set_by_its_name(void **state)
 	link_put_bridge_port_flags(nl, "p2", NULL, LINK_PORT_LOCKED,
 				   LINK_PORT_HAIRPIN | LINK_PORT_LOCKED | LINK_PORT_LEARNING);
 	assert_done(nl_commit(nl, &lab_err));
-	assert_int_equal(get_link(nl, "p2").port, LINK_PORT_ISOLATED | LINK_PORT_LOCKED |
-							  LINK_PORT_FLOOD | LINK_PORT_MCAST_FLOOD |
-							  LINK_PORT_BCAST_FLOOD);
+	assert_int_equal(get_link(nl, "p2").port_flags,
+			 LINK_PORT_ISOLATED | LINK_PORT_LOCKED | LINK_PORT_FLOOD |
+				 LINK_PORT_MCAST_FLOOD | LINK_PORT_BCAST_FLOOD);
 	assert_string_equal(get_link(nl, "p2").alias, "h1: port 2");
 }
 

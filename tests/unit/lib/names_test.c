@@ -40,7 +40,7 @@ static bool is_alive(const struct zone_entry *entry, void *data)
 {
 	(void)data;
 
-	return strcmp(entry->link, "gone") != 0;
+	return strcmp(entry->host_ifname, "gone") != 0;
 }
 
 struct lab {
@@ -57,7 +57,8 @@ static int open_lab(void **state)
 	assert_non_null(lab);
 	assert_int_equal(zone_parse(strdup(blue_text), "blue", &lab->nets[0], NULL), 0);
 	assert_int_equal(zone_parse(strdup(red_text), "red", &lab->nets[1], NULL), 0);
-	lab->view = (struct dns_zone_view){ .nets = lab->nets, .n = 2, .is_alive = is_alive };
+	lab->view =
+		(struct dns_zone_view){ .zones = lab->nets, .n_zones = 2, .is_alive = is_alive };
 	*state = lab;
 
 	return 0;
@@ -131,7 +132,7 @@ static const char *format_records(const struct lab *lab)
 			len += snprintf(text + len, sizeof(text) - (size_t)len, "%s%.*s",
 					len ? " " : "", (int)size - 2, (const char *)at + 13);
 		} else {
-			memcpy(ip.b, at + 12, size);
+			memcpy(ip.bytes, at + 12, size);
 			len += snprintf(text + len, sizeof(text) - (size_t)len, "%s%s",
 					len ? " " : "", ip_str(&ip, one));
 		}
@@ -406,8 +407,8 @@ static void an_oversized_udp_response_is_truncated(void **state)
 		fprintf(f, KEY("a") " hv%d br0 id%d 10.0.0.%d many\n", i, i, i);
 	fclose(f);
 	assert_int_equal(zone_parse(text, "many", &net, NULL), 0);
-	lab->view.nets = &net;
-	lab->view.n = 1;
+	lab->view.zones = &net;
+	lab->view.n_zones = 1;
 	build_query(lab, "many", DNS_A, 0);
 	assert_int_equal(dns_respond(&lab->view, &by_udp, lab->query, lab->query_len, lab->answer,
 				     &lab->answer_len),
@@ -567,13 +568,13 @@ static void a_file_is_updated_atomically_and_removed_with_its_last_name(void **s
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
 	entry.key = KEY("b");
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
-	ip.b[3] = 9;
+	ip.bytes[3] = 9;
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
 	assert_int_equal(zone_read(names, "blue", &net, NULL), 0);
 	assert_string_equal(net.domain, "d.e");
-	assert_int_equal(net.n, 2);
+	assert_int_equal(net.n_entries, 2);
 	assert_string_equal(net.entries[0].names[0], "web");
-	assert_int_equal(net.entries[1].addrs[0].b[3], 9);
+	assert_int_equal(net.entries[1].addrs[0].bytes[3], 9);
 	zone_clear(&net);
 	assert_int_equal(zone_remove_entries(names, "blue", is_key, KEY("a"), &last, NULL), 0);
 	assert_false(last);
@@ -611,9 +612,9 @@ static void containers_of_other_hosts_do_not_keep_a_file(void **state)
 	assert_int_equal(zone_put_entry(dir, "blue", "", &here, NULL), 0);
 	assert_int_equal(zone_write(dir, "blue", text, 1000, NULL, NULL), 0);
 	assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-	assert_int_equal(net.n, 2);
+	assert_int_equal(net.n_entries, 2);
 	assert_string_equal(net.entries[1].names[0], "www");
-	assert_string_equal(net.entries[0].container, "web@b");
+	assert_string_equal(net.entries[0].container_id, "web@b");
 	assert_string_equal(net.entries[0].names[0], "db");
 	zone_clear(&net);
 	assert_int_equal(zone_remove_entries(dir, "blue", is_key, KEY("a"), &last, NULL), 0);
@@ -636,18 +637,18 @@ static void a_service_of_24_letters_gets_its_new_address(void **state)
 	struct ip_addr ip = { AF_INET, { 10, 77, 0, 5 } };
 	const char *list[] = { "a-service-of-24-letters-", NULL };
 	const struct zone_entry e = { .key = "-",
-				      .link = "br-123456789012",
-				      .device = "-",
-				      .container = "a-service-of-24-letters-@service",
+				      .host_ifname = "br-123456789012",
+				      .query_ifname = "-",
+				      .container_id = "a-service-of-24-letters-@service",
 				      .addrs = &ip,
 				      .n_addrs = 1,
 				      .names = list,
-				      .service = true };
+				      .is_service = true };
 	struct dns_zone net;
 
 	(void)state;
 	assert_non_null(mkdtemp(dir));
-	for (ip.b[3] = 5; ip.b[3] < 7; ip.b[3]++) {
+	for (ip.bytes[3] = 5; ip.bytes[3] < 7; ip.bytes[3]++) {
 		AUTO_FREE char *text = NULL;
 		size_t len;
 		FILE *f = open_memstream(&text, &len);
@@ -657,7 +658,7 @@ static void a_service_of_24_letters_gets_its_new_address(void **state)
 		fclose(f);
 		assert_int_equal(zone_write(dir, "blue", text, 1000, NULL, NULL), 0);
 		assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-		assert_int_equal(net.entries[0].addrs[0].b[3], ip.b[3]);
+		assert_int_equal(net.entries[0].addrs[0].bytes[3], ip.bytes[3]);
 		zone_clear(&net);
 	}
 	assert_int_equal(zone_write(dir, "blue", NULL, 1000, NULL, NULL), 0);
@@ -678,18 +679,18 @@ static void a_new_attachment_appends_a_line_that_is_read_incrementally(void **st
 	assert_non_null(mkdtemp(dir));
 	assert_int_equal(zone_put_entry(dir, "blue", "", &entry, NULL), 0);
 	assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-	assert_string_equal(net.entries[0].links[0], "db");
-	assert_string_equal(net.entries[0].links[3], "x");
-	assert_null(net.entries[0].links[4]);
+	assert_string_equal(net.entries[0].link_aliases[0], "db");
+	assert_string_equal(net.entries[0].link_aliases[3], "x");
+	assert_null(net.entries[0].link_aliases[4]);
 	for (int i = 0; i < 100; i++) {
 		snprintf(key + 3, 17, "%016d", i);
 		key[19] = ':';
 		entry = (struct zone_entry){ key, "hvb", "br0", "iddb", &ip, 1, 0, list, NULL };
 		assert_int_equal(zone_put_entry(dir, "blue", "", &entry, NULL), 0);
 		assert_int_equal(zone_read_changes(dir, &net), 0);
-		assert_int_equal(net.n, 2 + i);
+		assert_int_equal(net.n_entries, 2 + i);
 	}
-	for (size_t i = 0; i < net.n; i++)
+	for (size_t i = 0; i < net.n_entries; i++)
 		assert_ptr_equal(zone_find_entry(&net, NAMES_NAME, "web", &at), &net.entries[i]);
 	assert_null(zone_find_entry(&net, NAMES_NAME, "web", &at));
 
@@ -698,7 +699,7 @@ static void a_new_attachment_appends_a_line_that_is_read_incrementally(void **st
 	assert_int_equal(zone_read_changes(dir, &net), 0);
 	zone_clear(&net);
 	assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-	assert_int_equal(net.n, 101);
+	assert_int_equal(net.n_entries, 101);
 	zone_clear(&net);
 	assert_int_equal(zone_remove_entries(dir, "blue", is_any, NULL, NULL, NULL), 0);
 	assert_int_equal(rmdir(dir), 0);
@@ -733,8 +734,8 @@ static char *write_large_file(void)
 	for (int i = 0; i < MANY; i++) {
 		snprintf(container, sizeof(container), "id%d@b", i);
 		snprintf(name, sizeof(name), "name%d", i);
-		ip.b[2] = (uint8_t)(i >> 8);
-		ip.b[3] = (uint8_t)i;
+		ip.bytes[2] = (uint8_t)(i >> 8);
+		ip.bytes[3] = (uint8_t)i;
 		zone_print_entry(f, &far);
 	}
 	fclose(f);
@@ -796,7 +797,7 @@ static void a_change_to_a_large_file_writes_one_line(void **state)
 
 	assert_int_equal(zone_read_changes(dir, &running), 0);
 	assert_int_equal(zone_read(dir, "blue", &starting, NULL), 0);
-	assert_int_equal(starting.n, MANY + 1);
+	assert_int_equal(starting.n_entries, MANY + 1);
 	for (const struct dns_zone *net = &running; net; net = net == &running ? &starting : NULL) {
 		assert_int_equal(count_names(net, "name7"), 0);
 		assert_int_equal(count_names(net, "renamed"), 1);
@@ -850,7 +851,7 @@ static void a_file_with_many_removed_lines_is_replaced(void **state)
 		assert_in_range(st.st_size, 1, 10000);
 	}
 	assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-	assert_int_equal(net.n, 1);
+	assert_int_equal(net.n_entries, 1);
 	zone_clear(&net);
 
 	/* netd's periodic reconciliation finds nothing to write. */

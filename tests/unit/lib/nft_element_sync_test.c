@@ -76,11 +76,11 @@ static void sends_differences_only(void **state)
 	assert_sent(&t, 1, 1);
 	elements_unref_desired(&t, one);
 	assert_sent(&t, 1, 0);
-	assert_int_equal(t.all.n, 0);
+	assert_int_equal(t.by_key.count, 0);
 	/* Added and removed again before it was sent. */
 	elements_unref_desired(&t, add_desired(&t, 2, 20));
 	assert_sent(&t, 0, 0);
-	assert_int_equal(t.all.n, 0);
+	assert_int_equal(t.by_key.count, 0);
 	elements_free_nft_cache(&t);
 }
 
@@ -100,7 +100,7 @@ static void adopts_what_an_earlier_process_left(void **state)
 	/* 3 is not desired yet, but may be later. */
 	elements_mark_desired_complete(&t);
 	assert_sent(&t, 1, 0);
-	assert_int_equal(t.all.n, 2);
+	assert_int_equal(t.by_key.count, 2);
 	elements_free_nft_cache(&t);
 }
 
@@ -135,11 +135,11 @@ static void handles_thousands_of_elements(void **state)
 
 		element_list_ref_desired(&t, &list, MAP, &k, &d);
 	}
-	assert_int_equal(t.wanted, 5000);
+	assert_int_equal(t.n_desired, 5000);
 	assert_sent(&t, 0, 5000);
 	element_list_unref_all(&t, &list);
 	assert_sent(&t, 5000, 0);
-	assert_int_equal(t.all.n, 0);
+	assert_int_equal(t.by_key.count, 0);
 	elements_free_nft_cache(&t);
 }
 

@@ -44,7 +44,7 @@ static const struct nft_set services = {
 	.table = &table,
 	.name = "services",
 	.key = { NFT_TYPE_IPV4, NFT_TYPE_PORT },
-	.ranges = true,
+	.is_interval = true,
 };
 
 static const struct nft_set leads = {
@@ -101,7 +101,7 @@ static void fields_of_a_key_are_padded_to_four_bytes(void **state)
 
 	(void)state;
 	assert_int_equal(key.len, sizeof(expected));
-	assert_memory_equal(key.b, expected, sizeof(expected));
+	assert_memory_equal(key.bytes, expected, sizeof(expected));
 }
 
 static void a_key_is_written_as_nft_writes_it(void **state)
@@ -175,8 +175,8 @@ static void an_element_is_read_as_it_was_written(void **state)
 
 	nft_begin_batch(&b, nl, 1);
 	nft_add_elem(&b, &ports, &key, &data, "h1:tag words");
-	mnl_attr_nest_end(b.open, b.list);
-	assert_int_equal(nft_parse_elem_message(b.open, keep_last, &elem), 0);
+	mnl_attr_nest_end(b.elem_msg, b.elem_list);
+	assert_int_equal(nft_parse_elem_message(b.elem_msg, keep_last, &elem), 0);
 	nl_discard_queue(nl);
 
 	assert_true(nft_value_equal(&elem.key, &key));
@@ -196,8 +196,8 @@ static void a_comment_is_truncated_to_128_characters(void **state)
 	comment[sizeof(comment) - 1] = '\0';
 	nft_begin_batch(&b, nl, 1);
 	nft_add_elem(&b, &ports, &key, &data, comment);
-	mnl_attr_nest_end(b.open, b.list);
-	nft_parse_elem_message(b.open, keep_last, &elem);
+	mnl_attr_nest_end(b.elem_msg, b.elem_list);
+	nft_parse_elem_message(b.elem_msg, keep_last, &elem);
 	nl_discard_queue(nl);
 	assert_int_equal(strlen(elem.comment), 128);
 }
@@ -218,8 +218,8 @@ static void a_callback_error_stops_reading(void **state)
 
 	nft_begin_batch(&b, nl, 1);
 	nft_add_elem(&b, &ports, &key, &data, "tag");
-	mnl_attr_nest_end(b.open, b.list);
-	assert_int_equal(nft_parse_elem_message(b.open, refuse, NULL), -ENOSPC);
+	mnl_attr_nest_end(b.elem_msg, b.elem_list);
+	assert_int_equal(nft_parse_elem_message(b.elem_msg, refuse, NULL), -ENOSPC);
 	nl_discard_queue(nl);
 }
 
@@ -277,9 +277,9 @@ static void many_elements_are_split_into_bounded_messages(void **state)
 		struct nft_value data = port_data("10.1.0.5", 80);
 
 		nft_add_elem(&b, &ports, &key, &data, "a comment of some length, as tags have");
-		assert_in_range(b.open->nlmsg_len, 1, NL_MSG_SPACE);
+		assert_in_range(b.elem_msg->nlmsg_len, 1, NL_MSG_SPACE);
 	}
-	assert_in_range(b.n, 2, 20);
+	assert_in_range(b.n_messages, 2, 20);
 	nl_discard_queue(nl);
 }
 

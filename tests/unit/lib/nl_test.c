@@ -132,7 +132,7 @@ static void an_error_includes_the_kernels_extack_message(void **state)
 	assert_int_equal(nl_commit(nl, &e), -EOPNOTSUPP);
 	assert_string_equal(e.msg,
 			    "add the nonsense x0: Operation not supported (Unknown device type)");
-	assert_int_equal(e.sys, EOPNOTSUPP);
+	assert_int_equal(e.errnum, EOPNOTSUPP);
 	put_link(nl, "x0", "nonsense");
 	assert_int_equal(nl_commit(nl, NULL), -EOPNOTSUPP);
 }
@@ -359,12 +359,12 @@ static void a_long_dump_can_be_cancelled_before_the_next_one(void **state)
 /* Counts the objects of a dump, and interrupts it with @command at the first one. */
 struct interrupted_walk {
 	const char *command;
-	long n;
+	long count;
 };
 
 static int count_and_interrupt(struct interrupted_walk *walk)
 {
-	if (walk->n++ == 0)
+	if (walk->count++ == 0)
 		free(lab_run(walk->command));
 
 	return 0;
@@ -429,7 +429,7 @@ static void a_retried_dump_reports_each_link_once(void **state)
 
 	fill_list(nl);
 	assert_done(link_each(nl, visit_link, &walk, &lab_err));
-	assert_int_equal(walk.n, n_links(nl));
+	assert_int_equal(walk.count, n_links(nl));
 }
 
 static void a_retried_dump_reports_each_address_once(void **state)
@@ -441,7 +441,7 @@ static void a_retried_dump_reports_each_address_once(void **state)
 		put_addr(nl, 1, i);
 	assert_done(nl_commit(nl, &lab_err));
 	assert_done(addr_each(nl, 0, visit_address, &walk, &lab_err));
-	assert_int_equal(walk.n, 3001);
+	assert_int_equal(walk.count, 3001);
 }
 
 static void a_retried_dump_reports_each_chain_once(void **state)
@@ -452,7 +452,7 @@ static void a_retried_dump_reports_each_chain_once(void **state)
 
 	free(lab_run("{ echo add table inet t; seq -f 'add chain inet t c%g' 2000; } | nft -f -"));
 	assert_done(nft_each_chain(nl, &table, visit_chain, &walk, &lab_err));
-	assert_int_equal(walk.n, 2001);
+	assert_int_equal(walk.count, 2001);
 }
 
 int main(void)

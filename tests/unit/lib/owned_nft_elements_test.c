@@ -86,8 +86,8 @@ static unsigned int rules_of(const struct ruleset *rs)
 		struct nft_batch b;
 
 		nft_begin_counting_rules(&b, &use, 1);
-		nft_add_rules(&b, &c->chain, c->lines, 0);
-		n += use.n;
+		nft_add_rules(&b, &c->chain, c->rules, 0);
+		n += use.count;
 	}
 
 	return n;
@@ -250,7 +250,7 @@ static void check_names_wrong_and_missing_elements(void **state)
 	assert_done(masq_add(nl, &a.masq, &lab_err));
 	b.addrs[0] = a.addrs[0];
 	assert_int_equal(masq_check(nl, &b.masq, &lab_err), -ESTALE);
-	assert_int_equal(lab_err.cni, CNI_E_CHECK);
+	assert_int_equal(lab_err.cni_code, CNI_E_CHECK);
 	assert_non_null(strstr(lab_err.msg,
 			       "10.1.0.1 . cni0 in nftables set masq4 belongs to " NETWORK
 			       " container0 eth0"));
@@ -300,7 +300,7 @@ static void a_flushed_ruleset_comes_back_with_the_next_add(void **state)
 		assert_true(is_masqueraded(nl, &a));
 		lab_expect(flushes[i], "");
 		assert_false(is_masqueraded(nl, &a));
-		assert_int_equal(lab_err.cni, CNI_E_CHECK);
+		assert_int_equal(lab_err.cni_code, CNI_E_CHECK);
 	}
 	assert_done(masq_add(nl, &a.masq, &lab_err));
 	assert_int_equal(lab_number(N_RULES), rules_of(&ruleset_masq));
@@ -635,7 +635,7 @@ static void a_listing_is_complete_while_others_change_nftables(void **state)
 	attach(&a, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(many); i++) {
 		many[i] = (struct ip_net){ .addr = { .family = AF_INET }, .len = 16 };
-		memcpy(many[i].addr.b, (uint8_t[]){ 10, 2, (uint8_t)(i >> 8), (uint8_t)i }, 4);
+		memcpy(many[i].addr.bytes, (uint8_t[]){ 10, 2, (uint8_t)(i >> 8), (uint8_t)i }, 4);
 	}
 	a.masq.addrs = many;
 	a.masq.n_addrs = ARRAY_SIZE(many);
@@ -646,7 +646,7 @@ static void a_listing_is_complete_while_others_change_nftables(void **state)
 
 		assert_done(owned_elements_find(nl, sets, element_filter_by_owner(&a.owner), &found,
 						&lab_err));
-		assert_int_equal(found.n, ARRAY_SIZE(many));
+		assert_int_equal(found.count, ARRAY_SIZE(many));
 	}
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);

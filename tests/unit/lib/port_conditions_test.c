@@ -89,7 +89,7 @@ static void nft_lists_the_configured_conditions(void **state)
 		assert_int_equal(port_conditions_add_chain(nl, &g, &said), 0);
 		expect_listed(&g, cases[i].listed);
 		assert_int_equal(port_conditions_check_chain(nl, &g, &said), 0);
-		assert_int_equal(port_conditions_prune_chains(nl, &g.network, &said), 1);
+		assert_int_equal(port_conditions_prune_chains(nl, &g.network_owner, &said), 1);
 	}
 }
 
@@ -107,12 +107,14 @@ static void the_kernel_accepts_the_largest_number_of_conditions(void **state)
 		strcat(text, ", \"tcp dport { 80-90, 443 }\"");
 	strcat(text, "]}");
 	assert_int_equal(parse_conditions(text, AF_INET, &g), 0);
-	assert_int_equal(g.n, CONDITION_MATCHES);
-	assert_int_equal(g.matches[g.n - 1].first + g.matches[g.n - 1].n, CONDITION_VALUES);
+	assert_int_equal(g.n_matches, CONDITION_MATCHES);
+	assert_int_equal(g.matches[g.n_matches - 1].first_value +
+				 g.matches[g.n_matches - 1].n_values,
+			 CONDITION_VALUES);
 	assert_int_equal(port_conditions_count_alternatives(&g), CONDITION_ALTERNATIVES);
 	assert_int_equal(port_conditions_add_chain(nl, &g, &said), 0);
 	assert_int_equal(port_conditions_check_chain(nl, &g, &said), 0);
-	assert_int_equal(port_conditions_prune_chains(nl, &g.network, &said), 1);
+	assert_int_equal(port_conditions_prune_chains(nl, &g.network_owner, &said), 1);
 }
 
 /* ---- chain lifecycle ------------------------------------------------------- */
@@ -152,8 +154,8 @@ static void prune_removes_only_unused_chains_of_its_network(void **state)
 	lab_expect(command, "");
 	owner_init_attachment_tags(&other, "other", "id", "eth0");
 	assert_int_equal(port_conditions_prune_chains(nl, &other, &said), 0);
-	assert_int_equal(port_conditions_prune_chains(nl, &used.network, &said), 1);
-	assert_int_equal(port_conditions_prune_chains(nl, &used.network, &said), 0);
+	assert_int_equal(port_conditions_prune_chains(nl, &used.network_owner, &said), 1);
+	assert_int_equal(port_conditions_prune_chains(nl, &used.network_owner, &said), 0);
 	assert_int_equal(port_conditions_check_chain(nl, &used, &said), 0);
 	assert_int_equal(port_conditions_check_chain(nl, &unused, &said), -ESTALE);
 }
@@ -225,7 +227,7 @@ static void the_error_for_an_invalid_token_names_it_and_the_rule(void **state)
 
 		snprintf(text, sizeof(text), "{\"words\": %s}", cases[i].words);
 		assert_int_equal(parse_conditions(text, AF_INET, &g), -EINVAL);
-		assert_int_equal(said.cni, CNI_E_CONFIG);
+		assert_int_equal(said.cni_code, CNI_E_CONFIG);
 		assert_ptr_equal(strstr(said.msg, cases[i].path), said.msg);
 		if (!strstr(said.msg, cases[i].word) || !strstr(said.msg, cases[i].rule))
 			fail_msg("%s: %s", cases[i].words, said.msg);

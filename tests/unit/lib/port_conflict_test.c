@@ -30,7 +30,7 @@ static int bind_to(const char *address)
 	struct ip_addr ip;
 
 	assert_int_equal(ip_parse(address, &ip), 0);
-	memcpy(&at.sin_addr, ip.b, sizeof(at.sin_addr));
+	memcpy(&at.sin_addr, ip.bytes, sizeof(at.sin_addr));
 	assert_int_equal(setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)), 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&at, sizeof(at)), 0);
 
@@ -56,7 +56,7 @@ static bool count_listener(const struct publish_port *, const struct listener *,
 /* Return: the number of listeners that the mapping shadows, or -1. */
 static int count_shadowed(uint8_t proto, const char *address, uint16_t number)
 {
-	struct publish_port port = { .proto = proto, .host_port = number, .port = 80 };
+	struct publish_port port = { .proto = proto, .host_port = number, .container_port = 80 };
 	const struct publish p = { .ports = &port, .n_ports = 1 };
 	int n = 0;
 

@@ -42,7 +42,7 @@ static void assert_port(const struct publish_port *port, uint8_t proto, uint16_t
 
 	assert_int_equal(port->proto, proto);
 	assert_int_equal(port->host_port, host_port);
-	assert_int_equal(port->port, to);
+	assert_int_equal(port->container_port, to);
 	assert_string_equal(ip_str(&port->host_ip, text), host_ip);
 }
 
@@ -52,14 +52,14 @@ static void assert_refused(const char *text, const char *word)
 	struct err e = { 0 };
 
 	assert_true(read_list(text, &ports, &e) < 0);
-	assert_int_equal(e.cni, CNI_E_CONFIG);
+	assert_int_equal(e.cni_code, CNI_E_CONFIG);
 	assert_non_null(strstr(e.msg, word));
 	assert_null(ports);
 }
 
 static void a_port_without_an_address_is_bound_to_the_configured_address(void **state)
 {
-	const struct ip_addr bind = { .family = AF_INET, .b = { 127, 0, 0, 1 } };
+	const struct ip_addr bind = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } };
 	AUTO_FREE struct publish_port *ports = NULL;
 	struct err e;
 

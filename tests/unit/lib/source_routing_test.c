@@ -58,7 +58,7 @@ static int set_up(void **state)
 	f->work = (struct srcroute){
 		.rules = &f->rules,
 		.routes = &f->routes,
-		.index = ETH,
+		.ifindex = ETH,
 		.sources = f->sources,
 	};
 	*state = f;
@@ -93,16 +93,16 @@ static struct route route(const char *dst, const char *gw, const char *src)
 
 static void has_route(struct fixture *f, struct route r)
 {
-	f->routes.list = reallocarray(f->routes.list, f->routes.n + 1, sizeof(r));
-	f->routes.list[f->routes.n++] = r;
+	f->routes.list = reallocarray(f->routes.list, f->routes.count + 1, sizeof(r));
+	f->routes.list[f->routes.count++] = r;
 }
 
 static void has_rule(struct fixture *f, const char *src, uint32_t table)
 {
-	const struct rule rule = { .src = net(src), .table = table, .plain = true };
+	const struct rule rule = { .src = net(src), .table = table, .is_src_only = true };
 
-	f->rules.list = reallocarray(f->rules.list, f->rules.n + 1, sizeof(rule));
-	f->rules.list[f->rules.n++] = rule;
+	f->rules.list = reallocarray(f->rules.list, f->rules.count + 1, sizeof(rule));
+	f->rules.list[f->rules.count++] = rule;
 }
 
 static struct source_routing_source *has_source(struct fixture *f, const char *address,
@@ -126,7 +126,7 @@ static void assert_routes(const struct route_list *routes, const char *want)
 {
 	char text[1024] = "", dst[IP_NET_STRLEN], gw[IP_STRLEN], src[IP_STRLEN];
 
-	for (size_t i = 0; i < routes->n; i++) {
+	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *r = &routes->list[i];
 		size_t len = strlen(text);
 		struct ip_net first = { ip_net_first(&r->dst), r->dst.len };
@@ -174,14 +174,16 @@ static void a_rule_is_for_one_address(void **state)
 
 static void plain_rules_are_identified_by_their_protocol(void **state)
 {
-	struct rule rule = { .src = net("10.1.0.5/32"), .protocol = RULE_PROTOCOL, .plain = true };
+	struct rule rule = { .src = net("10.1.0.5/32"),
+			     .protocol = RULE_PROTOCOL,
+			     .is_src_only = true };
 
 	(void)state;
 	assert_true(source_routing_is_own_rule(&rule));
 	assert_false(source_routing_is_upstream_rule(&rule));
-	rule.plain = false;
+	rule.is_src_only = false;
 	assert_false(source_routing_is_own_rule(&rule));
-	rule.plain = true;
+	rule.is_src_only = true;
 	rule.src.len = 24;
 	assert_false(source_routing_is_own_rule(&rule));
 	rule.src.len = 32;
@@ -191,7 +193,7 @@ static void plain_rules_are_identified_by_their_protocol(void **state)
 	rule.protocol = RTPROT_UNSPEC;
 	assert_false(source_routing_is_own_rule(&rule));
 	assert_true(source_routing_is_upstream_rule(&rule));
-	rule.plain = false;
+	rule.is_src_only = false;
 	assert_false(source_routing_is_upstream_rule(&rule));
 }
 
@@ -248,7 +250,7 @@ static void a_fixed_gateway_replaces_the_gateway_of_the_default_route(void **sta
 	struct fixture *f = *state;
 
 	has_route(f, route("0.0.0.0/0", "10.1.0.254", ""));
-	has_source(f, "10.1.0.5/24", "10.1.0.2")->fixed = true;
+	has_source(f, "10.1.0.5/24", "10.1.0.2")->has_fixed_gateway = true;
 	fill(f);
 	assert_routes(&f->plan.added, "0.0.0.0/0 via 10.1.0.2 table 100");
 	assert_routes(&f->plan.removed, "0.0.0.0/0 via 10.1.0.254 table 254");
@@ -300,7 +302,7 @@ static void hints_stay_on_the_link_and_have_a_source(void **state)
 	has_source(f, "10.1.0.6/24", "");
 	has_source(f, "10.4.0.5/32", "");
 	has_source(f, "fd00::5/64", "");
-	f->work.hints = true;
+	f->work.source_hints = true;
 	fill(f);
 	assert_routes(&f->plan.removed, "fd00::/64 table 254, 0.0.0.0/0 via 10.1.0.1 table 254");
 	assert_routes(&f->plan.hints, "fd00::/64 src fd00::5 table 254");
@@ -316,9 +318,9 @@ static void a_table_that_the_config_names_gets_fixed_gateways_only(void **state)
 	v6.table = 50;
 	has_route(f, v6);
 	has_route(f, route("10.1.0.0/24", "", "10.1.0.5"));
-	has_source(f, "10.1.0.5/24", "10.1.0.1")->fixed = true;
-	has_source(f, "10.1.0.6/24", "10.1.0.1")->fixed = true;
-	has_source(f, "fd00::5/64", "fd00::2")->fixed = true;
+	has_source(f, "10.1.0.5/24", "10.1.0.1")->has_fixed_gateway = true;
+	has_source(f, "10.1.0.6/24", "10.1.0.1")->has_fixed_gateway = true;
+	has_source(f, "fd00::5/64", "fd00::2")->has_fixed_gateway = true;
 	has_source(f, "10.2.0.5/24", "10.2.0.1");
 	for (size_t i = 0; i < 4; i++)
 		f->sources[i].table = 50;

@@ -64,7 +64,7 @@ static void a_pattern_with_another_meaning_in_go_is_refused(void **state)
 		strcat(list, lines[i]);
 		if (allowlist_permits_sysctl(list, "net", &e) != -EINVAL)
 			fail_msg("%s was taken", lines[i]);
-		assert_int_equal(e.cni, CNI_E_CONFIG);
+		assert_int_equal(e.cni_code, CNI_E_CONFIG);
 		assert_non_null(strstr(e.msg, "line 2"));
 		assert_non_null(strstr(e.msg, lines[i]));
 	}
@@ -86,7 +86,7 @@ static void a_list_that_cannot_be_read_is_an_error(void **state)
 
 	(void)state;
 	assert_int_equal(allowlist_read_sysctl_file("/proc/self", &text, &e), -EISDIR);
-	assert_int_equal(e.cni, CNI_E_IO);
+	assert_int_equal(e.cni_code, CNI_E_IO);
 	assert_null(text);
 }
 

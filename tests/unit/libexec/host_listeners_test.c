@@ -83,9 +83,10 @@ static void a_user_owns_the_addresses_that_the_listener_covers(void **state)
 		assert_done(mark_ports_with_listeners(held, ARRAY_SIZE(held), &lab_err));
 		close(fd);
 		for (size_t k = 0; k < ARRAY_SIZE(asked); k++) {
-			own[k] = held[2 * k].own ? '+' : '.';
-			other[k] = held[2 * k + 1].other ? '+' : '.';
-			assert_false(held[2 * k].other || held[2 * k + 1].own);
+			own[k] = held[2 * k].has_own_listener ? '+' : '.';
+			other[k] = held[2 * k + 1].has_foreign_listener ? '+' : '.';
+			assert_false(held[2 * k].has_foreign_listener ||
+				     held[2 * k + 1].has_own_listener);
 		}
 		if (strcmp(own, cases[i].own) != 0 || strcmp(other, cases[i].other) != 0)
 			fail_msg("%s, case %zu: %s and %s", cases[i].program.at, i, own, other);

@@ -15,7 +15,7 @@
 static void a_servers_ipv6_zone_uses_the_current_ifindex(void **state)
 {
 	char path[] = "/tmp/heddle-resolv-XXXXXX";
-	struct resolv resolv = { .n = 0 };
+	struct resolv resolv = { .n_servers = 0 };
 	int fd = mkstemp(path);
 
 	(void)state;
@@ -34,15 +34,15 @@ static void a_servers_ipv6_zone_uses_the_current_ifindex(void **state)
 
 static void our_own_addresses_are_not_upstream_servers(void **state)
 {
-	struct resolv resolv = { .n = 0 };
+	struct resolv resolv = { .n_servers = 0 };
 
 	(void)state;
 	add_nameserver(&resolv, (char[]){ NAMES_ADDRESS });
 	add_nameserver(&resolv, (char[]){ NAMES_ADDRESS6 });
 	add_nameserver(&resolv, (char[]){ "FD53:6865:6464:6C65:0:0:0:53" });
-	assert_int_equal(resolv.n, 0);
+	assert_int_equal(resolv.n_servers, 0);
 	add_nameserver(&resolv, (char[]){ "fd00::53" });
-	assert_int_equal(resolv.n, 1);
+	assert_int_equal(resolv.n_servers, 1);
 }
 
 int main(void)

@@ -88,7 +88,8 @@ static int open_server(void **state)
 	s.sockets.fd[SOCKETS_BATCH] = memfd_create("batch", MFD_CLOEXEC);
 	s.silent = server_bind("127.0.0.9", 53, &silent);
 	s.zones.dir = dir;
-	s.forwarder = (struct forwarder){ ev_default_loop(EVFLAG_AUTO), resolv, .set_writer = -1 };
+	s.forwarder =
+		(struct forwarder){ ev_default_loop(EVFLAG_AUTO), resolv, .set_writer_fd = -1 };
 	s.udp = (struct udp){ s.forwarder.loop, &s.zones, &s.forwarder };
 	assert_done(zones_load_and_watch(&s.zones, s.udp.loop, &lab_err));
 	assert_done(dns_udp_server_start(&s.udp, &s.sockets, &lab_err));
@@ -202,7 +203,7 @@ static void answer_upstream_queries(const struct server *s, size_t n)
 				 len);
 	}
 	assert_int_equal(recv(s->silent, packet, sizeof(packet), 0), -1);
-	while (s->udp.open)
+	while (s->udp.forwarded)
 		ev_run(s->udp.loop, EVRUN_ONCE);
 }
 
@@ -259,7 +260,7 @@ static size_t count_upstream_queries(const struct server *s, uint8_t letter)
  */
 static int leave_pending_queries(struct server *s, size_t n)
 {
-	struct udp_memory *m = s->udp.memory;
+	struct udp_memory *m = s->udp.shared_memory;
 	uint8_t packet[DNS_UDP_SIZE];
 	struct sockaddr_in own;
 	int fd = server_bind("127.0.0.1", 0, &own);
@@ -299,7 +300,7 @@ static struct mmsghdr *copy_batch_slot(struct udp_batch *b, int i)
 static void drops_what_no_intact_server_leaves_behind(void **state)
 {
 	struct server *s = server_of(state);
-	struct udp_memory *m = s->udp.memory;
+	struct udp_memory *m = s->udp.shared_memory;
 	int fd = leave_pending_queries(s, 3);
 	static struct udp next;
 	size_t n = 0;
@@ -313,9 +314,9 @@ static void drops_what_no_intact_server_leaves_behind(void **state)
 
 	next = s->udp;
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
-	assert_null(next.open);
+	assert_null(next.forwarded);
 	dns_udp_server_replay(&next);
-	for (const struct udp_query *q = next.open; q; q = q->next, n++)
+	for (const struct udp_query *q = next.forwarded; q; q = q->next, n++)
 		assert_true(dns_get16(q->packet) == 2 || dns_get16(q->packet) == 7);
 	assert_int_equal(n, 2);
 	assert_int_equal(count_upstream_queries(s, 'b'), 1);

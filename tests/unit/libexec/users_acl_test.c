@@ -20,7 +20,7 @@ static bool is_developer(const char *group, const void *data)
 	return strcmp(group, "developers") == 0;
 }
 
-static const struct users_acl_user alice = { .name = "alice", .is_in = is_developer };
+static const struct users_acl_user alice = { .name = "alice", .is_in_group = is_developer };
 
 static int find_permission(const char *text, const char *network, struct users_acl_grant *ret,
 			   struct err *e)
@@ -52,17 +52,17 @@ static void the_first_line_for_a_user_and_network_wins(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct users_acl_grant grant = { .interfaces = 0 };
+		struct users_acl_grant grant = { .max_interfaces = 0 };
 		int r = find_permission(cases[i].text, "web", &grant, NULL);
 
-		if (r != cases[i].found || grant.interfaces != cases[i].interfaces)
-			fail_msg("%s: %d, %u interfaces", cases[i].text, r, grant.interfaces);
+		if (r != cases[i].found || grant.max_interfaces != cases[i].interfaces)
+			fail_msg("%s: %d, %u interfaces", cases[i].text, r, grant.max_interfaces);
 	}
 }
 
 static void a_line_has_subnets_to_choose_from(void **state)
 {
-	struct users_acl_grant grant = { .interfaces = 0 };
+	struct users_acl_grant grant = { .max_interfaces = 0 };
 	struct ip_addr ip;
 
 	(void)state;
@@ -70,7 +70,7 @@ static void a_line_has_subnets_to_choose_from(void **state)
 					 "addresses=fd00::/64",
 					 "web", &grant, NULL),
 			 1);
-	assert_int_equal(grant.interfaces, 2);
+	assert_int_equal(grant.max_interfaces, 2);
 	assert_int_equal(ip_parse("10.90.0.70", &ip), 0);
 	assert_true(ip_net_contains(&grant.addresses[0], &ip));
 	assert_int_equal(ip_parse("fd00::70", &ip), 0);
@@ -102,11 +102,11 @@ static void an_invalid_line_allows_nothing(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct users_acl_grant grant = { .interfaces = 7 };
+		struct users_acl_grant grant = { .max_interfaces = 7 };
 		struct err e = { 0 };
 
 		assert_int_equal(find_permission(cases[i].text, "web", &grant, &e), -EINVAL);
-		assert_int_equal(grant.interfaces, 7);
+		assert_int_equal(grant.max_interfaces, 7);
 		if (!strstr(e.msg, cases[i].words))
 			fail_msg("%s: %s", cases[i].text, e.msg);
 	}

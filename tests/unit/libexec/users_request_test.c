@@ -97,7 +97,7 @@ static void a_port_of_a_protocol_without_ports_is_refused(void **state)
 		.n_ports = 1,
 		.ports = { { .proto = IPPROTO_UDP,
 			     .host_port = 53,
-			     .port = 53,
+			     .container_port = 53,
 			     .host_ip.family = AF_INET } },
 	};
 

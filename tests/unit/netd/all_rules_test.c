@@ -150,7 +150,7 @@ static void make_node(struct nl *nl)
 		lb_add_backend_chain(&all, &b, choices[i]);
 	assert_done(nft_commit(&b, &lab_err));
 	assert_int_equal(lb_reconcile_backend_chains(&all, nl, &lab_err), 0);
-	assert_int_equal(all.n, ARRAY_SIZE(choices));
+	assert_int_equal(all.count, ARRAY_SIZE(choices));
 	free(all.names);
 }
 

@@ -28,7 +28,7 @@ static enum lb_keeps kept_connections(struct rank_task t)
 
 	backend_rank_compute(&t, &ret);
 
-	return ret.keeps;
+	return ret.kept_flows;
 }
 
 #define TASK(...) ((struct rank_task){ __VA_ARGS__ })

@@ -16,14 +16,14 @@
 #include "netd/cluster/private.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/rows/row-replication.h"
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 /* ---- clocks ---------------------------------------------------------------------------- */
 
 static void steady_clocks_report_no_jump(void **state)
 {
-	const struct clocks was = { .slept_ms = 5000, .set_ms = 1700000000000 };
-	const struct clocks slewed = { .slept_ms = 5000, .set_ms = 1700000000900 };
+	const struct clocks was = { .slept_ms = 5000, .realtime_offset_ms = 1700000000000 };
+	const struct clocks slewed = { .slept_ms = 5000, .realtime_offset_ms = 1700000000900 };
 	struct clocks now = clocks_take_snapshot(), again = clocks_take_snapshot();
 
 	(void)state;
@@ -34,10 +34,10 @@ static void steady_clocks_report_no_jump(void **state)
 
 static void suspend_and_clock_steps_are_detected(void **state)
 {
-	const struct clocks was = { .slept_ms = 5000, .set_ms = 1700000000000 };
-	const struct clocks slept = { .slept_ms = 8000, .set_ms = 1700000000000 };
-	const struct clocks ahead = { .slept_ms = 5000, .set_ms = 1700000060000 };
-	const struct clocks back = { .slept_ms = 5000, .set_ms = 1699999940000 };
+	const struct clocks was = { .slept_ms = 5000, .realtime_offset_ms = 1700000000000 };
+	const struct clocks slept = { .slept_ms = 8000, .realtime_offset_ms = 1700000000000 };
+	const struct clocks ahead = { .slept_ms = 5000, .realtime_offset_ms = 1700000060000 };
+	const struct clocks back = { .slept_ms = 5000, .realtime_offset_ms = 1699999940000 };
 
 	(void)state;
 	assert_true(clocks_jumped(&was, &slept));
@@ -48,8 +48,8 @@ static void suspend_and_clock_steps_are_detected(void **state)
 /* ---- events ---------------------------------------------------------------------------- */
 
 struct told {
-	struct cluster *c;
-	unsigned int n;
+	struct cluster *cluster;
+	unsigned int n_events;
 	uint16_t kinds[8];
 	char key[8], value[8], name[NODE_NAME_MAX + 1], body[8];
 };
@@ -58,16 +58,16 @@ static void record_event(void *ctx, const struct event *ev)
 {
 	struct told *t = ctx;
 
-	t->kinds[t->n++] = ev->kind;
+	t->kinds[t->n_events++] = ev->kind;
 	if (ev->kind == EVENT_ROW) {
-		const struct row_event *more = ev->more;
+		const struct row_event *more = ev->payload;
 		struct row_content text = row_content(more->row);
 
 		memcpy(t->key, text.key, text.key_len);
 		memcpy(t->value, text.value, text.value_len);
 		memcpy(t->name, ev->profile->name, sizeof(t->name));
 	} else if (ev->kind == EVENT_NAME_LOST) {
-		const struct definition *more = ev->more;
+		const struct definition *more = ev->payload;
 
 		memcpy(t->body, more->body, more->body_len);
 	}
@@ -78,7 +78,7 @@ static void make_cluster(struct cluster *c, struct told *t)
 {
 	memset(c, 0, sizeof(*c));
 	c->events_end = &c->events;
-	*t = (struct told){ .c = c };
+	*t = (struct told){ .cluster = c };
 	cluster_subscribe_to_events(c, &(struct cluster_subscriber){ .event = record_event,
 								     .ctx = t });
 }
@@ -93,7 +93,7 @@ static void queue_row(struct cluster *c)
 	struct row *row = row_create(&text, 7, false);
 	struct profile *p = calloc(1, sizeof(*p) + 3);
 	struct row_event more = { .row = row };
-	struct event ev = { .kind = EVENT_ROW, .profile = p, .more = &more };
+	struct event ev = { .kind = EVENT_ROW, .profile = p, .payload = &more };
 
 	assert_non_null(row);
 	assert_non_null(p);
@@ -108,7 +108,7 @@ static void queue_row(struct cluster *c)
 static void a_queued_event_has_a_copy_of_its_data(void **state)
 {
 	struct definition d = { .body = (const uint8_t *)"body", .body_len = 4 };
-	struct event lost = { .kind = EVENT_NAME_LOST, .more = &d };
+	struct event lost = { .kind = EVENT_NAME_LOST, .payload = &d };
 	struct cluster c;
 	struct told t;
 
@@ -117,9 +117,9 @@ static void a_queued_event_has_a_copy_of_its_data(void **state)
 	queue_row(&c);
 	cluster_queue_event(&c, &lost);
 	d.body = NULL;
-	assert_int_equal(t.n, 0);
+	assert_int_equal(t.n_events, 0);
 	cluster_dispatch_events(&c);
-	assert_int_equal(t.n, 2);
+	assert_int_equal(t.n_events, 2);
 	assert_int_equal(t.kinds[0], EVENT_ROW);
 	assert_int_equal(t.kinds[1], EVENT_NAME_LOST);
 	assert_string_equal(t.key, "key");
@@ -128,14 +128,14 @@ static void a_queued_event_has_a_copy_of_its_data(void **state)
 	assert_string_equal(t.body, "body");
 }
 
-/* A subscriber that triggers another engine event. */
+/* A subscriber that triggers another gossip event. */
 static void queue_another_event(void *ctx, const struct event *ev)
 {
 	struct told *t = ctx;
 
 	record_event(t, ev);
-	if (t->n < 3)
-		cluster_queue_event(t->c, &(struct event){ .kind = EVENT_DATAPLANE_ACK });
+	if (t->n_events < 3)
+		cluster_queue_event(t->cluster, &(struct event){ .kind = EVENT_DATAPLANE_ACK });
 }
 
 static void an_event_that_a_callback_causes_is_delivered_too(void **state)
@@ -145,14 +145,14 @@ static void an_event_that_a_callback_causes_is_delivered_too(void **state)
 
 	(void)state;
 	make_cluster(&c, &t);
-	c.users[0].event = queue_another_event;
+	c.subscribers[0].event = queue_another_event;
 	cluster_queue_event(&c, &(struct event){ .kind = EVENT_BLOCK_DENIED });
 	cluster_dispatch_events(&c);
-	assert_int_equal(t.n, 3);
+	assert_int_equal(t.n_events, 3);
 	assert_int_equal(t.kinds[0], EVENT_BLOCK_DENIED);
 	assert_int_equal(t.kinds[2], EVENT_DATAPLANE_ACK);
 	cluster_dispatch_events(&c);
-	assert_int_equal(t.n, 3);
+	assert_int_equal(t.n_events, 3);
 }
 
 struct livelock {
@@ -209,11 +209,11 @@ static void a_dropped_event_is_not_delivered(void **state)
 	queue_row(&c);
 	cluster_drop_queued_events(&c);
 	cluster_dispatch_events(&c);
-	assert_int_equal(t.n, 0);
+	assert_int_equal(t.n_events, 0);
 	/* The queue remains usable for later events. */
 	queue_row(&c);
 	cluster_dispatch_events(&c);
-	assert_int_equal(t.n, 1);
+	assert_int_equal(t.n_events, 1);
 }
 
 /* ---- keys ------------------------------------------------------------------------------ */
@@ -231,7 +231,9 @@ static void an_unpublished_keyring_version_is_rolled_back(void **state)
 	char dir[] = "/tmp/heddle-keys-XXXXXX";
 	struct daemon *d = calloc(1, sizeof(*d));
 	struct world *w = world_new(NULL);
-	struct cluster c = { .d = d, .engine = w->e, .definitions = definitions_new(w->e) };
+	struct cluster c = { .daemon = d,
+			     .gossip = w->gossip,
+			     .definitions = definitions_new(w->gossip) };
 	struct node_state stored;
 	struct err e;
 
@@ -240,17 +242,17 @@ static void an_unpublished_keyring_version_is_rolled_back(void **state)
 	assert_non_null(mkdtemp(dir));
 	assert_int_equal(store_open(NULL, dir, &d->store, &e), 0);
 	assert_int_equal(node_state_create_cluster(d->store, &d->self, "a", NULL, false, &e), 0);
-	assert_int_equal(engine_attach_module(w->e, &definitions_ops, c.definitions, &e), 0);
+	assert_int_equal(gossip_attach_module(w->gossip, &definitions_ops, c.definitions, &e), 0);
 	definitions_set_cluster_key(c.definitions, d->self.cluster_key);
 
 	w->store = store_no_definition;
 	assert_int_equal(cluster_keyring_add_key(&c, &e), -ENOSPC);
-	assert_int_equal(d->self.ring.version.number, 1);
+	assert_int_equal(d->self.keyring.version.number, 1);
 	assert_int_equal(node_state_load(d->store, &stored, &e), 0);
-	assert_int_equal(stored.ring.version.number, 1);
+	assert_int_equal(stored.keyring.version.number, 1);
 	w->store = NULL;
 	assert_int_equal(cluster_keyring_add_key(&c, &e), 0);
-	assert_int_equal(d->self.ring.version.number, 2);
+	assert_int_equal(d->self.keyring.version.number, 2);
 
 	store_close(d->store);
 	assert_int_equal(chdir(dir), 0);
@@ -266,13 +268,13 @@ static void a_misbehaving_member_is_reported_once_per_violation(void **state)
 {
 	static const char has_a[] = "has a", has_b[] = "has b";
 	struct world *w = world_new(NULL);
-	struct cluster c = { .engine = w->e };
+	struct cluster c = { .gossip = w->gossip };
 	json_t *list;
 
 	(void)state;
-	cluster_report_misbehaviour(&c, engine_id(w->e), has_a);
-	cluster_report_misbehaviour(&c, engine_id(w->e), has_b);
-	cluster_report_misbehaviour(&c, engine_id(w->e), has_a);
+	cluster_report_misbehaviour(&c, gossip_node_id(w->gossip), has_a);
+	cluster_report_misbehaviour(&c, gossip_node_id(w->gossip), has_b);
+	cluster_report_misbehaviour(&c, gossip_node_id(w->gossip), has_a);
 	list = cluster_misbehaving_nodes_json(&c);
 	assert_int_equal(json_array_size(list), 2);
 	assert_string_equal(json_string_value(json_object_get(json_array_get(list, 0), "name")),
@@ -289,7 +291,7 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 {
 	char dir[] = "/tmp/heddle-leave-XXXXXX";
 	struct daemon *d = calloc(1, sizeof(*d));
-	struct cluster c = { .d = d, .draining = true, .key_in_use_retries = 1 };
+	struct cluster c = { .daemon = d, .draining = true, .key_in_use_retries = 1 };
 	struct err e;
 
 	(void)state;
@@ -299,11 +301,11 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 	assert_int_equal(store_open(NULL, dir, &d->store, &e), 0);
 	assert_int_equal(node_state_create_cluster(d->store, &d->self, "a", NULL, false, &e), 0);
 	cluster_create_tunnel(&c);
-	c.misbehaving[0].what = "has misbehaved";
+	c.misbehaving[0].offence = "has misbehaved";
 
 	cluster_end_membership(&c);
 	assert_false(cluster_is_draining(&c));
-	assert_null(c.misbehaving[0].what);
+	assert_null(c.misbehaving[0].offence);
 	assert_int_equal(c.key_in_use_retries, 0);
 
 	cluster_tunnel_free(c.tunnel);
@@ -319,20 +321,20 @@ static void rekeys_do_not_displace_a_name_reservation(void **state)
 	const struct handshake first = { .mode = HANDSHAKE_JOIN, .peer_name = "first" };
 	const struct handshake second = { .mode = HANDSHAKE_JOIN, .peer_name = "second" };
 	const struct handshake rekey = { .mode = HANDSHAKE_REKEY, .peer_name = "member" };
-	const struct node_addr at = { .ip = { .family = AF_INET, .b = { 192, 0, 2, 1 } } };
+	const struct node_addr at = { .ip = { .family = AF_INET, .bytes = { 192, 0, 2, 1 } } };
 	struct daemon *d = calloc(1, sizeof(*d));
 	struct world *w = world_new(NULL);
-	struct cluster c = { .d = d, .engine = w->e };
+	struct cluster c = { .daemon = d, .gossip = w->gossip };
 
 	(void)state;
 	assert_non_null(d);
-	d->self.tunnel = true;
+	d->self.has_tunnel = true;
 	cluster_admit_ops.admitted(&c, &first, &at, &at.ip);
-	for (int i = 1; i < CLUSTER_RECENT; i++)
+	for (int i = 1; i < CLUSTER_NEWCOMERS; i++)
 		cluster_admit_ops.admitted(&c, &rekey, &at, &at.ip);
 	cluster_admit_ops.admitted(&c, &second, &at, &at.ip);
-	assert_string_equal(c.recent[0].name, "first");
-	assert_string_equal(c.recent[1].name, "second");
+	assert_string_equal(c.newcomers[0].name, "first");
+	assert_string_equal(c.newcomers[1].name, "second");
 
 	world_free(w);
 	free(d);

@@ -39,10 +39,10 @@ static void an_empty_file_is_all_defaults(void **state)
 	char path[CONFIG_SOCKET_LEN];
 
 	(void)state;
-	assert_true(c.listen.n >= 1);
+	assert_true(c.listen.count >= 1);
 	assert_int_equal(c.listen.list[0].port, CONFIG_PORT);
 	assert_false(ip_is_set(&c.advertise));
-	assert_int_equal(c.seeds.n, 0);
+	assert_int_equal(c.seeds.count, 0);
 	assert_string_equal(c.data_dir, "/var/lib/heddle/netd");
 	assert_string_equal(c.cni_conf_dir, "/etc/cni/net.d");
 	assert_string_equal(config_control_socket_path(&c, path), "/run/heddle/netd.sock");
@@ -90,11 +90,11 @@ static void every_key_is_read(void **state)
 
 	(void)state;
 	assert_string_equal(c.name, "kiln-3");
-	assert_int_equal(c.listen.n, 2);
+	assert_int_equal(c.listen.count, 2);
 	assert_int_equal(c.listen.list[1].port, 99);
 	assert_int_equal(c.listen.list[1].ip.family, AF_INET6);
-	assert_int_equal(c.advertise.b[3], 9);
-	assert_int_equal(c.seeds.n, 3);
+	assert_int_equal(c.advertise.bytes[3], 9);
+	assert_int_equal(c.seeds.count, 3);
 	assert_int_equal(c.seeds.list[1].port, 5);
 	assert_int_equal(c.n_seed_names, 1);
 	assert_string_equal(c.seed_names[0].host, "kiln.example.org");
@@ -248,7 +248,7 @@ static void a_reload_changes_only_the_settings_that_need_no_restart(void **state
 	assert_string_equal(now.name, "a");
 	assert_int_equal(now.vxlan_port, 4789);
 	assert_int_equal(now.log_level, LOG_ERROR);
-	assert_int_equal(now.seeds.n, 0);
+	assert_int_equal(now.seeds.count, 0);
 
 	/*
 	 * Reloading the same file repeats the report, except for settings that were already
@@ -267,14 +267,14 @@ static void seed_limits_apply_to_each_kind_separately(void **)
 	struct config c = parse_valid("seeds = a b c d e f g h 10.0.0.1");
 
 	assert_int_equal(c.n_seed_names, CONFIG_NAMES_MAX);
-	assert_int_equal(c.seeds.n, 1);
+	assert_int_equal(c.seeds.count, 1);
 	config_clear(&c);
 
 	for (int i = 1; i <= CONFIG_SEEDS_MAX; i++)
 		text_append(text, sizeof(text), " ", "10.0.0.%d", i);
 	text_append(text, sizeof(text), " ", "a");
 	c = parse_valid(text);
-	assert_int_equal(c.seeds.n, CONFIG_SEEDS_MAX);
+	assert_int_equal(c.seeds.count, CONFIG_SEEDS_MAX);
 	assert_int_equal(c.n_seed_names, 1);
 	config_clear(&c);
 

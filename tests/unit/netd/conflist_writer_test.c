@@ -31,7 +31,7 @@ struct desk {
 	struct conflists *files;
 	char dir[32], sub[64];
 	const char *names[4];
-	size_t n;
+	size_t n_names;
 	int change; /* revision of their definitions */
 };
 
@@ -46,7 +46,7 @@ static json_t *desired_networks(void *ctx)
 	const struct desk *d = ctx;
 	json_t *all = json_object();
 
-	for (size_t i = 0; i < d->n; i++)
+	for (size_t i = 0; i < d->n_names; i++)
 		json_object_set_new(all, d->names[i], doc_of(d->names[i], d->change));
 
 	return all;
@@ -127,7 +127,7 @@ static int teardown(void **state)
 	struct desk *d = *state;
 	AUTO_FREE char *parent = NULL;
 
-	d->n = 0;
+	d->n_names = 0;
 	conflists_sync_to_disk(d->files);
 	conflist_writer_free(d->files);
 	ev_loop_destroy(d->loop);
@@ -147,13 +147,13 @@ static void each_network_of_the_cluster_has_a_file(void **state)
 
 	d->names[0] = "warp";
 	d->names[1] = "weft";
-	d->n = 2;
+	d->n_names = 2;
 	conflists_sync_to_disk(d->files);
 	assert_true(is_ours(d, "warp") && is_ours(d, "weft"));
 	d->change = 1;
 	conflists_sync_to_disk(d->files);
 	assert_true(is_ours(d, "warp"));
-	d->n = 1;
+	d->n_names = 1;
 	conflists_sync_to_disk(d->files);
 	assert_true(has(d, "warp"));
 	assert_false(has(d, "weft"));
@@ -165,7 +165,7 @@ static void a_deleted_or_changed_file_is_written_again(void **state)
 	struct desk *d = *state;
 
 	d->names[0] = "warp";
-	d->n = 1;
+	d->n_names = 1;
 	conflists_sync_to_disk(d->files);
 	drop(d, "warp");
 	run_loop_until(d, is_ours, "warp");
@@ -182,7 +182,7 @@ static void only_a_symlink_to_the_networks_own_file_is_written_through(void **st
 	struct stat st;
 
 	d->names[0] = "warp";
-	d->n = 1;
+	d->n_names = 1;
 	conflists_sync_to_disk(d->files);
 	assert_true(chmod(file, 0640) == 0 && rename(file, target) == 0 &&
 		    symlink(target, file) == 0);
@@ -205,13 +205,13 @@ static void a_file_of_a_local_network_is_not_changed(void **state)
 	conflists_sync_to_disk(d->files);
 	write_text(d, "warp", "{\"name\": \"warp\"}");
 	d->names[0] = "warp";
-	d->n = 1;
+	d->n_names = 1;
 	conflists_sync_to_disk(d->files);
 	assert_false(is_ours(d, "warp"));
-	assert_int_equal(conflists_counters(d->files)->taken, 1);
+	assert_int_equal(conflists_counters(d->files)->names_taken, 1);
 	drop(d, "warp");
 	run_loop_until(d, is_ours, "warp");
-	assert_int_equal(conflists_counters(d->files)->taken, 0);
+	assert_int_equal(conflists_counters(d->files)->names_taken, 0);
 }
 
 static void files_of_an_earlier_netd_are_deleted(void **state)

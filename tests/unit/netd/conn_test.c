@@ -67,12 +67,12 @@ static const struct conn_ops ops = {
 	.closed = on_closed,
 };
 
-static const struct conn_role role = { .limit = 100, .idle_s = 60, .ops = &ops };
+static const struct conn_role role = { .max_message_len = 100, .idle_s = 60, .ops = &ops };
 
 static struct heard accept_one(void)
 {
 	const struct packet_addrs path = {
-		.from = { .ip = { .family = AF_INET, .b = { 192, 0, 2, 7 } }, .port = 5555 },
+		.from = { .ip = { .family = AF_INET, .bytes = { 192, 0, 2, 7 } }, .port = 5555 },
 	};
 	struct heard h = { .loop = ev_loop_new(EVBACKEND_EPOLL | EVFLAG_NOENV) };
 	int fds[2];
@@ -127,7 +127,7 @@ static void a_connecting_node_is_told_its_source_address(void **state)
 	assert_true(h.opened);
 	assert_int_equal(conn_kind(h.conn), CONN_HANDSHAKE);
 	assert_int_equal(conn_peer_address(h.conn)->port, 0x12ba);
-	assert_int_equal(conn_peer_address(h.conn)->ip.b[3], 7);
+	assert_int_equal(conn_peer_address(h.conn)->ip.bytes[3], 7);
 	assert_int_equal(read(h.fd, answer, sizeof(answer)), sizeof(seen));
 	assert_memory_equal(answer, seen, sizeof(seen));
 	end(&h);

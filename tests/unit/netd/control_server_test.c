@@ -594,7 +594,7 @@ static void the_client_gets_results_and_errors(void **state)
 	assert_int_equal(netd_call(netd, "echo", params, PATIENCE_MS, &result, &err), 0);
 	assert_true(json_equal(json_object_get(result, "params"), params));
 	assert_int_equal(netd_call(netd, "fail", NULL, PATIENCE_MS, NULL, &err), -EAGAIN);
-	assert_int_equal(err.cni, CNI_E_AGAIN);
+	assert_int_equal(err.cni_code, CNI_E_AGAIN);
 	assert_string_equal(err.msg, "cut ??");
 	assert_string_equal(err.details, "as a text may be");
 	assert_int_equal(netd_call(netd, "nope", NULL, PATIENCE_MS, NULL, &err), -EINVAL);
@@ -611,12 +611,12 @@ static void the_client_times_out(void **state)
 
 	assert_int_equal(netd_connect(lab->path, &netd, &err), 0);
 	assert_int_equal(netd_call(netd, "hold", NULL, 50, NULL, &err), -ETIMEDOUT);
-	assert_int_equal(err.cni, CNI_E_AGAIN);
+	assert_int_equal(err.cni_code, CNI_E_AGAIN);
 	/* The late response to that call must not be matched to the next call. */
 	assert_int_equal(netd_call(netd, "echo", NULL, PATIENCE_MS, NULL, &err), 0);
 	stop_child_server(child);
 	assert_int_equal(netd_call(netd, "echo", NULL, PATIENCE_MS, NULL, &err), -ECONNRESET);
-	assert_int_equal(err.cni, CNI_E_AGAIN);
+	assert_int_equal(err.cni_code, CNI_E_AGAIN);
 }
 
 static void a_missing_netd_returns_the_error_try_again_later(void **state)
@@ -625,7 +625,7 @@ static void a_missing_netd_returns_the_error_try_again_later(void **state)
 	struct netd *netd = NULL;
 
 	assert_int_equal(netd_connect(lab->path, &netd, &err), -ENOENT);
-	assert_int_equal(err.cni, CNI_E_AGAIN);
+	assert_int_equal(err.cni_code, CNI_E_AGAIN);
 	assert_non_null(strstr(err.msg, lab->path));
 	assert_non_null(strstr(err.msg, "netd does not answer at"));
 	assert_null(netd);

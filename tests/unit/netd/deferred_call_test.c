@@ -33,7 +33,7 @@ int __wrap_clock_gettime(clockid_t id, struct timespec *t)
 }
 
 struct work {
-	struct deferred_op w;
+	struct deferred_op op;
 	int answers, tries; /* return -EAGAIN this many times, then @then */
 	int then;
 	int result;
@@ -64,7 +64,7 @@ static void on_done(struct deferred_op *w, int r, const struct err *e)
 
 static struct work work_of(int answers, int then)
 {
-	return (struct work){ .w = { .step = step, .done = on_done },
+	return (struct work){ .op = { .step = step, .done = on_done },
 			      .answers = answers,
 			      .then = then };
 }
@@ -95,8 +95,8 @@ static void a_call_that_completes_immediately_is_not_deferred(void **state)
 {
 	struct work a = work_of(0, 0), b = work_of(0, -EINVAL);
 
-	deferred_op_start(*state, &a.w, 1000);
-	deferred_op_start(*state, &b.w, 1000);
+	deferred_op_start(*state, &a.op, 1000);
+	deferred_op_start(*state, &b.op, 1000);
 	assert_true(a.over && a.result == 0);
 	assert_true(b.over && b.result == -EINVAL);
 }
@@ -105,8 +105,8 @@ static void every_change_retries_all_waiting_calls(void **state)
 {
 	struct work a = work_of(2, 0), b = work_of(1, 0);
 
-	deferred_op_start(*state, &a.w, 100000);
-	deferred_op_start(*state, &b.w, 100000);
+	deferred_op_start(*state, &a.op, 100000);
+	deferred_op_start(*state, &b.op, 100000);
 	assert_false(a.over || b.over);
 	deferred_retry_all_calls(*state);
 	assert_true(b.over);
@@ -120,12 +120,12 @@ static void only_the_first_call_of_a_queue_is_tried(void **state)
 	struct work a = work_of(2, 0), b = work_of(0, 0), c = work_of(0, 0), other = work_of(1, 0);
 	int one, two;
 
-	a.w.line = b.w.line = c.w.line = &one;
-	other.w.line = &two;
-	deferred_op_start(*state, &a.w, 100000);
-	deferred_op_start(*state, &b.w, 100000);
-	deferred_op_start(*state, &other.w, 100000);
-	deferred_op_start(*state, &c.w, 100000);
+	a.op.queue_key = b.op.queue_key = c.op.queue_key = &one;
+	other.op.queue_key = &two;
+	deferred_op_start(*state, &a.op, 100000);
+	deferred_op_start(*state, &b.op, 100000);
+	deferred_op_start(*state, &other.op, 100000);
+	deferred_op_start(*state, &c.op, 100000);
 	deferred_retry_all_calls(*state);
 	assert_true(other.over);
 	assert_false(a.over || b.over || c.over);
@@ -140,15 +140,15 @@ static void a_queued_call_has_a_deadline(void **state)
 	struct work a = work_of(1000, 0), b = work_of(1000, 0);
 	int one;
 
-	a.w.line = b.w.line = &one;
+	a.op.queue_key = b.op.queue_key = &one;
 	fake_ms = 1000000;
-	deferred_op_start(*state, &a.w, 1000);
-	deferred_op_start(*state, &b.w, 100);
+	deferred_op_start(*state, &a.op, 1000);
+	deferred_op_start(*state, &b.op, 100);
 	fake_ms += 100;
 	deferred_retry_all_calls(*state);
 	assert_int_equal(b.result, -EAGAIN);
 	assert_string_equal(b.why, "not yet");
-	deferred_op_cancel(&a.w);
+	deferred_op_cancel(&a.op);
 	fake_ms = 0;
 }
 
@@ -157,7 +157,7 @@ static void a_timer_retries_the_waiting_calls(void **state)
 	struct deferred_list *ws = *state;
 	struct work a = work_of(1, 0);
 
-	deferred_op_start(ws, &a.w, 100000);
+	deferred_op_start(ws, &a.op, 100000);
 	while (!a.over)
 		ev_run(ws->loop, EVRUN_ONCE);
 	assert_int_equal(a.result, 0);
@@ -168,7 +168,7 @@ static void a_call_that_times_out_gets_its_last_error(void **state)
 	struct deferred_list *ws = *state;
 	struct work a = work_of(1000000, 0);
 
-	deferred_op_start(ws, &a.w, 20);
+	deferred_op_start(ws, &a.op, 20);
 	while (!a.over)
 		ev_run(ws->loop, EVRUN_ONCE);
 	assert_int_equal(a.result, -EAGAIN);
@@ -181,7 +181,7 @@ static void a_call_does_not_time_out_before_its_deadline(void **state)
 	struct work a = work_of(1000000, 0);
 
 	fake_ms = 1000000;
-	deferred_op_start(*state, &a.w, DATAPLANE_ACK_MS);
+	deferred_op_start(*state, &a.op, DATAPLANE_ACK_MS);
 	for (int64_t ms = 0; ms < DATAPLANE_ACK_MS; ms++) {
 		fake_ms = 1000000 + ms;
 		deferred_retry_all_calls(*state);
@@ -198,10 +198,10 @@ static void a_cancelled_call_gets_no_result(void **state)
 {
 	struct work a = work_of(1, 0), b = work_of(1000, 0);
 
-	deferred_op_start(*state, &a.w, 100000);
-	deferred_op_start(*state, &b.w, 100000);
-	deferred_op_cancel(&a.w);
-	deferred_op_cancel(&a.w);
+	deferred_op_start(*state, &a.op, 100000);
+	deferred_op_start(*state, &b.op, 100000);
+	deferred_op_cancel(&a.op);
+	deferred_op_cancel(&a.op);
 	deferred_retry_all_calls(*state);
 	assert_false(a.over);
 	assert_int_equal(a.tries, 1);

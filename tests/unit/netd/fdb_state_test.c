@@ -14,7 +14,7 @@
 
 static struct ip_addr ip(uint8_t last)
 {
-	return (struct ip_addr){ .family = AF_INET, .b = { 10, 0, 0, last } };
+	return (struct ip_addr){ .family = AF_INET, .bytes = { 10, 0, 0, last } };
 }
 
 static struct entry_tuple fdb(uint8_t mac, uint8_t vtep)
@@ -102,7 +102,7 @@ static void a_desired_entry_is_sent_once(void **state)
 	assert_sent(t, 2, 0);
 	add_desired(t, fdb(1, 7));
 	assert_sent(t, 0, 0);
-	assert_int_equal(t->wanted[ENTRY_FDB], 1);
+	assert_int_equal(t->n_desired[ENTRY_FDB], 1);
 }
 
 static void a_new_value_replaces_the_old_one(void **state)
@@ -114,7 +114,7 @@ static void a_new_value_replaces_the_old_one(void **state)
 	add_desired(t, fdb(1, 8));
 	add_desired(t, fdb(1, 9));
 	assert_sent(t, 1, 0);
-	assert_int_equal(t->all.n, 1);
+	assert_int_equal(t->by_key.count, 1);
 }
 
 static void a_stale_entry_is_deleted(void **state)
@@ -127,10 +127,10 @@ static void a_stale_entry_is_deleted(void **state)
 	assert_sent(t, 2, 0);
 	fdb_state_remove_desired(t, &one);
 	assert_sent(t, 0, 1);
-	assert_int_equal(t->all.n, 1);
+	assert_int_equal(t->by_key.count, 1);
 	fdb_state_remove_desired(t, &one);
 	assert_sent(t, 0, 0);
-	assert_int_equal(t->wanted[ENTRY_FDB], 1);
+	assert_int_equal(t->n_desired[ENTRY_FDB], 1);
 }
 
 static void an_entry_that_is_changed_and_then_removed_is_deleted(void **state)
@@ -143,7 +143,7 @@ static void an_entry_that_is_changed_and_then_removed_is_deleted(void **state)
 	add_desired(t, is);
 	fdb_state_remove_desired(t, &is);
 	assert_sent(t, 0, 1);
-	assert_int_equal(t->all.n, 0);
+	assert_int_equal(t->by_key.count, 0);
 }
 
 static void an_entry_that_is_readded_before_its_deletion_is_kept(void **state)
@@ -188,7 +188,7 @@ static void old_entries_are_kept_until_the_desired_state_is_complete(void **stat
 	assert_sent(t, 0, 0);
 	fdb_state_purge_stale(t);
 	assert_sent(t, 0, 2);
-	assert_int_equal(t->all.n, 1);
+	assert_int_equal(t->by_key.count, 1);
 	/* From now on, netd's stale entries are deleted immediately. */
 	fdb_state_begin_dump(t, ALL);
 	mark_present(t, fdb(1, 7));
@@ -207,7 +207,7 @@ static void an_entry_not_owned_by_netd_is_not_deleted(void **state)
 	fdb_state_mark_seen_in_dump(t, &is, ENTRY_IN_VXLAN, false);
 	(void)fdb_state_end_dump(t, ALL);
 	assert_sent(t, 0, 0);
-	assert_int_equal(t->all.n, 0);
+	assert_int_equal(t->by_key.count, 0);
 }
 
 static void reconciliation_finds_drift(void **state)
@@ -322,7 +322,7 @@ static void after_invalidation_no_entry_is_deleted_until_completion(void **state
 	assert_sent(t, 0, 0);
 	fdb_state_purge_stale(t);
 	assert_sent(t, 0, 1);
-	assert_int_equal(t->wanted[ENTRY_FDB], 1);
+	assert_int_equal(t->n_desired[ENTRY_FDB], 1);
 }
 
 static void ten_thousand_entries_are_found_and_deleted(void **state)
@@ -335,14 +335,14 @@ static void ten_thousand_entries_are_found_and_deleted(void **state)
 		add_desired(t, is);
 	}
 	assert_sent(t, 10000, 0);
-	assert_int_equal(t->all.n, 10000);
+	assert_int_equal(t->by_key.count, 10000);
 	for (uint32_t i = 0; i < 10000; i++) {
 		memcpy(is.mac + 2, &i, sizeof(i));
 		assert_non_null(fdb_state_find_entry(t, &is));
 		fdb_state_remove_desired(t, &is);
 	}
 	assert_sent(t, 0, 10000);
-	assert_int_equal(t->all.n, 0);
+	assert_int_equal(t->by_key.count, 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -16,7 +16,7 @@ static void cancelled_probes_make_room_for_queued_ones(void **)
 	static struct task tasks[MAX_RUNNING_PROBES + 3];
 	static struct networks nets; /* down, so that a probe is only rescheduled */
 	static struct daemon d;
-	static struct services svcs = { .d = &d, .nets = &nets };
+	static struct services svcs = { .daemon = &d, .nets = &nets };
 	static struct service s = { .svcs = &svcs };
 
 	d.loop = ev_loop_new(0);
@@ -25,11 +25,11 @@ static void cancelled_probes_make_room_for_queued_ones(void **)
 		start_task_health_checks(&tasks[i]);
 	}
 	for (size_t i = 0; i < MAX_RUNNING_PROBES; i++) {
-		struct health *h = tasks[i].checked;
+		struct health *h = tasks[i].health_check;
 
 		ev_timer_stop(d.loop, &h->timer);
-		h->check.loop = d.loop;
-		h->check.fd = -1;
+		h->probe.loop = d.loop;
+		h->probe.fd = -1;
 		h->is_running = true;
 		svcs.n_probes++;
 	}
@@ -38,7 +38,7 @@ static void cancelled_probes_make_room_for_queued_ones(void **)
 
 	for (size_t i = 0; i < MAX_RUNNING_PROBES; i++)
 		health_stop_task_checks(&tasks[i]);
-	health_stop_task_checks(svcs.probe_queue->t);
+	health_stop_task_checks(svcs.probe_queue->task);
 	ev_run(d.loop, EVRUN_ONCE);
 	assert_null(svcs.probe_queue);
 

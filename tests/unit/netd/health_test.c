@@ -49,11 +49,11 @@ static void settings_round_trip_and_can_be_updated_individually(void **state)
 	(void)state;
 	assert_int_equal(read_health("{'type':'http','port':80,'path':'/healthz'}", &h, &e), 0);
 	assert_true(service_health_is_enabled(&h));
-	assert_int_equal(h.interval, 10000);
+	assert_int_equal(h.interval_ms, 10000);
 	assert_int_equal(h.retries, 3);
 	assert_int_equal(read_health("{'interval':500}", &h, &e), 0);
 	assert_string_equal(h.path, "/healthz");
-	assert_int_equal(h.interval, 500);
+	assert_int_equal(h.interval_ms, 500);
 	json = service_health_config_json(&h);
 	root = jn_root(json);
 	assert_int_equal(service_health_read_config(&root, &back, &e), 0);
@@ -95,9 +95,10 @@ static void invalid_settings_are_refused_with_the_reason(void **state)
 
 static void failures_count_consecutively_and_one_success_resets_them(void **state)
 {
-	const struct service_health h = {
-		.type = SERVICE_HEALTH_TCP, .interval = 1000, .start = 5000, .retries = 2
-	};
+	const struct service_health h = { .type = SERVICE_HEALTH_TCP,
+					  .interval_ms = 1000,
+					  .start_period_ms = 5000,
+					  .retries = 2 };
 	struct service_health_history past = { .started_at = 100 };
 	static const struct {
 		int64_t at;
@@ -122,8 +123,8 @@ static void failures_count_consecutively_and_one_success_resets_them(void **stat
 
 static void a_starting_container_is_probed_more_often(void **state)
 {
-	const struct service_health h = { .type = SERVICE_HEALTH_TCP, .interval = 10000 };
-	const struct service_health fast = { .type = SERVICE_HEALTH_TCP, .interval = 200 };
+	const struct service_health h = { .type = SERVICE_HEALTH_TCP, .interval_ms = 10000 };
+	const struct service_health fast = { .type = SERVICE_HEALTH_TCP, .interval_ms = 200 };
 	const struct service_health_history past = { .started_at = 1000 };
 
 	(void)state;
@@ -198,7 +199,7 @@ static void serve(struct ev_loop *loop, ev_io *io, int events)
 /* Probe a loopback port that responds with @answer; NULL means that the port is closed. */
 static void check_port(struct lab *lab, enum service_health_type type, const char *answer)
 {
-	struct service_health h = { .type = type, .timeout = 10000, .path = "/healthz" };
+	struct service_health h = { .type = type, .timeout_ms = 10000, .path = "/healthz" };
 	struct sockaddr_in at = { .sin_family = AF_INET,
 				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	struct ev_loop *loop = ev_loop_new(0);

@@ -11,7 +11,7 @@
 
 #include "netd/cluster/key-rotation.c" /* NOLINT(bugprone-suspicious-include) */
 #include "netd/node/lmdb-store.h"
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 static void a_late_response_does_not_undo_a_newer_key_order(void **)
 {
@@ -19,7 +19,7 @@ static void a_late_response_does_not_undo_a_newer_key_order(void **)
 	static struct daemon d;
 	char dir[] = "/tmp/heddle-rekey-XXXXXX";
 	struct world *w = world_new(NULL);
-	struct cluster c = { .d = &d, .engine = w->e, .rekey_at = MS_NEVER };
+	struct cluster c = { .daemon = &d, .gossip = w->gossip, .rekey_at = MS_NEVER };
 	const struct identity *signer = &d.self.identity;
 	struct join_handshake_result late = { 0 };
 	struct keyring_version order;
@@ -31,17 +31,18 @@ static void a_late_response_does_not_undo_a_newer_key_order(void **)
 	assert_int_equal(node_state_create_cluster(d.store, &d.self, "a", NULL, false, &e), 0);
 
 	/* The response has order 2 and its key; order 3 has arrived meanwhile. */
-	late.ring = d.self.ring;
-	assert_int_equal(keyring_version_add_key(&late.ring.version, signer, second, &order, &e),
+	late.keyring = d.self.keyring;
+	assert_int_equal(keyring_version_add_key(&late.keyring.version, signer, second, &order, &e),
 			 0);
-	assert_int_equal(keyring_apply_version(&late.ring, &order), 1);
-	assert_int_equal(keyring_install_key(&late.ring, second), 0);
-	assert_int_equal(keyring_version_add_key(&late.ring.version, signer, third, &order, &e), 0);
-	assert_int_equal(keyring_apply_version(&d.self.ring, &order), 2);
+	assert_int_equal(keyring_apply_version(&late.keyring, &order), 1);
+	assert_int_equal(keyring_install_key(&late.keyring, second), 0);
+	assert_int_equal(keyring_version_add_key(&late.keyring.version, signer, third, &order, &e),
+			 0);
+	assert_int_equal(keyring_apply_version(&d.self.keyring, &order), 2);
 
 	on_rekey_done(&c, 0, &late, &e);
-	assert_int_equal(d.self.ring.version.number, 3);
-	assert_non_null(keyring_find_key_by_id(&d.self.ring, key_id(second)));
+	assert_int_equal(d.self.keyring.version.number, 3);
+	assert_non_null(keyring_find_key_by_id(&d.self.keyring, key_id(second)));
 	assert_true(c.rekey_at != MS_NEVER); /* for the third key */
 
 	store_close(d.store);

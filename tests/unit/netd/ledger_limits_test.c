@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 #include "lib/base/err.h"
 #include "netd/cluster/ledger-limits.h"
@@ -32,15 +32,15 @@ static int check_room(uint32_t n, struct err *e)
 static void the_limit_depends_on_the_oldest_member(void **)
 {
 	const struct person me = person_of(0), old = person_of(1);
-	struct engine_self self = { .generation = 1, .features = cluster_local_features() };
+	struct gossip_self self = { .generation = 1, .features = cluster_local_features() };
 	struct world *w = world_new(NULL);
-	const struct env env = *engine_env(w->e);
+	const struct env env = *gossip_env(w->gossip);
 	struct err e = { 0 };
 
 	memcpy(self.key, me.key, sizeof(self.key));
-	engine_free_gossip(w->e);
-	cluster.engine = w->e = engine_new_gossip(&env, NULL, &self);
-	cluster.blocks = blocks_new(w->e);
+	gossip_free(w->gossip);
+	cluster.gossip = w->gossip = gossip_new(&env, NULL, &self);
+	cluster.blocks = blocks_new(w->gossip);
 
 	assert_int_equal(check_room(255998, &e), 0);
 	assert_int_equal(check_room(255999, &e), -EINVAL);

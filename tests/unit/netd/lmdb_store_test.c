@@ -98,7 +98,7 @@ static void assert_lacks(struct store *s, const char *key)
 /* Format all keys and values of a table as a string that is independent of their order. */
 struct listing {
 	char text[256];
-	int n;
+	int count;
 };
 
 static int list_one(void *ctx, const void *key, size_t key_len, const void *value, size_t len)
@@ -106,7 +106,7 @@ static int list_one(void *ctx, const void *key, size_t key_len, const void *valu
 	struct listing *list = ctx;
 	size_t used = strlen(list->text);
 
-	list->n++;
+	list->count++;
 	snprintf(list->text + used, sizeof(list->text) - used, "%.*s=%.*s;", (int)key_len,
 		 (const char *)key, (int)len, (const char *)value);
 
@@ -115,7 +115,7 @@ static int list_one(void *ctx, const void *key, size_t key_len, const void *valu
 
 static struct listing listing_of(struct store *s)
 {
-	struct listing list = { .n = 0 };
+	struct listing list = { .count = 0 };
 
 	assert_int_equal(store_each(s, STORE_CLUSTER, list_one, &list, &err), 0);
 
@@ -156,7 +156,7 @@ static void a_read_includes_pending_changes(void **state)
 	assert_lacks(s, "b");
 	assert_has(s, "c", "two");
 	list = listing_of(s);
-	assert_int_equal(list.n, 2);
+	assert_int_equal(list.count, 2);
 	assert_non_null(strstr(list.text, "a=new;"));
 	assert_non_null(strstr(list.text, "c=two;"));
 	store_close(s);
@@ -270,10 +270,10 @@ static void clearing_a_table_does_not_change_the_other_tables(void **state)
 	assert_int_equal(store_put(s, STORE_PLANE, "k", 1, "plane", 5, STORE_DURABLE, &err), 0);
 	put(s, "waits", "too", STORE_LAZY);
 	assert_int_equal(store_clear_table(s, STORE_PLANE, &err), 0);
-	assert_int_equal(listing_of(s).n, 2);
+	assert_int_equal(listing_of(s).count, 2);
 	commits = metric_in(m, COMMITS);
 	assert_int_equal(store_clear_table(s, STORE_CLUSTER, &err), 0);
-	assert_int_equal(listing_of(s).n, 0);
+	assert_int_equal(listing_of(s).count, 0);
 	assert_true(metric_in(m, COMMITS) == commits + 1);
 	metrics_free(m);
 	store_close(s);
@@ -459,14 +459,14 @@ static void a_truncated_file_is_refused(void **state)
 	}
 }
 
-/* ---- engine records -------------------------------------------------------- */
+/* ---- gossip records -------------------------------------------------------- */
 
 static void on_record(void *ctx, const struct record *r)
 {
 	struct listing *list = ctx;
 	size_t used = strlen(list->text);
 
-	list->n++;
+	list->count++;
 	snprintf(list->text + used, sizeof(list->text) - used, "%u:%.*s=%.*s;", r->kind, r->key_len,
 		 (const char *)r->key, (int)r->len, (const char *)r->value);
 }
@@ -482,10 +482,10 @@ static void keep(struct store *s, uint16_t kind, const char *key, const char *va
 	assert_int_equal(store_put_gossip_record(s, &r, STORE_DURABLE, &err), 0);
 }
 
-static void engine_records_are_restored(void **state)
+static void gossip_records_are_restored(void **state)
 {
 	struct store *s = open_store(*state);
-	struct listing list = { .n = 0 };
+	struct listing list = { .count = 0 };
 
 	keep(s, RECORD_GRANT, "l", "link");
 	keep(s, 0x1234, "m", "wide");
@@ -495,7 +495,7 @@ static void engine_records_are_restored(void **state)
 
 	s = open_store(*state);
 	assert_int_equal(store_each_record(s, on_record, &list, &err), 0);
-	assert_int_equal(list.n, 2);
+	assert_int_equal(list.count, 2);
 	assert_non_null(strstr(list.text, "32:l=link;"));
 	assert_non_null(strstr(list.text, "4660:m=wide;"));
 	store_close(s);
@@ -626,7 +626,7 @@ static void a_full_disk_loses_nothing(void **state)
 	assert_int_equal(store_check_writable(s, &err), 0);
 	put_until_it_is_refused(s);
 	assert_true(store_check_writable(s, &err) < 0);
-	assert_int_equal(err.cni, CNI_E_IO);
+	assert_int_equal(err.cni_code, CNI_E_IO);
 	assert_int_equal(store_put(s, STORE_PLANE, "big", 3, big, sizeof(big), STORE_LAZY, &err),
 			 0);
 	assert_true(store_flush(s, &err) < 0);
@@ -685,7 +685,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_zeroed_page_is_reported_as_damage, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(a_truncated_file_is_refused, setup, teardown),
-		cmocka_unit_test_setup_teardown(engine_records_are_restored, setup, teardown),
+		cmocka_unit_test_setup_teardown(gossip_records_are_restored, setup, teardown),
 		cmocka_unit_test_setup_teardown(
 			a_kill_at_any_time_leaves_the_last_transaction_intact, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_full_disk_loses_nothing, setup, teardown),

@@ -85,7 +85,7 @@ static void a_change_cannot_alter_what_is_fixed(void **)
 {
 	static const struct {
 		const char *settings;
-		int r;
+		int result;
 	} cases[] = {
 		{ "{'internal': true, 'options': {'encrypted': 'true', 'mtu': '1300'}}", 0 },
 		{ "{'options': {}}", -ENOTSUP },
@@ -103,8 +103,9 @@ static void a_change_cannot_alter_what_is_fixed(void **)
 		AUTO_JSON json_t *settings = json_of_text(cases[i].settings);
 		AUTO(network_def_clear) struct network_def d = { 0 };
 
-		assert_int_equal(network_settings_apply(&of, &now, settings, &d, &err), cases[i].r);
-		if (cases[i].r == 0)
+		assert_int_equal(network_settings_apply(&of, &now, settings, &d, &err),
+				 cases[i].result);
+		if (cases[i].result == 0)
 			assert_true(d.net.internal && d.options.mtu == 1300 && d.vni == 4096);
 	}
 }
@@ -117,7 +118,7 @@ static void a_network_with_unknown_options_keeps_its_subnet_and_vni(void **)
 
 	assert_int_equal(network_def_parse(&of, &d, &err), -EINVAL);
 	assert_int_equal(network_def_parse_known_options(&of, &d, &err), 0);
-	assert_true(d.vni == 4096 && d.net.n_subnets == 1 && d.net.options.n == 1);
+	assert_true(d.vni == 4096 && d.net.n_subnets == 1 && d.net.options.count == 1);
 }
 
 static void set_options(struct network *net, const char *options)
@@ -231,7 +232,7 @@ static void publish(struct node *n, json_t *settings)
 
 	assert_true(i < CHANGES_MAX);
 	for (size_t k = 0; k < i; k++)
-		if (definition_id_equal(&changes[k].id, &n->history.change))
+		if (definition_id_equal(&changes[k].id, &n->history.change_id))
 			previous = &changes[k];
 	changes[i] =
 		define(DEFINITION_NETWORK_CHANGE, network_edit_serialize(&c, &n->id, previous));
@@ -309,7 +310,8 @@ static void remove_superseded_changes(void)
 		bool is_current = false;
 
 		for (size_t k = 0; k < NODES; k++)
-			is_current |= definition_id_equal(&changes[i].id, &nodes[k].history.change);
+			is_current |=
+				definition_id_equal(&changes[i].id, &nodes[k].history.change_id);
 		for (size_t k = 0; !is_current && k < NODES; k++)
 			nodes[k].has[i] = true;
 	}

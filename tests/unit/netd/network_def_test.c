@@ -93,7 +93,7 @@ static void assign_netd_fields(struct network_def *d)
 {
 	d->vni = d->vni ? d->vni : 4096;
 	for (size_t i = 0; i < d->net.n_subnets; i++) {
-		memset(d->spaces[i].b, 0x40 + (int)i, GRANT_ID_LEN);
+		memset(d->spaces[i].bytes, 0x40 + (int)i, GRANT_ID_LEN);
 		if (!ip_is_set(&d->net.subnets[i].gateway))
 			d->net.subnets[i].gateway = subnet_ip_at_offset(&d->net.subnets[i], 1);
 	}

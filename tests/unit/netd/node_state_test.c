@@ -77,7 +77,7 @@ static void a_new_store_has_no_identity_and_no_cluster(void **state)
 	struct lab *lab = *state;
 
 	assert_false(lab->self.has_identity);
-	assert_false(lab->self.member);
+	assert_false(lab->self.is_member);
 	assert_false(lab->self.join_pending);
 	assert_int_equal(lab->self.generation, 0);
 }
@@ -94,13 +94,13 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 	before = lab->self;
 	restart(lab);
 	assert_memory_equal(&lab->self, &before, sizeof(before));
-	assert_true(lab->self.member && lab->self.admitter && lab->self.founder);
+	assert_true(lab->self.is_member && lab->self.is_admitter && lab->self.is_founder);
 	assert_string_equal(lab->self.name, "kiln-1");
 	assert_true(certificate_verify_membership(lab->self.cluster_key, lab->self.identity.key,
-						  "kiln-1", lab->self.admission));
-	assert_memory_equal(lab->self.cluster_key, lab->self.cluster.key, NODE_KEY_LEN);
-	assert_non_null(keyring_get_primary_key(&lab->self.ring, &id));
-	assert_int_equal(lab->self.ring.version.number, 1);
+						  "kiln-1", lab->self.certificate));
+	assert_memory_equal(lab->self.cluster_key, lab->self.cluster_identity.key, NODE_KEY_LEN);
+	assert_non_null(keyring_get_primary_key(&lab->self.keyring, &id));
+	assert_int_equal(lab->self.keyring.version.number, 1);
 
 	assert_int_equal(node_state_create_cluster(lab->store, &lab->self, "kiln-2", NULL, false,
 						   &err),
@@ -108,7 +108,7 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 	assert_string_equal(lab->self.name, "kiln-1");
 	assert_int_equal(node_state_clear_founder_flag(lab->store, &lab->self, &err), 0);
 	restart(lab);
-	assert_false(lab->self.founder);
+	assert_false(lab->self.is_founder);
 }
 
 static void name_and_key_are_validated_before_anything_is_created(void **state)
@@ -132,9 +132,10 @@ static void complete_join(struct lab *lab, struct node_state *by)
 {
 	uint8_t admission[NODE_SIG_LEN];
 
-	certificate_sign_membership(&by->cluster, lab->self.identity.key, "kiln-9", admission);
+	certificate_sign_membership(&by->cluster_identity, lab->self.identity.key, "kiln-9",
+				    admission);
 	assert_int_equal(node_state_complete_join(lab->store, &lab->self, "kiln-9", by->cluster_key,
-						  admission, &by->ring, false, &err),
+						  admission, &by->keyring, false, &err),
 			 0);
 }
 
@@ -165,7 +166,7 @@ static void remove_other(const struct lab *lab)
 static void a_pending_join_is_stored_until_it_completes(void **state)
 {
 	struct lab *lab = *state;
-	struct config_addrs addrs = { .n = 2 };
+	struct config_addrs addrs = { .count = 2 };
 	struct node_state by = admitter(lab);
 	struct node_id id;
 
@@ -179,17 +180,17 @@ static void a_pending_join_is_stored_until_it_completes(void **state)
 	assert_true(lab->self.join_pending);
 	assert_string_equal(lab->self.join_token, "heddle-join-1-x");
 	assert_string_equal(lab->self.name, "kiln-9");
-	assert_int_equal(lab->self.join_addrs.n, 2);
+	assert_int_equal(lab->self.join_addrs.count, 2);
 	assert_true(node_addr_equal(&lab->self.join_addrs.list[1], &addrs.list[1]));
 
 	complete_join(lab, &by);
 	restart(lab);
 	assert_false(lab->self.join_pending);
-	assert_true(lab->self.member);
-	assert_false(lab->self.admitter);
+	assert_true(lab->self.is_member);
+	assert_false(lab->self.is_admitter);
 	assert_true(node_id_equal(&lab->self.identity.id, &id));
 	assert_string_equal(lab->self.name, "kiln-9");
-	assert_memory_equal(&lab->self.ring, &by.ring, sizeof(by.ring));
+	assert_memory_equal(&lab->self.keyring, &by.keyring, sizeof(by.keyring));
 	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t", &addrs, NULL,
 						      &err),
 			 -EEXIST);
@@ -202,15 +203,17 @@ static void a_new_admitter_stores_the_key_of_the_cluster(void **state)
 	struct node_state by = admitter(lab);
 
 	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t",
-						      &(struct config_addrs){ .n = 0 }, NULL, &err),
+						      &(struct config_addrs){ .count = 0 }, NULL,
+						      &err),
 			 0);
 	complete_join(lab, &by);
-	assert_int_equal(node_state_save_cluster_key(lab->store, &lab->self, by.cluster.secret,
-						     &err),
+	assert_int_equal(node_state_save_cluster_key(lab->store, &lab->self,
+						     by.cluster_identity.secret, &err),
 			 0);
 	restart(lab);
-	assert_true(lab->self.admitter);
-	assert_memory_equal(&lab->self.cluster, &by.cluster, sizeof(by.cluster));
+	assert_true(lab->self.is_admitter);
+	assert_memory_equal(&lab->self.cluster_identity, &by.cluster_identity,
+			    sizeof(by.cluster_identity));
 	remove_other(lab);
 }
 
@@ -239,19 +242,19 @@ static void a_restart_does_not_change_the_keyring(void **state)
 						   &err),
 			 0);
 	randombytes_buf(key, sizeof(key));
-	assert_int_equal(keyring_version_add_key(&lab->self.ring.version, &lab->self.cluster, key,
-						 &next, &err),
+	assert_int_equal(keyring_version_add_key(&lab->self.keyring.version,
+						 &lab->self.cluster_identity, key, &next, &err),
 			 0);
-	ring = lab->self.ring;
+	ring = lab->self.keyring;
 	assert_int_equal(keyring_apply_version(&ring, &next),
 			 1); /* the new key has not arrived yet */
 	assert_int_equal(node_state_save_keyring(lab->store, &lab->self, &ring, &err), 0);
 	restart(lab);
-	assert_memory_equal(&lab->self.ring, &ring, sizeof(ring));
+	assert_memory_equal(&lab->self.keyring, &ring, sizeof(ring));
 	assert_int_equal(keyring_install_key(&ring, key), 0);
 	assert_int_equal(node_state_save_keyring(lab->store, &lab->self, &ring, &err), 0);
 	restart(lab);
-	assert_memory_equal(&lab->self.ring, &ring, sizeof(ring));
+	assert_memory_equal(&lab->self.keyring, &ring, sizeof(ring));
 }
 
 static void put_record(struct lab *lab)
@@ -280,7 +283,7 @@ static void a_new_cluster_has_no_records_of_the_old_one(void **state)
 	assert_int_equal(node_state_erase_from_store(lab->store, &lab->self, &err), 0);
 	assert_false(has_record(lab));
 	restart(lab);
-	assert_false(lab->self.member || lab->self.has_identity);
+	assert_false(lab->self.is_member || lab->self.has_identity);
 
 	put_record(lab); /* as if the disk had been full then */
 	assert_int_equal(node_state_create_cluster(lab->store, &lab->self, "kiln-1", NULL, false,

@@ -28,7 +28,7 @@ static struct endpoint_advert advert_with(size_t n, const struct node_addr *addr
 
 	for (size_t i = 0; i < n; i++)
 		advert_add_endpoint(&c, &addrs[i]);
-	c.own = c.n;
+	c.n_local = c.n_addrs;
 
 	return c;
 }
@@ -47,30 +47,30 @@ static void an_advertisement_round_trips(void **state)
 	(void)state;
 	advert_add_endpoint(&c, &addrs[2]);
 	advert_add_endpoint(&c, &addrs[0]);
-	assert_int_equal(c.n, 3);
+	assert_int_equal(c.n_addrs, 3);
 	len = advert_serialize(&c, text);
 	assert_int_equal(advert_parse(text, len, &got), 0);
 	assert_true(advert_equal(&c, &got));
-	assert_int_equal(got.own, 2);
+	assert_int_equal(got.n_local, 2);
 	/* A later release has appended more fields. */
 	assert_int_equal(advert_parse(text, len + 4, &got), 0);
 	assert_true(advert_equal(&c, &got));
 	assert_int_equal(advert_parse(text, len - 3, &got), -EBADMSG);
 	/* An earlier release omits the relay flag and the supported hello types. */
-	c.relays = c.tries = true;
+	c.is_relay = c.has_all_probes = true;
 	assert_int_equal(advert_serialize(&c, text), len);
 	assert_int_equal(advert_parse(text, len, &got), 0);
-	assert_true(got.relays && got.tries);
+	assert_true(got.is_relay && got.has_all_probes);
 	assert_int_equal(advert_parse(text, len - 1, &got), 0);
-	assert_true(got.relays && !got.tries);
+	assert_true(got.is_relay && !got.has_all_probes);
 	assert_int_equal(advert_parse(text, len - 2, &got), 0);
-	assert_false(got.relays);
+	assert_false(got.is_relay);
 }
 
 static void an_advertisement_without_key_port_or_valid_format_is_invalid(void **state)
 {
 	static const struct {
-		size_t at, n;
+		size_t at, len;
 		uint8_t value;
 	} cases[] = { { 0, 1, 2 }, { 2, 2, 0 }, { 4, 32, 0 }, { 36, 1, ADVERT_ADDRS + 1 } };
 	const struct node_addr one = hello_at("192.168.1.10", 51840);
@@ -83,7 +83,7 @@ static void an_advertisement_without_key_port_or_valid_format_is_invalid(void **
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		len = advert_serialize(&c, text);
 		assert_int_equal(advert_parse(text, len, &got), 0);
-		memset(text + cases[i].at, cases[i].value, cases[i].n);
+		memset(text + cases[i].at, cases[i].value, cases[i].len);
 		assert_int_equal(advert_parse(text, ADVERT_MAX, &got), -EBADMSG);
 	}
 }
@@ -104,14 +104,14 @@ static void unusable_addresses_are_omitted(void **state)
 
 	(void)state;
 	assert_int_equal(advert_parse(text, advert_serialize(&c, text), &got), 0);
-	assert_int_equal(got.n, 1);
-	assert_int_equal(got.own, 1);
+	assert_int_equal(got.n_addrs, 1);
+	assert_int_equal(got.n_local, 1);
 	assert_true(node_addr_equal(&got.addrs[0], &addrs[6]));
 }
 
 static void the_first_observed_addresses_are_kept(void **state)
 {
-	struct reflexive_endpoints s = { .n = 0 };
+	struct reflexive_endpoints s = { .count = 0 };
 	struct node_addr one = hello_at("203.0.113.21", 1);
 
 	(void)state;
@@ -126,7 +126,7 @@ static void the_first_observed_addresses_are_kept(void **state)
 	one.port = 99;
 	assert_false(reflexive_endpoint_record(&s, &one, NOW + 50000));
 	assert_true(reflexive_endpoint_record(&s, &one, NOW + 70000));
-	assert_int_equal(s.n, REFLEXIVE_MAX);
+	assert_int_equal(s.count, REFLEXIVE_MAX);
 }
 
 static void the_tunnel_key_is_derived_from_the_identity_only(void **state)
@@ -155,7 +155,7 @@ static void the_tunnel_key_is_derived_from_the_identity_only(void **state)
 
 struct nodes {
 	struct keyring ring, other_ring;
-	struct path_prober a, b;
+	struct path_prober node_a, node_b;
 	struct node_addr at_a, at_b;
 };
 
@@ -181,8 +181,10 @@ static int set_up(void **state)
 		return -1;
 	make_keyring(&n.ring, "cluster");
 	make_keyring(&n.other_ring, "other");
-	n.a = (struct path_prober){ .id = { { 1 } }, .ring = &n.ring, .boot = { { 1 } } };
-	n.b = (struct path_prober){ .id = { { 2 } }, .ring = &n.ring, .boot = { { 2 } } };
+	n.node_a =
+		(struct path_prober){ .id = { { 1 } }, .keyring = &n.ring, .boot_id = { { 1 } } };
+	n.node_b =
+		(struct path_prober){ .id = { { 2 } }, .keyring = &n.ring, .boot_id = { { 2 } } };
 	n.at_a = hello_at("203.0.113.21", 1024);
 	n.at_b = hello_at("203.0.113.11", 51840);
 	*state = &n;
@@ -197,45 +199,45 @@ static void a_reply_verifies_the_path_and_reports_the_observed_address(void **st
 	uint8_t frame[PATH_PROBE_MAX], answer[PATH_PROBE_MAX];
 	struct path_probe h;
 
-	assert_int_equal(path_probe_build_request(&n->a, PATH_PROBE_PLAIN, &n->b.id, &n->at_b, NOW,
-						  frame),
+	assert_int_equal(path_probe_build_request(&n->node_a, PATH_PROBE_PLAIN, &n->node_b.id,
+						  &n->at_b, NOW, frame),
 			 PATH_PROBE_LEN);
 	/* The type must differ from WireGuard's message types, which are 1 to 4 in four bytes. */
 	assert_true(frame[1] != 0);
-	assert_int_equal(path_probe_parse(&n->b, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h), 0);
+	assert_int_equal(path_probe_parse(&n->node_b, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h), 0);
 	assert_int_equal(h.kind, PATH_PROBE_REQUEST);
-	assert_true(node_id_equal(&h.from, &n->a.id));
-	assert_int_equal(path_probe_build_reply(&n->b, &h, &n->at_a, answer), PATH_PROBE_LEN);
+	assert_true(node_id_equal(&h.from, &n->node_a.id));
+	assert_int_equal(path_probe_build_reply(&n->node_b, &h, &n->at_a, answer), PATH_PROBE_LEN);
 
-	assert_int_equal(path_probe_parse(&n->a, answer, PATH_PROBE_LEN, &elsewhere, NOW, &h),
+	assert_int_equal(path_probe_parse(&n->node_a, answer, PATH_PROBE_LEN, &elsewhere, NOW, &h),
 			 -EBADMSG);
-	assert_int_equal(path_probe_parse(&n->a, answer, PATH_PROBE_LEN, &n->at_b,
+	assert_int_equal(path_probe_parse(&n->node_a, answer, PATH_PROBE_LEN, &n->at_b,
 					  NOW + 3 * PATH_PROBE_PERIOD_MS, &h),
 			 -EBADMSG);
-	assert_int_equal(path_probe_parse(&n->a, answer, PATH_PROBE_LEN, &n->at_b,
+	assert_int_equal(path_probe_parse(&n->node_a, answer, PATH_PROBE_LEN, &n->at_b,
 					  NOW + PATH_PROBE_PERIOD_MS, &h),
 			 0);
 	assert_int_equal(h.kind, PATH_PROBE_REPLY);
-	assert_true(node_addr_equal(&h.seen, &n->at_a));
+	assert_true(node_addr_equal(&h.reflexive, &n->at_a));
 }
 
 static void a_hello_is_for_one_node_of_the_cluster(void **state)
 {
 	struct nodes *n = *state;
-	struct path_prober stranger = n->b, third = n->b;
+	struct path_prober stranger = n->node_b, third = n->node_b;
 	uint8_t frame[PATH_PROBE_MAX];
 	struct path_probe h;
 
-	stranger.ring = &n->other_ring;
-	third.id.b[0] = 3;
-	assert_int_equal(path_probe_build_request(&n->a, PATH_PROBE_PLAIN, &n->b.id, &n->at_b, NOW,
-						  frame),
+	stranger.keyring = &n->other_ring;
+	third.id.bytes[0] = 3;
+	assert_int_equal(path_probe_build_request(&n->node_a, PATH_PROBE_PLAIN, &n->node_b.id,
+						  &n->at_b, NOW, frame),
 			 PATH_PROBE_LEN);
 	assert_int_equal(path_probe_parse(&stranger, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h),
 			 -EBADMSG);
 	assert_int_equal(path_probe_parse(&third, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h),
 			 -EBADMSG);
-	assert_int_equal(path_probe_parse(&n->a, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h),
+	assert_int_equal(path_probe_parse(&n->node_a, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h),
 			 -EBADMSG);
 }
 
@@ -245,29 +247,31 @@ static void no_bit_of_a_hello_can_be_changed(void **state)
 	uint8_t frame[PATH_PROBE_MAX];
 	struct path_probe h;
 
-	assert_int_equal(path_probe_build_request(&n->a, PATH_PROBE_PLAIN, &n->b.id, &n->at_b, NOW,
-						  frame),
+	assert_int_equal(path_probe_build_request(&n->node_a, PATH_PROBE_PLAIN, &n->node_b.id,
+						  &n->at_b, NOW, frame),
 			 PATH_PROBE_LEN);
 	for (size_t bit = 0; bit < 8 * PATH_PROBE_LEN; bit++) {
 		frame[bit / 8] ^= (uint8_t)(1 << bit % 8);
-		assert_int_equal(path_probe_parse(&n->b, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h),
+		assert_int_equal(path_probe_parse(&n->node_b, frame, PATH_PROBE_LEN, &n->at_a, NOW,
+						  &h),
 				 -EBADMSG);
 		frame[bit / 8] ^= (uint8_t)(1 << bit % 8);
 	}
-	assert_int_equal(path_probe_parse(&n->b, frame, PATH_PROBE_LEN - 1, &n->at_a, NOW, &h),
+	assert_int_equal(path_probe_parse(&n->node_b, frame, PATH_PROBE_LEN - 1, &n->at_a, NOW, &h),
 			 -EBADMSG);
-	assert_int_equal(path_probe_parse(&n->b, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h), 0);
+	assert_int_equal(path_probe_parse(&n->node_b, frame, PATH_PROBE_LEN, &n->at_a, NOW, &h), 0);
 }
 
 static void an_unsolicited_reply_is_refused(void **state)
 {
 	struct nodes *n = *state;
-	const struct path_probe made_up = { .kind = PATH_PROBE_REQUEST, .from = n->a.id };
+	const struct path_probe made_up = { .kind = PATH_PROBE_REQUEST, .from = n->node_a.id };
 	uint8_t frame[PATH_PROBE_MAX];
 	struct path_probe h;
 
-	assert_int_equal(path_probe_build_reply(&n->b, &made_up, &n->at_a, frame), PATH_PROBE_LEN);
-	assert_int_equal(path_probe_parse(&n->a, frame, PATH_PROBE_LEN, &n->at_b, NOW, &h),
+	assert_int_equal(path_probe_build_reply(&n->node_b, &made_up, &n->at_a, frame),
+			 PATH_PROBE_LEN);
+	assert_int_equal(path_probe_parse(&n->node_a, frame, PATH_PROBE_LEN, &n->at_b, NOW, &h),
 			 -EBADMSG);
 }
 
@@ -287,22 +291,22 @@ static void hellos_resemble_the_wireguard_packets_they_probe_for(void **state)
 		const uint8_t question[4] = { cases[i].question_type },
 			      answer[4] = { cases[i].answer_type };
 
-		assert_int_equal(path_probe_build_request(&n->a, cases[i].form, &n->b.id, &n->at_b,
-							  NOW, frame),
+		assert_int_equal(path_probe_build_request(&n->node_a, cases[i].form, &n->node_b.id,
+							  &n->at_b, NOW, frame),
 				 cases[i].question);
 		assert_memory_equal(frame, question, 4);
-		assert_int_equal(path_probe_parse(&n->b, frame, (size_t)cases[i].question, &n->at_a,
-						  NOW, &h),
+		assert_int_equal(path_probe_parse(&n->node_b, frame, (size_t)cases[i].question,
+						  &n->at_a, NOW, &h),
 				 0);
 		assert_int_equal(h.kind, PATH_PROBE_REQUEST);
-		assert_int_equal(path_probe_build_reply(&n->b, &h, &n->at_a, frame),
+		assert_int_equal(path_probe_build_reply(&n->node_b, &h, &n->at_a, frame),
 				 cases[i].answer);
 		assert_memory_equal(frame, answer, 4);
-		assert_int_equal(path_probe_parse(&n->a, frame, (size_t)cases[i].answer, &n->at_b,
-						  NOW, &h),
+		assert_int_equal(path_probe_parse(&n->node_a, frame, (size_t)cases[i].answer,
+						  &n->at_b, NOW, &h),
 				 0);
 		assert_true(h.kind == PATH_PROBE_REPLY && h.form == cases[i].form);
-		assert_true(node_addr_equal(&h.seen, &n->at_a));
+		assert_true(node_addr_equal(&h.reflexive, &n->at_a));
 	}
 }
 
@@ -315,12 +319,12 @@ static void a_probe_is_answered_from_another_port_of_the_same_host(void **state)
 	struct path_probe h;
 	size_t len;
 
-	len = (size_t)path_probe_build_request(&n->a, PATH_PROBE_NAT_TEST, &n->b.id, &n->at_b, NOW,
-					       frame);
-	assert_int_equal(path_probe_parse(&n->b, frame, len, &n->at_a, NOW, &h), 0);
-	assert_int_equal(path_probe_build_reply(&n->b, &h, &n->at_a, frame), len);
-	assert_int_equal(path_probe_parse(&n->a, frame, len, &other_host, NOW, &h), -EBADMSG);
-	assert_int_equal(path_probe_parse(&n->a, frame, len, &other_port, NOW, &h), 0);
+	len = (size_t)path_probe_build_request(&n->node_a, PATH_PROBE_NAT_TEST, &n->node_b.id,
+					       &n->at_b, NOW, frame);
+	assert_int_equal(path_probe_parse(&n->node_b, frame, len, &n->at_a, NOW, &h), 0);
+	assert_int_equal(path_probe_build_reply(&n->node_b, &h, &n->at_a, frame), len);
+	assert_int_equal(path_probe_parse(&n->node_a, frame, len, &other_host, NOW, &h), -EBADMSG);
+	assert_int_equal(path_probe_parse(&n->node_a, frame, len, &other_port, NOW, &h), 0);
 	assert_int_equal(h.form, PATH_PROBE_NAT_TEST);
 }
 
@@ -328,12 +332,12 @@ static void without_a_frame_key_there_is_no_hello(void **state)
 {
 	struct nodes *n = *state;
 	const struct keyring none = { 0 };
-	struct path_prober self = n->a;
+	struct path_prober self = n->node_a;
 	uint8_t frame[PATH_PROBE_MAX];
 
-	self.ring = &none;
-	assert_int_equal(path_probe_build_request(&self, PATH_PROBE_PLAIN, &n->b.id, &n->at_b, NOW,
-						  frame),
+	self.keyring = &none;
+	assert_int_equal(path_probe_build_request(&self, PATH_PROBE_PLAIN, &n->node_b.id, &n->at_b,
+						  NOW, frame),
 			 -ENOKEY);
 }
 

@@ -39,8 +39,8 @@ struct pcp_mapping {
 struct router {
 	enum kind kind;
 	struct ip_addr ip;
-	struct pcp_mapping v[MAPPINGS];
-	int n;
+	struct pcp_mapping mappings[MAPPINGS];
+	int n_mappings;
 	uint16_t next;
 };
 
@@ -105,8 +105,8 @@ static uint16_t nat_outbound(struct router *r, int host, const struct node_addr 
 	uint16_t port = 0;
 	bool taken = false;
 
-	for (int i = 0; i < r->n; i++) {
-		const struct pcp_mapping *m = &r->v[i];
+	for (int i = 0; i < r->n_mappings; i++) {
+		const struct pcp_mapping *m = &r->mappings[i];
 
 		if (m->host == host && node_addr_equal(&m->to, to))
 			return m->port;
@@ -115,18 +115,18 @@ static uint16_t nat_outbound(struct router *r, int host, const struct node_addr 
 	}
 	if (r->kind == NEW_PORTS || (!port && taken))
 		port = r->next++;
-	assert_true(r->n < MAPPINGS);
-	r->v[r->n++] = (struct pcp_mapping){ host, port ? port : PORT, *to };
+	assert_true(r->n_mappings < MAPPINGS);
+	r->mappings[r->n_mappings++] = (struct pcp_mapping){ host, port ? port : PORT, *to };
 
-	return r->v[r->n - 1].port;
+	return r->mappings[r->n_mappings - 1].port;
 }
 
 /* Return the host that receives an inbound packet, or -1. */
 static int nat_inbound(const struct router *r, uint16_t port, const struct node_addr *from)
 {
-	for (int i = 0; i < r->n; i++)
-		if (r->v[i].port == port && node_addr_equal(&r->v[i].to, from))
-			return r->v[i].host;
+	for (int i = 0; i < r->n_mappings; i++)
+		if (r->mappings[i].port == port && node_addr_equal(&r->mappings[i].to, from))
+			return r->mappings[i].host;
 
 	return -1;
 }
@@ -181,7 +181,7 @@ static int route(struct host *h, const struct node_addr *to, struct node_addr *s
 	for (int i = 0; i < HOSTS; i++)
 		if (net->hosts[i].router == h->router && ip_equal(&net->hosts[i].ip, &to->ip))
 			return to->port == PORT ? i : -1;
-	if (to->ip.b[0] == 192)
+	if (to->ip.bytes[0] == 192)
 		return -1;
 	if (h->router)
 		*source = at_port(&h->router->ip, nat_outbound(h->router, h->number, to));
@@ -224,7 +224,7 @@ static void use_path(void *ctx, const struct node_id *id, const struct node_addr
 		     enum path_action step)
 {
 	struct host *h = ctx;
-	struct session *s = &h->with[id->b[0] - 1];
+	struct session *s = &h->with[id->bytes[0] - 1];
 
 	if (step == PATH_START_HANDSHAKE && s->on)
 		return;
@@ -289,12 +289,14 @@ static void receive(struct internet *net, const struct packet *p)
 
 static struct endpoint_advert advert_of(const struct host *h)
 {
-	struct endpoint_advert c = { .port = PORT, .key = { 1 }, .own = 1, .relays = !h->router };
+	struct endpoint_advert c = {
+		.port = PORT, .key = { 1 }, .n_local = 1, .is_relay = !h->router
+	};
 	struct node_addr at = at_port(&h->ip, PORT);
 
 	advert_add_endpoint(&c, &at);
-	for (size_t i = 0; i < h->seen.n; i++)
-		advert_add_endpoint(&c, &h->seen.at[i]);
+	for (size_t i = 0; i < h->seen.count; i++)
+		advert_add_endpoint(&c, &h->seen.addrs[i]);
 
 	return c;
 }
@@ -480,7 +482,7 @@ static void a_path_recovers_after_a_nat_loses_its_mappings(void **state)
 		start_simulation(&net, seed, 20);
 		run_simulation(&net, 10000);
 		for (int i = 0; i < 3; i++)
-			net.routers[i].n = 0;
+			net.routers[i].n_mappings = 0;
 		run_simulation(&net, 20000);
 		all_connected(&net, seed);
 		stop_simulation(&net);
@@ -541,7 +543,7 @@ static void blocked_dial_tcp(void *ctx, const struct node_id *id)
 {
 	struct blocked *b = ctx;
 
-	b->calls[id->b[0]]++;
+	b->calls[id->bytes[0]]++;
 }
 
 static const struct path_table_ops blocked_ops = { blocked_send_probe, blocked_use_path,
@@ -555,10 +557,10 @@ static struct path_table *blocked_start(struct blocked *b)
 	assert_non_null(w);
 	for (uint8_t i = 1; i < 4; i++) {
 		const struct node_addr at = { ip_of("203.0.113.11"), (uint16_t)(PORT - 1 + i) };
-		struct endpoint_advert c = { .port = PORT, .key = { 1 }, .own = 1 };
+		struct endpoint_advert c = { .port = PORT, .key = { 1 }, .n_local = 1 };
 
 		/* The last member is also behind a NAT. */
-		c.open = c.relays = i < 3;
+		c.is_public = c.is_relay = i < 3;
 		advert_add_endpoint(&c, &at);
 		path_table_set_peer(w, &(struct node_id){ { i } }, &c, 1000);
 	}

@@ -21,7 +21,9 @@ static const struct node_id id = { { 1, 2, 3, 4, 5, 6, 7, 0xff } };
 /* Build a node with one key, filled with the byte @key, or with two keys. */
 static struct wg_node node_with(uint8_t key, uint8_t older)
 {
-	struct wg_node n = { .id = id, .at = ip_of("10.0.0.2"), .n_tunnels = older ? 2 : 1 };
+	struct wg_node n = { .id = id,
+			     .underlay_ip = ip_of("10.0.0.2"),
+			     .n_tunnels = older ? 2 : 1 };
 
 	memset(n.tunnels[0].key, key, WG_KEY_LEN);
 	memset(n.tunnels[1].key, older, WG_KEY_LEN);
@@ -42,9 +44,9 @@ static void apply(struct wg_state *s, const struct wg_change *v, int n)
 		if (!p)
 			p = wg_state_append_peer(s, v[i].key);
 		assert_non_null(p);
-		if (ip_is_set(&v[i].at.ip))
-			p->at = v[i].at;
-		p->keepalive = (uint16_t)v[i].keepalive;
+		if (ip_is_set(&v[i].endpoint.ip))
+			p->endpoint = v[i].endpoint;
+		p->keepalive_s = (uint16_t)v[i].keepalive_s;
 		for (size_t k = 0; k < v[i].n_ips; k++) {
 			for (size_t o = 0; o < s->n_peers; o++)
 				if (s->peers[o].n_ips == 2 &&
@@ -81,7 +83,7 @@ static void a_new_key_takes_over_after_its_handshake(void **state)
 	step(&s, &one);
 	assert_int_equal(s.n_peers, 1);
 	assert_int_equal(s.peers[0].n_ips, 2);
-	assert_int_equal(s.peers[0].keepalive, WG_KEEPALIVE_S);
+	assert_int_equal(s.peers[0].keepalive_s, WG_KEEPALIVE_S);
 	s.peers[0].last_handshake = NOW;
 
 	step(&s, &both);
@@ -95,7 +97,7 @@ static void a_new_key_takes_over_after_its_handshake(void **state)
 	assert_ptr_equal(wg_find_active_peer(&s, &both), &s.peers[1]);
 	assert_true(ip_equal(&s.peers[1].ips[1], &main));
 	assert_int_equal(s.peers[0].n_ips, 1);
-	assert_int_equal(s.peers[0].keepalive, 0);
+	assert_int_equal(s.peers[0].keepalive_s, 0);
 	wg_state_clear(&s);
 }
 
@@ -125,7 +127,7 @@ static void an_allowed_ip_of_another_node_is_removed(void **state)
 	step(&s, &n);
 	wg_peer_add_allowed_ip(&s.peers[0], &other, 128);
 	assert_int_equal(compare(&s, &n, &v), 1);
-	assert_true(v[0].renew);
+	assert_true(v[0].recreate);
 	free(v);
 	wg_state_clear(&s);
 }
@@ -139,17 +141,17 @@ static void a_silent_peers_endpoint_is_reset_to_its_nodes_address(void **state)
 
 	(void)state;
 	step(&s, &n);
-	n.at = ip_of("10.0.0.3");
+	n.underlay_ip = ip_of("10.0.0.3");
 	s.peers[0].last_handshake = NOW - 1;
 	assert_int_equal(compare(&s, &n, &v), 0);
 	free(v);
-	n.moved = true;
+	n.has_moved = true;
 	assert_int_equal(compare(&s, &n, &v), 1);
 	free(v);
-	n.moved = false;
+	n.has_moved = false;
 	s.peers[0].last_handshake = NOW - WG_SESSION_S;
 	assert_int_equal(compare(&s, &n, &v), 1);
-	assert_true(ip_equal(&v[0].at.ip, &n.at));
+	assert_true(ip_equal(&v[0].endpoint.ip, &n.underlay_ip));
 	free(v);
 	wg_state_clear(&s);
 }
@@ -162,8 +164,8 @@ static void a_copied_key_stays_with_the_node_that_answers_with_it(void **state)
 	struct wg_change *v;
 
 	(void)state;
-	liar->id.b[0] = 9;
-	liar->at = ip_of("10.0.0.9");
+	liar->id.bytes[0] = 9;
+	liar->underlay_ip = ip_of("10.0.0.9");
 	step(&s, holder);
 	s.peers[0].last_handshake = NOW - 1;
 	assert_int_equal(wg_diff_peers(&s, both, 2, NOW, &v), 0);
@@ -179,9 +181,9 @@ static void a_copied_key_stays_with_the_node_that_answers_with_it(void **state)
 	assert_int_equal(wg_diff_peers(&s, both, 2, NOW, &v), 0);
 	free(v);
 	s.peers[0].last_handshake = NOW - 1;
-	s.peers[0].at = (struct node_addr){ holder->at, 51840 };
+	s.peers[0].endpoint = (struct node_addr){ holder->underlay_ip, 51840 };
 	assert_int_equal(wg_diff_peers(&s, both, 2, NOW, &v), 1);
-	assert_true(v[0].renew && liar->has_duplicate_key && !holder->has_duplicate_key);
+	assert_true(v[0].recreate && liar->has_duplicate_key && !holder->has_duplicate_key);
 	free(v);
 	wg_state_clear(&s);
 }
@@ -208,12 +210,12 @@ static void the_wireguard_go_response_is_parsed(void **state)
 	assert_int_equal(wg_uapi_parse(text, &s), 0);
 	assert_int_equal(s.port, 51840);
 	assert_int_equal(s.n_peers, 1);
-	assert_true(ip_equal(&s.peers[0].at.ip, &at));
-	assert_int_equal(s.peers[0].at.port, 51841);
+	assert_true(ip_equal(&s.peers[0].endpoint.ip, &at));
+	assert_int_equal(s.peers[0].endpoint.port, 51841);
 	assert_int_equal(s.peers[0].last_handshake, 77);
-	assert_int_equal(s.peers[0].received, 5);
-	assert_int_equal(s.peers[0].sent, 6);
-	assert_int_equal(s.peers[0].keepalive, 25);
+	assert_int_equal(s.peers[0].rx_bytes, 5);
+	assert_int_equal(s.peers[0].tx_bytes, 6);
+	assert_int_equal(s.peers[0].keepalive_s, 25);
 	assert_int_equal(s.peers[0].n_ips, 1);
 	assert_int_equal(s.peers[0].net.len, 8);
 	assert_true(s.peers[0].has_more_ips);

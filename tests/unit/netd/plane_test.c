@@ -52,7 +52,7 @@ static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state
 						  .vni = 77,
 						  .port = 4789,
 						  .gateway_mac = { 2, 0, 0, 0, 0, 1 },
-						  .own_mac = { 2, 0, 0, 0, 0, 2 } };
+						  .node_mac = { 2, 0, 0, 0, 0, 2 } };
 	static const struct ip_addr own = { AF_INET, { 192, 0, 2, 2 } };
 	struct ev_loop *loop;
 	struct plane *p;
@@ -70,7 +70,7 @@ static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state
 		"nft 'delete table inet " FILTER_TABLE "; table inet " FILTER_TABLE
 		" { chain encrypted_received { }; chain own { jump encrypted_received; }; }' 2>&1",
 		"");
-	p->check_filter = true;
+	p->filter_dirty = true;
 	assert_int_equal(plane_flush_to_kernel(p, &lab_err), -EBUSY);
 	lab_expect("nft list chain inet " FILTER_TABLE " received | grep -c drop", "1\n");
 	lab_expect("nft list set inet " FILTER_TABLE " networks | grep -c 4789", "1\n");
@@ -102,7 +102,7 @@ static void several_networks_with_fastpath_are_served(void **state)
 						   .port = 4789,
 						   .fastpath = FASTPATH_FORCED,
 						   .gateway_mac = { 2, 0, 0, 0, i, 1 },
-						   .own_mac = { 2, 0, 0, 0, i, 2 } };
+						   .node_mac = { 2, 0, 0, 0, i, 2 } };
 
 		assert_done(plane_configure_network(p, &net, &lab_err));
 	}
@@ -126,7 +126,7 @@ static int listen_on(uint16_t port)
 
 static void clear_scan(struct load_balancer *b)
 {
-	element_list_unref_all(&b->elements, &b->taken);
+	element_list_unref_all(&b->elements, &b->host_listeners);
 	elements_free_nft_cache(&b->elements);
 	hash_table_clear(&b->services);
 }
@@ -143,14 +143,14 @@ static void a_failed_scan_keeps_the_ports_of_listeners(void **state)
 	fd = listen_on(port.published);
 	hash_table_add(&b.services, &s.node, 1);
 	assert_done(lb_scan_host_listeners(&b, &lab_err));
-	assert_int_equal(b.taken.n, 1);
+	assert_int_equal(b.host_listeners.count, 1);
 
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, before.rlim_max }), 0);
 	r = lb_scan_host_listeners(&b, &lab_err);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
 	assert_int_equal(r, -EMFILE);
-	assert_int_equal(b.taken.n, 1);
+	assert_int_equal(b.host_listeners.count, 1);
 
 	clear_scan(&b);
 	close(fd);
@@ -170,7 +170,7 @@ static void a_listener_is_found_among_many_published_ports(void **state)
 	fd = listen_on(ports[s.n_ports - 1].published);
 	hash_table_add(&b.services, &s.node, 1);
 	assert_done(lb_scan_host_listeners(&b, &lab_err));
-	assert_int_equal(b.taken.n, 1);
+	assert_int_equal(b.host_listeners.count, 1);
 
 	clear_scan(&b);
 	close(fd);
@@ -193,10 +193,10 @@ static void a_shared_vtep_stays_until_its_last_node_is_removed(void **state)
 	assert_done(lb_set_mesh_peer(b, &second, &vtep, &lab_err));
 
 	assert_done(lb_set_mesh_peer(b, &first, &none, &lab_err));
-	assert_int_equal(p->nets->entries.wanted[ENTRY_PEER], 1);
-	assert_int_equal(p->nets->entries.wanted[ENTRY_FDB], 1);
+	assert_int_equal(p->nets->entries.n_desired[ENTRY_PEER], 1);
+	assert_int_equal(p->nets->entries.n_desired[ENTRY_FDB], 1);
 	assert_done(lb_set_mesh_peer(b, &second, &none, &lab_err));
-	assert_int_equal(p->nets->entries.wanted[ENTRY_PEER], 0);
+	assert_int_equal(p->nets->entries.n_desired[ENTRY_PEER], 0);
 
 	lb_free(b);
 	plane_free(p);

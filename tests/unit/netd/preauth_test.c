@@ -37,7 +37,9 @@ static void on_message(void *ctx, struct conn *c, const uint8_t *msg, size_t len
 }
 
 static const struct conn_ops entered_ops = { .message = on_message, .closed = on_end };
-static const struct conn_role entered_role = { .limit = 8, .idle_s = 60, .ops = &entered_ops };
+static const struct conn_role entered_role = { .max_message_len = 8,
+					       .idle_s = 60,
+					       .ops = &entered_ops };
 
 static void on_enter(void *ctx, struct conn *c, enum conn_kind kind)
 {

@@ -16,9 +16,9 @@ static void count_change(void *ctx)
 
 static void wait_for_queries(struct ev_loop *loop, const struct seed_resolver *l)
 {
-	for (int i = 0; i < 300 && (l->stale || l->n > 0); i++)
+	for (int i = 0; i < 300 && (l->stale || l->n_queries > 0); i++)
 		ev_run(loop, EVRUN_ONCE);
-	assert_false(l->stale || l->n > 0);
+	assert_false(l->stale || l->n_queries > 0);
 }
 
 static void a_reload_does_not_accumulate_resolved_addresses(void **)
@@ -36,16 +36,16 @@ static void a_reload_does_not_accumulate_resolved_addresses(void **)
 	snprintf(now.seed_names[0].host, sizeof(now.seed_names[0].host), "10.0.0.2");
 	seed_resolver_start(&l, loop, &now, count_change, &changes);
 	wait_for_queries(loop, &l);
-	assert_int_equal(now.seeds.n, 2);
+	assert_int_equal(now.seeds.count, 2);
 
 	/* The name has moved to another address, and the unchanged file is reloaded. */
 	snprintf(now.seed_names[0].host, sizeof(now.seed_names[0].host), "10.0.0.3");
 	config_reload(&now, &next, restart, sizeof(restart));
 	seed_resolver_reload(&l, loop);
 	wait_for_queries(loop, &l);
-	assert_int_equal(now.seeds.n, 2);
-	assert_int_equal(now.seeds.list[0].ip.b[3], 1);
-	assert_int_equal(now.seeds.list[1].ip.b[3], 3);
+	assert_int_equal(now.seeds.count, 2);
+	assert_int_equal(now.seeds.list[0].ip.bytes[3], 1);
+	assert_int_equal(now.seeds.list[1].ip.bytes[3], 3);
 	assert_int_equal(changes, 2);
 
 	ev_loop_destroy(loop);
@@ -68,21 +68,21 @@ static void a_name_that_fails_does_not_discard_the_others(void **)
 	snprintf(now.seed_names[1].host, sizeof(now.seed_names[1].host), "10.0.0.2");
 	seed_resolver_start(&l, loop, &now, count_change, &changes);
 	wait_for_queries(loop, &l);
-	assert_int_equal(now.seeds.n, 1);
-	assert_int_equal(now.seeds.list[0].ip.b[3], 2);
+	assert_int_equal(now.seeds.count, 1);
+	assert_int_equal(now.seeds.list[0].ip.bytes[3], 2);
 
 	/* The second name fails too, and keeps its address. */
 	now.seed_names[1] = l.names[1] = now.seed_names[0];
 	seed_resolver_reload(&l, loop);
 	wait_for_queries(loop, &l);
-	assert_int_equal(now.seeds.n, 1);
+	assert_int_equal(now.seeds.count, 1);
 	assert_int_equal(changes, 1);
 
 	/* Another seed in its place does not inherit that address. */
 	now.seed_names[1].port++;
 	seed_resolver_reload(&l, loop);
 	wait_for_queries(loop, &l);
-	assert_int_equal(now.seeds.n, 0);
+	assert_int_equal(now.seeds.count, 0);
 
 	ev_loop_destroy(loop);
 	config_clear(&now);

@@ -39,7 +39,7 @@ static void another_node_reads_the_same_service(void **state)
 	struct definition of;
 
 	(void)state;
-	memset(d.network.b, 7, sizeof(d.network.b));
+	memset(d.network.bytes, 7, sizeof(d.network.bytes));
 	d.vips[0] = (struct service_vip){ ip_of("10.1.0.9"), { .len = 3, .bytes = { 1, 2, 3 } } };
 	d.vips[1] = (struct service_vip){ ip_of("fd01::9"), { .len = GRANT_BYTES_MAX } };
 	d.settings.ports[0] = (struct service_port){ IPPROTO_TCP, 8080, 80, false };
@@ -70,7 +70,7 @@ static void another_node_reads_the_same_change(void **state)
 	struct definition of;
 
 	(void)state;
-	memset(c.service.b, 9, sizeof(c.service.b));
+	memset(c.service.bytes, 9, sizeof(c.service.bytes));
 	c.settings.ports[0] = (struct service_port){ IPPROTO_TCP, 8080, 80, false };
 	text = service_edit_serialize(&c, &(struct node_id){ { 1 } }, NULL);
 	assert_non_null(text);

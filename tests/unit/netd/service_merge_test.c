@@ -17,7 +17,7 @@ static struct err err;
 
 struct merge_case {
 	const char *before, *after, *now;
-	int r;
+	int result;
 	const char *then;
 };
 
@@ -27,7 +27,7 @@ static void assert_merge(const struct merge_case *c)
 	AUTO_JSON json_t *after = json_of_text(c->after);
 	AUTO_JSON json_t *now = json_of_text(c->now);
 
-	assert_int_equal(service_merge_settings(before, after, now, &err), c->r);
+	assert_int_equal(service_merge_settings(before, after, now, &err), c->result);
 	if (c->then)
 		assert_json(now, c->then);
 	assert_json(before, c->before);

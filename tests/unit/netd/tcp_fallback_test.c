@@ -68,7 +68,7 @@ static int closed;
 
 static int setup(void **state)
 {
-	struct node_addr at = { .ip = { .family = AF_INET, .b = { 127, 0, 0, 1 } } };
+	struct node_addr at = { .ip = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } } };
 	struct sockaddr_storage s;
 	socklen_t len = node_addr_to_sockaddr(&at, &s);
 
@@ -98,7 +98,7 @@ static int teardown(void **state)
 static int connect_from(uint8_t host)
 {
 	const struct packet_addrs path = {
-		.from = { .ip = { .family = AF_INET, .b = { 192, 0, 2, host } }, .port = 5555 },
+		.from = { .ip = { .family = AF_INET, .bytes = { 192, 0, 2, host } }, .port = 5555 },
 	};
 	static const uint8_t ask[8] = { 'h', 'd', 'l', '1', CONN_TCP_FALLBACK, 0, 0xba, 0x12 };
 	uint8_t seen[SEEN_LEN];

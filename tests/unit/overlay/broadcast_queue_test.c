@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "overlay/members/broadcast-private.h"
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 /* A mock module whose items consist of a one-byte key and padding. */
 struct table {
@@ -39,7 +39,7 @@ static struct world *world_with(struct table *t, struct settings *set)
 	size_t i;
 
 	set->probe_interval = 1000 * 1000; /* no member is probed */
-	set->dead_probe = 1000 * 1000;
+	set->dead_probe_interval = 1000 * 1000;
 	w = world_new(set);
 	for (uint16_t n = 1; n <= 4; n++) {
 		struct person p = person_of(n);
@@ -48,7 +48,7 @@ static struct world *world_with(struct table *t, struct settings *set)
 	}
 	world_advance(w, w->now + 20 * 1000);
 	w->n_sent = 0;
-	broadcast_set_source(engine_broadcast_queue(w->e), BROADCAST_ROW,
+	broadcast_set_source(gossip_broadcast_queue(w->gossip), BROADCAST_ROW,
 			     (struct broadcast_source){ render, t });
 	for (i = 0; i < 64; i++)
 		t->len[i] = 100;
@@ -58,7 +58,8 @@ static struct world *world_with(struct table *t, struct settings *set)
 
 static void queue_item(struct world *w, uint32_t key, unsigned int limit)
 {
-	broadcast_enqueue(engine_broadcast_queue(w->e), 0, BROADCAST_ROW, key, limit, 3, w->now);
+	broadcast_enqueue(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW, key, limit, 3,
+			  w->now);
 }
 
 static void an_item_is_sent_at_once_and_up_to_its_limit(void **state)
@@ -74,7 +75,7 @@ static void an_item_is_sent_at_once_and_up_to_its_limit(void **state)
 	assert_int_equal(t.sends[5], 3);
 	world_advance(w, w->now + 1000);
 	assert_int_equal(t.sends[5], 8);
-	assert_int_equal(broadcast_queue_length(engine_broadcast_queue(w->e)), 0);
+	assert_int_equal(broadcast_queue_length(gossip_broadcast_queue(w->gossip)), 0);
 	world_free(w);
 }
 
@@ -100,8 +101,8 @@ static void all_members_of_a_small_scope_get_a_change_at_once(void **state)
 	struct world *w = world_with(&t, &set);
 
 	(void)state;
-	broadcast_enqueue(engine_broadcast_queue(w->e), 0, BROADCAST_ROW, 1, 4, BROADCAST_FANOUT,
-			  w->now);
+	broadcast_enqueue(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW, 1, 4,
+			  BROADCAST_FANOUT, w->now);
 	world_advance(w, w->now);
 	assert_int_equal(w->n_sent, 4);
 	world_free(w);
@@ -114,21 +115,21 @@ static void a_change_for_a_small_scope_does_not_wait_for_the_next_flush(void **s
 	struct world *w = world_with(&t, &set);
 
 	(void)state;
-	broadcast_enqueue(engine_broadcast_queue(w->e), 0, BROADCAST_ROW, 1, 30, BROADCAST_FANOUT,
-			  w->now);
+	broadcast_enqueue(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW, 1, 30,
+			  BROADCAST_FANOUT, w->now);
 	world_advance(w, w->now);
 	w->n_sent = 0;
 	w->now++;
-	broadcast_enqueue(engine_broadcast_queue(w->e), 0, BROADCAST_ROW, 2, 30, BROADCAST_FANOUT,
-			  w->now);
-	assert_true(engine_next_gossip_deadline(w->e) <= w->now);
+	broadcast_enqueue(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW, 2, 30,
+			  BROADCAST_FANOUT, w->now);
+	assert_true(gossip_next_deadline(w->gossip) <= w->now);
 	world_advance(w, w->now);
 	assert_int_equal(w->n_sent, 4);
 	assert_int_equal(t.sends[2], 4);
 	/* Retransmissions wait for the next flush. */
 	assert_int_equal(t.sends[1], 4);
 	queue_item(w, 3, 30);
-	assert_true(engine_next_gossip_deadline(w->e) > w->now);
+	assert_true(gossip_next_deadline(w->gossip) > w->now);
 	world_free(w);
 }
 
@@ -142,10 +143,10 @@ static void the_rate_of_changes_for_a_small_scope_is_limited(void **state)
 
 	(void)state;
 	for (begin = w->now; w->now < begin + 1000; w->now++) {
-		broadcast_enqueue(engine_broadcast_queue(w->e), 0, BROADCAST_ROW,
+		broadcast_enqueue(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW,
 				  (uint32_t)(w->now % 64), 1, BROADCAST_FANOUT, w->now);
 		w->n_sent = 0;
-		engine_run_gossip_timers(w->e, w->now);
+		gossip_run_timers(w->gossip, w->now);
 		sent += w->n_sent;
 	}
 	/* One second of burst plus one elapsed second, in datagrams of more than 100 bytes. */
@@ -162,11 +163,11 @@ static void with_ticks_an_item_waits_for_the_next_tick(void **state)
 
 	(void)state;
 	w->now += 37; /* between two ticks */
-	if (engine_next_gossip_deadline(w->e) <= w->now)
+	if (gossip_next_deadline(w->gossip) <= w->now)
 		w->now++;
 	queue_item(w, 5, 3);
-	assert_true(engine_next_gossip_deadline(w->e) > w->now);
-	assert_true(engine_next_gossip_deadline(w->e) <= w->now + 200);
+	assert_true(gossip_next_deadline(w->gossip) > w->now);
+	assert_true(gossip_next_deadline(w->gossip) <= w->now + 200);
 	world_free(w);
 }
 
@@ -181,7 +182,7 @@ static void the_least_sent_item_is_sent_first(void **state)
 	queue_item(w, 1, 6);
 	world_advance(w, w->now);
 	queue_item(w, 2, 6);
-	world_advance(w, engine_next_gossip_deadline(w->e));
+	world_advance(w, gossip_next_deadline(w->gossip));
 	assert_int_equal(t.sends[1], 3);
 	assert_int_equal(t.sends[2], 3);
 	world_free(w);
@@ -208,7 +209,7 @@ static void membership_fills_half_of_a_datagram_at_most(void **state)
 	for (uint32_t key = 0; key < 40; key++)
 		queue_item(w, key, 4);
 	out = (struct tlv_writer){ .buf = buf, .cap = sizeof(buf) };
-	broadcast_piggyback(engine_broadcast_queue(w->e), 0, &out);
+	broadcast_piggyback(gossip_broadcast_queue(w->gossip), 0, &out);
 
 	for (r = (struct tlv_reader){ buf, buf + out.len }; tlv_next(&r, &p) > 0;)
 		*(p.kind == TLV_CLAIM ? &members : &rows) += TLV_HEADER + p.len;
@@ -240,9 +241,9 @@ static void the_byte_rate_is_limited_and_old_items_are_dropped(void **state)
 	/* The burst is one second's budget, and the last datagram may exceed the remainder. */
 	assert_true(bytes <= 11 * set.gossip_rate + DATAGRAM_MAX);
 	assert_true(bytes > 9 * set.gossip_rate);
-	assert_true(broadcast_queue_length(engine_broadcast_queue(w->e)) > 0);
+	assert_true(broadcast_queue_length(gossip_broadcast_queue(w->gossip)) > 0);
 	world_advance(w, begin + BROADCAST_TTL_MS + BROADCAST_TTL_MS / 4 + 1000);
-	assert_int_equal(broadcast_queue_length(engine_broadcast_queue(w->e)), 0);
+	assert_int_equal(broadcast_queue_length(gossip_broadcast_queue(w->gossip)), 0);
 	world_free(w);
 }
 
@@ -256,11 +257,11 @@ static void a_deleted_item_leaves_the_queue(void **state)
 	queue_item(w, 1, 4);
 	queue_item(w, 2, 4);
 	t.len[1] = 0;
-	broadcast_cancel(engine_broadcast_queue(w->e), 0, BROADCAST_ROW, 2);
-	assert_int_equal(broadcast_queue_length(engine_broadcast_queue(w->e)), 1);
+	broadcast_cancel(gossip_broadcast_queue(w->gossip), 0, BROADCAST_ROW, 2);
+	assert_int_equal(broadcast_queue_length(gossip_broadcast_queue(w->gossip)), 1);
 	world_advance(w, w->now + 100);
 	assert_int_equal(w->n_sent, 0);
-	assert_int_equal(broadcast_queue_length(engine_broadcast_queue(w->e)), 0);
+	assert_int_equal(broadcast_queue_length(gossip_broadcast_queue(w->gossip)), 0);
 	world_free(w);
 }
 

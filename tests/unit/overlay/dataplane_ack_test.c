@@ -19,9 +19,9 @@ static const struct network_id network = { "a network" };
 
 static void attach_module(struct node *n)
 {
-	n->more = dataplane_ack_new(n->engine, n->rows);
+	n->more = dataplane_ack_new(n->gossip, n->rows);
 	assert_non_null(n->more);
-	assert_int_equal(engine_attach_module(n->engine, &dataplane_ack_ops, n->more, NULL), 0);
+	assert_int_equal(gossip_attach_module(n->gossip, &dataplane_ack_ops, n->more, NULL), 0);
 }
 
 static void detach_module(struct node *n)
@@ -83,7 +83,7 @@ static void the_owner_gets_an_acknowledgement_from_each_member(void **state)
 	(void)state;
 	assert_true(version() > 0 && !acked_by_all());
 	say(1, version());
-	assert_true(engine_next_gossip_deadline(nodes[1].engine) <= now);
+	assert_true(gossip_next_deadline(nodes[1].gossip) <= now);
 	run(STEP);
 	assert_true(heard() == 1 && !acked_by_all());
 	say(2, version());
@@ -127,25 +127,25 @@ static void inject_ack(const uint8_t *entries, pb_size_t len)
 
 	memcpy(m.entries.bytes, entries, len);
 	assert_true(tlv_put_protobuf(&w, TLV_DATAPLANE_ACK, row_Programmed_fields, &m));
-	engine_receive_gossip(nodes[0].engine, &o, buf, w.len, now);
+	gossip_receive(nodes[0].gossip, &o, buf, w.len, now);
 }
 
 static void an_invalid_acknowledgement_is_ignored(void **state)
 {
 	uint8_t entry[NETWORK_ID_LEN + 8];
-	uint64_t bad = engine_counters(nodes[0].engine)->bad_tlv;
+	uint64_t bad = gossip_counters(nodes[0].gossip)->bad_tlv;
 
 	(void)state;
-	memcpy(entry, network.b, NETWORK_ID_LEN);
+	memcpy(entry, network.bytes, NETWORK_ID_LEN);
 	put_le64(entry + NETWORK_ID_LEN, version() + 1); /* not published yet */
 	inject_ack(entry, sizeof(entry));
 	entry[0]++; /* a network without members */
 	put_le64(entry + NETWORK_ID_LEN, 0);
 	inject_ack(entry, sizeof(entry));
 	assert_int_equal(heard(), 0);
-	assert_true(engine_counters(nodes[0].engine)->bad_tlv == bad);
+	assert_true(gossip_counters(nodes[0].gossip)->bad_tlv == bad);
 	inject_ack(entry, sizeof(entry) - 1);
-	assert_true(engine_counters(nodes[0].engine)->bad_tlv == bad + 1);
+	assert_true(gossip_counters(nodes[0].gossip)->bad_tlv == bad + 1);
 }
 
 static void a_node_outside_the_network_sends_no_acknowledgement(void **state)

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 #include "lib/base/err.h"
 #include "overlay/base/bytes.h"
@@ -81,9 +81,9 @@ static void open_world(void)
 {
 	world = world_new(NULL);
 	world->store = store_record;
-	d = definitions_new(world->e);
+	d = definitions_new(world->gossip);
 	assert_non_null(d);
-	assert_int_equal(engine_attach_module(world->e, &definitions_ops, d, NULL), 0);
+	assert_int_equal(gossip_attach_module(world->gossip, &definitions_ops, d, NULL), 0);
 	for (uint16_t i = 0; i < PEOPLE; i++)
 		people[i] = person_of(i + 1);
 }
@@ -118,7 +118,7 @@ static void restart(void)
 	open_world();
 	for (unsigned int i = 0; i < n_kept; i++)
 		if (disk[i].len > 0)
-			engine_restore_record(world->e,
+			gossip_restore_record(world->gossip,
 					      &(struct record){ .kind = disk[i].kind,
 								.key = disk[i].key,
 								.key_len = DEFINITION_ID_LEN,
@@ -127,17 +127,17 @@ static void restart(void)
 }
 
 /* Build a definition signed by @p. */
-static struct engine_self self_of(const struct person *p)
+static struct gossip_self self_of(const struct person *p)
 {
-	struct engine_self self = { .name = "a-member" };
+	struct gossip_self self = { .name = "a-member" };
 
 	memcpy(self.key, p->key, sizeof(self.key));
-	world_hash(p->key, (const uint8_t *)self.name, strlen(self.name), self.admission);
+	world_hash(p->key, (const uint8_t *)self.name, strlen(self.name), self.certificate);
 
 	return self;
 }
 
-static struct signed_definition *defined_by(const struct person *p, const struct engine_self *self,
+static struct signed_definition *defined_by(const struct person *p, const struct gossip_self *self,
 					    const struct definition *of)
 {
 	const struct env env = { .ops = &world_ops, .ctx = world };
@@ -156,7 +156,7 @@ static struct signed_definition *network_of(const struct person *p, const char *
 					    uint64_t created)
 {
 	struct definition of = { .kind = DEFINITION_NETWORK, .created = created };
-	struct engine_self self = self_of(p);
+	struct gossip_self self = self_of(p);
 
 	(void)snprintf(of.name, sizeof(of.name), "%s", name);
 
@@ -169,7 +169,7 @@ static struct signed_definition *revoked_by(const struct person *p, uint8_t toke
 	const struct definition of = {
 		.kind = DEFINITION_REVOKED, .created = 1, .body = body, .body_len = sizeof(body)
 	};
-	struct engine_self self = self_of(p);
+	struct gossip_self self = self_of(p);
 
 	put_le32(body + TOKEN_ID_LEN, expires);
 
@@ -180,7 +180,7 @@ static struct removal *removed_by(const struct person *p, const struct definitio
 				  uint64_t now_s)
 {
 	const struct env env = { .ops = &world_ops, .ctx = world };
-	struct engine_self self = self_of(p);
+	struct gossip_self self = self_of(p);
 	const uint8_t *own = world->key;
 	struct removal *made;
 
@@ -196,11 +196,11 @@ static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 {
 	static uint8_t buf[WORLD_ROOM];
 	struct origin o = { .from = { .id = people[0].id, .addr = people[0].addr },
-			    .stream = true };
+			    .is_stream = true };
 	struct tlv_writer out = { .buf = buf, .cap = sizeof(buf) };
 
 	assert_true(tlv_put(&out, kind, bytes, len));
-	engine_receive_gossip(world->e, &o, buf, out.len, world->now);
+	gossip_receive(world->gossip, &o, buf, out.len, world->now);
 }
 
 static void receive_definition(const struct signed_definition *of)
@@ -271,13 +271,13 @@ static void a_new_definition_is_stored_and_sent_to_the_members(void **state)
 	world_advance(world, world->now + 1000);
 	(void)count_sent(TLV_DEFINITION);
 	id = add("web");
-	assert_int_equal(find_stored(RECORD_DEFINITION, id.b)->how, STORE_DURABLE);
+	assert_int_equal(find_stored(RECORD_DEFINITION, id.bytes)->how, STORE_DURABLE);
 	world_advance(world, world->now + 200);
 	assert_true(count_sent(TLV_DEFINITION) > 0);
-	assert_true(definitions_find_by_id(d, &id, &of) && of.wins && !of.removed);
+	assert_true(definitions_find_by_id(d, &id, &of) && of.holds_name && !of.removed);
 	assert_string_equal(of.name, "web");
 	assert_memory_equal(of.body, "body", of.body_len);
-	assert_true(node_id_equal(&of.author, engine_id(world->e)));
+	assert_true(node_id_equal(&of.author, gossip_node_id(world->gossip)));
 	assert_int_equal(world_events(world, EVENT_DEFINED), 1);
 	assert_true(name_resolves_to("web", &id));
 }
@@ -285,21 +285,21 @@ static void a_new_definition_is_stored_and_sent_to_the_members(void **state)
 static void a_removed_definition_does_not_return(void **state)
 {
 	struct definition_id id = add("web"), again;
-	struct kept was = *find_stored(RECORD_DEFINITION, id.b);
+	struct kept was = *find_stored(RECORD_DEFINITION, id.bytes);
 
 	(void)state;
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
 	assert_int_equal(world_events(world, EVENT_UNDEFINED), 1);
-	assert_int_equal(find_stored(RECORD_REMOVAL, id.b)->how, STORE_DURABLE);
-	assert_int_equal(find_stored(RECORD_DEFINITION, id.b)->len, 0);
+	assert_int_equal(find_stored(RECORD_REMOVAL, id.bytes)->how, STORE_DURABLE);
+	assert_int_equal(find_stored(RECORD_DEFINITION, id.bytes)->len, 0);
 	receive(TLV_DEFINITION, was.value, was.len);
 	assert_false(is_live(&id));
-	assert_int_equal(definitions_counters(d)->known, 1);
+	assert_int_equal(definitions_counters(d)->duplicates, 1);
 
 	again = add("web");
 	assert_false(definition_id_equal(&id, &again));
-	id.b[3] ^= 1;
+	id.bytes[3] ^= 1;
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), -ENOENT);
 }
 
@@ -370,7 +370,7 @@ static void a_full_disk_prevents_changes_of_definitions(void **state)
 	assert_true(definitions_root_hash(d) == root && is_live(&id));
 	assert_int_equal(world_events(world, EVENT_DEFINED) + world_events(world, EVENT_UNDEFINED),
 			 1);
-	assert_int_equal(definitions_counters(d)->unstored, 2);
+	assert_int_equal(definitions_counters(d)->store_failures, 2);
 }
 
 static void the_number_of_definitions_is_limited(void **state)
@@ -432,7 +432,7 @@ static void a_younger_definition_does_not_get_a_name_in_use(void **state)
 	(void)add("web");
 	young = network_of(&people[1], "web", 1001);
 	receive_definition(young);
-	assert_true(definitions_find_by_id(d, &young->def.id, &of) && !of.wins);
+	assert_true(definitions_find_by_id(d, &young->def.id, &of) && !of.holds_name);
 	assert_int_equal(world_events(world, EVENT_DEFINED), 2);
 	assert_int_equal(world_events(world, EVENT_NAME_LOST), 0);
 	free(young);
@@ -476,12 +476,12 @@ static void record_item(unsigned int at, uint8_t kind, const uint8_t *bytes, uin
 /* A network, or sometimes a revoked token, which a removal does not delete. */
 static struct signed_definition *random_item(const struct person *p)
 {
-	char name[] = { (char)('a' + engine_random(world->e, 5)), '\0' };
+	char name[] = { (char)('a' + gossip_random(world->gossip, 5)), '\0' };
 
-	if (engine_random(world->e, 5) == 0)
+	if (gossip_random(world->gossip, 5) == 0)
 		return revoked_by(p, (uint8_t)name[0], 100);
 
-	return network_of(p, name, 100 + engine_random(world->e, 3));
+	return network_of(p, name, 100 + gossip_random(world->gossip, 3));
 }
 
 /* Few names and timestamps, to cause many conflicts; every third is removed, some by two nodes. */
@@ -491,7 +491,7 @@ static void make_items(void)
 		struct signed_definition *of = random_item(&people[i % PEOPLE]);
 
 		record_item(i++, TLV_DEFINITION, of->bytes, of->len);
-		for (unsigned int n = engine_random(world->e, 3); n > 1 && i < THINGS; n--) {
+		for (unsigned int n = gossip_random(world->gossip, 3); n > 1 && i < THINGS; n--) {
 			struct removal *gone = removed_by(&people[n % PEOPLE], &of->def.id, 7);
 
 			record_item(i++, TLV_REMOVAL, gone->bytes, gone->len);
@@ -504,12 +504,12 @@ static void make_items(void)
 static void receive_in_random_order(unsigned int order[THINGS])
 {
 	for (unsigned int i = 0; i < THINGS; i++) {
-		unsigned int j = i + engine_random(world->e, THINGS - i), t = order[j];
+		unsigned int j = i + gossip_random(world->gossip, THINGS - i), t = order[j];
 
 		order[j] = order[i];
 		order[i] = t;
 		receive(things[t].kind, things[t].bytes, things[t].len);
-		if (engine_random(world->e, 4) == 0)
+		if (gossip_random(world->gossip, 4) == 0)
 			receive(things[t].kind, things[t].bytes, things[t].len);
 		world->n_events = 0;
 	}
@@ -557,7 +557,7 @@ static void changed_bytes_are_refused(void **state)
 				 .created = 7,
 				 .body = (const uint8_t *)"body",
 				 .body_len = 4 };
-	struct engine_self self = self_of(&people[0]);
+	struct gossip_self self = self_of(&people[0]);
 	struct signed_definition *good = defined_by(&people[0], &self, &of);
 	struct removal *gone = removed_by(&people[0], &good->def.id, 9);
 	uint8_t bytes[DEFINITION_SIGNED_MAX];
@@ -576,7 +576,8 @@ static void changed_bytes_are_refused(void **state)
 		receive(TLV_REMOVAL, gone->bytes, i);
 	}
 	assert_true(definitions_root_hash(d) == 0 && n_kept == 0);
-	assert_true(engine_counters(world->e)->forged + engine_counters(world->e)->bad_tlv ==
+	assert_true(gossip_counters(world->gossip)->forged +
+			    gossip_counters(world->gossip)->bad_tlv ==
 		    2U * (good->len + gone->len));
 	receive_definition(good);
 	assert_true(is_live(&good->def.id));
@@ -588,7 +589,7 @@ static void changed_bytes_are_refused(void **state)
 static void a_damaged_record_is_skipped(void **state)
 {
 	struct definition_id web = add("web"), db = add("db");
-	struct kept *k = find_stored(RECORD_DEFINITION, web.b);
+	struct kept *k = find_stored(RECORD_DEFINITION, web.bytes);
 
 	(void)state;
 	k->value[k->len / 2] ^= 1;
@@ -600,12 +601,12 @@ static void a_damaged_record_is_skipped(void **state)
 
 static void author_has_to_be_admitted(void **state)
 {
-	struct engine_self self = self_of(&people[0]);
+	struct gossip_self self = self_of(&people[0]);
 	struct definition of = { .kind = DEFINITION_NETWORK, .name = "web" };
 	struct signed_definition *bad;
 
 	(void)state;
-	self.admission[0] ^= 1;
+	self.certificate[0] ^= 1;
 	bad = defined_by(&people[0], &self, &of);
 	receive_definition(bad);
 	assert_false(is_live(&bad->def.id));
@@ -615,7 +616,7 @@ static void author_has_to_be_admitted(void **state)
 
 static void kind_of_a_later_version_is_kept(void **state)
 {
-	struct engine_self self = self_of(&people[0]);
+	struct gossip_self self = self_of(&people[0]);
 	struct definition of = { .kind = DEFINITION_KINDS };
 	struct signed_definition *without_name, *with_name;
 	uint64_t root;
@@ -642,8 +643,8 @@ static void a_removal_of_a_similar_id_removes_no_other_definition(void **state)
 	struct removal *of_first, *of_second;
 
 	(void)state;
-	like_first.b[DEFINITION_ID_LEN - 1] ^= 1;
-	like_second.b[DEFINITION_ID_LEN - 1] ^= 1;
+	like_first.bytes[DEFINITION_ID_LEN - 1] ^= 1;
+	like_second.bytes[DEFINITION_ID_LEN - 1] ^= 1;
 	of_first = removed_by(&people[1], &like_first, 0);
 	of_second = removed_by(&people[1], &like_second, 0);
 	receive_definition(first);
@@ -676,7 +677,7 @@ static int add_keyring_version(const struct keyring_version *o)
 static struct signed_definition *keyring_version_of(const struct person *p,
 						    const struct keyring_version *o)
 {
-	struct engine_self self = self_of(p);
+	struct gossip_self self = self_of(p);
 	uint8_t bytes[KEYRING_VERSION_LEN];
 	struct definition of = { .kind = DEFINITION_KEY_ORDER,
 				 .body = bytes,
@@ -694,7 +695,7 @@ static uint64_t keyring_version_numbers(void)
 	uint64_t numbers = 0;
 
 	for (uint32_t at = 0; definitions_next_of_kind(d, DEFINITION_KEY_ORDER, &at, &of);) {
-		assert_true(of.wins);
+		assert_true(of.holds_name);
 		numbers = numbers * 10 + get_le64(of.body);
 	}
 
@@ -728,7 +729,7 @@ static void the_highest_keyring_version_is_kept(void **state)
 	assert_int_equal(keyring_version_numbers(), 2);
 	receive_definition(latest);
 	assert_int_equal(keyring_version_numbers(), 3);
-	assert_int_equal(engine_counters(world->e)->forged, 1);
+	assert_int_equal(gossip_counters(world->gossip)->forged, 1);
 	assert_int_equal(definitions_remove(d, &latest->def.id, world->now, NULL), -EPERM);
 	free(bad);
 	free(later);
@@ -825,7 +826,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 		root[i] = definitions_root_hash(d);
 		definitions_set_clock(d, 1 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
 		assert_int_equal(definitions_counters(d)->removed, 0);
-		assert_true(find_stored(RECORD_DEFINITION, of->def.id.b)->len > 0);
+		assert_true(find_stored(RECORD_DEFINITION, of->def.id.bytes)->len > 0);
 		close_world();
 		n_kept = 0;
 		open_world();
@@ -900,13 +901,13 @@ static void revoked_token_is_kept_until_it_has_expired(void **state)
 	assert_int_equal(definitions_add(d, DEFINITION_REVOKED, NULL, body, sizeof(body), &id,
 					 world->now, NULL),
 			 0);
-	was = *find_stored(RECORD_DEFINITION, id.b);
+	was = *find_stored(RECORD_DEFINITION, id.bytes);
 	definitions_set_clock(d, 999, world->now);
 	assert_true(is_live(&id));
 	definitions_set_clock(d, 1000, world->now);
 	assert_false(is_live(&id));
 	assert_int_equal(world_events(world, EVENT_UNDEFINED), 1);
-	assert_int_equal(find_stored(RECORD_DEFINITION, id.b)->len, 0);
+	assert_int_equal(find_stored(RECORD_DEFINITION, id.bytes)->len, 0);
 	receive(TLV_DEFINITION, was.value, was.len);
 	assert_int_equal(definitions_counters(d)->expired, 1);
 	assert_true(definitions_root_hash(d) == 0);
@@ -978,7 +979,7 @@ static void a_large_definition_is_announced_and_sent_on_request(void **state)
 	for (unsigned int i = 0; i < world->n_sent; i++)
 		assert_null(find_tlv(&world->sent[i], TLV_DEFINITION));
 	assert_true(count_sent(TLV_DEFINITION_NEWS) > 0);
-	put_le64(want.ids.bytes, digest_of_id_and_state(id.b, 0));
+	put_le64(want.ids.bytes, digest_of_id_and_state(id.bytes, 0));
 	assert_true(tlv_put_protobuf(&out, TLV_DEFINITION_WANT, set_Want_fields, &want));
 	receive(TLV_DEFINITION_WANT, buf + TLV_HEADER, out.len - TLV_HEADER);
 	assert_true(world->n_sent == 1 && world->sent[0].stream &&
@@ -990,7 +991,7 @@ static void receive_announcement(const struct definition_id *id)
 {
 	definition_News m = definition_News_init_zero;
 
-	memcpy(m.definition, id->b, sizeof(m.definition));
+	memcpy(m.definition, id->bytes, sizeof(m.definition));
 	world_deliver(world, &people[0], TLV_DEFINITION_NEWS, definition_News_fields, &m);
 }
 

@@ -96,7 +96,7 @@ static void an_endpoint_row_makes_forwarding_entries(void **state)
 	assert_int_equal(n_told, 2);
 	assert_true(ip_equal(&find(DESIRED_FDB)->vtep, &vtep_low));
 	assert_int_equal(find(DESIRED_FDB)->mac[5], 7);
-	assert_int_equal(find(DESIRED_NEIGHBOUR)->ip.b[3], 7);
+	assert_int_equal(find(DESIRED_NEIGHBOUR)->ip.bytes[3], 7);
 	assert_int_equal(find(DESIRED_NEIGHBOUR)->mac[5], 7);
 
 	update_row(w, &low, endpoint(1, 8), false); /* the same row at another location */
@@ -104,7 +104,7 @@ static void an_endpoint_row_makes_forwarding_entries(void **state)
 	assert_int_equal(find(DESIRED_FDB)->mac[5], 8);
 	update_row(w, &low, endpoint(1, 8), true);
 	assert_int_equal(n_told, 0);
-	assert_int_equal(desired_fdb_counters(w)->claims, 0);
+	assert_int_equal(desired_fdb_counters(w)->candidates, 0);
 	desired_fdb_free(w);
 }
 
@@ -156,7 +156,7 @@ static struct row *presence(const struct network_id *of)
 {
 	struct row *r = row_create(&(struct row_content){ .kind = ROW_PRESENCE,
 							  .key_len = NETWORK_ID_LEN,
-							  .key = of->b },
+							  .key = of->bytes },
 				   1, false);
 
 	assert_non_null(r);
@@ -207,7 +207,7 @@ static void an_invalid_endpoint_row_is_counted(void **state)
 	(void)state;
 	assert_non_null(r);
 	update_row(w, &low, r, false);
-	assert_int_equal(desired_fdb_counters(w)->bad, 1);
+	assert_int_equal(desired_fdb_counters(w)->invalid_rows, 1);
 	assert_int_equal(n_told, 0);
 	desired_fdb_free(w);
 }
@@ -244,7 +244,7 @@ static void order_does_not_matter(void **state)
 	for (unsigned int i = 0; i < 3 * 4; i++)
 		update_row(w, owners[i / 4], endpoint((uint8_t)(i % 4), 0), true);
 	assert_int_equal(n_told, 0);
-	assert_int_equal(desired_fdb_counters(w)->claims, 0);
+	assert_int_equal(desired_fdb_counters(w)->candidates, 0);
 	desired_fdb_free(w);
 }
 

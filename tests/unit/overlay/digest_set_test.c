@@ -37,14 +37,14 @@ static void assert_matches_list(const struct digest_set *m, const uint64_t *plai
 			assert_int_equal(digest_set_find(m, plain[i]), i);
 	}
 	for (unsigned int i = 0; i < DIGEST_BUCKETS; i++)
-		ranges ^= m->range[i];
+		ranges ^= m->buckets[i];
 	assert_true(m->root == root && ranges == root);
 }
 
 static void only_the_digests_in_the_set_are_found(void **state)
 {
 	static uint64_t plain[HANDLES];
-	struct digest_set m = { .n = 0 };
+	struct digest_set m = { .n_handles = 0 };
 
 	(void)state;
 	assert_int_equal(digest_set_find(&m, 7), DIGEST_SET_NONE);

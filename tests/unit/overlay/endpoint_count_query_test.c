@@ -24,9 +24,9 @@ static uint32_t containers[NODES];
 
 static void attach_module(struct node *n)
 {
-	n->more = endpoint_counts_new(n->engine);
+	n->more = endpoint_counts_new(n->gossip);
 	assert_non_null(n->more);
-	assert_int_equal(engine_attach_module(n->engine, &endpoint_counts_ops, n->more, NULL), 0);
+	assert_int_equal(gossip_attach_module(n->gossip, &endpoint_counts_ops, n->more, NULL), 0);
 }
 
 static void detach_module(struct node *n)
@@ -37,7 +37,7 @@ static void detach_module(struct node *n)
 static void record_query(struct node *n, const struct event *ev)
 {
 	if (ev->kind == EVENT_COUNT_REQUEST)
-		asked[n->index] = *(const struct endpoint_count_request *)ev->more;
+		asked[n->index] = *(const struct endpoint_count_request *)ev->payload;
 }
 
 static int set_up_counts(void **state)
@@ -133,7 +133,7 @@ static void a_node_that_left_has_no_containers(void **state)
 	(void)state;
 	nodes[2].drops_input = true;
 	of = endpoint_count_start(nodes[0].more, &network, now);
-	engine_leave_cluster(nodes[2].engine, now);
+	gossip_leave_cluster(nodes[2].gossip, now);
 	run(1000);
 	assert_true(counted_of(of, 2)->answered);
 	assert_int_equal(counted_of(of, 2)->containers, 0);

@@ -40,7 +40,7 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 		.ips = { ip_of("10.1.0.5"), ip_of("fd01::5") },
 		.n_ips = 2,
 		.container = "0123456789abcdef",
-		.engine_id = "fedcba9876543210",
+		.engine_container_id = "fedcba9876543210",
 		.ifname = "eth0",
 		.names = { "web", "www" },
 		.n_names = 2,
@@ -55,7 +55,7 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 	assert_int_equal(t.n_ips, 2);
 	assert_true(ip_equal(&t.ips[0], &said.ips[0]) && ip_equal(&t.ips[1], &said.ips[1]));
 	assert_string_equal(t.container, said.container);
-	assert_string_equal(endpoint_get_id(&t), said.engine_id);
+	assert_string_equal(endpoint_get_id(&t), said.engine_container_id);
 	assert_string_equal(t.ifname, "eth0");
 	assert_int_equal(t.n_names, 2);
 	assert_string_equal(t.names[1], "www");
@@ -163,7 +163,7 @@ static void the_engine_id_yields_to_names_and_health(void **state)
 	(void)state;
 	for (size_t i = 0; i < said.n_names; i++)
 		snprintf(said.names[i], sizeof(said.names[i]), "%063d", 1);
-	snprintf(said.engine_id, sizeof(said.engine_id), "%064d", 1);
+	snprintf(said.engine_container_id, sizeof(said.engine_container_id), "%064d", 1);
 	row = row_of(&said);
 	assert_true(endpoint_decode_row(row, &t));
 	free(row);
@@ -183,7 +183,7 @@ static void an_invalid_engine_id_is_ignored(void **state)
 		struct endpoint_info sent = { .container = "e1" }, t;
 		struct row *row;
 
-		snprintf(sent.engine_id, sizeof(sent.engine_id), "%s", bad[i]);
+		snprintf(sent.engine_container_id, sizeof(sent.engine_container_id), "%s", bad[i]);
 		row = row_of(&sent);
 		assert_true(endpoint_decode_row(row, &t));
 		free(row);

@@ -22,8 +22,8 @@ static const struct frame_head head = {
 	.version = FRAME_VERSION,
 	.kind = FRAME_DATA,
 	.key_id = 0x04030201,
-	.boot = { { 0x10, 0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x17, 0x18, 0x19, 0x1a, 0x1b, 0x1c,
-		    0x1d, 0x1e, 0x1f } },
+	.boot_id = { { 0x10, 0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x17, 0x18, 0x19, 0x1a, 0x1b, 0x1c,
+		       0x1d, 0x1e, 0x1f } },
 	.counter = 0x0807060504030201,
 };
 
@@ -172,8 +172,8 @@ static void only_the_receiving_process_can_open_a_frame(void **state)
 	uint8_t frame[FRAME_MIN], back[FRAME_MIN];
 
 	(void)state;
-	restarted.boot.b[15] ^= 1;
-	neighbour.id.b[0] ^= 1;
+	restarted.boot_id.bytes[15] ^= 1;
+	neighbour.id.bytes[0] ^= 1;
 	frame_encrypt(&head, seed_of(1), &to, (const uint8_t *)"ping", 4, frame);
 	assert_int_equal(open_as(frame, FRAME_MIN, 1, seed_of(1), &restarted, back), -EBADMSG);
 	assert_int_equal(open_as(frame, FRAME_MIN, 1, seed_of(1), &neighbour, back), -EBADMSG);

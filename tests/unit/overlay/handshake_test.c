@@ -30,7 +30,7 @@ struct party {
 	struct identity identity;
 	uint8_t admission[NODE_SIG_LEN];
 	struct keyring ring;
-	struct handshake h;
+	struct handshake handshake;
 	struct handshake_self self;
 };
 
@@ -42,7 +42,7 @@ struct lab {
 	uint8_t m1[HANDSHAKE_INITIATION_LEN], m2[HANDSHAKE_RESPONDER_PROOF_LEN],
 		m3[HANDSHAKE_INITIATOR_PROOF_LEN], m4[HANDSHAKE_CREDENTIALS_LEN];
 	uint8_t got[NODE_SIG_LEN]; /* what the joiner received */
-	struct err e;
+	struct err err;
 	uint8_t seed; /* for the next handshake */
 };
 
@@ -59,7 +59,7 @@ static void make_party(struct lab *l, struct party *p, uint8_t n, const char *na
 static void make_member(struct lab *l, struct party *p)
 {
 	certificate_sign_membership(&l->cluster, p->identity.key, p->self.name, p->admission);
-	p->self.admission = p->admission;
+	p->self.certificate = p->admission;
 	keyring_apply_version(&p->ring, &l->order);
 	keyring_install_key(&p->ring, seed_of(100));
 }
@@ -74,7 +74,7 @@ static int set_up(void **state)
 	token_issue_for_join(&l.cluster, (const uint8_t *)"token-1", EXPIRES, &l.token);
 	make_party(&l, &l.admitter, 1, "founder");
 	make_member(&l, &l.admitter);
-	l.admitter.self.cluster = &l.cluster;
+	l.admitter.self.cluster_identity = &l.cluster;
 	make_party(&l, &l.joiner, 2, "web-1");
 	make_party(&l, &l.mallory, 3, "mallory");
 	make_member(&l, &l.mallory);
@@ -86,34 +86,36 @@ static int set_up(void **state)
 /* The handshake steps, each as performed by its side. */
 static void start(struct lab *l, struct party *p, const struct token *token)
 {
-	handshake_start(&p->h, &p->self, token, seed_of(++l->seed), l->m1);
+	handshake_start(&p->handshake, &p->self, token, seed_of(++l->seed), l->m1);
 }
 
 static int answer(struct lab *l, struct party *p)
 {
-	return handshake_respond(&p->h, &p->self, l->m1, sizeof(l->m1), NOW, seed_of(++l->seed),
-				 l->m2, &l->e);
+	return handshake_respond(&p->handshake, &p->self, l->m1, sizeof(l->m1), NOW,
+				 seed_of(++l->seed), l->m2, &l->err);
 }
 
 static int prove(struct lab *l, struct party *p)
 {
-	return handshake_prove_identity(&p->h, &p->self, l->m2, sizeof(l->m2), l->m3, &l->e);
+	return handshake_prove_identity(&p->handshake, &p->self, l->m2, sizeof(l->m2), l->m3,
+					&l->err);
 }
 
 static int check(struct lab *l, struct party *p)
 {
-	return handshake_verify_initiator(&p->h, &p->self, l->m3, sizeof(l->m3), &l->e);
+	return handshake_verify_initiator(&p->handshake, &p->self, l->m3, sizeof(l->m3), &l->err);
 }
 
 static int finish(struct lab *l, struct party *p)
 {
-	return handshake_finish(&p->h, &p->self, l->m4, sizeof(l->m4), l->got, &p->ring, &l->e);
+	return handshake_finish(&p->handshake, &p->self, l->m4, sizeof(l->m4), l->got, &p->ring,
+				&l->err);
 }
 
 static void assert_error(const struct lab *l, const char *text)
 {
-	if (!strstr(l->e.msg, text))
-		fail_msg("\"%s\" does not say \"%s\"", l->e.msg, text);
+	if (!strstr(l->err.msg, text))
+		fail_msg("\"%s\" does not say \"%s\"", l->err.msg, text);
 }
 
 /* ---- normal operation ------------------------------------------------------ */
@@ -126,11 +128,12 @@ static void a_token_gets_a_node_its_certificate_and_the_keys(void **state)
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
-	assert_memory_equal(l->joiner.h.peer_key, l->admitter.identity.key, NODE_KEY_LEN);
+	assert_memory_equal(l->joiner.handshake.peer_key, l->admitter.identity.key, NODE_KEY_LEN);
 	assert_int_equal(check(l, &l->admitter), 0);
-	assert_memory_equal(l->admitter.h.peer_key, l->joiner.identity.key, NODE_KEY_LEN);
-	assert_string_equal(l->admitter.h.peer_name, "web-1");
-	handshake_send_credentials(&l->admitter.h, &l->admitter.self, &l->admitter.ring, l->m4);
+	assert_memory_equal(l->admitter.handshake.peer_key, l->joiner.identity.key, NODE_KEY_LEN);
+	assert_string_equal(l->admitter.handshake.peer_name, "web-1");
+	handshake_send_credentials(&l->admitter.handshake, &l->admitter.self, &l->admitter.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), 0);
 	assert_true(certificate_verify_membership(l->cluster.key, l->joiner.identity.key, "web-1",
 						  l->got));
@@ -161,8 +164,9 @@ static void a_member_that_missed_a_rotation_gets_the_keys_by_its_identity(void *
 	assert_int_equal(answer(l, &l->mallory), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->mallory), 0);
-	assert_string_equal(l->mallory.h.peer_name, "web-1");
-	handshake_send_credentials(&l->mallory.h, &l->mallory.self, &l->mallory.ring, l->m4);
+	assert_string_equal(l->mallory.handshake.peer_name, "web-1");
+	handshake_send_credentials(&l->mallory.handshake, &l->mallory.self, &l->mallory.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), 0);
 	assert_non_null(keyring_get_primary_key(&l->joiner.ring, &id));
 	assert_int_equal(id, key_id(seed_of(101)));
@@ -182,7 +186,8 @@ static void the_joiner_notices_that_the_responder_lacks_a_key(void **state)
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->admitter), 0);
-	handshake_send_credentials(&l->admitter.h, &l->admitter.self, &l->admitter.ring, l->m4);
+	handshake_send_credentials(&l->admitter.handshake, &l->admitter.self, &l->admitter.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), 1);
 }
 
@@ -191,12 +196,13 @@ static void the_joiner_notices_that_the_responder_lacks_a_key(void **state)
 /* Run steps 1 to 4 between nodes that know that the cluster has a tunnel. */
 static void join_with_tunnel(struct lab *l)
 {
-	l->joiner.self.tunnel = l->admitter.self.tunnel = true;
+	l->joiner.self.has_tunnel = l->admitter.self.has_tunnel = true;
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->admitter), 0);
-	handshake_send_credentials(&l->admitter.h, &l->admitter.self, &l->admitter.ring, l->m4);
+	handshake_send_credentials(&l->admitter.handshake, &l->admitter.self, &l->admitter.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), 0);
 }
 
@@ -206,21 +212,23 @@ static void with_a_tunnel_each_side_sends_extra_data(void **state)
 	uint8_t out[5 + HANDSHAKE_EXTENSION_OVERHEAD], got[5];
 
 	join_with_tunnel(l);
-	assert_int_equal(handshake_encrypt_extension(&l->admitter.h, (const uint8_t *)"early", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->admitter.handshake,
+						     (const uint8_t *)"early", 5, out),
 			 -EBADMSG);
-	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"hello", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->joiner.handshake, (const uint8_t *)"hello",
+						     5, out),
 			 0);
-	assert_int_equal(handshake_decrypt_extension(&l->admitter.h, out, sizeof(out), got), 0);
+	assert_int_equal(handshake_decrypt_extension(&l->admitter.handshake, out, sizeof(out), got),
+			 0);
 	assert_memory_equal(got, "hello", 5);
-	assert_int_equal(handshake_encrypt_extension(&l->admitter.h, (const uint8_t *)"there", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->admitter.handshake,
+						     (const uint8_t *)"there", 5, out),
 			 0);
-	assert_int_equal(handshake_decrypt_extension(&l->joiner.h, out, sizeof(out), got), 0);
+	assert_int_equal(handshake_decrypt_extension(&l->joiner.handshake, out, sizeof(out), got),
+			 0);
 	assert_memory_equal(got, "there", 5);
-	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"again", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->joiner.handshake, (const uint8_t *)"again",
+						     5, out),
 			 -EBADMSG);
 }
 
@@ -229,19 +237,20 @@ static void the_wire_format_is_that_of_earlier_releases(void **state)
 {
 	struct lab *l = *state;
 	uint8_t out[5 + HANDSHAKE_EXTENSION_OVERHEAD], got[5];
-	char digest[2 * sizeof(l->joiner.h.transcript) + 1];
+	char digest[2 * sizeof(l->joiner.handshake.transcript) + 1];
 
 	join_with_tunnel(l);
-	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"hello", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->joiner.handshake, (const uint8_t *)"hello",
+						     5, out),
 			 0);
-	assert_int_equal(handshake_decrypt_extension(&l->admitter.h, out, sizeof(out), got), 0);
-	assert_int_equal(handshake_encrypt_extension(&l->admitter.h, (const uint8_t *)"there", 5,
-						     out),
+	assert_int_equal(handshake_decrypt_extension(&l->admitter.handshake, out, sizeof(out), got),
+			 0);
+	assert_int_equal(handshake_encrypt_extension(&l->admitter.handshake,
+						     (const uint8_t *)"there", 5, out),
 			 0);
 	/* The transcript is the hash of all six messages. */
-	sodium_bin2hex(digest, sizeof(digest), l->admitter.h.transcript,
-		       sizeof(l->admitter.h.transcript));
+	sodium_bin2hex(digest, sizeof(digest), l->admitter.handshake.transcript,
+		       sizeof(l->admitter.handshake.transcript));
 	assert_string_equal(digest,
 			    "662d53563bf9982faf71aceaf93a95bc5b423893de15653c6db8a60add94ba68");
 }
@@ -252,13 +261,13 @@ static void the_extra_tunnel_data_cannot_be_changed(void **state)
 	uint8_t out[5 + HANDSHAKE_EXTENSION_OVERHEAD], got[sizeof(out)];
 
 	join_with_tunnel(l);
-	assert_int_equal(handshake_encrypt_extension(&l->joiner.h, (const uint8_t *)"hello", 5,
-						     out),
+	assert_int_equal(handshake_encrypt_extension(&l->joiner.handshake, (const uint8_t *)"hello",
+						     5, out),
 			 0);
 	out[2] ^= 1;
-	assert_int_equal(handshake_decrypt_extension(&l->admitter.h, out, sizeof(out), got),
+	assert_int_equal(handshake_decrypt_extension(&l->admitter.handshake, out, sizeof(out), got),
 			 -EBADMSG);
-	assert_int_equal(handshake_decrypt_extension(&l->admitter.h, out,
+	assert_int_equal(handshake_decrypt_extension(&l->admitter.handshake, out,
 						     HANDSHAKE_EXTENSION_OVERHEAD - 1, got),
 			 -EBADMSG);
 }
@@ -267,7 +276,7 @@ static void a_release_without_tunnels_is_refused(void **state)
 {
 	struct lab *l = *state;
 
-	l->admitter.self.tunnel = true;
+	l->admitter.self.has_tunnel = true;
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), -EPROTONOSUPPORT);
 	assert_error(l, "this cluster has a tunnel");
@@ -280,7 +289,7 @@ static void an_invalid_token_is_refused_and_the_joiner_gets_the_reason(void **st
 {
 	struct lab *l = *state;
 	static const struct {
-		int r;
+		int result;
 		const char *admitter, *joiner;
 	} cases[] = {
 		{ -EKEYEXPIRED, "it expired at", "has expired according to its clock" },
@@ -299,11 +308,11 @@ static void an_invalid_token_is_refused_and_the_joiner_gets_the_reason(void **st
 		start(l, &l->joiner, &t);
 		l->m1[0] = i == 2 ? 9 : l->m1[0];
 		r = answer(l, i == 1 ? &l->mallory : &l->admitter);
-		assert_int_equal(r, cases[i].r);
+		assert_int_equal(r, cases[i].result);
 		assert_error(l, cases[i].admitter);
-		handshake_refuse(&l->admitter.h, handshake_refusal_from_errno(r), refusal);
-		assert_int_equal(handshake_prove_identity(&l->joiner.h, &l->joiner.self, refusal,
-							  sizeof(refusal), l->m3, &l->e),
+		handshake_refuse(&l->admitter.handshake, handshake_refusal_from_errno(r), refusal);
+		assert_int_equal(handshake_prove_identity(&l->joiner.handshake, &l->joiner.self,
+							  refusal, sizeof(refusal), l->m3, &l->err),
 				 -ECONNREFUSED);
 		assert_error(l, "unverified");
 		assert_error(l, cases[i].joiner);
@@ -318,8 +327,8 @@ static void a_refusal_from_a_newer_version_is_handled(void **state)
 		uint8_t refusal[HANDSHAKE_REFUSAL_LEN] = { 1, (uint8_t)why };
 
 		start(l, &l->joiner, &l->token);
-		assert_int_equal(handshake_prove_identity(&l->joiner.h, &l->joiner.self, refusal,
-							  sizeof(refusal), l->m3, &l->e),
+		assert_int_equal(handshake_prove_identity(&l->joiner.handshake, &l->joiner.self,
+							  refusal, sizeof(refusal), l->m3, &l->err),
 				 why == REFUSED_ELSEWHERE ? -EADDRINUSE : -ECONNREFUSED);
 	}
 	assert_error(l, "an unknown reason");
@@ -335,8 +344,8 @@ static void a_fake_admitter_without_the_secret_is_refused(void **state)
 	struct party fake = { 0 };
 
 	make_party(l, &fake, 66, "founder");
-	fake.self.admission = l->admitter.admission;
-	fake.self.cluster = &rogue;
+	fake.self.certificate = l->admitter.admission;
+	fake.self.cluster_identity = &rogue;
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &fake), 0);
 	assert_int_equal(prove(l, &l->joiner), -EKEYREJECTED);
@@ -350,8 +359,8 @@ static void a_fake_admitter_with_the_secret_is_refused(void **state)
 	struct party fake = { 0 };
 
 	make_party(l, &fake, 66, "founder");
-	fake.self.admission = l->admitter.admission;
-	fake.self.cluster = &l->cluster; /* only to give the attacker the token's secret */
+	fake.self.certificate = l->admitter.admission;
+	fake.self.cluster_identity = &l->cluster; /* only to give the attacker the token's secret */
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &fake), 0);
 	assert_int_equal(prove(l, &l->joiner), -EKEYREJECTED);
@@ -364,13 +373,14 @@ static void a_member_with_the_secret_cannot_admit_a_node(void **state)
 	struct lab *l = *state;
 	struct identity rogue = identity_of(66);
 
-	l->mallory.self.cluster = &l->cluster; /* for the secret */
+	l->mallory.self.cluster_identity = &l->cluster; /* for the secret */
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->mallory), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->mallory), 0);
-	l->mallory.self.cluster = &rogue;
-	handshake_send_credentials(&l->mallory.h, &l->mallory.self, &l->mallory.ring, l->m4);
+	l->mallory.self.cluster_identity = &rogue;
+	handshake_send_credentials(&l->mallory.handshake, &l->mallory.self, &l->mallory.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), -EKEYREJECTED);
 	assert_error(l, "is not signed by the cluster");
 	assert_int_equal(l->joiner.ring.version.number, 0);
@@ -392,7 +402,7 @@ static void a_joiner_refuses_keys_without_its_clusters_keyring_version(void **st
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->admitter), 0);
-	handshake_send_credentials(&l->admitter.h, &l->admitter.self, &chosen, l->m4);
+	handshake_send_credentials(&l->admitter.handshake, &l->admitter.self, &chosen, l->m4);
 	assert_int_equal(finish(l, &l->joiner), -EKEYREJECTED);
 	assert_error(l, "keyring version is not signed");
 	assert_int_equal(l->joiner.ring.version.number, 0);
@@ -453,8 +463,9 @@ static void no_bit_can_be_changed_in_transit(void **state)
 			*at ^= step == 2 ? mask : 0;
 			refused = refused || check(l, &l->admitter) < 0;
 			if (!refused)
-				handshake_send_credentials(&l->admitter.h, &l->admitter.self,
-							   &l->admitter.ring, l->m4);
+				handshake_send_credentials(&l->admitter.handshake,
+							   &l->admitter.self, &l->admitter.ring,
+							   l->m4);
 			*at ^= step == 3 ? mask : 0;
 			assert_true(refused || finish(l, &l->joiner) < 0);
 		}
@@ -532,7 +543,7 @@ static void a_non_member_gets_no_keys(void **state)
 	struct lab *l = *state;
 
 	/* With another node's certificate, */
-	l->joiner.self.admission = l->mallory.admission;
+	l->joiner.self.certificate = l->mallory.admission;
 	start(l, &l->joiner, NULL);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
@@ -579,7 +590,8 @@ static void older_keys_do_not_replace_newer_ones(void **state)
 	assert_int_equal(answer(l, &l->mallory), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
 	assert_int_equal(check(l, &l->mallory), 0);
-	handshake_send_credentials(&l->mallory.h, &l->mallory.self, &l->mallory.ring, l->m4);
+	handshake_send_credentials(&l->mallory.handshake, &l->mallory.self, &l->mallory.ring,
+				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), -ESTALE);
 	assert_error(l, "ask another member");
 	assert_int_equal(l->joiner.ring.version.number, next.number);
@@ -610,13 +622,15 @@ static void a_message_of_another_length_is_refused(void **state)
 
 	for (size_t len = 0; len < sizeof(msg); len++) {
 		if (len < HANDSHAKE_INITIATION_LEN)
-			assert_int_equal(handshake_respond(&l->admitter.h, &l->admitter.self, msg,
-							   len, NOW, seed_of(9), l->m2, NULL),
+			assert_int_equal(handshake_respond(&l->admitter.handshake,
+							   &l->admitter.self, msg, len, NOW,
+							   seed_of(9), l->m2, NULL),
 					 -EBADMSG);
 		start(l, &l->joiner, &l->token);
 		if (len != HANDSHAKE_RESPONDER_PROOF_LEN && len != HANDSHAKE_REFUSAL_LEN)
-			assert_int_equal(handshake_prove_identity(&l->joiner.h, &l->joiner.self,
-								  msg, len, l->m3, NULL),
+			assert_int_equal(handshake_prove_identity(&l->joiner.handshake,
+								  &l->joiner.self, msg, len, l->m3,
+								  NULL),
 					 -EBADMSG);
 	}
 }
@@ -629,8 +643,8 @@ static void the_first_message_reveals_nothing_about_the_secret(void **state)
 	struct token other = l->token;
 
 	memset(other.secret, 0, sizeof(other.secret));
-	handshake_start(&l->joiner.h, &l->joiner.self, &l->token, seed_of(1), with);
-	handshake_start(&l->joiner.h, &l->joiner.self, &other, seed_of(1), l->m1);
+	handshake_start(&l->joiner.handshake, &l->joiner.self, &l->token, seed_of(1), with);
+	handshake_start(&l->joiner.handshake, &l->joiner.self, &other, seed_of(1), l->m1);
 	assert_memory_equal(with, l->m1, sizeof(with));
 }
 
@@ -640,12 +654,14 @@ static void secrets_do_not_outlive_their_step(void **state)
 
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
-	assert_null(
-		memmem(&l->admitter.h, sizeof(l->admitter.h), l->token.secret, TOKEN_SECRET_LEN));
+	assert_null(memmem(&l->admitter.handshake, sizeof(l->admitter.handshake), l->token.secret,
+			   TOKEN_SECRET_LEN));
 	assert_int_equal(prove(l, &l->joiner), 0);
-	assert_null(memmem(&l->joiner.h, sizeof(l->joiner.h), l->token.secret, TOKEN_SECRET_LEN));
-	handshake_wipe(&l->joiner.h);
-	assert_true(sodium_is_zero((const uint8_t *)&l->joiner.h, sizeof(l->joiner.h)));
+	assert_null(memmem(&l->joiner.handshake, sizeof(l->joiner.handshake), l->token.secret,
+			   TOKEN_SECRET_LEN));
+	handshake_wipe(&l->joiner.handshake);
+	assert_true(
+		sodium_is_zero((const uint8_t *)&l->joiner.handshake, sizeof(l->joiner.handshake)));
 }
 
 /* Print the admitter's time per join. */
@@ -666,8 +682,8 @@ static void the_time_of_a_handshake_is_printed(void **state)
 		assert_int_equal(prove(l, &l->joiner), 0);
 		t = microseconds();
 		assert_int_equal(check(l, &l->admitter), 0);
-		handshake_send_credentials(&l->admitter.h, &l->admitter.self, &l->admitter.ring,
-					   l->m4);
+		handshake_send_credentials(&l->admitter.handshake, &l->admitter.self,
+					   &l->admitter.ring, l->m4);
 		in_rest += microseconds() - t;
 		assert_int_equal(finish(l, &l->joiner), 0);
 	}

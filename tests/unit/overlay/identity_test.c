@@ -118,7 +118,7 @@ static void an_id_is_the_hash_of_the_key(void **state)
 	from_hex("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a", key,
 		 sizeof(key));
 	node_id_of_key(key, &id);
-	assert_hex_equal(id.b, sizeof(id.b), "b12bba4734266611b3a83dae503ea996");
+	assert_hex_equal(id.bytes, sizeof(id.bytes), "b12bba4734266611b3a83dae503ea996");
 }
 
 static void a_signature_binds_key_message_and_purpose(void **state)

@@ -26,13 +26,13 @@ static void ignore_peer(void *self, const struct origin *o, bool equal, ms_t at)
 }
 
 static const struct module_ops table_ops = { .name = "table",
-					     .root = any_root,
+					     .digest = any_root,
 					     .on_peer_digest = ignore_peer };
 
 static void attach_tables(struct node *n)
 {
 	for (int i = 0; i < 2; i++)
-		assert_int_equal(engine_attach_module(n->engine, &table_ops, n, NULL), 0);
+		assert_int_equal(gossip_attach_module(n->gossip, &table_ops, n, NULL), 0);
 }
 
 static int set_up_tables(void **state)

@@ -78,7 +78,7 @@ static void the_error_for_an_invalid_token_names_the_reason(void **state)
 	const struct {
 		const char *text;
 		uint64_t now;
-		int r;
+		int result;
 		const char *says;
 	} cases[] = {
 		{ "", 0, -EINVAL, "has to begin with" },
@@ -112,7 +112,8 @@ static void the_error_for_an_invalid_token_names_the_reason(void **state)
 		struct token got = { .expires = 7 };
 		struct err e;
 
-		assert_int_equal(token_parse(cases[i].text, cases[i].now, &got, &e), cases[i].r);
+		assert_int_equal(token_parse(cases[i].text, cases[i].now, &got, &e),
+				 cases[i].result);
 		assert_non_null(strstr(e.msg, cases[i].says));
 		assert_int_equal(got.expires, 7);
 	}

@@ -18,14 +18,14 @@
 
 /* Key n is seed_of(n); only one result is valid at a time. */
 struct key {
-	uint8_t b[FRAME_KEY_LEN];
+	uint8_t bytes[FRAME_KEY_LEN];
 };
 
 static struct key key_of(uint8_t n)
 {
 	struct key k;
 
-	memcpy(k.b, seed_of(n), sizeof(k.b));
+	memcpy(k.bytes, seed_of(n), sizeof(k.bytes));
 
 	return k;
 }
@@ -41,7 +41,7 @@ static struct keyring_version first_version(void)
 	struct key k = key_of(1);
 	struct keyring_version o;
 
-	keyring_version_init(&o, &cluster, k.b);
+	keyring_version_init(&o, &cluster, k.bytes);
 
 	return o;
 }
@@ -52,7 +52,7 @@ static struct keyring_version then_add(const struct keyring_version *last, uint8
 	struct key k = key_of(n);
 	struct keyring_version o;
 
-	assert_int_equal(keyring_version_add_key(last, &cluster, k.b, &o, NULL), 0);
+	assert_int_equal(keyring_version_add_key(last, &cluster, k.bytes, &o, NULL), 0);
 
 	return o;
 }
@@ -208,7 +208,7 @@ static void no_bit_of_a_keyring_version_can_be_changed(void **state)
 static void an_invalid_keyring_version_with_a_valid_signature_is_refused(void **state)
 {
 	static const struct {
-		uint8_t number, n, primary, twice;
+		uint8_t number, n_keys, primary, twice;
 	} cases[] = { { 0, 1, 0, 0 },
 		      { 1, 0, 0, 0 },
 		      { 1, KEYRING_MAX + 1, 0, 0 },
@@ -222,7 +222,7 @@ static void an_invalid_keyring_version_with_a_valid_signature_is_refused(void **
 		uint8_t b[KEYRING_VERSION_LEN] = { 0 };
 
 		put_le64(b, cases[i].number);
-		b[8] = cases[i].n;
+		b[8] = cases[i].n_keys;
 		b[9] = cases[i].primary;
 		memset(b + 16, 0x55, KEY_HASH_LEN);
 		memset(b + 32, cases[i].twice ? 0x55 : 0, KEY_HASH_LEN);
@@ -309,9 +309,9 @@ static void removed_keys_are_wiped(void **state)
 
 	(void)state;
 	keyring_apply_version(&r, &first);
-	keyring_install_key(&r, key.b);
+	keyring_install_key(&r, key.bytes);
 	assert_int_equal(keyring_apply_version(&r, &last), 1);
-	assert_null(memmem(&r, sizeof(r), key.b, sizeof(key.b)));
+	assert_null(memmem(&r, sizeof(r), key.bytes, sizeof(key.bytes)));
 	assert_null(keyring_get_primary_key(&r, &id));
 }
 

@@ -15,7 +15,7 @@
 #include "overlay/blocks/forget-record.h"
 #include "overlay/rows/row.h"
 #include "overlay/rows/row.pb.h"
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 static const struct env env_of_nobody = { .ops = &world_ops };
 
@@ -90,7 +90,7 @@ static void fields_out_of_their_range_are_refused(void **state)
 		uint8_t ip[16];
 		pb_size_t ip_len;
 		uint32_t port, protocol;
-		int r;
+		int result;
 	} cases[] = {
 		{ "a", { 10, 0, 0, 1 }, 4, 7946, 1, 0 },
 		{ "a-9", { 0xfd, 1 }, 16, 65535, 2, 0 },
@@ -118,7 +118,7 @@ static void fields_out_of_their_range_are_refused(void **state)
 
 		memcpy(m.ip.bytes, cases[i].ip, sizeof(m.ip.bytes));
 		(void)snprintf(m.name, sizeof(m.name), "%s", cases[i].name);
-		assert_int_equal(read_message(w, &p, m), cases[i].r);
+		assert_int_equal(read_message(w, &p, m), cases[i].result);
 	}
 	world_free(w);
 }
@@ -247,11 +247,11 @@ static void tlvs_of_a_newer_version_are_skipped(void **state)
 	struct origin o = { .from = { .id = p.id, .addr = p.addr } };
 
 	(void)state;
-	engine_receive_gossip(w->e, &o, message, sizeof(message), w->now);
-	assert_int_equal(engine_counters(w->e)->unknown_tlv, 2);
-	assert_int_equal(engine_counters(w->e)->bad_message, 0);
-	engine_receive_gossip(w->e, &o, message, sizeof(message) - 1, w->now);
-	assert_int_equal(engine_counters(w->e)->bad_message, 1);
+	gossip_receive(w->gossip, &o, message, sizeof(message), w->now);
+	assert_int_equal(gossip_counters(w->gossip)->unknown_tlv, 2);
+	assert_int_equal(gossip_counters(w->gossip)->bad_message, 0);
+	gossip_receive(w->gossip, &o, message, sizeof(message) - 1, w->now);
+	assert_int_equal(gossip_counters(w->gossip)->bad_message, 1);
 	world_free(w);
 }
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 static struct member_version alive(uint32_t generation, uint32_t incarnation)
 {
@@ -28,7 +28,7 @@ static struct member_version dead(uint32_t generation, uint32_t incarnation)
 static void shuffle(struct world *w, struct member_version *s, unsigned int n)
 {
 	for (; n > 1; n--) {
-		unsigned int j = engine_random(w->e, n);
+		unsigned int j = gossip_random(w->gossip, n);
 		struct member_version swap = s[n - 1];
 
 		s[n - 1] = s[j];
@@ -43,7 +43,7 @@ static uint64_t root_after(struct world *w, const struct person *p, const struct
 	for (unsigned int i = 0; i < 2 * n; i++)
 		world_claim(w, p, &p->id, s[i % n], NULL);
 
-	return members_root_hash(engine_members(w->e));
+	return members_root_hash(gossip_members(w->gossip));
 }
 
 static void claims_in_any_order_converge(void **state)
@@ -87,9 +87,11 @@ static void the_live_members_are_picked_among_many_that_have_left(void **state)
 		world_claim(w, &p, &p.id, (struct member_version){ 1, 0, MEMBER_LEFT }, NULL);
 	}
 	for (int round = 0; round < 100; round++) {
-		assert_int_equal(members_pick_random_alive(engine_members(w->e), 3, NULL, picked),
+		assert_int_equal(members_pick_random_alive(gossip_members(w->gossip), 3, NULL,
+							   picked),
 				 2);
-		assert_int_equal(members_pick_random_alive(engine_members(w->e), 1, &a.id, picked),
+		assert_int_equal(members_pick_random_alive(gossip_members(w->gossip), 1, &a.id,
+							   picked),
 				 1);
 		assert_true(node_id_equal(&picked[0].id, &b.id));
 	}
@@ -105,7 +107,7 @@ static void a_claim_about_an_unknown_id_is_counted_and_ignored(void **state)
 	world_join(w, &p);
 	world_claim(w, &p, &stranger.id, alive(1, 0), NULL);
 	assert_int_equal(world_state(w, &stranger), -1);
-	assert_int_equal(engine_counters(w->e)->unknown_member, 1);
+	assert_int_equal(gossip_counters(w->gossip)->unknown_member, 1);
 	world_free(w);
 }
 
@@ -119,7 +121,7 @@ static void a_forged_profile_is_counted_and_ignored(void **state)
 	made->bytes[made->len - 1] ^= 1; /* of the signature */
 	world_claim(w, &p, &p.id, alive(1, 0), made);
 	assert_int_equal(world_state(w, &p), -1);
-	assert_int_equal(engine_counters(w->e)->forged, 1);
+	assert_int_equal(gossip_counters(w->gossip)->forged, 1);
 	member_profile_free(made);
 	world_free(w);
 }
@@ -142,7 +144,7 @@ static void a_suspicion_of_this_node_is_refuted_with_a_higher_incarnation(void *
 {
 	struct person p = person_of(1), me = person_of(0);
 	struct world *w = world_new(NULL);
-	const struct member *self = members_at(engine_members(w->e), MEMBER_SELF);
+	const struct member *self = members_at(gossip_members(w->gossip), MEMBER_SELF);
 	const struct tlv *claim = NULL;
 	member_Claim c = member_Claim_init_zero;
 
@@ -159,7 +161,7 @@ static void a_suspicion_of_this_node_is_refuted_with_a_higher_incarnation(void *
 		claim = find_tlv(&w->sent[i], TLV_CLAIM);
 	assert_non_null(claim);
 	assert_true(tlv_decode_protobuf(claim, member_Claim_fields, &c));
-	assert_memory_equal(c.id, me.id.b, NODE_ID_LEN);
+	assert_memory_equal(c.id, me.id.bytes, NODE_ID_LEN);
 	assert_int_equal(c.incarnation, 5);
 	world_free(w);
 }
@@ -174,7 +176,7 @@ static void an_old_suspicion_of_this_node_changes_nothing(void **state)
 	world_claim(w, &p, &me.id, suspect(1, 4), NULL);
 	world_claim(w, &p, &me.id, suspect(1, 3), NULL);
 	world_claim(w, &p, &me.id, dead(0, 90), NULL);
-	assert_int_equal(members_at(engine_members(w->e), MEMBER_SELF)->incarnation, 5);
+	assert_int_equal(members_at(gossip_members(w->gossip), MEMBER_SELF)->incarnation, 5);
 	world_free(w);
 }
 
@@ -190,7 +192,7 @@ static void a_claim_that_cannot_be_refuted_needs_a_new_generation(void **state)
 	assert_int_equal(world_events(w, EVENT_ID_TAKEN), 0);
 	world_claim(w, &p, &me.id, suspect(1, UINT32_MAX - 1), NULL);
 	assert_int_equal(world_events(w, EVENT_ID_TAKEN), 1);
-	assert_int_equal(members_at(engine_members(w->e), MEMBER_SELF)->incarnation,
+	assert_int_equal(members_at(gossip_members(w->gossip), MEMBER_SELF)->incarnation,
 			 UINT32_MAX - 1);
 	world_free(w);
 }
@@ -207,7 +209,7 @@ static void a_newer_generation_of_this_node_is_an_alarm_and_not_refuted(void **s
 	assert_int_equal(world_events(w, EVENT_ID_TAKEN), 0); /* anyone could send this claim */
 	world_claim(w, &p, &me.id, suspect(2, 0), clone);
 	assert_int_equal(world_events(w, EVENT_ID_TAKEN), 1);
-	assert_int_equal(members_at(engine_members(w->e), MEMBER_SELF)->incarnation, 0);
+	assert_int_equal(members_at(gossip_members(w->gossip), MEMBER_SELF)->incarnation, 0);
 	member_profile_free(clone);
 	world_free(w);
 }
@@ -221,14 +223,14 @@ static void a_dead_member_rejoins_with_a_newer_generation(void **state)
 	(void)state;
 	world_join(w, &p);
 	world_claim(w, &p, &p.id, dead(1, 3), NULL);
-	assert_int_equal(members_alive_count(engine_members(w->e)), 1);
+	assert_int_equal(members_alive_count(gossip_members(w->gossip)), 1);
 	world_claim(w, &p, &p.id, alive(1, 3), NULL);
 	assert_int_equal(world_state(w, &p), MEMBER_DEAD);
 
 	/* Only the profile counts, whatever state the enclosing claim has. */
 	world_claim(w, &p, &p.id, dead(1, 3), again);
 	assert_int_equal(world_state(w, &p), MEMBER_ALIVE);
-	assert_int_equal(members_alive_count(engine_members(w->e)), 2);
+	assert_int_equal(members_alive_count(gossip_members(w->gossip)), 2);
 	assert_int_equal(world_events(w, EVENT_MEMBER_JOINED), 2);
 	member_profile_free(again);
 	world_free(w);
@@ -312,7 +314,7 @@ static void a_member_that_left_does_not_return_in_the_same_generation(void **sta
 
 /* Records stored by one run, to be restored by the next. */
 static struct kept {
-	struct record r;
+	struct record record;
 	uint8_t key[NODE_ID_LEN], value[DATAGRAM_PAYLOAD];
 } kept[4];
 static unsigned int n_kept;
@@ -324,11 +326,11 @@ static int store_record(struct world *w, const struct record *r, enum durability
 	(void)w;
 	(void)how;
 	assert_true(n_kept <= 4 && r->key_len == sizeof(k->key) && r->len <= sizeof(k->value));
-	k->r = *r;
+	k->record = *r;
 	memcpy(k->key, r->key, r->key_len);
 	memcpy(k->value, r->value, r->len);
-	k->r.key = k->key;
-	k->r.value = k->value;
+	k->record.key = k->key;
+	k->record.value = k->value;
 
 	return 0;
 }
@@ -347,10 +349,10 @@ static void a_restarted_node_knows_which_member_has_left(void **state)
 	/* In either order. */
 	for (unsigned int first = 0; first < 2; first++) {
 		next = world_new(NULL);
-		engine_restore_record(next->e, &kept[first].r);
-		engine_restore_record(next->e, &kept[1 - first].r);
+		gossip_restore_record(next->gossip, &kept[first].record);
+		gossip_restore_record(next->gossip, &kept[1 - first].record);
 		assert_int_equal(world_state(next, &p), MEMBER_LEFT);
-		assert_int_equal(members_alive_count(engine_members(next->e)), 1);
+		assert_int_equal(members_alive_count(gossip_members(next->gossip)), 1);
 		world_free(next);
 	}
 }
@@ -367,8 +369,8 @@ static void a_renamed_profile_replaces_the_old_one(void **state)
 	world_join(w, &p);
 	world_claim(w, &p, &p.id, alive(1, 0), renamed);
 	world_claim(w, &p, &p.id, alive(1, 0), old);
-	slot = members_find(engine_members(w->e), &p.id);
-	assert_string_equal(members_at(engine_members(w->e), slot)->profile->name, "renamed");
+	slot = members_find(gossip_members(w->gossip), &p.id);
+	assert_string_equal(members_at(gossip_members(w->gossip), slot)->profile->name, "renamed");
 	assert_int_equal(world_events(w, EVENT_MEMBER_CHANGED), 1);
 	member_profile_free(renamed);
 	member_profile_free(old);
@@ -382,20 +384,20 @@ static void a_forgotten_member_is_deleted_with_its_suspicion(void **state)
 	uint64_t before;
 
 	(void)state;
-	before = members_root_hash(engine_members(w->e));
+	before = members_root_hash(gossip_members(w->gossip));
 	world_join(w, &p);
 	world_join(w, &q);
 	world_claim(w, &q, &p.id, suspect(1, 0), NULL);
 	world_claim(w, &p, &q.id, suspect(1, 0), NULL);
-	members_forget(engine_members(w->e), &p.id, 0,
+	members_forget(gossip_members(w->gossip), &p.id, 0,
 		       w->now); /* from an older generation: ignored */
 	assert_int_equal(world_state(w, &p), MEMBER_SUSPECT);
-	members_forget(engine_members(w->e), &p.id, 1, w->now);
+	members_forget(gossip_members(w->gossip), &p.id, 1, w->now);
 	assert_int_equal(world_state(w, &p), -1);
 	world_claim(w, &q, &q.id, alive(1, 1), NULL); /* its suspicion has moved to another slot */
 	assert_int_equal(world_state(w, &q), MEMBER_ALIVE);
-	members_forget(engine_members(w->e), &q.id, 1, w->now);
-	assert_int_equal(members_root_hash(engine_members(w->e)), before);
+	members_forget(gossip_members(w->gossip), &q.id, 1, w->now);
+	assert_int_equal(members_root_hash(gossip_members(w->gossip)), before);
 	world_join(w, &p); /* into the free slot */
 	assert_int_equal(world_state(w, &p), MEMBER_ALIVE);
 	world_free(w);
@@ -404,7 +406,7 @@ static void a_forgotten_member_is_deleted_with_its_suspicion(void **state)
 static void a_member_takes_64_bytes_at_most(void **state)
 {
 	struct world *w = world_new(NULL);
-	struct members *t = engine_members(w->e);
+	struct members *t = gossip_members(w->gossip);
 
 	(void)state;
 	for (uint16_t n = 1; n <= 3000; n++) {
@@ -427,12 +429,12 @@ static void a_leaving_node_does_not_refute_a_suspicion(void **state)
 
 	(void)state;
 	world_join(w, &p);
-	engine_leave_cluster(w->e, w->now);
+	gossip_leave_cluster(w->gossip, w->now);
 	world_claim(w, &p, &me.id, suspect(1, 0), NULL);
-	assert_int_equal(members_at(engine_members(w->e), MEMBER_SELF)->state, MEMBER_LEFT);
-	assert_false(engine_has_left_cluster(w->e));
+	assert_int_equal(members_at(gossip_members(w->gossip), MEMBER_SELF)->state, MEMBER_LEFT);
+	assert_false(gossip_has_left_cluster(w->gossip));
 	world_advance(w, w->now + 3000);
-	assert_true(engine_has_left_cluster(w->e));
+	assert_true(gossip_has_left_cluster(w->gossip));
 	world_free(w);
 }
 

@@ -22,7 +22,8 @@ static const struct merkle_leaf *leaf_at(const void *ctx, uint32_t i)
 
 static void root_of(uint32_t from, uint32_t n, uint8_t ret[MERKLE_HASH_LEN])
 {
-	merkle_root(&(struct merkle_leaves){ .at = leaf_at, .ctx = leaves + from, .n = n }, ret);
+	merkle_root(&(struct merkle_leaves){ .get = leaf_at, .ctx = leaves + from, .count = n },
+		    ret);
 }
 
 /* Half of the positions are close together, which makes the tree deep there. */
@@ -88,9 +89,9 @@ static const struct merkle_leaf *counted_leaf_at(const void *ctx, uint32_t i)
 /* Positions from both halves: one where the tree is deep, one where it is shallow. */
 static void cached_branches_give_the_same_root_with_less_work(void **state)
 {
-	const struct merkle_leaves l = { .at = counted_leaf_at, .ctx = leaves, .n = LEAVES };
+	const struct merkle_leaves l = { .get = counted_leaf_at, .ctx = leaves, .count = LEAVES };
 	uint8_t whole[MERKLE_HASH_LEN], same[MERKLE_HASH_LEN];
-	struct merkle_cache kept = { .known = 0 };
+	struct merkle_cache kept = { .valid_mask = 0 };
 
 	(void)state;
 	merkle_root_cached(&l, &kept, same);
@@ -105,9 +106,9 @@ static void cached_branches_give_the_same_root_with_less_work(void **state)
 	}
 	/* A tree with few leaves caches no branches. */
 	root_of(0, MERKLE_FANOUT, whole);
-	merkle_root_cached(&(struct merkle_leaves){ .at = leaf_at,
+	merkle_root_cached(&(struct merkle_leaves){ .get = leaf_at,
 						    .ctx = leaves,
-						    .n = MERKLE_FANOUT },
+						    .count = MERKLE_FANOUT },
 			   &kept, same);
 	assert_memory_equal(whole, same, MERKLE_HASH_LEN);
 }

@@ -8,11 +8,11 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 static struct origin stream_from(const struct person *p)
 {
-	return (struct origin){ .from = { .id = p->id, .addr = p->addr }, .stream = true };
+	return (struct origin){ .from = { .id = p->id, .addr = p->addr }, .is_stream = true };
 }
 
 /* Like world_deliver(), but over a stream. */
@@ -24,7 +24,7 @@ static void deliver_on_stream(struct world *w, const struct person *from, uint8_
 	struct tlv_writer out = { .buf = buf, .cap = sizeof(buf) };
 
 	assert_true(tlv_put_protobuf(&out, kind, fields, message));
-	engine_receive_gossip(w->e, &o, buf, out.len, w->now);
+	gossip_receive(w->gossip, &o, buf, out.len, w->now);
 }
 
 static void claim_on_stream(struct world *w, const struct person *from, const struct person *of,
@@ -36,7 +36,7 @@ static void claim_on_stream(struct world *w, const struct person *from, const st
 			   .state = (member_State)s.state,
 			   .profile.size = p->len };
 
-	memcpy(c.id, of->id.b, NODE_ID_LEN);
+	memcpy(c.id, of->id.bytes, NODE_ID_LEN);
 	memcpy(c.profile.bytes, p->bytes, p->len);
 	deliver_on_stream(w, from, TLV_SYNC_CLAIM, member_Claim_fields, &c);
 	member_profile_free(p);
@@ -70,11 +70,11 @@ static void seeds_are_tried_until_one_responds(void **state)
 	unsigned int asked[4] = { 0 };
 
 	(void)state;
-	engine_join_cluster(w->e, seeds, 4, w->now);
+	gossip_join_cluster(w->gossip, seeds, 4, w->now);
 	world_advance(w, w->now + 30 * 1000);
 	for (unsigned int i = 0; i < w->n_sent; i++)
 		if (find_tlv(&w->sent[i], TLV_JOIN))
-			asked[w->sent[i].to.addr.ip.b[3]]++;
+			asked[w->sent[i].to.addr.ip.bytes[3]]++;
 	assert_int_equal(asked[0], 0); /* itself */
 	assert_true(asked[1] > 2 && asked[2] > 2 && asked[3] > 2);
 	assert_true(asked[1] + asked[2] + asked[3] >= 20);
@@ -127,7 +127,7 @@ static void a_join_with_the_profile_of_another_member_is_ignored(void **state)
 	memcpy(join.profile.bytes, made->bytes, made->len);
 	deliver_on_stream(w, &thief, TLV_JOIN, member_Join_fields, &join);
 	assert_int_equal(w->n_sent, 0);
-	assert_int_equal(members_count(engine_members(w->e)), 1);
+	assert_int_equal(members_count(gossip_members(w->gossip)), 1);
 	member_profile_free(made);
 	world_free(w);
 }
@@ -147,7 +147,7 @@ static void members_are_synced_with_while_no_seed_responds(void **state)
 
 	(void)state;
 	world_join(w, &p);
-	engine_join_cluster(w->e, &gone, 1, w->now);
+	gossip_join_cluster(w->gossip, &gone, 1, w->now);
 	w->n_sent = 0;
 	for (unsigned int i = 0; i < 10; i++) {
 		ping_with_root(w, &p, 1);
@@ -167,7 +167,7 @@ static void tables_are_synced_when_roots_keep_differing(void **state)
 	(void)state;
 	world_join(w, &p);
 	world_join(w, &q);
-	root = members_root_hash(engine_members(w->e));
+	root = members_root_hash(gossip_members(w->gossip));
 	w->n_sent = 0;
 	ping_with_root(w, &p, root);
 	w->now += 5000;
@@ -217,7 +217,7 @@ static unsigned int claims_of(const struct world *w, const struct person *p)
 			if (part.kind != TLV_SYNC_CLAIM)
 				continue;
 			assert_true(tlv_decode_protobuf(&part, member_Claim_fields, &c));
-			n += memcmp(c.id, p->id.b, NODE_ID_LEN) == 0;
+			n += memcmp(c.id, p->id.bytes, NODE_ID_LEN) == 0;
 		}
 	}
 
@@ -259,7 +259,7 @@ static void a_sync_is_answered_with_the_ranges_that_differ(void **state)
 {
 	struct person p = person_of(1);
 	struct world *w = world_new(NULL);
-	struct members *t = engine_members(w->e);
+	struct members *t = gossip_members(w->gossip);
 	member_Sync sync = { .nonce = 3, .buckets.size = 4 };
 	member_SyncReply reply = member_SyncReply_init_zero;
 	uint32_t root;
@@ -298,7 +298,8 @@ static void a_change_of_address_is_sent_with_a_newer_profile(void **state)
 	w->n_sent = 0;
 	addr.port = 4242;
 	world_hash(me.key, (const uint8_t *)"moved", 5, admission);
-	assert_int_equal(engine_set_name_and_address(w->e, "moved", admission, &addr, w->now, NULL),
+	assert_int_equal(gossip_set_name_and_address(w->gossip, "moved", admission, &addr, w->now,
+						     NULL),
 			 0);
 	world_advance(w, w->now);
 	assert_true(tlv_decode_protobuf(find_tlv(last(w, TLV_CLAIM), TLV_CLAIM),

@@ -42,7 +42,8 @@ static bool two_inherits_from_one(void *ctx, const struct grant *title, const st
 {
 	(void)ctx;
 
-	return node_id_equal(&title->body.to, &nodes[1].id) && node_id_equal(heir, &nodes[2].id);
+	return node_id_equal(&title->body.grantee, &nodes[1].id) &&
+	       node_id_equal(heir, &nodes[2].id);
 }
 
 static const struct successor_check heirs = { .may_succeed = two_inherits_from_one };
@@ -66,7 +67,7 @@ static struct grant *grant_range(const struct grant *parent, int from, int to, u
 						.first = first,
 						.count = count,
 						.depth = parent->body.depth + 1,
-						.to = nodes[to].id,
+						.grantee = nodes[to].id,
 						.sequence = ++sequence[from] });
 }
 
@@ -82,7 +83,7 @@ static struct grant *copy(const struct grant *l)
 
 static struct grant *found(int node, uint64_t count)
 {
-	return make(node, &(struct grant_body){ .count = count, .to = nodes[node].id });
+	return make(node, &(struct grant_body){ .count = count, .grantee = nodes[node].id });
 }
 
 static struct range_map space_of(struct grant *founding)
@@ -116,11 +117,11 @@ static void assert_same_transfer(const struct grant_body *a, const struct grant_
 	assert_int_equal(a->first, b->first);
 	assert_int_equal(a->count, b->count);
 	assert_int_equal(a->depth, b->depth);
-	assert_true(node_id_equal(&a->to, &b->to));
+	assert_true(node_id_equal(&a->grantee, &b->grantee));
 	assert_int_equal(a->generation, b->generation);
-	assert_int_equal(a->request, b->request);
+	assert_int_equal(a->request_id, b->request_id);
 	assert_int_equal(a->sequence, b->sequence);
-	assert_int_equal(a->settles, b->settles);
+	assert_int_equal(a->unfreezes, b->unfreezes);
 	assert_memory_equal(a->nonce, b->nonce, sizeof(a->nonce));
 }
 
@@ -132,7 +133,7 @@ static void a_grant_round_trips(void **state)
 	(void)state;
 	assert_same_transfer(&read->body, &l->body);
 	assert_memory_equal(&read->id, &l->id, sizeof(l->id));
-	assert_true(node_id_equal(&read->by, &nodes[0].id));
+	assert_true(node_id_equal(&read->signer_id, &nodes[0].id));
 	assert_true(grant_id_equal(&founding->id, &l->body.space));
 	grant_free(founding);
 	grant_free(l);
@@ -165,9 +166,9 @@ static void a_grant_with_changed_signed_bytes_is_refused(void **state)
 static void an_invalid_range_is_refused(void **state)
 {
 	const struct grant_body bad[] = {
-		{ .count = 0, .to = nodes[0].id },
-		{ .first = 1, .count = 5, .to = nodes[0].id },
-		{ .first = UINT64_MAX, .count = 2, .depth = 1, .to = nodes[0].id },
+		{ .count = 0, .grantee = nodes[0].id },
+		{ .first = 1, .count = 5, .grantee = nodes[0].id },
+		{ .first = UINT64_MAX, .count = 2, .depth = 1, .grantee = nodes[0].id },
 	};
 	struct env env = env_of(0);
 
@@ -270,9 +271,9 @@ static struct fork make_fork(void)
 						  .first = 64,
 						  .count = 64,
 						  .depth = 2,
-						  .to = nodes[1].id,
+						  .grantee = nodes[1].id,
 						  .sequence = ++sequence[1],
-						  .settles = true });
+						  .unfreezes = true });
 
 	return f;
 }
@@ -377,7 +378,7 @@ static void the_order_of_arrival_makes_no_difference(void **state)
 			int signer = 0;
 			struct grant *l;
 
-			while (!node_id_equal(&nodes[signer].id, &parent->body.to))
+			while (!node_id_equal(&nodes[signer].id, &parent->body.grantee))
 				signer++;
 			l = grant_range(parent, signer == 1 && random_below(2) ? 2 : signer,
 					(int)random_below(NODES), first, count);

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 #include "overlay/blocks/private.h"
 #include "overlay/blocks/range-share.h"
@@ -37,8 +37,8 @@ static int set_up(void **)
 	if (sodium_init() < 0)
 		return -1;
 	world = world_new(NULL);
-	blocks = blocks_new(world->e);
-	assert_int_equal(engine_attach_module(world->e, &blocks_ops, blocks, NULL), 0);
+	blocks = blocks_new(world->gossip);
+	assert_int_equal(gossip_attach_module(world->gossip, &blocks_ops, blocks, NULL), 0);
 	blocks_start_module(blocks, BLOCKS_ALONE, world->now);
 	for (uint16_t i = 0; i < 3; i++) {
 		peers[i] = person_of(i + 1);
@@ -65,7 +65,7 @@ static enum share_result give(void)
 
 static const struct grant *last_grant(void)
 {
-	return blocks->ledger.entries[blocks->ledger.n - 1].grant;
+	return blocks->ledger.entries[blocks->ledger.n_entries - 1].grant;
 }
 
 static void assert_gives(uint64_t first, uint64_t last, const struct person *to)
@@ -73,7 +73,7 @@ static void assert_gives(uint64_t first, uint64_t last, const struct person *to)
 	assert_int_equal(give(), SHARE_GIVEN);
 	assert_int_equal(last_grant()->body.first, first);
 	assert_int_equal(grant_last(last_grant()), last);
-	assert_true(node_id_equal(&last_grant()->body.to, &to->id));
+	assert_true(node_id_equal(&last_grant()->body.grantee, &to->id));
 	assert_int_equal(give(), SHARE_NOT_NEEDED);
 }
 
@@ -92,10 +92,10 @@ static void hand_back(const struct person *holder)
 
 	body.parent = last_grant()->id;
 	body.depth++;
-	body.to = *engine_id(world->e);
-	body.request = 0;
+	body.grantee = *gossip_node_id(world->gossip);
+	body.request_id = 0;
 	world->key = holder->key;
-	grant = grant_create(engine_env(world->e), holder->key, &body);
+	grant = grant_create(gossip_env(world->gossip), holder->key, &body);
 	world->key = own_key;
 	assert_int_equal(blocks_apply_grant(blocks, grant, 1, world->now), 0);
 }

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 #include "overlay/blocks/distributed-ipam.h"
 
@@ -27,8 +27,8 @@ static int set_up(void **state)
 	issuer = person_of(2);
 	lost = person_of(3);
 	world = world_new(NULL);
-	blocks = blocks_new(world->e);
-	assert_int_equal(engine_attach_module(world->e, &blocks_ops, blocks, NULL), 0);
+	blocks = blocks_new(world->gossip);
+	assert_int_equal(gossip_attach_module(world->gossip, &blocks_ops, blocks, NULL), 0);
 	blocks_start_module(blocks, BLOCKS_ALONE, world->now);
 	world_join(world, &sender);
 
@@ -47,12 +47,12 @@ static int tear_down(void **state)
 static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 {
 	const struct origin o = { .from = { .id = sender.id, .addr = sender.addr },
-				  .stream = true };
+				  .is_stream = true };
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
 	assert_true(tlv_put(&w, kind, bytes, len));
-	engine_receive_gossip(world->e, &o, w.buf, w.len, world->now);
+	gossip_receive(world->gossip, &o, w.buf, w.len, world->now);
 }
 
 static void receive_forget(uint32_t generation)
@@ -63,7 +63,7 @@ static void receive_forget(uint32_t generation)
 
 	memcpy(f.issuer_key, issuer.key, NODE_KEY_LEN);
 	world->key = issuer.key;
-	forget_sign_record(engine_env(world->e), &f);
+	forget_sign_record(gossip_env(world->gossip), &f);
 	world->key = this_node.key;
 	receive(TLV_FORGET, f.bytes, f.len);
 }
@@ -71,7 +71,7 @@ static void receive_forget(uint32_t generation)
 /* Return: the id of a grant of a whole space that @to has signed for itself. */
 static struct grant_id receive_grant(const struct person *to, const struct grant_id *root)
 {
-	struct grant_body body = { .count = 8, .to = to->id, .generation = 1, .sequence = 1 };
+	struct grant_body body = { .count = 8, .grantee = to->id, .generation = 1, .sequence = 1 };
 	struct grant *grant;
 	struct grant_id id;
 
@@ -80,7 +80,7 @@ static struct grant_id receive_grant(const struct person *to, const struct grant
 		body.depth = 1;
 	}
 	world->key = to->key;
-	grant = grant_create(engine_env(world->e), to->key, &body);
+	grant = grant_create(gossip_env(world->gossip), to->key, &body);
 	world->key = this_node.key;
 	receive(TLV_GRANT, grant->bytes, grant->len);
 	id = grant->id;

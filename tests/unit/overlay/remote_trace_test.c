@@ -16,9 +16,9 @@ static struct trace_report asked, heard;
 
 static void attach_module(struct node *n)
 {
-	n->more = remote_trace_new(n->engine);
+	n->more = remote_trace_new(n->gossip);
 	assert_non_null(n->more);
-	assert_int_equal(engine_attach_module(n->engine, &remote_trace_ops, n->more, NULL), 0);
+	assert_int_equal(gossip_attach_module(n->gossip, &remote_trace_ops, n->more, NULL), 0);
 }
 
 static void detach_module(struct node *n)
@@ -29,9 +29,9 @@ static void detach_module(struct node *n)
 static void record_report(struct node *n, const struct event *ev)
 {
 	if (ev->kind == EVENT_TRACE_REQUEST)
-		asked = *(const struct trace_report *)ev->more;
+		asked = *(const struct trace_report *)ev->payload;
 	else if (ev->kind == EVENT_TRACE_REPLY)
-		heard = *(const struct trace_report *)ev->more;
+		heard = *(const struct trace_report *)ev->payload;
 	(void)n;
 }
 
@@ -46,7 +46,7 @@ static int set_up_trace(void **state)
 static struct peer peer_of(int i)
 {
 	struct node_id id;
-	const struct members *t = engine_members(nodes[0].engine);
+	const struct members *t = gossip_members(nodes[0].gossip);
 
 	node_id_of_key(nodes[i].self.key, &id);
 
@@ -75,7 +75,7 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	assert_int_equal(asked.dport, s.dport);
 	assert_string_equal(asked.table, "");
 
-	asked.seen = TRACE_STAGE_IN_TUNNEL;
+	asked.stage = TRACE_STAGE_IN_TUNNEL;
 	asked.policy = asked.tunnel = true;
 	asked.table_family = 2;
 	snprintf(asked.table, sizeof(asked.table), "filter");
@@ -84,7 +84,7 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	run(STEP * 2);
 	assert_int_equal(nodes[0].heard[EVENT_TRACE_REPLY], 1);
 	assert_int_equal(heard.trace_id, 7);
-	assert_int_equal(heard.seen, TRACE_STAGE_IN_TUNNEL);
+	assert_int_equal(heard.stage, TRACE_STAGE_IN_TUNNEL);
 	assert_true(heard.policy && heard.tunnel && !heard.is_reply && !heard.local_origin);
 	assert_int_equal(heard.table_family, 2);
 	assert_string_equal(heard.table, "filter");
@@ -98,11 +98,11 @@ static void an_invalid_request_is_dropped(void **state)
 	(void)state;
 	remote_trace_send_request(nodes[0].more, &s);
 	s.proto = IPPROTO_UDP;
-	s.seen = TRACE_STAGES;
+	s.stage = TRACE_STAGES;
 	remote_trace_send_request(nodes[0].more, &s);
 	run(STEP * 2);
 	assert_int_equal(nodes[1].heard[EVENT_TRACE_REQUEST], 0);
-	assert_int_equal(engine_counters(nodes[1].engine)->bad_tlv, 2);
+	assert_int_equal(gossip_counters(nodes[1].gossip)->bad_tlv, 2);
 }
 
 int main(void)

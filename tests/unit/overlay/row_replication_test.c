@@ -132,7 +132,7 @@ static void rows_of_a_dead_node_are_hidden_and_those_of_a_left_node_deleted(void
 	nodes[2].drops_input = false;
 	run(30000);
 	assert_int_equal(listed(0, &cluster, ROWS_LIVE), 1);
-	engine_leave_cluster(nodes[2].engine, now);
+	gossip_leave_cluster(nodes[2].gossip, now);
 	run(5000);
 	assert_int_equal(listed(0, &cluster, ROWS_ALL), 0);
 }
@@ -279,7 +279,7 @@ static void a_write_after_an_unnoticed_rejoin_replaces_the_old_rows(void **state
 	assert_non_null(seen(1, &network, 0, "dns"));
 }
 
-/* Only the engine's host knows whether rows of an earlier process are still valid. */
+/* Only the gossip core's host knows whether rows of an earlier process are still valid. */
 static void own_rows_that_arrive_after_recovery_are_reported(void **state)
 {
 	unsigned int reports;

@@ -99,13 +99,13 @@ static struct row_change *publish_row(struct owner *o, uint8_t key, const char *
 	c->row = row_create(&text, ++o->version, value == NULL);
 	assert_non_null(c->row);
 	of.version = o->version;
-	of.horizon = o->last_place == c->row->leaf.key_hash ? o->last_horizon
-							    : table_version(&o->table);
+	of.base_version = o->last_place == c->row->leaf.key_hash ? o->last_horizon
+								 : table_version(&o->table);
 	assert_int_equal(row_table_root_after_change(&o->table, c->row, of.root), 0);
-	memcpy(of.change, c->row->leaf.hash, MERKLE_HASH_LEN);
+	memcpy(of.change_hash, c->row->leaf.hash, MERKLE_HASH_LEN);
 	row_head_sign(&env, &of, &c->head);
 	o->last_place = c->row->leaf.key_hash;
-	o->last_horizon = of.horizon;
+	o->last_horizon = of.base_version;
 	assert_int_equal(row_table_apply_change(&o->table, copy_change(c), NULL), TABLE_APPLIED);
 
 	return c;
@@ -125,19 +125,19 @@ static enum table_verdict apply_change(struct row_table *t, const struct row_cha
 /* Copy a whole table into another, as a pull does. */
 static bool pull_table(struct row_table *to, const struct row_table *from)
 {
-	struct row **rows = malloc((from->n + 1) * sizeof(struct row *));
+	struct row **rows = malloc((from->n_rows + 1) * sizeof(struct row *));
 	struct signed_head *head = malloc(sizeof(*head));
 	bool ok;
 
 	assert_true(rows && head && from->head);
 	*head = *from->head;
-	for (uint32_t i = 0; i < from->n; i++) {
+	for (uint32_t i = 0; i < from->n_rows; i++) {
 		const struct row_content text = row_content(from->rows[i]);
 
 		rows[i] = row_create(&text, from->rows[i]->version, false);
 		assert_non_null(rows[i]);
 	}
-	ok = row_table_replace(to, head, rows, from->n, NULL);
+	ok = row_table_replace(to, head, rows, from->n_rows, NULL);
 	assert_true(ok);
 
 	return ok;
@@ -145,8 +145,8 @@ static bool pull_table(struct row_table *to, const struct row_table *from)
 
 static void assert_same_rows(const struct row_table *a, const struct row_table *b)
 {
-	assert_int_equal(a->n, b->n);
-	for (uint32_t i = 0; i < a->n; i++)
+	assert_int_equal(a->n_rows, b->n_rows);
+	for (uint32_t i = 0; i < a->n_rows; i++)
 		assert_memory_equal(a->rows[i]->leaf.hash, b->rows[i]->leaf.hash, MERKLE_HASH_LEN);
 }
 
@@ -157,8 +157,8 @@ static void a_head_round_trips(void **state)
 	const struct head of = { .owner = owner_identity.id,
 				 .network = { "a network" },
 				 .version = 7ULL << 32 | 9,
-				 .horizon = 7ULL << 32 | 8,
-				 .change = { 1 },
+				 .base_version = 7ULL << 32 | 8,
+				 .change_hash = { 1 },
 				 .root = { 2 } };
 	struct signed_head h, back;
 	row_SignedHead m;
@@ -225,7 +225,7 @@ static void every_part_of_a_row_is_hashed(void **state)
 static void a_row_after_a_missing_change_is_used_at_once(void **state)
 {
 	struct owner o = { .version = 0 };
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	struct row_change *c[] = { publish_row(&o, 1, "a"), publish_row(&o, 2, "b"),
 				   publish_row(&o, 3, "c") };
 	uint64_t key_hash = c[2]->row->leaf.key_hash;
@@ -249,14 +249,14 @@ static void a_row_after_a_missing_change_is_used_at_once(void **state)
 static void removed_row_does_not_come_back(void **state)
 {
 	struct owner o = { .version = 0 };
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	struct row_change *put = publish_row(&o, 1, "a"), *gone = publish_row(&o, 1, NULL);
 
 	(void)state;
 	assert_int_equal(apply_change(&t, put), TABLE_APPLIED);
 	assert_int_equal(apply_change(&t, gone), TABLE_APPLIED);
 	assert_int_equal(apply_change(&t, put), TABLE_OLD);
-	assert_int_equal(t.n, 0);
+	assert_int_equal(t.n_rows, 0);
 	free_change(put);
 	free_change(gone);
 	row_table_clear(&t);
@@ -267,7 +267,7 @@ static void removed_row_does_not_come_back(void **state)
 static void flapping_row_leaves_no_gap(void **state)
 {
 	struct owner o = { .version = 0 };
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	struct row_change *first = publish_row(&o, 2, "b");
 	struct row_change *flap[] = { publish_row(&o, 1, "a"), publish_row(&o, 1, NULL),
 				      publish_row(&o, 1, "c") };
@@ -287,7 +287,7 @@ static void flapping_row_leaves_no_gap(void **state)
 static void rows_that_do_not_match_their_head_are_refused(void **state)
 {
 	struct owner o = { .version = 0 };
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	struct row_change *c = publish_row(&o, 1, "a");
 	struct signed_head *head = malloc(sizeof(*head));
 	uint8_t key = 1;
@@ -310,7 +310,7 @@ static void rows_that_do_not_match_their_head_are_refused(void **state)
 
 static void a_row_that_is_too_large_for_its_table_is_refused(void **state)
 {
-	struct row_table t = { .n = 0, .bytes = TABLE_BYTES };
+	struct row_table t = { .n_rows = 0, .n_bytes = TABLE_BYTES };
 	uint8_t key = 1, root[MERKLE_HASH_LEN];
 	struct row_content text = text_of(&key, "a");
 	struct row *r = row_create(&text, 1, false);
@@ -362,7 +362,7 @@ static bool replace_with_many(struct row_table *t, uint16_t n, uint16_t value_le
 
 static void a_row_of_a_full_table_can_be_updated(void **state)
 {
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	uint8_t root[MERKLE_HASH_LEN];
 	uint16_t key = 0;
 	struct row_content text = { .kind = ROW_ENDPOINT, .key_len = 2, .key = (uint8_t *)&key };
@@ -372,7 +372,7 @@ static void a_row_of_a_full_table_can_be_updated(void **state)
 	assert_true(replace_with_many(&t, TABLE_ROWS, 0));
 	r = row_create(&text, 2, false);
 	assert_int_equal(row_table_root_after_change(&t, r, root), 0);
-	t.bytes = TABLE_BYTES;
+	t.n_bytes = TABLE_BYTES;
 	assert_int_equal(row_table_root_after_change(&t, r, root), 0);
 	free(r);
 
@@ -382,7 +382,7 @@ static void a_row_of_a_full_table_can_be_updated(void **state)
 	assert_int_equal(row_table_root_after_change(&t, r, root), -ENOSPC);
 	free(r);
 
-	t.bytes = 0;
+	t.n_bytes = 0;
 	key = TABLE_ROWS;
 	r = row_create(&text, 2, false);
 	assert_int_equal(row_table_root_after_change(&t, r, root), -ENOSPC);
@@ -394,7 +394,7 @@ static void a_row_of_a_full_table_can_be_updated(void **state)
 static void a_replacement_over_the_size_limit_is_refused(void **state)
 {
 	const uint16_t fit = TABLE_BYTES / (2 + ROW_VALUE_MAX + 16);
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 
 	(void)state;
 	assert_false(replace_with_many(&t, fit + 1, ROW_VALUE_MAX));
@@ -422,7 +422,7 @@ static void on_change(void *ctx, const struct row_table *, const struct row *was
 static void a_pending_row_is_not_reported_as_removed(void **state)
 {
 	struct owner o = { .version = 0 };
-	struct row_table t = { .n = 0 };
+	struct row_table t = { .n_rows = 0 };
 	struct row_change *c[] = { publish_row(&o, 1, "a"), publish_row(&o, 2, "b"),
 				   publish_row(&o, 2, NULL), publish_row(&o, 3, "c"),
 				   publish_row(&o, 2, "d") };
@@ -489,7 +489,7 @@ static void equal_heads_mean_equal_rows(const struct row_table *observers)
 
 static void run_history(unsigned int seed)
 {
-	struct row_table observers[OBSERVERS] = { { .n = 0 } };
+	struct row_table observers[OBSERVERS] = { { .n_rows = 0 } };
 	struct row_change *said[CHANGES];
 	struct owner o = { .version = 0 };
 	unsigned int n_said = 0;

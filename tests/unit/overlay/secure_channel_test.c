@@ -38,7 +38,7 @@ struct datagram {
 struct lab {
 	struct identity cluster;
 	struct keyring_version order;
-	struct host a, b, c;
+	struct host host_a, host_b, host_c;
 	ms_t now;
 };
 
@@ -77,9 +77,9 @@ static int set_up(void **state)
 	l.cluster = identity_of(200);
 	l.now = 1000000;
 	keyring_version_init(&l.order, &l.cluster, seed_of(100));
-	make_host(&l, &l.a, 1);
-	make_host(&l, &l.b, 2);
-	make_host(&l, &l.c, 3);
+	make_host(&l, &l.host_a, 1);
+	make_host(&l, &l.host_b, 2);
+	make_host(&l, &l.host_c, 3);
 	*state = &l;
 
 	return 0;
@@ -89,9 +89,9 @@ static int tear_down(void **state)
 {
 	struct lab *l = *state;
 
-	sessions_clear(&l->a.sessions);
-	sessions_clear(&l->b.sessions);
-	sessions_clear(&l->c.sessions);
+	sessions_clear(&l->host_a.sessions);
+	sessions_clear(&l->host_b.sessions);
+	sessions_clear(&l->host_c.sessions);
 
 	return 0;
 }
@@ -181,48 +181,50 @@ static void four_hellos_establish_a_session(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	assert_false(can_deliver(&l->a, &l->b));
-	assert_int_equal(exchange_until_idle(l, &l->a, &l->b, send_first_hello(&l->a)), 4);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
-	assert_true(l->b.in.proved);
-	d = send_message(&l->b, &l->a, "ack");
-	assert_received(l, &l->a, &l->b, &d, "ack");
-	assert_int_equal(l->a.in.hello_len, 0);
+	assert_false(can_deliver(&l->host_a, &l->host_b));
+	assert_int_equal(exchange_until_idle(l, &l->host_a, &l->host_b,
+					     send_first_hello(&l->host_a)),
+			 4);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
+	assert_true(l->host_b.in.is_source_verified);
+	d = send_message(&l->host_b, &l->host_a, "ack");
+	assert_received(l, &l->host_a, &l->host_b, &d, "ack");
+	assert_int_equal(l->host_a.in.hello_len, 0);
 }
 
 static void two_nodes_may_send_their_first_hello_at_the_same_time(void **state)
 {
 	struct lab *l = *state;
-	struct datagram first = send_first_hello(&l->a), second = send_first_hello(&l->b), from_a,
-			from_b;
+	struct datagram first = send_first_hello(&l->host_a), second = send_first_hello(&l->host_b),
+			from_a, from_b;
 
-	arrive(l, &l->b, &l->a.addr, &first);
-	from_b = hello_of(&l->b);
-	arrive(l, &l->a, &l->b.addr, &second);
-	from_a = hello_of(&l->a);
-	exchange_until_idle(l, &l->a, &l->b, from_a);
-	exchange_until_idle(l, &l->b, &l->a, from_b);
-	assert_true(can_deliver(&l->a, &l->b));
-	assert_true(can_deliver(&l->b, &l->a));
+	arrive(l, &l->host_b, &l->host_a.addr, &first);
+	from_b = hello_of(&l->host_b);
+	arrive(l, &l->host_a, &l->host_b.addr, &second);
+	from_a = hello_of(&l->host_a);
+	exchange_until_idle(l, &l->host_a, &l->host_b, from_a);
+	exchange_until_idle(l, &l->host_b, &l->host_a, from_b);
+	assert_true(can_deliver(&l->host_a, &l->host_b));
+	assert_true(can_deliver(&l->host_b, &l->host_a));
 }
 
 /* A seed is only an address; the hello exchange discovers its identity. */
 static void a_seed_is_contacted_by_its_address(void **state)
 {
 	struct lab *l = *state;
-	struct peer seed = { .addr = l->b.addr };
+	struct peer seed = { .addr = l->host_b.addr };
 	struct datagram d;
 	int r;
 
-	assert_int_equal(channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
+	assert_int_equal(channel_encrypt_message(&l->host_a.wire, &seed, (const uint8_t *)"join", 4,
 						 d.bytes),
 			 -ENOTCONN);
-	establish_session(l, &l->a, &l->b);
-	r = channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
+	establish_session(l, &l->host_a, &l->host_b);
+	r = channel_encrypt_message(&l->host_a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
 	assert_true(r > 0);
 	d.len = (size_t)r;
-	assert_received(l, &l->b, &l->a, &d, "join");
+	assert_received(l, &l->host_b, &l->host_a, &d, "join");
 }
 
 /* The process is the same one that was known at the old address. */
@@ -233,17 +235,17 @@ static void a_moved_node_is_contacted_at_its_new_address(void **state)
 	struct datagram d;
 	int r;
 
-	establish_session(l, &l->a, &l->b);
-	l->b.addr.ip.b[3] = 72;
-	seed = (struct peer){ .addr = l->b.addr };
-	assert_int_equal(channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4,
+	establish_session(l, &l->host_a, &l->host_b);
+	l->host_b.addr.ip.bytes[3] = 72;
+	seed = (struct peer){ .addr = l->host_b.addr };
+	assert_int_equal(channel_encrypt_message(&l->host_a.wire, &seed, (const uint8_t *)"join", 4,
 						 d.bytes),
 			 -ENOTCONN);
-	establish_session(l, &l->a, &l->b);
-	r = channel_encrypt_message(&l->a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
+	establish_session(l, &l->host_a, &l->host_b);
+	r = channel_encrypt_message(&l->host_a.wire, &seed, (const uint8_t *)"join", 4, d.bytes);
 	assert_true(r > 0);
 	d.len = (size_t)r;
-	assert_received(l, &l->b, &l->a, &d, "join");
+	assert_received(l, &l->host_b, &l->host_a, &d, "join");
 }
 
 /*
@@ -254,15 +256,15 @@ static void a_restarted_node_is_known_again_after_one_lost_frame(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	restart(&l->b, 22);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_SEALED);
-	exchange_until_idle(l, &l->b, &l->a, hello_of(&l->b));
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
-	d = send_message(&l->b, &l->a, "ack");
-	assert_received(l, &l->a, &l->b, &d, "ack");
+	establish_session(l, &l->host_a, &l->host_b);
+	restart(&l->host_b, 22);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_SEALED);
+	exchange_until_idle(l, &l->host_b, &l->host_a, hello_of(&l->host_b));
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
+	d = send_message(&l->host_b, &l->host_a, "ack");
+	assert_received(l, &l->host_a, &l->host_b, &d, "ack");
 }
 
 /* The same happens if A knows B but B has evicted A from a full table. */
@@ -271,14 +273,14 @@ static void a_frame_from_an_unknown_process_is_answered_with_a_hello(void **stat
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	sessions_remove(&l->b.sessions, &l->a.identity.id);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_STRANGER);
-	assert_null(l->b.in.plain);
-	exchange_until_idle(l, &l->b, &l->a, hello_of(&l->b));
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	sessions_remove(&l->host_b.sessions, &l->host_a.identity.id);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_STRANGER);
+	assert_null(l->host_b.in.plain);
+	exchange_until_idle(l, &l->host_b, &l->host_a, hello_of(&l->host_b));
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
 }
 
 static void a_moved_node_is_verified_at_its_new_address(void **state)
@@ -286,15 +288,15 @@ static void a_moved_node_is_verified_at_its_new_address(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	l->a.addr.ip.b[3] = 77;
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
-	assert_false(l->b.in.proved);
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
-	assert_true(l->b.in.proved);
+	establish_session(l, &l->host_a, &l->host_b);
+	l->host_a.addr.ip.bytes[3] = 77;
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
+	assert_false(l->host_b.in.is_source_verified);
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
+	assert_true(l->host_b.in.is_source_verified);
 }
 
 static void adjacent_versions_exchange_messages(void **state)
@@ -302,17 +304,17 @@ static void adjacent_versions_exchange_messages(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	l->b.wire.version = FRAME_VERSION + 1;
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
-	d = send_message(&l->b, &l->a, "ack");
-	assert_received(l, &l->a, &l->b, &d, "ack");
+	l->host_b.wire.version = FRAME_VERSION + 1;
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
+	d = send_message(&l->host_b, &l->host_a, "ack");
+	assert_received(l, &l->host_a, &l->host_b, &d, "ack");
 
-	l->b.wire.version = FRAME_VERSION + 2;
-	d = send_message(&l->a, &l->b, "ping");
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_VERSION);
-	assert_int_equal(l->b.in.hello_len, 0);
+	l->host_b.wire.version = FRAME_VERSION + 2;
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_VERSION);
+	assert_int_equal(l->host_b.in.hello_len, 0);
 }
 
 static void a_kind_of_a_newer_version_is_skipped(void **state)
@@ -320,11 +322,11 @@ static void a_kind_of_a_newer_version_is_skipped(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
 	d.bytes[1] = 99;
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_KIND);
-	assert_int_equal(l->b.in.hello_len, 0);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_KIND);
+	assert_int_equal(l->host_b.in.hello_len, 0);
 }
 
 /* ---- keys ---------------------------------------------------------------- */
@@ -343,20 +345,20 @@ static void a_rotation_loses_no_frame(void **state)
 	assert_int_equal(keyring_version_remove_key(&use, &l->cluster, key_id(seed_of(100)), &drop,
 						    NULL),
 			 0);
-	establish_session(l, &l->a, &l->b);
-	give_key(&l->a, &add, 101);
-	d = send_message(&l->a, &l->b, "1");
-	assert_received(l, &l->b, &l->a, &d, "1");
-	give_key(&l->b, &add, 101);
-	assert_int_equal(keyring_apply_version(&l->a.ring, &use), 0);
-	d = send_message(&l->a, &l->b, "2");
-	assert_received(l, &l->b, &l->a, &d, "2");
-	d = send_message(&l->b, &l->a, "3");
-	assert_received(l, &l->a, &l->b, &d, "3");
-	assert_int_equal(keyring_apply_version(&l->b.ring, &use), 0);
-	assert_int_equal(keyring_apply_version(&l->a.ring, &drop), 0);
-	d = send_message(&l->b, &l->a, "4");
-	assert_received(l, &l->a, &l->b, &d, "4");
+	establish_session(l, &l->host_a, &l->host_b);
+	give_key(&l->host_a, &add, 101);
+	d = send_message(&l->host_a, &l->host_b, "1");
+	assert_received(l, &l->host_b, &l->host_a, &d, "1");
+	give_key(&l->host_b, &add, 101);
+	assert_int_equal(keyring_apply_version(&l->host_a.ring, &use), 0);
+	d = send_message(&l->host_a, &l->host_b, "2");
+	assert_received(l, &l->host_b, &l->host_a, &d, "2");
+	d = send_message(&l->host_b, &l->host_a, "3");
+	assert_received(l, &l->host_a, &l->host_b, &d, "3");
+	assert_int_equal(keyring_apply_version(&l->host_b.ring, &use), 0);
+	assert_int_equal(keyring_apply_version(&l->host_a.ring, &drop), 0);
+	d = send_message(&l->host_b, &l->host_a, "4");
+	assert_received(l, &l->host_a, &l->host_b, &d, "4");
 }
 
 static void after_a_rotation_the_old_key_decrypts_nothing(void **state)
@@ -364,34 +366,34 @@ static void after_a_rotation_the_old_key_decrypts_nothing(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "late");
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "late");
 	assert_int_equal(keyring_version_add_key(&l->order, &l->cluster, seed_of(101), &l->order,
 						 NULL),
 			 0);
-	give_key(&l->b, &l->order, 101);
+	give_key(&l->host_b, &l->order, 101);
 	assert_int_equal(keyring_version_set_primary(&l->order, &l->cluster, key_id(seed_of(101)),
 						     &l->order, NULL),
 			 0);
 	assert_int_equal(keyring_version_remove_key(&l->order, &l->cluster, key_id(seed_of(100)),
 						    &l->order, NULL),
 			 0);
-	assert_int_equal(keyring_apply_version(&l->b.ring, &l->order), 0);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_KEY);
+	assert_int_equal(keyring_apply_version(&l->host_b.ring, &l->order), 0);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_KEY);
 	/* The sender lacks the new key, so it gets no reply: it could not decrypt one. */
-	assert_int_equal(l->b.in.hello_len, 0);
+	assert_int_equal(l->host_b.in.hello_len, 0);
 }
 
 static void without_a_key_nothing_is_sent(void **state)
 {
 	struct lab *l = *state;
 	uint8_t out[FRAME_MIN];
-	struct peer b = { l->b.identity.id, l->b.addr };
+	struct peer b = { l->host_b.identity.id, l->host_b.addr };
 
-	establish_session(l, &l->a, &l->b);
-	keyring_wipe(&l->a.ring);
-	assert_int_equal(channel_build_first_hello(&l->a.wire, out), -ENOKEY);
-	assert_int_equal(channel_encrypt_message(&l->a.wire, &b, (const uint8_t *)"x", 1, out),
+	establish_session(l, &l->host_a, &l->host_b);
+	keyring_wipe(&l->host_a.ring);
+	assert_int_equal(channel_build_first_hello(&l->host_a.wire, out), -ENOKEY);
+	assert_int_equal(channel_encrypt_message(&l->host_a.wire, &b, (const uint8_t *)"x", 1, out),
 			 -ENOKEY);
 }
 
@@ -402,13 +404,13 @@ static void a_captured_frame_is_accepted_once(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &d, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
 	for (int i = 0; i < 3; i++) {
-		assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_REPLAY);
-		assert_int_equal(l->b.in.hello_len, 0);
-		assert_null(l->b.in.plain);
+		assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_REPLAY);
+		assert_int_equal(l->host_b.in.hello_len, 0);
+		assert_null(l->host_b.in.plain);
 	}
 }
 
@@ -417,11 +419,11 @@ static void a_captured_frame_is_refused_by_another_member(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	establish_session(l, &l->a, &l->c);
-	d = send_message(&l->a, &l->b, "ping");
-	assert_int_equal(arrive(l, &l->c, &l->a.addr, &d), WIRE_SEALED);
-	assert_null(l->c.in.plain);
+	establish_session(l, &l->host_a, &l->host_b);
+	establish_session(l, &l->host_a, &l->host_c);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	assert_int_equal(arrive(l, &l->host_c, &l->host_a.addr, &d), WIRE_SEALED);
+	assert_null(l->host_c.in.plain);
 }
 
 static void a_captured_frame_is_refused_after_a_restart_of_its_receiver(void **state)
@@ -429,12 +431,12 @@ static void a_captured_frame_is_refused_after_a_restart_of_its_receiver(void **s
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
-	restart(&l->b, 22);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_SEALED);
-	establish_session(l, &l->a, &l->b);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_REPLAY);
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	restart(&l->host_b, 22);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_SEALED);
+	establish_session(l, &l->host_a, &l->host_b);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_REPLAY);
 }
 
 /*
@@ -446,12 +448,12 @@ static void a_captured_frame_is_refused_after_a_restart_of_its_sender(void **sta
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
-	restart(&l->a, 11);
-	establish_session(l, &l->a, &l->b);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_STRANGER);
-	assert_null(l->b.in.plain);
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
+	restart(&l->host_a, 11);
+	establish_session(l, &l->host_a, &l->host_b);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_STRANGER);
+	assert_null(l->host_b.in.plain);
 }
 
 /* Replay the dead process's hellos in every order, and then its frames. */
@@ -461,49 +463,50 @@ static void captured_hellos_do_not_bring_a_dead_process_back(void **state)
 	struct datagram seen[8] = { 0 }, frame;
 	int n = 0;
 
-	for (struct datagram d = send_first_hello(&l->a); d.len > 0; n++) {
+	for (struct datagram d = send_first_hello(&l->host_a); d.len > 0; n++) {
 		bool to_b = n % 2 == 0;
 
 		if (to_b)
 			seen[n / 2] = d;
-		arrive(l, to_b ? &l->b : &l->a, to_b ? &l->a.addr : &l->b.addr, &d);
-		d = hello_of(to_b ? &l->b : &l->a);
+		arrive(l, to_b ? &l->host_b : &l->host_a, to_b ? &l->host_a.addr : &l->host_b.addr,
+		       &d);
+		d = hello_of(to_b ? &l->host_b : &l->host_a);
 	}
 	assert_int_equal(n, 4);
-	frame = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &frame, "ping");
-	restart(&l->a, 11);
-	establish_session(l, &l->a, &l->b);
+	frame = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &frame, "ping");
+	restart(&l->host_a, 11);
+	establish_session(l, &l->host_a, &l->host_b);
 
 	for (int i = 0; i < 4; i++) {
-		assert_int_equal(arrive(l, &l->b, &l->a.addr, &seen[i % 2]), WIRE_HELLO);
-		assert_int_equal(arrive(l, &l->b, &l->a.addr, &frame), WIRE_STRANGER);
+		assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &seen[i % 2]), WIRE_HELLO);
+		assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &frame), WIRE_STRANGER);
 	}
-	frame = send_message(&l->a, &l->b, "still here");
-	assert_received(l, &l->b, &l->a, &frame, "still here");
+	frame = send_message(&l->host_a, &l->host_b, "still here");
+	assert_received(l, &l->host_b, &l->host_a, &frame, "still here");
 }
 
 /* Replay within the cookie's lifetime, after B has forgotten A. */
 static void captured_hellos_do_not_allow_frame_replay(void **state)
 {
 	struct lab *l = *state;
-	struct datagram d = send_first_hello(&l->a), last, frame;
+	struct datagram d = send_first_hello(&l->host_a), last, frame;
 
-	arrive(l, &l->b, &l->a.addr, &d);
-	d = hello_of(&l->b);
-	arrive(l, &l->a, &l->b.addr, &d);
-	last = hello_of(&l->a);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &last), WIRE_KNOWN);
-	d = hello_of(&l->b);
-	arrive(l, &l->a, &l->b.addr, &d);
-	frame = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &frame, "ping");
+	arrive(l, &l->host_b, &l->host_a.addr, &d);
+	d = hello_of(&l->host_b);
+	arrive(l, &l->host_a, &l->host_b.addr, &d);
+	last = hello_of(&l->host_a);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &last), WIRE_KNOWN);
+	d = hello_of(&l->host_b);
+	arrive(l, &l->host_a, &l->host_b.addr, &d);
+	frame = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &frame, "ping");
 
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &last), WIRE_HELLO);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &frame), WIRE_REPLAY);
-	sessions_remove(&l->b.sessions, &l->a.identity.id);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &last), WIRE_HELLO);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &frame), WIRE_STRANGER);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &last), WIRE_HELLO);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &frame), WIRE_REPLAY);
+	sessions_remove(&l->host_b.sessions, &l->host_a.identity.id);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &last), WIRE_HELLO);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &frame), WIRE_STRANGER);
 }
 
 /*
@@ -514,25 +517,25 @@ static void a_captured_hello_of_a_cloned_node_is_refused(void **state)
 	struct lab *l = *state;
 	struct datagram d, echo, frame;
 
-	l->c.identity = l->a.identity;
-	restart(&l->c, 33);
-	establish_session(l, &l->a, &l->b);
-	establish_session(l, &l->c, &l->b);
-	d = send_first_hello(&l->a);
-	arrive(l, &l->b, &l->a.addr, &d);
-	d = hello_of(&l->b);
-	arrive(l, &l->a, &l->b.addr, &d);
-	echo = hello_of(&l->a);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &echo), WIRE_KNOWN);
-	frame = send_message(&l->a, &l->b, "ping");
-	assert_received(l, &l->b, &l->a, &frame, "ping");
-	establish_session(l, &l->c, &l->b);
+	l->host_c.identity = l->host_a.identity;
+	restart(&l->host_c, 33);
+	establish_session(l, &l->host_a, &l->host_b);
+	establish_session(l, &l->host_c, &l->host_b);
+	d = send_first_hello(&l->host_a);
+	arrive(l, &l->host_b, &l->host_a.addr, &d);
+	d = hello_of(&l->host_b);
+	arrive(l, &l->host_a, &l->host_b.addr, &d);
+	echo = hello_of(&l->host_a);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &echo), WIRE_KNOWN);
+	frame = send_message(&l->host_a, &l->host_b, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &frame, "ping");
+	establish_session(l, &l->host_c, &l->host_b);
 
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &echo), WIRE_HELLO);
-	sessions_remove(&l->b.sessions, &l->c.identity.id);
-	establish_session(l, &l->c, &l->b);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &echo), WIRE_HELLO);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &frame), WIRE_STRANGER);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &echo), WIRE_HELLO);
+	sessions_remove(&l->host_b.sessions, &l->host_c.identity.id);
+	establish_session(l, &l->host_c, &l->host_b);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &echo), WIRE_HELLO);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &frame), WIRE_STRANGER);
 }
 
 static void an_echo_is_valid_for_two_periods_at_most(void **state)
@@ -543,14 +546,14 @@ static void an_echo_is_valid_for_two_periods_at_most(void **state)
 	for (ms_t late = 0; late <= 3 * COOKIE_PERIOD; late += COOKIE_PERIOD / 2) {
 		enum channel_verdict v;
 
-		restart(&l->b, 22);
-		first = send_first_hello(&l->a);
-		arrive(l, &l->b, &l->a.addr, &first);
-		last = hello_of(&l->b);
-		arrive(l, &l->a, &l->b.addr, &last);
-		last = hello_of(&l->a);
+		restart(&l->host_b, 22);
+		first = send_first_hello(&l->host_a);
+		arrive(l, &l->host_b, &l->host_a.addr, &first);
+		last = hello_of(&l->host_b);
+		arrive(l, &l->host_a, &l->host_b.addr, &last);
+		last = hello_of(&l->host_a);
 		l->now += late;
-		v = arrive(l, &l->b, &l->a.addr, &last);
+		v = arrive(l, &l->host_b, &l->host_a.addr, &last);
 		if (late <= COOKIE_PERIOD)
 			assert_int_equal(v, WIRE_KNOWN);
 		if (late >= COOKIE_LIFE)
@@ -563,15 +566,15 @@ static void an_echo_is_valid_for_two_periods_at_most(void **state)
 static void no_bit_of_a_hello_can_be_changed(void **state)
 {
 	struct lab *l = *state;
-	struct datagram d = send_first_hello(&l->a);
+	struct datagram d = send_first_hello(&l->host_a);
 
 	for (size_t i = 0; i < d.len * 8; i++) {
 		d.bytes[i / 8] ^= (uint8_t)(1 << i % 8);
-		assert_true(arrive(l, &l->b, &l->a.addr, &d) >= WIRE_SEALED);
-		assert_int_equal(l->b.sessions.n_used, 0);
+		assert_true(arrive(l, &l->host_b, &l->host_a.addr, &d) >= WIRE_SEALED);
+		assert_int_equal(l->host_b.sessions.n_used, 0);
 		d.bytes[i / 8] ^= (uint8_t)(1 << i % 8);
 	}
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_HELLO);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_HELLO);
 }
 
 /* The kind is authenticated, so a hello, which anyone can read, is not accepted as a message. */
@@ -580,51 +583,51 @@ static void hellos_and_messages_are_not_interchangeable(void **state)
 	struct lab *l = *state;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_first_hello(&l->a);
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_first_hello(&l->host_a);
 	d.bytes[1] = FRAME_DATA;
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_SEALED);
-	d = send_message(&l->a, &l->b, "ping");
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_SEALED);
+	d = send_message(&l->host_a, &l->host_b, "ping");
 	d.bytes[1] = FRAME_HELLO;
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_SEALED);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_SEALED);
 }
 
 /* Reflect the frames with the peer's source address, as a looped network would. */
 static void a_node_ignores_its_own_hello(void **state)
 {
 	struct lab *l = *state;
-	struct datagram d = send_first_hello(&l->a);
+	struct datagram d = send_first_hello(&l->host_a);
 
-	assert_int_equal(arrive(l, &l->a, &l->b.addr, &d), WIRE_JUNK);
-	assert_int_equal(l->a.in.hello_len, 0);
+	assert_int_equal(arrive(l, &l->host_a, &l->host_b.addr, &d), WIRE_JUNK);
+	assert_int_equal(l->host_a.in.hello_len, 0);
 	/* Its own hello from before a restart. */
-	restart(&l->a, 11);
-	assert_int_equal(arrive(l, &l->a, &l->b.addr, &d), WIRE_JUNK);
-	assert_int_equal(l->a.in.hello_len, 0);
+	restart(&l->host_a, 11);
+	assert_int_equal(arrive(l, &l->host_a, &l->host_b.addr, &d), WIRE_JUNK);
+	assert_int_equal(l->host_a.in.hello_len, 0);
 }
 
 /* The echo that B requested from C does not authenticate A, although A also has the key. */
 static void a_cookie_is_valid_for_one_process_at_one_address(void **state)
 {
 	struct lab *l = *state;
-	struct datagram d = send_first_hello(&l->c);
+	struct datagram d = send_first_hello(&l->host_c);
 
-	arrive(l, &l->b, &l->c.addr, &d);
-	d = hello_of(&l->b);
+	arrive(l, &l->host_b, &l->host_c.addr, &d);
+	d = hello_of(&l->host_b);
 	/* A, which has the key, replies in place of C. */
-	arrive(l, &l->a, &l->b.addr, &d);
-	d = hello_of(&l->a);
-	assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_HELLO);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_HELLO);
-	assert_int_equal(l->b.sessions.n_used, 0);
+	arrive(l, &l->host_a, &l->host_b.addr, &d);
+	d = hello_of(&l->host_a);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_c.addr, &d), WIRE_HELLO);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_HELLO);
+	assert_int_equal(l->host_b.sessions.n_used, 0);
 	/* C replies from another address. */
-	d = send_first_hello(&l->c);
-	arrive(l, &l->b, &l->c.addr, &d);
-	d = hello_of(&l->b);
-	arrive(l, &l->c, &l->b.addr, &d);
-	d = hello_of(&l->c);
-	assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_HELLO);
-	assert_int_equal(l->b.sessions.n_used, 0);
+	d = send_first_hello(&l->host_c);
+	arrive(l, &l->host_b, &l->host_c.addr, &d);
+	d = hello_of(&l->host_b);
+	arrive(l, &l->host_c, &l->host_b.addr, &d);
+	d = hello_of(&l->host_c);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_HELLO);
+	assert_int_equal(l->host_b.sessions.n_used, 0);
 }
 
 static void a_datagram_that_is_too_short_is_counted_and_not_answered(void **state)
@@ -634,10 +637,10 @@ static void a_datagram_that_is_too_short_is_counted_and_not_answered(void **stat
 
 	for (size_t len = 0; len < FRAME_MIN; len++) {
 		d.len = len;
-		assert_int_equal(arrive(l, &l->b, &l->a.addr, &d), WIRE_JUNK);
-		assert_int_equal(l->b.in.hello_len, 0);
+		assert_int_equal(arrive(l, &l->host_b, &l->host_a.addr, &d), WIRE_JUNK);
+		assert_int_equal(l->host_b.in.hello_len, 0);
 	}
-	assert_int_equal(l->b.wire.count[WIRE_JUNK], FRAME_MIN);
+	assert_int_equal(l->host_b.wire.verdict_counts[WIRE_JUNK], FRAME_MIN);
 }
 
 /* ---- attacks: amplification ---------------------------------------------- */
@@ -648,19 +651,19 @@ static void the_reply_to_a_forged_frame_is_never_larger_than_the_frame(void **st
 	struct lab *l = *state;
 	struct datagram d, frame;
 
-	establish_session(l, &l->a, &l->b);
-	frame = send_message(&l->a, &l->b, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	frame = send_message(&l->host_a, &l->host_b, "ping");
 	for (unsigned int i = 0; i < 20000; i++) {
 		d = frame;
 		randombytes_buf_deterministic(d.bytes + 8, sizeof(d.bytes) - 8,
 					      seed_of((uint8_t)i));
 		d.bytes[8] = (uint8_t)(i >> 8);
 		d.len = 1 + i % DATAGRAM_MAX;
-		assert_true(arrive(l, &l->b, &l->c.addr, &d) != WIRE_MESSAGE);
-		assert_true(l->b.in.hello_len <= d.len);
+		assert_true(arrive(l, &l->host_b, &l->host_c.addr, &d) != WIRE_MESSAGE);
+		assert_true(l->host_b.in.hello_len <= d.len);
 	}
 	/* Replies are also rate-limited. */
-	assert_true(l->b.wire.hellos_ratelimited > 10000);
+	assert_true(l->host_b.wire.hellos_ratelimited > 10000);
 }
 
 static void forged_frames_cause_few_hellos(void **state)
@@ -669,26 +672,26 @@ static void forged_frames_cause_few_hellos(void **state)
 	struct datagram d;
 	int n = 0;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "ping");
 	d.bytes[40] ^= 1;
 	for (int i = 0; i < 10000; i++) {
-		assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_SEALED);
-		n += l->b.in.hello_len > 0;
+		assert_int_equal(arrive(l, &l->host_b, &l->host_c.addr, &d), WIRE_SEALED);
+		n += l->host_b.in.hello_len > 0;
 		l->now++;
 	}
 	/* A full token bucket plus ten seconds of refill. */
 	assert_in_range(n, 11 * WIRE_HELLOS_BLIND - 1, 11 * WIRE_HELLOS_BLIND + 1);
 	/* Senders with the key still get through. */
-	restart(&l->a, 11);
-	establish_session(l, &l->a, &l->b);
-	assert_true(can_deliver(&l->a, &l->b));
+	restart(&l->host_a, 11);
+	establish_session(l, &l->host_a, &l->host_b);
+	assert_true(can_deliver(&l->host_a, &l->host_b));
 }
 
 static void a_probe_proves_only_its_own_path(void **state)
 {
 	struct lab *l = *state;
-	struct host *a = &l->a, *b = &l->b;
+	struct host *a = &l->host_a, *b = &l->host_b;
 	const struct node_addr tried = { { AF_INET, { 10, 0, 1, 1 } }, 7946 };
 	struct datagram d = { .len = FRAME_MIN };
 
@@ -702,51 +705,51 @@ static void a_probe_proves_only_its_own_path(void **state)
 	d = hello_of(b);
 	arrive(l, a, &b->addr, &d);
 	assert_true(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr, l->now));
-	assert_true(node_id_equal(&a->in.claimed, &b->identity.id));
+	assert_true(node_id_equal(&a->in.claimed_id, &b->identity.id));
 	assert_false(channel_is_probe_answer(&a->wire, &a->in, &a->addr.ip, &b->addr, l->now));
-	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &l->c.addr, l->now));
+	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &l->host_c.addr, l->now));
 	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr,
 					     l->now + COOKIE_LIFE));
 
 	/* The session is still at the first address. */
 	d = send_message(a, b, "here");
 	assert_received(l, b, a, &d, "here");
-	assert_true(b->in.proved);
+	assert_true(b->in.is_source_verified);
 }
 
 static void captured_hellos_are_not_amplified(void **state)
 {
 	struct lab *l = *state;
-	struct datagram d = send_first_hello(&l->a);
+	struct datagram d = send_first_hello(&l->host_a);
 	int n = 0;
 
 	for (int i = 0; i < 5000; i++) {
-		arrive(l, &l->b, &l->c.addr, &d);
-		assert_true(l->b.in.hello_len <= d.len);
-		n += l->b.in.hello_len > 0;
+		arrive(l, &l->host_b, &l->host_c.addr, &d);
+		assert_true(l->host_b.in.hello_len <= d.len);
+		n += l->host_b.in.hello_len > 0;
 	}
 	assert_int_equal(n, WIRE_HELLOS);
-	assert_int_equal(l->b.sessions.n_used, 0);
+	assert_int_equal(l->host_b.sessions.n_used, 0);
 }
 
 /* A genuine request, intercepted and resent with a victim's source address. */
 static void bulk_data_goes_only_to_a_verified_address(void **state)
 {
 	struct lab *l = *state;
-	struct channel_allowance *allowed = &l->b.in.allowance;
+	struct channel_allowance *allowed = &l->host_b.in.allowance;
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	d = send_message(&l->a, &l->b, "send me everything");
-	assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_MESSAGE);
-	assert_false(l->b.in.proved);
+	establish_session(l, &l->host_a, &l->host_b);
+	d = send_message(&l->host_a, &l->host_b, "send me everything");
+	assert_int_equal(arrive(l, &l->host_b, &l->host_c.addr, &d), WIRE_MESSAGE);
+	assert_false(l->host_b.in.is_source_verified);
 	assert_true(channel_charge_reply_allowance(allowed, DATAGRAM_MAX));
 	assert_false(channel_charge_reply_allowance(allowed, 1));
-	assert_int_equal(arrive(l, &l->b, &l->c.addr, &d), WIRE_REPLAY);
+	assert_int_equal(arrive(l, &l->host_b, &l->host_c.addr, &d), WIRE_REPLAY);
 	assert_false(channel_charge_reply_allowance(allowed, 1));
 
-	d = send_message(&l->a, &l->b, "send me everything");
-	assert_received(l, &l->b, &l->a, &d, "send me everything");
+	d = send_message(&l->host_a, &l->host_b, "send me everything");
+	assert_received(l, &l->host_b, &l->host_a, &d, "send me everything");
 	for (int i = 0; i < WIRE_ANSWERS_MAX; i++)
 		assert_true(channel_charge_reply_allowance(allowed, DATAGRAM_MAX));
 	assert_false(channel_charge_reply_allowance(allowed, 1));
@@ -772,12 +775,12 @@ static void many_members_do_not_grow_the_session_table(void **state)
 	struct lab *l = *state;
 
 	for (int n = 0; n < 100; n++) {
-		l->c.identity.id.b[0] = (uint8_t)n;
-		restart(&l->c, (uint8_t)(100 + n));
+		l->host_c.identity.id.bytes[0] = (uint8_t)n;
+		restart(&l->host_c, (uint8_t)(100 + n));
 		l->now += 10;
-		establish_session(l, &l->c, &l->b);
+		establish_session(l, &l->host_c, &l->host_b);
 	}
-	assert_int_equal(l->b.sessions.n_used, N_SESSIONS);
+	assert_int_equal(l->host_b.sessions.n_used, N_SESSIONS);
 }
 
 /* Even with a table full of active sessions, the hello exchange terminates. */
@@ -786,12 +789,13 @@ static void a_node_that_finds_a_full_table_stops_sending_hellos(void **state)
 	struct lab *l = *state;
 
 	many_members_do_not_grow_the_session_table(state);
-	assert_true(exchange_until_idle(l, &l->a, &l->b, send_first_hello(&l->a)) <= 4);
-	assert_false(can_deliver(&l->b, &l->a));
+	assert_true(exchange_until_idle(l, &l->host_a, &l->host_b, send_first_hello(&l->host_a)) <=
+		    4);
+	assert_false(can_deliver(&l->host_b, &l->host_a));
 	/* Eventually a slot becomes free. */
 	l->now += 60000;
-	establish_session(l, &l->a, &l->b);
-	assert_true(can_deliver(&l->b, &l->a));
+	establish_session(l, &l->host_a, &l->host_b);
+	assert_true(can_deliver(&l->host_b, &l->host_a));
 }
 
 /* ---- nonces -------------------------------------------------------------- */
@@ -804,11 +808,11 @@ static void no_two_frames_have_the_same_nonce(void **state)
 	int n = 0;
 
 	for (int life = 0; life < 3; life++) {
-		restart(&l->a, (uint8_t)(50 + life));
-		establish_session(l, &l->a, &l->b);
+		restart(&l->host_a, (uint8_t)(50 + life));
+		establish_session(l, &l->host_a, &l->host_b);
 		for (int i = 0; i < MANY / 3; i++) {
-			struct datagram d = i % 5 ? send_message(&l->a, &l->b, "same")
-						  : send_first_hello(&l->a);
+			struct datagram d = i % 5 ? send_message(&l->host_a, &l->host_b, "same")
+						  : send_first_hello(&l->host_a);
 
 			memcpy(nonce[n++], d.bytes + 8, 24);
 		}
@@ -825,32 +829,33 @@ static void a_machine_restored_from_a_snapshot_reuses_no_key(void **state)
 	struct wire snapshot;
 	struct datagram d[2];
 
-	establish_session(l, &l->a, &l->b);
-	snapshot = l->a.wire;
-	d[0] = send_message(&l->a, &l->b, "what it says once");
-	l->a.wire = snapshot;
-	d[1] = send_message(&l->a, &l->b, "and then otherwise");
+	establish_session(l, &l->host_a, &l->host_b);
+	snapshot = l->host_a.wire;
+	d[0] = send_message(&l->host_a, &l->host_b, "what it says once");
+	l->host_a.wire = snapshot;
+	d[1] = send_message(&l->host_a, &l->host_b, "and then otherwise");
 	assert_memory_equal(d[0].bytes + 8, d[1].bytes + 8, 24);
 	/*
 	 * With a reused keystream, the XOR of the ciphertexts would equal that of the plaintexts.
 	 */
 	assert_int_not_equal(d[0].bytes[at] ^ d[1].bytes[at], 'w' ^ 'a');
 	assert_int_not_equal(d[0].bytes[at + 1] ^ d[1].bytes[at + 1], 'h' ^ 'n');
-	assert_received(l, &l->b, &l->a, &d[1], "and then otherwise");
+	assert_received(l, &l->host_b, &l->host_a, &d[1], "and then otherwise");
 }
 
 /* An earlier version's hellos do not advertise support for SIV frames. */
 static void a_node_of_an_earlier_version_gets_frames_that_it_reads(void **state)
 {
 	struct lab *l = *state;
-	struct peer peer = { l->b.identity.id, l->b.addr };
+	struct peer peer = { l->host_b.identity.id, l->host_b.addr };
 	struct datagram d;
 
-	establish_session(l, &l->a, &l->b);
-	l->a.sessions.session[sessions_find_by_node_id(&l->a.sessions, &peer.id)].siv = false;
-	d = send_message(&l->a, &l->b, "ping");
+	establish_session(l, &l->host_a, &l->host_b);
+	l->host_a.sessions.slots[sessions_find_by_node_id(&l->host_a.sessions, &peer.id)].siv =
+		false;
+	d = send_message(&l->host_a, &l->host_b, "ping");
 	assert_int_equal(d.bytes[3], 0);
-	assert_received(l, &l->b, &l->a, &d, "ping");
+	assert_received(l, &l->host_b, &l->host_a, &d, "ping");
 }
 
 #define test(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)

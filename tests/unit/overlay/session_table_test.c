@@ -178,8 +178,8 @@ static void a_new_process_of_a_node_replaces_the_old_one(void **state)
 
 	assert_true(accept_frame(s, i, 500));
 	assert_int_equal(learn(s, 1, 2, 7), i);
-	assert_int_equal(sessions_find_by_boot_id(s, &old.boot), SESSION_NONE);
-	assert_int_equal(sessions_find_by_boot_id(s, &new.boot), i);
+	assert_int_equal(sessions_find_by_boot_id(s, &old.boot_id), SESSION_NONE);
+	assert_int_equal(sessions_find_by_boot_id(s, &new.boot_id), i);
 	assert_int_equal(sessions_find_by_node_id(s, &new.id), i);
 	assert_false(accept_frame(s, i, 7));
 	assert_true(accept_frame(s, i, 8));
@@ -205,11 +205,11 @@ static void relearning_a_boot_id_never_rewinds_the_window(void **state)
 static void a_node_cannot_use_the_boot_id_of_another_node(void **state)
 {
 	struct sessions *s = *state;
-	struct frame_end thief = { end_of(2, 1).id, end_of(1, 1).boot };
+	struct frame_end thief = { end_of(2, 1).id, end_of(1, 1).boot_id };
 	uint32_t i = learn(s, 1, 1, 1);
 
 	assert_int_equal(sessions_establish(s, &thief, 9, &home, 0, REST_S), SESSION_NONE);
-	assert_int_equal(sessions_find_by_boot_id(s, &thief.boot), i);
+	assert_int_equal(sessions_find_by_boot_id(s, &thief.boot_id), i);
 	assert_int_equal(find(s, 1), i);
 	assert_int_equal(s->n_used, 1);
 }
@@ -251,7 +251,7 @@ static void a_forgotten_session_makes_room_for_a_new_one(void **state)
 						      0);
 			sessions_remove(s, &end.id);
 			sessions_remove(s, &end.id);
-			assert_int_equal(sessions_find_by_boot_id(s, &end.boot), SESSION_NONE);
+			assert_int_equal(sessions_find_by_boot_id(s, &end.boot_id), SESSION_NONE);
 		}
 		assert_int_equal(s->n_used, 0);
 	}

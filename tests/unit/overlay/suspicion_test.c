@@ -31,8 +31,8 @@ static ms_t end_with(const struct settings *set, uint32_t n, unsigned int confir
 	assert_int_equal(suspicion_begin(&t, 7, 100, false, n, set, 0), 0);
 	for (unsigned int i = 0; i < confirmations; i++)
 		(void)suspicion_confirm(&t, 0, 101 + i);
-	end = t.s[0].at;
-	free(t.s);
+	end = t.items[0].expires_at;
+	free(t.items);
 
 	return end;
 }
@@ -41,7 +41,7 @@ static ms_t end_with(const struct settings *set, uint32_t n, unsigned int confir
 static void the_timeout_follows_the_formula_of_the_paper(void **state)
 {
 	static const struct {
-		uint32_t n;
+		uint32_t n_members;
 		bool dynamic;
 		unsigned int confirmations;
 		ms_t end;
@@ -57,7 +57,8 @@ static void the_timeout_follows_the_formula_of_the_paper(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		set.dynamic_suspicion = cases[i].dynamic;
-		assert_int_equal(end_with(&set, cases[i].n, cases[i].confirmations), cases[i].end);
+		assert_int_equal(end_with(&set, cases[i].n_members, cases[i].confirmations),
+				 cases[i].end);
 	}
 }
 
@@ -83,7 +84,7 @@ static void a_member_confirms_a_suspicion_only_once(void **state)
 	assert_true(suspicion_confirm(&t, 0, 102));
 	assert_true(suspicion_confirm(&t, 0, 103));
 	assert_false(suspicion_confirm(&t, 0, 104)); /* K is 3 */
-	free(t.s);
+	free(t.items);
 }
 
 static void our_suspicion_is_repeated_until_a_member_confirms_it(void **state)
@@ -99,8 +100,8 @@ static void our_suspicion_is_repeated_until_a_member_confirms_it(void **state)
 	assert_int_equal(suspicion_next_resend(&t, 24000), 0);
 	(void)suspicion_confirm(&t, 0, 101);
 	assert_int_equal(suspicion_next_resend(&t, 36000), -1);
-	assert_int_equal(t.next, 42000);
-	free(t.s);
+	assert_int_equal(t.next_deadline, 42000);
+	free(t.items);
 }
 
 static void the_last_suspicion_moves_to_the_slot_of_an_ended_one(void **state)
@@ -113,12 +114,12 @@ static void the_last_suspicion_moves_to_the_slot_of_an_ended_one(void **state)
 	(void)suspicion_begin(&t, 8, 100, false, 1000, &set, 1000);
 	(void)suspicion_begin(&t, 9, 100, false, 1000, &set, 2000);
 	assert_int_equal(suspicion_end(&t, 0), 9);
-	assert_int_equal(t.s[0].member, 9);
-	assert_int_equal(t.next, 73000);
+	assert_int_equal(t.items[0].member, 9);
+	assert_int_equal(t.next_deadline, 73000);
 	assert_int_equal(suspicion_next_expired(&t, 72999), -1);
-	assert_int_equal(t.s[suspicion_next_expired(&t, 73000)].member, 8);
+	assert_int_equal(t.items[suspicion_next_expired(&t, 73000)].member, 8);
 	assert_int_equal(suspicion_end(&t, 1), MEMBER_NONE);
-	free(t.s);
+	free(t.items);
 }
 
 static void a_pause_of_the_process_moves_all_deadlines(void **state)
@@ -133,7 +134,7 @@ static void a_pause_of_the_process_moves_all_deadlines(void **state)
 	assert_int_equal(suspicion_next_resend(&t, 17000), 0);
 	assert_int_equal(suspicion_next_expired(&t, 76999), -1);
 	assert_int_equal(suspicion_next_expired(&t, 77000), 0);
-	free(t.s);
+	free(t.items);
 }
 
 int main(void)

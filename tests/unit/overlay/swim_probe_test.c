@@ -10,7 +10,7 @@
 #include <pb_decode.h>
 #include <pb_encode.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 /* Use settings under which only probes are sent after the first seconds. */
 static struct world *quiet_world(struct person *p, uint16_t n)
@@ -58,7 +58,7 @@ static uint32_t ping_number(const struct sent *s)
 
 static void ack(struct world *w, const struct person *from, uint32_t number)
 {
-	member_Ping m = { .nonce = number, .root = members_root_hash(engine_members(w->e)) };
+	member_Ping m = { .nonce = number, .root = members_root_hash(gossip_members(w->gossip)) };
 
 	world_deliver(w, from, TLV_ACK, member_Ping_fields, &m);
 }
@@ -88,7 +88,7 @@ static const struct sent *next_ping(struct world *w)
 	w->n_sent = 0;
 	while (!find_sent(w, 0, TLV_PING, &at)) {
 		w->n_sent = 0;
-		world_advance(w, engine_next_gossip_deadline(w->e));
+		world_advance(w, gossip_next_deadline(w->gossip));
 	}
 
 	return find_sent(w, 0, TLV_PING, &at);
@@ -166,7 +166,7 @@ static unsigned int health_after(unsigned int nacks)
 	w->n_sent = 0;
 	begin = w->now;
 	while (count_sent(w, TLV_PING_REQ, false) == 0)
-		world_advance(w, engine_next_gossip_deadline(w->e));
+		world_advance(w, gossip_next_deadline(w->gossip));
 	begin = w->now - begin;
 	world_free(w);
 
@@ -190,7 +190,7 @@ static void a_relay_pings_and_sends_a_nack_at_80_percent(void **state)
 	unsigned int at;
 
 	(void)state;
-	memcpy(req.target, p[1].id.b, NODE_ID_LEN);
+	memcpy(req.target, p[1].id.bytes, NODE_ID_LEN);
 	w->n_sent = 0;
 	world_deliver(w, &p[0], TLV_PING_REQ, member_PingReq_fields, &req);
 	assert_true(node_id_equal(&find_sent(w, 0, TLV_PING, &at)->to.id, &p[1].id));
@@ -211,7 +211,7 @@ static void a_relay_forwards_the_ack_with_the_requesters_number(void **state)
 	unsigned int at;
 
 	(void)state;
-	memcpy(req.target, p[1].id.b, NODE_ID_LEN);
+	memcpy(req.target, p[1].id.bytes, NODE_ID_LEN);
 	w->n_sent = 0;
 	world_deliver(w, &p[0], TLV_PING_REQ, member_PingReq_fields, &req);
 	ack(w, &p[1], ping_number(find_sent(w, 0, TLV_PING, &at)));
@@ -240,7 +240,7 @@ static void a_ping_is_acked_to_its_source_with_its_number(void **state)
 	assert_int_equal(w->sent[0].to.addr.port, 1234);
 	assert_true(tlv_decode_protobuf(find_tlv(&w->sent[0], TLV_ACK), member_Ping_fields, &m));
 	assert_int_equal(m.nonce, 4711);
-	assert_int_equal(m.root, members_root_hash(engine_members(w->e)));
+	assert_int_equal(m.root, members_root_hash(gossip_members(w->gossip)));
 	world_free(w);
 }
 
@@ -260,7 +260,7 @@ static void the_ack_to_a_suspect_contains_the_suspicion(void **state)
 	claim = find_tlv(&w->sent[0], TLV_CLAIM);
 	assert_non_null(claim);
 	assert_true(tlv_decode_protobuf(claim, member_Claim_fields, &c));
-	assert_memory_equal(c.id, p[0].id.b, NODE_ID_LEN);
+	assert_memory_equal(c.id, p[0].id.bytes, NODE_ID_LEN);
 	assert_true(c.state >= member_State_SUSPECT);
 	world_free(w);
 }
@@ -281,7 +281,7 @@ static void a_member_that_declares_this_node_dead_gets_a_refutation(void **state
 		assert_true(node_id_equal(&w->sent[0].to.id, &p[0].id));
 		assert_true(tlv_decode_protobuf(find_tlv(&w->sent[0], TLV_CLAIM),
 						member_Claim_fields, &c));
-		assert_memory_equal(c.id, me.id.b, NODE_ID_LEN);
+		assert_memory_equal(c.id, me.id.bytes, NODE_ID_LEN);
 		assert_int_equal(c.state, member_State_ALIVE);
 		assert_int_equal(c.incarnation, 1);
 	}
@@ -313,7 +313,7 @@ static void when_a_dead_member_returns_another_one_is_pinged_soon(void **state)
 	}
 	w->n_sent = 0;
 	while (count_pings_of_dead(w, p, 3) == 0)
-		world_advance(w, engine_next_gossip_deadline(w->e));
+		world_advance(w, gossip_next_deadline(w->gossip));
 	/* The next one is due in a second. */
 	w->n_sent = 0;
 	world_advance(w, w->now + 200);
@@ -348,7 +348,7 @@ static void a_process_that_was_stopped_declares_no_member_dead(void **state)
 	world_claim(w, &p[1], &p[0].id, (struct member_version){ 1, 0, MEMBER_SUSPECT }, NULL);
 	world_advance(w, w->now + 1000);
 	w->now += 60 * 1000;
-	engine_run_gossip_timers(w->e, w->now);
+	gossip_run_timers(w->gossip, w->now);
 	assert_int_equal(world_state(w, &p[0]), MEMBER_SUSPECT);
 
 	world_claim(w, &p[0], &p[0].id, (struct member_version){ 1, 1, MEMBER_ALIVE }, NULL);
@@ -383,7 +383,7 @@ static void table_greeted(void *self, const struct origin *o, bool equal, ms_t n
 }
 
 static const struct module_ops table_ops = { .name = "table",
-					     .root = table_root,
+					     .digest = table_root,
 					     .on_peer_digest = table_greeted };
 
 /* @p joins with a profile from a release whose pings lack the roots field. */
@@ -432,7 +432,7 @@ static void an_earlier_release_gets_and_sends_whole_roots(void **state)
 	member_Ping ack;
 
 	(void)state;
-	assert_int_equal(engine_attach_module(w->e, &table_ops, &t, NULL), 0);
+	assert_int_equal(gossip_attach_module(w->gossip, &table_ops, &t, NULL), 0);
 	meet_earlier_release(w, &p);
 	ack = answer_to(w, &p, &ping);
 	assert_int_equal(ack.roots.size, 0);
@@ -459,7 +459,7 @@ static void four_bytes_of_a_root_depend_on_the_number_of_the_ping(void **state)
 	member_Ping ping = { .nonce = 5 }, ack;
 
 	(void)state;
-	assert_int_equal(engine_attach_module(w->e, &table_ops, &t, NULL), 0);
+	assert_int_equal(gossip_attach_module(w->gossip, &table_ops, &t, NULL), 0);
 	world_join(w, &p);
 	ack = answer_to(w, &p, &ping);
 	assert_true(ack.greeting.size == 0 && ack.roots.size == 4);

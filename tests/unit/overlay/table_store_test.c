@@ -81,7 +81,7 @@ static void restore(struct node *n)
 {
 	for (unsigned int i = 0; i < RECORDS; i++)
 		if (disk[n->index][i].len > 0)
-			engine_restore_record(n->engine, &disk[n->index][i]);
+			gossip_restore_record(n->gossip, &disk[n->index][i]);
 }
 
 static unsigned int tables_on_disk(int node, const struct network_id *where)
@@ -90,7 +90,7 @@ static unsigned int tables_on_disk(int node, const struct network_id *where)
 
 	for (unsigned int i = 0; i < RECORDS; i++)
 		n += disk[node][i].kind == RECORD_ROW &&
-		     memcmp(disk[node][i].key, where->b, NETWORK_ID_LEN) == 0;
+		     memcmp(disk[node][i].key, where->bytes, NETWORK_ID_LEN) == 0;
 
 	return n;
 }
@@ -240,7 +240,7 @@ static void leaving_a_network_deletes_its_rows_from_the_disk(void **state)
 	rows_leave_network(nodes[0].rows, &network, now);
 	assert_int_equal(tables_on_disk(0, &network), 0);
 	assert_int_equal(tables_on_disk(0, &cluster), 3);
-	engine_leave_cluster(nodes[2].engine, now);
+	gossip_leave_cluster(nodes[2].gossip, now);
 	run(5000);
 	assert_int_equal(tables_on_disk(0, &cluster), 2);
 }

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <sodium.h>
 
-#include "tests/unit/overlay_one_engine.h"
+#include "tests/unit/overlay_one_node.h"
 
 #include "overlay/blocks/distributed-ipam.h"
 
@@ -26,9 +26,9 @@ static int set_up(void **state)
 	if (sodium_init() < 0)
 		return -1;
 	world = world_new(NULL);
-	blocks = blocks_new(world->e);
+	blocks = blocks_new(world->gossip);
 	assert_non_null(blocks);
-	assert_int_equal(engine_attach_module(world->e, &blocks_ops, blocks, NULL), 0);
+	assert_int_equal(gossip_attach_module(world->gossip, &blocks_ops, blocks, NULL), 0);
 	blocks_start_module(blocks, BLOCKS_ALONE, world->now);
 	assert_int_equal(blocks_create_address_space(blocks, NUMBERS, &space, world->now, NULL), 0);
 
@@ -73,7 +73,8 @@ static void a_reserved_address_is_not_allocated(void **state)
 
 	(void)state;
 	assert_true(p.len > 0 && p.len <= GRANT_BYTES_MAX);
-	assert_false(node_id_equal(range_owner(range_map_lookup(t, 3)), engine_id(world->e)));
+	assert_false(
+		node_id_equal(range_owner(range_map_lookup(t, 3)), gossip_node_id(world->gossip)));
 	assert_int_equal(world_events(world, EVENT_BLOCK_LOST), 0);
 	assert_int_equal(allocate_all(), 0xff & ~(1U << 3));
 	assert_int_equal(blocks_alloc_exact_address(blocks, &space, 3, world->now, NULL), -EAGAIN);

@@ -66,7 +66,9 @@ time_t time(time_t *ret)
 /* Start a renewal process that resumes a lease on eth0 whose server is gone. */
 static pid_t start_renewal_process(const char *file, int64_t expires, time_t wall_step)
 {
-	const struct dhcp_options o = { .host_prefix = "", .timeout = 200, .resend_max = 200 };
+	const struct dhcp_options o = { .host_prefix = "",
+					.timeout_ms = 200,
+					.max_backoff_ms = 200 };
 	AUTO_JSON json_t *lease = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I}", "network", "lan",
 					    "container", "c1", "ifname", "eth0", "netns",
 					    "/proc/self/ns/net", "address", "192.0.2.7", "server",

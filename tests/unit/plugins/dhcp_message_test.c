@@ -66,11 +66,11 @@ static void an_infinite_lease_is_renewed_only_if_it_has_t1(void **)
 	struct dhcp_lease lease;
 
 	assert_int_equal(DECODE_ACK(&lease, 51, 4, 255, 255, 255, 255), DHCP_ACK);
-	assert_int_equal(lease.renew, UINT32_MAX);
+	assert_int_equal(lease.t1_s, UINT32_MAX);
 	assert_int_equal(DECODE_ACK(&lease, 51, 4, 255, 255, 255, 255, 58, 4, 0, 0, 0, 60),
 			 DHCP_ACK);
-	assert_int_equal(lease.renew, 60);
-	assert_int_equal(lease.rebind, UINT32_MAX);
+	assert_int_equal(lease.t1_s, 60);
+	assert_int_equal(lease.t2_s, UINT32_MAX);
 }
 
 int main(void)

@@ -388,9 +388,9 @@ WRAP(int, dhcp_address_restore, const char *, json_t *, struct err *)
 static void run_daemon(const char *file, int64_t ms, bool as_of_2_3_0)
 {
 	static const struct dhcp_options o = { .host_prefix = "",
-					       .timeout = 10000,
-					       .resend_max = 62000,
-					       .resend_timeout = DHCP_RESEND_TIMEOUT_MS };
+					       .timeout_ms = 10000,
+					       .max_backoff_ms = 62000,
+					       .add_timeout_ms = DHCP_RESEND_TIMEOUT_MS };
 	AUTO_JSON json_t *saved = json_load_file(file, 0, NULL);
 	AUTO_JSON json_t *add = json_pack("{s:s, s:s, s:s, s:s}", "network", "lan", "container",
 					  "c1", "ifname", "eth0", "netns", "/proc/self/ns/net");

@@ -27,13 +27,13 @@ struct driver {
 
 struct args {
 	const char *of[ARGS_MAX];
-	size_t n;
+	size_t count;
 };
 
 /* Missing words are empty ones, which no reader takes. */
 static inline const char *word(const struct args *a, size_t i)
 {
-	return i < a->n ? a->of[i] : "";
+	return i < a->count ? a->of[i] : "";
 }
 
 /* The id of the node with that address. */

@@ -38,10 +38,10 @@ int read_id(const char *text, struct network_id *ret, struct err *e)
 	size_t len = strlen(text);
 
 	*ret = (struct network_id){ 0 };
-	if (len == 0 || len % 2 || len / 2 > sizeof(ret->b))
+	if (len == 0 || len % 2 || len / 2 > sizeof(ret->bytes))
 		return err_msg(e, EINVAL, "\"%s\" is no network's id", text);
 	for (size_t i = 0; i < len / 2; i++)
-		if (sscanf(text + 2 * i, "%2hhx", &ret->b[i]) != 1)
+		if (sscanf(text + 2 * i, "%2hhx", &ret->bytes[i]) != 1)
 			return err_msg(e, EINVAL, "\"%s\" is no network's id", text);
 
 	return 0;
@@ -66,7 +66,7 @@ static int read_subnet(const char *text, struct plane_subnet *ret, struct err *e
 	if (sscanf(text, "%49[^,],%45[^,],%45s", net, gateway, own) != 3 ||
 	    ip_net_parse(net, &ret->net) < 0 ||
 	    (strcmp(gateway, "-") != 0 && ip_parse(gateway, &ret->gateway) < 0) ||
-	    (strcmp(own, "-") != 0 && ip_parse(own, &ret->own) < 0))
+	    (strcmp(own, "-") != 0 && ip_parse(own, &ret->node_ip) < 0))
 		return err_msg(e, EINVAL, "\"%s\" is not SUBNET,GATEWAY,OWN", text);
 
 	return 0;
@@ -76,7 +76,7 @@ static void read_flags(const char *text, struct plane_network *net)
 {
 	net->internal = strstr(text, "internal") != NULL;
 	net->masquerade = strstr(text, "masq") != NULL;
-	net->guarded = strstr(text, "guard") != NULL;
+	net->blocks_unpublished = strstr(text, "guard") != NULL;
 	net->multicast = strstr(text, "multicast") != NULL;
 	net->antispoof = strstr(text, "pin") != NULL;
 }
@@ -106,9 +106,9 @@ static int do_serve(struct driver *d, const struct args *a, struct err *e)
 	if (r == 0)
 		r = read_mac(word(a, 6), net.gateway_mac, e);
 	if (r == 0)
-		r = read_mac(word(a, 7), net.own_mac, e);
+		r = read_mac(word(a, 7), net.node_mac, e);
 	read_flags(word(a, 8), &net);
-	for (size_t i = 9; r == 0 && i < a->n && net.n_subnets < PLANE_SUBNETS; i++)
+	for (size_t i = 9; r == 0 && i < a->count && net.n_subnets < PLANE_SUBNETS; i++)
 		r = read_subnet(a->of[i], &net.subnets[net.n_subnets++], e);
 
 	return r < 0 ? r : plane_configure_network(d->plane, &net, e);
@@ -238,7 +238,7 @@ static int do_attach(struct driver *d, const struct args *a, struct err *e)
 	owner_init_attachment_tags(&ep.owner, word(a, 2), word(a, 3), "eth0");
 	if (r == 0)
 		r = read_mac(word(a, 4), ep.mac, e);
-	for (size_t i = 5; r == 0 && i < a->n && ep.n_ips < PLANE_IPS; i++)
+	for (size_t i = 5; r == 0 && i < a->count && ep.n_ips < PLANE_IPS; i++)
 		r = read_ip(a->of[i], &ep.ips[ep.n_ips++], e);
 
 	if (r < 0)
@@ -306,8 +306,8 @@ static int do_counters(struct driver *d, const struct args *a, struct err *e)
 	       "comparisons=%lu overruns=%lu failures=%lu announced=%lu foreign=%lu networks=%u "
 	       "endpoints=%u entries=%u\n",
 	       c->repaired_links, c->repaired_addrs, c->repaired_fdb, c->repaired_neighbours,
-	       c->repaired_ports, c->repaired_filter, c->repaired_claims, c->comparisons,
-	       c->overruns, c->failures, c->announced, c->foreign, c->networks, c->endpoints,
+	       c->repaired_ports, c->repaired_filter, c->repaired_elements, c->full_resyncs,
+	       c->overruns, c->failures, c->garps_sent, c->wrong_family, c->networks, c->endpoints,
 	       c->entries);
 
 	return 1;
@@ -349,13 +349,13 @@ static int run(struct driver *d, const struct args *a, struct err *e)
 
 static void run_line(struct driver *d, char *line)
 {
-	struct args a = { .n = 0 };
+	struct args a = { .count = 0 };
 	struct err e;
 	int r;
 
-	for (char *at = strtok(line, " \t"); at && a.n < ARGS_MAX; at = strtok(NULL, " \t"))
-		a.of[a.n++] = at;
-	if (a.n == 0)
+	for (char *at = strtok(line, " \t"); at && a.count < ARGS_MAX; at = strtok(NULL, " \t"))
+		a.of[a.count++] = at;
+	if (a.count == 0)
 		return;
 	r = run(d, &a, &e);
 	if (r < 0)

@@ -50,10 +50,10 @@ static int read_pair(const char *text, struct ip_addr ret[2], struct err *e)
 /* Its first bytes are in MACs. */
 struct node_id node_of(const struct ip_addr *vtep)
 {
-	const uint32_t hash = hash_table_fnv1a(vtep->b, sizeof(vtep->b));
-	struct node_id id = { .b = "?" };
+	const uint32_t hash = hash_table_fnv1a(vtep->bytes, sizeof(vtep->bytes));
+	struct node_id id = { .bytes = "?" };
 
-	memcpy(id.b + 1, &hash, sizeof(hash));
+	memcpy(id.bytes + 1, &hash, sizeof(hash));
 
 	return id;
 }
@@ -98,7 +98,7 @@ static int read_service_id(const char *text, struct definition_id *ret, struct e
 	int r = read_id(text, &id, e);
 
 	*ret = (struct definition_id){ 0 };
-	memcpy(ret->b, id.b, sizeof(id.b));
+	memcpy(ret->bytes, id.bytes, sizeof(id.bytes));
 
 	return r;
 }
@@ -108,7 +108,7 @@ static int read_rest(const struct args *a, struct lb_service *s, struct lb_port 
 {
 	int r = 0;
 
-	for (size_t i = 5; r == 0 && i < a->n; i++) {
+	for (size_t i = 5; r == 0 && i < a->count; i++) {
 		if (strcmp(a->of[i], "affinity") == 0)
 			s->affinity = true;
 		else if (strcmp(a->of[i], "internal") == 0)
@@ -136,7 +136,7 @@ int do_service(struct driver *d, const struct args *a, struct err *e)
 	if (r == 0)
 		r = read_pair(word(a, 3), s.vips, e);
 	if (r == 0)
-		r = read_pair(word(a, 4), s.own, e);
+		r = read_pair(word(a, 4), s.node_ips, e);
 	for (int f = 0; f < 2; f++) {
 		const struct ip_net around = { s.vips[f], f ? 64 : 24 };
 
@@ -204,8 +204,8 @@ int do_balances(struct driver *d, const struct args *a, struct err *e)
 	(void)e;
 	printf("ok elements=%lu addresses=%lu comparisons=%lu overruns=%lu failures=%lu "
 	       "forgotten=%lu services=%u wanted=%u\n",
-	       c->repaired_elements, c->repaired_addresses, c->comparisons, c->overruns,
-	       c->failures, c->forgotten, c->services, c->elements);
+	       c->repaired_elements, c->repaired_addresses, c->full_resyncs, c->overruns,
+	       c->failures, c->flushed_flows, c->services, c->elements);
 
 	return 1;
 }

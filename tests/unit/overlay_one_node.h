@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * overlay_one_engine - fixture with one gossip engine in an environment that the test controls
+ * overlay_one_node - fixture with one gossip core in an environment that the test controls
  *
  * Sent messages are recorded, and the test injects the received ones.  A fake signature consists of
  * a hash and the key's first bytes, which is enough to tell valid from invalid.
  */
-#ifndef OVERLAY_ONE_ENGINE_H
-#define OVERLAY_ONE_ENGINE_H
+#ifndef OVERLAY_ONE_NODE_H
+#define OVERLAY_ONE_NODE_H
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "overlay/base/identity.h"
-#include "overlay/members/gossip-engine.h"
+#include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
 #include "overlay/members/member.pb.h"
 #include "overlay/members/private.h"
@@ -30,7 +30,7 @@ struct sent {
 };
 
 struct world {
-	struct gossip_engine *e;
+	struct gossip *gossip;
 	ms_t now;
 	uint64_t random;
 	const uint8_t *key; /* the key that sign() uses */
@@ -118,7 +118,7 @@ static inline bool world_verify(void *ctx, const uint8_t *key, const uint8_t *ms
 	(void)ctx;
 	world_hash(key, msg, len, right);
 
-	/* For a key pair that the engine generated itself (blocks_reserve_vip()). */
+	/* For a key pair that the gossip core generated itself (blocks_reserve_vip()). */
 	return memcmp(right, sig, sizeof(right)) == 0 ||
 	       identity_verify(key, SIGN_GOSSIP, msg, len, sig);
 }
@@ -140,18 +140,18 @@ static inline void world_event(void *ctx, const struct event *ev)
 static const struct env_ops world_ops = {
 	.random = world_random,
 	.send = world_send,
-	.stream = world_stream,
+	.send_stream = world_stream,
 	.store = world_store,
 	.sign = world_sign,
 	.verify = world_verify,
-	.admitted = world_admitted,
+	.is_admitted = world_admitted,
 	.event = world_event,
 };
 
 static inline struct person person_of(uint16_t n)
 {
 	struct person p = { .addr = { .ip = { .family = AF_INET,
-					      .b = { 10, 1, (uint8_t)(n >> 8), (uint8_t)n } },
+					      .bytes = { 10, 1, (uint8_t)(n >> 8), (uint8_t)n } },
 				      .port = 7946 } };
 
 	memset(p.key, 7, sizeof(p.key));
@@ -182,11 +182,11 @@ static inline struct profile *profile_of(struct world *w, const struct person *p
 	return made;
 }
 
-/* Create an engine for person 0, at time 1,000. */
+/* Create a gossip core for person 0, at time 1,000. */
 static inline struct world *world_new(const struct settings *settings)
 {
 	struct world *w = calloc(1, sizeof(*w));
-	struct engine_self self = { .name = "self", .generation = 1 };
+	struct gossip_self self = { .name = "self", .generation = 1 };
 	static struct person me;
 	struct env env = { .ops = &world_ops, .ctx = w };
 
@@ -196,17 +196,17 @@ static inline struct world *world_new(const struct settings *settings)
 	w->now = 1000;
 	memcpy(self.key, me.key, sizeof(self.key));
 	self.addr = me.addr;
-	world_hash(me.key, (const uint8_t *)"self", 4, self.admission);
-	w->e = engine_new_gossip(&env, settings, &self);
-	assert_non_null(w->e);
-	engine_start_gossip(w->e, w->now);
+	world_hash(me.key, (const uint8_t *)"self", 4, self.certificate);
+	w->gossip = gossip_new(&env, settings, &self);
+	assert_non_null(w->gossip);
+	gossip_start(w->gossip, w->now);
 
 	return w;
 }
 
 static inline void world_free(struct world *w)
 {
-	engine_free_gossip(w->e);
+	gossip_free(w->gossip);
 	free(w);
 }
 
@@ -219,7 +219,7 @@ static inline void world_deliver(struct world *w, const struct person *from, uin
 	struct tlv_writer out = { .buf = buf, .cap = sizeof(buf) };
 
 	assert_true(tlv_put_protobuf(&out, kind, fields, message));
-	engine_receive_gossip(w->e, &o, buf, out.len, w->now);
+	gossip_receive(w->gossip, &o, buf, out.len, w->now);
 }
 
 static inline void world_claim(struct world *w, const struct person *from, const struct node_id *of,
@@ -230,7 +230,7 @@ static inline void world_claim(struct world *w, const struct person *from, const
 			   .state = (member_State)s.state,
 			   .from = node_id_short(&from->id) };
 
-	memcpy(c.id, of->b, NODE_ID_LEN);
+	memcpy(c.id, of->bytes, NODE_ID_LEN);
 	if (p) {
 		c.profile.size = p->len;
 		memcpy(c.profile.bytes, p->bytes, p->len);
@@ -250,10 +250,10 @@ static inline void world_join(struct world *w, const struct person *p)
 /* Advance the clock, handling each deadline at its exact millisecond. */
 static inline void world_advance(struct world *w, ms_t until)
 {
-	for (ms_t at = engine_next_gossip_deadline(w->e); at <= until;
-	     at = engine_next_gossip_deadline(w->e)) {
+	for (ms_t at = gossip_next_deadline(w->gossip); at <= until;
+	     at = gossip_next_deadline(w->gossip)) {
 		w->now = at > w->now ? at : w->now;
-		engine_run_gossip_timers(w->e, w->now);
+		gossip_run_timers(w->gossip, w->now);
 	}
 	w->now = until;
 }
@@ -262,7 +262,7 @@ static inline void world_advance(struct world *w, ms_t until)
 static inline const struct tlv *find_tlv(const struct sent *s, uint8_t kind)
 {
 	static struct tlv p;
-	struct tlv_reader r = { .at = s->plain, .end = s->plain + s->len };
+	struct tlv_reader r = { .pos = s->plain, .end = s->plain + s->len };
 
 	while (tlv_next(&r, &p) > 0)
 		if (p.kind == kind)
@@ -273,7 +273,7 @@ static inline const struct tlv *find_tlv(const struct sent *s, uint8_t kind)
 
 static inline int world_state(struct world *w, const struct person *p)
 {
-	struct members *t = engine_members(w->e);
+	struct members *t = gossip_members(w->gossip);
 	uint32_t slot = members_find(t, &p->id);
 
 	return slot == MEMBER_NONE ? -1 : (int)members_at(t, slot)->state;

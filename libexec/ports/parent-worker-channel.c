@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* keeper-worker-channel - pass messages and descriptors between the keeper and the worker; see ports.h */
+/* parent-worker-channel - pass messages and descriptors between the parent and the worker; see ports.h */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -57,14 +57,14 @@ void message_close_fds(struct message *m)
 	}
 }
 
-int worker_request_from_keeper(struct worker *w, enum message_kind kind, struct flow_id *id)
+int worker_request_from_parent(struct worker *w, enum message_kind kind, struct flow_id *id)
 {
 	struct message m = { .kind = kind, .id = *id, .fds = { -1, -1 } };
 	int r = channel_send_message(w->channel, &m);
 
 	if (r < 0 || (r = channel_receive_message(w->channel, &m)) < 0 || (r = m.error) < 0)
 		return r;
-	id->to = m.id.to;
+	id->container = m.id.container;
 
 	return kind == MESSAGE_CONNECT ? m.fds[0] : 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* privileged-keeper - the privileged process of the relay, see ports.h */
+/* privileged-parent - the privileged process of the relay, see ports.h */
 #include <errno.h>
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
@@ -34,46 +34,47 @@
 
 /* ---- locks --------------------------------------------------------------------------------- */
 
-void keeper_release_locks(struct ports_keeper *k)
+void parent_release_locks(struct relay_parent *parent)
 {
-	for (size_t i = ARRAY_SIZE(k->locks); i-- > 0;) {
-		if (k->locks[i] >= 0)
-			close(k->locks[i]);
-		k->locks[i] = -1;
+	for (size_t i = ARRAY_SIZE(parent->locks); i-- > 0;) {
+		if (parent->locks[i] >= 0)
+			close(parent->locks[i]);
+		parent->locks[i] = -1;
 	}
 }
 
-int keeper_acquire_locks(struct ports_keeper *k, int wait_ms)
+int parent_acquire_locks(struct relay_parent *parent, int wait_ms)
 {
 	int r = 0;
 
-	if (!k->degraded)
-		r = k->locks[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
+	if (!parent->lacks_setuid)
+		r = parent->locks[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
 	/* A plugin takes this lock briefly to test whether a relay is running. */
 	if (r >= 0)
-		r = k->locks[1] = lock_acquire(PUBLISH_RELAYS, LOCK_MS);
+		r = parent->locks[1] = lock_acquire(PUBLISH_RELAYS, LOCK_MS);
 	if (r >= 0)
 		return 1;
-	keeper_release_locks(k);
+	parent_release_locks(parent);
 
 	return r == -ETIMEDOUT ? 0 : r;
 }
 
 /* ---- ruleset changes ------------------------------------------------------- */
 
-static void record_forward_filter_scan(struct ports_keeper *k, enum forward_filter was_filtered)
+static void record_forward_filter_scan(struct relay_parent *parent,
+				       enum forward_filter was_filtered)
 {
-	k->rules_changed = false;
-	k->searched = ev_now(EV_DEFAULT);
-	k->generations->ruleset += k->rules.filtered != was_filtered;
+	parent->rules_changed = false;
+	parent->filter_scanned_at = ev_now(EV_DEFAULT);
+	parent->generations->ruleset += parent->rules.forward_filter != was_filtered;
 }
 
-static void scan_forward_filter(struct ports_keeper *k)
+static void scan_forward_filter(struct relay_parent *parent)
 {
-	const enum forward_filter was_filtered = k->rules.filtered;
+	const enum forward_filter was_filtered = parent->rules.forward_filter;
 
-	relay_rescan_forward_filter(&k->rules);
-	record_forward_filter_scan(k, was_filtered);
+	relay_rescan_forward_filter(&parent->rules);
+	record_forward_filter_scan(parent, was_filtered);
 }
 
 /* The first attribute of every notification but NFT_MSG_NEWGEN is the table's name. */
@@ -94,47 +95,48 @@ static void note_ruleset_change(const struct nlmsghdr *nlh, void *data)
 {
 	const int type = NFNL_MSG_TYPE(nlh->nlmsg_type);
 	const bool is_element = type == NFT_MSG_NEWSETELEM || type == NFT_MSG_DELSETELEM;
-	struct ports_keeper *k = data;
+	struct relay_parent *parent = data;
 
 	if (type == NFT_MSG_NEWGEN)
 		return;
-	k->rules_changed |= !is_element;
+	parent->rules_changed |= !is_element;
 	if (is_about_own_table(nlh)) {
-		k->chains_changed |= !is_element;
-		steering_note_event(&k->rules.steering, nlh);
+		parent->chains_changed |= !is_element;
+		steering_note_event(&parent->rules.steering, nlh);
 	}
 }
 
 /* Without a relayed port nothing is restored: the administrator may have deleted the table. */
-static void follow_published_ports(struct ports_keeper *k)
+static void follow_published_ports(struct relay_parent *parent)
 {
 	struct err e;
 
 	/* A flush notifies of its rules before its sets, so the copy of those may be behind. */
-	k->rules.steering.sets_stale |= k->chains_changed && k->rules.steering.n_relayed > 0;
-	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
-	if (k->rules.steering.n_relayed == 0 ||
-	    !(k->chains_changed || relay_rules_lag_behind_ports(&k->rules)))
+	parent->rules.steering.sets_stale |= parent->chains_changed &&
+					     parent->rules.steering.n_relayed > 0;
+	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
+	if (parent->rules.steering.n_relayed == 0 ||
+	    !(parent->chains_changed || relay_rules_lag_behind_ports(&parent->rules)))
 		return;
-	k->chains_changed = false;
-	if (relay_rules_ensure_chains(&k->rules, &e) < 0)
+	parent->chains_changed = false;
+	if (relay_rules_ensure_chains(&parent->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
 }
 
-static void read_nftables_events(struct ports_keeper *k)
+static void read_nftables_events(struct relay_parent *parent)
 {
-	const int r = nl_drain_events(k->monitor, note_ruleset_change, k);
+	const int r = nl_drain_events(parent->nft_monitor, note_ruleset_change, parent);
 
-	k->generations->ruleset += r != 0;
+	parent->generations->ruleset += r != 0;
 	if (r < 0) {
-		k->rules_changed = k->chains_changed = true;
-		steering_note_event(&k->rules.steering, NULL);
+		parent->rules_changed = parent->chains_changed = true;
+		steering_note_event(&parent->rules.steering, NULL);
 	}
 	if (r != 0)
-		follow_published_ports(k);
-	if (k->rules_changed && !ev_is_active(&k->search)) {
-		ev_timer_set(&k->search, SCAN_DELAY_S, 0);
-		ev_timer_start(EV_DEFAULT, &k->search);
+		follow_published_ports(parent);
+	if (parent->rules_changed && !ev_is_active(&parent->scan_timer)) {
+		ev_timer_set(&parent->scan_timer, SCAN_DELAY_S, 0);
+		ev_timer_start(EV_DEFAULT, &parent->scan_timer);
 	}
 }
 
@@ -158,10 +160,10 @@ static void on_plugin_waiting(struct ev_loop *, ev_io *io, int)
 
 static void on_filter_scan_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	struct ports_keeper *k = timer->data;
+	struct relay_parent *parent = timer->data;
 
-	if (k->rules_changed)
-		scan_forward_filter(k);
+	if (parent->rules_changed)
+		scan_forward_filter(parent);
 }
 
 /* ---- the worker's requests ----------------------------------------------------------------- */
@@ -171,45 +173,48 @@ static bool is_ip_sockaddr(const union address *a)
 	return a->any.sa_family == AF_INET || a->any.sa_family == AF_INET6;
 }
 
-/* Set @id->to; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
-static int find_flow_container_address(struct ports_keeper *k, uint32_t kind, struct flow_id *id)
+/* Set @id->container; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
+static int find_flow_container_address(struct relay_parent *parent, uint32_t kind,
+				       struct flow_id *id)
 {
 	struct relay_client c = { .proto = id->proto,
-				  .outside = id->outside,
-				  .index = id->index,
-				  .fallback = id->fallback };
+				  .is_external = id->from_outside,
+				  .ifindex = id->ifindex,
+				  .ipv4_fallback = id->ipv4_fallback };
 	struct relay_target target;
 	int r;
 
 	if (!is_ip_sockaddr(&id->client) || !is_ip_sockaddr(&id->original_dst) ||
 	    (id->proto != IPPROTO_TCP && id->proto != IPPROTO_UDP))
 		return -EINVAL;
-	c.from = ip_from_sockaddr(&id->client, NULL);
-	c.target = ip_from_sockaddr(&id->original_dst, &c.port);
+	c.src = ip_from_sockaddr(&id->client, NULL);
+	c.dst = ip_from_sockaddr(&id->original_dst, &c.port);
 	/* A rule that was committed before this client arrived must apply to it. */
-	if (c.outside) {
-		read_nftables_events(k);
-		if (k->rules_changed || ev_now(EV_DEFAULT) - k->searched > LEGACY_S)
-			scan_forward_filter(k);
+	if (c.is_external) {
+		read_nftables_events(parent);
+		if (parent->rules_changed ||
+		    ev_now(EV_DEFAULT) - parent->filter_scanned_at > LEGACY_S)
+			scan_forward_filter(parent);
 		/* Without the chain relay_source, the container would take it for the host. */
-		if (!k->rules.is_guarded)
+		if (!parent->rules.has_source_guard)
 			return -EAGAIN;
 	}
 	if (kind == MESSAGE_RECHECK) {
-		if (!is_ip_sockaddr(&id->to))
+		if (!is_ip_sockaddr(&id->container))
 			return -EINVAL;
-		target.ip = ip_from_sockaddr(&id->to, &target.port);
+		target.ip = ip_from_sockaddr(&id->container, &target.port);
 
-		return relay_check_connection(k->rules.nft, k->route, &c, k->rules.filtered,
-					      &target);
+		return relay_check_connection(parent->rules.nft, parent->rtnl, &c,
+					      parent->rules.forward_filter, &target);
 	}
-	r = relay_find_container_target(k->rules.nft, k->route, &c, k->rules.filtered, &target);
+	r = relay_find_container_target(parent->rules.nft, parent->rtnl, &c,
+					parent->rules.forward_filter, &target);
 	if (r < 0)
 		return r;
-	id->to = (union address){ .ip6 = { target.ip.family, htons(target.port) } };
-	memcpy(target.ip.family == AF_INET ? (void *)&id->to.ip4.sin_addr
-					   : (void *)&id->to.ip6.sin6_addr,
-	       target.ip.b, ip_size(target.ip.family));
+	id->container = (union address){ .ip6 = { target.ip.family, htons(target.port) } };
+	memcpy(target.ip.family == AF_INET ? (void *)&id->container.ip4.sin_addr
+					   : (void *)&id->container.ip6.sin6_addr,
+	       target.ip.bytes, ip_size(target.ip.family));
 
 	return 0;
 }
@@ -219,46 +224,48 @@ static int connect_to_container(const struct flow_id *id)
 {
 	const int type = id->proto == IPPROTO_TCP ? SOCK_STREAM : SOCK_DGRAM;
 	const int priority = RULESET_RELAY_FROM_OUTSIDE;
-	AUTO_FD int fd = socket(id->to.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	AUTO_FD int fd =
+		socket(id->container.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0 ||
-	    (id->outside &&
+	    (id->from_outside &&
 	     setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority)) < 0) ||
-	    (connect(fd, &id->to.any, address_size(&id->to)) < 0 && errno != EINPROGRESS))
+	    (connect(fd, &id->container.any, address_size(&id->container)) < 0 &&
+	     errno != EINPROGRESS))
 		return -errno;
 
 	return MOVE_FD(fd);
 }
 
 /* The sk_lookup program cannot tell such clients from those of a published port, but the rules can. */
-static int leave_redirected_clients_alone(struct ports_keeper *k)
+static int leave_redirected_clients_alone(struct relay_parent *parent)
 {
-	if (!k->rules.keeps_tproxy)
+	if (!parent->rules.keeps_tproxy)
 		syslog(LOG_NOTICE, "using tproxy from now on: another tool's DNAT rule leads to a "
 				   "published port of this host");
-	k->rules.keeps_tproxy = true;
-	follow_published_ports(k);
+	parent->rules.keeps_tproxy = true;
+	follow_published_ports(parent);
 
 	return -EACCES;
 }
 
 static void on_worker_request(struct ev_loop *, ev_io *io, int)
 {
-	struct ports_keeper *k = io->data;
+	struct relay_parent *parent = io->data;
 	struct message m;
-	int r = channel_receive_message(k->channel, &m);
+	int r = channel_receive_message(parent->channel, &m);
 
 	if (r < 0) {
 		syslog(LOG_ERR, "exiting, as the worker process has ended: %s", strerror(-r));
 		_exit(1);
 	}
 	message_close_fds(&m);
-	r = m.kind == MESSAGE_REDIRECTED ? leave_redirected_clients_alone(k)
-					 : find_flow_container_address(k, m.kind, &m.id);
+	r = m.kind == MESSAGE_REDIRECTED ? leave_redirected_clients_alone(parent)
+					 : find_flow_container_address(parent, m.kind, &m.id);
 	if (r == 0 && m.kind == MESSAGE_CONNECT)
 		r = m.fds[0] = connect_to_container(&m.id);
 	m.error = r < 0 ? r : 0;
-	if (channel_send_message(k->channel, &m) < 0)
+	if (channel_send_message(parent->channel, &m) < 0)
 		_exit(1);
 	message_close_fds(&m);
 }
@@ -269,35 +276,35 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
  * No race with ADD: a plugin publishes a port and then tests the lock, so either its port is seen
  * here or it starts a new relay.
  */
-static void exit_if_no_published_ports(struct ports_keeper *k)
+static void exit_if_no_published_ports(struct relay_parent *parent)
 {
-	relay_rules_remove(&k->rules);
-	keeper_release_locks(k);
-	if (!relay_rules_are_needed(&k->rules) || keeper_acquire_locks(k, LOCK_MS) <= 0)
+	relay_rules_remove(&parent->rules);
+	parent_release_locks(parent);
+	if (!relay_rules_are_needed(&parent->rules) || parent_acquire_locks(parent, LOCK_MS) <= 0)
 		_exit(0);
 }
 
-static void reconcile_port_relay(struct ports_keeper *k)
+static void reconcile_port_relay(struct relay_parent *parent)
 {
-	const enum forward_filter was_filtered = k->rules.filtered;
+	const enum forward_filter was_filtered = parent->rules.forward_filter;
 	struct err e;
 
-	if (!relay_rules_are_needed(&k->rules))
-		exit_if_no_published_ports(k);
+	if (!relay_rules_are_needed(&parent->rules))
+		exit_if_no_published_ports(parent);
 	/* Without the locks no plugin would see that this program runs. */
-	if (k->locks[1] < 0 || lock_file_was_unlinked(k->locks[1])) {
-		keeper_release_locks(k);
-		(void)keeper_acquire_locks(k, LOCK_MS);
+	if (parent->locks[1] < 0 || lock_file_was_unlinked(parent->locks[1])) {
+		parent_release_locks(parent);
+		(void)parent_acquire_locks(parent, LOCK_MS);
 	}
 	/*
 	 * A bridge may have been created anew under its name.  With skip_notify_on_dev_down, an
 	 * interface that goes down loses its local routes without a notification.
 	 */
-	k->rules.steering.internal_stale = k->rules.steering.routes_stale = true;
-	steering_refresh(&k->rules.steering, k->rules.nft, k->route);
-	if (relay_rules_reconcile(&k->rules, &e) < 0)
+	parent->rules.steering.internal_stale = parent->rules.steering.routes_stale = true;
+	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
+	if (relay_rules_reconcile(&parent->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
-	record_forward_filter_scan(k, was_filtered);
+	record_forward_filter_scan(parent, was_filtered);
 }
 
 static bool is_binary_unlinked(void)
@@ -310,21 +317,21 @@ static bool is_binary_unlinked(void)
 }
 
 /* After an upgrade has replaced the program's file, the new one takes over all connections. */
-static void reexec_if_binary_replaced(struct ports_keeper *k)
+static void reexec_if_binary_replaced(struct relay_parent *parent)
 {
-	const char *path = k->binary_path;
+	const char *path = parent->binary_path;
 	char number[16];
 
 	if (!is_binary_unlinked())
 		return;
-	snprintf(number, sizeof(number), "%d", k->channel);
+	snprintf(number, sizeof(number), "%d", parent->channel);
 	if (access(path, X_OK) < 0 || setenv(HANDOVER_VARIABLE, number, 1) < 0 ||
-	    fcntl(k->channel, F_SETFD, 0) < 0)
+	    fcntl(parent->channel, F_SETFD, 0) < 0)
 		return;
 	/* The sk_lookup program ends with this one, and the rules deliver clients meanwhile. */
-	k->rules.keeps_tproxy = true;
-	(void)relay_rules_ensure_chains(&k->rules, NULL);
-	(void)shutdown(k->channel, SHUT_WR);
+	parent->rules.keeps_tproxy = true;
+	(void)relay_rules_ensure_chains(&parent->rules, NULL);
+	(void)shutdown(parent->channel, SHUT_WR);
 	execl(path, path, "--foreground", NULL);
 	syslog(LOG_WARNING, "cannot run the new %s, continuing with the old one: %m", path);
 	execl("/proc/self/exe", path, "--foreground", NULL);
@@ -339,45 +346,46 @@ static void on_port_relay_reconcile_timer(struct ev_loop *, ev_timer *timer, int
 
 static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 {
-	struct ports_keeper *k = io->data;
+	struct relay_parent *parent = io->data;
 
-	if (file_watch_drain(&k->rules.sysctls))
-		reconcile_port_relay(k);
+	if (file_watch_drain(&parent->rules.sysctls))
+		reconcile_port_relay(parent);
 }
 
 /* ---- the process --------------------------------------------------------------------------- */
 
-int keeper_start_worker(struct ports_keeper *k, struct sockets *s, int private_fd, struct err *e)
+int parent_start_worker(struct relay_parent *parent, struct sockets *s, int private_fd,
+			struct err *e)
 {
 	struct message ready;
 	int pair[2], r;
 	pid_t child;
 
-	k->generations = mmap(NULL, sizeof(*k->generations), PROT_READ | PROT_WRITE,
-			      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (k->generations == MAP_FAILED ||
+	parent->generations = mmap(NULL, sizeof(*parent->generations), PROT_READ | PROT_WRITE,
+				   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (parent->generations == MAP_FAILED ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 || (child = fork()) < 0)
 		return err_sys(e, errno, "start the worker process");
 	if (child == 0) {
-		keeper_release_locks(k);
-		nl_close(k->rules.nft);
-		nl_close(k->route);
+		parent_release_locks(parent);
+		nl_close(parent->rules.nft);
+		nl_close(parent->rtnl);
 		closelog();
-		file_watch_close(&k->rules.sysctls);
-		close(k->monitor);
-		if (k->sync >= 0)
-			close(k->sync);
-		steering_close(&k->rules.steering);
+		file_watch_close(&parent->rules.sysctls);
+		close(parent->nft_monitor);
+		if (parent->sync_listener >= 0)
+			close(parent->sync_listener);
+		steering_close(&parent->rules.steering);
 		close(pair[0]);
 		if (private_fd >= 0)
 			close(private_fd);
-		worker_run_relay_loop(s, pair[1], k->generations);
+		worker_run_relay_loop(s, pair[1], parent->generations);
 	}
 	(void)prctl(PR_SET_NAME, "ports-keeper");
 	relay_sockets_close(s);
 	close(pair[1]);
-	k->channel = pair[0];
-	r = channel_receive_message(k->channel, &ready);
+	parent->channel = pair[0];
+	r = channel_receive_message(parent->channel, &ready);
 
 	return r < 0 ? err_sys(e, -r, "start the worker process") : 0;
 }
@@ -401,30 +409,33 @@ static void drop_capabilities(void)
 		syslog(LOG_WARNING, "cannot drop capabilities: %m");
 }
 
-static void start_read_watcher(struct ports_keeper *k, ev_io *io,
+static void start_read_watcher(struct relay_parent *parent, ev_io *io,
 			       void (*cb)(struct ev_loop *, ev_io *, int), int fd)
 {
 	ev_io_init(io, cb, fd, EV_READ);
-	io->data = k;
+	io->data = parent;
 	if (fd >= 0)
 		ev_io_start(EV_DEFAULT, io);
 }
 
-void keeper_run_event_loop(struct ports_keeper *k)
+void parent_run_event_loop(struct relay_parent *parent)
 {
 	if (!ev_default_loop(EVFLAG_AUTO))
 		_exit(1);
 	/* Reap the previous program's worker; libev reaps only children that exit from now on. */
 	(void)waitpid(-1, NULL, WNOHANG);
-	start_read_watcher(k, &k->request, on_worker_request, k->channel);
-	start_read_watcher(k, &k->setting, on_route_localnet_change, k->rules.sysctls.fd);
-	start_read_watcher(k, &k->notification, on_nftables_event, k->monitor);
-	start_read_watcher(k, &k->address, on_address_change, k->rules.steering.route_events);
-	start_read_watcher(k, &k->plugin, on_plugin_waiting, k->sync);
-	ev_timer_init(&k->search, on_filter_scan_timer, SCAN_DELAY_S, 0);
-	ev_timer_init(&k->reconcile, on_port_relay_reconcile_timer, RECONCILE_S, RECONCILE_S);
-	k->search.data = k->reconcile.data = k;
-	ev_timer_start(EV_DEFAULT, &k->reconcile);
+	start_read_watcher(parent, &parent->request_io, on_worker_request, parent->channel);
+	start_read_watcher(parent, &parent->sysctl_io, on_route_localnet_change,
+			   parent->rules.sysctls.fd);
+	start_read_watcher(parent, &parent->nft_io, on_nftables_event, parent->nft_monitor);
+	start_read_watcher(parent, &parent->address_io, on_address_change,
+			   parent->rules.steering.route_events);
+	start_read_watcher(parent, &parent->plugin_io, on_plugin_waiting, parent->sync_listener);
+	ev_timer_init(&parent->scan_timer, on_filter_scan_timer, SCAN_DELAY_S, 0);
+	ev_timer_init(&parent->reconcile_timer, on_port_relay_reconcile_timer, RECONCILE_S,
+		      RECONCILE_S);
+	parent->scan_timer.data = parent->reconcile_timer.data = parent;
+	ev_timer_start(EV_DEFAULT, &parent->reconcile_timer);
 	drop_capabilities();
 	ev_run(EV_DEFAULT, 0);
 	_exit(1);
